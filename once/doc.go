@@ -32,4 +32,5 @@
 //	snapshot.go  a table with results of bytes in a snapshot
 //	load.go      a table from any other snapshot
 //	records.go   a sorted list
+//	trees.go     two sorted sets
 package once

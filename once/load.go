@@ -45,7 +45,7 @@ func (t *Table[R]) checkPlaces(k Kind) error {
 
 // Scan calls f for each session, in the order of the ids, until f returns false.
 func (t *Table[R]) Scan(f func(s *Session[R]) bool) {
-	t.byID.Scan(func(_ string, s *Session[R]) bool { return f(s) })
+	t.byID.Scan(func(_ string, h held) bool { return f(h.session.(*Session[R])) })
 }
 
 // Now returns the time: the latest that Advance was called with.

@@ -1,7 +1,5 @@
 package once
 
-import "github.com/tidwall/btree"
-
 // A session ends in one of three ways: its client closes it, it is not used for the
 // retention, or a new issued session needs its place. All three follow from the entries
 // alone: time is that of the log, and the order is that of last use, then of ids.
@@ -11,7 +9,7 @@ type share struct {
 	// byUse orders the sessions by last use. To move a session at each use would cost
 	// more than the rest of the request. So each stands where it was put last, and
 	// leastUsed moves those that have come to the front.
-	byUse *btree.BTreeG[use]
+	byUse byUse
 
 	// places is how many places the sessions take. Invariant: places <= Limits.Places.
 	places int
@@ -30,10 +28,6 @@ func (u use) before(v use) bool {
 		return u.at < v.at
 	}
 	return u.id < v.id
-}
-
-func newByUse() *btree.BTreeG[use] {
-	return btree.NewBTreeGOptions(use.before, btree.Options{NoLocks: true})
 }
 
 // placeMillis is how far a session's lastUse can be ahead of its place. It only decides
@@ -126,7 +120,7 @@ func (t *Table[R]) leastUsed(k Kind, until Time) *Session[R] {
 		if !ok || first.at > until {
 			return nil
 		}
-		s, _ := t.byID.GetMut(first.id)
+		s := t.session(first.id)
 		if s.place == s.lastUse {
 			return s
 		}
@@ -142,7 +136,7 @@ func (t *Table[R]) next(first *Session[R]) (s *Session[R]) {
 	}
 	t.shares[first.kind].byUse.Ascend(use{first.place, first.id}, func(u use) bool {
 		if u.id != first.id {
-			s, _ = t.byID.GetMut(u.id)
+			s = t.session(u.id)
 		}
 		return s == nil
 	})
@@ -163,7 +157,7 @@ func (t *Table[R]) dropResults(s *Session[R]) {
 	}
 	for t.resultBytes > t.limits.ResultBytes {
 		first, _ := t.holders.Min()
-		s, _ := t.byID.GetMut(first.id)
+		s := t.session(first.id)
 		if s.resultBytes > 0 && s.place != s.lastUse {
 			t.move(s)
 			continue

@@ -68,13 +68,12 @@ func (s *Session[R]) Scan(f func(number uint64, fingerprint *[32]byte, result *R
 	}
 }
 
-// IsoCopy returns a copy that can be changed. Table.byID calls it after a Clone, before
-// it gives a shared session to a writer. s stays as it is: another goroutine can be
+// clone returns a copy that can be changed. s stays as it is: another goroutine can be
 // reading it.
-func (s *Session[R]) IsoCopy() *Session[R] {
+func (s *Session[R]) clone() held {
 	c := *s
 	c.records = s.records.lend()
-	return &c
+	return held{&c}
 }
 
 // places returns how many places the session takes, see Limits.Places.

@@ -1,10 +1,6 @@
 package once
 
-import (
-	"strings"
-
-	"github.com/tidwall/btree"
-)
+import "strings"
 
 // Table remembers which requests were executed. R is the result of a request. A Table is
 // not safe for concurrent use.
@@ -12,7 +8,7 @@ type Table[R Result[R]] struct {
 	limits Limits
 	now    Time
 
-	byID   *btree.Map[string, *Session[R]]
+	byID   byID
 	shares [Kinds]share
 
 	// resultBytes is the size of all recorded results. Invariant: resultBytes <=
@@ -21,7 +17,7 @@ type Table[R Result[R]] struct {
 
 	// holders has every session with results that take bytes, by last use. It can also
 	// have sessions that have lost such results. They leave when they come to the front.
-	holders *btree.BTreeG[use]
+	holders byUse
 
 	expired, evicted int // since the last call of Ended
 }
@@ -117,7 +113,7 @@ func (v Verdict) Error() string {
 
 // New returns an empty table.
 func New[R Result[R]](l Limits) Table[R] {
-	t := Table[R]{limits: l, byID: new(btree.Map[string, *Session[R]]), holders: newByUse()}
+	t := Table[R]{limits: l, byID: newByID(), holders: newByUse()}
 	for k := range t.shares {
 		t.shares[k].byUse = newByUse()
 	}
@@ -132,10 +128,10 @@ func (t *Table[R]) SetLimits(l Limits) { t.limits = l }
 // copy while t goes on.
 func (t *Table[R]) Clone() Table[R] {
 	c := *t
-	c.byID = t.byID.IsoCopy()
-	c.holders = t.holders.IsoCopy()
+	c.byID = t.byID.clone()
+	c.holders = t.holders.clone()
 	for k := range c.shares {
-		c.shares[k].byUse = t.shares[k].byUse.IsoCopy()
+		c.shares[k].byUse = t.shares[k].byUse.clone()
 	}
 	return c
 }
@@ -161,8 +157,8 @@ func (t *Table[R]) Begin(r *Request) (*Session[R], Verdict) {
 	if r.ID == "" {
 		return nil, NoSession // a forgotten id would give all such clients one session
 	}
-	s, known := t.byID.GetMut(r.ID)
-	if !known {
+	s := t.session(r.ID)
+	if s == nil {
 		kind := KindOf(r.ID)
 		if kind == Issued || r.Number != 1 {
 			return nil, NoSession
@@ -226,16 +222,23 @@ func (t *Table[R]) Register(id string) {
 // Close ends a session, if there is one. Call it only if no request of the client can
 // still arrive: with a chosen id, a late copy of request 1 would be executed again.
 func (t *Table[R]) Close(id string) {
-	if s, known := t.byID.Delete(id); known {
-		t.remove(s)
+	if h, known := t.byID.Delete(id); known {
+		t.remove(h.session.(*Session[R]))
 	}
+}
+
+// session returns the session of a client, which the caller can change; nil if there is none.
+func (t *Table[R]) session(id string) *Session[R] {
+	h, _ := t.byID.GetMut(id)
+	s, _ := h.session.(*Session[R])
+	return s
 }
 
 // open makes a session for a client that has none.
 func (t *Table[R]) open(id string, kind Kind, lastUse Time) *Session[R] {
 	id = strings.Clone(id) // it can be a part of a long text
 	s := &Session[R]{id: id, kind: kind, lastUse: lastUse, place: lastUse}
-	t.byID.Set(id, s)
+	t.byID.Set(id, held{s})
 	t.shares[kind].byUse.Set(use{lastUse, id})
 	t.shares[kind].places++
 	return s

@@ -1,0 +1,53 @@
+package once
+
+import "github.com/tidwall/btree"
+
+// The table keeps its sessions in B-trees, because they can be copied in constant time.
+//
+// The trees are behind interfaces, and their constructors are not inlined. Otherwise Go compiles
+// all methods of package btree again in each package that can see a Table: 136 kB of code, and
+// more than a second each time.
+
+// byID has sessions in the order of their ids.
+type byID interface {
+	Get(id string) (held, bool)
+	GetMut(id string) (held, bool) // for a caller that changes the session
+	Set(id string, s held) (held, bool)
+	Delete(id string) (held, bool)
+	Max() (string, held, bool)
+	Scan(func(id string, s held) bool)
+	Len() int
+	clone() byID
+}
+
+// held is a *Session in a byID.
+type held struct{ session interface{ clone() held } }
+
+// IsoCopy is called by a cloned tree before it gives a shared session to a writer.
+func (h held) IsoCopy() held { return h.session.clone() }
+
+type idTree struct{ *btree.Map[string, held] }
+
+//go:noinline
+func newByID() byID { return idTree{new(btree.Map[string, held])} }
+
+func (t idTree) clone() byID { return idTree{t.IsoCopy()} }
+
+// byUse has the ids of sessions in the order of their last use.
+type byUse interface {
+	Set(use) (use, bool)
+	Delete(use) (use, bool)
+	Min() (use, bool)
+	Ascend(from use, f func(use) bool)
+	Len() int
+	clone() byUse
+}
+
+type useTree struct{ *btree.BTreeG[use] }
+
+//go:noinline
+func newByUse() byUse {
+	return useTree{btree.NewBTreeGOptions(use.before, btree.Options{NoLocks: true})}
+}
+
+func (t useTree) clone() byUse { return useTree{t.IsoCopy()} }
