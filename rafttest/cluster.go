@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"raftkv/rafttest/virtual"
 )
 
 // Cluster is the servers and the network between them, in virtual time.
@@ -20,13 +22,12 @@ type Cluster struct {
 	servers []*Server
 	start   func(s *Server) (Node, Effects)
 
-	now    time.Duration
-	queue  queue
-	serial int
+	clock  virtual.Clock[*event]
+	serial int // the last Waiting.Number
 
-	cut  map[link]bool
-	loss float64 // the part of the messages that gets lost, from 0 to 1
-	late float64 // the part of the messages that arrives very late
+	network virtual.Network
+	loss    float64 // the part of the messages that gets lost, from 0 to 1
+	late    float64 // the part of the messages that arrives very late
 
 	check    checker
 	trace    trace
@@ -40,9 +41,6 @@ type Cluster struct {
 	committed func(s *Server, e Entry)
 	stepped   func(s *Server)
 }
-
-// link is one direction of the connection of two servers.
-type link struct{ from, to int }
 
 // Server is one of the servers of a Cluster.
 type Server struct {
@@ -82,7 +80,6 @@ func newCluster[ID ~uint64, D any, N Node](t TB, seed uint64, n int, start Start
 		t:     t,
 		seed:  seed,
 		rng:   rand.New(rand.NewPCG(seed, 0)),
-		cut:   map[link]bool{},
 		check: newChecker(),
 		start: func(s *Server) (Node, Effects) {
 			var peers []ID
@@ -229,7 +226,7 @@ func (c *Cluster) CheckSingleLeader() *Server {
 // CheckNoLeader lets two seconds pass. If a server leads a majority, the test fails.
 func (c *Cluster) CheckNoLeader() {
 	c.t.Helper()
-	for end := c.now + 2*time.Second; c.now < end; c.RunFor(MaxDelay) {
+	for end := c.Now() + 2*time.Second; c.Now() < end; c.RunFor(MaxDelay) {
 		if s := c.Leader(); s != nil {
 			c.fail("%v leads in term %d, but no server should lead", s, s.status.Term)
 		}
@@ -309,10 +306,10 @@ func (c *Cluster) Commit(commands ...string) {
 			c.runUntil(func() bool { return len(c.leaders()) > 0 }, func() string { return "no leader" })
 			leaders := c.leaders()
 			sub := leaders[c.rng.IntN(len(leaders))].Submit(command)
-			again := c.now + 2*ElectionTimeout
+			again := c.Now() + 2*ElectionTimeout
 			c.runUntil(func() bool {
 				done = sub.Committed()
-				return done || sub.Lost() || c.now > again
+				return done || sub.Lost() || c.Now() > again
 			}, func() string { return command + " was not committed" })
 		}
 	}

@@ -1,7 +1,6 @@
 package rafttest
 
 import (
-	"container/heap"
 	"slices"
 	"time"
 )
@@ -88,13 +87,19 @@ func (c *Cluster) RestartAll() {
 // Cut cuts the connection of two servers. Messages on the way are lost too.
 func (c *Cluster) Cut(a, b *Server) {
 	c.note("the connection between %v and %v is cut", a, b)
-	c.cut[link{a.id, b.id}], c.cut[link{b.id, a.id}] = true, true
+	c.setCuts(a, b, 1)
+}
+
+// setCuts blocks both directions of a connection, or opens them if cuts is 0.
+func (c *Cluster) setCuts(a, b *Server, cuts int) {
+	c.network.Link(a.id, b.id).Cuts = cuts
+	c.network.Link(b.id, a.id).Cuts = cuts
 }
 
 // CutOneWay cuts one direction. Messages in the other direction arrive.
 func (c *Cluster) CutOneWay(from, to *Server) {
 	c.note("messages from %v to %v get lost", from, to)
-	c.cut[link{from.id, to.id}] = true
+	c.network.Link(from.id, to.id).Cuts = 1
 }
 
 // Isolate cuts each of the given servers off from all others. They still run, and
@@ -103,7 +108,7 @@ func (c *Cluster) Isolate(servers ...*Server) {
 	for _, s := range servers {
 		c.note("%v is cut off", s)
 		for _, other := range c.Others(s) {
-			c.cut[link{s.id, other.id}], c.cut[link{other.id, s.id}] = true, true
+			c.setCuts(s, other, 1)
 		}
 	}
 }
@@ -127,39 +132,38 @@ func (c *Cluster) LoseMessage(number int) bool {
 // DelayMessage is like LoseMessage, but the message only arrives later.
 func (c *Cluster) DelayMessage(number int, by time.Duration) bool {
 	return c.tamper(number, func(m *event) {
-		m.at += by
-		m.what.At = m.at
+		c.clock.Cancel(func(e *event) bool { return e == m })
+		m.what.At += by
+		c.clock.Schedule(m.what.At, m)
 	})
 }
 
 // DoubleMessage is like LoseMessage, but the message arrives twice.
 func (c *Cluster) DoubleMessage(number int) bool {
-	return c.tamper(number, func(m *event) { c.schedule(m.at-c.now+MaxDelay, m.what, m.valid, m.do) })
+	return c.tamper(number, func(m *event) { c.schedule(m.what.At-c.Now()+MaxDelay, m.what, m.valid, m.do) })
 }
 
 func (c *Cluster) tamper(number int, how func(m *event)) bool {
-	i := slices.IndexFunc(c.queue, func(e *event) bool {
-		return e.serial == number && slices.Contains([]string{"message", "request", "answer"}, e.what.Kind)
+	m := c.find(func(w Waiting) bool {
+		return w.Number == number && slices.Contains([]string{"message", "request", "answer"}, w.Kind)
 	})
-	if i < 0 {
-		return false
+	if m != nil {
+		how(m)
 	}
-	how(c.queue[i])
-	heap.Init(&c.queue)
-	return true
+	return m != nil
 }
 
 // TimeOut makes the election timer of a server fire next. If the timer is not running,
 // TimeOut returns false.
 func (c *Cluster) TimeOut(s *Server) bool {
-	for _, e := range c.queue {
-		if e.what.From == s.id && e.what.Text == "election timer" && e.valid() {
-			e.at, e.serial = c.now, 0
-			heap.Init(&c.queue)
-			return true
-		}
+	timer := c.find(func(w Waiting) bool { return w.From == s.id && w.Text == "election timer" })
+	if timer == nil {
+		return false
 	}
-	return false
+	c.clock.Cancel(func(e *event) bool { return e == timer })
+	timer.what.At = c.Now()
+	c.clock.ScheduleFirst(timer)
+	return true
 }
 
 // Heal repairs the connections of the given servers. Without servers, it repairs the
@@ -167,7 +171,7 @@ func (c *Cluster) TimeOut(s *Server) bool {
 func (c *Cluster) Heal(servers ...*Server) {
 	if len(servers) == 0 {
 		c.note("the network is healed")
-		clear(c.cut)
+		c.network.Heal()
 		c.loss, c.late = 0, 0
 		for _, s := range c.servers {
 			s.dropAfter = -1
@@ -177,14 +181,13 @@ func (c *Cluster) Heal(servers ...*Server) {
 		c.note("%v is connected again", s)
 		s.dropAfter = -1
 		for _, other := range c.servers {
-			delete(c.cut, link{s.id, other.id})
-			delete(c.cut, link{other.id, s.id})
+			c.setCuts(s, other, 0)
 		}
 	}
 }
 
 // Connected reports whether messages from one server can reach another.
-func (c *Cluster) Connected(from, to *Server) bool { return !c.cut[link{from.id, to.id}] }
+func (c *Cluster) Connected(from, to *Server) bool { return c.network.Connected(from.id, to.id) }
 
 // Fault is a kind of fault for Chaos.
 type Fault int
@@ -218,10 +221,10 @@ func (c *Cluster) StartChaos(span time.Duration, faults ...Fault) {
 			faults = faults[1:]
 		}
 	}
-	end := c.now + span
+	end := c.Now() + span
 	var next func()
 	next = func() {
-		if c.now < end-ElectionTimeout {
+		if c.Now() < end-ElectionTimeout {
 			c.strike(faults[c.rng.IntN(len(faults))], end)
 			c.fault(2*time.Millisecond+c.upTo(2*ElectionTimeout), next)
 		}
@@ -244,7 +247,7 @@ func (c *Cluster) strike(fault Fault, end time.Duration) {
 		s = c.servers[c.rng.IntN(len(c.servers))]
 	}
 	other := c.servers[(s.id-1+1+c.rng.IntN(max(1, len(c.servers)-1)))%len(c.servers)]
-	over := min(ElectionTimeout+c.upTo(4*ElectionTimeout), end-c.now)
+	over := min(ElectionTimeout+c.upTo(4*ElectionTimeout), end-c.Now())
 	switch fault {
 	case CrashLeaders:
 		down := len(c.servers) - len(c.Running())

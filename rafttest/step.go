@@ -5,7 +5,7 @@ import "slices"
 // step gives one event to a server, carries out the effects, and checks the rules.
 func (c *Cluster) step(s *Server, what string, body any, event func() Effects) {
 	c.t.Helper()
-	line := c.trace.add(c.now, s, what, body)
+	line := c.trace.add(c.Now(), s, what, body)
 	c.stepping = true
 	defer func() {
 		c.t.Helper()
@@ -171,10 +171,10 @@ func (c *Cluster) setTimer(s *Server, timer int, action TimerAction) {
 // down when the message arrives, the message is lost too.
 func (c *Cluster) send(from *Server, m Message) {
 	switch {
-	case from.dropAfter == 0, c.cut[link{from.id, m.To}], c.rng.Float64() < c.loss:
-		c.trace.lost(c.now, from, m)
+	case from.dropAfter == 0, !c.network.Connected(from.id, m.To), c.rng.Float64() < c.loss:
+		c.trace.lost(c.Now(), from, m)
 		if c.OnLost != nil {
-			c.OnLost(Waiting{Kind: "message", At: c.now, From: from.id, To: m.To, Body: m.Body})
+			c.OnLost(Waiting{Kind: "message", At: c.Now(), From: from.id, To: m.To, Body: m.Body})
 		}
 		return
 	case from.dropAfter > 0:
@@ -186,8 +186,8 @@ func (c *Cluster) send(from *Server, m Message) {
 	}
 	c.schedule(wait, Waiting{Kind: "message", From: from.id, To: m.To, Body: m.Body}, nil, func() {
 		c.t.Helper()
-		if to.node == nil || c.cut[link{from.id, to.id}] {
-			c.trace.lost(c.now, from, m)
+		if to.node == nil || !c.Connected(from, to) {
+			c.trace.lost(c.Now(), from, m)
 			return
 		}
 		c.step(to, "hears from "+from.String(), m.Body, func() Effects { return to.node.Receive(m.Body) })

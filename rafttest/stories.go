@@ -197,7 +197,7 @@ func (c *Cluster) WaitQuiet() {
 	c.t.Helper()
 	c.runUntil(func() bool {
 		return !slices.ContainsFunc(c.Waiting(), func(w Waiting) bool {
-			return w.Kind == "message" || w.At-c.now <= MaxDelay+time.Millisecond && w.Text != ticks
+			return w.Kind == "message" || w.At-c.Now() <= MaxDelay+time.Millisecond && w.Text != ticks
 		})
 	}, func() string { return "a message is always on its way" })
 }
@@ -216,7 +216,7 @@ func (c *Cluster) checkKept(committed ...string) {
 	c.t.Helper()
 	for range 20 {
 		c.Commit("end")
-		for again := c.now + time.Second; !c.allEqual() && c.now < again; {
+		for again := c.Now() + time.Second; !c.allEqual() && c.Now() < again; {
 			c.Step()
 		}
 		if c.allEqual() {

@@ -1,9 +1,6 @@
 package rafttest
 
-import (
-	"container/heap"
-	"time"
-)
+import "time"
 
 // The times of a cluster. As the paper demands (§5.6), a message takes much less
 // time than an election timeout.
@@ -20,9 +17,6 @@ const waitLimit = 20 * time.Second
 // event is something that is scheduled. If it is no longer valid at its time, such as
 // the timeout of a timer that was restarted, it does not happen.
 type event struct {
-	at     time.Duration
-	serial int // orders events of the same time
-
 	valid func() bool // nil means always valid
 	do    func()
 	what  Waiting
@@ -39,25 +33,12 @@ type Waiting struct {
 	Text   string
 }
 
-// queue is a heap. The next event comes first.
-type queue []*event
-
-func (q queue) Len() int { return len(q) }
-func (q queue) Less(i, j int) bool {
-	return q[i].at < q[j].at || q[i].at == q[j].at && q[i].serial < q[j].serial
-}
-func (q queue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
-func (q *queue) Push(h any)   { *q = append(*q, h.(*event)) }
-func (q *queue) Pop() any {
-	last := (*q)[len(*q)-1]
-	*q = (*q)[:len(*q)-1]
-	return last
-}
+func (e *event) isValid() bool { return e.valid == nil || e.valid() }
 
 func (c *Cluster) schedule(wait time.Duration, what Waiting, valid func() bool, do func()) {
 	c.serial++
-	what.Number, what.At = c.serial, c.now+wait
-	heap.Push(&c.queue, &event{at: c.now + wait, serial: c.serial, valid: valid, do: do, what: what})
+	what.Number, what.At = c.serial, c.Now()+wait
+	c.clock.Schedule(what.At, &event{valid, do, what})
 }
 
 // upTo returns a random whole number of milliseconds below limit.
@@ -68,16 +49,18 @@ func (c *Cluster) upTo(limit time.Duration) time.Duration {
 // delay returns a random time for a message.
 func (c *Cluster) delay() time.Duration { return time.Millisecond + c.upTo(MaxDelay) }
 
-// next returns the next valid event; nil if there is none.
-func (c *Cluster) next() *event {
-	for len(c.queue) > 0 {
-		if h := c.queue[0]; h.valid == nil || h.valid() {
-			return h
+// find returns the first valid event for which match returns true; nil if there is none.
+func (c *Cluster) find(match func(Waiting) bool) *event {
+	for e := range c.clock.Events {
+		if e.isValid() && match(e.what) {
+			return e
 		}
-		heap.Pop(&c.queue)
 	}
 	return nil
 }
+
+// next returns the next valid event; nil if there is none.
+func (c *Cluster) next() *event { return c.find(func(Waiting) bool { return true }) }
 
 // Step runs the next event: a message arrives, a timer fires, or a client asks. If
 // there is no event, it returns false.
@@ -87,26 +70,22 @@ func (c *Cluster) Step() bool {
 	if h == nil {
 		return false
 	}
-	heap.Pop(&c.queue)
-	c.now = h.at
+	for c.clock.Step() != h { // the events before it are not valid
+	}
 	h.do()
 	return true
 }
 
 // Now returns the virtual time since the start of the cluster.
-func (c *Cluster) Now() time.Duration { return c.now }
+func (c *Cluster) Now() time.Duration { return c.clock.Now() }
 
 // Waiting returns the scheduled events, the next event first.
 func (c *Cluster) Waiting() []Waiting {
-	waiting := make(queue, 0, len(c.queue))
-	for _, h := range c.queue {
-		if h.valid == nil || h.valid() {
-			waiting = append(waiting, h)
-		}
-	}
 	var list []Waiting
-	for heap.Init(&waiting); len(waiting) > 0; {
-		list = append(list, heap.Pop(&waiting).(*event).what)
+	for e := range c.clock.Events {
+		if e.isValid() {
+			list = append(list, e.what)
+		}
 	}
 	return list
 }
@@ -114,11 +93,11 @@ func (c *Cluster) Waiting() []Waiting {
 // RunFor lets virtual time pass.
 func (c *Cluster) RunFor(span time.Duration) {
 	c.t.Helper()
-	end := c.now + span
-	for h := c.next(); h != nil && h.at <= end; h = c.next() {
+	end := c.Now() + span
+	for h := c.next(); h != nil && h.what.At <= end; h = c.next() {
 		c.Step()
 	}
-	c.now = end
+	c.clock.SkipTo(end)
 }
 
 // RunUntil runs events until cond is true. If that takes more than 20 seconds of
@@ -131,9 +110,9 @@ func (c *Cluster) RunUntil(cond func() bool) {
 // runUntil is RunUntil. problem returns the failure message.
 func (c *Cluster) runUntil(cond func() bool, problem func() string) {
 	c.t.Helper()
-	end := c.now + waitLimit
+	end := c.Now() + waitLimit
 	for !cond() {
-		if h := c.next(); h == nil || h.at > end {
+		if h := c.next(); h == nil || h.what.At > end {
 			c.fail("Liveness: %s within %v of virtual time", problem(), waitLimit)
 		}
 		c.Step()

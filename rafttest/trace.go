@@ -54,7 +54,7 @@ func (t *trace) drop() {
 // note adds an event that is no step of a server.
 func (c *Cluster) note(format string, args ...any) {
 	c.t.Helper()
-	c.trace.add(c.now, nil, fmt.Sprintf(format, args...), nil)
+	c.trace.add(c.Now(), nil, fmt.Sprintf(format, args...), nil)
 	if !c.stepping {
 		c.trace.print(c.t)
 	}

@@ -48,7 +48,8 @@ func (l Lab) published() (module, error) {
 	m := module{}
 	var err error
 	for _, pattern := range slices.Concat([]string{
-		"go.mod", "go.sum", "rafttest/*.go", "rafttest/lincheck/*.go", "rafttest/" + l.Part + "/*.go", l.Dir + "/*.go", l.Dir + "/*/*.go",
+		"go.mod", "go.sum", "rafttest/*.go", "rafttest/lincheck/*.go", "rafttest/virtual/*.go",
+		"rafttest/" + l.Part + "/*.go", l.Dir + "/*.go", l.Dir + "/*/*.go",
 	}, l.ships) {
 		err = errors.Join(err, l.add(m, pattern))
 	}

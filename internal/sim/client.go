@@ -143,9 +143,9 @@ func (s *simulation) nextCall(c *client) {
 	mean := s.plan.healAt * callers / time.Duration(max(1, s.plan.operations))
 	think := c.random.around(mean)
 	if burst := s.plan.burstEvery; burst > 0 {
-		think += burst - (s.now+think)%burst
+		think += burst - (s.now()+think)%burst
 	}
-	think = min(think, max(0, s.healAt-s.now))
+	think = min(think, max(0, s.healAt-s.now()))
 	think += c.random.around(5 * time.Millisecond)
 	s.after(think, func() {
 		switch {

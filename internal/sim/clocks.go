@@ -46,6 +46,6 @@ func (s *simulation) monotonic(n *node) time.Duration {
 	if s.plan.clockSpeed != nil {
 		speed = s.plan.clockSpeed[n.index]
 	}
-	wrong := min(s.now, s.healAt) // how long the speed was wrong
-	return wrong*time.Duration(speed)/1000 + s.now - wrong + n.clockOffset
+	wrong := min(s.now(), s.healAt) // how long the speed was wrong
+	return wrong*time.Duration(speed)/1000 + s.now() - wrong + n.clockOffset
 }

@@ -58,7 +58,7 @@ var crashPointNames = [crashPoints]string{
 // planCrash looks whether a step is one of the triggers. Then it draws whether the server will
 // crash, and at which crashPoint.
 func (s *simulation) planCrash(n *node, before *raft.Status) {
-	if s.healed || s.now < s.nextTrigger || n.crashAt != noCrash {
+	if s.healed || s.now() < s.nextTrigger || n.crashAt != noCrash {
 		return
 	}
 	now, save := &n.status, &s.record.Effects.Save
@@ -86,7 +86,7 @@ func (s *simulation) planCrash(n *node, before *raft.Status) {
 		case trigger(t) == onAppending && random.oneIn(2):
 			point = pick(random, crashDuringSave, crashAfterSend) // so that others have an entry that this server loses
 		}
-		s.nextTrigger = s.now + random.around(s.plan.triggerGap)
+		s.nextTrigger = s.now() + random.around(s.plan.triggerGap)
 		if s.decide(crashTrigger, int(n.id), 1+t, true) {
 			s.explain("server %d crashes %s, %s", n.id, triggerNames[t], crashPointNames[point])
 			n.crashAt, n.crashRandom = point, random

@@ -174,7 +174,7 @@ func (s *simulation) decide(what decisionKind, a, b int, drawn bool) bool {
 	if !drawn || d.only != nil && !d.only[one] {
 		return false
 	}
-	one.At = s.now
+	one.At = s.now()
 	d.made = append(d.made, one)
 	return true
 }

@@ -27,7 +27,7 @@ type packet struct {
 // makePacket addresses a message. ok is false if the sender does not accept the disk of the
 // receiver.
 func (s *simulation) makePacket(m raft.Message) (f packet, ok bool) {
-	f = packet{message: m, sent: s.now}
+	f = packet{message: m, sent: s.now()}
 	n, peer := s.nodes[index(m.From)], s.nodes[index(m.To)]
 	if n.knownStores == nil {
 		return f, true // without files there are no stores

@@ -16,12 +16,13 @@
 // The core under test is anything that satisfies internal/core. The storage, the service
 // (kvservice/replica), the loop of a server (raft/loop) and the decisions of clients
 // (kvclient/retry) are the code that users run. What has goroutines is not: HTTP and TCP.
+// The clock, the links and the checker of histories are those of package rafttest.
 //
 // Read sim.go first, then what interests you:
 //
 //	sim.go              Config, RunSeed, Report, the loop over events
 //	plan.go draw.go     what a seed draws before the run
-//	queue.go random.go  events in the order of their time; random numbers
+//	random.go           random numbers
 //
 //	node.go loop.go     a server: start, crash, and the loop around its core
 //	network.go          messages that are lost, doubled, late or held back

@@ -44,7 +44,7 @@ func (s *simulation) sendCalls(calls ...*clientCall) {
 // begin makes the first attempt of an exchange.
 func (s *simulation) begin(e *exchange) {
 	calls, c := e.calls, e.calls[0].client
-	e.client, e.servers, e.began = c, &c.servers, s.now
+	e.client, e.servers, e.began = c, &c.servers, s.now()
 	e.retry = retry.NewCall(slices.ContainsFunc(calls, (*clientCall).mustNotRepeat), s.timing())
 	// After the end of all faults the client asks the leader. A random server could have been
 	// removed, and then its answer proves nothing.
@@ -100,12 +100,12 @@ func (s *simulation) nextAttempt(e *exchange) {
 		return
 	}
 	turn := e.turn
-	next := e.retry.Next(s.now, e.client.random.pcg.Uint64(), e.servers)
+	next := e.retry.Next(s.now(), e.client.random.pcg.Uint64(), e.servers)
 	if next.Ask != "" {
 		s.checkPauses(e)
 		s.checkFirst(e, next.Ask)
-		r := s.request(e, s.serverAt(next.Ask), next.Until-s.now)
-		s.after(next.Until-s.now, func() {
+		r := s.request(e, s.serverAt(next.Ask), next.Until-s.now())
+		s.after(next.Until-s.now(), func() {
 			if e.turn == turn {
 				s.attemptEnds(e, r, noAnswer)
 			}
@@ -117,7 +117,7 @@ func (s *simulation) nextAttempt(e *exchange) {
 			s.nextAttempt(e)
 		}
 	}
-	s.after(next.Until-s.now, goOn)
+	s.after(next.Until-s.now(), goOn)
 	if next.OrSuccess {
 		e.client.paused = append(e.client.paused, goOn)
 	}
@@ -128,9 +128,9 @@ func (s *simulation) nextAttempt(e *exchange) {
 // leaves at least a sixteenth of the longest pause.
 func (s *simulation) checkPauses(e *exchange) {
 	e.attempts++
-	elections := int((s.now - e.began) / s.plan.electionTimeout)
+	elections := int((s.now() - e.began) / s.plan.electionTimeout)
 	if most := len(s.nodes) * 8 * (elections + 2); e.attempts > most {
-		s.fail("retries", "client %d has sent a request %d times in %v", e.client.index, e.attempts, s.now-e.began)
+		s.fail("retries", "client %d has sent a request %d times in %v", e.client.index, e.attempts, s.now()-e.began)
 	}
 }
 
@@ -140,9 +140,9 @@ func (s *simulation) checkFirst(e *exchange, server string) {
 	c := e.client
 	e.asked = server
 	members, _ := e.servers.Members()
-	again := c.silent == server && s.now-c.silentAt < s.plan.electionTimeout
+	again := c.silent == server && s.now()-c.silentAt < s.plan.electionTimeout
 	if e.attempts == 1 && again && len(members) > 1 && e.servers == &c.servers {
-		s.fail("retries", "client %d begins with server %s, which did not answer %v ago", c.index, server, s.now-c.silentAt)
+		s.fail("retries", "client %d begins with server %s, which did not answer %v ago", c.index, server, s.now()-c.silentAt)
 	}
 }
 
@@ -160,13 +160,13 @@ func (s *simulation) attemptEnds(e *exchange, r *request, a answer) {
 		call.wasUnknown = call.wasUnknown || a.result.Outcome == api.OutcomeUnknown
 	}
 	switch c := e.client; {
-	case c.silent == e.asked && a.result.Status != "", c.silent != "" && c.silentAt == s.now:
+	case c.silent == e.asked && a.result.Status != "", c.silent != "" && c.silentAt == s.now():
 		c.silent = "" // it has answered, or two servers were silent equally long
 	case a.result.Status == "" && e.servers == &c.servers:
-		c.silent, c.silentAt = e.asked, s.now
+		c.silent, c.silentAt = e.asked, s.now()
 	}
 	before := e.servers.Successes()
-	ended := e.retry.Answered(s.now, heard, e.servers)
+	ended := e.retry.Answered(s.now(), heard, e.servers)
 	if e.servers.Successes() > before {
 		for _, goOn := range e.client.paused {
 			s.after(0, goOn)

@@ -103,8 +103,8 @@ func (s *simulation) injectFault(f fault, random *rng) {
 		}
 		s.count(PowerCutEverywhere)
 	case pauseServer:
-		victim.pausedUntil = max(victim.pausedUntil, s.now+lasts)
-		s.longestPause = max(s.longestPause, victim.pausedUntil-s.now)
+		victim.pausedUntil = max(victim.pausedUntil, s.now()+lasts)
+		s.longestPause = max(s.longestPause, victim.pausedUntil-s.now())
 		s.lastingFault(fmt.Sprintf("server %d is paused", victim.id), victim, lasts, func() {})
 		s.note(victim, "pauses")
 		s.count(Pause)

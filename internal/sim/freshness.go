@@ -31,8 +31,8 @@ func (s *simulation) published(n *node, v loop.View) {
 	switch {
 	case v.Status.State == raft.Leader:
 		n.heard = heard{v.HeardAt, v.HeardAt}
-	case n.hearing.at == s.now && s.now > 0:
-		if v.HeardAt == s.now {
+	case n.hearing.at == s.now() && s.now() > 0:
+		if v.HeardAt == s.now() {
 			n.heard = n.hearing
 		}
 		s.checkCaughtUp(n)
@@ -47,7 +47,7 @@ func (s *simulation) checkCaughtUp(n *node) {
 	}
 	if i := s.lacks(n.status.CommitIndex, n.hearing.sentAt); i != 0 {
 		s.fail("caught up", "server %d says that it has caught up; it lacks index %d, which was committed %v ago",
-			n.id, i, s.now-s.committedAt[i])
+			n.id, i, s.now()-s.committedAt[i])
 	}
 }
 
@@ -56,7 +56,7 @@ func (s *simulation) checkAge(n *node) {
 	at, _ := n.service.replica.FreshAt()
 	if i := s.lacks(n.store().AppliedIndex(), n.service.freshSentAt); i != 0 {
 		s.fail("age", "server %d claims that its state is %v old; it lacks index %d, which was committed %v ago",
-			n.id, s.now-at, i, s.now-s.committedAt[i])
+			n.id, s.now()-at, i, s.now()-s.committedAt[i])
 	}
 }
 
@@ -84,14 +84,14 @@ func (s *simulation) longestStaleLeadership() time.Duration {
 // noteCommit notes when each index was first committed.
 func (s *simulation) noteCommit(n *node) {
 	for raft.Index(len(s.committedAt)) <= n.status.CommitIndex {
-		s.committedAt = append(s.committedAt, s.now)
+		s.committedAt = append(s.committedAt, s.now())
 	}
 }
 
 // leaseIndex is LeaseIndex of raft/server. It uses the server's own clock.
 func (s *simulation) leaseIndex(n *node) (index raft.Index, ok bool) {
 	timeout := s.plan.electionTimeout * time.Duration(s.plan.clockRate[n.index]) / 1000
-	return n.view.LeaseIndex, n.view.LeaseValid(s.now, timeout)
+	return n.view.LeaseIndex, n.view.LeaseValid(s.now(), timeout)
 }
 
 // checkTimeoutNow demands that clients see no lease when a TimeoutNow leaves. The other server

@@ -42,13 +42,13 @@ func (s *simulation) timers(n *node) loop.Timing {
 
 // wake schedules the next round of the loop, if it has something to do and is not busy.
 func (s *simulation) wake(n *node) {
-	if n.up && !n.busy && !n.waking && (!n.waiting.IsEmpty() || n.loop.Due() <= s.now) {
+	if n.up && !n.busy && !n.waking && (!n.waiting.IsEmpty() || n.loop.Due() <= s.now()) {
 		n.waking = true
 		delay := s.plan.loopDelay
 		if s.healed {
 			delay = 0
 		}
-		s.schedule(n, max(s.now+delay, n.pausedUntil), loopWakes, uint64(n.incarnation))
+		s.schedule(n, max(s.now()+delay, n.pausedUntil), (*simulation).round)
 	}
 }
 
@@ -58,7 +58,7 @@ func (s *simulation) round(n *node) {
 	if n.busy {
 		return
 	}
-	if n.pausedUntil > s.now {
+	if n.pausedUntil > s.now() {
 		s.wake(n)
 		return
 	}
@@ -67,7 +67,7 @@ func (s *simulation) round(n *node) {
 		roundBytes = s.plan.roundBytes
 	}
 	before := s.steps
-	effects := n.loop.Round(s.now, n.waiting.Take(roundBytes))
+	effects := n.loop.Round(s.now(), n.waiting.Take(roundBytes))
 	if s.failure != nil {
 		return
 	}
@@ -121,7 +121,7 @@ func (s *simulation) step(n *node, event raft.Event) raft.Effects {
 	switch event := event.(type) {
 	case raft.Message:
 		from, n.packets = n.packets[0], n.packets[1:]
-		n.hears(&from, s.now)
+		n.hears(&from, s.now())
 	case raft.Read:
 		if n.realDisk == nil {
 			s.checker.BeforeRead(n.id, event.Requests)
@@ -132,7 +132,7 @@ func (s *simulation) step(n *node, event raft.Event) raft.Effects {
 	effects := n.core.Step(event)
 	n.status = n.core.Status()
 	s.record = trace.Record{
-		Number: s.nextRecord(), At: s.now, Server: n.id,
+		Number: s.nextRecord(), At: s.now(), Server: n.id,
 		Before: before, After: n.status, Event: event, Effects: effects,
 	}
 	s.observe(n, from.id)
@@ -160,14 +160,13 @@ func (s *simulation) carryOut(n *node, effects raft.Effects) {
 		s.release(n, effects)
 		return
 	}
-	n.busy, n.saving, n.saveBegan = true, effects, s.now
-	n.saves++
-	end := s.now + s.saveTime(n)
-	s.schedule(n, end, saveEnds, uint64(n.incarnation)<<32|uint64(n.saves))
+	n.busy, n.saving, n.saveBegan = true, effects, s.now()
+	end := s.now() + s.saveTime(n)
+	s.schedule(n, end, (*simulation).saved)
 	if n.crashAt == crashDuringSave {
 		n.crashAt = noCrash
 		life, random := n.incarnation, n.crashRandom
-		s.after(random.span(0, end-s.now), func() {
+		s.after(random.span(0, end-s.now()), func() {
 			if n.incarnation == life {
 				s.stopAndReturn(n, random)
 			}
@@ -177,8 +176,8 @@ func (s *simulation) carryOut(n *node, effects raft.Effects) {
 
 // saved is called when the disk has written and synced, or has failed.
 func (s *simulation) saved(n *node) {
-	if n.pausedUntil > s.now {
-		s.schedule(n, n.pausedUntil, saveEnds, uint64(n.incarnation)<<32|uint64(n.saves))
+	if n.pausedUntil > s.now() {
+		s.schedule(n, n.pausedUntil, (*simulation).saved)
 		return
 	}
 	effects := n.saving
@@ -197,7 +196,7 @@ func (s *simulation) saved(n *node) {
 	if !n.up {
 		return
 	}
-	more := n.loop.Step(s.now, next...)
+	more := n.loop.Step(s.now(), next...)
 	if s.failure == nil && (len(next) == 0 || !s.crashesAt(n, crashAtOnce)) {
 		s.carryOut(n, more)
 		s.wake(n)
@@ -234,7 +233,7 @@ func (h host) Save(save raft.Save) error {
 	if h.n.realDisk == nil {
 		h.s.check(h.s.checker.AfterSave(h.n.id, save))
 	}
-	h.Saved(save, h.s.now-h.n.saveBegan)
+	h.Saved(save, h.s.now()-h.n.saveBegan)
 	return nil
 }
 
@@ -299,17 +298,17 @@ func (s *simulation) diskFailed(n *node, err error) {
 
 func (s *simulation) setTimers(n *node, changes raft.Timers) {
 	n.loop.Timing = s.timers(n)
-	n.loop.SetTimers(s.now, n.clock.pcg.Uint64(), changes)
+	n.loop.SetTimers(s.now(), n.clock.pcg.Uint64(), changes)
 	s.watchTimers(n)
 }
 
 // watchTimers makes sure that the loop wakes when its next timer is due. Most timers are
-// restarted before they fire, so the queue has at most one event for all of them. If it comes
+// restarted before they fire, so the clock has at most one event for all of them. If it comes
 // too early, timerRan waits again.
 func (s *simulation) watchTimers(n *node) {
-	if due := max(n.loop.Due(), s.now); due < n.timerAt {
+	if due := max(n.loop.Due(), s.now()); due < n.timerAt {
 		n.timerAt = due
-		s.schedule(n, due, timerRuns, uint64(n.incarnation))
+		s.schedule(n, due, (*simulation).timerRan)
 	}
 }
 
@@ -317,11 +316,11 @@ const never = time.Duration(math.MaxInt64)
 
 // timerRan is called when a timer can be due.
 func (s *simulation) timerRan(n *node) {
-	if n.timerAt != s.now {
+	if n.timerAt != s.now() {
 		return // an earlier event has replaced this one
 	}
 	n.timerAt = never
-	if n.loop.Due() <= s.now {
+	if n.loop.Due() <= s.now() {
 		s.wake(n) // if the loop is busy, it looks at the timers afterwards
 		return
 	}

@@ -5,22 +5,17 @@ import (
 	"time"
 
 	"raftkv/raft"
+	"raftkv/rafttest/virtual"
 )
 
 // network connects the servers. A message can be lost, arrive twice, overtake others, or arrive
 // several elections later. Cutting a link does not stop the messages that are already on it.
 type network struct {
+	virtual.Network // by the indexes of simulation.nodes
+
 	// random[from][to] belongs to one direction of one link, so that links do not change each
 	// other.
 	random [][]*rng
-	// cuts[from][to] counts the faults that block this direction.
-	cuts [][]int
-	// heldUntil[from][to] is when this direction delivers the messages that it holds back.
-	heldUntil [][]time.Duration
-	// lastArrival[from][to] keeps messages in order, if the plan says so.
-	lastArrival [][]time.Duration
-	// extra[from][to] is how much longer each message takes on a slow link.
-	extra  [][]time.Duration
 	lossy  int // how many faults make the network lose every other message
 	healed bool
 }
@@ -28,21 +23,13 @@ type network struct {
 func newNetwork(seed uint64, plan *plan) network {
 	nodes := plan.nodes + plan.spareServers
 	n := network{random: make([][]*rng, nodes)}
-	n.cuts = make([][]int, nodes)
-	n.heldUntil = make([][]time.Duration, nodes)
-	n.extra = make([][]time.Duration, nodes)
-	n.lastArrival = make([][]time.Duration, nodes)
 	for i := range nodes {
 		for to := range nodes {
 			n.random[i] = append(n.random[i], newRNG(seed, fmt.Sprint("link ", i, " ", to)))
 		}
-		n.heldUntil[i] = make([]time.Duration, nodes)
-		n.cuts[i] = make([]int, nodes)
-		n.extra[i] = make([]time.Duration, nodes)
-		n.lastArrival[i] = make([]time.Duration, nodes)
 	}
 	for _, l := range plan.slowLinks {
-		n.extra[l.from][l.to] = l.delay
+		n.Link(l.from, l.to).Slow = l.delay
 	}
 	return n
 }
@@ -50,10 +37,7 @@ func newNetwork(seed uint64, plan *plan) network {
 // heal repairs the network for the rest of the run.
 func (n *network) heal() {
 	n.healed = true
-	for i := range n.cuts {
-		clear(n.cuts[i])
-		clear(n.heldUntil[i])
-	}
+	n.Heal()
 }
 
 func (s *simulation) sendAll(messages []raft.Message) {
@@ -105,7 +89,7 @@ func (s *simulation) drawDelivery(from, to int) (f delivery) {
 		f.times[i], late[i] = s.linkTime(from, to)
 	}
 	switch {
-	case n.cuts[from][to] > 0:
+	case !n.Connected(from, to):
 		f.lost = "the link is cut"
 	case n.lossy > 0 && lossy:
 		f.lost = "the network loses every other message"
@@ -133,7 +117,7 @@ func (s *simulation) linkTime(from, to int) (t, late time.Duration) {
 	n := &s.network
 	random := n.random[from][to]
 	t = s.plan.linkDelay + random.around(s.plan.linkJitter)
-	t += n.extra[from][to] + max(0, n.heldUntil[from][to]-s.now)
+	t += n.Link(from, to).Delay(s.now())
 	isLate, late := random.chance(s.plan.late), random.span(0, s.plan.lateBy)
 	if !isLate {
 		late = 0
@@ -142,12 +126,22 @@ func (s *simulation) linkTime(from, to int) (t, late time.Duration) {
 }
 
 func (s *simulation) deliverIn(from, to int, t time.Duration, f packet) {
-	at := s.now + t
+	at := s.now() + t
 	if s.plan.inOrder {
-		at = max(at, s.network.lastArrival[from][to])
-		s.network.lastArrival[from][to] = at
+		at = s.network.Link(from, to).InOrder(at)
 	}
-	s.queue.push(scheduled{at: at, kind: messageArrives, node: int32(to), arg: s.messages.put(f)})
+	s.clock.Schedule(at, func() { s.arrive(s.nodes[to], f) })
+}
+
+// arrive gives a message to the loop of a server.
+func (s *simulation) arrive(n *node, f packet) {
+	heard := n.up && s.acceptsPacket(n, &f)
+	s.tracer.arrived(f.id, n, heard)
+	if heard {
+		n.waiting.AddMessages(f.message)
+		n.packets = append(n.packets, f)
+		s.wake(n)
+	}
 }
 
 // index and id convert between the id of a server and its index in simulation.nodes.
@@ -166,22 +160,20 @@ func (s *simulation) cut(what string, lasts time.Duration, random *rng, blocked 
 			}
 		}
 	}
-	each := func(do func(from, to int)) {
+	each := func(do func(*virtual.Link)) {
 		for _, l := range links {
-			do(index(l[0]), index(l[1]))
+			do(s.network.Link(index(l[0]), index(l[1])))
 		}
 	}
 	if random.oneIn(3) {
 		what += "; messages are held back"
-		each(func(from, to int) {
-			s.network.heldUntil[from][to] = max(s.network.heldUntil[from][to], s.now+lasts)
-		})
+		each(func(l *virtual.Link) { l.HeldUntil = max(l.HeldUntil, s.now()+lasts) })
 		s.endFault(lasts, s.tracer.lastingFault(what, nil, links))
 	} else {
-		each(func(from, to int) { s.network.cuts[from][to]++ })
+		each(func(l *virtual.Link) { l.Cuts++ })
 		over := s.tracer.lastingFault(what, nil, links)
 		s.endFault(lasts, func() {
-			each(func(from, to int) { s.network.cuts[from][to]-- })
+			each(func(l *virtual.Link) { l.Cuts-- })
 			over()
 		})
 	}

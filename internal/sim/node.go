@@ -51,7 +51,7 @@ type process struct {
 	waiting loop.Waiting
 	packets []packet      // the messages in waiting, as they have arrived
 	waking  bool          // the next round of the loop is scheduled
-	timerAt time.Duration // when the queue has an event for the timers, or never
+	timerAt time.Duration // when the clock has an event for the timers, or never
 	asked   int           // requests of the operator without an answer
 
 	// While the disk writes, busy is true, and the loop takes no events. saving are the
@@ -59,7 +59,6 @@ type process struct {
 	busy      bool
 	saving    raft.Effects
 	saveBegan time.Duration
-	saves     uint32 // counts them
 
 	crashAt     crashPoint // where in the loop the server will crash
 	crashRandom *rng

@@ -5,25 +5,31 @@ import (
 	"testing"
 	"time"
 
+	"raftkv/rafttest/virtual"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
 // Compares the queue with sorting.
-func TestQueueIsInOrder(t *testing.T) {
+func TestClockIsInOrder(t *testing.T) {
 	random := newRNG(1, "test")
-	var q queue
+	type scheduled struct {
+		at  time.Duration
+		arg uint64
+	}
+	var clock virtual.Clock[scheduled]
 	var want []scheduled
 	next := func() {
 		slices.SortStableFunc(want, func(a, b scheduled) int { return int(a.at - b.at) })
-		got := q.pop()
-		require.Equal(t, want[0].at, got.at)
+		got := clock.Step()
+		require.Equal(t, want[0].at, clock.Now())
 		require.Equal(t, want[0].arg, got.arg, "the first that was planned for a moment comes first")
 		want = want[1:]
 	}
 	for i := range uint64(1000) {
-		h := scheduled{at: time.Duration(random.below(300)), arg: i}
-		q.push(h)
+		h := scheduled{at: clock.Now() + time.Duration(random.below(300)), arg: i}
+		clock.Schedule(h.at, h)
 		want = append(want, h)
 		if random.oneIn(3) {
 			next()
@@ -32,15 +38,6 @@ func TestQueueIsInOrder(t *testing.T) {
 	for len(want) > 0 {
 		next()
 	}
-}
-
-func TestSlots(t *testing.T) {
-	var s slots[string]
-	a, b := s.put("a"), s.put("b")
-	assert.Equal(t, "a", s.take(a))
-	assert.Equal(t, a, s.put("c"), "a free slot is used again")
-	assert.Equal(t, "c", s.take(a))
-	assert.Equal(t, "b", s.take(b))
 }
 
 func TestSource(t *testing.T) {

@@ -82,7 +82,7 @@ func (s *simulation) ownReadIndex(n *node, source replica.Source, got func(raft.
 func (s *simulation) askLeader(n, leader *node, r *request) {
 	life := n.incarnation
 	back := func(index raft.Index, err error) {
-		if s.network.cuts[leader.index][n.index] > 0 || s.losesAnswer(r.client) {
+		if !s.network.Connected(leader.index, n.index) || s.losesAnswer(r.client) {
 			return // the client will time out
 		}
 		s.after(s.clientTime(r.client), func() {
@@ -96,7 +96,7 @@ func (s *simulation) askLeader(n, leader *node, r *request) {
 			}
 		})
 	}
-	if s.network.cuts[n.index][leader.index] > 0 {
+	if !s.network.Connected(n.index, leader.index) {
 		s.answer(r, n.refusal(replica.RefuseRead(replica.ErrNotSent)))
 		return
 	}

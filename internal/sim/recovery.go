@@ -16,7 +16,7 @@ func (s *simulation) heal() {
 	s.network.heal()
 	s.tracer.healed()
 	for _, n := range s.nodes {
-		n.pausedUntil = min(n.pausedUntil, s.now)
+		n.pausedUntil = min(n.pausedUntil, s.now())
 		n.slowDisk = 0
 		n.timerRate = 0
 		n.crashAt = noCrash
@@ -58,8 +58,8 @@ func (s *simulation) checkRecovered() {
 		switch {
 		case unsettled == "" && s.lookedRecovered:
 			s.recovered = true
-		case s.now > s.healAt+s.plan.mustRecoverIn:
-			s.fail("liveness", "%v after the end of all faults, %s", s.now-s.healAt, unsettled+s.describe())
+		case s.now() > s.healAt+s.plan.mustRecoverIn:
+			s.fail("liveness", "%v after the end of all faults, %s", s.now()-s.healAt, unsettled+s.describe())
 		default:
 			s.lookedRecovered = unsettled == ""
 			s.checkRecovered()

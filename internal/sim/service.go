@@ -113,7 +113,7 @@ func (s *simulation) handleRequest(n *node, r *request) {
 func (s *simulation) forward(n, leader *node, r *request) {
 	s.count(Forwarded)
 	r.via, r.viaIncarnation = n, n.incarnation
-	if s.network.cuts[n.index][leader.index] > 0 {
+	if !s.network.Connected(n.index, leader.index) {
 		s.answer(r, n.refusal(replica.ForwardFailed(replica.ErrNotSent)))
 		return
 	}
@@ -203,7 +203,7 @@ func (s *simulation) answer(r *request, a answer) {
 	r.done = true
 	server, life := r.server, r.incarnation
 	if via := r.via; via != nil && via != server {
-		if s.network.cuts[server.index][via.index] > 0 || s.losesAnswer(r.client) {
+		if !s.network.Connected(server.index, via.index) || s.losesAnswer(r.client) {
 			a = via.refusal(replica.ForwardFailed(replica.ErrAnswerLost))
 		}
 		server, life = via, r.viaIncarnation

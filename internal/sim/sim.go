@@ -11,6 +11,7 @@ import (
 	"raftkv/kvservice/store"
 	"raftkv/raft"
 	"raftkv/raft/storage"
+	"raftkv/rafttest/virtual"
 )
 
 // Config says what RunSeed runs.
@@ -89,11 +90,8 @@ type simulation struct {
 	configuration raft.Configuration
 	members       []storage.Member
 
-	now      time.Duration
-	queue    queue
-	messages slots[packet]
-	calls    slots[func()]
-	ticks    int64 // the last number that tick returned
+	clock virtual.Clock[func()]
+	ticks int64 // the last number that tick returned
 
 	nodes   []*node
 	network network
@@ -198,8 +196,11 @@ func (s *simulation) run() {
 	s.scheduleFault()
 	s.scheduleChange()
 	s.after(s.healAt, s.heal)
+	// There is always an event: the end of all faults, and later the next look whether the
+	// cluster works.
 	for s.failure == nil && !s.recovered && !s.late() {
-		s.runEvent(s.queue.pop())
+		event := s.clock.Step()
+		event()
 	}
 }
 
@@ -218,48 +219,21 @@ func (s *simulation) startServers() {
 }
 
 // late reports whether the run has passed Config.Until.
-func (s *simulation) late() bool { return s.config.Until != 0 && s.now > s.config.Until }
+func (s *simulation) late() bool { return s.config.Until != 0 && s.now() > s.config.Until }
 
-// runEvent lets time pass until an event, and runs it. The queue is never empty: the end of all
-// faults is scheduled from the beginning, and later the next look whether the cluster works.
-func (s *simulation) runEvent(h scheduled) {
-	s.now = h.at
-	n := s.nodes[h.node]
-	switch h.kind {
-	case messageArrives:
-		f := s.messages.take(h.arg)
-		heard := n.up && s.acceptsPacket(n, &f)
-		s.tracer.arrived(f.id, n, heard)
-		if heard {
-			n.waiting.AddMessages(f.message)
-			n.packets = append(n.packets, f)
-			s.wake(n)
-		}
-	case timerRuns:
-		if n.up && h.arg == uint64(n.incarnation) {
-			s.timerRan(n)
-		}
-	case loopWakes:
-		if n.up && h.arg == uint64(n.incarnation) {
-			s.round(n)
-		}
-	case saveEnds:
-		if n.up && h.arg == uint64(n.incarnation)<<32|uint64(n.saves) {
-			s.saved(n)
-		}
-	case runFunction:
-		s.calls.take(h.arg)()
-	}
-}
-
-// schedule puts an event of a server into the queue.
-func (s *simulation) schedule(n *node, at time.Duration, kind eventKind, arg uint64) {
-	s.queue.push(scheduled{at: at, kind: kind, node: int32(n.index), arg: arg})
-}
+func (s *simulation) now() time.Duration { return s.clock.Now() }
 
 // after calls f when d has passed.
-func (s *simulation) after(d time.Duration, f func()) {
-	s.queue.push(scheduled{at: s.now + d, kind: runFunction, arg: s.calls.put(f)})
+func (s *simulation) after(d time.Duration, f func()) { s.clock.Schedule(s.now()+d, f) }
+
+// schedule calls f at a time, unless the server has crashed before.
+func (s *simulation) schedule(n *node, at time.Duration, f func(*simulation, *node)) {
+	life := n.incarnation
+	s.clock.Schedule(at, func() {
+		if n.up && n.incarnation == life {
+			f(s, n)
+		}
+	})
 }
 
 // tick returns a larger number at each call.
@@ -283,7 +257,7 @@ func (s *simulation) check(err error) (broken bool) {
 
 func (s *simulation) fail(kind, format string, args ...any) {
 	if s.failure == nil {
-		s.failure = &Failure{Kind: kind, Text: fmt.Sprintf(format, args...), At: s.now}
+		s.failure = &Failure{Kind: kind, Text: fmt.Sprintf(format, args...), At: s.now()}
 	}
 }
 
@@ -305,7 +279,7 @@ func (s *simulation) observe(n *node, message uint64) {
 // note reports something that happened to a server from outside.
 func (s *simulation) note(n *node, what string) {
 	s.record = trace.Record{
-		Number: s.nextRecord(), At: s.now, Server: n.id, Before: n.status, After: n.status, Note: what,
+		Number: s.nextRecord(), At: s.now(), Server: n.id, Before: n.status, After: n.status, Note: what,
 	}
 	s.observe(n, 0)
 }
@@ -324,7 +298,7 @@ func (s *simulation) report() Report {
 		Hash:       s.hash.Sum(),
 		Steps:      s.steps,
 		Operations: s.operations,
-		Duration:   s.now,
+		Duration:   s.now(),
 		HealAt:     s.healAt,
 		Coverage:   s.coverage,
 		Decisions:  s.decisions.made,

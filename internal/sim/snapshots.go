@@ -112,8 +112,8 @@ func (s *simulation) scheduleSnapshotWork(n *node, t *snapshotWrite, after time.
 	s.after(after, func() {
 		switch {
 		case !n.up || n.snapshot != t:
-		case n.pausedUntil > s.now:
-			s.scheduleSnapshotWork(n, t, n.pausedUntil-s.now, do)
+		case n.pausedUntil > s.now():
+			s.scheduleSnapshotWork(n, t, n.pausedUntil-s.now(), do)
 		default:
 			if err := do(); err != nil {
 				t.writer.Abort()

@@ -126,13 +126,13 @@ func (w *tracer) sent(id uint64, m raft.Message, f *delivery) {
 		return
 	}
 	line := trace.NewSend(m)
-	line.At, line.Message, line.Lost, line.Copies, line.Late = w.s.now, id, f.lost, f.copies, f.late
+	line.At, line.Message, line.Lost, line.Copies, line.Late = w.s.now(), id, f.lost, f.copies, f.late
 	w.take(line)
 }
 
 func (w *tracer) arrived(id uint64, n *node, heard bool) {
 	if w != nil {
-		w.take(trace.Arrive{At: w.s.now, Message: id, Server: n.id, Down: !heard})
+		w.take(trace.Arrive{At: w.s.now(), Message: id, Server: n.id, Down: !heard})
 	}
 }
 
@@ -142,7 +142,7 @@ func (w *tracer) called(call *clientCall) {
 	}
 	w.count++
 	call.number = w.count
-	w.take(trace.Call{At: w.s.now, Client: call.client.index, Call: call.number, Text: describe(call.command)})
+	w.take(trace.Call{At: w.s.now(), Client: call.client.index, Call: call.number, Text: describe(call.command)})
 }
 
 func (w *tracer) tried(r *request, server *node) {
@@ -151,7 +151,7 @@ func (w *tracer) tried(r *request, server *node) {
 	}
 	for _, p := range r.attempts {
 		w.calls[p.call.operationIDs[len(p.call.operationIDs)-1]] = p
-		w.take(trace.Attempt{At: w.s.now, Client: r.client.index, Call: p.call.number, Server: server.id})
+		w.take(trace.Attempt{At: w.s.now(), Client: r.client.index, Call: p.call.number, Server: server.id})
 	}
 }
 
@@ -165,14 +165,14 @@ func (w *tracer) tookEffect(n *node, index raft.Index, a *store.Applied, at oper
 	if !known || p.call.op.Kind == lincheck.Get && p.number != p.call.attempt {
 		return
 	}
-	w.take(trace.Effect{At: w.s.now, Client: p.call.client.index, Call: p.call.number, Server: n.id, Index: index})
+	w.take(trace.Effect{At: w.s.now(), Client: p.call.client.index, Call: p.call.number, Server: n.id, Index: index})
 }
 
 // hasRead is called when a server reads its state for a client.
 func (w *tracer) hasRead(n *node, r *request) {
 	if w != nil {
 		w.take(trace.Effect{
-			At: w.s.now, Client: r.client.index, Call: r.attempts[0].call.number,
+			At: w.s.now(), Client: r.client.index, Call: r.attempts[0].call.number,
 			Server: n.id, Index: n.store().AppliedIndex(),
 		})
 	}
@@ -181,7 +181,7 @@ func (w *tracer) hasRead(n *node, r *request) {
 func (w *tracer) answered(call *clientCall) {
 	if w != nil {
 		w.take(trace.Answer{
-			At: w.s.now, Client: call.client.index, Call: call.number,
+			At: w.s.now(), Client: call.client.index, Call: call.number,
 			Outcome: call.op.Outcome.String(), Text: describeAnswer(&call.op, call.consistency),
 		})
 	}
@@ -194,11 +194,11 @@ func (w *tracer) fault(text string, servers []raft.ServerID, links [][2]raft.Ser
 	}
 	w.faults++
 	number, open := w.faults, true
-	w.take(trace.Fault{At: w.s.now, Fault: number, Text: text, Servers: servers, Links: links})
+	w.take(trace.Fault{At: w.s.now(), Fault: number, Text: text, Servers: servers, Links: links})
 	return func() {
 		if open {
 			open = false
-			w.take(trace.FaultEnd{At: w.s.now, Fault: number})
+			w.take(trace.FaultEnd{At: w.s.now(), Fault: number})
 		}
 	}
 }
