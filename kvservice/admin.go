@@ -37,11 +37,7 @@ func (s *KVService) downloadSnapshot(ctx context.Context, r *request) answerByte
 	switch level := api.Consistency(r.query.Get("consistency")); level {
 	case api.ConsistencyStale:
 	case "", api.ConsistencyLinearizable:
-		index, refusal := s.readIndex(ctx, api.ConsistencyLinearizable)
-		if refusal == nil {
-			refusal = s.awaitApplied(ctx, index)
-		}
-		if refusal != nil {
+		if refusal := s.awaitFresh(ctx, level); refusal != nil {
 			return encode(refusal)
 		}
 	default:

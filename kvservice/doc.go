@@ -11,8 +11,9 @@
 //	http.go       finds the handler of the path; limits.go refuses requests over the limits
 //	requests.go   JSON becomes a store.Command
 //	forward.go    a server that does not lead passes the request to the leader
-//	propose.go    the leader submits the command to Raft, and the request waits
-//	kvservice.go  Run gives the committed entry to the replica, and wakes the request
+//	propose.go    the leader gives the command to the replica
+//	host.go       the replica submits it to Raft, and the request waits
+//	kvservice.go  Run gives the committed entry to the replica, which wakes the request
 //	requests.go   the result becomes JSON
 //
 // Beside it:

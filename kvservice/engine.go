@@ -27,10 +27,10 @@ func openRaft(config server.NodeConfig, _ *KVService) (Engine, error) { return s
 // It is for an Engine that decides by itself when to take a snapshot. The only error is
 // server.ErrStopped.
 func (s *KVService) StateAfter(index raft.Index) (replica.Snapshot, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.appliedTo(context.Background(), index) != nil {
+	if s.awaitApplied(context.Background(), index) != nil {
 		return replica.Snapshot{}, server.ErrStopped
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	return s.replica.Snapshot(), nil
 }

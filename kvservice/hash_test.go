@@ -149,7 +149,7 @@ func TestSystemStatesAreCompared(t *testing.T) {
 		require.NoError(t, err)
 	}
 	spoiled := raft.CommitEntry{Index: other.AppliedIndex(), Installed: &raft.InstalledSnapshot{}}
-	_, err := service.replica.Install(spoiled, other)
+	err := service.replica.Install(spoiled, other)
 	service.mu.Unlock()
 	require.NoError(t, err)
 	all := s.hashes(1)

@@ -25,7 +25,6 @@ import (
 
 	"raftkv/api"
 	"raftkv/raft"
-	"raftkv/raft/server"
 )
 
 // listen serves a service over TCP and returns its address.
@@ -284,9 +283,7 @@ func TestSystemClientsThatLeave(t *testing.T) {
 	require.Contains(t, body, `"Value":"`+strings.Repeat(".", clients)+`"`)
 	l.client.CloseIdleConnections()
 	l.eventually("the connections are closed", func() bool { return l.open() == 0 })
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	require.Empty(t, s.waiting)
+	require.Zero(t, s.waiting())
 }
 
 // A node stops before its HTTP server has begun.
@@ -353,27 +350,29 @@ func TestBugEndsOnlyItsRequest(t *testing.T) {
 
 func TestWaitEndsWithWhateverComesFirst(t *testing.T) {
 	for name, c := range map[string]struct {
-		happens func(s *KVService, answers chan<- int) // a moment later
-		err     error
+		happens func(s *KVService) // a moment later
+		refusal api.Status
 		after   time.Duration
 	}{
-		"the answer":              {func(_ *KVService, answers chan<- int) { answers <- 7 }, nil, 0},
-		"the time is up":          {func(*KVService, chan<- int) {}, context.DeadlineExceeded, time.Minute},
-		"the server stops":        {func(s *KVService, _ chan<- int) { close(s.stopped) }, server.ErrStopped, 0},
-		"the node stops its work": {func(s *KVService, _ chan<- int) { s.cancelRequests() }, context.Canceled, 0},
+		"the answer":              {func(s *KVService) { s.apply(raft.CommitEntry{Index: 1, Kind: raft.EntryEmpty}) }, "", 0},
+		"the time is up":          {func(*KVService) {}, api.StatusTimeout, time.Minute},
+		"the server stops":        {func(s *KVService) { close(s.stopped) }, api.StatusNotLeader, 0},
+		"the node stops its work": {func(s *KVService) { s.cancelRequests() }, api.StatusTimeout, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := New(Config{})
+				s.attach(&instantRaft{})
 				ctx, cancel := context.WithTimeout(s.requests, time.Minute)
 				defer cancel()
-				answers := make(chan int, 1)
-				go c.happens(s, answers)
+				go c.happens(s)
 				began := time.Now()
-				got, err := wait(ctx, s, answers)
-				require.ErrorIs(t, err, c.err)
+				var got api.Status
+				if refusal := s.awaitApplied(ctx, 1); refusal != nil {
+					got = refusal.Head().RespStatus
+				}
+				require.Equal(t, c.refusal, got)
 				require.Equal(t, c.after, time.Since(began))
-				require.Equal(t, err == nil, got == 7)
 			})
 		})
 	}

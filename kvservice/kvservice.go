@@ -17,6 +17,8 @@ import (
 )
 
 // Raft is what the service needs of a raft/server.Server. The methods are explained there.
+// The service calls Propose and AskReadIndex with its lock held, and done takes that lock. So
+// another goroutine must call done, and it must hold no lock that these methods need.
 type Raft interface {
 	Propose(command []byte, done func(raft.Submitted)) error
 	Status() raft.Status
@@ -24,7 +26,7 @@ type Raft interface {
 	Progress() map[raft.ServerID]raft.Index
 	Call(ctx context.Context, to raft.ServerID, payload []byte) ([]byte, error)
 
-	AskReadIndex(answers chan<- raft.Answer) error
+	AskReadIndex(done func(raft.Answer)) error
 	LeaseIndex() (index raft.Index, ok bool)
 	Heard() (at time.Time, index raft.Index)
 	CaughtUp(applied, lag raft.Index) (committed raft.Index, ok bool)
@@ -94,8 +96,7 @@ type KVService struct {
 
 	mu         sync.Mutex
 	replica    *replica.Replica
-	waiting    map[replica.Ticket]chan<- replica.Answer // each has room for one answer
-	scans      []*keptScan                              // reads.go
+	scans      []*keptScan // reads.go
 	lastLeader knownLeader
 	hashes     []*stateHash // hash.go; oldest first
 
@@ -126,19 +127,22 @@ func New(config Config) *KVService {
 		start:    time.Now(),
 		attached: make(chan struct{}),
 		stopped:  make(chan struct{}),
-		replica: replica.New(replica.Config{
-			Configuration: config.Configuration,
-			Settings:      firstSettings(config.Duplicates),
-			Duplicates:    config.Duplicates,
-			SnapshotBytes: config.SnapshotBytes,
-		}),
-		waiting: map[replica.Ticket]chan<- replica.Answer{},
-		taking:  make(chan struct{}, 1),
+		taking:   make(chan struct{}, 1),
 
 		capacity:   newCapacity(),
 		answerTime: defaultTimeouts.answer,
 		requestIDs: newRequestIDs(),
 	}
+	s.replica = replica.New(replica.Config{
+		ID:            config.ID,
+		Configuration: config.Configuration,
+		Settings:      firstSettings(config.Duplicates),
+		Duplicates:    config.Duplicates,
+		SnapshotBytes: config.SnapshotBytes,
+		SnapshotDue:   s.startSnapshot,
+		Submit:        s.submitSettings,
+		Applied:       s.applied,
+	})
 	s.requests, s.cancelRequests = context.WithCancel(context.Background())
 	s.metrics = newMetrics(s)
 	return s
@@ -169,37 +173,22 @@ func (s *KVService) attach(r Raft) {
 	close(s.attached)
 }
 
-// apply gives one committed entry to the replica and does what the replica says.
+// apply gives one committed entry to the replica.
 func (s *KVService) apply(entry raft.CommitEntry) error {
 	if entry.Kind == raft.EntrySnapshot {
 		return s.restore(entry)
 	}
-	effects, err := s.applyLocked(entry)
-	if err != nil {
-		return err
-	}
-	if effects.SnapshotDue {
-		s.startSnapshot()
-	}
-	for i := range effects.Submit {
-		s.submit(effects.Submit[i].Ticket, &effects.Submit[i].Command)
-	}
-	return nil
-}
-
-func (s *KVService) applyLocked(entry raft.CommitEntry) (replica.Effects, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	effects, err := s.replica.Apply(s.now(), entry)
-	if err != nil {
-		return effects, err
-	}
-	s.deliver(effects.Answers)
-	s.logApplied(entry, effects.Applied)
-	if effects.Applied.Event == store.EventMark {
+	return s.replica.Apply(s.now(), entry)
+}
+
+// applied hears from the replica what an entry has done. The lock is held.
+func (s *KVService) applied(entry raft.CommitEntry, applied store.Applied) {
+	s.logApplied(entry, applied)
+	if applied.Event == store.EventMark {
 		s.startHash(entry.Index)
 	}
-	return effects, nil
 }
 
 // Observe tells the service about a new role, term or leader. The loop of Raft's server
@@ -208,16 +197,7 @@ func (s *KVService) Observe(status raft.Status) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.logRole(status)
-	s.deliver(s.replica.Observe(status))
-}
-
-// deliver wakes the requests that have their answer. The lock is held.
-func (s *KVService) deliver(answers []replica.Answer) {
-	for i := range answers {
-		t := answers[i].Ticket
-		s.waiting[t] <- answers[i]
-		delete(s.waiting, t)
-	}
+	s.replica.Observe(status)
 }
 
 // firstSettings returns the settings for a log that has none.

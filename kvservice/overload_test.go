@@ -202,9 +202,7 @@ func (l *lone) servesAtOnce() {
 	require.Equal(l.t, 200, code, body)
 	require.Less(l.t, time.Since(began), time.Second)
 	s := l.nodes[1].service
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	require.Empty(l.t, s.waiting)
+	require.Zero(l.t, s.waiting())
 	require.Zero(l.t, s.capacity.bodies.used)
 	require.Zero(l.t, s.capacity.answers.used)
 }

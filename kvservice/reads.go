@@ -3,17 +3,14 @@ package kvservice
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"raftkv/api"
 	"raftkv/kvservice/replica"
 	"raftkv/kvservice/store"
 	"raftkv/raft"
-	"raftkv/raft/server"
 )
 
 // Every server answers reads from its own state. It only asks the leader for the read index:
@@ -32,20 +29,30 @@ func (s *KVService) get(ctx context.Context, r *api.GetRequest) api.Response {
 // look returns the answer and its Age, for read to fill in.
 func (s *KVService) read(ctx context.Context, level api.Consistency, look func() (api.Response, *api.Age)) api.Response {
 	s.countRead(level)
-	if level == api.ConsistencyStale {
-		return s.staleRead(look)
-	}
-	index, refusal := s.readIndex(ctx, level)
-	if refusal != nil {
+	if refusal := s.awaitFresh(ctx, level); refusal != nil {
 		return refusal
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if refusal := s.appliedTo(ctx, index); refusal != nil {
-		return refusal
+	answer, age := look()
+	if level == api.ConsistencyStale {
+		s.metrics.staleReads.Inc()
+		age.Stale, age.AppliedIndex = true, uint64(s.replica.Store().AppliedIndex())
+		age.AgeMillis = ageOf(s.freshAt())
 	}
-	answer, _ := look()
 	return answer
+}
+
+// awaitFresh waits until the state is new enough for a level.
+func (s *KVService) awaitFresh(ctx context.Context, level api.Consistency) (refusal api.Response) {
+	_, refusal = s.await(ctx, func(h replica.Host) *replica.Request { return s.replica.Read(h, level) })
+	return refusal
+}
+
+// awaitApplied waits until the entry at index has been applied.
+func (s *KVService) awaitApplied(ctx context.Context, index raft.Index) (refusal api.Response) {
+	_, refusal = s.await(ctx, func(h replica.Host) *replica.Request { return s.replica.ReadAt(h, index) })
+	return refusal
 }
 
 // countRead counts a read by its level.
@@ -54,85 +61,6 @@ func (s *KVService) countRead(level api.Consistency) {
 		level = api.ConsistencyLinearizable
 	}
 	s.metrics.reads[level].Inc()
-}
-
-// readIndexPath is the path with which a follower asks the leader for the read index. It
-// does not exist for clients.
-const readIndexPath = "read-index"
-
-// readIndex returns how far the state must have come for a read.
-func (s *KVService) readIndex(ctx context.Context, level api.Consistency) (raft.Index, api.Response) {
-	leader := s.raft.Status().LeaderID
-	if source := replica.ReadIndexFrom(level, s.config.ID, leader); source != replica.Leader {
-		index, err := s.ownReadIndex(ctx, source)
-		if err != nil {
-			return 0, s.readRefusal(ctx, err)
-		}
-		return index, nil
-	}
-	status, body, err := s.call(ctx, leader, readIndexPath, []byte(level))
-	if err != nil {
-		return 0, s.refuse(replica.RefuseRead(err))
-	}
-	index, err := strconv.ParseUint(string(body), 10, 64)
-	if api.Status(status) != api.StatusOK || err != nil {
-		return 0, s.refuse(replica.Deposed(leader))
-	}
-	return raft.Index(index), nil
-}
-
-// ownReadIndex asks this server's Raft for the read index.
-func (s *KVService) ownReadIndex(ctx context.Context, source replica.Source) (raft.Index, error) {
-	if source == replica.Lease {
-		if index, ok := s.raft.LeaseIndex(); ok {
-			return index, nil
-		}
-	}
-	answers := make(chan raft.Answer, 1)
-	if err := s.raft.AskReadIndex(answers); err != nil {
-		return 0, err
-	}
-	a, err := wait(ctx, s, answers)
-	if err != nil {
-		return 0, err
-	}
-	return a.Index, a.Err
-}
-
-// answerReadIndex answers a follower that asks for the read index.
-func (s *KVService) answerReadIndex(ctx context.Context, level []byte) []byte {
-	source := replica.ReadIndexFrom(api.Consistency(level), s.config.ID, s.config.ID)
-	index, err := s.ownReadIndex(ctx, source)
-	if err != nil {
-		return joinLine(string(api.StatusNotLeader), nil)
-	}
-	return joinLine(string(api.StatusOK), strconv.AppendUint(nil, uint64(index), 10))
-}
-
-// readRefusal says why this server's Raft has given no read index.
-func (s *KVService) readRefusal(ctx context.Context, err error) api.Response {
-	switch {
-	case errors.Is(err, server.ErrStopped):
-		return s.refuse(api.StatusNotLeader, "this server is stopping; ask another server")
-	case ctx.Err() != nil:
-		err = replica.ErrTooLate
-	}
-	return s.refuse(replica.RefuseRead(err))
-}
-
-// staleRead answers at once, and says how old the state can be.
-func (s *KVService) staleRead(look func() (api.Response, *api.Age)) api.Response {
-	s.metrics.staleReads.Inc()
-	heardAt, heard := s.raft.Heard()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !heardAt.IsZero() {
-		s.replica.HeardLeader(heardAt.Sub(s.start), heard)
-	}
-	answer, age := look()
-	age.Stale, age.AppliedIndex = true, uint64(s.replica.Store().AppliedIndex())
-	age.AgeMillis = ageOf(s.freshAt())
-	return answer
 }
 
 // freshAt returns when the state was last known to be the newest; zero if that is not known.
@@ -151,36 +79,6 @@ func ageOf(freshAt time.Time) *uint64 {
 		return nil
 	}
 	return new(uint64(time.Since(freshAt).Milliseconds()))
-}
-
-// awaitApplied waits until the entry at index has been applied.
-func (s *KVService) awaitApplied(ctx context.Context, index raft.Index) (refusal api.Response) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.appliedTo(ctx, index)
-}
-
-// appliedTo is awaitApplied with the lock held. It unlocks while it waits.
-func (s *KVService) appliedTo(ctx context.Context, index raft.Index) (refusal api.Response) {
-	ticket := s.replica.Read(index)
-	if ticket == 0 {
-		return nil
-	}
-	answers := make(chan replica.Answer, 1)
-	s.waiting[ticket] = answers
-	s.mu.Unlock()
-	_, err := wait(ctx, s, answers)
-	if err != nil {
-		s.cancel(ticket)
-	}
-	s.mu.Lock()
-	if err == nil {
-		return nil
-	}
-	if errors.Is(err, server.ErrStopped) {
-		return s.refuse(api.StatusNotLeader, "this server is stopping; ask another server")
-	}
-	return s.refuse(api.StatusTimeout, "this server is too far behind to answer this read in time")
 }
 
 // All pages of a scan come from one state. If a page is not the last one, the server keeps

@@ -31,7 +31,7 @@ func TestReadWaitsForItsIndex(t *testing.T) {
 		<-p.done
 		<-read.done
 		require.JSONEq(t, `{"RespStatus":"OK","Outcome":"applied","KeyFound":true,"Value":"1","Version":1}`, read.body)
-		require.Empty(t, s.waiting)
+		require.Zero(t, s.waiting())
 	})
 }
 
@@ -43,7 +43,7 @@ func TestReadThatIsNotAppliedInTime(t *testing.T) {
 		code, body := post(s, "/get", getX)
 		require.Equal(t, 504, code)
 		require.Contains(t, body, "too far behind")
-		require.Empty(t, s.waiting)
+		require.Zero(t, s.waiting())
 	})
 }
 
@@ -70,7 +70,6 @@ func TestReadRefusals(t *testing.T) {
 	}{
 		"not the leader": {&raft.NotLeaderError{Leader: 2, Term: 1}, 503, "no leader to confirm"},
 		"full":           {raft.ErrBusy, 503, "too many reads"},
-		"stopping":       {server.ErrStopped, 503, "stopping"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, r := serve(t)
@@ -105,7 +104,7 @@ func TestFollowerReads(t *testing.T) {
 		require.Contains(t, read.body, `"Value":"2"`)
 
 		for text, set := range map[string]func(){
-			"server 2 no longer leads":  func() { answer = []byte("NotLeader\n") },
+			"knows no longer leads":     func() { answer = []byte("NotLeader\n") },
 			"no longer leads":           func() { answer = []byte("OK\nx") },
 			"cannot reach the leader":   func() { err = server.ErrNotSent },
 			"the leader's answer was l": func() { err = errors.New("connection reset") },

@@ -32,27 +32,23 @@ type scriptedRaft struct {
 	commits chan raft.CommitEntry
 	next    raft.Index
 
-	// submit, if not nil, decides what Submit returns, and nothing is appended. After
+	// submit, if not nil, decides what Propose answers, and nothing is appended. After
 	// server.ErrStopped there is no answer.
 	submit func(command []byte) (raft.Index, raft.Term, error)
 	call   func(payload []byte) ([]byte, error)
 }
 
-func (r *scriptedRaft) Submit(_ context.Context, command []byte) (raft.Index, raft.Term, error) {
-	r.mu.Lock()
-	submit := r.submit
-	r.mu.Unlock()
-	if submit != nil {
-		return submit(command)
-	}
-	return r.append(command)
-}
-
 func (r *scriptedRaft) Propose(command []byte, done func(raft.Submitted)) error {
-	index, term, err := r.Submit(context.Background(), command)
-	if !errors.Is(err, server.ErrStopped) {
-		done(raft.Submitted{FirstIndex: index, Term: term, Err: err})
+	submit := r.submit
+	if submit == nil {
+		submit = r.append
 	}
+	go func() {
+		index, term, err := submit(command)
+		if !errors.Is(err, server.ErrStopped) {
+			done(raft.Submitted{FirstIndex: index, Term: term, Err: err})
+		}
+	}()
 	return nil
 }
 
@@ -111,14 +107,18 @@ func unledWith(t *testing.T, config Config) (*KVService, *scriptedRaft) {
 	t.Cleanup(func() {
 		close(r.commits)
 		<-ended
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		writes, reads := s.replica.Waiting()
-		require.Zero(t, writes+reads, "requests are left over in the replica")
-		require.Empty(t, s.waiting, "requests are left over")
+		require.Zero(t, s.waiting(), "requests are left over")
 	})
 	synctest.Wait()
 	return s, r
+}
+
+// waiting returns how many requests wait in the replica.
+func (s *KVService) waiting() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	writes, reads := s.replica.Waiting()
+	return writes + reads
 }
 
 // lead makes the server the leader of a term and lets it commit what a new
@@ -198,14 +198,17 @@ func TestAnswerComesWithTheCommitNotBefore(t *testing.T) {
 func TestCommitBetweenSubmitAndItsReturn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, r := serve(t)
+		applied := make(chan struct{})
 		r.submit = func(command []byte) (raft.Index, raft.Term, error) {
 			index, term, err := r.append(command)
 			r.commit()
-			synctest.Wait()
+			<-applied
 			return index, term, err
 		}
-		code, body := post(s, "/put", putX1)
-		require.Equal(t, 200, code, body)
+		p := goPost(s, "/put", putX1)
+		close(applied)
+		<-p.done
+		require.Equal(t, 200, p.code, p.body)
 	})
 }
 
@@ -404,7 +407,12 @@ func TestStoppingAnswersWhoWaits(t *testing.T) {
 		synctest.Wait()
 		s.lead(r, 1)
 		p := goPost(s, "/put", putX1)
+		r.readError = server.ErrStopped
+		read := goPost(s, "/get", getX)
 		close(r.commits)
+		<-read.done
+		require.Equal(t, 503, read.code)
+		require.Contains(t, read.body, "stopping")
 		<-p.done
 		require.Equal(t, 504, p.code)
 		require.Contains(t, p.body, `"Outcome":"unknown"`)
@@ -639,15 +647,13 @@ func newInstantSet(t testing.TB, config Config, set func(*store.Settings)) (*KVS
 	return s, r
 }
 
-func (r *instantRaft) Submit(_ context.Context, command []byte) (raft.Index, raft.Term, error) {
+func (r *instantRaft) Propose(command []byte, done func(raft.Submitted)) error {
 	r.submits++
 	index := raft.Index(r.submits + 2)
-	return index, 1, r.s.apply(raft.CommitEntry{Index: index, Term: 1, Command: command})
-}
-
-func (r *instantRaft) Propose(command []byte, done func(raft.Submitted)) error {
-	index, term, err := r.Submit(context.Background(), command)
-	done(raft.Submitted{FirstIndex: index, Term: term, Err: err})
+	go func() {
+		err := r.s.apply(raft.CommitEntry{Index: index, Term: 1, Command: command})
+		done(raft.Submitted{FirstIndex: index, Term: 1, Err: err})
+	}()
 	return nil
 }
 
@@ -675,8 +681,10 @@ func (r *plainRaft) Configuration() (raft.Configuration, raft.Index) {
 	return raft.NewConfiguration(1, 2, 3), 0
 }
 func (r *plainRaft) Progress() map[raft.ServerID]raft.Index { return nil }
-func (r *plainRaft) AskReadIndex(answers chan<- raft.Answer) error {
-	answers <- raft.Answer{Index: r.readIndex, Err: r.readError}
+func (r *plainRaft) AskReadIndex(done func(raft.Answer)) error {
+	if !errors.Is(r.readError, server.ErrStopped) { // a server that stops does not answer
+		go done(raft.Answer{Index: r.readIndex, Err: r.readError})
+	}
 	return nil
 }
 func (r *plainRaft) LeaseIndex() (raft.Index, bool) { return r.readIndex, r.lease }

@@ -34,14 +34,12 @@ func (s *KVService) restore(entry raft.CommitEntry) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	answers, err := s.replica.Install(entry, state)
-	if err != nil {
+	if err := s.replica.Install(entry, state); err != nil {
 		return err
 	}
 	s.config.Logger.Info(
 		"state taken from a snapshot",
 		"event", "snapshot_restored", "raft.term", uint64(entry.Term), "raft.commit_index", uint64(entry.Index))
-	s.deliver(answers)
 	return nil
 }
 

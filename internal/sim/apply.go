@@ -48,33 +48,19 @@ func (s *simulation) apply(n *node) {
 	s.wake(n)
 }
 
-// applyEntry gives one entry to the replica and does what the replica says.
+// applyEntry gives one entry to the replica.
 func (s *simulation) applyEntry(n *node, e raft.CommitEntry) {
 	if e.Kind == raft.EntrySnapshot {
 		s.restore(n, e)
 		return
 	}
 	before := n.store().Now()
-	effects, err := n.service.replica.Apply(s.monotonic(n), e)
-	if err != nil {
+	if err := n.service.replica.Apply(s.monotonic(n), e); err != nil {
 		s.fail("apply", "server %d, index %d: %v", n.id, e.Index, err)
 		return
 	}
 	if now := n.store().Now(); now < before {
 		s.fail("log time", "server %d goes back from %d to %d at index %d", n.id, before, now, e.Index)
-	}
-	s.checkApplied(n, e, &effects.Applied)
-	s.deliver(n, effects.Answers)
-	if effects.SnapshotDue {
-		s.startSnapshot(n)
-	}
-	for _, p := range effects.Submit {
-		r := n.service.waiting[p.Ticket]
-		if r == nil {
-			r = &request{} // the server's own
-		}
-		r.command = p.Command
-		s.submit(n, r)
 	}
 }
 

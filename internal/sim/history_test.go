@@ -51,7 +51,7 @@ func TestFinalChecks(t *testing.T) {
 			return len(s.nodes) > 1
 		}, "state"},
 		{"a waiter is left over", func(s *simulation) bool {
-			s.nodes[0].service.replica.Read(math.MaxUint64)
+			s.nodes[0].service.replica.ReadAt(nil, math.MaxUint64)
 			return true
 		}, "leak"},
 	} {

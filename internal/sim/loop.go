@@ -20,7 +20,7 @@ func (s *simulation) newLoop(n *node) *loop.Loop {
 		Storage:    n.disk.storage,
 		Logger:     slog.New(slog.DiscardHandler),
 		Publish:    func(v loop.View) { s.published(n, v) },
-		Observe:    func(now raft.Status) { s.deliver(n, n.service.replica.Observe(now)) },
+		Observe:    func(now raft.Status) { n.service.replica.Observe(now) },
 		ObserveConfiguration: func(before, now raft.Configuration) {
 			n.configuration = now
 			s.countChange(n, before)

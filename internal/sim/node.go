@@ -122,7 +122,7 @@ func (s *simulation) start(n *node) {
 	}
 	n.core = c
 	n.status = c.Status()
-	n.service = s.newService(config.Configuration)
+	n.service = s.newService(n, config.Configuration)
 	n.loop = s.newLoop(n)
 	n.configuration = n.view.Configuration
 	s.note(n, "starts")

@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"time"
+
 	"raftkv/api"
 	"raftkv/kvservice/replica"
 	"raftkv/kvservice/store"
@@ -27,121 +29,95 @@ func (c consistency) level() api.Consistency {
 	return [consistencies]api.Consistency{api.ConsistencyLog, "", api.ConsistencyLease, api.ConsistencyStale}[c]
 }
 
-// read answers a read that is not throughLog.
-func (s *simulation) read(n *node, r *request) {
-	if r.consistency == stale {
-		s.staleRead(n, r)
-		return
-	}
-	s.after(s.plan.serverWait, func() { s.requestTimedOut(n, r) })
-	leader := n.status.LeaderID
-	if source := replica.ReadIndexFrom(r.consistency.level(), n.id, leader); source != replica.Leader {
-		s.ownReadIndex(n, source, func(index raft.Index, err error) {
-			if err != nil {
-				s.answer(r, n.refusal(replica.RefuseRead(err)))
-				return
-			}
-			s.readAt(n, r, index)
-		})
-		return
-	}
-	s.askLeader(n, s.nodes[index(leader)], r)
+func (h requestHost) Leader() raft.ServerID { return h.n.status.LeaderID }
+
+func (h requestHost) Heard() (time.Duration, raft.Index, bool) {
+	return h.n.view.HeardAt, h.n.view.HeardIndex, h.n.view.Heard
 }
 
-// ownReadIndex asks a server's own core which entries a read must see. Without a valid lease,
-// the core sends a round of messages first.
-func (s *simulation) ownReadIndex(n *node, source replica.Source, got func(raft.Index, error)) {
-	if source == replica.Lease {
-		if index, ok := s.leaseIndex(n); ok {
-			s.count(LeaseRead)
-			if n.realDisk == nil && s.check(s.checker.LeaseRead(n.id)) {
-				return
-			}
-			got(index, nil)
-			return
+func (h requestHost) LeaseIndex() (raft.Index, bool) {
+	index, ok := h.s.leaseIndex(h.n)
+	switch {
+	case ok:
+		h.s.count(LeaseRead)
+		if h.n.realDisk == nil {
+			h.s.check(h.s.checker.LeaseRead(h.n.id))
 		}
-		if n.status.State == raft.Leader {
-			s.count(LeaseRefused)
-		}
+	case h.n.status.State == raft.Leader:
+		h.s.count(LeaseRefused)
 	}
-	led := n.status.State == raft.Leader
-	answer := func(a raft.Answer) {
+	return index, ok
+}
+
+func (h requestHost) AskMajority(done func(raft.Answer)) error {
+	defer h.s.wake(h.n)
+	led := h.n.status.State == raft.Leader
+	return h.n.waiting.AddRead(func(a raft.Answer) {
 		if a.Err != nil && led {
-			s.count(ReadFailed)
+			h.s.count(ReadFailed)
 		}
-		got(a.Index, a.Err)
-	}
-	if err := n.waiting.AddRead(answer); err != nil {
-		answer(raft.Answer{Err: err})
-	}
-	s.wake(n)
+		done(a)
+	})
 }
 
-// askLeader lets a follower ask the leader for the read index. The call can be lost, and the
-// leader can have lost its leadership.
-func (s *simulation) askLeader(n, leader *node, r *request) {
-	life := n.incarnation
-	back := func(index raft.Index, err error) {
-		if !s.network.Connected(leader.index, n.index) || s.losesAnswer(r.client) {
-			return // the client will time out
-		}
-		s.after(s.clientTime(r.client), func() {
-			switch {
-			case !n.up || n.incarnation != life:
-			case err != nil:
-				s.answer(r, n.refusal(replica.Deposed(leader.id)))
-			default:
-				s.count(FollowerRead)
-				s.readAt(n, r, index)
-			}
-		})
+// AskLeader sends the question over the network. The question or its answer can be lost.
+func (h requestHost) AskLeader(id raft.ServerID, level api.Consistency, done func(raft.Answer)) error {
+	s, leader := h.s, h.s.nodes[index(id)]
+	if !s.network.Connected(h.n.index, leader.index) {
+		return replica.ErrNotSent
 	}
-	if !s.network.Connected(n.index, leader.index) {
-		s.answer(r, n.refusal(replica.RefuseRead(replica.ErrNotSent)))
-		return
-	}
-	s.after(s.clientTime(r.client), func() {
+	s.after(s.clientTime(h.r.client), func() {
 		if leader.up {
-			s.ownReadIndex(leader, replica.ReadIndexFrom(r.consistency.level(), leader.id, leader.id), back)
+			leader.service.replica.ReadIndex(question{requestHost{s, leader, h.r}, done}, level)
+		}
+	})
+	return nil
+}
+
+// question is the replica.Host at the leader when a follower asks for the read index.
+type question struct {
+	requestHost
+	done func(raft.Answer) // of the follower
+}
+
+func (q question) Answer(a replica.Answer) {
+	if !q.s.network.Connected(q.n.index, q.r.server.index) || q.s.losesAnswer(q.r.client) {
+		return // the request will time out
+	}
+	q.s.after(q.s.clientTime(q.r.client), func() {
+		switch follower := q.r.server; {
+		case !follower.up || follower.incarnation != q.r.incarnation:
+		case a.Refusal != "":
+			q.done(raft.Answer{Err: replica.ErrRefused})
+		default:
+			q.s.count(FollowerRead)
+			q.done(raft.Answer{Index: a.At.Index})
 		}
 	})
 }
 
-// readAt answers a read as soon as the state has an index.
-func (s *simulation) readAt(n *node, r *request, index raft.Index) {
-	if r.done {
-		return
-	}
-	if r.ticket = n.service.replica.Read(index); r.ticket != 0 {
-		n.service.waiting[r.ticket] = r
-		return
-	}
-	s.answerRead(n, r)
-}
-
+// answerRead answers from the server's present state.
 func (s *simulation) answerRead(n *node, r *request) {
+	if r.consistency == stale {
+		s.checkStale(n)
+	}
 	result := n.store().Get(r.command.Key)
 	s.tracer.hasRead(n, r)
 	s.checkRead(n, r.command.Key, result)
 	s.answer(r, answer{result: result})
 }
 
-// staleRead answers from the server's present state, and checks the age that the server claims
-// for it.
-func (s *simulation) staleRead(n *node, r *request) {
-	v := &n.service
-	if n.view.Heard {
-		before, _ := v.replica.FreshAt()
-		v.replica.HeardLeader(n.view.HeardAt, n.view.HeardIndex)
-		if at, known := v.replica.FreshAt(); known && at != before {
-			v.freshSentAt = n.heard.sentAt
-		}
-	}
-	if _, known := v.replica.FreshAt(); known {
-		s.checkAge(n)
-	}
+// checkStale checks the age that a server claims for a stale read.
+func (s *simulation) checkStale(n *node) {
 	s.count(StaleRead)
-	s.answerRead(n, r)
+	at, known := n.service.replica.FreshAt()
+	if !known {
+		return
+	}
+	if at != n.service.freshAt {
+		n.service.freshAt, n.service.freshSentAt = at, n.heard.sentAt
+	}
+	s.checkAge(n)
 }
 
 // valueAt is the value of a key from an index on.

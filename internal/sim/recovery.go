@@ -91,14 +91,15 @@ func (s *simulation) notRecovered() string {
 		return "a change of the members has not ended"
 	}
 	for _, n := range s.finalMembers() {
+		writes, reads := n.service.replica.Waiting()
 		switch {
 		case n.status.LeaderID != leader.id || n.status.Term != leader.status.Term:
 			return fmt.Sprintf("server %d does not follow server %d", n.id, leader.id)
 		case !s.profile.Clients:
 		case n.status.CommitIndex != leader.status.LastIndex || len(n.commits) > 0:
 			return fmt.Sprintf("server %d has not applied index %d", n.id, leader.status.LastIndex)
-		case len(n.service.waiting) > 0:
-			return fmt.Sprintf("%d requests wait at server %d", len(n.service.waiting), n.id)
+		case writes+reads > 0:
+			return fmt.Sprintf("%d requests wait at server %d", writes+reads, n.id)
 		}
 	}
 	return ""

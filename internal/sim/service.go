@@ -2,7 +2,6 @@ package sim
 
 import (
 	"encoding/binary"
-	"errors"
 	"time"
 
 	"raftkv/api"
@@ -12,35 +11,39 @@ import (
 	"raftkv/rafttest/lincheck"
 )
 
-// service is the service of a server: the replica that users run, and the requests that wait
-// for it. A crash loses all of it.
+// service is the service of a server: the replica that users run. A crash loses all of it.
 type service struct {
 	replica     *replica.Replica
-	waiting     map[replica.Ticket]*request
-	freshSentAt time.Duration // when the leader sent what replica.FreshAt relies on
+	freshAt     time.Duration // replica.FreshAt at the last stale read
+	freshSentAt time.Duration // when the leader sent what freshAt relies on
 }
 
-func (s *simulation) newService(c raft.Configuration) service {
+func (s *simulation) newService(n *node, c raft.Configuration) service {
 	duplicates := api.DuplicatesCached
 	if s.plan.settings.ReportDuplicates {
 		duplicates = api.DuplicatesReport
 	}
 	return service{
 		replica: replica.New(replica.Config{
+			ID:            n.id,
 			Configuration: c,
 			Settings:      s.plan.settings,
 			Duplicates:    duplicates,
 			SnapshotBytes: s.plan.snapshotBytes,
+			SnapshotDue:   func() { s.startSnapshot(n) },
+			Submit: func(command []byte) {
+				n.waiting.AddSubmit(command, func(raft.Submitted) {})
+				s.wake(n)
+			},
+			Applied: func(e raft.CommitEntry, a store.Applied) { s.checkApplied(n, e, &a) },
 		}),
-		waiting: map[replica.Ticket]*request{},
 	}
 }
 
 // store returns the server's state, to read it.
 func (n *node) store() *store.Store { return n.service.replica.Store() }
 
-// request is one attempt at a call, or several in a batch, on its way through the servers. A
-// request without attempts comes from the server itself.
+// request is one attempt at a call, or several in a batch, on its way through the servers.
 type request struct {
 	client      *client
 	attempts    []attempt
@@ -51,10 +54,10 @@ type request struct {
 	incarnation    uint32 // of that server; if it restarts, no answer arrives
 	via            *node  // the follower that has forwarded it, or nil
 	viaIncarnation uint32
-	ticket         replica.Ticket // 0 if it does not wait for the replica
-	after          raft.Index     // what the server had applied when the command was submitted
-	term           raft.Term      // the term of the leader that took the command, or 0
-	done           bool           // it has an answer
+	submitted      bool
+	after          raft.Index // what the server had applied when the command was submitted
+	term           raft.Term  // the term of the leader that took the command, or 0
+	done           bool       // it has an answer
 }
 
 // identified reports whether the request can be repeated safely: every write in it has an
@@ -88,25 +91,17 @@ func (n *node) refusal(status api.Status, _ string) answer {
 // handleRequest is called when a request reaches a server.
 func (s *simulation) handleRequest(n *node, r *request) {
 	r.server, r.incarnation = n, n.incarnation
-	if r.consistency != throughLog {
-		s.read(n, r)
-		return
-	}
-	if leader := n.status.LeaderID; s.plan.forwarding && replica.MustForward(n.id, leader, r.via != nil) {
+	var q *replica.Request
+	switch leader := n.status.LeaderID; {
+	case r.consistency != throughLog:
+		q = n.service.replica.Read(requestHost{s, n, r}, r.consistency.level())
+	case s.plan.forwarding && replica.MustForward(n.id, leader, r.via != nil):
 		s.forward(n, s.nodes[index(leader)], r)
 		return
+	default:
+		q = n.service.replica.Write(requestHost{s, n, r}, s.monotonic(n), &r.command)
 	}
-	ticket, submit, err := n.service.replica.Propose(s.monotonic(n), &r.command)
-	if err != nil {
-		s.answer(r, n.refusal(replica.Refuse(err)))
-		return
-	}
-	r.ticket = ticket
-	n.service.waiting[ticket] = r
-	s.after(s.plan.serverWait, func() { s.requestTimedOut(n, r) })
-	if submit {
-		s.submit(n, r)
-	}
+	s.after(s.plan.serverWait, func() { s.requestTimedOut(n, r, q) })
 }
 
 // forward passes a request on to the leader.
@@ -124,56 +119,52 @@ func (s *simulation) forward(n, leader *node, r *request) {
 	})
 }
 
-// submit gives a command to the loop.
-func (s *simulation) submit(n *node, r *request) {
-	r.after = n.store().AppliedIndex()
-	submitted := func(where raft.Submitted) {
-		r.term = where.Term
-		s.deliver(n, n.service.replica.Submitted(r.ticket, where))
-	}
-	if err := n.waiting.AddSubmit(r.command.Encode(), submitted); err != nil {
-		submitted(raft.Submitted{Err: err})
-	}
-	s.wake(n)
+// requestHost is the replica.Host of a request at a server. reads.go has its methods for reads.
+type requestHost struct {
+	s *simulation
+	n *node
+	r *request
 }
 
-// deliver answers requests with what the replica tells them.
-func (s *simulation) deliver(n *node, answers []replica.Answer) {
-	for _, a := range answers {
-		r := n.service.waiting[a.Ticket]
-		if r == nil {
-			s.fail("waiter", "server %d answers request %d, which does not wait", n.id, a.Ticket)
-			return
-		}
-		delete(n.service.waiting, a.Ticket)
-		if errors.Is(a.Err, replica.ErrLeadershipLost) {
-			s.count(WaiterLost)
-		}
-		switch {
-		case a.Err != nil:
-			s.answer(r, n.refusal(replica.Refuse(a.Err)))
-		case r.consistency != throughLog:
-			s.answerRead(n, r)
-		default:
-			s.answer(r, answer{result: a.Applied.Result, operations: a.Applied.Operations, index: a.At.Index})
-		}
+func (h requestHost) Submit(command []byte, done func(raft.Submitted)) error {
+	defer h.s.wake(h.n)
+	h.r.submitted, h.r.after = true, h.n.store().AppliedIndex()
+	return h.n.waiting.AddSubmit(command, func(where raft.Submitted) {
+		h.r.term = where.Term
+		done(where)
+	})
+}
+
+func (h requestHost) Answer(a replica.Answer) {
+	s, n, r := h.s, h.n, h.r
+	if a.Refusal == api.StatusFailedCommit {
+		s.count(WaiterLost)
+	}
+	switch {
+	case r.done:
+		s.fail("waiter", "server %d answers a request of client %d, which does not wait", n.id, r.client.index)
+	case a.Refusal != "":
+		s.answer(r, n.refusal(a.Refusal, a.Why))
+	case r.consistency != throughLog:
+		s.answerRead(n, r)
+	default:
+		s.answer(r, answer{result: a.Applied.Result, operations: a.Applied.Operations, index: a.At.Index})
 	}
 }
 
-// requestTimedOut is called when a request has waited for the plan's serverWait.
-func (s *simulation) requestTimedOut(n *node, r *request) {
-	if r.done || !n.up || n.incarnation != r.incarnation {
+// requestTimedOut is called when the plan's serverWait has passed since a request came.
+func (s *simulation) requestTimedOut(n *node, r *request, q *replica.Request) {
+	if !n.up || n.incarnation != r.incarnation {
 		return
 	}
-	delete(n.service.waiting, r.ticket)
-	early := n.service.replica.Cancel(r.ticket)
-	if r.consistency == throughLog {
+	if !r.done && r.submitted {
 		s.count(ServerTimeout)
-	}
-	if !early {
 		s.checkWaiter(n, r)
 	}
-	s.answer(r, n.refusal(replica.GaveUp(early, false)))
+	n.service.replica.GiveUp(q, false)
+	if !r.done {
+		s.fail("waiter", "server %d has not answered request %d of client %s", n.id, r.command.RequestID, r.command.ClientID)
+	}
 }
 
 // checkWaiter demands that a request that timed out has not missed its answer.
@@ -197,9 +188,6 @@ func (s *simulation) nonce() (nonce store.Nonce) {
 // answer sends an answer to the client, through the follower that has forwarded the request, if
 // any.
 func (s *simulation) answer(r *request, a answer) {
-	if r.done {
-		return
-	}
 	r.done = true
 	server, life := r.server, r.incarnation
 	if via := r.via; via != nil && via != server {

@@ -189,11 +189,9 @@ func (s *simulation) restore(n *node, e raft.CommitEntry) {
 	if m.Hash() != s.states[m.AppliedIndex()] && s.config.changeSnapshot == nil {
 		s.fail("state", "server %d has another state in its snapshot up to index %d than was written", n.id, e.Index)
 	}
-	answers, err := n.service.replica.Install(e, m)
-	if err != nil {
+	if err := n.service.replica.Install(e, m); err != nil {
 		s.fail("snapshot", "server %d cannot install its snapshot: %v", n.id, err)
 	}
-	s.deliver(n, answers)
 }
 
 // countSnapshots counts what happened to snapshots in a step.

@@ -11,62 +11,86 @@ import (
 // Every server answers reads from its own state. It only has to learn the read index: how
 // far the state must have come, so that the read sees every write that was answered before.
 
-// Source says where a server learns the read index.
-type Source int
-
-const (
-	// Majority means this server's Raft. It asks a majority whether this server still leads.
-	Majority Source = iota
-
-	// Lease means the lease of this server's Raft. If the lease is not valid, the source is
-	// Majority.
-	Lease
-
-	// Leader means to ask the leader, with the same consistency.
-	Leader
-)
-
-// ReadIndexFrom returns the source for a read at server self. A lease relies on the clocks of
-// the servers, so only a client that asks for that gets an answer under a lease. A stale read
-// needs no read index.
-func ReadIndexFrom(level api.Consistency, self, leader raft.ServerID) Source {
-	switch {
-	case leader != self && leader != raft.None:
-		return Leader
-	case level == api.ConsistencyLease:
-		return Lease
+// Read answers a request when the state is new enough for a level of consistency. Then the
+// caller can look at the state.
+func (r *Replica) Read(h Host, level api.Consistency) *Request {
+	q := &Request{host: h, waitsFor: readIndex}
+	done := q.withIndex(r.awaitState)
+	switch leader := h.Leader(); {
+	case level == api.ConsistencyStale:
+		r.updateFreshness(h)
+		q.answer(Answer{})
+	case leader != r.config.ID && leader != raft.None:
+		if err := h.AskLeader(leader, level, done); err != nil {
+			done(raft.Answer{Err: err})
+		}
+	default:
+		askOwnRaft(h, level, done)
 	}
-	return Majority
+	return q
 }
 
-// reader is a read that waits until the entry at index has been applied.
-type reader struct {
-	ticket Ticket
-	index  raft.Index
+// ReadIndex answers a follower that asks for the read index. It never asks another leader.
+func (r *Replica) ReadIndex(h Host, level api.Consistency) *Request {
+	q := &Request{host: h, waitsFor: readIndex}
+	askOwnRaft(h, level, q.withIndex(func(q *Request) {
+		q.answer(Answer{At: raft.LogPosition{Index: q.index}})
+	}))
+	return q
 }
 
-// Read returns 0 if the entry at index has been applied: the caller can look at the state.
-// Otherwise the read waits for that entry.
-func (r *Replica) Read(index raft.Index) Ticket {
-	if r.store.AppliedIndex() >= index {
-		return 0
+// ReadAt answers a request when the entry at index has been applied.
+func (r *Replica) ReadAt(h Host, index raft.Index) *Request {
+	q := &Request{host: h, index: index}
+	r.awaitState(q)
+	return q
+}
+
+// askOwnRaft gets the read index from this server's Raft. A lease relies on the clocks of the
+// servers, so only a client that asks for that gets an answer under a lease.
+func askOwnRaft(h Host, level api.Consistency, done func(raft.Answer)) {
+	if level == api.ConsistencyLease {
+		if index, ok := h.LeaseIndex(); ok {
+			done(raft.Answer{Index: index})
+			return
+		}
 	}
-	t := r.newTicket()
-	r.readers = append(r.readers, reader{t, index})
-	return t
+	if err := h.AskMajority(done); err != nil {
+		done(raft.Answer{Err: err})
+	}
+}
+
+// withIndex returns a callback for the read index. If there is one, the request goes on with next.
+func (q *Request) withIndex(next func(*Request)) func(raft.Answer) {
+	return func(a raft.Answer) {
+		switch {
+		case q.waitsFor != readIndex: // it has given up
+		case a.Err != nil:
+			q.refuse(refuseRead(a.Err))
+		default:
+			q.index = a.Index
+			next(q)
+		}
+	}
+}
+
+// awaitState answers a read as soon as the entry at its index has been applied.
+func (r *Replica) awaitState(q *Request) {
+	if r.store.AppliedIndex() < q.index {
+		q.waitsFor = newerState
+		r.readers = append(r.readers, q)
+		return
+	}
+	q.answer(Answer{})
 }
 
 // releaseReaders answers the reads whose entry has been applied.
 func (r *Replica) releaseReaders() {
-	if len(r.readers) == 0 {
-		return
-	}
-	applied := r.appliedPosition()
-	r.readers = slices.DeleteFunc(r.readers, func(w reader) bool {
-		if w.index > applied.Index {
+	r.readers = slices.DeleteFunc(r.readers, func(q *Request) bool {
+		if q.index > r.store.AppliedIndex() {
 			return false
 		}
-		r.answer(Answer{Ticket: w.ticket, At: applied})
+		q.answer(Answer{})
 		return true
 	})
 }
@@ -77,10 +101,10 @@ type freshness struct {
 	known bool
 }
 
-// HeardLeader takes in that a leader had committed up to index at some time. The caller can
-// do this at any time before it needs FreshAt.
-func (r *Replica) HeardLeader(at time.Duration, index raft.Index) {
-	if r.store.AppliedIndex() >= index && (!r.freshness.known || at > r.freshness.at) {
+// updateFreshness checks whether the state has all that the leader had committed lately.
+func (r *Replica) updateFreshness(h Host) {
+	at, index, heard := h.Heard()
+	if heard && r.store.AppliedIndex() >= index && (!r.freshness.known || at > r.freshness.at) {
 		r.freshness = freshness{at, true}
 	}
 }

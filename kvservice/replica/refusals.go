@@ -23,12 +23,13 @@ var (
 	ErrNotSent    = errors.New("the leader has certainly not received the request")
 	ErrAnswerLost = errors.New("the leader may have received the request")
 	ErrTooLate    = errors.New("the time for the request is over")
+	ErrRefused    = errors.New("the leader has not named a read index")
 )
 
-// Deposed returns the answer to a read if the leader has refused to name a read index.
-func Deposed(leader raft.ServerID) (api.Status, string) {
-	return api.StatusNotLeader, fmt.Sprintf("server %d no longer leads; try again", leader)
-}
+var (
+	errNotLeader      = errors.New("this server does not lead")
+	errLeadershipLost = errors.New("the leadership ended before the entry was applied")
+)
 
 // ForwardFailed returns the answer to a request that a follower has tried to forward. The
 // follower never sends it again: only the client knows whether that is safe.
@@ -42,13 +43,13 @@ func ForwardFailed(err error) (api.Status, string) {
 	return api.StatusFailedCommit, Unknown("the leader's answer was lost")
 }
 
-// Refuse returns the answer for an error of Raft, or for Answer.Err.
+// Refuse returns the answer for an error of Raft.
 func Refuse(err error) (api.Status, string) {
 	if refusal, ok := errors.AsType[*api.RequestError](err); ok {
 		return refusal.Status, refusal.Text
 	}
 	switch {
-	case errors.Is(err, ErrLeadershipLost):
+	case errors.Is(err, errLeadershipLost):
 		return api.StatusFailedCommit, Unknown("this server lost its leadership before the request was committed")
 	case isNotLeader(err):
 		return api.StatusNotLeader, "this server does not lead; nothing was done; ask the leader"
@@ -60,18 +61,21 @@ func Refuse(err error) (api.Status, string) {
 	return api.StatusFailedCommit, fmt.Sprintf("%v; the request may have been carried out or may still be", err)
 }
 
-// GaveUp returns the answer to a write that has not waited until its end, because it took
-// too long or because the server is stopping. early is the result of Cancel.
-func GaveUp(early, stopping bool) (api.Status, string) {
+// gaveUp returns the answer to a request that took too long, or whose server is stopping.
+func gaveUp(waitedFor stage, stopping bool) (api.Status, string) {
 	switch {
-	case early && stopping:
-		return api.StatusNotLeader, "this server is stopping; nothing was done; ask another server"
-	case early:
-		return api.StatusBusy, "the new leader is still applying older entries; nothing was done; try again"
-	case stopping:
+	case waitedFor == itsEntry && stopping:
 		return api.StatusFailedCommit, Unknown("this server is stopping")
+	case waitedFor == itsEntry:
+		return api.StatusTimeout, Unknown("the request was not committed in time")
+	case stopping:
+		return api.StatusNotLeader, "this server is stopping; nothing was done; ask another server"
+	case waitedFor == readyLeader:
+		return api.StatusBusy, "the new leader is still applying older entries; nothing was done; try again"
+	case waitedFor == newerState:
+		return api.StatusTimeout, "this server is too far behind to answer this read in time"
 	}
-	return api.StatusTimeout, Unknown("the request was not committed in time")
+	return refuseRead(ErrTooLate)
 }
 
 // Unknown returns the text for a write that may have got into a log. It must not say that the
@@ -80,14 +84,16 @@ func Unknown(why string) string {
 	return why + "; the write may have been applied or may still be; repeat it only with the same ClientID and RequestID"
 }
 
-// RefuseRead returns the answer if a read has got no read index. A read changes nothing,
+// refuseRead returns the answer if a read has got no read index. A read changes nothing,
 // so the client can always try again.
-func RefuseRead(err error) (api.Status, string) {
+func refuseRead(err error) (api.Status, string) {
 	switch {
 	case errors.Is(err, ErrNotSent):
 		return api.StatusNotLeader, "this server cannot reach the leader; try again"
 	case errors.Is(err, ErrTooLate):
 		return api.StatusTimeout, "no majority has confirmed in time that this read is up to date"
+	case errors.Is(err, ErrRefused):
+		return api.StatusNotLeader, "the leader that this server knows no longer leads; try again"
 	case isNotLeader(err):
 		return api.StatusNotLeader, "there is no leader to confirm that this read is up to date; try again"
 	case errors.Is(err, raft.ErrBusy):
@@ -98,5 +104,5 @@ func RefuseRead(err error) (api.Status, string) {
 
 func isNotLeader(err error) bool {
 	var notLeader *raft.NotLeaderError
-	return errors.Is(err, ErrNotLeader) || errors.As(err, &notLeader)
+	return errors.Is(err, errNotLeader) || errors.As(err, &notLeader)
 }

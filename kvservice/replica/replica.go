@@ -1,29 +1,19 @@
 // Package replica decides what the service of one server does. There are five main types:
 //
 //   - [Replica] is the state of a server, with the requests that wait for it.
-//   - [Ticket] names a waiting request, and [Answer] is what this request gets.
-//   - [Effects] are what the caller must do after an entry was applied.
+//   - [Request] is a write or a read, and [Answer] is how it ends.
+//   - [Host] connects a request with Raft, the network and its client.
 //   - [Snapshot] is a copy of the state with its label.
 //
 // Like raft.ConsensusModule, a Replica has no lock, goroutine, channel or clock. The same
 // calls give the same results in the same order. Package kvservice adds the lock, HTTP, the
-// time and random numbers. The simulator (internal/sim) runs the same Replica.
-//
-// How a write travels:
-//
-//	Propose    the leader stamps the command; the caller submits it to Raft
-//	Submitted  Raft has appended the command, or refused it
-//	Apply      the command was committed; all requests that wait for it get their answer
-//
-// How a read travels:
-//
-//	ReadIndexFrom  says where to learn how far the state must have come
-//	Read           the state has come so far, or the read waits for an entry
+// time and random numbers. The simulator (internal/sim) runs the same Replica with another Host.
 //
 // Reading order:
 //
+//	request.go   Request, Host and Answer
 //	replica.go   writes, and what a new or a lost leadership changes
-//	waiters.go   the requests that wait for an entry
+//	waiters.go   the writes that wait for their entry
 //	reads.go     reads
 //	refusals.go  what a client hears if there is no result
 //	snapshot.go  snapshots
@@ -31,9 +21,7 @@
 package replica
 
 import (
-	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"raftkv/api"
@@ -44,6 +32,8 @@ import (
 
 // Config configures a Replica.
 type Config struct {
+	ID raft.ServerID
+
 	// Configuration is the first one of the cluster; see raft.Config.
 	Configuration raft.Configuration
 
@@ -57,10 +47,20 @@ type Config struct {
 	// SnapshotBytes is how many bytes of commands are applied between two snapshots. With a
 	// large state it is more. 0 means that no snapshot is ever due.
 	SnapshotBytes int
+
+	// SnapshotDue must call BeginSnapshot, at once or soon. It must not block.
+	SnapshotDue func()
+
+	// Submit gives a command of the server itself to Raft. No request waits for it.
+	Submit func(command []byte)
+
+	// Applied hears what each entry has done, before any request gets its answer. It is for logs
+	// and checks, and can read the state.
+	Applied func(raft.CommitEntry, store.Applied)
 }
 
 // Replica is the state of one server and the requests that wait for it. It is not safe for
-// concurrent use. Each []Answer that a method returns is valid until the next call.
+// concurrent use.
 type Replica struct {
 	config Config
 	store  *store.Store // the posts' DataStore and lastRequestIDPerClient
@@ -79,53 +79,12 @@ type Replica struct {
 	clockRuns bool
 	ready     bool
 
-	lastTicket Ticket
-	early      []Proposal // they wait for this leader to be ready
-	waiters    waiters    // they wait for their entry
-	readers    []reader   // they wait for an index
-	answers    []Answer   // memory for the results of methods
+	early   []*Request // writes that wait for this leader to be ready
+	waiters waiters    // writes that wait for their entry
+	readers []*Request // reads that wait for a newer state
 
 	freshness freshness
 	snapshots snapshots
-}
-
-// Ticket is one waiting request. 0 is none.
-type Ticket uint64
-
-// Answer is what a waiting request is told. Its ticket is void then.
-type Answer struct {
-	Ticket Ticket
-
-	// Err is nil if the entry was applied, or if the state is new enough for a read. It is
-	// ErrLeadershipLost if the outcome is unknown. After every other error nothing was
-	// appended: ErrNotLeader, or that of raft.Submitted.
-	Err error
-
-	Applied store.Applied    // the result of a write
-	At      raft.LogPosition // of the applied entry
-}
-
-var (
-	// ErrNotLeader reports that this server does not lead. Nothing was submitted.
-	ErrNotLeader = errors.New("this server does not lead")
-
-	// ErrLeadershipLost reports that the leadership ended before the entry was applied. The
-	// next leader commits the entry or overwrites it, so the outcome is unknown.
-	ErrLeadershipLost = errors.New("the leadership ended before the entry was applied")
-)
-
-// Proposal is a command to submit to Raft. The caller passes the result to Submitted.
-type Proposal struct {
-	Ticket  Ticket // 0 for a command of the server itself
-	Command store.Command
-}
-
-// Effects are what the caller must do after an entry was applied, in this order.
-type Effects struct {
-	Applied     store.Applied // what the entry did, for logs and checks
-	Answers     []Answer
-	SnapshotDue bool       // call BeginSnapshot
-	Submit      []Proposal // of a new leader: the settings, or the writes that came early
 }
 
 // New returns a replica with an empty store.
@@ -141,7 +100,7 @@ func (r *Replica) Ready() bool { return r.ready }
 
 // Waiting returns how many writes and reads wait.
 func (r *Replica) Waiting() (writes, reads int) {
-	return len(r.early) + r.waiters.len(), len(r.readers)
+	return len(r.early) + r.waiters.count, len(r.readers)
 }
 
 // Observe takes in a new role or term of this server. Call it for every change, in their
@@ -150,77 +109,65 @@ func (r *Replica) Waiting() (writes, reads int) {
 // When a leadership has ended, the outcome of its waiting writes is unknown: their entries
 // can be overwritten, and then they would wait for ever. If the next leader commits them,
 // the client learns the result by sending the same request again.
-func (r *Replica) Observe(status raft.Status) []Answer {
-	r.answers = r.answers[:0]
-	for _, t := range r.waiters.leadershipLost(status) {
-		r.answer(Answer{Ticket: t, Err: ErrLeadershipLost})
+func (r *Replica) Observe(status raft.Status) {
+	for _, q := range r.waiters.leadershipLost(status) {
+		q.refuse(Refuse(errLeadershipLost))
 	}
 	leading := raft.Term(0)
 	if status.State == raft.Leader {
 		leading = status.Term
 	}
 	if leading == r.leading {
-		return r.answers
+		return
 	}
 	r.leading, r.clockRuns, r.ready = leading, false, false
-	for _, p := range r.early {
-		r.answer(Answer{Ticket: p.Ticket, Err: ErrNotLeader})
+	for _, q := range r.early {
+		q.refuse(Refuse(errNotLeader))
 	}
 	r.early = nil
-	return r.answers
 }
 
-// Propose makes a request wait for its command. If submit is true, the command has its
-// stamp, and the caller must submit it. Otherwise this leader is not ready yet, and Apply
-// returns the command later. now is the time on this server's monotonic clock. The only
-// error is ErrNotLeader.
-func (r *Replica) Propose(now time.Duration, c *store.Command) (t Ticket, submit bool, err error) {
-	if r.leading == 0 {
-		return 0, false, ErrNotLeader
+// Write puts a command into the log. The request gets its answer when the command is applied.
+// Until then the caller must not use c. now is the time on this server's monotonic clock.
+func (r *Replica) Write(h Host, now time.Duration, c *store.Command) *Request {
+	q := &Request{host: h, command: c}
+	switch {
+	case r.leading == 0:
+		q.refuse(Refuse(errNotLeader))
+	case !r.ready:
+		q.waitsFor = readyLeader
+		r.early = append(r.early, q)
+	default:
+		r.submit(now, q)
 	}
-	t = r.newTicket()
-	if !r.ready {
-		r.early = append(r.early, Proposal{t, *c})
-		return t, false, nil
+	return q
+}
+
+// submit stamps a command and gives it to Raft. The request waits for the entry from now on,
+// because the entry can be applied before Raft says where it has appended it.
+func (r *Replica) submit(now time.Duration, q *Request) {
+	q.command.Stamp = r.clock.Stamp(now.Milliseconds())
+	command := q.command.Encode()
+	r.waiters.add(q, q.command.Identity())
+	done := func(where raft.Submitted) { r.submitted(q, where) }
+	if err := q.host.Submit(command, done); err != nil {
+		done(raft.Submitted{Err: err})
 	}
-	r.expect(now, t, c)
-	return t, true, nil
 }
 
-// expect stamps a command and makes its request wait for the entry. This comes before the
-// command is submitted, because the entry can be applied before Raft says so.
-func (r *Replica) expect(now time.Duration, t Ticket, c *store.Command) {
-	c.Stamp = r.clock.Stamp(now.Milliseconds())
-	r.waiters.add(t, c.Identity())
-}
-
-// Submitted takes in what Raft has done with a command.
-func (r *Replica) Submitted(t Ticket, where raft.Submitted) []Answer {
-	r.answers = r.answers[:0]
+// submitted takes in what Raft has done with a command.
+func (r *Replica) submitted(q *Request, where raft.Submitted) {
 	switch {
 	case where.Err == nil:
 		// If the leadership has ended in the meantime, Observe came too early for this request.
-		if r.waiters.submitted(t, where.Term) {
-			r.answer(Answer{Ticket: t, Err: ErrLeadershipLost})
+		if r.waiters.submitted(q, where.Term) {
+			q.refuse(Refuse(errLeadershipLost))
 		}
-	case r.waiters.remove(t):
-		r.answer(Answer{Ticket: t, Err: where.Err})
+	case r.waiters.remove(q):
+		q.refuse(Refuse(where.Err))
 	default:
-		// This attempt was not appended. But an earlier copy was, and its result has answered
-		// the request.
+		// The request has given up, or the entry of an earlier copy has answered it.
 	}
-	return r.answers
-}
-
-// Cancel ends the waiting of a request, because its client has gone or has waited too long.
-// If a write was early, this leader was not ready yet, and nothing was submitted. Otherwise
-// the outcome of the write is unknown.
-func (r *Replica) Cancel(t Ticket) (early bool) {
-	r.waiters.remove(t)
-	r.readers = slices.DeleteFunc(r.readers, func(w reader) bool { return w.ticket == t })
-	before := len(r.early)
-	r.early = slices.DeleteFunc(r.early, func(p Proposal) bool { return p.Ticket == t })
-	return len(r.early) < before
 }
 
 // Apply takes in one committed entry, but not a raft.EntrySnapshot: Install does that. It
@@ -230,38 +177,40 @@ func (r *Replica) Cancel(t Ticket) (early bool) {
 //
 // After an error the server must stop. If it skipped an entry, its state would differ from
 // the others'.
-func (r *Replica) Apply(now time.Duration, entry raft.CommitEntry) (e Effects, err error) {
-	if e.Applied, err = r.store.Apply(entry); err != nil {
-		return e, err
+func (r *Replica) Apply(now time.Duration, entry raft.CommitEntry) error {
+	applied, err := r.store.Apply(entry)
+	if err != nil {
+		return err
 	}
 	r.appliedTerm = entry.Term
 	if entry.Kind == raft.EntryConfiguration {
 		if r.configuration, err = raft.DecodeConfiguration(entry.Command); err != nil {
-			return e, err
+			return err
 		}
 		r.configurationIndex = entry.Index
 	}
 	if err := r.checkSettings(); err != nil {
-		return e, err
+		return err
 	}
-	r.answers = r.answers[:0]
-	r.resolve(&e.Applied)
-	for i := range e.Applied.Operations {
-		r.resolve(&e.Applied.Operations[i])
+	r.config.Applied(entry, applied)
+	r.resolve(&applied)
+	for i := range applied.Operations {
+		r.resolve(&applied.Operations[i])
 	}
 	r.releaseReaders()
-	e.Answers = r.answers
-	e.SnapshotDue = r.snapshotDue(len(entry.Command))
-	if r.leading != 0 && !r.ready {
-		e.Submit = r.advanceLeadership(now, entry)
+	if r.snapshotDue(len(entry.Command)) {
+		r.config.SnapshotDue()
 	}
-	return e, nil
+	if r.leading != 0 && !r.ready {
+		r.advanceLeadership(now, entry)
+	}
+	return nil
 }
 
 // resolve answers the requests that wait for a write.
 func (r *Replica) resolve(applied *store.Applied) {
-	for _, t := range r.waiters.resolve(applied.Identity) {
-		r.answer(Answer{Ticket: t, Applied: *applied, At: r.appliedPosition()})
+	for _, q := range r.waiters.resolve(applied.Identity) {
+		q.answer(Answer{Applied: *applied, At: r.appliedPosition()})
 	}
 }
 
@@ -269,10 +218,10 @@ func (r *Replica) appliedPosition() raft.LogPosition {
 	return raft.LogPosition{Index: r.store.AppliedIndex(), Term: r.appliedTerm}
 }
 
-// advanceLeadership makes a new leader ready, and returns what it must submit. When the
+// advanceLeadership makes a new leader ready, and submits the early writes. When the
 // leader applies its own empty entry, it has applied everything before it and knows the log
 // time. If the log has no settings yet, the leader writes them before any client's command.
-func (r *Replica) advanceLeadership(now time.Duration, entry raft.CommitEntry) []Proposal {
+func (r *Replica) advanceLeadership(now time.Duration, entry raft.CommitEntry) {
 	_, written := r.store.Settings()
 	if entry.Kind == raft.EntryEmpty && entry.Term == r.leading {
 		r.clock.Start(r.store.Now(), now.Milliseconds())
@@ -282,19 +231,17 @@ func (r *Replica) advanceLeadership(now time.Duration, entry raft.CommitEntry) [
 			// first entry counts.
 			settings := store.Command{Kind: store.KindSettings, Settings: r.config.Settings}
 			settings.Stamp = r.clock.Stamp(now.Milliseconds())
-			return []Proposal{{Command: settings}}
+			r.config.Submit(settings.Encode())
 		}
 	}
 	if !r.clockRuns || !written {
-		return nil
+		return
 	}
 	r.ready = true
-	early := r.early
-	r.early = nil
-	for i := range early {
-		r.expect(now, early[i].Ticket, &early[i].Command)
+	for _, q := range r.early {
+		r.submit(now, q)
 	}
-	return early
+	r.early = nil
 }
 
 // Duplicates returns how the cluster answers repeated requests; "" if the log has no
@@ -329,10 +276,3 @@ func (r *Replica) checkSettings() error {
 		"this cluster answers duplicates with %q, not %[2]q, and cannot change that; "+
 			"start this server with --duplicates %[1]s or without the flag", got, want)
 }
-
-func (r *Replica) newTicket() Ticket {
-	r.lastTicket++
-	return r.lastTicket
-}
-
-func (r *Replica) answer(a Answer) { r.answers = append(r.answers, a) }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/api"
 	"raftkv/kvservice/store"
 	"raftkv/raft"
 )
@@ -13,35 +14,52 @@ import (
 type log struct {
 	t *testing.T
 	*Replica
+	settings    []byte // as the replica has submitted them
+	snapshotDue bool
 }
 
 // leader returns a replica that leads term 1 and has applied nothing.
 func leader(t *testing.T) *log {
-	r := New(Config{
-		Configuration: raft.NewConfiguration(1), Settings: store.DefaultSettings(), SnapshotBytes: 100,
+	l := &log{t: t}
+	l.Replica = New(Config{
+		ID: 1, Configuration: raft.NewConfiguration(1), Settings: store.DefaultSettings(), SnapshotBytes: 100,
+		SnapshotDue: func() { l.snapshotDue = true },
+		Submit:      func(command []byte) { l.settings = command },
+		Applied:     func(raft.CommitEntry, store.Applied) {},
 	})
-	r.Observe(leading(1))
-	return &log{t, r}
+	l.Observe(leading(1))
+	return l
 }
 
-func (l *log) apply(e raft.CommitEntry) Effects {
+func (l *log) apply(e raft.CommitEntry) {
 	e.Index, e.Term = l.Store().AppliedIndex()+1, 1
-	effects, err := l.Apply(0, e)
-	require.NoError(l.t, err)
-	return effects
+	require.NoError(l.t, l.Apply(0, e))
 }
 
-func (l *log) applyCommand(c store.Command) Effects {
-	return l.apply(raft.CommitEntry{Command: c.Encode()})
+func (l *log) applyCommand(c store.Command) {
+	l.apply(raft.CommitEntry{Command: c.Encode()})
 }
 
 // ready lets the leader apply its own entry and the settings.
-func (l *log) ready() Effects {
-	own := l.apply(raft.CommitEntry{Kind: raft.EntryEmpty})
-	require.Len(l.t, own.Submit, 1)
+func (l *log) ready() {
+	l.apply(raft.CommitEntry{Kind: raft.EntryEmpty})
 	require.False(l.t, l.Ready(), "a write could come before the settings")
-	return l.applyCommand(own.Submit[0].Command)
+	l.apply(raft.CommitEntry{Command: l.settings})
+	require.True(l.t, l.Ready())
 }
+
+// recorder is a Host that notes what happens to its request.
+type recorder struct {
+	Host
+	submitted bool
+	confirm   func(raft.Answer)
+	refusals  []api.Status // "" for a success
+}
+
+func (h *recorder) Submit([]byte, func(raft.Submitted)) error { h.submitted = true; return nil }
+func (h *recorder) AskMajority(done func(raft.Answer)) error  { h.confirm = done; return nil }
+func (h *recorder) Leader() raft.ServerID                     { return 1 }
+func (h *recorder) Answer(a Answer)                           { h.refusals = append(h.refusals, a.Refusal) }
 
 func put(n byte) store.Command {
 	return store.Command{Kind: store.KindPut, Key: "x", Value: "1", Nonce: store.Nonce{n}}
@@ -51,29 +69,29 @@ func put(n byte) store.Command {
 // certainly not carried out.
 func TestRequestsBeforeTheLeaderIsReady(t *testing.T) {
 	l := leader(t)
-	first, second := put(1), put(2)
-	gone, submit, err := l.Propose(0, &first)
-	require.NoError(t, err)
-	require.False(t, submit)
-	stays, _, _ := l.Propose(0, &second)
-	require.True(t, l.Cancel(gone))
-	effects := l.ready()
-	require.Len(t, effects.Submit, 1)
-	require.Equal(t, stays, effects.Submit[0].Ticket)
-	require.False(t, l.Cancel(stays), "the command is on its way")
+	var gone, stays recorder
+	first, second := l.Write(&gone, 0, new(put(1))), l.Write(&stays, 0, new(put(2)))
+	require.False(t, stays.submitted)
+	l.GiveUp(first, false)
+	l.ready()
+	l.GiveUp(second, false)
+	require.Equal(t, recorder{refusals: []api.Status{api.StatusBusy}}, gone)
+	require.Equal(t, recorder{submitted: true, refusals: []api.Status{api.StatusTimeout}}, stays)
 }
 
-// The answer and the end of the client's patience can come at the same moment. Then the
-// outcome is not "nothing was submitted".
-func TestCancelAfterTheAnswer(t *testing.T) {
+// The answer and the timeout can come at the same moment. The first one counts.
+func TestOneAnswer(t *testing.T) {
 	l := leader(t)
 	l.ready()
-	c := put(1)
-	ticket, submit, err := l.Propose(0, &c)
-	require.NoError(t, err)
-	require.True(t, submit)
-	require.Len(t, l.applyCommand(c).Answers, 1)
-	require.False(t, l.Cancel(ticket))
+	var writer, reader recorder
+	write := l.Write(&writer, 0, new(put(1)))
+	l.applyCommand(put(1))
+	l.GiveUp(write, false)
+	require.Equal(t, []api.Status{""}, writer.refusals)
+
+	l.GiveUp(l.Read(&reader, ""), false)
+	reader.confirm(raft.Answer{Index: 1})
+	require.Equal(t, []api.Status{api.StatusTimeout}, reader.refusals)
 }
 
 // A snapshot holds the state that its label names, whatever the server applies meanwhile.
@@ -81,7 +99,7 @@ func TestSnapshotFitsItsLabel(t *testing.T) {
 	l := leader(t)
 	l.ready()
 	for i := range byte(10) {
-		if !l.applyCommand(put(i)).SnapshotDue {
+		if l.applyCommand(put(i)); !l.snapshotDue {
 			continue
 		}
 		l.applyCommand(put(100))

@@ -69,16 +69,18 @@ func (r *Replica) EndSnapshot(bytes uint64) {
 
 // Install replaces the state by that of a snapshot: one from the leader, or the server's own
 // after a start. After an error the server must stop.
-func (r *Replica) Install(entry raft.CommitEntry, state *store.Store) ([]Answer, error) {
+func (r *Replica) Install(entry raft.CommitEntry, state *store.Store) error {
 	if state.AppliedIndex() != entry.Index {
-		return nil, fmt.Errorf(
+		return fmt.Errorf(
 			"the snapshot of index %d holds the state of index %d", entry.Index, state.AppliedIndex())
 	}
 	r.store, r.appliedTerm = state, entry.Term
 	r.configuration = entry.Installed.Configuration
 	r.configurationIndex = entry.Installed.ConfigurationIndex
 	r.snapshots.since = 0
-	r.answers = r.answers[:0]
+	if err := r.checkSettings(); err != nil {
+		return err
+	}
 	r.releaseReaders()
-	return r.answers, r.checkSettings()
+	return nil
 }

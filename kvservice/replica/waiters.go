@@ -1,7 +1,7 @@
 package replica
 
 import (
-	"maps"
+	"cmp"
 	"slices"
 
 	"raftkv/kvservice/store"
@@ -14,76 +14,64 @@ import (
 // can be overwritten by another client's, and a copy of the request can be committed through
 // another leader. So the applied entry finds its waiters by its identity. (The posts'
 // commitSubs use the index. So they can tell a client "done" for a write that was lost.)
-//
-// For each request, call add, then submit the command, then call submitted with the result.
-// The waiter ends with the first call that returns or removes its ticket: resolve,
-// leadershipLost, submitted or remove.
 type waiters struct {
-	byTicket   map[Ticket]waiter
-	byIdentity map[store.Identity][]Ticket // in the order of add; no empty lists
+	byIdentity map[store.Identity][]*Request // in the order of add; no empty lists
+	count      int                           // of the requests in byIdentity
+	added      uint64                        // since the start
 
 	// This server can never again lead in term over, or in an earlier one.
 	over raft.Term
 }
 
-type waiter struct {
-	identity store.Identity
-	term     raft.Term // in which the command was appended; 0 before submitted
+// add makes a request wait for the entry that will have this identity.
+func (w *waiters) add(q *Request, id store.Identity) {
+	if w.byIdentity == nil {
+		w.byIdentity = map[store.Identity][]*Request{}
+	}
+	w.count++
+	w.added++
+	q.waitsFor, q.identity, q.number = itsEntry, id, w.added
+	w.byIdentity[id] = append(w.byIdentity[id], q)
 }
 
-// add makes a request wait for the entry that will have this identity. Call add before the
-// command is submitted, because the entry can be applied before Raft returns its term.
-func (w *waiters) add(t Ticket, id store.Identity) {
-	if w.byTicket == nil {
-		w.byTicket = map[Ticket]waiter{}
-		w.byIdentity = map[store.Identity][]Ticket{}
-	}
-	w.byTicket[t] = waiter{identity: id}
-	w.byIdentity[id] = append(w.byIdentity[id], t)
-}
-
-// submitted notes that the command was appended in a term. It returns true if that
-// leadership has already ended: then the waiter is removed, and the outcome of its
-// request is unknown. If the waiter has been answered, submitted does nothing.
-func (w *waiters) submitted(t Ticket, term raft.Term) (unknown bool) {
-	waiting, waits := w.byTicket[t]
-	if !waits {
-		return false
-	}
-	if term <= w.over {
-		return w.remove(t)
-	}
-	waiting.term = term
-	w.byTicket[t] = waiting
-	return false
+// submitted notes that the command was appended in a term. If the request still waits and that
+// leadership has already ended, submitted removes the request and returns true.
+func (w *waiters) submitted(q *Request, term raft.Term) (unknown bool) {
+	q.term = term
+	return term <= w.over && w.remove(q)
 }
 
 // resolve removes the waiters for an identity and returns them. Answer each with the
 // result of the applied entry.
-func (w *waiters) resolve(id store.Identity) []Ticket {
-	tickets := w.byIdentity[id]
-	for _, t := range tickets {
-		delete(w.byTicket, t)
+func (w *waiters) resolve(id store.Identity) []*Request {
+	requests := w.byIdentity[id]
+	if requests != nil {
+		delete(w.byIdentity, id)
+		w.count -= len(requests)
 	}
-	delete(w.byIdentity, id)
-	return tickets
+	return requests
 }
 
 // leadershipLost removes the waiters whose leadership has ended and returns them, the oldest
 // first. The outcome of their requests is unknown: an entry can be overwritten, or committed
 // by another leader. Call leadershipLost with every status of the consensus module. A
 // leadership that was lost and won again between two calls shows in the term.
-func (w *waiters) leadershipLost(s raft.Status) (lost []Ticket) {
+func (w *waiters) leadershipLost(s raft.Status) (lost []*Request) {
 	over := endedBy(s)
 	if over <= w.over {
 		return nil
 	}
 	w.over = over
-	for _, t := range slices.Sorted(maps.Keys(w.byTicket)) {
-		if term := w.byTicket[t].term; term != 0 && term <= over {
-			lost = append(lost, t)
-			w.remove(t)
+	for _, requests := range w.byIdentity {
+		for _, q := range requests {
+			if q.term != 0 && q.term <= over {
+				lost = append(lost, q)
+			}
 		}
+	}
+	slices.SortFunc(lost, func(a, b *Request) int { return cmp.Compare(a.number, b.number) })
+	for _, q := range lost {
+		w.remove(q)
 	}
 	return lost
 }
@@ -99,20 +87,17 @@ func endedBy(s raft.Status) raft.Term {
 
 // remove removes a waiter that needs no answer from the log: its command was refused, or its
 // client has gone. It returns false if the waiter has already ended.
-func (w *waiters) remove(t Ticket) bool {
-	waiting, waits := w.byTicket[t]
-	if !waits {
+func (w *waiters) remove(q *Request) bool {
+	requests := w.byIdentity[q.identity]
+	i := slices.Index(requests, q)
+	if i < 0 {
 		return false
 	}
-	delete(w.byTicket, t)
-	left := slices.DeleteFunc(w.byIdentity[waiting.identity], func(other Ticket) bool { return other == t })
-	if len(left) == 0 {
-		delete(w.byIdentity, waiting.identity)
+	w.count--
+	if len(requests) == 1 {
+		delete(w.byIdentity, q.identity)
 	} else {
-		w.byIdentity[waiting.identity] = left
+		w.byIdentity[q.identity] = slices.Delete(requests, i, i+1)
 	}
 	return true
 }
-
-// len returns the number of waiters.
-func (w *waiters) len() int { return len(w.byTicket) }

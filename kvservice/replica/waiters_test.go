@@ -15,16 +15,11 @@ func identity(client api.ClientID, request uint64, value string) store.Identity 
 	return store.Command{Kind: store.KindPut, ClientID: client, RequestID: request, Value: value}.Identity()
 }
 
-// numbered gives out the tickets, as a Replica does.
-type numbered struct {
-	waiters
-	last Ticket
-}
-
-func (w *numbered) add(id store.Identity) Ticket {
-	w.last++
-	w.waiters.add(w.last, id)
-	return w.last
+// wait adds a new request.
+func (w *waiters) wait(id store.Identity) *Request {
+	q := &Request{}
+	w.add(q, id)
+	return q
 }
 
 func leading(term raft.Term) raft.Status { return raft.Status{State: raft.Leader, Term: term} }
@@ -33,36 +28,36 @@ func following(term raft.Term) raft.Status { return raft.Status{State: raft.Foll
 
 // The entry may be applied before Submit returns (pitfall SE-03).
 func TestAppliedBeforeSubmitReturns(t *testing.T) {
-	var table numbered
-	ticket := table.add(identity("c", 1, "a"))
-	require.Equal(t, []Ticket{ticket}, table.resolve(identity("c", 1, "a")))
-	require.False(t, table.submitted(ticket, 1), "it has its answer")
-	require.Zero(t, table.len())
+	var table waiters
+	request := table.wait(identity("c", 1, "a"))
+	require.Equal(t, []*Request{request}, table.resolve(identity("c", 1, "a")))
+	require.False(t, table.submitted(request, 1), "it has its answer")
+	require.Zero(t, table.count)
 }
 
 // The first copy that is applied answers all waiters of the request, and no others
 // (pitfall SE-12).
 func TestAllCopiesAreAnswered(t *testing.T) {
-	var table numbered
-	first, second := table.add(identity("c", 1, "a")), table.add(identity("c", 1, "a"))
-	otherBody := table.add(identity("c", 1, "b"))
-	otherNumber := table.add(identity("c", 2, "a"))
-	require.Equal(t, []Ticket{first, second}, table.resolve(identity("c", 1, "a")))
+	var table waiters
+	first, second := table.wait(identity("c", 1, "a")), table.wait(identity("c", 1, "a"))
+	otherBody := table.wait(identity("c", 1, "b"))
+	otherNumber := table.wait(identity("c", 2, "a"))
+	require.Equal(t, []*Request{first, second}, table.resolve(identity("c", 1, "a")), "a copy has no answer")
 	require.Empty(t, table.resolve(identity("c", 1, "a")))
-	require.Equal(t, 2, table.len())
-	require.Equal(t, []Ticket{otherBody}, table.resolve(identity("c", 1, "b")))
-	require.Equal(t, []Ticket{otherNumber}, table.resolve(identity("c", 2, "a")))
+	require.Equal(t, 2, table.count)
+	require.Equal(t, []*Request{otherBody}, table.resolve(identity("c", 1, "b")))
+	require.Equal(t, []*Request{otherNumber}, table.resolve(identity("c", 2, "a")))
 }
 
 // A write without a session is found by its nonce. An entry without an identity resolves
 // no waiter.
 func TestNonces(t *testing.T) {
-	var table numbered
+	var table waiters
 	a, b := store.Identity{Nonce: store.Nonce{1}}, store.Identity{Nonce: store.Nonce{2}}
-	table.add(a)
-	forB := table.add(b)
+	table.wait(a)
+	forB := table.wait(b)
 	require.Empty(t, table.resolve(store.Identity{}))
-	require.Equal(t, []Ticket{forB}, table.resolve(b))
+	require.Equal(t, []*Request{forB}, table.resolve(b))
 }
 
 func TestLostLeadership(t *testing.T) {
@@ -83,16 +78,16 @@ func TestLostLeadership(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			// The loss is announced after Submit has returned ...
-			var table numbered
-			ticket := table.add(identity("c", 1, "a"))
-			unsubmitted := table.add(identity("c", 2, "a"))
-			require.False(t, table.submitted(ticket, 5))
+			var table waiters
+			request := table.wait(identity("c", 1, "a"))
+			unsubmitted := table.wait(identity("c", 2, "a"))
+			require.False(t, table.submitted(request, 5))
 			if tc.lost {
-				require.Equal(t, []Ticket{ticket}, table.leadershipLost(tc.status))
+				require.Equal(t, []*Request{request}, table.leadershipLost(tc.status), "the request still waits")
 				require.Empty(t, table.leadershipLost(tc.status), "once is enough")
 			} else {
 				require.Empty(t, table.leadershipLost(tc.status))
-				require.Equal(t, []Ticket{ticket}, table.resolve(identity("c", 1, "a")))
+				require.Equal(t, []*Request{request}, table.resolve(identity("c", 1, "a")))
 			}
 			// ... or before.
 			require.Equal(t, tc.lost, table.submitted(unsubmitted, 5))
@@ -102,22 +97,22 @@ func TestLostLeadership(t *testing.T) {
 
 // The waiter of a later term stays when an earlier leadership ends.
 func TestOnlyTheLostLeadership(t *testing.T) {
-	var table numbered
-	old, young := table.add(identity("c", 1, "a")), table.add(identity("c", 2, "a"))
+	var table waiters
+	old, young := table.wait(identity("c", 1, "a")), table.wait(identity("c", 2, "a"))
 	table.submitted(old, 3)
 	table.submitted(young, 5)
-	require.Equal(t, []Ticket{old}, table.leadershipLost(leading(5)))
-	require.Equal(t, 1, table.len())
+	require.Equal(t, []*Request{old}, table.leadershipLost(leading(5)))
+	require.Equal(t, 1, table.count)
 	require.True(t, table.remove(young))
 }
 
 func TestRemove(t *testing.T) {
-	var table numbered
-	table.remove(7)
-	ticket := table.add(identity("c", 1, "a"))
-	table.remove(ticket)
-	table.remove(ticket)
-	require.Empty(t, table.resolve(identity("c", 1, "a")))
+	var table waiters
+	table.remove(&Request{})
+	request := table.wait(identity("c", 1, "a"))
+	table.remove(request)
+	table.remove(request)
+	require.Empty(t, table.resolve(identity("c", 1, "a")), "a removed request gets an answer")
 	require.Empty(t, table.byIdentity, "nothing is left behind (pitfall LK-02)")
 }
 
@@ -128,23 +123,23 @@ type naive struct {
 }
 
 type naiveWaiter struct {
-	ticket   Ticket
+	request  *Request
 	identity store.Identity
 	term     raft.Term
 }
 
 // remove takes out and returns the waiters for which gone answers true.
-func (n *naive) remove(gone func(naiveWaiter) bool) (tickets []Ticket) {
+func (n *naive) remove(gone func(naiveWaiter) bool) (requests []*Request) {
 	var left []naiveWaiter
 	for _, w := range n.waiting {
 		if gone(w) {
-			tickets = append(tickets, w.ticket)
+			requests = append(requests, w.request)
 		} else {
 			left = append(left, w)
 		}
 	}
 	n.waiting = left
-	return tickets
+	return requests
 }
 
 // lost reports whether any status ever seen shows that a leadership has ended.
@@ -163,29 +158,30 @@ func (n *naive) lost(term raft.Term) bool {
 func TestTableBesideANaiveOne(t *testing.T) {
 	identities := []store.Identity{identity("c", 1, "a"), identity("c", 1, "b"), identity("d", 1, "a"), {Nonce: store.Nonce{1}}}
 	rapid.Check(t, func(t *rapid.T) {
-		var table numbered
+		var table waiters
 		var model naive
-		var given []Ticket
-		drawTicket := func(t *rapid.T) Ticket { return rapid.SampledFrom(append([]Ticket{0, 99}, given...)).Draw(t, "ticket") }
+		var given []*Request
+		drawRequest := func(t *rapid.T) *Request {
+			return rapid.SampledFrom(append([]*Request{{}}, given...)).Draw(t, "request")
+		}
 		drawIdentity := func(t *rapid.T) store.Identity { return rapid.SampledFrom(identities).Draw(t, "identity") }
 		drawTerm := func(t *rapid.T) raft.Term { return raft.Term(rapid.IntRange(1, 6).Draw(t, "term")) }
 		t.Repeat(map[string]func(*rapid.T){
 			"add": func(t *rapid.T) {
 				id := drawIdentity(t)
-				ticket := table.add(id)
-				require.NotContains(t, given, ticket, "tickets are never used again")
-				given = append(given, ticket)
-				model.waiting = append(model.waiting, naiveWaiter{ticket: ticket, identity: id})
+				request := table.wait(id)
+				given = append(given, request)
+				model.waiting = append(model.waiting, naiveWaiter{request: request, identity: id})
 			},
 			"submitted": func(t *rapid.T) {
-				ticket, term := drawTicket(t), drawTerm(t)
-				gone := model.remove(func(w naiveWaiter) bool { return w.ticket == ticket && model.lost(term) })
+				request, term := drawRequest(t), drawTerm(t)
+				gone := model.remove(func(w naiveWaiter) bool { return w.request == request && model.lost(term) })
 				for i := range model.waiting {
-					if model.waiting[i].ticket == ticket {
+					if model.waiting[i].request == request {
 						model.waiting[i].term = term
 					}
 				}
-				require.Equal(t, len(gone) > 0, table.submitted(ticket, term))
+				require.Equal(t, len(gone) > 0, table.submitted(request, term))
 			},
 			"resolve": func(t *rapid.T) {
 				id := drawIdentity(t)
@@ -198,18 +194,18 @@ func TestTableBesideANaiveOne(t *testing.T) {
 				require.Equal(t, model.remove(func(w naiveWaiter) bool { return w.term != 0 && model.lost(w.term) }), table.leadershipLost(s))
 			},
 			"remove": func(t *rapid.T) {
-				ticket := drawTicket(t)
-				model.remove(func(w naiveWaiter) bool { return w.ticket == ticket })
-				table.remove(ticket)
+				request := drawRequest(t)
+				model.remove(func(w naiveWaiter) bool { return w.request == request })
+				table.remove(request)
 			},
 			"": func(t *rapid.T) {
-				require.Equal(t, len(model.waiting), table.len())
+				require.Equal(t, len(model.waiting), table.count)
 				listed := 0
-				for _, tickets := range table.byIdentity {
-					require.NotEmpty(t, tickets)
-					listed += len(tickets)
+				for _, requests := range table.byIdentity {
+					require.NotEmpty(t, requests)
+					listed += len(requests)
 				}
-				require.Equal(t, table.len(), listed, "no ticket is left behind")
+				require.Equal(t, table.count, listed, "no request is left behind")
 			},
 		})
 	})

@@ -60,19 +60,15 @@ func await[A any](ctx context.Context, s *Server, answers <-chan A) (a A, err er
 // *raft.NotLeaderError ask the leader that it names.
 func (s *Server) ReadIndex(ctx context.Context) (raft.Index, error) {
 	answers := make(chan raft.Answer, 1)
-	if err := s.AskReadIndex(answers); err != nil {
+	if err := s.AskReadIndex(func(a raft.Answer) { answers <- a }); err != nil {
 		return 0, err
 	}
 	return indexOf(await(ctx, s, answers))
 }
 
-// AskReadIndex is like ReadIndex but does not block. The answer goes to answers,
-// which must have room for it, unless the server stops first. After an error,
-// which is raft.ErrBusy, no answer comes.
-func (s *Server) AskReadIndex(answers chan<- raft.Answer) error {
-	return s.inbox.add(func(w *loop.Waiting) error {
-		return w.AddRead(func(a raft.Answer) { answers <- a })
-	})
+// AskReadIndex is like ReadIndex but does not block. It calls done as Propose does.
+func (s *Server) AskReadIndex(done func(raft.Answer)) error {
+	return s.inbox.add(func(w *loop.Waiting) error { return w.AddRead(done) })
 }
 
 // ChangeConfiguration begins to change the members, see raft.ChangeConfiguration.

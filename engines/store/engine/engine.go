@@ -55,7 +55,7 @@ type Base struct {
 	mu         sync.Mutex
 	writes     []write
 	bytes      int // of writes
-	reads      []chan<- raft.Answer
+	reads      []func(raft.Answer)
 	delivered  raft.Index
 	heardAt    time.Time
 	heardIndex raft.Index
@@ -119,21 +119,21 @@ func (b *Base) round() bool {
 		}
 		err = b.log.Append(b.Life, nil) // a full log can still be read
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
 	answer := raft.Answer{Err: &raft.NotLeaderError{}}
 	if err == nil {
+		b.mu.Lock()
 		answer = raft.Answer{Index: b.delivered}
 		b.heardAt, b.heardIndex = began, b.delivered
+		b.mu.Unlock()
 	}
-	for _, read := range reads {
-		read <- answer
+	for _, done := range reads {
+		done(answer)
 	}
 	return true
 }
 
 // take removes all reads and a batch of writes from the queues.
-func (b *Base) take() (commands [][]byte, writes []write, reads []chan<- raft.Answer) {
+func (b *Base) take() (commands [][]byte, writes []write, reads []func(raft.Answer)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	size := 0
@@ -155,8 +155,8 @@ func (b *Base) Propose(command []byte, failed func(raft.Submitted)) error {
 }
 
 // AskReadIndex queues a read.
-func (b *Base) AskReadIndex(answers chan<- raft.Answer) error {
-	return b.queue(func() { b.reads = append(b.reads, answers) })
+func (b *Base) AskReadIndex(done func(raft.Answer)) error {
+	return b.queue(func() { b.reads = append(b.reads, done) })
 }
 
 func (b *Base) queue(add func()) error {

@@ -78,7 +78,7 @@ func open(c server.NodeConfig, client *clientv3.Client, prefix string) *gateway 
 	go g.Run()
 	go func() {
 		for poll := time.Tick(pollEvery); g.Life.Err() == nil; <-poll {
-			g.AskReadIndex(make(chan raft.Answer, 1))
+			g.AskReadIndex(func(raft.Answer) {})
 		}
 	}()
 	return g

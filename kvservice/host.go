@@ -1,0 +1,91 @@
+package kvservice
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"raftkv/api"
+	"raftkv/kvservice/replica"
+	"raftkv/raft"
+)
+
+// await gives a request to the replica and waits for the answer. It calls begin with the lock
+// held. refusal is nil if the request has succeeded.
+func (s *KVService) await(ctx context.Context, begin func(replica.Host) *replica.Request) (a replica.Answer, refusal api.Response) {
+	h := &host{s: s, ctx: ctx, answered: make(chan struct{})}
+	var q *replica.Request
+	s.locked(func() { q = begin(h) })
+	select {
+	case <-h.answered:
+	case <-ctx.Done():
+		s.locked(func() { s.replica.GiveUp(q, false) })
+	case <-s.stopped:
+		s.locked(func() { s.replica.GiveUp(q, true) })
+	}
+	if h.answer.Refusal != "" {
+		return a, s.refuse(h.answer.Refusal, h.answer.Why)
+	}
+	return h.answer, nil
+}
+
+func (s *KVService) locked(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f()
+}
+
+// host is the replica.Host of one request. The replica calls it with the lock held.
+type host struct {
+	s        *KVService
+	ctx      context.Context
+	answer   replica.Answer
+	answered chan struct{}
+}
+
+func (h *host) Answer(a replica.Answer) {
+	h.answer = a
+	close(h.answered)
+}
+
+func (h *host) Submit(command []byte, done func(raft.Submitted)) error {
+	return h.s.raft.Propose(command, func(where raft.Submitted) { h.s.locked(func() { done(where) }) })
+}
+
+func (h *host) Leader() raft.ServerID { return h.s.raft.Status().LeaderID }
+
+func (h *host) Heard() (time.Duration, raft.Index, bool) {
+	at, index := h.s.raft.Heard()
+	return at.Sub(h.s.start), index, !at.IsZero()
+}
+
+func (h *host) LeaseIndex() (raft.Index, bool) { return h.s.raft.LeaseIndex() }
+
+func (h *host) AskMajority(done func(raft.Answer)) error {
+	return h.s.raft.AskReadIndex(func(a raft.Answer) { h.s.locked(func() { done(a) }) })
+}
+
+// readIndexPath is the path with which a follower asks the leader for the read index. It
+// does not exist for clients.
+const readIndexPath = "read-index"
+
+func (h *host) AskLeader(leader raft.ServerID, level api.Consistency, done func(raft.Answer)) error {
+	go func() {
+		status, body, err := h.s.call(h.ctx, leader, readIndexPath, []byte(level))
+		index, unreadable := strconv.ParseUint(string(body), 10, 64)
+		if err == nil && (api.Status(status) != api.StatusOK || unreadable != nil) {
+			err = replica.ErrRefused
+		}
+		h.s.locked(func() { done(raft.Answer{Index: raft.Index(index), Err: err}) })
+	}()
+	return nil
+}
+
+// answerReadIndex is the leader's side of AskLeader.
+func (s *KVService) answerReadIndex(ctx context.Context, level []byte) []byte {
+	a, refusal := s.await(ctx, func(h replica.Host) *replica.Request { return s.replica.ReadIndex(h, api.Consistency(level)) })
+	if refusal != nil {
+		return joinLine(string(api.StatusNotLeader), nil)
+	}
+	return joinLine(string(api.StatusOK), strconv.AppendUint(nil, uint64(a.At.Index), 10))
+}
