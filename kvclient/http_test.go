@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -421,51 +422,41 @@ func TestCancelAtRandomTimes(t *testing.T) {
 	require.Zero(t, c.session.numbers.Open())
 }
 
-// Thousands of failed attempts leave no connection open.
+// Hundreds of failed attempts leave no connection open.
 func TestConnectionsDoNotPileUp(t *testing.T) {
-	var open, most atomic.Int64
-	f := newFakeCluster()
-	var n atomic.Uint32
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch n.Add(1) % 4 {
-		case 0:
-			cut(w)
-		case 1:
-			w.WriteHeader(500)
-			io.WriteString(w, strings.Repeat("x", 10000))
-		case 2:
-			io.Copy(io.Discard, r.Body)
-			<-r.Context().Done() // hangs until the client gives up
-		default:
-			f.ServeHTTP(w, r)
-		}
-	}))
-	server.Config.ConnState = func(_ net.Conn, state http.ConnState) {
-		switch state {
-		case http.StateNew:
-			most.Store(max(most.Load(), open.Add(1)))
-		case http.StateClosed, http.StateHijacked:
-			open.Add(-1)
-		}
-	}
-	server.Start()
-	t.Cleanup(server.Close)
-	c := New([]string{server.URL})
-	t.Cleanup(func() { c.Close() })
-	var wg sync.WaitGroup
-	for range 8 {
-		wg.Go(func() {
-			for range 100 {
-				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Millisecond)
-				c.Get(ctx, "k")
-				cancel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster()
+		var n atomic.Uint32
+		c, network := servePipes(t, func(w http.ResponseWriter, r *http.Request) {
+			switch n.Add(1) % 4 {
+			case 0:
+				cut(w)
+			case 1:
+				w.WriteHeader(500)
+				io.WriteString(w, strings.Repeat("x", 10000))
+			case 2:
+				io.Copy(io.Discard, r.Body)
+				<-r.Context().Done() // hangs until the client gives up
+			default:
+				f.ServeHTTP(w, r)
 			}
-		})
-	}
-	wg.Wait()
-	require.NoError(t, c.Close())
-	require.Eventually(t, func() bool { return open.Load() == 0 }, 5*time.Second, time.Millisecond)
-	require.Less(t, most.Load(), int64(100), "8 callers at a time")
+		}, "a:1")
+		var wg sync.WaitGroup
+		for range 8 {
+			wg.Go(func() {
+				for range 100 {
+					ctx, cancel := context.WithTimeout(t.Context(), 5*time.Millisecond)
+					c.Get(ctx, "k")
+					cancel()
+				}
+			})
+		}
+		wg.Wait()
+		require.NoError(t, c.Close())
+		synctest.Wait()
+		require.Zero(t, network.open)
+		require.Less(t, network.most, 100, "8 callers at a time")
+	})
 }
 
 // Any bytes as an answer cause no panic, and no success that they do not state.
