@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -121,20 +122,21 @@ func TestBatchWithOddOperations(t *testing.T) {
 // The batch was answered, but not one of its writes. If this write never gets an answer, its
 // outcome is unknown.
 func TestBatchOperationThatStaysUnknown(t *testing.T) {
-	t.Parallel()
-	f := newFakeCluster()
-	c, _ := serve(t, func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		switch r.URL.Path {
-		case api.PathBatch:
-			data, _ := api.Encode(&api.ErrorResponse{RespStatus: api.StatusBusy, Outcome: api.OutcomeUnknown})
-			writeAnswer(w, &api.BatchResponse{RespStatus: api.StatusOK, Outcome: api.OutcomeApplied, Results: []jsontext.Value{data}})
-		case api.PathAppend:
-			writeAnswer(w, api.Refuse(api.StatusTimeout, ""))
-		default:
-			writeAnswer(w, f.serve(r.URL.Path, body))
-		}
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster()
+		c, _ := servePipes(t, func(w http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body)
+			switch r.URL.Path {
+			case api.PathBatch:
+				data, _ := api.Encode(&api.ErrorResponse{RespStatus: api.StatusBusy, Outcome: api.OutcomeUnknown})
+				writeAnswer(w, &api.BatchResponse{RespStatus: api.StatusOK, Outcome: api.OutcomeApplied, Results: []jsontext.Value{data}})
+			case api.PathAppend:
+				writeAnswer(w, api.Refuse(api.StatusTimeout, ""))
+			default:
+				writeAnswer(w, f.serve(r.URL.Path, body))
+			}
+		}, "a:1")
+		var unknown *UnknownError
+		require.ErrorAs(t, c.Batch(within(t, 200*time.Millisecond), appends(1))[0].Err, &unknown)
 	})
-	var unknown *UnknownError
-	require.ErrorAs(t, c.Batch(within(t, 200*time.Millisecond), appends(1))[0].Err, &unknown)
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -34,7 +35,6 @@ func TestCloseClosesTheSession(t *testing.T) {
 
 // A session with an unknown write stays open, because the write can be resumed.
 func TestCloseLeavesASessionWithAnUnknownWrite(t *testing.T) {
-	t.Parallel()
 	for name, write := range map[string]func(context.Context, *KVClient) error{
 		"alone": func(ctx context.Context, c *KVClient) error {
 			_, err := c.Append(ctx, "k", "v")
@@ -43,38 +43,38 @@ func TestCloseLeavesASessionWithAnUnknownWrite(t *testing.T) {
 		"in a batch": func(ctx context.Context, c *KVClient) error { return c.Batch(ctx, appends(1))[0].Err },
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := newFakeCluster()
-			c, _ := serve(t, func(w http.ResponseWriter, r *http.Request) {
-				body, _ := io.ReadAll(r.Body)
-				switch r.URL.Path {
-				case api.PathAppend, api.PathBatch:
-					writeAnswer(w, api.Refuse(api.StatusTimeout, ""))
-				default:
-					writeAnswer(w, f.serve(r.URL.Path, body))
-				}
+			synctest.Test(t, func(t *testing.T) {
+				f := newFakeCluster()
+				c, _ := servePipes(t, func(w http.ResponseWriter, r *http.Request) {
+					body, _ := io.ReadAll(r.Body)
+					switch r.URL.Path {
+					case api.PathAppend, api.PathBatch:
+						writeAnswer(w, api.Refuse(api.StatusTimeout, ""))
+					default:
+						writeAnswer(w, f.serve(r.URL.Path, body))
+					}
+				}, "a:1")
+				var unknown *UnknownError
+				require.ErrorAs(t, write(within(t, 200*time.Millisecond), c), &unknown)
+				require.NoError(t, c.Close())
+				require.Zero(t, f.count(api.PathSessionClose))
+				require.Len(t, f.sessions, 1)
 			})
-			ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
-			defer cancel()
-			var unknown *UnknownError
-			require.ErrorAs(t, write(ctx, c), &unknown)
-			require.NoError(t, c.Close())
-			require.Zero(t, f.count(api.PathSessionClose))
-			require.Len(t, f.sessions, 1)
 		})
 	}
 }
 
 // Close does not wait long for a cluster that does not answer.
 func TestCloseDoesNotWaitForACluster(t *testing.T) {
-	t.Parallel()
-	f := newFakeCluster()
-	c, server := serve(t, f.ServeHTTP)
-	_, err := c.Put(within(t, 5*time.Second), "k", "v")
-	require.NoError(t, err)
-	server.Close()
-	began := time.Now()
-	require.NoError(t, c.Close())
-	require.Less(t, time.Since(began), 3*time.Second)
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := servePipes(t, newFakeCluster().ServeHTTP, "a:1")
+		_, err := c.Put(within(t, 5*time.Second), "k", "v")
+		require.NoError(t, err)
+		c.send = func(context.Context, string, operation) attempt { return lost() }
+		began := time.Now()
+		require.NoError(t, c.Close())
+		require.Less(t, time.Since(began), 3*time.Second)
+	})
 }
 
 // CloseSession can be called twice.

@@ -41,6 +41,12 @@ func cut(w http.ResponseWriter) {
 	conn.Close()
 }
 
+// hang reads the request and waits until the client gives up.
+func hang(_ http.ResponseWriter, r *http.Request) {
+	io.Copy(io.Discard, r.Body)
+	<-r.Context().Done()
+}
+
 func within(t *testing.T, d time.Duration) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), d)
@@ -275,13 +281,13 @@ func deadAddress(t *testing.T) string {
 
 // Nothing was ever sent, so the write was not applied.
 func TestUnreachableIsNotApplied(t *testing.T) {
-	t.Parallel()
-	c := New([]string{deadAddress(t), deadAddress(t)})
-	defer c.Close()
-	_, err := c.Send(within(t, 200*time.Millisecond), Identity{ClientID: "s-1", RequestID: 1}, Write{Op: OpPut, Key: "k", Value: "v"})
-	require.ErrorIs(t, err, context.DeadlineExceeded)
-	var unknown *UnknownError
-	require.False(t, errors.As(err, &unknown), "%v", err)
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := servePipes(t, nil, "dead:1")
+		_, err := c.Send(within(t, 200*time.Millisecond), Identity{ClientID: "s-1", RequestID: 1}, Write{Op: OpPut, Key: "k", Value: "v"})
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		var unknown *UnknownError
+		require.False(t, errors.As(err, &unknown), "%v", err)
+	})
 }
 
 // A refused certificate ends the handshake, so the server has not read the request.
@@ -296,16 +302,14 @@ func TestRefusedCertificate(t *testing.T) {
 // A request reached a server that never answers: the outcome is unknown, although all other
 // endpoints are dead.
 func TestHangingIsUnknown(t *testing.T) {
-	t.Parallel()
-	hanging, stop := hangingServer(t)
-	defer stop()
-	c := New([]string{deadAddress(t), hanging})
-	defer c.Close()
-	_, err := c.Send(within(t, 200*time.Millisecond), Identity{ClientID: "s-1", RequestID: 7}, Write{Op: OpPut, Key: "k", Value: "v"})
-	require.ErrorIs(t, err, context.DeadlineExceeded)
-	var unknown *UnknownError
-	require.ErrorAs(t, err, &unknown)
-	require.Equal(t, uint64(7), unknown.RequestID)
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := servePipes(t, hang, "dead:1", "a:1")
+		_, err := c.Send(within(t, 200*time.Millisecond), Identity{ClientID: "s-1", RequestID: 7}, Write{Op: OpPut, Key: "k", Value: "v"})
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		var unknown *UnknownError
+		require.ErrorAs(t, err, &unknown)
+		require.Equal(t, uint64(7), unknown.RequestID)
+	})
 }
 
 // The server cuts connections at random, before and after it has applied a write. 64 goroutines
@@ -435,8 +439,7 @@ func TestConnectionsDoNotPileUp(t *testing.T) {
 				w.WriteHeader(500)
 				io.WriteString(w, strings.Repeat("x", 10000))
 			case 2:
-				io.Copy(io.Discard, r.Body)
-				<-r.Context().Done() // hangs until the client gives up
+				hang(w, r)
 			default:
 				f.ServeHTTP(w, r)
 			}
