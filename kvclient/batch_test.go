@@ -129,14 +129,14 @@ func TestBatchOperationThatStaysUnknown(t *testing.T) {
 			switch r.URL.Path {
 			case api.PathBatch:
 				data, _ := api.Encode(&api.ErrorResponse{RespStatus: api.StatusBusy, Outcome: api.OutcomeUnknown})
-				writeAnswer(w, &api.BatchResponse{RespStatus: api.StatusOK, Outcome: api.OutcomeApplied, Results: []jsontext.Value{data}})
+				writeAnswer(w, &api.BatchResponse{RespStatus: api.StatusOK, Outcome: api.OutcomeApplied, Results: []jsontext.Value{data, data}})
 			case api.PathAppend:
-				writeAnswer(w, api.Refuse(api.StatusTimeout, ""))
+				writeAnswer(w, api.Refuse(api.StatusNotLeader, "")) // only the batch leaves a doubt
 			default:
 				writeAnswer(w, f.serve(r.URL.Path, body))
 			}
 		}, "a:1")
 		var unknown *UnknownError
-		require.ErrorAs(t, c.Batch(within(t, 200*time.Millisecond), appends(1))[0].Err, &unknown)
+		require.ErrorAs(t, c.Batch(within(t, 200*time.Millisecond), appends(2))[0].Err, &unknown)
 	})
 }

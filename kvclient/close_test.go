@@ -40,7 +40,7 @@ func TestCloseLeavesASessionWithAnUnknownWrite(t *testing.T) {
 			_, err := c.Append(ctx, "k", "v")
 			return err
 		},
-		"in a batch": func(ctx context.Context, c *KVClient) error { return c.Batch(ctx, appends(1))[0].Err },
+		"in a batch": func(ctx context.Context, c *KVClient) error { return c.Batch(ctx, appends(2))[0].Err },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
