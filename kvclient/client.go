@@ -21,6 +21,10 @@ import (
 // of a full window can be in progress.
 const maxConnections = retry.Window
 
+// connectTimeout limits a dial, and also a TLS handshake. net/http continues both after the
+// attempt has ended, and they count towards maxConnections.
+const connectTimeout = 10 * time.Second
+
 // KVClient talks to one cluster. Any number of goroutines can use it. Each method blocks
 // until its call has ended, or its context. Give every call a context with a deadline:
 // without one, a call waits forever for a cluster that does not come back.
@@ -59,7 +63,8 @@ type KVClient struct {
 // If an address begins with https://, the client uses TLS for all servers. See also [WithTLS].
 func New(serviceAddrs []string, options ...Option) *KVClient {
 	transport := &http.Transport{
-		DialContext:         (&net.Dialer{KeepAlive: 30 * time.Second}).DialContext,
+		DialContext:         (&net.Dialer{Timeout: connectTimeout, KeepAlive: 30 * time.Second}).DialContext,
+		TLSHandshakeTimeout: connectTimeout,
 		MaxConnsPerHost:     maxConnections,
 		MaxIdleConnsPerHost: maxConnections,
 		IdleConnTimeout:     90 * time.Second,

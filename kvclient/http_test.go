@@ -462,6 +462,22 @@ func TestConnectionsDoNotPileUp(t *testing.T) {
 	})
 }
 
+// A server accepts connections and never answers the TLS handshake. The dials must not stay
+// forever after their attempts have ended.
+func TestHangingHandshakesDoNotPileUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := &pipes{accepted: make(chan net.Conn, 1000)} // no server reads them
+		c := New([]string{"https://a:1"}, func(_ *KVClient, transport *http.Transport) { transport.DialContext = network.dial })
+		for range 300 {
+			c.Get(within(t, time.Second), "k")
+		}
+		require.NoError(t, c.Close())
+		synctest.Wait()
+		require.Zero(t, network.open)
+		require.Less(t, network.most, 20, "one attempt in each second")
+	})
+}
+
 // Any bytes as an answer cause no panic, and no success that they do not state.
 func FuzzAnswer(f *testing.F) {
 	f.Add(200, []byte(`{"RespStatus":"OK","Outcome":"applied","KeyFound":true,"PrevValue":"a","Version":3}`))
