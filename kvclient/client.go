@@ -271,7 +271,9 @@ func (c *KVClient) ClusterID(ctx context.Context) (string, error) {
 // Status returns one server's view of the cluster. serviceAddr is an address as in [New].
 // It makes one attempt.
 func (c *KVClient) Status(ctx context.Context, serviceAddr string) (*api.StatusResponse, error) {
-	answer, err := c.askOne(ctx, serviceAddr, statusOperation(), "status")
+	op := statusOperation()
+	op.anyCluster = true
+	answer, err := c.askOne(ctx, serviceAddr, op, "status")
 	if err != nil {
 		return nil, err
 	}

@@ -42,6 +42,9 @@ type operation struct {
 	// once forbids a retry after an attempt with an unknown outcome: the request has no
 	// identity, so the cluster could not recognise the repetition.
 	once bool
+
+	// anyCluster allows an answer from a server of another cluster.
+	anyCluster bool
 }
 
 // attempt is the result of one attempt.
@@ -116,7 +119,7 @@ func (c *KVClient) sendHTTP(ctx context.Context, endpoint string, op operation) 
 		req.Header.Set(api.HeaderIdempotencyKey, op.key)
 	}
 	req.GetBody = nil // forbids net/http to repeat the request
-	resp, err := c.doHTTP(endpoint, req)
+	resp, err := c.doHTTP(endpoint, req, op.anyCluster)
 	if err != nil {
 		return failed(err)
 	}
@@ -145,10 +148,10 @@ func (c *KVClient) sendHTTP(ctx context.Context, endpoint string, op operation) 
 }
 
 // doHTTP sends a request. An address that was not given to New can belong to another cluster by
-// now, so such a request names the cluster that it is for. Any server can tell its status.
-func (c *KVClient) doHTTP(endpoint string, req *http.Request) (*http.Response, error) {
+// now, so such a request names the cluster that it is for, unless anyCluster is set.
+func (c *KVClient) doHTTP(endpoint string, req *http.Request, anyCluster bool) (*http.Response, error) {
 	given := slices.Contains(c.seeds, endpoint)
-	if cluster := c.cluster.Load(); cluster != nil && !given && req.URL.Path != api.PathStatus {
+	if cluster := c.cluster.Load(); cluster != nil && !given && !anyCluster {
 		req.Header.Set(api.HeaderCluster, *cluster)
 	}
 	resp, err := c.http.Do(req)

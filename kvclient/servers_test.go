@@ -2,6 +2,7 @@ package kvclient
 
 import (
 	"context"
+	"net/http"
 	"slices"
 	"sync"
 	"testing"
@@ -218,5 +219,34 @@ func TestWhoWasLeftOutIsAskedIfNobodyElseCanServe(t *testing.T) {
 		defer cancel()
 		_, err = c.Get(ctx, "k")
 		require.NoError(t, err)
+	})
+}
+
+// A follower names a leader at an address that belongs to another cluster. The client must not
+// take the members of that cluster. The caller can still ask for the status there.
+func TestMembersDoNotComeFromAnotherCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := servePipes(t, func(w http.ResponseWriter, r *http.Request) {
+			status := map[string]*api.StatusResponse{
+				"a:1": {Cluster: "c1", LeaderHTTP: "b:1", Members: []api.Member{{HTTP: "a:1"}, {HTTP: "b:1"}}},
+				"b:1": {Cluster: "c2", Members: []api.Member{{HTTP: "b:1"}}},
+			}[r.Host]
+			status.RespStatus, status.Outcome = api.StatusOK, api.OutcomeApplied
+			w.Header().Set(api.HeaderCluster, status.Cluster)
+			if wanted := r.Header.Get(api.HeaderCluster); wanted != "" && wanted != status.Cluster {
+				writeAnswer(w, api.Refuse(api.StatusNotLeader, ""))
+				return
+			}
+			w.Header().Set(api.HeaderConfiguration, "0")
+			writeAnswer(w, status)
+		}, "a:1")
+		_, err := c.ClusterID(t.Context())
+		require.NoError(t, err)
+		synctest.Wait()
+		require.Equal(t, urls("a:1"), c.Endpoints())
+
+		status, err := c.Status(t.Context(), "b:1")
+		require.NoError(t, err)
+		require.Equal(t, "c2", status.Cluster)
 	})
 }
