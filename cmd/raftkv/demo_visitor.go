@@ -195,7 +195,7 @@ func (v *visitor) end(call page.Call, want wish, got answer) {
 		switch {
 		case got.RespStatus == "":
 			now.Answer = "no answer"
-			text = "No server could answer. Your request may still be carried out later: only the same request again will tell."
+			text = "No server could answer. Your request may still be executed later. Send the same request again to get its result."
 		case got.Duplicate || got.RespStatus == api.StatusDuplicateRequest:
 			text = fmt.Sprintf("The store has seen your request %d before. It did not do it again, and repeated the first answer.", number)
 		case got.RespStatus != api.StatusOK:

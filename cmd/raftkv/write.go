@@ -23,8 +23,8 @@ func writtenOrNot(w kvclient.Write, result kvclient.WriteResult, err error) (wri
 	case !errors.Is(err, kvclient.ErrDuplicate):
 		return written{WriteResult: result}, writeFailure(w, err)
 	case w.Op == kvclient.OpCAS:
-		return written{}, unknown("%s was applied by an earlier attempt, but whether it swapped is lost; "+
-			"read the key", describe(w))
+		return written{}, unknown("%s was applied by an earlier attempt, but the result is lost; "+
+			"read the key to see whether it swapped", describe(w))
 	}
 	return written{WriteResult: kvclient.WriteResult{Duplicate: true}, resultLost: true}, nil
 }

@@ -75,7 +75,7 @@ func (s *Story) Role(all []Server, before, now Server, at float64) *Line {
 		line.Text = fmt.Sprintf("Server %d leads now. It had %s, so it asked for votes. It got %d of %d, a majority.", now.ID, why, len(b.yes)+1, len(all))
 		line.Turn = "leader"
 	case before.State == "leader" && now.Term == before.Term:
-		line.Text = fmt.Sprintf("Server %d no longer leads. It cannot reach a majority, so it could not keep a promise.", now.ID)
+		line.Text = fmt.Sprintf("Server %d no longer leads. It cannot reach a majority, so it cannot commit writes.", now.ID)
 		line.Since, line.Turn = at, "follower"
 	case before.State == "leader":
 		line.Text = fmt.Sprintf("Server %d no longer leads. It has learned that the others are in term %d already.", now.ID, now.Term)
