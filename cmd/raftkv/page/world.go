@@ -1,8 +1,8 @@
 // Package page is a cluster as a browser shows it.
 //
-// There are four types here: a Frame is a World and the Line that says what has led to it. A
-// World has Servers, and the Messages between them. The demo and raftlab explore make frames,
-// and picture.js draws them.
+// There are four types here: a [World] is the cluster at one moment, with each [Server] and
+// the messages between them. A [Line] says what has just happened. A [Frame] holds one World and
+// its Line. The demo and raftlab explore make frames, and picture.js draws them.
 package page
 
 // Frame is a moment.

@@ -1,6 +1,6 @@
-// Package judge checks the program that a student's files were compiled into. The program
-// runs as a process of its own for each server, so it never sees a result, and it can only
-// lose points by what it does. docs/protocol describes what it reads and writes.
+// Package judge checks a student's compiled program. Each server runs as a separate process,
+// so the program cannot read or change the results of the checks. docs/protocol describes
+// the program's input and output.
 //
 // There are two types for callers: [Check], and [Verdict] with one [Result] for each check. The
 // function of a check gets a [T]. It runs a whole cluster, or sends the important messages to
