@@ -1,5 +1,8 @@
-// Package chaos harms a cluster of real processes and checks what its clients were
-// told.
+// Package chaos injects faults into a cluster of real processes, and checks the answers
+// that the clients got.
+//
+// There are three types here: a [Config] describes a run, a [Fault] is one kind of
+// failure, and a [Report] has the results.
 //
 // The simulator finds more bugs and can repeat them. But it cannot see what lies
 // below the code: sockets, files, signals, the start of a process. So the servers

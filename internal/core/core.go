@@ -1,5 +1,7 @@
-// Package core has the interface through which the simulator and the stories run a Raft
-// algorithm. Package raft satisfies it. Package internal/parts adapts the tutorial's parts.
+// Package core lets the simulator and the stories run any of our Raft algorithms.
+//
+// There are two types here: [Core] is the algorithm of one server, and [New] starts a Core.
+// Package raft implements Core. Package internal/parts adapts the tutorial's parts.
 package core
 
 import "raftkv/raft"

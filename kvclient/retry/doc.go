@@ -1,5 +1,12 @@
 // Package retry decides when a client asks again, so that each write is applied exactly once.
 //
+// There are four types to know:
+//
+//   - [Call] decides the next step of one request, until its answer is final.
+//   - [Servers] is what the client knows about the servers.
+//   - [Numbers] allocates the request numbers of a session.
+//   - [Queue] collects writes into batches.
+//
 // The network can lose a request, or only its answer. The client cannot know which. So it must
 // send the write again, and the cluster must recognise the repetition. The client does its part
 // with these rules:

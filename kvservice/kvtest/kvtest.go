@@ -1,6 +1,8 @@
 // Package kvtest runs a cluster of the store inside your test. The test can crash servers and
 // cut connections while your program works. The servers have real sockets, files and
 // goroutines, and use the real time.
+//
+// There is one type here: [Cluster], which [Start] returns.
 package kvtest
 
 import (

@@ -1,5 +1,8 @@
 // Package api has the JSON bodies of requests and answers. A client POSTs PutRequest to
 // /put, and so on. Keys and values must be UTF-8 text.
+//
+// Each command has two types, such as [PutRequest] and [PutResponse]. Every response begins
+// with a [Head], which has the [ResponseStatus].
 package api
 
 // ResponseStatus says whether a command was carried out.

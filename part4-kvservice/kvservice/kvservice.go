@@ -1,5 +1,8 @@
 // Package kvservice is the key/value service of one server. It submits the commands of
 // clients to the log, carries out committed commands, and answers.
+//
+// There are four types to know: the [KVService] applies each committed [Command] to its
+// [DataStore], and gives the [Result] to the waiting request.
 package kvservice
 
 import (

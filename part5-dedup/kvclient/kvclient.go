@@ -1,4 +1,5 @@
-// Package kvclient is the client of the service. It finds the leader, and it retries.
+// Package kvclient is the client of the service. Its one type, [KVClient], finds the
+// leader and retries.
 package kvclient
 
 import (

@@ -1,4 +1,6 @@
 // Package etcdtest runs processes of etcd for the tests in folder engines.
+//
+// There is one type here: [Cluster], which [New] returns.
 package etcdtest
 
 import (

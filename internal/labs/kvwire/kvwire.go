@@ -1,5 +1,8 @@
 // Package kvwire is what raftlab and a student's key/value service say to each other. The
 // service has no log of its own: raftlab says where it puts each command.
+//
+// There are four types here: raftlab sends a [Request] and gets a [Response], with an [Answer]
+// for each finished call. The service submits its commands to a [Log].
 package kvwire
 
 import (
