@@ -21,40 +21,9 @@
 // [Conformance] runs all tests that every Raft must pass. docs/own-raft.md shows how to
 // begin. If your Raft has goroutines, use package bubble.
 //
-// For any other Raft, write an adapter. This is the whole adapter of part 1, in
-// rafttest/part1. Copy it and change the types. Parts 2 and 3 add a log and a disk, parts
-// 4 and 5 a key/value store.
-//
-//	type Node struct{ cm *raft.ConsensusModule }
-//
-//	func NewNode(id raft.ServerID, peerIDs []raft.ServerID, _ *struct{}) (Node, rafttest.Effects) {
-//		cm, out := raft.NewConsensusModule(id, peerIDs)
-//		return Node{cm}, effects(out)
-//	}
-//
-//	func (n Node) ElectionTimeout() rafttest.Effects  { return effects(n.cm.Step(raft.ElectionTimeout{})) }
-//	func (n Node) HeartbeatTimeout() rafttest.Effects { return effects(n.cm.Step(raft.HeartbeatTimeout{})) }
-//	func (n Node) Receive(body any) rafttest.Effects  { return effects(n.cm.Step(body.(raft.Message))) }
-//
-//	func (n Node) Status() rafttest.Status {
-//		s := n.cm.Status()
-//		return rafttest.Status{
-//			State:    s.State.String(),
-//			Term:     int(s.Term),
-//			VotedFor: int(s.VotedFor),
-//			LeaderID: int(s.LeaderID),
-//		}
-//	}
-//
-//	func effects(out raft.Effects) rafttest.Effects {
-//		return rafttest.Effects{
-//			Send:           rafttest.Map(out.Send, message),
-//			ElectionTimer:  rafttest.TimerAction(out.Timers[raft.ElectionTimer]),
-//			HeartbeatTimer: rafttest.TimerAction(out.Timers[raft.HeartbeatTimer]),
-//		}
-//	}
-//
-//	func message(m raft.Message) rafttest.Message { return rafttest.Message{To: int(m.To), Body: m} }
+// For any other Raft, write an adapter. Copy rafttest/part1/part1.go, the adapter of
+// part 1, and change the types. Parts 2 and 3 add a log and a disk, parts 4 and 5 a
+// key/value store.
 //
 // # Time
 //
