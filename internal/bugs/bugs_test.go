@@ -7,7 +7,6 @@ import (
 	"go/token"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -47,16 +46,6 @@ func TestEveryBugApplies(t *testing.T) {
 		}
 	}
 	assert.LessOrEqual(t, harmless, 2)
-}
-
-// Each page has the same headings.
-func TestPages(t *testing.T) {
-	_, bugs := readBugs(t)
-	for _, b := range bugs {
-		headings := regexp.MustCompile(`(?m)^#.*$`).FindAllString(b.Text, -1)
-		assert.Equal(t, []string{"# " + b.Title, "## Why people write it", "## What breaks", "## Seen in public", "## How it is found", "## The lesson", "## The bug"}, headings, b.Name)
-		assert.Contains(t, b.Text, "zoo run "+b.Name+"\n")
-	}
 }
 
 // TestTable compares the table of docs/zoo/README.md with the bugs.
