@@ -4,7 +4,6 @@ package main
 
 import (
 	"bufio"
-	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -19,15 +18,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 )
-
-var realCurl = flag.Bool("curl", false, "play docs/runbook.md with this machine's curl instead of one in Go")
-
-// Not every machine has curl, so the test program replaces it: see curl.
-func init() {
-	if filepath.Base(os.Args[0]) == "curl" {
-		os.Exit(curl(os.Args[1:]))
-	}
-}
 
 // onlyLooks matches the commands that change nothing. The test repeats them until they print the
 // output in the page.
@@ -108,13 +98,8 @@ type terminal struct {
 // openTerminal runs sh in a folder of its own. No process of it outlives the test.
 func openTerminal(t *testing.T, endpoints string) *terminal {
 	dir, bin := t.TempDir(), filepath.Dir(binary)
-	if !*realCurl {
-		itself, err := os.Executable()
-		require.NoError(t, err)
-		more := t.TempDir()
-		require.NoError(t, os.Symlink(itself, filepath.Join(more, "curl")))
-		bin += ":" + more
-	}
+	_, err := exec.LookPath("curl")
+	require.NoError(t, err, "the commands of the page need curl; install it")
 	cmd := exec.Command("sh")
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), endpointsEnv+"="+endpoints, "HOME="+dir, "XDG_CONFIG_HOME="+dir, "LC_ALL=C")
