@@ -23,7 +23,7 @@ func TestSystemAllKindsOfHarm(t *testing.T) {
 // One server becomes three and five, three are replaced in one change, and the
 // leader is removed until one server is left. Leaders are killed in between.
 func TestSystemMembersComeAndGo(t *testing.T) {
-	report := chaos(t, Journey, Config{})
+	report := chaos(t, ChangeMembers, Config{})
 	require.Equal(t, 3, report.Kills)
 }
 

@@ -10,7 +10,7 @@
 // them. A proxy in front of each port cuts, delays and reorders messages.
 //
 //	chaos.go    Config, Report and Run
-//	journey.go  Journey: the members of a cluster change while leaders are killed
+//	members.go  ChangeMembers: the members of a cluster change while leaders are killed
 //	clients.go  the calls, and the check of their history
 //	process.go  one server as a process
 //	proxy.go    the network between the servers and in front of their clients

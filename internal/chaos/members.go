@@ -13,10 +13,10 @@ import (
 	"raftkv/kvclient"
 )
 
-// Journey changes the members of a cluster while clients use it, and checks the same as Run. One
-// server becomes three and five, three are replaced in one change, and the leader is removed
-// until one server is left. Leaders are killed in between. Duration and Faults are ignored.
-func Journey(ctx context.Context, config Config) (Report, error) {
+// ChangeMembers changes the members of a cluster while clients use it, and checks the same as
+// Run. One server becomes three and five, three are replaced in one change, and the leader is
+// removed until one server is left. Leaders are killed in between. Duration and Faults are ignored.
+func ChangeMembers(ctx context.Context, config Config) (Report, error) {
 	config.Servers = 1
 	r := newRun(config)
 	defer r.close()
@@ -26,31 +26,31 @@ func Journey(ctx context.Context, config Config) (Report, error) {
 	clients := startClients(r.endpoints(), manyClients(r.config.Clients), r.config.Seed)
 	r.operator = kvclient.New(r.endpoints())
 	defer r.operator.Close()
-	err := journey{r}.allSteps(ctx)
+	err := memberChanges{r}.allSteps(ctx)
 	r.heal()
 	return r.report, errors.Join(err, clients.check(ctx, &r.report, r.endpoints()), ctx.Err())
 }
 
-type journey struct{ *run }
+type memberChanges struct{ *run }
 
 // changeTimeout limits one step: the start of servers, the change, and an election.
 const changeTimeout = 60 * time.Second
 
-func (j journey) allSteps(ctx context.Context) error {
+func (mc memberChanges) allSteps(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
-		func(ctx context.Context) error { return j.grow(ctx, 2, 3) },
-		j.killLeader,
-		func(ctx context.Context) error { return j.grow(ctx, 4, 5) },
-		j.killLeader,
-		func(ctx context.Context) error { return j.replace(ctx, []int{1, 2, 3}, []int{6, 7, 8}) },
-		j.snapshots,
-		j.killLeader,
-		j.removeLeader,
-		j.removeLeader,
-		j.removeLeader,
-		j.removeLeader,
+		func(ctx context.Context) error { return mc.grow(ctx, 2, 3) },
+		mc.killLeader,
+		func(ctx context.Context) error { return mc.grow(ctx, 4, 5) },
+		mc.killLeader,
+		func(ctx context.Context) error { return mc.replace(ctx, []int{1, 2, 3}, []int{6, 7, 8}) },
+		mc.snapshots,
+		mc.killLeader,
+		mc.removeLeader,
+		mc.removeLeader,
+		mc.removeLeader,
+		mc.removeLeader,
 	} {
-		if err := sleep(ctx, j.between(200, 600)); err != nil {
+		if err := sleep(ctx, mc.between(200, 600)); err != nil {
 			return err
 		}
 		stepCtx, cancel := context.WithTimeout(ctx, changeTimeout)
@@ -64,21 +64,21 @@ func (j journey) allSteps(ctx context.Context) error {
 }
 
 // grow starts servers and makes them voters.
-func (j journey) grow(ctx context.Context, ids ...int) error {
-	added, err := j.addLearners(ctx, ids)
+func (mc memberChanges) grow(ctx context.Context, ids ...int) error {
+	added, err := mc.addLearners(ctx, ids)
 	if err != nil {
 		return err
 	}
-	return j.change(ctx, "promote", func(r *api.MembersRequest) { r.Promote = added })
+	return mc.change(ctx, "promote", func(r *api.MembersRequest) { r.Promote = added })
 }
 
 // replace replaces voters by new servers in one change.
-func (j journey) replace(ctx context.Context, old, next []int) error {
-	added, err := j.addLearners(ctx, next)
+func (mc memberChanges) replace(ctx context.Context, old, next []int) error {
+	added, err := mc.addLearners(ctx, next)
 	if err != nil {
 		return err
 	}
-	err = j.change(ctx, "replace", func(r *api.MembersRequest) {
+	err = mc.change(ctx, "replace", func(r *api.MembersRequest) {
 		r.Promote = added
 		for _, id := range old {
 			r.Remove = append(r.Remove, uint64(id))
@@ -87,23 +87,23 @@ func (j journey) replace(ctx context.Context, old, next []int) error {
 	if err != nil {
 		return err
 	}
-	j.retire(old...)
+	mc.retire(old...)
 	return nil
 }
 
-func (j journey) addLearners(ctx context.Context, ids []int) (added []uint64, err error) {
+func (mc memberChanges) addLearners(ctx context.Context, ids []int) (added []uint64, err error) {
 	for _, id := range ids {
-		s, err := j.newServer(id)
+		s, err := mc.newServer(id)
 		if err != nil {
 			return nil, err
 		}
-		j.logf("server %d joins", id)
-		s.args = append(j.commonArgs(s), "--join", j.servers[0].http.address())
-		j.servers = append(j.servers, s)
+		mc.logf("server %d joins", id)
+		s.args = append(mc.commonArgs(s), "--join", mc.servers[0].http.address())
+		mc.servers = append(mc.servers, s)
 		if err := s.start(); err != nil {
 			return nil, err
 		}
-		err = j.change(ctx, "add", func(r *api.MembersRequest) {
+		err = mc.change(ctx, "add", func(r *api.MembersRequest) {
 			r.Add = []api.NewMember{{ID: uint64(id), Raft: s.raft.address()}}
 		})
 		if err != nil {
@@ -115,17 +115,17 @@ func (j journey) addLearners(ctx context.Context, ids []int) (added []uint64, er
 }
 
 // removeLeader takes the leader out of the cluster.
-func (j journey) removeLeader(ctx context.Context) error {
-	leader, err := j.leader(ctx)
+func (mc memberChanges) removeLeader(ctx context.Context) error {
+	leader, err := mc.leader(ctx)
 	if err != nil {
 		return err
 	}
-	j.logf("server %d, which leads, is removed", leader.id)
-	err = j.change(ctx, "remove", func(r *api.MembersRequest) { r.Remove = []uint64{uint64(leader.id)} })
+	mc.logf("server %d, which leads, is removed", leader.id)
+	err = mc.change(ctx, "remove", func(r *api.MembersRequest) { r.Remove = []uint64{uint64(leader.id)} })
 	if err != nil {
 		return err
 	}
-	j.retire(leader.id)
+	mc.retire(leader.id)
 	return nil
 }
 
@@ -153,8 +153,8 @@ func (r *run) change(ctx context.Context, what string, fill func(*api.MembersReq
 }
 
 // retire stops servers that have left the cluster.
-func (j journey) retire(ids ...int) {
-	j.servers = slices.DeleteFunc(j.servers, func(s *server) bool {
+func (mc memberChanges) retire(ids ...int) {
+	mc.servers = slices.DeleteFunc(mc.servers, func(s *server) bool {
 		if !slices.Contains(ids, s.id) {
 			return false
 		}
@@ -163,23 +163,23 @@ func (j journey) retire(ids ...int) {
 	})
 }
 
-func (j journey) killLeader(ctx context.Context) error {
-	leader, err := j.leader(ctx)
+func (mc memberChanges) killLeader(ctx context.Context) error {
+	leader, err := mc.leader(ctx)
 	if err != nil {
 		return err
 	}
-	j.report.Faults[KillLeader]++
-	return j.killAndRestart(ctx, KillLeader, nil, leader)
+	mc.report.Faults[KillLeader]++
+	return mc.killAndRestart(ctx, KillLeader, nil, leader)
 }
 
 // snapshots makes every server take a snapshot.
-func (j journey) snapshots(ctx context.Context) error {
-	for _, s := range j.servers {
-		taken, err := j.operator.TakeSnapshot(ctx, s.http.target())
+func (mc memberChanges) snapshots(ctx context.Context) error {
+	for _, s := range mc.servers {
+		taken, err := mc.operator.TakeSnapshot(ctx, s.http.target())
 		if err != nil {
 			return err
 		}
-		j.logf("server %d took a snapshot of index %d, %d bytes", s.id, taken.Index, taken.Bytes)
+		mc.logf("server %d took a snapshot of index %d, %d bytes", s.id, taken.Index, taken.Bytes)
 	}
 	return nil
 }
