@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// What a careless reader would accept or change in meaning (pitfall UX-02).
+// What a careless reader would accept or change in meaning.
 func TestDecodeRefuses(t *testing.T) {
 	for _, tc := range []struct{ name, body, text string }{
 		{"nothing", ``, "must be a JSON object"},
@@ -278,7 +278,7 @@ func TestAckedThroughAbsentIsNotZero(t *testing.T) {
 
 func TestEncodeRefusesInvalidUTF8(t *testing.T) {
 	_, err := Encode(&PutRequest{Key: "\xff", Value: "v"})
-	require.Error(t, err, "U+FFFD in its place would be another key (pitfall UX-01)")
+	require.Error(t, err, "U+FFFD in its place would be another key")
 }
 
 // Every status has a row, and the promise that a row makes is kept: "not
@@ -314,7 +314,7 @@ func TestDecodeResponse(t *testing.T) {
 	require.NoError(t, DecodeResponse([]byte(`{"RespStatus":"OK","Outcome":"applied","KeyFound":true,"PrevValue":"a","Version":3,"Later":[1]}`), &r))
 	require.Equal(t, PutResponse{RespStatus: StatusOK, Outcome: OutcomeApplied, KeyFound: true, PrevValue: "a", Version: 3}, r)
 
-	// None of these may pass for a success (pitfall UX-04).
+	// None of these may pass for a success.
 	for _, body := range []string{
 		``, `{}`, `null`, `<html>`, `{"RespStatus":"OK"}`, `{"RespStatus":"Great","Outcome":"applied"}`,
 		`{"RespStatus":"OK","Outcome":"done"}`, `{"RespStatus":"OK","Outcome":"applied"`, `{"RespStatus":"OK","Outcome":"applied"} {}`,

@@ -36,7 +36,7 @@ func TestOldAnswersChangeNothing(t *testing.T) {
 }
 
 // A message shares its entries with the sender's log. When that log is overwritten, the
-// entries in the message must not change (LM-10).
+// entries in the message must not change.
 func TestMessagesKeepTheirEntries(t *testing.T) {
 	cm := newLeader()
 	cm.Step(Submit{[]byte("x=1")})

@@ -106,8 +106,7 @@ func TestSystemStoppedServerRefusesCommands(t *testing.T) {
 	require.ErrorIs(t, err, ErrStopped)
 }
 
-// For a while the test reads nothing from commitChan. The servers still commit commands
-// (LV-03).
+// For a while the test reads nothing from commitChan. The servers still commit commands.
 func TestSystemCommittingDoesNotWaitForApplying(t *testing.T) {
 	c := newCluster(t, 3)
 	c.eventually("all servers have committed 50 entries", func() bool {

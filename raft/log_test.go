@@ -28,7 +28,7 @@ func TestTermOfMissingEntry(t *testing.T) {
 		assert.Equal(t, c.term, term, "index %d", c.index)
 		assert.Equal(t, c.known, known, "index %d", c.index)
 	}
-	assert.False(t, l.matches(4, 0), "a missing entry has no term, not term 0 (LM-07)")
+	assert.False(t, l.matches(4, 0), "a missing entry has no term, not term 0")
 	assert.True(t, l.matches(0, 0), "every log agrees on the place before the first entry")
 }
 
@@ -215,7 +215,7 @@ func TestSearchTwins(t *testing.T) {
 }
 
 // TestSlicesOutliveTheLog: what is handed out belongs to messages under way and
-// to a Save that is being written. Neither may change when the log does (LM-10).
+// to a Save that is being written. Neither may change when the log does.
 func TestSlicesOutliveTheLog(t *testing.T) {
 	cut := func(l *log) { l.appendAfter(1, []LogEntry{{Term: 2, Command: []byte("other")}}) }
 	grow := func(l *log) { l.append(LogEntry{Term: 2, Command: []byte("more")}) }

@@ -124,7 +124,7 @@ func TestReadOutlivesItsQuorum(t *testing.T) {
 }
 
 // TestLeaseRound: a lease rests on the latest round that a quorum has answered,
-// not on when the answers came or what was sent since (RD-04, RD-05).
+// not on when the answers came or what was sent since (RD-05).
 func TestLeaseRound(t *testing.T) {
 	c := protecting(1, 3)
 	c.DisablePreVote = true

@@ -8,7 +8,7 @@ import (
 )
 
 // TestBatch packs entries of sizes around the limit: a run without a hole, at
-// least one entry, no more than fits (LM-06).
+// least one entry, no more than fits.
 func TestBatch(t *testing.T) {
 	rng := seeded()
 	const limit = 3 * (entryHeader + 10)
@@ -150,7 +150,7 @@ func TestBacklogTwin(t *testing.T) {
 }
 
 // TestDeliveryWaitsForTheStateMachine: what is committed and not applied stays
-// in the log; there is no second queue to grow (LV-03).
+// in the log; there is no second queue to grow.
 func TestDeliveryWaitsForTheStateMachine(t *testing.T) {
 	cm := lead(t, plain(1, 2), PersistentState{})
 	commands := make([][]byte, 2*MaxUnapplied)

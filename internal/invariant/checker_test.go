@@ -236,7 +236,7 @@ func TestInvariants(t *testing.T) {
 				h.do(2, lead)
 				return h
 			},
-			func() *history { // two leaders at once, of two terms (LB-05)
+			func() *history { // two leaders at once, of two terms
 				h := newHistory(5)
 				h.elect(1, 1, 2, 3)
 				h.elect(4, 2, 3, 5)
@@ -742,7 +742,7 @@ func TestInvariants(t *testing.T) {
 				return h
 			}},
 		{"a leader describes a log that it does not have", Truth,
-			func() *history { // LM-07: a missing entry has no term, not term 0
+			func() *history { // A missing entry has no term, not term 0
 				h := replicated()
 				h.says(1, raft.AppendEntriesArgs{Term: 1, LeaderID: 1, PrevLogIndex: 3, PrevLogTerm: 0})
 				return h

@@ -70,7 +70,7 @@ func (s *server) pass(kind raft.TimerKind) {
 }
 
 // Servers that wait equally long campaign together, split the votes, and do so
-// again for ever (§5.2, LV-02).
+// again for ever (§5.2).
 func TestElectionTimeoutIsDrawnAnew(t *testing.T) {
 	timing := Timing{ElectionTimeout: electionTimeout}
 	drawn := map[time.Duration]bool{}

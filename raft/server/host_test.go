@@ -10,7 +10,7 @@ import (
 )
 
 // The server that asked for a vote must not hear of one that is not on the disk,
-// and the loop must hear of the error (PE-05).
+// and the loop must hear of the error.
 func TestNothingLeavesAfterAFailedSave(t *testing.T) {
 	full := errors.New("no space left on device")
 	s, err := New(Config{

@@ -103,7 +103,7 @@ func saveTruncation(disk *simdisk.Disk) error {
 	return err
 }
 
-// PE-03, PE-07, DK-01, DK-04: power may be lost after any operation.
+// PE-03: power may be lost after any operation.
 func TestPowerLossAtEveryOperation(t *testing.T) {
 	t.Parallel()
 	lost := 0
@@ -137,7 +137,7 @@ func TestDeathAtEveryOperation(t *testing.T) {
 	})
 }
 
-// PE-05: whatever fails, it is reported, and nothing is reported as saved after
+// Whatever fails, it is reported, and nothing is reported as saved after
 // it. The disk of this test forgets what a failed sync has not written.
 func TestFailureOfEveryOperationPoisons(t *testing.T) {
 	harmless := map[int]bool{}
@@ -192,7 +192,7 @@ func TestBatchOfAFailedSyncIsMadeDurableBeforeItIsBelieved(t *testing.T) {
 	})
 }
 
-// DK-05: the disk fills up. A segment is filled with zeros first, so only a new
+// The disk fills up. A segment is filled with zeros first, so only a new
 // one can fail.
 func TestDiskFull(t *testing.T) {
 	t.Parallel()

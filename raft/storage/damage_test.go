@@ -30,7 +30,7 @@ func threeBatches(t require.TestingT) (*simdisk.Disk, []raft.PersistentState) {
 	return disk, states
 }
 
-// DK-02: each byte of a batch that was synced before a later one was written.
+// Each byte of a batch that was synced before a later one was written.
 // Neither a server that starts with less than it has promised nor a changed
 // file, which a person might still repair, is acceptable.
 func TestEveryByteOfAnEarlierBatchFlippedIsRefused(t *testing.T) {
@@ -138,7 +138,7 @@ func TestHoleInsideTheLastBatch(t *testing.T) {
 		s := openWith(t, o)
 		want := outcomes(first, last)[whole]
 		require.Equal(t, want, load(t, s), "subset %b", subset)
-		// DK-03: what is saved now stands where the torn records stood.
+		// What is saved now stands where the torn records stood.
 		next := saveAt(3, raft.Index(len(want.Entries)+1), command(3, "after the tear"))
 		save(t, s, next)
 		disk.Crash()
@@ -176,7 +176,7 @@ func TestLostEndOfAnEarlierSegmentIsRefused(t *testing.T) {
 	}
 }
 
-// DK-07: garbage after the end is not a log, whatever length it claims.
+// Garbage after the end is not a log, whatever length it claims.
 func TestTailOfGarbage(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(7, 7))
 	for name, fill := range map[string]func([]byte){
@@ -203,7 +203,7 @@ func TestTailOfGarbage(t *testing.T) {
 	}
 }
 
-// DK-01: the file ends anywhere within the last record.
+// The file ends anywhere within the last record.
 func TestCutAtEveryByteOfTheLastRecord(t *testing.T) {
 	disk, states := threeBatches(t)
 	whole := disk.ReadFile(segmentFile(1))
@@ -226,7 +226,7 @@ func TestCutAtEveryByteOfTheLastRecord(t *testing.T) {
 	}
 }
 
-// DK-03: a short batch is written over a long torn one. Were the rest of the
+// A short batch is written over a long torn one. Were the rest of the
 // torn one still there, it would now lie behind a later batch and look like it.
 func TestTornTailIsRemovedBeforeTheNextAppend(t *testing.T) {
 	disk := newDisk(1)

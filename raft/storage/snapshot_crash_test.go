@@ -162,7 +162,7 @@ func recoverAndLive(t *testing.T, disk *simdisk.Disk, possible []twin) {
 	requireFound(t, open(t, disk), []twin{found})
 }
 
-// SN-11, DK-04: power may be lost after any operation of taking, receiving,
+// SN-11: power may be lost after any operation of taking, receiving,
 // resetting and compacting.
 func TestPowerLossAtEveryOperationOfALife(t *testing.T) {
 	t.Parallel()
@@ -201,7 +201,7 @@ func TestDeathAtEveryOperationOfALife(t *testing.T) {
 	})
 }
 
-// PE-05 for snapshots: what fails while a snapshot is taken fails the snapshot
+// What fails while a snapshot is taken fails the snapshot
 // alone, unless it is the publication; everything else ends the storage.
 func TestFailureOfEveryOperationOfALife(t *testing.T) {
 	t.Parallel()
@@ -289,7 +289,7 @@ func TestEverySubsetOfTheSectorsOfAReset(t *testing.T) {
 	}
 }
 
-// DK-05: the disk is full. A snapshot that is taken fails and leaves the room to
+// The disk is full. A snapshot that is taken fails and leaves the room to
 // others; the log goes on in the segment that it has.
 func TestDiskFullWhileASnapshotIsTaken(t *testing.T) {
 	t.Parallel()

@@ -30,7 +30,7 @@ func twoSnapshots(t require.TestingT) (*simdisk.Disk, twin) {
 	return disk, w
 }
 
-// DK-06: the newest snapshot is damaged anywhere. The log reaches back to the one
+// The newest snapshot is damaged anywhere. The log reaches back to the one
 // before, so the server starts from there, says so in one line, and leaves the
 // damaged file for people to see until it has a newer one.
 func TestDamagedNewestSnapshotFallsBack(t *testing.T) {
