@@ -122,7 +122,10 @@ func (s *simulation) step(n *node, event raft.Event) raft.Effects {
 	case raft.Message:
 		from, n.packets = n.packets[0], n.packets[1:]
 		n.hears(&from, s.now())
+	case raft.TransferLeadership, raft.ChangeConfiguration:
+		n.unanswered++
 	case raft.Read:
+		n.unanswered += len(event.Requests)
 		if n.realDisk == nil {
 			s.checker.BeforeRead(n.id, event.Requests)
 		}
@@ -131,6 +134,7 @@ func (s *simulation) step(n *node, event raft.Event) raft.Effects {
 	before := n.status
 	effects := n.core.Step(event)
 	n.status = n.core.Status()
+	n.unanswered -= len(effects.Answers)
 	s.record = trace.Record{
 		Number: s.nextRecord(), At: s.now(), Server: n.id,
 		Before: before, After: n.status, Event: event, Effects: effects,

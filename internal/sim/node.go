@@ -54,6 +54,8 @@ type process struct {
 	timerAt time.Duration // when the clock has an event for the timers, or never
 	asked   int           // requests of the operator without an answer
 
+	unanswered int // reads, transfers and changes that the core has taken and not answered
+
 	// While the disk writes, busy is true, and the loop takes no events. saving are the
 	// effects whose Save is being written.
 	busy      bool

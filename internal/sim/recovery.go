@@ -102,6 +102,11 @@ func (s *simulation) notRecovered() string {
 			return fmt.Sprintf("%d requests wait at server %d", writes+reads, n.id)
 		}
 	}
+	for _, n := range s.nodes {
+		if n.up && n.unanswered != 0 {
+			return fmt.Sprintf("the core of server %d has not answered %d requests", n.id, n.unanswered)
+		}
+	}
 	return ""
 }
 
