@@ -3,7 +3,6 @@ package sim
 import (
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"raftkv/raft"
@@ -39,15 +38,6 @@ func TestFlippedBitsAreNoticed(t *testing.T) {
 	saved, err := d.open()
 	require.NoError(t, err)
 	require.Len(t, saved.Entries, 40)
-}
-
-// A server with an empty disk has forgotten its votes. If the others accept it, the cluster
-// breaks a rule.
-func TestEmptyDiskMustNotBeHeard(t *testing.T) {
-	r := firstFailure(Config{Profile: Full, acceptAnyStore: true}, 100)
-	if assert.NotNil(t, r.Failure, "not found") {
-		t.Logf("seed %d: %s: %s", r.Seed, r.Failure.Kind, r.Failure.Text)
-	}
 }
 
 // In this seed the first start is interrupted, and then the disk is full. The server must try

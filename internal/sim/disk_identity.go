@@ -32,8 +32,8 @@ func (s *simulation) makePacket(m raft.Message) (f packet, ok bool) {
 	if n.knownStores == nil {
 		return f, true // without files there are no stores
 	}
-	f.from, f.addedAt = n.storeID, s.addedAt(n)
-	if peer.up && !s.acceptsStore(n, peer.id, peer.storeID, s.addedAt(peer)) {
+	f.from, f.addedAt = n.storeID, n.loop.MemberSince()
+	if peer.up && !s.acceptsStore(n, peer.id, peer.storeID, peer.loop.MemberSince()) {
 		return f, false
 	}
 	f.to = n.knownStores[peer.index].store
@@ -84,9 +84,6 @@ func (s *simulation) acceptsStore(n *node, peer raft.ServerID, store raft.StoreI
 	had, known := files.KnownStores()[peer]
 	power := !known && !s.healed && s.powerFailsInHandshake(n, peer, store)
 	err := files.RememberStore(peer, now.addedAt, store)
-	if s.config.acceptAnyStore && errors.Is(err, storage.ErrForeignStore) {
-		err = nil
-	}
 	switch {
 	case err == nil && !power:
 		*before = now
@@ -101,14 +98,6 @@ func (s *simulation) acceptsStore(n *node, peer raft.ServerID, store raft.StoreI
 		s.count(NotRemembered)
 	}
 	return false
-}
-
-// addedAt returns what a running server announces.
-func (s *simulation) addedAt(n *node) raft.Index {
-	if s.config.announceNothing {
-		return 0
-	}
-	return n.loop.MemberSince()
 }
 
 // powerFailsInHandshake draws whether power fails while a server writes down a new store.

@@ -35,11 +35,8 @@ type Config struct {
 	// during the call. The run is the same with and without Observe.
 	Observe func(*trace.Record)
 
-	// The other fields are for tests. The last three plant a bug outside the core.
-	withoutInvariants bool                // only the final checks can find a failure
-	acceptAnyStore    bool                // servers accept any disk of a server that they know
-	announceNothing   bool                // no server announces when it was added
-	changeSnapshot    func([]byte) []byte // what is written in place of a snapshot; states are not compared
+	// withoutInvariants is for tests: only the final checks can find a failure.
+	withoutInvariants bool
 }
 
 // Report is the result of a seed.

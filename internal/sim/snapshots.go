@@ -75,9 +75,6 @@ func (s *simulation) takeSnapshot(n *node) {
 		if err := snapshot.State.HandOver(&b); err != nil {
 			s.fail("snapshot", "server %d cannot write its state: %v", n.id, err)
 		}
-		if s.config.changeSnapshot != nil {
-			return s.config.changeSnapshot(b.Bytes())
-		}
 		return b.Bytes()
 	}}
 	n.snapshot = t
@@ -186,7 +183,7 @@ func (s *simulation) restore(n *node, e raft.CommitEntry) {
 		s.fail("snapshot", "server %d cannot read the snapshot up to index %d: %v", n.id, e.Index, err)
 		return
 	}
-	if m.Hash() != s.states[m.AppliedIndex()] && s.config.changeSnapshot == nil {
+	if m.Hash() != s.states[m.AppliedIndex()] {
 		s.fail("state", "server %d has another state in its snapshot up to index %d than was written", n.id, e.Index)
 	}
 	if err := n.service.replica.Install(e, m); err != nil {
