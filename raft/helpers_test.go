@@ -97,5 +97,10 @@ func heartbeat(cm *ConsensusModule) Effects {
 	return stepSaved(cm, HeartbeatTimeout{cm.timers[HeartbeatTimer]})
 }
 
+// CheckBacklog compares backlogBytes with the entries in the log.
+func (cm *ConsensusModule) CheckBacklog(t testing.TB) {
+	require.Equal(t, encodedSize(cm.log.slice(cm.backlogStart(), cm.log.lastIndex())), cm.backlogBytes)
+}
+
 // seeded makes a test's choices repeatable.
 func seeded() *rand.Rand { return rand.New(rand.NewPCG(1, 2)) }

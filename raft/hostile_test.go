@@ -75,6 +75,7 @@ func (v *victim) carryOut(effects raft.Effects) {
 		c := v.cm.Configuration()
 		require.LessOrEqual(v.t, len(effects.Send)+len(effects.SendAfter), 4*(len(c.Members())+others)*(maxInflight+2))
 		require.LessOrEqual(v.t, len(effects.Commit), raft.MaxUnapplied+1)
+		v.cm.CheckBacklog(v.t)
 		next, err := effects.CarryOut(v)
 		require.NoError(v.t, err)
 		if len(next) == 0 {
