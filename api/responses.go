@@ -10,8 +10,8 @@ import (
 // answering server knows, in decimal. When it grows, members may have come or gone.
 const HeaderConfiguration = "Raft-Configuration"
 
-// HeaderCluster is in every answer: the id of the cluster. If a request has it, a server of
-// another cluster answers StatusNotLeader and does nothing.
+// HeaderCluster is the id of the cluster, in each answer with a result. If a request has it, a
+// server of another cluster answers StatusNotLeader and does nothing.
 const HeaderCluster = "Raft-Cluster"
 
 // HeaderLeader is in the answers of a server that does not lead: the address of the

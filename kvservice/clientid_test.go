@@ -14,7 +14,7 @@ import (
 
 // Two servers, or one before and after a restart, never give two clients the
 // same id: the second one's writes would be taken for the first one's. So ids
-// must not be counted, and one process cannot see that (pitfall SE-06).
+// must not be counted, and one process cannot see that.
 func TestTwoProcessesIssueDifferentClientIDs(t *testing.T) {
 	const child = "RAFTKV_TEST_PRINT_CLIENT_ID"
 	if os.Getenv(child) != "" {

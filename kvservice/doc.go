@@ -23,8 +23,8 @@
 //	admin.go       the paths for operators; members.go: changes of the members
 //	sessions.go    which clients take the places of the session table
 //	hash.go        whether all servers have the same state
-//	room.go        whether the leader's disk has room for more writes
-//	health.go      /livez and /readyz; metrics.go: /metrics; log.go: what is logged
+//	diskspace.go   whether the leader's disk has room for more writes
+//	health.go      /livez and /readyz; metrics.go: /metrics; logging.go: what is logged
 //	founding.go    when a new cluster can begin
 //	engine.go      what another log than our Raft must offer
 //	node.go        Start; stop.go: Stop; conns.go: the connections of clients

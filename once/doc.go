@@ -27,10 +27,10 @@
 //	table.go     Table, Request and Verdict
 //	session.go   what the table remembers of one client
 //	ids.go       three kinds of clients
-//	room.go      which sessions end, and which results are dropped
+//	eviction.go  which sessions end, and which results are dropped
 //	clock.go     the time in the log
 //	snapshot.go  a table with results of bytes in a snapshot
-//	load.go      a table from any other snapshot
+//	restore.go   a table from any other snapshot
 //	records.go   a sorted list
 //	trees.go     two sorted sets
 package once

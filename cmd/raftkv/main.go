@@ -19,13 +19,12 @@
 //	serve.go        serve; founding.go: the start of a new cluster
 //	join.go         its flag --join; profile.go: its flag --pprof
 //	cert.go         cert; the flags --certs and --insecure
-//	demo.go         demo; children.go: its processes, with process_*.go and pause_unix.go
+//	demo.go         demo; demo_process.go: its processes, with process_*.go and pause_unix.go
 //	demo_page.go    the demo's page: demo_recorder.go makes its frames, from what the servers
 //	                report (demo_report.go) and have on disk (demo_disk.go); demo_visitor.go is
 //	                the client on the page, and folder page has the page itself
-//	status.go       status; views.go: its tables
-//	check.go        check
-//	sessions.go     session list, close
+//	status.go       status; status_tables.go: its tables
+//	check.go        check; session_admin.go: session list, close
 //	member.go       member list, add, promote, demote, remove, replace
 //	leader.go       leader transfer
 //	snapshot.go     snapshot take, save, inspect

@@ -21,7 +21,7 @@
 // Read sim.go first, then what interests you:
 //
 //	sim.go              Config, RunSeed, Report, the loop over events
-//	plan.go draw.go     what a seed draws before the run
+//	plan*.go            what a seed draws before the run
 //	random.go           random numbers
 //
 //	node.go loop.go     a server: start, crash, and the loop around its core

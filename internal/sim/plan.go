@@ -57,7 +57,7 @@ func ProfileNamed(name string) (Profile, error) {
 // log grow long, and a good network never repeats an election. So each seed has another mix
 // (swarm testing), and many rates are 0 in some of the seeds.
 type plan struct {
-	special bool // one of the three mixtures at the end of draw.go
+	special bool // one of the three mixtures at the end of plan_draw.go
 	nodes   int
 	raft    raft.Config // of all servers, without their ids
 

@@ -26,7 +26,7 @@ func leading(term raft.Term) raft.Status { return raft.Status{State: raft.Leader
 
 func following(term raft.Term) raft.Status { return raft.Status{State: raft.Follower, Term: term} }
 
-// The entry may be applied before Submit returns (pitfall SE-03).
+// The entry may be applied before Submit returns.
 func TestAppliedBeforeSubmitReturns(t *testing.T) {
 	var table waiters
 	request := table.wait(identity("c", 1, "a"))
@@ -35,8 +35,7 @@ func TestAppliedBeforeSubmitReturns(t *testing.T) {
 	require.Zero(t, table.count)
 }
 
-// The first copy that is applied answers all waiters of the request, and no others
-// (pitfall SE-12).
+// The first copy that is applied answers all waiters of the request, and no others.
 func TestAllCopiesAreAnswered(t *testing.T) {
 	var table waiters
 	first, second := table.wait(identity("c", 1, "a")), table.wait(identity("c", 1, "a"))
@@ -113,7 +112,7 @@ func TestRemove(t *testing.T) {
 	table.remove(request)
 	table.remove(request)
 	require.Empty(t, table.resolve(identity("c", 1, "a")), "a removed request gets an answer")
-	require.Empty(t, table.byIdentity, "nothing is left behind (pitfall LK-02)")
+	require.Empty(t, table.byIdentity, "nothing is left behind")
 }
 
 // naive is the table as a list of waiters and a list of all statuses.

@@ -5,6 +5,9 @@ import (
 	"strings"
 )
 
+// You can skip this file and items.go. Together they are an ordered map. A million keys with
+// values of 100 bytes take 128 MiB here, and 173 MiB in a map of package btree.
+
 // blockTree is an ordered map from keys to blocks: a B+ tree, with all blocks in the
 // lowest nodes. Several trees can share nodes and blocks. Each node and block has an
 // owner, and a tree only changes those that have its own owner. It clones the others

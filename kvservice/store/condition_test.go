@@ -37,7 +37,7 @@ func TestIfVersion(t *testing.T) {
 						requireRefused(t, first, api.StatusConditionFailed, api.OutcomeNotApplied)
 						require.Equal(t, before, l.get("x"))
 					}
-					// SE-10: the retry must not be luckier, nor unluckier.
+					// The retry must not be luckier, nor unluckier.
 					l.apply(Command{Kind: KindDelete, Key: "x", Nonce: l.nonce()})
 					if version > 0 {
 						l.set("x", "c")

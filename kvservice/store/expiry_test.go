@@ -33,7 +33,7 @@ func (l *log) clients() (ids []api.ClientID) {
 	return ids
 }
 
-// SE-09: a client asks again when its session has ended. If that looked new, it
+// A client asks again when its session has ended. If that looked new, it
 // would be executed a second time.
 func TestRetryAfterExpiry(t *testing.T) {
 	l := newLogWith(t, short)

@@ -85,7 +85,7 @@ func TestRestoredMachineGoesOn(t *testing.T) {
 }
 
 // The answer to a write was lost, and before the client asks again every server
-// has thrown away the log that held the write (SN-05). Failures are answered as
+// has thrown away the log that held the write. Failures are answered as
 // the first time, too.
 func TestRetryAfterRestore(t *testing.T) {
 	l := newLogWith(t, longLived(Settings{Window: 10, SessionBytes: 10, ValueBytes: 20}))
@@ -627,7 +627,7 @@ func FuzzSnapshot(f *testing.F) {
 	})
 }
 
-// The bytes of a long history are the same in every process (SE-13).
+// The bytes of a long history are the same in every process.
 func TestSnapshotIsTheSameEverywhere(t *testing.T) {
 	hash := sha256.Sum256(snapshotOf(t, longHistory(t)))
 	require.Equal(t, "4bd161f97b7472a6f9538e67db2fe4515894f3683be9555ecf19f6538454b3ec", hex.EncodeToString(hash[:]))

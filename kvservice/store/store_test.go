@@ -16,7 +16,7 @@ import (
 	"raftkv/raft"
 )
 
-// Absent is not empty (pitfall UX-05), and a retry finds the first answer.
+// Absent is not empty, and a retry finds the first answer.
 func TestCompareAndSet(t *testing.T) {
 	const absent = "(absent)"
 	for _, tc := range []struct {
@@ -145,7 +145,7 @@ func TestEntriesComeInOrder(t *testing.T) {
 	require.Panics(t, func() { m.Apply(raft.CommitEntry{Index: 1, Kind: raft.EntryEmpty}) })
 }
 
-// Whatever stands in a committed entry, all servers live and agree (LV-08).
+// Whatever stands in a committed entry, all servers live and agree.
 func TestUnreadableCommands(t *testing.T) {
 	good := appending(issued('C'), 2, "x", "v").Encode()
 	unknownKind := Command{Kind: KindGet, Key: "x", Stamp: 9, Nonce: Nonce{1}}.Encode()
@@ -258,7 +258,7 @@ func TestClone(t *testing.T) {
 }
 
 // The hash of a long history is the same in every process, with every hash seed
-// and on every architecture (SE-13).
+// and on every architecture.
 func TestHashIsTheSameEverywhere(t *testing.T) {
 	hash := longHistory(t).Hash()
 	require.Equal(t, "03a5b00469454c52d19f08bc61cb1142a22756b6fd940da99175a187880495e3", hex.EncodeToString(hash[:]))

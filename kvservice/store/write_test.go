@@ -38,7 +38,7 @@ func TestLateRetryDoesNotUndoANewerWrite(t *testing.T) {
 }
 
 // A request of a session that is not there could be the second copy of one that
-// was executed (pitfall SE-09).
+// was executed.
 func TestLateCopyOfAnUnknownOrForeignSession(t *testing.T) {
 	l := newLog(t)
 	l.set("x", "v")
@@ -87,7 +87,7 @@ func TestIsIssued(t *testing.T) {
 	}
 }
 
-// Request n-1 arriving late must not be given the answer of request n (SE-05).
+// Request n-1 arriving late must not be given the answer of request n.
 func TestStaleRequestIsNotAnotherRequestsResult(t *testing.T) {
 	l := newLog(t)
 	c := l.opened('C')
@@ -101,7 +101,7 @@ func TestStaleRequestIsNotAnotherRequestsResult(t *testing.T) {
 }
 
 // A caller gave up on request 5 and has moved on; 5 was never executed, and now
-// it must never be (pitfall CL-11).
+// it must never be.
 func TestGivenUpRequestComesAfterTheNext(t *testing.T) {
 	l := newLog(t)
 	c := l.opened('C')
@@ -111,7 +111,7 @@ func TestGivenUpRequestComesAfterTheNext(t *testing.T) {
 }
 
 // With several calls in flight a smaller number may be committed later. It is
-// new, not a duplicate (pitfall SE-04).
+// new, not a duplicate.
 func TestSmallerNumberCommitsLate(t *testing.T) {
 	l := newLog(t)
 	c := l.opened('C')
@@ -173,7 +173,7 @@ func TestSameNumberOtherRequest(t *testing.T) {
 }
 
 // A compare-and-set that was answered "not swapped" stays so, even if the value
-// has become the expected one meanwhile (SE-10).
+// has become the expected one meanwhile.
 func TestRefusedCompareAndSetIsRecorded(t *testing.T) {
 	l := newLog(t)
 	c := l.opened('C')
@@ -186,7 +186,7 @@ func TestRefusedCompareAndSetIsRecorded(t *testing.T) {
 	require.Equal(t, "b", l.get("x"))
 }
 
-// Commits were slow and the client asked five times (SE-12).
+// Commits were slow and the client asked five times.
 func TestFiveCopiesInTheLog(t *testing.T) {
 	l := newLog(t)
 	c := appending(l.opened('C'), 1, "x", "a")

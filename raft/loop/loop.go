@@ -17,7 +17,7 @@
 //	timers.go     when a timer is due
 //	freshness.go  how fresh the log is, and whether a leader has a lease
 //	slowdisk.go   when a leader hands over because its disk is too slow
-//	stores.go     how to tell the present disk of a server from an earlier one
+//	disks.go      how to tell the present disk of a server from an earlier one
 //	founding.go   when a new cluster can begin
 package loop
 

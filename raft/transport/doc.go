@@ -27,6 +27,6 @@
 //	send.go       connecting to a peer and writing to it
 //	receive.go    reading from the connections that other servers made
 //	call.go       a request and its reply
-//	log.go        one line in the log for a lasting problem
+//	logging.go    one line in the log for a lasting problem
 //	memory.go     the transport inside one process
 package transport

@@ -457,7 +457,7 @@ func drawOperation(t *rapid.T, w *twin) Command {
 
 // Whatever clients send, in whatever order and how often it is committed, the
 // session table answers as its twin does, and two servers stay equal.
-func TestSessionsBesideTheirTwin(t *testing.T) {
+func TestSessionsBesideAModel(t *testing.T) {
 	type answered struct {
 		status    api.Status
 		duplicate bool
