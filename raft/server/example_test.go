@@ -39,12 +39,12 @@ func (s *sum) run(commitChan <-chan raft.CommitEntry) {
 
 var errOverwritten = errors.New("a new leader has replaced this command: submit it again")
 
-// add submits a number and returns a total with it. It waits until the entry at the
+// add submits a number and returns a total that includes it. It waits until the entry at the
 // command's index is applied. That can be another entry, if a new leader has come.
 func (s *sum) add(node *server.Node, n int) (total int, err error) {
 	index, term, err := node.Submit(context.Background(), []byte(strconv.Itoa(n)))
 	if err != nil {
-		return 0, err // nothing was added
+		return 0, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -60,7 +60,7 @@ func (s *sum) add(node *server.Node, n int) (total int, err error) {
 // Example runs a state machine of your own on three servers.
 //
 // A real program runs one server in each process, with a fixed Addr and Dir. When
-// its log grows, it calls TakeSnapshot, and it reads an entry of kind EntrySnapshot.
+// its log grows, it calls TakeSnapshot, and an EntrySnapshot replaces its state.
 func Example() {
 	dir, _ := os.MkdirTemp("", "sum")
 	defer os.RemoveAll(dir)
@@ -101,8 +101,12 @@ func Example() {
 			n++
 		case errors.As(err, &notLeader) && notLeader.Leader != raft.None:
 			leader = notLeader.Leader
+		case errors.Is(err, server.ErrStopped):
+			// The number may have been added, as after an error of the context. Package once
+			// makes a retry safe in such a case.
+			return
 		default:
-			<-time.After(10 * time.Millisecond) // there is an election
+			<-time.After(10 * time.Millisecond) // nothing was added; probably there is an election
 		}
 	}
 	// Output:
