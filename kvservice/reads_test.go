@@ -104,10 +104,10 @@ func TestFollowerReads(t *testing.T) {
 		require.Contains(t, read.body, `"Value":"2"`)
 
 		for text, set := range map[string]func(){
-			"knows no longer leads":     func() { answer = []byte("NotLeader\n") },
-			"no longer leads":           func() { answer = []byte("OK\nx") },
-			"cannot reach the leader":   func() { err = server.ErrNotSent },
-			"the leader's answer was l": func() { err = errors.New("connection reset") },
+			"the leader did not confirm": func() { answer = []byte("NotLeader\n") },
+			"did not confirm":            func() { answer = []byte("OK\nx") },
+			"cannot reach the leader":    func() { err = server.ErrNotSent },
+			"the leader's answer was l":  func() { err = errors.New("connection reset") },
 		} {
 			answer, err = []byte("OK\n4"), nil
 			set()

@@ -50,7 +50,7 @@ func Refuse(err error) (api.Status, string) {
 	}
 	switch {
 	case errors.Is(err, errLeadershipLost):
-		return api.StatusFailedCommit, Unknown("this server lost its leadership before the request was committed")
+		return api.StatusFailedCommit, Unknown("this server lost its leadership before it learned the result")
 	case isNotLeader(err):
 		return api.StatusNotLeader, "this server does not lead; nothing was done; ask the leader"
 	case errors.Is(err, raft.ErrTransferring):
@@ -67,7 +67,7 @@ func gaveUp(waitedFor stage, stopping bool) (api.Status, string) {
 	case waitedFor == itsEntry && stopping:
 		return api.StatusFailedCommit, Unknown("this server is stopping")
 	case waitedFor == itsEntry:
-		return api.StatusTimeout, Unknown("the request was not committed in time")
+		return api.StatusTimeout, Unknown("this server did not learn the result in time")
 	case stopping:
 		return api.StatusNotLeader, "this server is stopping; nothing was done; ask another server"
 	case waitedFor == readyLeader:
@@ -93,7 +93,7 @@ func refuseRead(err error) (api.Status, string) {
 	case errors.Is(err, ErrTooLate):
 		return api.StatusTimeout, "no majority has confirmed in time that this read is up to date"
 	case errors.Is(err, ErrRefused):
-		return api.StatusNotLeader, "the leader that this server knows no longer leads; try again"
+		return api.StatusNotLeader, "the leader did not confirm this read; try again"
 	case isNotLeader(err):
 		return api.StatusNotLeader, "there is no leader to confirm that this read is up to date; try again"
 	case errors.Is(err, raft.ErrBusy):
