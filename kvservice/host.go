@@ -11,7 +11,7 @@ import (
 )
 
 // await gives a request to the replica and waits for the answer. It calls begin with the lock
-// held. refusal is nil if the request has succeeded.
+// held. refusal is nil if a write has a result, or a read can look at the state.
 func (s *KVService) await(ctx context.Context, begin func(replica.Host) *replica.Request) (a replica.Answer, refusal api.Response) {
 	h := &host{s: s, ctx: ctx, answered: make(chan struct{})}
 	var q *replica.Request
@@ -72,8 +72,8 @@ const readIndexPath = "read-index"
 func (h *host) AskLeader(leader raft.ServerID, level api.Consistency, done func(raft.Answer)) error {
 	go func() {
 		status, body, err := h.s.call(h.ctx, leader, readIndexPath, []byte(level))
-		index, unreadable := strconv.ParseUint(string(body), 10, 64)
-		if err == nil && (api.Status(status) != api.StatusOK || unreadable != nil) {
+		index, parseErr := strconv.ParseUint(string(body), 10, 64)
+		if err == nil && (api.Status(status) != api.StatusOK || parseErr != nil) {
 			err = replica.ErrRefused
 		}
 		h.s.locked(func() { done(raft.Answer{Index: raft.Index(index), Err: err}) })

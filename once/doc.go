@@ -32,5 +32,5 @@
 //	snapshot.go  a table with results of bytes in a snapshot
 //	restore.go   a table from any other snapshot
 //	records.go   a sorted list
-//	trees.go     two sorted sets
+//	trees.go     a sorted map and a sorted set
 package once

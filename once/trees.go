@@ -20,7 +20,7 @@ type byID interface {
 	clone() byID
 }
 
-// held is a *Session in a byID.
+// held is a *Session without its type parameter, so that byID need not be generic.
 type held struct{ session interface{ clone() held } }
 
 // IsoCopy is called by a cloned tree before it gives a shared session to a writer.
@@ -33,7 +33,7 @@ func newByID() byID { return idTree{new(btree.Map[string, held])} }
 
 func (t idTree) clone() byID { return idTree{t.IsoCopy()} }
 
-// byUse has the ids of sessions in the order of their last use.
+// byUse has the ids of sessions in the order of their last use, to within placeMillis.
 type byUse interface {
 	Set(use) (use, bool)
 	Delete(use) (use, bool)

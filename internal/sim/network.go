@@ -128,7 +128,7 @@ func (s *simulation) linkTime(from, to int) (t, late time.Duration) {
 func (s *simulation) deliverIn(from, to int, t time.Duration, f packet) {
 	at := s.now() + t
 	if s.plan.inOrder {
-		at = s.network.Link(from, to).InOrder(at)
+		at = s.network.Link(from, to).KeepOrder(at)
 	}
 	s.clock.Schedule(at, func() { s.arrive(s.nodes[to], f) })
 }

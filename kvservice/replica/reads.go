@@ -110,7 +110,7 @@ func (r *Replica) updateFreshness(h Host) {
 }
 
 // FreshAt returns when the state was last known to be the newest. The age of a stale read is
-// the time since then. known is false if this server has heard of no leader since its start.
+// the time since then. known is false until a stale read finds the state caught up.
 func (r *Replica) FreshAt() (at time.Duration, known bool) {
 	return r.freshness.at, r.freshness.known
 }

@@ -40,12 +40,12 @@ type Config struct {
 	// Settings are what this server writes into a log that has none.
 	Settings store.Settings
 
-	// Duplicates is this server's flag. If the log has another value, Apply and Install
+	// Duplicates is the flag --duplicates. If the log has another value, Apply and Install
 	// return an error. "" accepts both.
 	Duplicates api.Duplicates
 
-	// SnapshotBytes is how many bytes of commands are applied between two snapshots. With a
-	// large state it is more. 0 means that no snapshot is ever due.
+	// SnapshotBytes is how many bytes of commands are applied between two snapshots. If an
+	// eighth of the last snapshot is more, that counts. 0 means that no snapshot is ever due.
 	SnapshotBytes int
 
 	// SnapshotDue must call BeginSnapshot, at once or soon. It must not block.
@@ -171,7 +171,7 @@ func (r *Replica) submitted(q *Request, where raft.Submitted) {
 }
 
 // Apply takes in one committed entry, but not a raft.EntrySnapshot: Install does that. It
-// answers all requests that wait for the entry or for a state so new. It finds the writes by
+// answers all requests that wait for the entry or for its index. It finds the writes by
 // the identity in the entry, not by its index: the entry at the index that Raft returned can
 // be another one by now.
 //

@@ -11,8 +11,8 @@ import (
 
 // Host connects one request with Raft, the network and its client. It decides nothing.
 //
-// No method can block or call the Replica. The host calls each done later, at most once, and
-// under the same lock as a method of the Replica. After an error it does not call done.
+// The methods must not block or call the Replica. If a method returns nil, the host calls its
+// done later, at most once. done counts as a method of the Replica, and needs the same lock.
 type Host interface {
 	// Submit gives a command to this server's Raft.
 	Submit(command []byte, done func(raft.Submitted)) error
@@ -39,7 +39,7 @@ type Host interface {
 
 // Answer is how a request ends.
 type Answer struct {
-	Refusal api.Status // "" if the command was applied, or if the state is new enough for the read
+	Refusal api.Status // "" if a write has a result in Applied, or if the state is new enough for a read
 	Why     string     // of a refusal, for people
 
 	Applied store.Applied    // the result of a write

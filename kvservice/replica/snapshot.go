@@ -18,7 +18,7 @@ type Snapshot struct {
 type snapshots struct {
 	running bool
 	since   int    // bytes of the commands applied since the last snapshot
-	size    uint64 // bytes of the last snapshot
+	size    uint64 // bytes of the last snapshot that this server wrote since its start
 }
 
 // snapshotDue counts the bytes of an applied command and reports whether it is time for a
@@ -58,7 +58,7 @@ func (r *Replica) BeginSnapshot() (s Snapshot, ok bool) {
 	return s, s.Label.Index > 0 && len(s.Label.Configuration.Voters) > 0
 }
 
-// EndSnapshot takes in that a snapshot of so many bytes was stored. 0 means that there is
+// EndSnapshot records the size of the snapshot that was stored. 0 means that there is
 // none, because of an error.
 func (r *Replica) EndSnapshot(bytes uint64) {
 	r.snapshots.running = false

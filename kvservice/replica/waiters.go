@@ -19,8 +19,8 @@ type waiters struct {
 	count      int                           // of the requests in byIdentity
 	added      uint64                        // since the start
 
-	// This server can never again lead in term over, or in an earlier one.
-	over raft.Term
+	// This server can never again lead in this term, or in an earlier one.
+	endedTerm raft.Term
 }
 
 // add makes a request wait for the entry that will have this identity.
@@ -38,7 +38,7 @@ func (w *waiters) add(q *Request, id store.Identity) {
 // leadership has already ended, submitted removes the request and returns true.
 func (w *waiters) submitted(q *Request, term raft.Term) (unknown bool) {
 	q.term = term
-	return term <= w.over && w.remove(q)
+	return term <= w.endedTerm && w.remove(q)
 }
 
 // resolve removes the waiters for an identity and returns them. Answer each with the
@@ -57,14 +57,14 @@ func (w *waiters) resolve(id store.Identity) []*Request {
 // by another leader. Call leadershipLost with every status of the consensus module. A
 // leadership that was lost and won again between two calls shows in the term.
 func (w *waiters) leadershipLost(s raft.Status) (lost []*Request) {
-	over := endedBy(s)
-	if over <= w.over {
+	endedTerm := endedBy(s)
+	if endedTerm <= w.endedTerm {
 		return nil
 	}
-	w.over = over
+	w.endedTerm = endedTerm
 	for _, requests := range w.byIdentity {
 		for _, q := range requests {
-			if q.term != 0 && q.term <= over {
+			if q.term != 0 && q.term <= endedTerm {
 				lost = append(lost, q)
 			}
 		}

@@ -2,7 +2,8 @@
 // simulator in internal/sim. There are three types here:
 //
 //   - [Clock] has the time, and the events that are still to come.
-//   - [Network] has a [Link] from each server to each other server.
+//   - [Network] says which servers can reach each other.
+//   - [Link] has the faults and delays from one server to another.
 //
 // Nothing here is random. Each world draws its own timeouts, delays and faults from its seed.
 package virtual

@@ -8,7 +8,7 @@ type Network struct{ links map[[2]int]*Link }
 // Link is one direction of the connection of two servers.
 type Link struct {
 	Cuts      int           // how many faults block it
-	Slow      time.Duration // each message takes so much longer
+	Slow      time.Duration // the extra delay of each message
 	HeldUntil time.Duration // no message starts before this time
 
 	lastArrival time.Duration
@@ -40,8 +40,8 @@ func (n *Network) Heal() {
 // Delay returns how much the link adds to the time of a message that is sent now.
 func (l *Link) Delay(now time.Duration) time.Duration { return l.Slow + max(0, l.HeldUntil-now) }
 
-// InOrder delays the arrival of a message, so that it does not overtake earlier ones.
-func (l *Link) InOrder(arrival time.Duration) time.Duration {
+// KeepOrder delays the arrival of a message, so that it does not overtake earlier ones.
+func (l *Link) KeepOrder(arrival time.Duration) time.Duration {
 	l.lastArrival = max(l.lastArrival, arrival)
 	return l.lastArrival
 }
