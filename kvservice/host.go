@@ -16,12 +16,16 @@ func (s *KVService) await(ctx context.Context, begin func(replica.Host) *replica
 	h := &host{s: s, ctx: ctx, answered: make(chan struct{})}
 	var q *replica.Request
 	s.locked(func() { q = begin(h) })
-	select {
-	case <-h.answered:
-	case <-ctx.Done():
-		s.locked(func() { s.replica.GiveUp(q, false) })
-	case <-s.stopped:
-		s.locked(func() { s.replica.GiveUp(q, true) })
+	for !isClosed(h.answered) {
+		select {
+		case <-h.answered:
+		case goOn := <-h.indexKnown:
+			s.locked(goOn)
+		case <-ctx.Done():
+			s.locked(func() { s.replica.GiveUp(q, false) })
+		case <-s.stopped:
+			s.locked(func() { s.replica.GiveUp(q, true) })
+		}
 	}
 	if h.answer.Refusal != "" {
 		return a, s.refuse(h.answer.Refusal, h.answer.Why)
@@ -37,10 +41,18 @@ func (s *KVService) locked(f func()) {
 
 // host is the replica.Host of one request. The replica calls it with the lock held.
 type host struct {
-	s        *KVService
-	ctx      context.Context
-	answer   replica.Answer
-	answered chan struct{}
+	s          *KVService
+	ctx        context.Context
+	answer     replica.Answer
+	answered   chan struct{}
+	indexKnown chan func() // of a read; see later
+}
+
+// later returns a callback that leaves the call of done to await. So Raft's loop does not wait
+// for the lock when it confirms reads.
+func (h *host) later(done func(raft.Answer)) func(raft.Answer) {
+	h.indexKnown = make(chan func(), 1)
+	return func(a raft.Answer) { h.indexKnown <- func() { done(a) } }
 }
 
 func (h *host) Answer(a replica.Answer) {
@@ -62,7 +74,7 @@ func (h *host) Heard() (time.Duration, raft.Index, bool) {
 func (h *host) LeaseIndex() (raft.Index, bool) { return h.s.raft.LeaseIndex() }
 
 func (h *host) AskMajority(done func(raft.Answer)) error {
-	return h.s.raft.AskReadIndex(func(a raft.Answer) { h.s.locked(func() { done(a) }) })
+	return h.s.raft.AskReadIndex(h.later(done))
 }
 
 // readIndexPath is the path with which a follower asks the leader for the read index. It
@@ -70,13 +82,14 @@ func (h *host) AskMajority(done func(raft.Answer)) error {
 const readIndexPath = "read-index"
 
 func (h *host) AskLeader(leader raft.ServerID, level api.Consistency, done func(raft.Answer)) error {
+	done = h.later(done)
 	go func() {
 		status, body, err := h.s.call(h.ctx, leader, readIndexPath, []byte(level))
 		index, parseErr := strconv.ParseUint(string(body), 10, 64)
 		if err == nil && (api.Status(status) != api.StatusOK || parseErr != nil) {
 			err = replica.ErrRefused
 		}
-		h.s.locked(func() { done(raft.Answer{Index: raft.Index(index), Err: err}) })
+		done(raft.Answer{Index: raft.Index(index), Err: err})
 	}()
 	return nil
 }

@@ -18,27 +18,16 @@ import (
 
 // get answers a read of one key.
 func (s *KVService) get(ctx context.Context, r *api.GetRequest) api.Response {
-	return s.read(ctx, r.Consistency, func() (api.Response, *api.Age) {
-		command := store.Command{Kind: store.KindGet, Key: r.Key}
-		answer := command.Response(s.replica.Store().Get(r.Key)).(*api.GetResponse)
-		return answer, &answer.Age
-	})
-}
-
-// read waits until the state is new enough for a level, and calls look with the lock held.
-// look returns the answer and its Age, for read to fill in.
-func (s *KVService) read(ctx context.Context, level api.Consistency, look func() (api.Response, *api.Age)) api.Response {
-	s.countRead(level)
-	if refusal := s.awaitFresh(ctx, level); refusal != nil {
+	s.countRead(r.Consistency)
+	if refusal := s.awaitFresh(ctx, r.Consistency); refusal != nil {
 		return refusal
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	answer, age := look()
-	if level == api.ConsistencyStale {
-		s.metrics.staleReads.Inc()
-		age.Stale, age.AppliedIndex = true, uint64(s.replica.Store().AppliedIndex())
-		age.AgeMillis = ageOf(s.freshAt())
+	state := s.replica.Store()
+	answer := store.Command{Kind: store.KindGet}.Response(state.Get(r.Key)).(*api.GetResponse)
+	if r.Consistency == api.ConsistencyStale {
+		answer.Age = api.Age{Stale: true, AppliedIndex: uint64(state.AppliedIndex()), AgeMillis: ageOf(s.freshAt())}
 	}
 	return answer
 }
@@ -61,6 +50,9 @@ func (s *KVService) countRead(level api.Consistency) {
 		level = api.ConsistencyLinearizable
 	}
 	s.metrics.reads[level].Inc()
+	if level == api.ConsistencyStale {
+		s.metrics.staleReads.Inc()
+	}
 }
 
 // freshAt returns when the state was last known to be the newest; zero if that is not known.
@@ -108,33 +100,33 @@ type keptScan struct {
 
 // scan answers a read of many keys.
 func (s *KVService) scan(ctx context.Context, r *api.ScanRequest) api.Response {
-	if kept := s.keptScan(raft.Index(r.At)); kept != nil {
-		s.countRead(r.Consistency)
-		answer := page(r, kept.view)
-		if kept.stale || r.Consistency == api.ConsistencyStale {
-			answer.Stale, answer.AgeMillis = true, ageOf(kept.freshAt)
-		}
-		return answer
+	s.countRead(r.Consistency)
+	state := s.keptScan(raft.Index(r.At))
+	if state != nil {
+		return page(r, state)
 	}
-	return s.read(ctx, r.Consistency, func() (api.Response, *api.Age) {
-		if r.At != 0 && raft.Index(r.At) != s.replica.Store().AppliedIndex() {
-			return s.refuse(api.StatusScanExpired, fmt.Sprintf(
-				"server %d does not have the state of index %d; servers keep a state for %v, and less if there are "+
-					"many scans; begin the scan again, or leave At out to continue in the newest state",
-				s.config.ID, r.At, scanIdle)), new(api.Age)
-		}
-		view := s.replica.Store().View()
-		answer := page(r, view)
-		if answer.Next != "" {
-			s.keepScan(keptScan{view: view, stale: r.Consistency == api.ConsistencyStale, freshAt: s.freshAt()})
-		}
-		return answer, &answer.Age
+	if refusal := s.awaitFresh(ctx, r.Consistency); refusal != nil {
+		return refusal
+	}
+	s.locked(func() {
+		state = &keptScan{view: s.replica.Store().View(), stale: r.Consistency == api.ConsistencyStale, freshAt: s.freshAt()}
 	})
+	if r.At != 0 && raft.Index(r.At) != state.view.AppliedIndex() {
+		return s.refuse(api.StatusScanExpired, fmt.Sprintf(
+			"server %d does not have the state of index %d; servers keep a state for %v, and less if there are "+
+				"many scans; begin the scan again, or leave At out to continue in the newest state",
+			s.config.ID, r.At, scanIdle))
+	}
+	answer := page(r, state)
+	if answer.Next != "" {
+		s.keepScan(*state)
+	}
+	return answer
 }
 
-// page reads one page from a state.
-func page(r *api.ScanRequest, view *store.View) *api.ScanResponse {
-	items, more := view.Scan(r.Prefix, r.After, cmp.Or(r.Limit, api.DefaultScanLimit), api.MaxScanBytes)
+// page reads one page from a state. It can take long, so the lock must not be held.
+func page(r *api.ScanRequest, state *keptScan) *api.ScanResponse {
+	items, more := state.view.Scan(r.Prefix, r.After, cmp.Or(r.Limit, api.DefaultScanLimit), api.MaxScanBytes)
 	answer := &api.ScanResponse{RespStatus: api.StatusOK, Outcome: api.OutcomeApplied, Items: make([]api.Item, len(items))}
 	for i, item := range items {
 		answer.Items[i] = api.Item{Key: item.Key, Value: item.Value, Version: item.Version}
@@ -142,7 +134,10 @@ func page(r *api.ScanRequest, view *store.View) *api.ScanResponse {
 	if more {
 		answer.Next = items[len(items)-1].Key
 	}
-	answer.AppliedIndex = uint64(view.AppliedIndex())
+	answer.AppliedIndex = uint64(state.view.AppliedIndex())
+	if state.stale || r.Consistency == api.ConsistencyStale {
+		answer.Stale, answer.AgeMillis = true, ageOf(state.freshAt)
+	}
 	return answer
 }
 
@@ -159,8 +154,10 @@ func (s *KVService) keptScan(index raft.Index) *keptScan {
 	return nil
 }
 
-// keepScan keeps a state, if there is room. The lock is held.
+// keepScan keeps a state, if there is room.
 func (s *KVService) keepScan(k keptScan) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	k.used = time.Now()
 	for _, other := range s.scans {
 		if other.view.AppliedIndex() == k.view.AppliedIndex() {

@@ -47,6 +47,20 @@ func TestReadThatIsNotAppliedInTime(t *testing.T) {
 	})
 }
 
+// Raft's loop confirms thousands of reads in one round. If it waited for the lock of the service
+// each time, its heartbeats would be late.
+func TestRaftConfirmsAReadWithoutTheLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, r := serve(t)
+		var confirm func(raft.Answer)
+		r.confirm = &confirm
+		read := goPost(s, "/get", getX)
+		s.locked(func() { confirm(raft.Answer{Index: 1}) })
+		<-read.done
+		require.Equal(t, 200, read.code)
+	})
+}
+
 // Only a client that asks for a lease gets an answer that relies on clocks.
 func TestDefaultReadsDoNotTrustClocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

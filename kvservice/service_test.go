@@ -407,7 +407,7 @@ func TestStoppingAnswersWhoWaits(t *testing.T) {
 		synctest.Wait()
 		s.lead(r, 1)
 		p := goPost(s, "/put", putX1)
-		r.readError = server.ErrStopped
+		r.confirm = new(func(raft.Answer)) // is never called
 		read := goPost(s, "/get", getX)
 		close(r.commits)
 		<-read.done
@@ -670,6 +670,7 @@ type plainRaft struct {
 	readIndex raft.Index
 	readError error
 	lease     bool
+	confirm   *func(raft.Answer) // if not nil, it gets the callback of a read
 	heardAt   time.Time
 	busy      time.Duration
 	connected raft.ServerID                          // the one server that there is a connection to
@@ -682,7 +683,9 @@ func (r *plainRaft) Configuration() (raft.Configuration, raft.Index) {
 }
 func (r *plainRaft) Progress() map[raft.ServerID]raft.Index { return nil }
 func (r *plainRaft) AskReadIndex(done func(raft.Answer)) error {
-	if !errors.Is(r.readError, server.ErrStopped) { // a server that stops does not answer
+	if r.confirm != nil {
+		*r.confirm = done
+	} else {
 		go done(raft.Answer{Index: r.readIndex, Err: r.readError})
 	}
 	return nil
