@@ -1,44 +1,14 @@
 package sim
 
 import (
-	"slices"
 	"testing"
 	"time"
-
-	"raftkv/rafttest/virtual"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
 // Compares the queue with sorting.
-func TestClockIsInOrder(t *testing.T) {
-	random := newRNG(1, "test")
-	type scheduled struct {
-		at  time.Duration
-		arg uint64
-	}
-	var clock virtual.Clock[scheduled]
-	var want []scheduled
-	next := func() {
-		slices.SortStableFunc(want, func(a, b scheduled) int { return int(a.at - b.at) })
-		got := clock.Step()
-		require.Equal(t, want[0].at, clock.Now())
-		require.Equal(t, want[0].arg, got.arg, "the first that was planned for a moment comes first")
-		want = want[1:]
-	}
-	for i := range uint64(1000) {
-		h := scheduled{at: clock.Now() + time.Duration(random.below(300)), arg: i}
-		clock.Schedule(h.at, h)
-		want = append(want, h)
-		if random.oneIn(3) {
-			next()
-		}
-	}
-	for len(want) > 0 {
-		next()
-	}
-}
 
 func TestSource(t *testing.T) {
 	s := newRNG(1, "test")

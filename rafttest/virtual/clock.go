@@ -64,5 +64,5 @@ func (c *Clock[T]) SkipTo(at time.Duration) {
 	for len(c.events) > 0 && c.events[len(c.events)-1].at < at {
 		c.Step()
 	}
-	c.now = at
+	c.now = max(c.now, at)
 }
