@@ -211,7 +211,7 @@ func (s *simulation) duplicateRequest(r *request, wait time.Duration) {
 	if !r.identified() || !s.decide(doubleRequest, c.index, 0, duplicated && !s.healed) {
 		return
 	}
-	second := &request{client: c, attempts: r.attempts, command: r.command}
+	second := &request{client: c, attempts: r.attempts, consistency: r.consistency, command: r.command}
 	if second.command.RequestID == 0 { // each server draws one
 		second.command.Nonce = s.nonce()
 	}

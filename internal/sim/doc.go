@@ -15,8 +15,17 @@
 //
 // The core under test is anything that satisfies internal/core. The storage, the service
 // (kvservice/replica), the loop of a server (raft/loop) and the decisions of clients
-// (kvclient/retry) are the code that users run. What has goroutines is not: HTTP and TCP.
-// The clock, the links and the checker of histories are those of package rafttest.
+// (kvclient/retry) are the code that users run. The clock, the links and the checker of
+// histories are those of package rafttest.
+//
+// The simulator imitates the code around them, so it cannot find bugs there:
+//
+//   - HTTP and TCP: how JSON becomes a command, whether a lost call was sent, the handshake.
+//   - The goroutines that write and read snapshots, and that stop a server.
+//   - How kvclient opens, renews and closes a session, and finds the members.
+//
+// It leaves out limits, scans, hash marks, the check of the disk space, and founding. Tests
+// with real servers cover all this, also under faults (internal/chaos).
 //
 // Read sim.go first, then what interests you:
 //

@@ -8,8 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Compares the queue with sorting.
-
 func TestSource(t *testing.T) {
 	s := newRNG(1, "test")
 	const n = 100_000
