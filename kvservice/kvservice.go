@@ -101,6 +101,7 @@ type KVService struct {
 	hashes     []*stateHash // hash.go; oldest first
 
 	hashing sync.Mutex // held while a hash is computed; locked before mu
+	paging  sync.Mutex // one page of a scan at a time, so that scans leave processors for other requests
 
 	taking     chan struct{} // holds a value while a snapshot is being taken
 	background sync.WaitGroup

@@ -103,7 +103,7 @@ func (s *KVService) scan(ctx context.Context, r *api.ScanRequest) api.Response {
 	s.countRead(r.Consistency)
 	state := s.keptScan(raft.Index(r.At))
 	if state != nil {
-		return page(r, state)
+		return s.page(r, state)
 	}
 	if refusal := s.awaitFresh(ctx, r.Consistency); refusal != nil {
 		return refusal
@@ -117,15 +117,17 @@ func (s *KVService) scan(ctx context.Context, r *api.ScanRequest) api.Response {
 				"many scans; begin the scan again, or leave At out to continue in the newest state",
 			s.config.ID, r.At, scanIdle))
 	}
-	answer := page(r, state)
+	answer := s.page(r, state)
 	if answer.Next != "" {
 		s.keepScan(*state)
 	}
 	return answer
 }
 
-// page reads one page from a state. It can take long, so the lock must not be held.
-func page(r *api.ScanRequest, state *keptScan) *api.ScanResponse {
+// page reads one page from a state. It can take long, so mu must not be held.
+func (s *KVService) page(r *api.ScanRequest, state *keptScan) *api.ScanResponse {
+	s.paging.Lock()
+	defer s.paging.Unlock()
 	items, more := state.view.Scan(r.Prefix, r.After, cmp.Or(r.Limit, api.DefaultScanLimit), api.MaxScanBytes)
 	answer := &api.ScanResponse{RespStatus: api.StatusOK, Outcome: api.OutcomeApplied, Items: make([]api.Item, len(items))}
 	for i, item := range items {
