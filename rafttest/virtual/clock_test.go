@@ -1,6 +1,8 @@
 package virtual
 
 import (
+	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 )
@@ -21,5 +23,29 @@ func TestOrderOfEvents(t *testing.T) {
 	}
 	if c.SkipTo(1); c.Now() != 3 {
 		t.Fatalf("the time went back to %v", c.Now())
+	}
+}
+
+func TestClockBesideAStableSort(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 0))
+	var c Clock[int]
+	var want []event[int]
+	step := func() {
+		slices.SortStableFunc(want, func(a, b event[int]) int { return int(a.at - b.at) })
+		if got := c.Step(); got != want[0].what || c.Now() != want[0].at {
+			t.Fatalf("%d happens at %v; want %d at %v", got, c.Now(), want[0].what, want[0].at)
+		}
+		want = want[1:]
+	}
+	for i := range 1000 {
+		at := c.Now() + time.Duration(random.IntN(300))
+		c.Schedule(at, i)
+		want = append(want, event[int]{at, i})
+		if random.IntN(3) == 0 {
+			step()
+		}
+	}
+	for len(want) > 0 {
+		step()
 	}
 }
