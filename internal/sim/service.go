@@ -157,8 +157,10 @@ func (s *simulation) requestTimedOut(n *node, r *request, q *replica.Request) {
 	if !n.up || n.incarnation != r.incarnation {
 		return
 	}
-	if !r.done && r.submitted {
+	if !r.done && r.consistency == throughLog {
 		s.count(ServerTimeout)
+	}
+	if !r.done && r.submitted {
 		s.checkWaiter(n, r)
 	}
 	n.service.replica.GiveUp(q, false)
