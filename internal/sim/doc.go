@@ -21,8 +21,10 @@
 // The simulator imitates the code around them, so it cannot find bugs there:
 //
 //   - HTTP and TCP: how JSON becomes a command, whether a lost call was sent, the handshake.
-//   - The goroutines that write and read snapshots, and that stop a server.
-//   - How kvclient opens, renews and closes a session, and finds the members.
+//   - The choice between reading, forwarding and writing.
+//   - The goroutines that write and read snapshots, report applied entries, and stop a server.
+//   - How kvclient opens, renews and closes a session, finds the members, and repeats one
+//     write of a batch.
 //
 // It leaves out limits, scans, hash marks, the check of the disk space, and founding. Tests
 // with real servers cover all this, also under faults (internal/chaos).

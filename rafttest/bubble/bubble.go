@@ -154,7 +154,9 @@ func (s *Server) run(f func()) (e rafttest.Effects) {
 func (s *Server) end() {
 	s.do <- func() {
 		s.raft.Stop()
-		time.Sleep(time.Minute) // in the bubble this takes no time
+		// Goroutines that wait for a timer must wake to see that the server has stopped. In the
+		// bubble, Sleep only moves the virtual clock.
+		time.Sleep(time.Minute)
 	}
 	close(s.do)
 	<-s.gone
@@ -238,7 +240,7 @@ type Node struct {
 	server *Server
 }
 
-// Tick lets the clock of the bubble go on.
+// Tick lets the clock of the bubble go on. In package synctest, Sleep is the way to do that.
 func (n *Node) Tick() rafttest.Effects { return n.server.run(func() { time.Sleep(rafttest.Tick) }) }
 
 func (n *Node) Receive(body any) rafttest.Effects {
