@@ -447,7 +447,7 @@ func (s *system) change(id raft.ServerID, format string, args ...any) (r api.Mem
 // Everything that makes no sense is refused, in words, before anything is
 // appended (pitfall MB-11), through a follower as well.
 func TestSystemChangesThatMakeNoSenseAppendNothing(t *testing.T) {
-	s := newSystem(t)
+	s := newSteadySystem(t)
 	leader := s.leader()
 	follower := leader%3 + 1
 	r := s.change(leader, `"Add":[{"ID":4,"Raft":"127.0.0.1:1"}]}`) // nobody is there
@@ -509,11 +509,10 @@ func TestSystemEveryServerIsReplaced(t *testing.T) {
 }
 
 func TestSystemTransferAndSnapshot(t *testing.T) {
-	s := newSystem(t)
+	s := newSteadySystem(t)
 	leader := s.leader()
 	to := leader%3 + 1
-	transferred := s.insist(to, api.PathAdminTransfer, fmt.Sprintf(`{"To":%d}`, to))
-	require.Contains(t, transferred, fmt.Sprintf(`"Leader":%d`, to))
+	s.transfer(to, to)
 	require.Equal(t, to, s.leader())
 	code, body := s.post(to, api.PathAdminTransfer, `{"To":7}`)
 	require.Equal(t, 400, code)

@@ -44,7 +44,10 @@ func TestSystemOverloadWithLargeValues(t *testing.T) {
 // own limits. The leader keeps its office: an overload must not cause an election.
 func TestSystemOverloadOfACluster(t *testing.T) {
 	disk := &slowDisk{}
-	s := newSystemOn(t, disk, 2*time.Second, func() *capacity { return newCapacityWith(2<<20, 2<<20) })
+	s := newSystemWith(t, func(s *system) {
+		s.files, s.election = disk, 2*time.Second
+		s.capacity = func() *capacity { return newCapacityWith(2<<20, 2<<20) }
+	})
 	leader := s.leader()
 	s.eventually("it serves", func() bool {
 		code, _ := s.post(leader, "/put", `{"Key":"x","Value":"1"}`)

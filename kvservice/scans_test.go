@@ -259,10 +259,7 @@ func TestSystemScanOverALeaderChange(t *testing.T) {
 	follower := leader%3 + 1
 	third := follower%3 + 1
 	put := func(id raft.ServerID, key, value string) {
-		s.eventually("a put", func() bool {
-			code, _ := s.post(id, api.PathPut, fmt.Sprintf(`{"Key":%q,"Value":%q}`, key, value))
-			return code == 200
-		})
+		s.insist(id, api.PathPut, fmt.Sprintf(`{"Key":%q,"Value":%q}`, key, value))
 	}
 	for _, key := range []string{"a", "b", "c"} {
 		put(leader, key, "1")
@@ -272,7 +269,8 @@ func TestSystemScanOverALeaderChange(t *testing.T) {
 		require.NoError(t, json.Unmarshal([]byte(text), &answer), text)
 		return answer
 	}
-	first := page(follower, `{"Prefix":"","Limit":1}`)
+	var first api.ScanResponse // only the first page needs a leader
+	require.NoError(t, json.Unmarshal([]byte(s.insist(follower, api.PathScan, `{"Prefix":"","Limit":1}`)), &first))
 	require.Equal(t, "a", first.Next)
 	s.stop(leader)
 	s.leader(follower, third)

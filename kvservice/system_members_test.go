@@ -5,8 +5,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"raftkv/raft"
 )
 
 // A retried append whose first answer was lost: one effect and one answer, when
@@ -14,9 +12,7 @@ import (
 // any more; through a server that joined later; and after leadership was handed
 // to it.
 func TestSystemRetryAfterSnapshotRestartJoinAndTransfer(t *testing.T) {
-	s := newSystem(t)
-	s.trailing = 1
-	s.restartAll()
+	s := newSystemWith(t, func(s *system) { s.trailing = 1 })
 	s.leader()
 	retried := `{"Key":"x","Value":"bar","ClientID":"a","RequestID":2}`
 	s.insist(1, "/put", `{"Key":"x","Value":"foo","ClientID":"a","RequestID":1}`)
@@ -31,13 +27,7 @@ func TestSystemRetryAfterSnapshotRestartJoinAndTransfer(t *testing.T) {
 	}
 	retry("at once")
 
-	for id := range s.nodes {
-		applied := s.status(id).Commit
-		s.eventually("the node has applied what is committed", func() bool { return s.status(id).Applied >= applied })
-		code, body := s.post(id, "/admin/snapshot", `{}`)
-		require.Equal(t, 200, code, body)
-		s.eventually("the log begins behind the entry", func() bool { return s.status(id).FirstIndex > 4 })
-	}
+	s.compact()
 	retry("after a snapshot and compaction")
 	s.restartAll()
 	s.leader()
@@ -53,8 +43,7 @@ func TestSystemRetryAfterSnapshotRestartJoinAndTransfer(t *testing.T) {
 	require.Positive(t, s.status(4).SnapshotIndex, "it was sent a snapshot")
 	retry("with a server that joined")
 
-	s.insist(1, "/admin/transfer", `{"To":4}`)
-	require.Equal(t, raft.ServerID(4), s.leader())
+	s.transfer(1, 4)
 	retry("after a transfer")
 
 	s.stop(4)
@@ -66,7 +55,7 @@ func TestSystemRetryAfterSnapshotRestartJoinAndTransfer(t *testing.T) {
 // A server that stops hands over first: a client that asks on does not wait for
 // an election timeout.
 func TestSystemStopHandsOver(t *testing.T) {
-	s := newSystem(t)
+	s := newSteadySystem(t)
 	leader := s.leader()
 	term := s.status(leader).Term
 	s.stop(leader)

@@ -54,13 +54,7 @@ func TestSystemReportMode(t *testing.T) {
 	s.duplicates[3] = api.DuplicatesReport
 	s.start(3)
 
-	committed := s.status(s.leader()).Commit
-	for id := range s.nodes {
-		s.eventually("the node has applied what is committed", func() bool { return s.status(id).Applied >= committed })
-		code, body := s.post(id, "/admin/snapshot", `{}`)
-		require.Equal(t, 200, code, body)
-		s.eventually("the log begins behind the entry", func() bool { return s.status(id).FirstIndex > 4 })
-	}
+	s.compact()
 	s.duplicates[4] = api.DuplicatesCached
 	s.join(4)
 	s.change(1, `"Add":[{"ID":4,"Raft":%q}]}`, s.nodes[4].RaftAddr())
@@ -73,10 +67,7 @@ func TestSystemReportMode(t *testing.T) {
 	s.change(1, `"Promote":[5]}`)
 	s.leader()
 	require.Positive(t, s.status(5).SnapshotIndex, "it was sent a snapshot")
-	s.eventually("the server that was sent a snapshot leads", func() bool {
-		s.insist(1, "/admin/transfer", `{"To":5}`)
-		return s.status(5).Role == "leader"
-	})
+	s.transfer(1, 5)
 	retry("after a transfer to the server that was sent a snapshot")
 	require.Contains(t, s.insist(1, "/get", `{"Key":"x"}`), `"Value":"bar"`)
 }

@@ -59,16 +59,37 @@ type system struct {
 	election time.Duration
 	capacity func() *capacity // NodeConfig's; nil means the usual one
 	tls      func(raft.ServerID) *tls.Config
+	open     func(server.NodeConfig, *KVService) (Engine, error) // NodeConfig's
 
 	duplicates map[raft.ServerID]api.Duplicates // NodeConfig.Duplicates
 }
 
-func newSystem(t *testing.T) *system { return newSystemOn(t, nil, 0, nil) }
+// newSystem starts three nodes. On a busy machine their leader can change at any time.
+func newSystem(t *testing.T) *system { return newSystemWith(t, func(*system) {}) }
 
-// newSystemOn is newSystem with files of another kind, an election timeout, and
-// other bounds.
-func newSystemOn(t *testing.T, files server.FS, election time.Duration, capacity func() *capacity) *system {
-	return newSystemWith(t, func(s *system) { s.files, s.election, s.capacity = files, election, capacity })
+// newSteadySystem starts three nodes whose election timers do not run out. Node 1 leads until
+// it hands over. Use it if the test depends on who leads, on the term or on the length of the log.
+func newSteadySystem(t *testing.T) *system {
+	var cluster raft.ClusterID
+	s := newSystemWith(t, func(s *system) {
+		s.open = func(config server.NodeConfig, _ *KVService) (Engine, error) {
+			cluster = config.Identity.Cluster
+			config.ElectionTimeout, config.HeartbeatInterval = time.Hour, 15*time.Millisecond
+			return server.Open(config)
+		}
+	})
+	t.Cleanup(func() {
+		for _, n := range s.nodes {
+			n.StopNow() // or the last leader waits for a successor
+		}
+	})
+	// No timer starts the first election. So pretend that node 2 leads term 1 and hands over.
+	s.nodes[1].raft.(*server.Node).Deliver([]raft.Message{
+		{Cluster: cluster, From: 2, To: 1, Body: raft.AppendEntriesArgs{Term: 1, LeaderID: 2}},
+		{Cluster: cluster, From: 2, To: 1, Body: raft.TimeoutNowArgs{Term: 1, LeaderID: 2}},
+	})
+	s.catchUp()
+	return s
 }
 
 // newSystemWith is newSystem with what prepare sets before the nodes start.
@@ -117,6 +138,7 @@ func (s *system) config(id raft.ServerID) NodeConfig {
 	}
 	return NodeConfig{
 		TLS:      security,
+		Open:     s.open,
 		ID:       id,
 		Data:     filepath.Join(s.dir, fmt.Sprint(id)),
 		HTTPAddr: "127.0.0.1:0",
@@ -240,6 +262,37 @@ func (s *system) first(id raft.ServerID, path, body string) string {
 	return strings.Replace(s.insist(id, path, body), `,"Duplicate":true`, "", 1)
 }
 
+// catchUp waits until every node has applied all writes that were answered before. It returns
+// the index of a mark that follows them.
+func (s *system) catchUp() uint64 {
+	s.t.Helper()
+	var mark api.HashResponse
+	require.NoError(s.t, json.Unmarshal([]byte(s.insist(s.leader(), api.PathAdminHash, `{}`)), &mark))
+	for id := range s.nodes {
+		s.eventually("the node has applied the mark", func() bool { return s.status(id).Applied >= mark.Index })
+	}
+	return mark.Index
+}
+
+// compact makes every node take a snapshot and drop the entries of all writes so far. It needs
+// s.trailing = 1.
+func (s *system) compact() {
+	s.t.Helper()
+	mark := s.catchUp()
+	for id := range s.nodes {
+		code, body := s.post(id, api.PathAdminSnapshot, `{}`)
+		require.Equal(s.t, 200, code, body)
+		s.eventually("the log begins after the writes", func() bool { return s.status(id).FirstIndex >= mark })
+	}
+}
+
+// transfer makes a node the leader.
+func (s *system) transfer(through, to raft.ServerID) {
+	s.t.Helper()
+	answer := s.insist(through, api.PathAdminTransfer, fmt.Sprintf(`{"To":%d}`, to))
+	require.Contains(s.t, answer, fmt.Sprintf(`"Leader":%d`, to))
+}
+
 // logBuffer collects what a node logs.
 type logBuffer struct {
 	mu  sync.Mutex
@@ -336,9 +389,6 @@ func TestSystemWipedDirectoryOfAKnownMemberIsRefused(t *testing.T) {
 	s.insist(leader, "/put", `{"Key":"x","Value":"1"}`)
 	wiped := leader%3 + 1
 	healthy := wiped%3 + 1
-	if healthy == leader {
-		healthy = leader%3 + 2
-	}
 	s.stop(wiped)
 	require.NoError(t, os.RemoveAll(filepath.Join(s.dir, fmt.Sprint(wiped))))
 	s.start(wiped)
@@ -351,7 +401,7 @@ func TestSystemWipedDirectoryOfAKnownMemberIsRefused(t *testing.T) {
 
 	// Without the leader there are a healthy and a wiped server: no majority. The
 	// healthy one takes over first, and then finds out that it is alone.
-	s.insist(leader, "/admin/transfer", fmt.Sprintf(`{"To":%d}`, healthy))
+	s.transfer(leader, healthy)
 	s.leader(leader, healthy)
 	s.stop(leader)
 	s.eventually("the successor resigns", func() bool { return s.status(healthy).Role != "leader" })
@@ -372,7 +422,7 @@ func TestSystemWipedDirectoryOfAKnownMemberIsRefused(t *testing.T) {
 
 // An operator starts a second server with the same id.
 func TestSystemTwoServersWithOneID(t *testing.T) {
-	s := newSystem(t)
+	s := newSteadySystem(t)
 	leader := s.leader()
 	s.insist(leader, "/put", `{"Key":"x","Value":"1"}`)
 	twin := leader%3 + 1
