@@ -79,6 +79,9 @@ func TestSystemAttacksOnTheRaftPort(t *testing.T) {
 		writes += "1"
 	}
 	serves()
+	for _, n := range s.nodes { // a server with an empty log cannot know that the first entry is false
+		s.eventually("the server has a history", func() bool { return n.raft.Status().CommitIndex > 0 })
+	}
 	server := kvclient.New(endpoints, kvclient.WithTLS(load(dir, certs.Server(4)))) // as serve --join does
 	defer server.Close()
 	_, err = server.Get(ctx, "x")

@@ -97,8 +97,9 @@ func TestPeersAreAddedAtRunTime(t *testing.T) {
 	require.ErrorIs(t, err, ErrNotSent)
 
 	all := map[raft.ServerID]string{1: first.addr(), 2: second.addr(), 0: "127.0.0.1:1"}
+	// Without an address the second does not dial. So neither is a guest first and must connect again.
+	second.SetPeers(map[raft.ServerID]string{1: ""})
 	first.SetPeers(all)
-	second.SetPeers(all)
 	clear(all) // it is the caller's
 	reply, err := first.Call(t.Context(), 2, []byte("put"))
 	require.NoError(t, err, "the call waits for the connection")
