@@ -151,8 +151,9 @@ func freePorts(t *testing.T, nodes int) int {
 func (d *demoRun) leader() int {
 	d.t.Helper()
 	var status struct{ Leader int }
-	got := d.run("status", "-w", "json")
-	require.NoError(d.t, json.Unmarshal([]byte(got.stdout), &status), got.stderr)
+	require.Eventually(d.t, func() bool {
+		return json.Unmarshal([]byte(d.run("status", "-w", "json").stdout), &status) == nil && status.Leader != 0
+	}, 30*time.Second, 20*time.Millisecond, "a leader")
 	return status.Leader
 }
 
@@ -291,19 +292,39 @@ func TestSystemDemoPage(t *testing.T) {
 	require.NoError(t, err)
 	early.Body.Close()
 	require.Equal(t, http.StatusBadRequest, early.StatusCode, "there is no request to repeat")
-	require.NotContains(t, post("/live/ask", `{"Path": "/append", "Key": "cart", "Value": "pen;"}`), "Duplicate")
-	require.Contains(t, post("/live/ask", `{"Again": true}`), `\"Duplicate\":true`)
-	world := until("the entry twice, and the second one crossed out, on all disks", func(f page.Frame) bool {
-		return !slices.ContainsFunc(f.World.Servers, func(s page.Server) bool {
-			return len(s.Log) != 4 || s.Log[2].Repeated || !s.Log[3].Repeated || s.Data["cart"] != "pen;"
-		})
+	var first, again []attempt // an election can add attempts, and each can add an entry
+	require.NoError(t, json.Unmarshal([]byte(post("/live/ask", `{"Path": "/append", "Key": "cart", "Value": "pen;"}`)), &first))
+	require.NoError(t, json.Unmarshal([]byte(post("/live/ask", `{"Again": true}`)), &again))
+	require.NotContains(t, first[0].Answer, "Duplicate")
+	require.Contains(t, again[len(again)-1].Answer, `"Duplicate":true`)
+	lacks := func(s page.Server) bool {
+		var repeated []bool
+		for _, e := range s.Log {
+			if e.By != "" {
+				repeated = append(repeated, e.Repeated)
+			}
+		}
+		return s.Data["cart"] != "pen;" || len(repeated) < 2 || len(repeated) > len(first)+len(again) ||
+			repeated[0] || slices.Contains(repeated[1:], false)
+	}
+	var leader int
+	world := until("one leader, and on all disks the entry with its copies crossed out", func(f page.Frame) bool {
+		leaders := 0
+		for i, s := range f.World.Servers {
+			if s.State == "leader" {
+				leader, leaders = i+1, leaders+1
+			}
+		}
+		return leaders == 1 && !slices.ContainsFunc(f.World.Servers, lacks)
 	})
-	leader := slices.IndexFunc(world.Servers, func(s page.Server) bool { return s.State == "leader" }) + 1
+	entries := len(world.Servers[leader-1].Log)
 	post("/live/do", fmt.Sprintf(`"crash %d"`, leader))
+	elected := false
 	world = until("another leader", func(f page.Frame) bool {
-		return f.Line != nil && f.Line.Turn == "leader" && f.World.Servers[leader-1].State == "down"
+		elected = elected || f.Line != nil && f.Line.Turn == "leader"
+		return elected && f.World.Servers[leader-1].State == "down"
 	})
-	require.Len(t, world.Servers[leader-1].Log, 4, "its disk is still there")
+	require.GreaterOrEqual(t, len(world.Servers[leader-1].Log), entries, "its disk is still there")
 
 	res, err := http.Post(address+"/live/do", "application/json", strings.NewReader(`"quit"`))
 	require.NoError(t, err)

@@ -48,6 +48,7 @@ func (f *fleet) freeze(ids ...int) {
 func TestSystemJointPhaseWithoutTheNewMajority(t *testing.T) {
 	// Not parallel: its command must follow the freeze within an election timeout.
 	f := newFleet(t, 6)
+	f.electionTimeout = steadyTimeout
 	f.begin(3)
 	for id := 4; id <= 6; id++ {
 		f.start(id, "--join", f.http(1))
@@ -104,6 +105,7 @@ func TestSystemJointPhaseWithoutTheNewMajority(t *testing.T) {
 func TestSystemTransfersUnderWrites(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, 3)
+	f.electionTimeout = steadyTimeout
 	f.begin(3)
 	writes := make(chan output)
 	stop := make(chan struct{})
@@ -186,6 +188,7 @@ func TestSystemClientOutlivesTheServersItWasGiven(t *testing.T) {
 func TestSystemUpgradeOrder(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, 3)
+	f.electionTimeout = steadyTimeout
 	f.begin(3)
 	stop := make(chan struct{})
 	written := make(chan string)

@@ -20,9 +20,14 @@ import (
 // fleet is a cluster of processes that the test starts and kills.
 type fleet struct {
 	*shell
-	base    int // server n has HTTP port base+n-1 and raft port 1000 higher
-	running map[int]*serverProcess
+	base            int // server n has HTTP port base+n-1 and raft port 1000 higher
+	running         map[int]*serverProcess
+	electionTimeout string
 }
+
+// steadyTimeout is the election timeout of tests whose output an unplanned election would change.
+// With the usual one, a busy disk can cause an election.
+const steadyTimeout = "1500ms"
 
 type serverProcess struct {
 	cmd    *exec.Cmd
@@ -48,7 +53,7 @@ func (b *lockedBuffer) String() string {
 }
 
 func newFleet(t *testing.T, servers int) *fleet {
-	f := &fleet{shell: newShell(t), base: freePorts(t, servers), running: map[int]*serverProcess{}}
+	f := &fleet{shell: newShell(t), base: freePorts(t, servers), running: map[int]*serverProcess{}, electionTimeout: "200ms"}
 	t.Cleanup(func() {
 		for id := range f.running {
 			f.kill(id)
@@ -72,7 +77,7 @@ func (f *fleet) knows(ids ...int) {
 // serveArgs is the command line of a server.
 func (f *fleet) serveArgs(id int, more ...string) []string {
 	return append([]string{"serve", "--id", strconv.Itoa(id), "--data", fmt.Sprintf("node-%d", id),
-		"--http", f.http(id), "--raft", f.raft(id), "--election-timeout", "200ms"}, more...)
+		"--http", f.http(id), "--raft", f.raft(id), "--election-timeout", f.electionTimeout}, more...)
 }
 
 // begin starts the first servers of a cluster, and waits until it serves.
@@ -253,8 +258,7 @@ func TestSystemMembersGrowAndShrink(t *testing.T) {
 	for id := 6; id <= 8; id++ {
 		f.start(id, "--join", f.http(1)+","+f.http(2))
 	}
-	f.must("leader", "transfer", "1")
-	require.Equal(t, 1, f.leader())
+	require.Equal(t, "OK: server 1 leads\n", f.must("leader", "transfer", "1"))
 	require.Equal(t, "OK: voters 4, 5, 6, 7, 8\n", f.must("member", "replace", "1=6@"+f.raft(6), "2=7@"+f.raft(7), "3=8@"+f.raft(8)))
 	f.must("append", "log", "d")
 	f.kill(1, 2, 3)
@@ -276,6 +280,7 @@ func TestSystemMembersGrowAndShrink(t *testing.T) {
 func TestSystemMemberRefusals(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, 4)
+	f.electionTimeout = steadyTimeout
 	f.begin(3)
 	for _, tc := range []struct {
 		code int
@@ -385,6 +390,7 @@ func TestSystemLevelsOfGet(t *testing.T) {
 func TestSystemSnapshotSaveAndRestore(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, 4)
+	f.electionTimeout = steadyTimeout
 	f.begin(3)
 	f.must("append", "log", "a")
 	f.must("put", "k", "v")

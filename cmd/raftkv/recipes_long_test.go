@@ -43,7 +43,7 @@ func (f *fleet) play(steps []pageStep) {
 		if args[0] == "serve" {
 			id, err := strconv.Atoi(args[2])
 			require.NoError(f.t, err)
-			f.serve(id, append(args, "--election-timeout", "200ms"))
+			f.serve(id, append(args, "--election-timeout", f.electionTimeout))
 			got = withoutLog(f.running[id].output.String())
 		} else {
 			got = f.must(args...)
@@ -90,6 +90,7 @@ func TestSystemRecipes(t *testing.T) {
 		t.Run(c.heading, func(t *testing.T) {
 			t.Parallel()
 			f := newFleet(t, 4)
+			f.electionTimeout = steadyTimeout
 			f.begin(3)
 			f.must("put", "k", "v")
 			f.eventually("server 1 has it", func() bool {

@@ -27,7 +27,10 @@ var onlyLooks = regexp.MustCompile(`^(raftkv (status|check)\b|raftkv get \S+ --c
 func TestSystemRunbook(t *testing.T) {
 	t.Parallel()
 	base := (freePorts(t, 13) + 9) / 10 // without its last digit: the page goes on behind it with $(($1 - 1))
-	here := strings.NewReplacer("127.0.0.1:808", fmt.Sprint("127.0.0.1:", base), "127.0.0.1:908", fmt.Sprint("127.0.0.1:", base+raftPortStep/10))
+	here := strings.NewReplacer(
+		"127.0.0.1:808", fmt.Sprint("127.0.0.1:", base),
+		"127.0.0.1:908", fmt.Sprint("127.0.0.1:", base+raftPortStep/10),
+		"--cluster $all", "--cluster $all --election-timeout "+steadyTimeout)
 	var addresses []string
 	for n := range 3 {
 		addresses = append(addresses, here.Replace(fmt.Sprint("127.0.0.1:808", n)))

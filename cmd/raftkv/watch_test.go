@@ -18,6 +18,7 @@ import (
 func TestSystemWatching(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, 3)
+	f.electionTimeout = steadyTimeout
 	f.begin(3)
 	f.knows(2)
 	var writer sync.WaitGroup
