@@ -91,6 +91,23 @@ func TestTransferIsRepeatedOnlyToACertainServer(t *testing.T) {
 	})
 }
 
+// A request that cannot be repeated waits for a slow answer, but not for a slow connection.
+func TestOnlyAttemptWaitsForItsAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := servePipes(t, func(w http.ResponseWriter, _ *http.Request) {
+			select {
+			case <-time.After(5 * time.Second):
+			case <-t.Context().Done():
+			}
+			writeAnswer(w, &api.TransferResponse{RespStatus: api.StatusOK, Outcome: api.OutcomeApplied, Leader: 3})
+		}, "silent:1", "slow:1")
+		began := time.Now()
+		_, err := c.TransferLeadership(t.Context(), 0)
+		require.NoError(t, err)
+		require.Equal(t, 6*time.Second, time.Since(began))
+	})
+}
+
 func TestMembersIsRepeatedAndNeverUnknown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := script(t, lost(), changed(5))

@@ -10,7 +10,7 @@ import (
 )
 
 // pipes is a network in memory, so that a test can use HTTP in virtual time. One server listens
-// on all addresses except dead:1.
+// on all addresses except dead:1, which refuses connections, and silent:1, which ignores them.
 type pipes struct {
 	accepted chan net.Conn
 	closed   chan struct{}
@@ -33,6 +33,10 @@ func servePipes(t *testing.T, handler http.HandlerFunc, addresses ...string) (*K
 func (p *pipes) dial(_ context.Context, _, address string) (net.Conn, error) {
 	if address == "dead:1" {
 		return nil, errors.New("connection refused")
+	}
+	if address == "silent:1" {
+		<-p.closed
+		return nil, net.ErrClosed
 	}
 	client, server := net.Pipe()
 	select {

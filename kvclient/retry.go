@@ -28,7 +28,11 @@ func (c *KVClient) retry(
 	if len(c.seeds) == 0 {
 		return nil, ErrNoEndpoints
 	}
-	call := retry.NewCall(once, retry.DefaultTiming)
+	timing := retry.DefaultTiming
+	if once {
+		timing.FirstTimeout = timing.MaxTimeout // no attempt follows a timeout, so an early one gains nothing
+	}
+	call := retry.NewCall(once, timing)
 	var last error
 	for {
 		if ctx.Err() != nil {

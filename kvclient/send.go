@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"raftkv/api"
 	"raftkv/kvclient/retry"
@@ -92,6 +93,11 @@ func (a attempt) leader() string {
 // error leaves the outcome unknown: a broken connection, half an answer, the page of a proxy.
 // Before that the operation was certainly not applied.
 func (c *KVClient) sendHTTP(ctx context.Context, endpoint string, op operation) attempt {
+	if op.once {
+		var cancel context.CancelFunc
+		ctx, cancel = limitConnecting(ctx)
+		defer cancel()
+	}
 	sent := false
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn: func(httptrace.GotConnInfo) { sent = true }, // called by Do itself
@@ -145,6 +151,16 @@ func (c *KVClient) sendHTTP(ctx context.Context, endpoint string, op operation) 
 	}
 	a.leaderHTTP, a.scheme = resp.Header.Get(api.HeaderLeader), c.scheme
 	return a
+}
+
+// limitConnecting ends a request that gets no connection soon. An attempt that cannot be repeated
+// waits long for its answer, but until it is sent the client can still ask another server.
+func limitConnecting(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	timer := time.AfterFunc(retry.DefaultTiming.FirstTimeout, cancel)
+	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GotConn: func(httptrace.GotConnInfo) { timer.Stop() },
+	}), cancel
 }
 
 // doHTTP sends a request. An address that was not given to New can belong to another cluster by
