@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +16,7 @@ import (
 
 	"raftkv/api"
 	"raftkv/kvclient"
+	"raftkv/kvclient/retry"
 	"raftkv/kvservice"
 	"raftkv/kvservice/store"
 )
@@ -142,7 +144,8 @@ have last entries that were never committed.`,
 	return cmd
 }
 
-// save asks one server after the other until one has sent its store.
+// save asks one server after the other until one has sent its store. During an election all
+// refuse, so it asks again until the timeout.
 func (f *clientFlags) save(ctx context.Context, client *kvclient.KVClient, path string, level api.Consistency) (*content, error) {
 	askCtx, cancel := context.WithTimeout(ctx, f.timeout)
 	views := askAll(askCtx, client, f.list())
@@ -162,30 +165,43 @@ func (f *clientFlags) save(ctx context.Context, client *kvclient.KVClient, path 
 		return nil, unavailable("nothing was saved: no server answers at %s; "+
 			"check --endpoints and the servers", f.endpoints)
 	}
+	trying, cancel := context.WithTimeout(ctx, f.timeout)
+	defer cancel()
 	var last error
-	for _, v := range views {
-		c, err := saveFile(path, func(w io.Writer) error {
-			// The timeout begins again with each part, because a large store takes long.
-			ctx, cancel := context.WithCancelCause(ctx)
-			defer cancel(nil)
-			stall := time.AfterFunc(f.timeout, func() { cancel(context.DeadlineExceeded) })
-			defer stall.Stop()
-			return client.SaveSnapshot(ctx, v.Endpoint, level, writerFunc(func(b []byte) (int, error) {
-				stall.Reset(f.timeout)
-				return w.Write(b)
-			}))
-		})
-		var ready *failure
-		if err == nil || errors.As(err, &ready) {
-			return c, err
+	for round := 1; round == 1 || trying.Err() == nil; round++ {
+		for _, v := range views {
+			c, err := f.saveFrom(ctx, client, v.Endpoint, path, level)
+			var ready *failure
+			if err == nil || errors.As(err, &ready) {
+				return c, err
+			}
+			last = fmt.Errorf("%s: %w", v.Endpoint, err)
 		}
-		last = fmt.Errorf("%s: %w", v.Endpoint, err)
+		select {
+		case <-time.After(retry.DefaultTiming.Pause(round, rand.Uint64())):
+		case <-trying.Done():
+		}
 	}
 	hint := "`raftkv status` shows the servers"
 	if level == api.ConsistencyLinearizable {
 		hint += "; without a majority use --consistency stale"
 	}
 	return nil, unavailable("nothing was saved (%s); %s", reason(last), hint)
+}
+
+// saveFrom downloads the store of one server. The timeout begins again with each part, because a
+// large store takes long.
+func (f *clientFlags) saveFrom(ctx context.Context, client *kvclient.KVClient, endpoint, path string, level api.Consistency) (*content, error) {
+	return saveFile(path, func(w io.Writer) error {
+		ctx, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
+		stall := time.AfterFunc(f.timeout, func() { cancel(context.DeadlineExceeded) })
+		defer stall.Stop()
+		return client.SaveSnapshot(ctx, endpoint, level, writerFunc(func(b []byte) (int, error) {
+			stall.Reset(f.timeout)
+			return w.Write(b)
+		}))
+	})
 }
 
 type writerFunc func([]byte) (int, error)

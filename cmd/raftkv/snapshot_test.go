@@ -1,0 +1,37 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/api"
+)
+
+// A backup during an election waits for the leader, but not longer than --timeout.
+func TestSnapshotSaveWaitsForALeader(t *testing.T) {
+	t.Parallel()
+	g := newGate(t, startNode(t).HTTPAddr())
+	s := newShell(t, g.URL)
+	refuse := func(times int) {
+		g.set(func(w http.ResponseWriter, r request, forward func() (int, []byte)) {
+			if r.path != api.PathAdminSnapshot || g.count(r.path) > times {
+				pass(w, forward)
+				return
+			}
+			w.WriteHeader(http.StatusServiceUnavailable)
+			io.WriteString(w, `{"RespStatus":"NotLeader","Outcome":"not_applied"}`)
+		})
+	}
+	refuse(3)
+	got := s.run("snapshot", "save", "first.snap")
+	require.Zero(t, got.code, got.stderr)
+
+	refuse(1000)
+	got = s.run("snapshot", "save", "second.snap", "--timeout", "300ms")
+	require.Equal(t, 4, got.code)
+	require.Contains(t, got.stderr, "nothing was saved")
+	require.NoFileExists(t, s.path("second.snap"))
+}
