@@ -399,7 +399,7 @@ func TestSystemSnapshotSaveAndRestore(t *testing.T) {
 	})
 	f.must("append", "log", "b")
 	saved := f.must("snapshot", "save", "store.snap")
-	require.Regexp(t, `^store\.snap: the store of cluster [0-9a-f]{16} \(raftkv\) at index \d+, by server \d: 2 keys, 1 sessions, \d+ bytes; voters 1, 2, 3\n$`, saved)
+	require.Regexp(t, `^store\.snap: the store of cluster [0-9a-f]{16} \(raftkv\) at index \d+, by server \d: 2 keys, 1 session, \d+ bytes; voters 1, 2, 3\n$`, saved)
 	require.Equal(t, saved, f.must("snapshot", "inspect", "store.snap"))
 	require.NoFileExists(t, f.path("store.snap.tmp"))
 	var inspected map[string]any
@@ -418,7 +418,7 @@ func TestSystemSnapshotSaveAndRestore(t *testing.T) {
 	require.NoDirExists(t, f.path("node-4"))
 
 	// A new cluster of one, which others can join, while the old one still runs.
-	require.Regexp(t, `^OK: node-4 holds cluster [0-9a-f]{16} with 2 keys and 1 sessions, as of index \d+ of cluster`,
+	require.Regexp(t, `^OK: node-4 holds cluster [0-9a-f]{16} with 2 keys and 1 session, as of index \d+ of cluster`,
 		f.must("snapshot", "restore", "store.snap", "--data", "node-4", "--id", "4", "--raft", f.raft(4)))
 	f.start(4)
 	f.must("append", "log", "c") // on the old one
@@ -446,7 +446,7 @@ func TestSystemSnapshotSaveFromADirectory(t *testing.T) {
 	f.must("snapshot", "take")
 	f.must("append", "log", "b")
 	f.kill(1)
-	require.Contains(t, f.must("snapshot", "save", "rescue.snap", "--data", "node-1"), "1 keys, 1 sessions")
+	require.Contains(t, f.must("snapshot", "save", "rescue.snap", "--data", "node-1"), "1 key, 1 session")
 	f.must("snapshot", "restore", "rescue.snap", "--data", "node-2", "--id", "2", "--raft", f.raft(2))
 	f.start(2)
 	f.knows(2)

@@ -141,8 +141,8 @@ func (f *clientFlags) printRestored(out io.Writer, dir, cluster string, c *conte
 	case formatTable:
 		return printTable(out, []any{"DATA", "CLUSTER", "INDEX", "KEYS", "SESSIONS"}, []any{dir, cluster, c.Index, c.Keys, c.Sessions})
 	}
-	_, err := fmt.Fprintf(out, "OK: %s holds cluster %s with %d keys and %d sessions, as of index %d of "+
-		"cluster %s\n", dir, cluster, c.Keys, c.Sessions, c.Index, c.Cluster)
+	_, err := fmt.Fprintf(out, "OK: %s holds cluster %s with %s and %s, as of index %d of cluster %s\n",
+		dir, cluster, counted(c.Keys, "key"), counted(c.Sessions, "session"), c.Index, c.Cluster)
 	return err
 }
 

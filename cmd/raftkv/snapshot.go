@@ -291,8 +291,8 @@ func (f *clientFlags) printContent(out io.Writer, path string, c *content) error
 			[]any{"FILE", "CLUSTER", "NAME", "SERVER", "INDEX", "TERM", "BYTES", "KEYS", "SESSIONS"},
 			[]any{path, c.Cluster, c.ClusterName, c.Server, c.Index, c.Term, c.Bytes, c.Keys, c.Sessions})
 	}
-	_, err := fmt.Fprintf(out, "%s: the store of cluster %s (%s) at index %d, by server %d: %d keys, %d "+
-		"sessions, %d bytes; %s\n",
-		path, c.Cluster, c.ClusterName, c.Index, c.Server, c.Keys, c.Sessions, c.Bytes, describeConfiguration(c.Configuration))
+	_, err := fmt.Fprintf(out, "%s: the store of cluster %s (%s) at index %d, by server %d: %s, %s, %d bytes; %s\n",
+		path, c.Cluster, c.ClusterName, c.Index, c.Server,
+		counted(c.Keys, "key"), counted(c.Sessions, "session"), c.Bytes, describeConfiguration(c.Configuration))
 	return err
 }
