@@ -198,6 +198,14 @@ func (f *fleet) leader() (leader int) {
 	return leader
 }
 
+// awaitConnections waits until each of three servers has met the other two.
+func (f *fleet) awaitConnections() {
+	f.t.Helper()
+	f.eventually("all see each other", func() bool {
+		return strings.Count(f.must("status", "-w", "table"), "connected") == 6
+	})
+}
+
 func (f *fleet) wipe(id int) {
 	f.t.Helper()
 	require.NoError(f.t, os.RemoveAll(f.path(fmt.Sprintf("node-%d", id))))
@@ -216,6 +224,7 @@ func TestSystemEmptyDirectoriesFoundNoSecondCluster(t *testing.T) {
 	f.awaitServing(2)
 	f.knows(1, 2, 3)
 	f.must("put", "k", "v")
+	f.awaitConnections()
 	f.kill(1, 2, 3)
 	for _, id := range []int{2, 3} {
 		require.NoError(t, os.Rename(f.path(fmt.Sprintf("node-%d", id)), f.path(fmt.Sprintf("away-%d", id))))

@@ -96,6 +96,7 @@ func TestSystemRecipes(t *testing.T) {
 			f.eventually("server 1 has it", func() bool {
 				return f.run("get", "k", "--consistency", "stale", "--endpoints", f.http(1)).stdout == "v\n"
 			})
+			f.awaitConnections()
 			prepare[c.heading](f)
 			f.play(c.steps)
 		})

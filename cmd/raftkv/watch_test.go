@@ -43,9 +43,7 @@ func TestSystemWatching(t *testing.T) {
 	close(stop)
 	writer.Wait()
 
-	f.eventually("all see each other", func() bool {
-		return strings.Count(f.must("status", "-w", "table"), "connected") == 6
-	})
+	f.awaitConnections()
 	table := f.must("status", "-w", "table")
 	require.Contains(t, table, "AS SEEN BY")
 	require.NotContains(t, table, "warning")
