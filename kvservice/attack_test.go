@@ -79,7 +79,8 @@ func TestSystemAttacksOnTheRaftPort(t *testing.T) {
 		writes += "1"
 	}
 	serves()
-	for _, n := range s.nodes { // a server with an empty log cannot know that the first entry is false
+	// One attack replaces entry 1. A server that does not have this entry yet would believe it.
+	for _, n := range s.nodes {
 		s.eventually("the server has a history", func() bool { return n.raft.Status().CommitIndex > 0 })
 	}
 	server := kvclient.New(endpoints, kvclient.WithTLS(load(dir, certs.Server(4)))) // as serve --join does

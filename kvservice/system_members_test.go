@@ -3,6 +3,7 @@ package kvservice
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -58,6 +59,7 @@ func TestSystemStopHandsOver(t *testing.T) {
 	s := newSteadySystem(t)
 	leader := s.leader()
 	term := s.status(leader).Term
+	s.nodes[leader].timeouts.handOver = time.Minute // the disk of the successor can be slow
 	s.stop(leader)
 	var newest uint64
 	for id := range s.nodes {

@@ -80,8 +80,16 @@ func newSteadySystem(t *testing.T) *system {
 	})
 	t.Cleanup(func() {
 		for _, n := range s.nodes {
-			n.StopNow() // or the last leader waits for a successor
+			n.StopNow() // before they stop, so that the last leader does not wait for a successor
 		}
+	})
+	s.eventually("all are connected, so no vote gets lost", func() bool {
+		for id, n := range s.nodes {
+			if !n.raft.Connected(id%3+1) || !n.raft.Connected((id+1)%3+1) {
+				return false
+			}
+		}
+		return true
 	})
 	// No timer starts the first election. So pretend that node 2 leads term 1 and hands over.
 	s.nodes[1].raft.(*server.Node).Deliver([]raft.Message{
@@ -262,8 +270,8 @@ func (s *system) first(id raft.ServerID, path, body string) string {
 	return strings.Replace(s.insist(id, path, body), `,"Duplicate":true`, "", 1)
 }
 
-// catchUp waits until every node has applied all writes that were answered before. It returns
-// the index of a mark that follows them.
+// catchUp waits until every node has applied all writes so far. For this it appends one more
+// entry, a mark, and returns its index.
 func (s *system) catchUp() uint64 {
 	s.t.Helper()
 	var mark api.HashResponse
@@ -403,6 +411,7 @@ func TestSystemWipedDirectoryOfAKnownMemberIsRefused(t *testing.T) {
 	// healthy one takes over first, and then finds out that it is alone.
 	s.transfer(leader, healthy)
 	s.leader(leader, healthy)
+	s.nodes[leader].StopNow() // if it leads again, it must not start an election by handing over
 	s.stop(leader)
 	s.eventually("the successor resigns", func() bool { return s.status(healthy).Role != "leader" })
 	term := s.status(healthy).Term
@@ -427,6 +436,7 @@ func TestSystemTwoServersWithOneID(t *testing.T) {
 	s.insist(leader, "/put", `{"Key":"x","Value":"1"}`)
 	twin := leader%3 + 1
 	config := s.config(twin)
+	config.Open = nil // its election timer runs
 	log := s.logs[twin]
 	config.Data = filepath.Join(s.dir, "twin")
 	_, err := Start(config)
@@ -440,6 +450,7 @@ func TestSystemTwoServersWithOneID(t *testing.T) {
 	s.eventually("the second one is done", func() bool { return strings.Contains(log.String(), "lost its disk") })
 	term := s.status(leader).Term
 	s.insist(leader, "/put", `{"Key":"x","Value":"2"}`)
+	s.catchUp() // the first one still gets the entries
 	require.NoError(t, second.Stop())
 	require.Equal(t, term, s.status(leader).Term)
 }

@@ -297,7 +297,8 @@ func TestSystemDemoPage(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(post("/live/ask", `{"Again": true}`)), &again))
 	require.NotContains(t, first[0].Answer, "Duplicate")
 	require.Contains(t, again[len(again)-1].Answer, `"Duplicate":true`)
-	lacks := func(s page.Server) bool {
+	// incomplete is false if the server shows the write once as executed, and then only copies.
+	incomplete := func(s page.Server) bool {
 		var repeated []bool
 		for _, e := range s.Log {
 			if e.By != "" {
@@ -315,14 +316,15 @@ func TestSystemDemoPage(t *testing.T) {
 				leader, leaders = i+1, leaders+1
 			}
 		}
-		return leaders == 1 && !slices.ContainsFunc(f.World.Servers, lacks)
+		return leaders == 1 && !slices.ContainsFunc(f.World.Servers, incomplete)
 	})
 	entries := len(world.Servers[leader-1].Log)
 	post("/live/do", fmt.Sprintf(`"crash %d"`, leader))
 	elected := false
 	world = until("another leader", func(f page.Frame) bool {
 		elected = elected || f.Line != nil && f.Line.Turn == "leader"
-		return elected && f.World.Servers[leader-1].State == "down"
+		return elected && f.World.Servers[leader-1].State == "down" &&
+			slices.ContainsFunc(f.World.Servers, func(s page.Server) bool { return s.State == "leader" })
 	})
 	require.GreaterOrEqual(t, len(world.Servers[leader-1].Log), entries, "its disk is still there")
 

@@ -97,13 +97,15 @@ func TestPeersAreAddedAtRunTime(t *testing.T) {
 	require.ErrorIs(t, err, ErrNotSent)
 
 	all := map[raft.ServerID]string{1: first.addr(), 2: second.addr(), 0: "127.0.0.1:1"}
-	// Without an address the second does not dial. So neither is a guest first and must connect again.
+	// A guest that becomes a peer must connect again, and that can lose a call. So server 2
+	// lists server 1 before any server dials.
 	second.SetPeers(map[raft.ServerID]string{1: ""})
 	first.SetPeers(all)
 	clear(all) // it is the caller's
 	reply, err := first.Call(t.Context(), 2, []byte("put"))
 	require.NoError(t, err, "the call waits for the connection")
 	require.Equal(t, "1 said put", string(reply))
+	second.SetPeers(map[raft.ServerID]string{1: first.addr()})
 	first.Send([]raft.Message{heartbeat(1, 2, 2)})
 	require.Equal(t, raft.Term(2), second.in.wait(t).Term())
 	second.Send([]raft.Message{heartbeat(2, 1, 3)})
