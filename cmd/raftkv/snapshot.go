@@ -169,6 +169,7 @@ func (f *clientFlags) save(ctx context.Context, client *kvclient.KVClient, path 
 	defer cancel()
 	var last error
 	for round := 1; round == 1 || trying.Err() == nil; round++ {
+		temporary := false
 		for _, v := range views {
 			c, err := f.saveFrom(ctx, client, v.Endpoint, path, level)
 			var ready *failure
@@ -176,6 +177,12 @@ func (f *clientFlags) save(ctx context.Context, client *kvclient.KVClient, path 
 				return c, err
 			}
 			last = fmt.Errorf("%s: %w", v.Endpoint, err)
+			if refusal, ok := errors.AsType[*kvclient.StatusError](err); ok && !(retry.Answer{Status: refusal.Status}).Final() {
+				temporary = true
+			}
+		}
+		if !temporary {
+			break
 		}
 		select {
 		case <-time.After(retry.DefaultTiming.Pause(round, rand.Uint64())):

@@ -10,7 +10,8 @@ import (
 	"raftkv/api"
 )
 
-// A backup during an election waits for the leader, but not longer than --timeout.
+// A backup during an election waits for the leader, and gives up if none comes. Other errors are
+// not retried.
 func TestSnapshotSaveWaitsForALeader(t *testing.T) {
 	t.Parallel()
 	g := newGate(t, startNode(t).HTTPAddr())
@@ -34,4 +35,13 @@ func TestSnapshotSaveWaitsForALeader(t *testing.T) {
 	require.Equal(t, 4, got.code)
 	require.Contains(t, got.stderr, "nothing was saved")
 	require.NoFileExists(t, s.path("second.snap"))
+
+	before := g.count(api.PathAdminSnapshot)
+	g.set(func(w http.ResponseWriter, r request, forward func() (int, []byte)) {
+		if r.path != api.PathAdminSnapshot { // the snapshot is empty
+			pass(w, forward)
+		}
+	})
+	require.NotZero(t, s.run("snapshot", "save", "third.snap").code)
+	require.Equal(t, before+1, g.count(api.PathAdminSnapshot))
 }
