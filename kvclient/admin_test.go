@@ -108,6 +108,18 @@ func TestOnlyAttemptWaitsForItsAnswer(t *testing.T) {
 	})
 }
 
+func TestOnlyAttemptReachesAFarServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := servePipes(t, func(w http.ResponseWriter, _ *http.Request) {
+			writeAnswer(w, &api.TransferResponse{RespStatus: api.StatusOK, Outcome: api.OutcomeApplied, Leader: 3})
+		}, "far:1")
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		_, err := c.TransferLeadership(ctx, 0)
+		require.NoError(t, err)
+	})
+}
+
 func TestMembersIsRepeatedAndNeverUnknown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, _ := script(t, lost(), changed(5))

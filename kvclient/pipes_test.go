@@ -7,10 +7,12 @@ import (
 	"net/http"
 	"sync"
 	"testing"
+	"time"
 )
 
 // pipes is a network in memory, so that a test can use HTTP in virtual time. One server listens
 // on all addresses except dead:1, which refuses connections, and silent:1, which ignores them.
+// A connection to far:1 takes three seconds.
 type pipes struct {
 	accepted chan net.Conn
 	closed   chan struct{}
@@ -30,13 +32,20 @@ func servePipes(t *testing.T, handler http.HandlerFunc, addresses ...string) (*K
 	return c, p
 }
 
-func (p *pipes) dial(_ context.Context, _, address string) (net.Conn, error) {
+func (p *pipes) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	if address == "dead:1" {
 		return nil, errors.New("connection refused")
 	}
 	if address == "silent:1" {
 		<-p.closed
 		return nil, net.ErrClosed
+	}
+	if address == "far:1" {
+		select {
+		case <-time.After(3 * time.Second):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
 	}
 	client, server := net.Pipe()
 	select {

@@ -30,7 +30,8 @@ func (c *KVClient) retry(
 	}
 	timing := retry.DefaultTiming
 	if once {
-		timing.FirstTimeout = timing.MaxTimeout // no attempt follows a timeout, so an early one gains nothing
+		// After the request is sent, a timeout ends the whole call. See also limitConnecting.
+		timing.FirstTimeout = timing.MaxTimeout
 	}
 	call := retry.NewCall(once, timing)
 	var last error

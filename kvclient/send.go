@@ -153,8 +153,8 @@ func (c *KVClient) sendHTTP(ctx context.Context, endpoint string, op operation) 
 	return a
 }
 
-// limitConnecting ends a request that gets no connection soon. An attempt that cannot be repeated
-// waits long for its answer, but until it is sent the client can still ask another server.
+// limitConnecting ends an attempt that has no connection after FirstTimeout, so that the client
+// can ask another server. net/http goes on dialling, and a later attempt uses that connection.
 func limitConnecting(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	timer := time.AfterFunc(retry.DefaultTiming.FirstTimeout, cancel)
