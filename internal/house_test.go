@@ -20,7 +20,7 @@ import (
 // import only itself and the groups in mayImport.
 var rooms = map[string]struct{ folders, mayImport []string }{
 	"course": {folders: []string{"part1-election", "part2-commands", "part3-persistence", "part4-kvservice", "part5-dedup", "rafttest"}},
-	"store":  {folders: []string{"api", "raft", "once", "kvservice", "kvclient", "cmd/raftkv"}},
+	"store":  {folders: []string{"api", "raft", "once", "kvservice", "kvclient", "cmd/raftkv", "internal/kv", "examples"}},
 	"proof":  {folders: []string{"internal", "cmd/raftlab", "docs"}, mayImport: []string{"course", "store"}},
 }
 
@@ -80,15 +80,18 @@ func TestBorders(t *testing.T) {
 	}
 }
 
-func roomOf(folder string) string {
+// roomOf returns the room with the longest folder that holds this one: internal/kv is
+// part of the store, although the rest of internal is not.
+func roomOf(folder string) (found string) {
+	longest := 0
 	for name, room := range rooms {
 		for _, f := range room.folders {
-			if folder == f || strings.HasPrefix(folder, f+"/") {
-				return name
+			if (folder == f || strings.HasPrefix(folder, f+"/")) && len(f) > longest {
+				found, longest = name, len(f)
 			}
 		}
 	}
-	return ""
+	return found
 }
 
 var (
