@@ -127,6 +127,22 @@ func (d *demoRun) portsAreFree() {
 	require.Eventually(d.t, func() bool { return checkPorts(3, d.basePort) == nil }, 20*time.Second, 10*time.Millisecond)
 }
 
+const raftPortStep = 1000 // as in the demo: the raft port is the HTTP port plus this
+
+func local(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
+
+// checkPorts returns an error if a port of these servers is in use.
+func checkPorts(nodes, basePort int) error {
+	for n := range 2 * nodes {
+		l, err := net.Listen("tcp", local(basePort+n/2+n%2*raftPortStep))
+		if err != nil {
+			return err
+		}
+		l.Close()
+	}
+	return nil
+}
+
 // The tests take blocks of ports in turn. The first is random, for two runs on one machine.
 var (
 	firstBlock  = rand.IntN(500)
@@ -292,7 +308,7 @@ func TestSystemDemoPage(t *testing.T) {
 	require.NoError(t, err)
 	early.Body.Close()
 	require.Equal(t, http.StatusBadRequest, early.StatusCode, "there is no request to repeat")
-	var first, again []attempt // an election can add attempts, and each can add an entry
+	var first, again []struct{ Answer string } // an election can add attempts, and each can add an entry
 	require.NoError(t, json.Unmarshal([]byte(post("/live/ask", `{"Path": "/append", "Key": "cart", "Value": "pen;"}`)), &first))
 	require.NoError(t, json.Unmarshal([]byte(post("/live/ask", `{"Again": true}`)), &again))
 	require.NotContains(t, first[0].Answer, "Duplicate")

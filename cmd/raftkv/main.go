@@ -19,10 +19,7 @@
 //	serve.go        serve; founding.go: the start of a new cluster
 //	join.go         its flag --join; profile.go: its flag --pprof
 //	cert.go         cert; the flags --certs and --insecure
-//	demo.go         demo; demo_process.go: its processes, with process_*.go and pause_unix.go
-//	demo_page.go    the demo's page: demo_recorder.go makes its frames, from what the servers
-//	                report (demo_report.go) and have on disk (demo_disk.go); demo_visitor.go is
-//	                the client on the page, and folder page has the page itself
+//	demo_command.go demo; folder internal/demo runs it, and folder page has its page
 //	status.go       status; status_tables.go: its tables
 //	check.go        check; session_admin.go: session list, close
 //	member.go       member list, add, promote, demote, remove, replace

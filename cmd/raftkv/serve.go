@@ -21,6 +21,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftkv/api"
+	"raftkv/cmd/raftkv/internal/demo"
 	"raftkv/kvservice"
 	"raftkv/raft"
 	"raftkv/raft/certs"
@@ -83,7 +84,7 @@ data directory stores all this at the first start, so you can omit these flags l
 			}
 			config.Logger = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: f.logLevel}))
 			if f.report {
-				config.ObserveMessage = reporter(cmd.OutOrStdout())
+				config.ObserveMessage = demo.Reporter(cmd.OutOrStdout())
 			}
 			return serve(cmd, config, f.control)
 		},

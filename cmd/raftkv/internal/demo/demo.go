@@ -1,4 +1,9 @@
-package main
+// Package demo is raftkv demo: a cluster of processes on this machine, and a page that shows it.
+//
+// There are four types here. A demo starts the servers and runs the typed commands; each server is a
+// child. The recorder makes the frames of the page, from what the servers report and have on disk. The
+// visitor is the client on the page.
+package demo
 
 import (
 	"bufio"
@@ -15,8 +20,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"raftkv/api"
 	"raftkv/kvclient"
 )
@@ -29,46 +32,25 @@ const (
 	pollTimeout = 600 * time.Millisecond // a server that takes longer counts as not answering
 )
 
-func demoCommand() *cobra.Command {
-	var nodes, basePort, pagePort int
-	var dir, duplicates string
-	cmd := &cobra.Command{
-		Use:   "demo",
-		Short: "Run a whole cluster on this machine, for experiments",
-		Long: `Demo runs a cluster of real servers on this machine and shows what happens. Each server
-is a process with its own files. Open the page that it names, or type help to see the commands
-that harm and repair the servers.`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			// Linux kills a child when the thread that started it ends. So this goroutine keeps
-			// its thread and starts all children.
-			runtime.LockOSThread()
-			defer runtime.UnlockOSThread()
-			if nodes < 1 || nodes > maxDemoNodes {
-				return refused("invalid --nodes %d; use 1 to %d", nodes, maxDemoNodes)
-			}
-			if basePort < 1 || basePort+raftPortStep+nodes > 1<<16 {
-				return refused("invalid --base-port %d; use 1 to %d", basePort, 1<<16-raftPortStep-nodes)
-			}
-			if err := checkDuplicates(duplicates); err != nil {
-				return err
-			}
-			return runDemo(cmd, nodes, basePort, pagePort, dir, duplicates)
-		},
-	}
-	cmd.Flags().IntVar(&nodes, "nodes", 3, "number of servers")
-	cmd.Flags().IntVar(&basePort, "base-port", 8080,
-		"HTTP port of the first server; its raft port is 1000 higher")
-	cmd.Flags().IntVar(&pagePort, "page-port", 8000,
-		"port of the page that shows the cluster; 0 for no page; if it is in use, the page gets another one")
-	cmd.Flags().StringVar(&dir, "dir", "", "folder for the servers' files; default: a temporary folder")
-	cmd.Flags().StringVar(&duplicates, "duplicates", "", duplicatesUsage)
-	return cmd
+// Config says which cluster the demo runs.
+type Config struct {
+	Nodes      int
+	BasePort   int    // HTTP port of the first server
+	PagePort   int    // 0 means no page
+	Dir        string // for the servers' files; "" means a temporary folder
+	Duplicates string // the flag of raftkv serve
+
+	// DefaultEndpoints are the servers that the commands ask if the variable EndpointsEnv is not set.
+	DefaultEndpoints, EndpointsEnv string
+
+	// StatusLine describes a server as raftkv status does. If status is nil, problem says why.
+	StatusLine func(endpoint string, status *api.StatusResponse, problem string) string
 }
 
 // demo is a running demo. One goroutine owns it and prints. Other goroutines send to its
 // channels.
 type demo struct {
+	config     Config
 	out        io.Writer
 	executable string
 	children   []*child // server n is children[n-1]
@@ -100,27 +82,41 @@ type view struct {
 	status *api.StatusResponse // nil: no answer
 }
 
-func runDemo(cmd *cobra.Command, nodes, basePort, pagePort int, dir, duplicates string) (err error) {
+// Run runs the demo until ctx ends or in has the command quit. The servers are this program, with the
+// arguments of raftkv serve. An error is one line for the user.
+func Run(ctx context.Context, config Config, in io.Reader, out io.Writer) (err error) {
+	// Linux kills a child when the thread that started it ends. So this goroutine keeps
+	// its thread and starts all children.
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	nodes, basePort, pagePort, dir, duplicates := config.Nodes, config.BasePort, config.PagePort, config.Dir, config.Duplicates
+	if nodes < 1 || nodes > maxDemoNodes {
+		return fmt.Errorf("invalid --nodes %d; use 1 to %d", nodes, maxDemoNodes)
+	}
+	if basePort < 1 || basePort+raftPortStep+nodes > 1<<16 {
+		return fmt.Errorf("invalid --base-port %d; use 1 to %d", basePort, 1<<16-raftPortStep-nodes)
+	}
 	executable, err := os.Executable()
 	if err != nil {
-		return refused("cannot find the program's own file: %v", err)
+		return fmt.Errorf("cannot find the program's own file: %v", err)
 	}
 	if err := checkPorts(nodes, basePort); err != nil {
 		return err
 	}
 	folder, removeFolder, err := demoFolder(dir)
 	if err != nil {
-		return refused("cannot create the folder: %v; use another with --dir", err)
+		return fmt.Errorf("cannot create the folder: %v; use another with --dir", err)
 	}
 	defer func() {
 		if rmErr := removeFolder(); rmErr != nil && err == nil {
-			err = refused("cannot remove the folder %s: %v", folder, rmErr)
+			err = fmt.Errorf("cannot remove the folder %s: %v", folder, rmErr)
 		}
 	}()
 
-	ctx, stopPolling := context.WithCancel(cmd.Context())
+	ctx, stopPolling := context.WithCancel(ctx)
 	d := &demo{
-		out:        cmd.OutOrStdout(),
+		config:     config,
+		out:        out,
 		executable: executable,
 		typed:      make(chan string),
 		ended:      make(chan ending),
@@ -143,18 +139,18 @@ func runDemo(cmd *cobra.Command, nodes, basePort, pagePort int, dir, duplicates 
 	fmt.Fprintf(d.out, "starting %d servers; their files and logs are in %s\n", nodes, folder)
 	if pagePort != 0 {
 		if err := d.startPage(ctx, pagePort, folder); err != nil {
-			return refused("cannot serve the page: %v; use --page-port 0", err)
+			return fmt.Errorf("cannot serve the page: %v; use --page-port 0", err)
 		}
 	}
 	for _, c := range d.children {
 		if err := c.start(executable, d.recorder.report, d.notifyEnd(ctx)); err != nil {
-			return refused("cannot start server %d: %v", c.id, err)
+			return fmt.Errorf("cannot start server %d: %v", c.id, err)
 		}
 	}
 	for i := range d.children {
 		go d.poll(ctx, i)
 	}
-	return d.loop(ctx, cmd.InOrStdin())
+	return d.loop(ctx, in)
 }
 
 // checkPorts returns an error if a port of the demo is in use.
@@ -163,7 +159,7 @@ func checkPorts(nodes, basePort int) error {
 		for _, port := range []int{basePort + n, basePort + raftPortStep + n} {
 			l, err := net.Listen("tcp", local(port))
 			if err != nil {
-				return refused("port %d is in use (is another demo running?); "+
+				return fmt.Errorf("port %d is in use (is another demo running?); "+
 					"use other ports with --base-port", port)
 			}
 			l.Close()
@@ -290,7 +286,7 @@ func (d *demo) childEnded(e ending) error {
 	}
 	d.down(e.child)
 	if !d.ready {
-		return refused("server %d has ended: %s", e.child.id, e.child.lastLine())
+		return fmt.Errorf("server %d has ended: %s", e.child.id, e.child.lastLine())
 	}
 	d.say("server %d has ended (%v); try restart %[1]d", e.child.id, e.process.ProcessState)
 	return nil
@@ -360,8 +356,8 @@ func (d *demo) suggest() {
 		program = "go run ./cmd/raftkv" // the demo was started by go run
 	}
 	fmt.Fprintln(d.out, "In another terminal, try:")
-	if strings.Join(d.endpoints, ",") != defaultEndpoints {
-		fmt.Fprintf(d.out, "  export %s=%s\n", endpointsEnv, strings.Join(d.endpoints, ","))
+	if strings.Join(d.endpoints, ",") != d.config.DefaultEndpoints {
+		fmt.Fprintf(d.out, "  export %s=%s\n", d.config.EndpointsEnv, strings.Join(d.endpoints, ","))
 	}
 	fmt.Fprintf(d.out, "  %s put greeting hello\n  %[1]s get greeting\n  %[1]s status\n", program)
 	fmt.Fprintf(d.out, "Here, type crash %d to see an election; type help for more.\n", d.leader)
@@ -431,16 +427,16 @@ func (d *demo) do(ctx context.Context, words []string) (quit bool) {
 
 func (d *demo) status() {
 	for i, c := range d.children {
-		v := nodeView{Endpoint: d.endpoints[i], Status: &d.known[i]}
+		status, problem := &d.known[i], ""
 		switch {
 		case !c.running():
-			v = nodeView{Endpoint: d.endpoints[i], Error: fmt.Sprintf("server %d is down", c.id)}
+			status, problem = nil, fmt.Sprintf("server %d is down", c.id)
 		case c.paused:
-			v = nodeView{Endpoint: d.endpoints[i], Error: fmt.Sprintf("server %d is paused", c.id)}
+			status, problem = nil, fmt.Sprintf("server %d is paused", c.id)
 		case !d.answering[i]:
-			v = nodeView{Endpoint: d.endpoints[i], Error: fmt.Sprintf("server %d does not answer", c.id)}
+			status, problem = nil, fmt.Sprintf("server %d does not answer", c.id)
 		}
-		fmt.Fprintln(d.out, v.line())
+		fmt.Fprintln(d.out, d.config.StatusLine(d.endpoints[i], status, problem))
 	}
 	for _, cut := range d.cuts {
 		fmt.Fprintf(d.out, "cut: %d and %d\n", cut[0], cut[1])

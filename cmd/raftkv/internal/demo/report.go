@@ -1,4 +1,4 @@
-package main
+package demo
 
 import (
 	"encoding/json"
@@ -21,8 +21,8 @@ type report struct {
 	Missed  uint64 // reports that were dropped before this one, because there were too many
 }
 
-// reporter returns a function for NodeConfig.ObserveMessage. It prints reports, a line each.
-func reporter(out io.Writer) func(raft.Status, raft.Message, bool) {
+// Reporter returns a function for NodeConfig.ObserveMessage. It prints reports, a line each.
+func Reporter(out io.Writer) func(raft.Status, raft.Message, bool) {
 	reports := make(chan report, 1024)
 	var missed atomic.Uint64
 	go func() {
