@@ -29,6 +29,7 @@ type StatusResponse struct {
 	Sessions   int        // known to the store, without Idempotency-Keys
 	Keys       int        // in the store
 	Duplicates Duplicates `json:",omitzero"` // "" before the first leader has written it
+	Format     int        `json:",omitzero"` // of the store: FormatFirst or FormatTxn; 0 from an older program
 
 	LogBytes      uint64 // on the disk
 	SnapshotBytes uint64
@@ -44,7 +45,7 @@ type StatusResponse struct {
 
 // Head returns the fields that all answers share.
 func (r *StatusResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error}
 }
 
 // Configuration says which servers vote. Server ids are sorted.
@@ -187,7 +188,7 @@ type MembersResponse struct {
 
 // Head returns the fields that all answers share.
 func (r *MembersResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error}
 }
 
 // TransferRequest asks the leader to hand over leadership to the server To. 0 means the
@@ -229,7 +230,7 @@ type SnapshotResponse struct {
 
 // Head returns the fields that all answers share.
 func (r *SnapshotResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error}
 }
 
 // HashRequest asks the leader to put a mark into the log. Each server notes the hash of
@@ -258,5 +259,5 @@ type HashResponse struct {
 
 // Head returns the fields that all answers share.
 func (r *HashResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error}
 }

@@ -331,6 +331,7 @@ func TestResponsesShareTheirHead(t *testing.T) {
 	for _, r := range []Response{
 		&ErrorResponse{}, &SessionResponse{}, &PutResponse{}, &AppendResponse{}, &DeleteResponse{}, &CASResponse{}, &GetResponse{}, &ScanResponse{}, &BatchResponse{}, &StatusResponse{},
 		&MembersResponse{}, &SnapshotResponse{}, &TransferResponse{}, &SessionsResponse{},
+		&TxnResponse{}, &WatchResponse{}, &UpgradeResponse{}, &LimitsResponse{},
 	} {
 		require.NoError(t, DecodeResponse(data, r))
 		require.Equal(t, want, r.Head())
@@ -354,6 +355,10 @@ func FuzzDecode(f *testing.F) {
 		`{"Prefix":"","After":"k","Limit":7}`,
 		`{"Operations":[{"Put":{"Key":"k","Value":"v","ClientID":7,"RequestID":1}},{"Get":{"Key":"k"}},{"CAS":{"Key":"k","ExpectAbsent":true,"Value":""}}]}`,
 		`{"To":3}`,
+		`{"Operations":[{"Add":{"Key":"a","Amount":-1,"Min":0}},{"Check":{"Key":"b","IfVersion":0}}],"ClientID":"c","RequestID":1}`,
+		`{"Key":"k","Value":"v","TTLMillis":100}`,
+		`{"Key":"k","IfVersion":1,"TTLMillis":100}`,
+		`{"Prefix":"","Tag":"00"}`,
 		`{"Expected":7,"Add":[{"ID":4,"Raft":"localhost:9083"}],"Promote":[5],"Demote":[1],"Remove":[2]}`,
 	} {
 		f.Add([]byte(body))
@@ -369,6 +374,11 @@ func FuzzDecode(f *testing.F) {
 			func() Request { return &SessionCloseRequest{} },
 			func() Request { return &ScanRequest{} },
 			func() Request { return &BatchRequest{} },
+			func() Request { return &TxnRequest{} },
+			func() Request { return &AddRequest{} },
+			func() Request { return &RenewRequest{} },
+			func() Request { return &WatchRequest{} },
+			func() Request { return &LimitsRequest{} },
 			func() Request { return &TransferRequest{} },
 			func() Request { return &MembersRequest{} },
 		} {

@@ -11,9 +11,10 @@
 //
 //	requests.go   what clients can ask for; the table at its top lists everything
 //	responses.go  what they get back
+//	txn.go        transactions, Add and lifetimes; watch.go: waiting for a change
 //	status.go     Status and Outcome
 //	identity.go   how a write is recognised when it comes again
-//	admin.go      the same for operators; sessions.go: the session table
+//	admin.go      the same for operators; sessions.go: the session table; upgrade.go: formats
 //	json.go       Decode and Encode
 //
 // fastjson.go does the same as json.go, faster, for the most common requests and answers.

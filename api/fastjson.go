@@ -332,6 +332,9 @@ func encodeRequest(v any) (b []byte, ok bool) {
 		f = plainFields{given: fieldKey, key: r.Key, clientID: string(r.ClientID), consistency: string(r.Consistency), requestID: r.RequestID}
 		encoding = r.Encoding
 	case *PutRequest:
+		if r.TTLMillis != 0 {
+			return nil, false
+		}
 		f = plainFields{given: fieldKey | fieldValue, key: r.Key, value: r.Value, clientID: string(r.ClientID), requestID: r.RequestID}
 		encoding, acked, version = r.Encoding, r.AckedThrough, r.IfVersion
 	case *AppendRequest:

@@ -8,7 +8,7 @@ import (
 )
 
 // HeaderIdempotencyKey is a header that a write can have in place of ClientID and
-// RequestID: text that no other write has, 1 to MaxIdempotencyKeyBytes printable ASCII
+// RequestID: text that no other write has, 1 to MaxLongIdempotencyKeyBytes printable ASCII
 // characters. If it has a space, quote, backslash or comma, it must stand in double
 // quotes, with a backslash before each quote and backslash.
 const HeaderIdempotencyKey = "Idempotency-Key"
@@ -20,7 +20,9 @@ const HeaderIdempotentReplayed = "Idempotent-Replayed"
 // The longest identities, in bytes.
 const (
 	MaxClientIDBytes       = 64
-	MaxIdempotencyKeyBytes = 64
+	MaxIdempotencyKeyBytes = 64 // in every store
+
+	MaxLongIdempotencyKeyBytes = 255 // in a store with FormatTxn
 )
 
 // ClientID names the session that a write belongs to. The empty ClientID is no client. In
@@ -134,8 +136,18 @@ func (r *SessionCloseRequest) Validate(Limits) error {
 
 // ParseIdempotencyKey reads the values of HeaderIdempotencyKey. The key is "" if there are
 // none. The error is a *RequestError. It refuses every key that two servers could read in
-// different ways.
+// different ways, and keys of more than MaxIdempotencyKeyBytes.
 func ParseIdempotencyKey(values []string) (key string, err error) {
+	return parseIdempotencyKey(values, MaxIdempotencyKeyBytes)
+}
+
+// ParseLongIdempotencyKey is like ParseIdempotencyKey, but accepts up to
+// MaxLongIdempotencyKeyBytes.
+func ParseLongIdempotencyKey(values []string) (key string, err error) {
+	return parseIdempotencyKey(values, MaxLongIdempotencyKeyBytes)
+}
+
+func parseIdempotencyKey(values []string, maxBytes int) (key string, err error) {
 	switch len(values) {
 	case 0:
 		return "", nil
@@ -154,8 +166,8 @@ func ParseIdempotencyKey(values []string) (key string, err error) {
 		return "", err
 	case key == "":
 		return "", badRequest("Idempotency-Key must not be empty")
-	case len(key) > MaxIdempotencyKeyBytes:
-		return "", badRequest("Idempotency-Key has %d bytes; the limit is %d", len(key), MaxIdempotencyKeyBytes)
+	case len(key) > maxBytes:
+		return "", badRequest("Idempotency-Key has %d bytes; the limit is %d", len(key), maxBytes)
 	}
 	for _, c := range []byte(key) {
 		if c < ' ' || c > '~' {

@@ -38,16 +38,42 @@ func decodeAny(data []byte, r Request) error {
 			return badRequest("%s is missing", name)
 		}
 	}
+	if slices.Contains(given, "TTLMillis") {
+		if err := checkGivenTTL(r); err != nil {
+			return err
+		}
+	}
 	switch r := r.(type) {
 	case *GetRequest: // its identity has no effect
 	case *ScanRequest:
 		if r.Limit == 0 && slices.Contains(given, "Limit") {
 			return badRequest("Limit must be 1 or more")
 		}
+	case *WatchRequest:
+		if r.Limit == 0 && slices.Contains(given, "Limit") {
+			return badRequest("Limit must be 1 or more")
+		}
+		if r.Key == "" && slices.Contains(given, "Key") {
+			return badRequest("Key must not be empty")
+		}
+	case *TxnRequest:
+		return checkGivenIdentity(given, Operation{ClientID: r.ClientID, RequestID: r.RequestID})
 	case *SessionCloseRequest:
 		return checkGivenIdentity(given, Operation{ClientID: r.ClientID})
 	case KeyRequest:
 		return checkGivenIdentity(given, r.Operation())
+	}
+	return nil
+}
+
+// checkGivenTTL refuses a TTLMillis of 0. In the structs it looks as if the field were
+// absent, so the key would live for ever.
+func checkGivenTTL(r Request) error {
+	switch r := r.(type) {
+	case *PutRequest:
+		return validateTTL(r.TTLMillis)
+	case *AppendRequest:
+		return errAppendWithTTL()
 	}
 	return nil
 }
@@ -245,6 +271,8 @@ func eachValue(r Response, do func(value *string, encoding *Encoding) error) err
 		return do(&r.PrevValue, &r.Encoding)
 	case *CASResponse:
 		return do(&r.PrevValue, &r.Encoding)
+	case *WatchResponse:
+		return eachValue(&ScanResponse{Items: r.Items}, do)
 	case *ScanResponse:
 		for i := range r.Items {
 			if err := do(&r.Items[i].Value, &r.Items[i].Encoding); err != nil {

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 
@@ -22,6 +21,10 @@ const (
 	PathScan    = "/scan"
 	PathBatch   = "/batch"
 	PathStatus  = "/status"
+	PathTxn     = "/txn"
+	PathAdd     = "/add"
+	PathRenew   = "/renew"
+	PathWatch   = "/watch"
 
 	PathSessionClose = "/session/close"
 
@@ -30,10 +33,16 @@ const (
 	PathAdminMembers  = "/admin/members"
 	PathAdminHash     = "/admin/hash"
 	PathAdminSessions = "/admin/sessions"
+	PathAdminUpgrade  = "/admin/upgrade"
+	PathAdminLimits   = "/admin/limits"
 )
 
+// PathCheck is the Operation.Path of a CheckRequest. No server serves it, because a check
+// stands only in a transaction.
+const PathCheck = "/check"
+
 // requests lists what clients of the store can ask for. Those with a name are a
-// KeyRequest and can stand in a batch under that name.
+// KeyRequest and can stand in a batch or a transaction under that name.
 var requests = []struct {
 	path, name string
 	new        func() Request
@@ -43,6 +52,11 @@ var requests = []struct {
 	{PathAppend, "Append", func() Request { return new(AppendRequest) }},
 	{PathCAS, "CAS", func() Request { return new(CASRequest) }},
 	{PathDelete, "Delete", func() Request { return new(DeleteRequest) }},
+	{PathAdd, "Add", func() Request { return new(AddRequest) }},
+	{PathRenew, "Renew", func() Request { return new(RenewRequest) }},
+	{PathCheck, "Check", func() Request { return new(CheckRequest) }},
+	{PathTxn, "", func() Request { return new(TxnRequest) }},
+	{PathWatch, "", func() Request { return new(WatchRequest) }},
 	{PathScan, "", func() Request { return new(ScanRequest) }},
 	{PathBatch, "", func() Request { return new(BatchRequest) }},
 	{PathSession, "", func() Request { return new(SessionRequest) }},
@@ -52,12 +66,14 @@ var requests = []struct {
 // Paths returns the paths for clients of the store.
 func Paths() (paths []string) {
 	for _, r := range requests {
-		paths = append(paths, r.path)
+		if r.path != PathCheck {
+			paths = append(paths, r.path)
+		}
 	}
 	return paths
 }
 
-// NewRequest returns an empty request for one of Paths, or nil for any other path.
+// NewRequest returns an empty request for one of Paths or PathCheck, or nil for any other path.
 func NewRequest(path string) Request {
 	for _, r := range requests {
 		if r.path == path {
@@ -115,6 +131,9 @@ type Operation struct {
 	ExpectAbsent bool
 	IfVersion    *uint64
 	Encoding     Encoding
+	TTLMillis    uint64
+	Amount       int64
+	Min          *int64
 
 	// Of a write. A read has no identity, because it can be repeated.
 	ClientID     ClientID
@@ -142,9 +161,14 @@ type PutRequest struct {
 	// Otherwise the answer is StatusConditionFailed. nil is no condition.
 	IfVersion *uint64  `json:",omitzero"`
 	Encoding  Encoding `json:",omitzero"` // of Value, and of the value in the answer
+
+	// TTLMillis is the lifetime of the key, from MinTTLMillis to MaxTTLMillis. Then the store
+	// deletes the key. A put without it removes an earlier lifetime.
+	TTLMillis uint64 `json:",omitzero"`
 }
 
 // AppendRequest adds Value to the end of what Key holds. An absent key counts as empty.
+// The key keeps its lifetime, so TTLMillis must be 0.
 type AppendRequest PutRequest
 
 // CASRequest sets Key to Value if Key holds CompareValue. An absent key holds no value,
@@ -192,7 +216,7 @@ func (r *GetRequest) Operation() Operation {
 // Operation implements KeyRequest.
 func (r *PutRequest) Operation() Operation {
 	return Operation{
-		Path: PathPut, Key: r.Key, Value: r.Value, IfVersion: r.IfVersion, Encoding: r.Encoding,
+		Path: PathPut, Key: r.Key, Value: r.Value, IfVersion: r.IfVersion, Encoding: r.Encoding, TTLMillis: r.TTLMillis,
 		ClientID: r.ClientID, RequestID: r.RequestID, AckedThrough: r.AckedThrough,
 	}
 }
@@ -241,11 +265,27 @@ func (r *GetRequest) Validate(l Limits) error {
 }
 
 // Validate implements Request.
-func (r *PutRequest) Validate(l Limits) error { return r.Operation().validate(l) }
+func (r *PutRequest) Validate(l Limits) error {
+	if r.TTLMillis != 0 {
+		if err := validateTTL(r.TTLMillis); err != nil {
+			return err
+		}
+	}
+	return r.Operation().validate(l)
+}
 
 // Validate implements Request. The server checks the size of the resulting value when it
 // applies the entry.
-func (r *AppendRequest) Validate(l Limits) error { return r.Operation().validate(l) }
+func (r *AppendRequest) Validate(l Limits) error {
+	if r.TTLMillis != 0 {
+		return errAppendWithTTL()
+	}
+	return r.Operation().validate(l)
+}
+
+func errAppendWithTTL() error {
+	return badRequest("an append keeps the lifetime of its key; leave TTLMillis out, or use /put or /renew")
+}
 
 // Validate implements Request.
 func (r *DeleteRequest) Validate(l Limits) error { return r.Operation().validate(l) }
@@ -289,8 +329,8 @@ type BatchRequest struct {
 	Operations []BatchOperation
 }
 
-// BatchOperation is one operation of a batch. In JSON it is an object with one field. Its
-// name is that of the operation, and its value is what the operation's path takes:
+// BatchOperation is one operation of a batch or a transaction. In JSON it is an object with
+// one field. Its name is that of the operation, and its value is what the operation's path takes:
 //
 //	{"Put":{"Key":"x","Value":"foo"}}
 type BatchOperation struct {
@@ -309,8 +349,11 @@ func (r *BatchRequest) Validate(l Limits) error {
 		if get, ok := o.Request.(*GetRequest); ok && err == nil && get.Consistency != "" && get.Consistency != ConsistencyLog {
 			err = badRequest("a Get in a batch always reads through the log; leave Consistency out")
 		}
-		if refused, ok := errors.AsType[*RequestError](err); ok {
-			return &RequestError{refused.Status, fmt.Sprintf("operation %d: %s", i, refused.Text)}
+		if _, ok := o.Request.(*CheckRequest); ok {
+			err = badRequest("a Check protects no other operation of a batch; use /txn")
+		}
+		if err != nil {
+			return inOperation(i, err)
 		}
 	}
 	return nil

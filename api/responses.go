@@ -43,6 +43,10 @@ type ErrorResponse struct {
 	Leader     uint64 `json:",omitzero"`
 	LeaderHTTP string `json:",omitzero"`
 
+	// PresentVersion comes with StatusConditionFailed: the version that the key had, or 0 if
+	// it was absent.
+	PresentVersion uint64 `json:",omitzero"`
+
 	Error string `json:",omitzero"` // for people
 }
 
@@ -62,13 +66,15 @@ type SessionResponse struct {
 	Error      string   `json:",omitzero"`
 }
 
-// PutResponse is the answer to every write but a CASRequest.
+// PutResponse is the answer to every write of one key but a CASRequest.
 type PutResponse struct {
 	RespStatus Status
 	Outcome    Outcome
 	KeyFound   bool   // whether Key was there before
 	PrevValue  string // what it held; "" if it was absent
 	Version    uint64 // the key's version now: the number of writes that the store has executed
+
+	PresentVersion uint64 `json:",omitzero"` // see ErrorResponse
 
 	Encoding   Encoding `json:",omitzero"` // of PrevValue
 	Duplicate  bool     `json:",omitzero"` // an earlier attempt was carried out; this is its result
@@ -166,12 +172,12 @@ func (r *ErrorResponse) Head() ErrorResponse { return *r }
 
 // Head returns the fields that all answers share.
 func (r *SessionResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error}
 }
 
 // Head returns the fields that all answers share.
 func (r *PutResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, r.PresentVersion, r.Error}
 }
 
 // Head returns the fields that all answers share.
@@ -182,20 +188,20 @@ func (r *DeleteResponse) Head() ErrorResponse { return (*PutResponse)(r).Head() 
 
 // Head returns the fields that all answers share.
 func (r *CASResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error}
 }
 
 // Head returns the fields that all answers share.
 func (r *GetResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error}
 }
 
 // Head returns the fields that all answers share.
 func (r *BatchResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error}
 }
 
 // Head returns the fields that all answers share.
 func (r *ScanResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error}
 }

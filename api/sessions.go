@@ -12,6 +12,8 @@ type SessionsResponse struct {
 	Keys        SessionUsage // Idempotency-Keys
 	ResultBytes uint64       // values in the results that are kept for repetitions
 
+	RetentionMillis uint64 `json:",omitzero"` // how long an unused session is kept
+
 	// Sessions are those with the most places. Of equal ones, the least recently used come
 	// first.
 	Sessions []SessionInfo
@@ -38,5 +40,5 @@ type SessionInfo struct {
 
 // Head returns the fields that all answers share.
 func (r *SessionsResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error}
 }

@@ -29,8 +29,8 @@ const (
 	// client has a bug, or two clients share a ClientID.
 	StatusRequestMismatch Status = "RequestMismatch"
 
-	// StatusConditionFailed: the key does not have the version that the request names.
-	// Nothing was done. Read the key and decide again.
+	// StatusConditionFailed: the key does not have the version that the request names, or
+	// a sum would be below Min. Nothing was done. Read the key and decide again.
 	StatusConditionFailed Status = "ConditionFailed"
 
 	// StatusScanExpired: the server no longer has the state that the scan reads. Nothing
@@ -65,6 +65,10 @@ const (
 	// StatusNotCaughtUp: the server cannot become a voter yet. It is too far behind, or
 	// has not responded recently. Nothing was done. Try again later.
 	StatusNotCaughtUp Status = "NotCaughtUp"
+
+	// StatusNotUpgraded: the request needs a newer format than the store has, or a server
+	// cannot read that format. Nothing was done. See UpgradeRequest.
+	StatusNotUpgraded Status = "NotUpgraded"
 
 	// StatusFailedCommit: the request went into a log, and then this server lost track of
 	// it. It may have been applied, or may still be. Repeat it only with the same
@@ -133,6 +137,7 @@ var meanings = map[Status]meaning{
 	StatusDiskFull:             {507, OutcomeNotApplied, ExitUnavailable},
 	StatusConfigurationChanged: {409, OutcomeNotApplied, ExitNotSwapped},
 	StatusNotCaughtUp:          {503, OutcomeNotApplied, ExitUnavailable},
+	StatusNotUpgraded:          {409, OutcomeNotApplied, ExitRefused},
 	StatusFailedCommit:         {504, OutcomeUnknown, ExitUnknown},
 	StatusTimeout:              {504, OutcomeUnknown, ExitUnknown},
 }

@@ -1,0 +1,174 @@
+package api
+
+import (
+	"errors"
+	"fmt"
+)
+
+// The shortest and the longest lifetime of a key, in milliseconds.
+const (
+	MinTTLMillis = 100
+	MaxTTLMillis = 365 * 24 * 60 * 60 * 1000
+)
+
+// MaxTxnOperations is how many operations a TxnRequest can have.
+const MaxTxnOperations = 128
+
+// AddRequest reads the value of Key as a decimal integer of 64 bits, and adds Amount. An
+// absent key counts as 0. The answer is a PutResponse, so the sum is PrevValue + Amount.
+// An overflow gets StatusTooLarge, and a value that is no such integer StatusBadRequest.
+type AddRequest struct {
+	Key    string
+	Amount int64
+	Min    *int64 `json:",omitzero"` // a sum below it gets StatusConditionFailed; nil is no condition
+
+	ClientID     ClientID `json:",omitzero"`
+	RequestID    uint64   `json:",omitzero"`
+	AckedThrough *uint64  `json:",omitzero"` // this and IfVersion: see PutRequest
+	IfVersion    *uint64  `json:",omitzero"`
+}
+
+// RenewRequest gives Key a new lifetime, which begins now. The key keeps its value and
+// its version. The answer is a PutResponse.
+type RenewRequest struct {
+	Key       string
+	IfVersion uint64 // the version that Key must have; at least 1
+	TTLMillis uint64
+
+	ClientID     ClientID `json:",omitzero"`
+	RequestID    uint64   `json:",omitzero"`
+	AckedThrough *uint64  `json:",omitzero"` // see PutRequest
+}
+
+// CheckRequest is a condition of a transaction: Key must have the version IfVersion, or
+// be absent if that is 0. It changes nothing, and cannot stand outside a transaction.
+type CheckRequest struct {
+	Key       string
+	IfVersion uint64
+}
+
+// TxnRequest asks for all of its operations or none. They are Put, Append, Delete, Add,
+// Renew and Check, each on another key, and have no identity of their own.
+type TxnRequest struct {
+	Operations []BatchOperation
+
+	ClientID     ClientID `json:",omitzero"`
+	RequestID    uint64   `json:",omitzero"`
+	AckedThrough *uint64  `json:",omitzero"` // see PutRequest
+}
+
+// TxnResponse is the answer to a TxnRequest. It has no values. If an operation is
+// refused, the answer has the status of the first such operation.
+type TxnResponse struct {
+	RespStatus Status
+	Outcome    Outcome
+	Version    uint64 `json:",omitzero"` // of all keys that got a value; 0 if none did
+
+	// Failed is the position of the refused operation, from 0. It is nil if no operation
+	// was refused, although the request as a whole can be.
+	Failed         *int   `json:",omitzero"`
+	PresentVersion uint64 `json:",omitzero"` // see ErrorResponse
+
+	Duplicate  bool   `json:",omitzero"` // an earlier attempt was executed; this is its result
+	Leader     uint64 `json:",omitzero"`
+	LeaderHTTP string `json:",omitzero"`
+	Error      string `json:",omitzero"`
+}
+
+// Head returns the fields that all answers share.
+func (r *TxnResponse) Head() ErrorResponse {
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, r.PresentVersion, r.Error}
+}
+
+// Operation implements KeyRequest.
+func (r *AddRequest) Operation() Operation {
+	return Operation{
+		Path: PathAdd, Key: r.Key, Amount: r.Amount, Min: r.Min, IfVersion: r.IfVersion,
+		ClientID: r.ClientID, RequestID: r.RequestID, AckedThrough: r.AckedThrough,
+	}
+}
+
+// Operation implements KeyRequest.
+func (r *RenewRequest) Operation() Operation {
+	return Operation{
+		Path: PathRenew, Key: r.Key, IfVersion: &r.IfVersion, TTLMillis: r.TTLMillis,
+		ClientID: r.ClientID, RequestID: r.RequestID, AckedThrough: r.AckedThrough,
+	}
+}
+
+// Operation implements KeyRequest.
+func (r *CheckRequest) Operation() Operation {
+	return Operation{Path: PathCheck, Key: r.Key, IfVersion: &r.IfVersion}
+}
+
+func (r *AddRequest) required() []string   { return []string{"Key", "Amount"} }
+func (r *RenewRequest) required() []string { return []string{"Key", "IfVersion", "TTLMillis"} }
+func (r *CheckRequest) required() []string { return []string{"Key", "IfVersion"} }
+func (r *TxnRequest) required() []string   { return []string{"Operations"} }
+
+// Validate implements Request. The server checks the value when it applies the entry.
+func (r *AddRequest) Validate(l Limits) error { return r.Operation().validate(l) }
+
+// Validate implements Request.
+func (r *CheckRequest) Validate(l Limits) error { return r.Operation().validate(l) }
+
+// Validate implements Request.
+func (r *RenewRequest) Validate(l Limits) error {
+	if r.IfVersion == 0 {
+		return badRequest("IfVersion must be 1 or more, because an absent key cannot be renewed")
+	}
+	if err := validateTTL(r.TTLMillis); err != nil {
+		return err
+	}
+	return r.Operation().validate(l)
+}
+
+func validateTTL(millis uint64) error {
+	if millis < MinTTLMillis || millis > MaxTTLMillis {
+		return badRequest("TTLMillis %d must be from %d to %d (365 days)", millis, MinTTLMillis, uint64(MaxTTLMillis))
+	}
+	return nil
+}
+
+// Validate implements Request. It checks each operation, too.
+func (r *TxnRequest) Validate(l Limits) error {
+	if n := len(r.Operations); n == 0 || n > MaxTxnOperations {
+		return badRequest("a transaction has from 1 to %d operations, not %d", MaxTxnOperations, n)
+	}
+	for i := range r.Operations {
+		if err := r.validateOperation(i, l); err != nil {
+			return inOperation(i, err)
+		}
+	}
+	return validateIdentity(r.ClientID, r.RequestID, r.AckedThrough)
+}
+
+func (r *TxnRequest) validateOperation(i int, l Limits) error {
+	request, ok := r.Operations[i].Request.(KeyRequest)
+	if !ok {
+		return badRequest("%T is no operation on a key", r.Operations[i].Request)
+	}
+	o := request.Operation()
+	switch {
+	case o.Path == PathGet:
+		return badRequest("a transaction has no Get; read with a batch, and put a Check into the transaction")
+	case o.Path == PathCAS:
+		return badRequest("a transaction has no CAS; use Put with IfVersion")
+	case o.ClientID != "" || o.RequestID != 0 || o.AckedThrough != nil:
+		return badRequest("an operation of a transaction has no identity; put ClientID and RequestID beside Operations")
+	}
+	for j, earlier := range r.Operations[:i] {
+		if other, ok := earlier.Request.(KeyRequest); ok && other.Operation().Key == o.Key {
+			return badRequest("operation %d has the same key; a transaction can name each key once", j)
+		}
+	}
+	return request.Validate(l)
+}
+
+// inOperation adds to a *RequestError the position of the operation that it is about.
+func inOperation(i int, err error) error {
+	if refused, ok := errors.AsType[*RequestError](err); ok {
+		return &RequestError{refused.Status, fmt.Sprintf("operation %d: %s", i, refused.Text)}
+	}
+	return err
+}

@@ -1,0 +1,61 @@
+package api
+
+// WatchRequest reads Key, or the keys that begin with Prefix, as soon as they differ from
+// the state that Tag stands for. If nothing changes, the server answers after half its
+// request timeout, 5 s by default. Every answer is complete, and is a linearizable read.
+// A watch is no feed of all events: it skips the states that it was too slow for.
+//
+// A watch covers at most MaxScanLimit keys and about MaxScanBytes. More gets
+// StatusTooLarge.
+type WatchRequest struct {
+	Key    string  `json:",omitzero"`
+	Prefix *string `json:",omitzero"` // in place of Key; "" for all keys
+	Limit  int     `json:",omitzero"` // with Prefix: watch only so many keys, the first ones
+
+	// Tag is that of the last answer, from any server. Without it, the answer comes at once.
+	Tag      string   `json:",omitzero"`
+	Encoding Encoding `json:",omitzero"` // of the values in the answer
+}
+
+// WatchResponse has all watched keys that exist, in the order of their bytes.
+type WatchResponse struct {
+	RespStatus   Status
+	Outcome      Outcome
+	Items        []Item
+	AppliedIndex uint64 // the last entry that the state includes
+	Tag          string // stands for Items; clients only compare it
+	Leader       uint64 `json:",omitzero"`
+	LeaderHTTP   string `json:",omitzero"`
+	Error        string `json:",omitzero"`
+}
+
+// Head returns the fields that all answers share.
+func (r *WatchResponse) Head() ErrorResponse {
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error}
+}
+
+func (r *WatchRequest) required() []string { return nil }
+
+// maxTagBytes leaves room for longer tags than today's 32 bytes.
+const maxTagBytes = 128
+
+// Validate implements Request.
+func (r *WatchRequest) Validate(l Limits) error {
+	l = l.WithDefaults()
+	switch {
+	case r.Key == "" && r.Prefix == nil:
+		return badRequest(`a watch needs a Key or a Prefix; the Prefix "" means all keys`)
+	case r.Key != "" && r.Prefix != nil:
+		return badRequest("a watch has a Key or a Prefix, not both")
+	case len(r.Key) > l.KeyBytes || r.Prefix != nil && len(*r.Prefix) > l.KeyBytes:
+		return tooLarge("Key or Prefix is longer than a key can be, %d bytes", l.KeyBytes)
+	case r.Limit != 0 && r.Prefix == nil:
+		return badRequest("only a watch with a Prefix has a Limit")
+	case r.Limit < 0 || r.Limit > MaxScanLimit:
+		return badRequest("Limit %d must be from 1 to %d", r.Limit, MaxScanLimit)
+	case len(r.Tag) > maxTagBytes:
+		return badRequest("Tag has %d bytes; send the Tag of the last answer, or none", len(r.Tag))
+	}
+	_, err := r.Encoding.Decode("")
+	return err
+}
