@@ -1,10 +1,10 @@
 # `make check` before each commit, about a minute. The stages are those of CI;
 # .ci/run says what each one does.
 
-.PHONY: check test long fuzz gen
+.PHONY: check test long fuzz gen dist
 
 check:
-	.ci/run gofmt vet race builds
+	.ci/run gofmt vet lint race builds
 
 test:
 	go test ./...
@@ -21,3 +21,7 @@ fuzz:
 gen:
 	go test -tags long -count=1 -timeout 30m -run TestBreaks ./internal/scenario -update
 	go test -count=1 ./internal/bugs -run TestTable -update
+
+# Archives of both programs for Linux, macOS and Windows, in dist/.
+dist:
+	go run ./internal/dist

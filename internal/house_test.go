@@ -21,7 +21,7 @@ import (
 var rooms = map[string]struct{ folders, mayImport []string }{
 	"course": {folders: []string{"part1-election", "part2-commands", "part3-persistence", "part4-kvservice", "part5-dedup", "rafttest"}},
 	"store":  {folders: []string{"api", "raft", "once", "kvservice", "kvclient", "cmd/raftkv", "internal/kv", "examples"}},
-	"proof":  {folders: []string{"internal", "cmd/raftlab", "docs"}, mayImport: []string{"course", "store"}},
+	"proof":  {folders: []string{"raftkv", "internal", "cmd/raftlab", "docs"}, mayImport: []string{"course", "store"}},
 }
 
 // The algorithm and the replicated data must do the same on every server, so they have
@@ -34,12 +34,12 @@ var decisions = []string{"raft/loop", "kvservice/replica", "kvclient/retry"}
 var impure = []string{"time", "os", "net", "sync", "context", "runtime", "math/rand", "math/rand/v2", "crypto/rand"}
 
 type goPackage struct {
-	ImportPath                         string
-	Imports, TestImports, XTestImports []string
+	ImportPath, Dir                             string
+	GoFiles, Imports, TestImports, XTestImports []string
 }
 
 func TestBorders(t *testing.T) {
-	cmd := exec.Command("go", "list", "-json=ImportPath,Imports,TestImports,XTestImports", "./...")
+	cmd := exec.Command("go", "list", "-json=ImportPath,Dir,GoFiles,Imports,TestImports,XTestImports", "./...")
 	cmd.Dir = ".."
 	out, err := cmd.Output()
 	if err != nil {
@@ -64,6 +64,13 @@ func TestBorders(t *testing.T) {
 			}
 			if own && folder == "once" && to != "once" {
 				t.Errorf("once is for other programs, too, and must not import %s", to)
+			}
+		}
+		if slices.Contains(pure, folder) || slices.Contains(decisions, folder) {
+			for _, name := range p.GoFiles {
+				for _, found := range impurities(t, name, read(t, filepath.Join(p.Dir, name))) {
+					t.Errorf("%s/%s, but the package must do the same in every run", folder, found)
+				}
 			}
 		}
 		for _, imported := range p.Imports {
@@ -128,9 +135,7 @@ func TestPages(t *testing.T) {
 			if _, err := os.Stat(file); err != nil {
 				file = filepath.Join("..", m[1])
 			}
-			name := m[2][strings.LastIndex(m[2], ".")+1:]
-			declared := regexp.MustCompile(`(?m)^(func |type |var |const |\t).*\b` + name + `\b`)
-			if code := read(t, file); name != "" && !declared.MatchString(code) {
+			if code := read(t, file); m[2] != "" && !declarations(t, file, code)[m[2]] {
 				t.Errorf("%s: %s declares no %s", page, m[1], m[2])
 			}
 		}

@@ -22,9 +22,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync"
 
 	"github.com/spf13/cobra"
 
+	"raftkv/internal/bugs"
 	"raftkv/internal/sim"
 )
 
@@ -32,9 +34,10 @@ import (
 var errFound = errors.New("a run has failed")
 
 func main() {
+	bugs.Unpack = sync.OnceValues(unpackSources)
 	if err := newCommand().Execute(); err != nil {
 		if !errors.Is(err, errFound) && !errors.Is(err, errNotAll) {
-			fmt.Fprintln(os.Stderr, "raftlab:", err)
+			fmt.Fprintln(os.Stderr, "raftlab:", withAdvice(err))
 		}
 		os.Exit(1)
 	}
@@ -46,7 +49,9 @@ func newCommand() *cobra.Command {
 		Short:         "Run Raft clusters in virtual time and see what happens",
 		SilenceUsage:  true,
 		SilenceErrors: true,
+		Version:       version(),
 	}
+	root.SetVersionTemplate("{{.Version}}\n")
 	root.AddCommand(newChaos(), newReplay(), newShrink(), newScenario(), newHash(), newPlay(), newExplore(), newZoo(), newSkeleton(), newCheck(), newHint(), newGrade(), newTest())
 	return root
 }

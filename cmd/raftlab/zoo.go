@@ -24,8 +24,8 @@ func newZoo() *cobra.Command {
 		Use:   "zoo",
 		Short: "Famous bugs, and the tests that find them",
 		Long: `Put a famous bug into the code and see which test finds it. The bugs and their
-stories are in docs/zoo. The commands need the sources of raftkv and the go command.
-They write nothing to the sources.`,
+stories are in docs/zoo. To run a test, the commands need the go command. In a clone
+of raftkv they use its sources, and write nothing to them.`,
 		Args: cobra.NoArgs,
 	}
 	c.AddCommand(newZooList(), newZooShow(), newZooTry(), newZooRun(), newZooOverlay())
@@ -68,12 +68,15 @@ func newZooShow() *cobra.Command {
 		Short: "Print a bug's story, its patch and the tests that find it",
 		Args:  cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, names []string) error {
-			_, chosen, err := zooBugs(names)
+			root, chosen, err := zooBugs(names)
 			if err != nil {
 				return err
 			}
 			for _, b := range chosen {
 				fmt.Fprintf(c.OutOrStdout(), "%s\nThese tests pass without the bug:\n\n", b.Text)
+				if !isCurrentFolder(root) {
+					fmt.Fprintf(c.OutOrStdout(), "    cd %s\n", shellWord(root))
+				}
 				for _, p := range b.Probes {
 					fmt.Fprintf(c.OutOrStdout(), "    %s\n", p.Command())
 				}
@@ -122,6 +125,9 @@ func testOf(b bugs.Bug, args []string) (bugs.Probe, error) {
 
 var testTime = regexp.MustCompile(`\d+\.\d+s`)
 
+// testHasRun matches the line of a failed package. A package that does not compile has no time there.
+var testHasRun = regexp.MustCompile(`(?m)^FAIL\s+\S+\s+\d+\.\d+s`)
+
 func tryBug(ctx context.Context, w io.Writer, root string, b bugs.Bug, test bugs.Probe) error {
 	changed, err := b.Apply(root)
 	if err != nil {
@@ -132,6 +138,9 @@ func tryBug(ctx context.Context, w io.Writer, root string, b bugs.Bug, test bugs
 	fmt.Fprint(w, testTime.ReplaceAllString(out, "…s"))
 	if err == nil {
 		return errors.New("the test does not find the bug")
+	}
+	if !testHasRun.MatchString(out) {
+		return fmt.Errorf("the test has not run: %w", err)
 	}
 	return nil
 }
@@ -240,8 +249,13 @@ bug, make its run shorter, and show it.`,
 		if err != nil {
 			return err
 		}
+		withBug := fmt.Sprintf("go run -overlay %s ./cmd/raftlab", shellWord(list))
+		if !isCurrentFolder(root) {
+			withBug = shellWord(filepath.Join(*dir, "raftlab.exe")) // Windows needs the suffix
+			fmt.Fprintf(c.OutOrStdout(), "go build -C %s -overlay %s -o %s ./cmd/raftlab\n", shellWord(root), shellWord(list), withBug)
+		}
 		for _, next := range []string{"chaos --seeds 100", "shrink --seed N", "replay --decisions seed-N.json"} {
-			fmt.Fprintf(c.OutOrStdout(), "go run -overlay %s ./cmd/raftlab %s\n", list, next)
+			fmt.Fprintln(c.OutOrStdout(), withBug, next)
 		}
 		return nil
 	}

@@ -35,9 +35,14 @@ type Bug struct {
 	Change Change // the same patch, parsed
 }
 
+// Unpack returns a folder with the sources that the running program carries inside. Only raftlab
+// sets it. So a changed page or test does not make the go command build other programs again.
+var Unpack func() (root string, err error)
+
 // Root returns the root of the repository: the folder with go.mod. It looks for it in
 // dir and above. If it is not there, the environment variable RAFTKV can name it. The
-// last place is the folder of the running program and above, such as bin/raftlab.
+// next place is the folder of the running program and above, such as bin/raftlab. The last
+// one is [Unpack].
 func Root(dir string) (string, error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -60,6 +65,9 @@ func Root(dir string) (string, error) {
 			}
 			from = parent
 		}
+	}
+	if Unpack != nil {
+		return Unpack()
 	}
 	return "", errors.New("the sources of raftkv are not here: go to their folder, or set RAFTKV to it")
 }

@@ -84,9 +84,25 @@ func isFolder(name string) bool {
 }
 
 // Build compiles a student's files into a program, which [Lab.Judge] runs. Nothing is
-// written to the repository, and no network is needed. If the files do not compile, or
-// import what is not allowed, the error is a [ProblemError].
+// written to the repository. The network is needed only if our own files import a module that
+// the machine lacks. If the files do not compile, or import what is not allowed, the error is a
+// [ProblemError].
 func (l Lab) Build(ctx context.Context, files map[string][]byte, binary string) error {
+	err := l.build(ctx, files, binary)
+	if !errors.Is(err, errNoModule) {
+		return err
+	}
+	// Without the student's files, so that they cannot choose what is downloaded.
+	if out, err := bugs.Files(nil).Go(ctx, l.root, "list", "-deps", "-f={{/* only download */}}", "./internal/labs/"+l.Part+"/program"); err != nil {
+		return fmt.Errorf("the first check must download Go modules; connect to the network and try again: %w\n%s", err, out)
+	}
+	return l.build(ctx, files, binary)
+}
+
+var errNoModule = errors.New("a Go module has not been downloaded")
+
+// build is Build without the network.
+func (l Lab) build(ctx context.Context, files map[string][]byte, binary string) error {
 	changed := bugs.Files{}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if err := l.checkImports(name, files[name]); err != nil {
@@ -108,7 +124,7 @@ func (l Lab) Build(ctx context.Context, files map[string][]byte, binary string) 
 	}
 	cmd := exec.CommandContext(ctx, "go", "build", "-overlay", overlay, "-buildvcs=false", "-ldflags=-s -w", "-o", binary, "./internal/labs/"+l.Part+"/program")
 	cmd.Dir = l.root
-	cmd.Env = append(os.Environ(), "GOPROXY=off", "GOTOOLCHAIN=local", "CGO_ENABLED=0")
+	cmd.Env = append(os.Environ(), "GOPROXY=off", "GOTOOLCHAIN=local", "GOWORK=off", "CGO_ENABLED=0")
 	cmd.WaitDelay = time.Second
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
@@ -120,6 +136,9 @@ func (l Lab) Build(ctx context.Context, files map[string][]byte, binary string) 
 	}
 	// A line begins with the copy of a student's file. Its path can be relative to the repository.
 	printed := out.String()
+	if strings.Contains(printed, "module lookup disabled by GOPROXY=off") {
+		return fmt.Errorf("%w:\n%s", errNoModule, printed)
+	}
 	for name := range changed {
 		copied := regexp.MustCompile(`(?m)^.*?` + regexp.QuoteMeta(strings.ReplaceAll(name, "/", "+")))
 		printed = copied.ReplaceAllLiteralString(printed, name)

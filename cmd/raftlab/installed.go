@@ -1,0 +1,123 @@
+package main
+
+// What raftlab needs when it runs far from a clone: its own sources, and the go command.
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"strings"
+
+	"raftkv"
+)
+
+// version returns what `raftlab --version` prints.
+func version() string {
+	module := "unknown"
+	if info, ok := debug.ReadBuildInfo(); ok {
+		module = info.Main.Version
+	}
+	return fmt.Sprintf("raftlab %s %s %s/%s", module, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+}
+
+// unpackSources writes the embedded sources to the user's cache and returns their folder.
+func unpackSources() (string, error) {
+	cache, err := os.UserCacheDir()
+	if err == nil {
+		var root string
+		if root, err = unpack(raftkv.Sources, filepath.Join(cache, "raftkv")); err == nil {
+			return root, nil
+		}
+	}
+	return "", fmt.Errorf("cannot write the sources of raftkv to your cache folder: %w; make it writable, or set RAFTKV to a clone", err)
+}
+
+// unpack writes sources to a folder below parent that is named after their hash. The name stays
+// the same from run to run, so the go command compiles each package only once. unpack writes only
+// the files that are missing or changed, and several processes can call it at once.
+func unpack(sources fs.FS, parent string) (root string, err error) {
+	files := map[string][]byte{}
+	hash := sha256.New()
+	err = fs.WalkDir(sources, ".", func(name string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		files[name], err = fs.ReadFile(sources, name)
+		fmt.Fprintf(hash, "%q %x\n", name, sha256.Sum256(files[name]))
+		return err
+	})
+	if err != nil {
+		return "", err
+	}
+	root = filepath.Join(parent, fmt.Sprintf("sources-%x", hash.Sum(nil)[:8]))
+	for name, text := range files {
+		if err := ensureFile(filepath.Join(root, filepath.FromSlash(name)), text); err != nil {
+			return "", err
+		}
+	}
+	return root, nil
+}
+
+// ensureFile gives a file this text. No reader sees half of it.
+func ensureFile(name string, text []byte) error {
+	isRight := func() bool {
+		found, err := os.ReadFile(name)
+		return err == nil && bytes.Equal(found, text)
+	}
+	if isRight() {
+		return nil
+	}
+	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+		return err
+	}
+	f, err := os.CreateTemp(filepath.Dir(name), ".unpack-") // the go command ignores this name
+	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name())
+	mode := fs.FileMode(0o644)
+	if bytes.HasPrefix(text, []byte("#!")) {
+		mode = 0o755
+	}
+	_, err = f.Write(text)
+	if err := errors.Join(err, f.Close(), os.Chmod(f.Name(), mode)); err != nil {
+		return err
+	}
+	// Windows refuses to replace a file that another process has just written and is reading.
+	if err := os.Rename(f.Name(), name); err != nil && !isRight() {
+		return err
+	}
+	return nil
+}
+
+// withAdvice says what to do if err means that Go is not installed.
+func withAdvice(err error) error {
+	if missing, ok := errors.AsType[*exec.Error](err); ok && missing.Name == "go" {
+		return errors.New("this command compiles Go code, but the go command is not on the PATH; install Go 1.26 or later from https://go.dev/dl")
+	}
+	return err
+}
+
+func isCurrentFolder(folder string) bool {
+	there, err := os.Stat(folder)
+	if err != nil {
+		return false
+	}
+	here, err := os.Stat(".")
+	return err == nil && os.SameFile(here, there)
+}
+
+// shellWord returns a path as a user must type it.
+func shellWord(path string) string {
+	if strings.ContainsAny(path, " ()&'") {
+		return `"` + path + `"`
+	}
+	return path
+}
