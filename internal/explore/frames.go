@@ -41,7 +41,7 @@ func (l link) run() ([]page.Frame, error) {
 		e.world.Messages = append(e.world.Messages, m)
 	}
 	if e.kv != nil {
-		if _, err := e.player("B"); err != nil {
+		if _, err := e.player("A"); err != nil {
 			return nil, err
 		}
 	}
@@ -112,10 +112,14 @@ func (e *explorer) event() bool {
 		e.world.Messages = append(e.world.Messages, m)
 	case "client":
 		if strings.Contains(next.Text, "has not answered") { // the rest is a part of the next request
-			line = &page.Line{Text: sentence(next.Text) + ". Was the request lost, or the answer? It cannot know.", Since: now, Turn: "call"}
+			client := int(next.Text[len("client ")]-'A') + 1
+			line = &page.Line{Text: sentence(next.Text) + ". Was the request lost, or the answer? It cannot know.", Since: now, Turn: "call", Server: -client}
 		}
 	}
 	e.look()
+	if line == nil {
+		line = e.answerLeaves()
+	}
 	e.frame(e.consequence(before, line))
 	return true
 }
@@ -220,8 +224,8 @@ func (e *explorer) message(w rafttest.Waiting) page.Message {
 	case "answer":
 		result, _, _ := strings.Cut(said, ",")
 		said = cmp.Or(map[rafttest.Result]string{
-			rafttest.OK: "Done.", rafttest.Duplicate: "I had done that before, so I did not do it again.",
-			rafttest.NotLeader: "I do not lead.", rafttest.FailedCommit: "I do not know what became of it.",
+			rafttest.OK: answerDone, rafttest.Duplicate: answerDuplicate, rafttest.NotLeader: answerNotLeader,
+			rafttest.FailedCommit: "I do not know what became of it.",
 		}[rafttest.Result(result)], said)
 		return page.Message{ID: w.Number, From: w.From, To: -w.To, Kind: w.Kind, Sent: now, Text: said}
 	}

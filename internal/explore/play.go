@@ -218,7 +218,7 @@ type kvCommand struct {
 	ClientID, RequestID int64
 }
 
-// shortCommand is command for the page: x=1 or x+1, and the client's request, such as A 1.
+// shortCommand is command for the page: x=1 or x+=1, and the client's request, such as A 1.
 func shortCommand(data []byte) (text, by string) {
 	var kv kvCommand
 	if c, err := store.Decode(data); err == nil {
@@ -236,7 +236,7 @@ func shortCommand(data []byte) (text, by string) {
 	case "put":
 		return kv.Key + "=" + kv.Value, by
 	case "append":
-		return kv.Key + "+" + kv.Value, by
+		return kv.Key + "+=" + kv.Value, by
 	case "get":
 		return "read " + kv.Key, by
 	}

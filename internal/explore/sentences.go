@@ -10,6 +10,25 @@ import (
 	"raftkv/cmd/raftkv/page"
 )
 
+// What a server says to a client.
+const (
+	answerDone      = "Done."
+	answerDuplicate = "I had done that before, so I did not do it again."
+	answerNotLeader = "I do not lead."
+)
+
+// answerLeaves tells of an answer that has just left a server, so that Next stops while the visitor
+// can still lose it. It returns nil if there is none, and for a refusal.
+func (e *explorer) answerLeaves() *page.Line {
+	for _, m := range e.messages {
+		if m.Kind == "answer" && m.Sent == e.world.Now && m.Text != answerNotLeader {
+			text := fmt.Sprintf("The answer “%s” is on its way from server %d to client %c.", m.Text, m.From, 'A'-1-m.To)
+			return &page.Line{Text: text, Since: m.Sent, Turn: "call", Server: m.From}
+		}
+	}
+	return nil
+}
+
 // hears tells of a message that a server got; nil if that is dull.
 func (e *explorer) hears(before page.Server, m page.Message) *page.Line {
 	text := fmt.Sprintf("Server %d to server %d: “%s”", m.From, m.To, m.Text)

@@ -29,10 +29,7 @@ import (
 	"raftkv/raft"
 )
 
-var (
-	screenshots = flag.String("screenshots", "", "a folder for pictures of the pages")
-	update      = flag.Bool("update", false, "draw docs/figures again")
-)
+var screenshots = flag.String("screenshots", "", "a folder for pictures of the pages")
 
 func (b *browser) picture(name string) {
 	if *screenshots != "" {
@@ -285,16 +282,4 @@ func TestBrowserSite(t *testing.T) {
 	b.click(`.wide[href*="lesson=3"]`)
 	b.await(beside + `.includes('Press Next')`)
 	b.fits("site")
-}
-
-func TestBrowserFigures(t *testing.T) {
-	b := openExplore(t)
-	b.window(1000, 1200)
-	for _, m := range inDocs(t, "chapters/*.md", figure) {
-		b.run(`follow(%q).then(() => drawFigure(%[1]q))`, m[2])
-		require.NotZero(t, b.run(`document.querySelectorAll('.mark').length`), m[2])
-		if *update {
-			b.screenshot("../../docs/figures/" + m[1])
-		}
-	}
 }

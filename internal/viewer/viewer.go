@@ -82,7 +82,7 @@ func sendJSON(w http.ResponseWriter, value any) {
 	json.NewEncoder(w).Encode(value) // an error means that the browser has gone
 }
 
-var knownFields = []string{"part", "seed", "servers", "do", "at", "lesson", "bug", "story", "replay", "profile", "shrink", "from", "lines", "show"}
+var knownFields = []string{"part", "seed", "servers", "do", "at", "lesson", "bug", "story", "replay", "profile", "shrink", "from", "lines", "show", "hide", "skip"}
 
 // Follow returns the run of a link. With a bug or a student's files, it needs the go command.
 func (v Viewer) Follow(ctx context.Context, link string) (explore.Run, error) {

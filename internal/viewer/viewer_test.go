@@ -41,8 +41,6 @@ func inDocs(t *testing.T, pages, pattern string) (matches [][]string) {
 	return matches
 }
 
-const figure = `figures/(\S+) "(\S+)"`
-
 // Every link in the docs runs. If it names a frame, the next words in quotes are that frame's.
 func TestLinksOfTheDocs(t *testing.T) {
 	const command = "raftlab explore '([^']+)'`(?:[^“`]*“([^”]+)”)?"
@@ -56,10 +54,6 @@ func TestLinksOfTheDocs(t *testing.T) {
 			require.NotEmpty(t, m[2], m[1])
 			require.Contains(t, frames[at].Line.Text, strings.Join(strings.Fields(m[2]), " "), m[1])
 		}
-	}
-	for _, m := range inDocs(t, "chapters/*.md", figure) {
-		require.FileExists(t, "../../docs/figures/"+m[1])
-		follow(t, m[2])
 	}
 	for i := range explore.Lessons {
 		inDocs(t, "chapters/*.md", fmt.Sprintf("'lesson=%d'", i+1))

@@ -212,7 +212,7 @@ async function order (words) {
 async function follow (hash) {
   const asked = fieldsOf(hash)
   for (const [name, value] of fieldsOf(contents.Lessons[asked.get('lesson') - 1]?.Begin ?? '')) if (!asked.has(name)) asked.set(name, value)
-  const kept = new URLSearchParams([...asked].filter(([name, value]) => value && !['do', 'at', 'from', 'lines', 'show'].includes(name)))
+  const kept = new URLSearchParams([...asked].filter(([name, value]) => value && !['do', 'at', 'from', 'lines', 'show', 'hide', 'skip'].includes(name)))
   const orders = [...(asked.get('do') ?? '').matchAll(/(\d+):([^;]*)/g)].map(m => [+m[1], m[2]])
   const first = await load(kept, orders)
   if (first) { fields = kept; futures = [first]; mine = first }

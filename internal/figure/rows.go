@@ -1,0 +1,198 @@
+package figure
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"sort"
+	"strings"
+
+	"raftkv/cmd/raftkv/page"
+)
+
+// row is a message, or a note about one column.
+type row struct {
+	frame int
+
+	message *page.Message
+	sentIn  int // the frame in which the message left
+
+	column int // of a note, numbered as in page.Message; 0 means all columns
+	notes  []string
+}
+
+func (s *selection) rows() (rows []row) {
+	quiet := map[int]bool{} // frames in which a message arrived that the picture leaves out
+	for i := 1; i <= s.last; i++ {
+		var found []row
+		for _, m := range s.frames[i].World.Messages {
+			sentIn := max(0, sort.Search(i+1, func(j int) bool { return s.frames[j].World.Now > m.Sent })-1)
+			if s.recorded {
+				sentIn = s.sender(m, sentIn, i)
+			}
+			if s.leavesOut(m, i) || m.Kind == "ack" && quiet[sentIn] && !s.changes(i, m.To) {
+				quiet[i] = true
+				continue
+			}
+			m.Text = strings.Replace(m.Text, "I have everything up to", "I have up to", 1)
+			if m.Kind == "beat" && !s.recorded && m.Arrived != 0 && s.commit(i, m.To) > s.commit(i-1, m.To) {
+				m.Text += fmt.Sprintf(" Entry %d is committed.", s.commit(i, m.To))
+			}
+			found = append(found, row{frame: i, message: &m, sentIn: sentIn})
+		}
+		if i < s.first || s.skipped[i] {
+			continue
+		}
+		for _, r := range append(found, s.notes(i)...) {
+			if n := len(rows) - 1; n >= 0 && r.message == nil && rows[n].message == nil && rows[n].column == r.column && s.together(rows[n].frame, i) {
+				rows[n].notes, rows[n].frame = append(rows[n].notes, r.notes...), i
+			} else {
+				rows = append(rows, r)
+			}
+		}
+	}
+	return rows
+}
+
+// together reports whether two frames can share a note. Two lines of a story cannot.
+func (s *selection) together(a, b int) bool {
+	return !s.recorded || s.frames[a].Line.Statement == s.frames[b].Line.Statement
+}
+
+// sender returns the frame in which a message of a story left. Several frames can share its time.
+func (s *selection) sender(m page.Message, from, arrived int) int {
+	for i := from; i < arrived && s.frames[i].World.Now < m.Sent+1; i++ {
+		if s.frames[i].Line.Server == m.From {
+			from = i
+		}
+	}
+	return from
+}
+
+// leavesOut reports whether a message would only be in the way. A story names each message that it
+// needs. Other runs are full of heartbeats, and only those count that tell a server something new.
+func (s *selection) leavesOut(m page.Message, frame int) bool {
+	lost := m.Arrived == 0
+	switch {
+	case !s.shows(m.From) || !s.shows(m.To) || slices.Contains(s.hidden, m.Kind):
+		return true
+	case lost:
+		return m.Kind == "beat" || slices.Contains(s.hidden, "lost")
+	}
+	return m.Kind == "beat" && !s.recorded && !s.changes(frame, m.To)
+}
+
+func (s *selection) commit(frame, server int) int {
+	return s.frames[frame].World.Servers[server-1].Commit
+}
+
+func (s *selection) changes(frame, server int) bool {
+	was, now := s.frames[frame-1].World.Servers[server-1], s.frames[frame].World.Servers[server-1]
+	return was.Leader != now.Leader || was.Term != now.Term || was.Commit != now.Commit
+}
+
+// notes returns what else has happened in a frame.
+func (s *selection) notes(i int) (rows []row) {
+	before, world, line := s.frames[i-1].World, s.frames[i].World, s.frames[i].Line
+	add := func(column int, notes ...string) {
+		if len(notes) > 0 && (column == 0 || s.shows(column)) {
+			rows = append(rows, row{frame: i, column: column, notes: notes})
+		}
+	}
+	switch {
+	case s.statements[i] && !line.Dull && line.Statement != 0:
+		add(cmp.Or(line.Server, s.reader(i)), short(line.Text, line.Server))
+	case line != nil && line.Server < 0 && len(world.Messages) == 0:
+		add(line.Server, "no answer in time")
+	case len(world.Cut) != len(before.Cut):
+		add(0, line.Text)
+	}
+	for j, now := range world.Servers {
+		was := before.Servers[j]
+		add(now.ID, roleNotes(was, now)...)
+		if was.State == "down" || was.State == "starting" || now.State == "down" {
+			continue
+		}
+		add(now.ID, s.logNotes(was, now)...)
+		if now.State == "leader" || !s.recorded { // a story is about something else
+			add(now.ID, commitNotes(was, now)...)
+		}
+	}
+	return rows
+}
+
+// reader returns the server at which a client has last wanted to read; 0 if there is none.
+func (s *selection) reader(frame int) int {
+	for _, f := range slices.Backward(s.frames[:frame]) {
+		if strings.Contains(f.Line.Text, "wants to read") {
+			return f.Line.Server
+		}
+	}
+	return 0
+}
+
+// short takes the server's name out of a sentence, because the note stands in its column.
+func short(sentence string, server int) string {
+	name := fmt.Sprint("erver ", server)
+	return strings.NewReplacer("S"+name+" ", "", "A client asks s"+name+":", "a client asks:", "A client", "a client", "The read", "the read", " at s"+name, "",
+		"The slow disk of s"+name+" ends its write", "its disk has written").Replace(strings.TrimSuffix(sentence, "."))
+}
+
+func roleNotes(was, now page.Server) []string {
+	switch {
+	case now.State == "down" && was.State != "down":
+		return []string{"crashes"}
+	case was.State == "down" && now.State != "down":
+		return []string{"starts again"}
+	case now.State == "precandidate" && was.State != now.State:
+		return []string{"asks whether it could win"}
+	case now.State == "candidate" && now.Term != was.Term:
+		return []string{fmt.Sprint("candidate in term ", now.Term)}
+	case now.State == "leader" && was.State != now.State:
+		return []string{fmt.Sprint("leads term ", now.Term)}
+	case now.State == "follower" && (was.State == "leader" || was.State == "candidate"):
+		return []string{fmt.Sprint("follower in term ", now.Term)}
+	}
+	return nil
+}
+
+func (s *selection) logNotes(was, now page.Server) (notes []string) {
+	if now.Snapshot > was.Snapshot {
+		return []string{fmt.Sprint("has a snapshot up to entry ", now.Snapshot)}
+	}
+	for i, e := range was.Log {
+		if i >= now.Snapshot && (i >= len(now.Log) || now.Log[i].Term != e.Term) {
+			notes = append(notes, "removes "+entries(i+1, len(was.Log)))
+			break
+		}
+	}
+	if n := len(now.Log); now.State == "leader" && was.State == "leader" && n > len(was.Log) {
+		notes = append(notes, fmt.Sprintf("entry %d: %s", n, now.Log[n-1].Text))
+	}
+	return notes
+}
+
+func commitNotes(was, now page.Server) (notes []string) {
+	if now.Commit > was.Commit && now.Commit > now.Snapshot {
+		notes = append(notes, "commits "+entries(was.Commit+1, now.Commit))
+	}
+	for i := was.Commit; i < min(now.Commit, len(now.Log)); i++ {
+		if now.Log[i].Repeated {
+			notes = append(notes, "knows “"+now.Log[i].By+"”: not again")
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(now.Data)) {
+		if now.Data[key] != was.Data[key] {
+			notes = append(notes, fmt.Sprintf("%s is “%s”", key, now.Data[key]))
+		}
+	}
+	return notes
+}
+
+func entries(from, to int) string {
+	if from == to {
+		return fmt.Sprint("entry ", to)
+	}
+	return fmt.Sprintf("entries %d to %d", from, to)
+}

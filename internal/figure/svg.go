@@ -1,0 +1,297 @@
+package figure
+
+import (
+	"fmt"
+	"html"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"raftkv/cmd/raftkv/page"
+)
+
+// The sizes are in pixels. The picture is narrow, so that a phone can show its words.
+const (
+	narrow     = 480
+	columnMin  = 112
+	letter     = 7 // the width of a letter, on average
+	lineHeight = 16
+	header     = 50
+	margin     = 80 // left of the logs
+)
+
+// style has the colours of the page: one for each term.
+const style = `<style>
+svg{--paper:#fff;--ink:#1c1b22;--soft:#625f6b;--line:#e3e0d6;--bad:#b3261e;font:13px system-ui,"Segoe UI",Roboto,Helvetica,Arial,sans-serif}
+.t0{--c:var(--ink)}.t1{--c:#2563c9}.t2{--c:#b45309}.t3{--c:#0f766e}.t4{--c:#a8328f}.t5{--c:#66660f}.t6{--c:#5b46c9}
+@media(prefers-color-scheme:dark){svg{--paper:#1d1d24;--ink:#edecf2;--soft:#a9a6b4;--line:#34333e;--bad:#ff9187}
+.t1{--c:#82b1ff}.t2{--c:#ffb264}.t3{--c:#5ed3c4}.t4{--c:#f09adb}.t5{--c:#cfcd63}.t6{--c:#b5a8ff}}
+text{fill:var(--ink);text-anchor:middle}path{fill:none;stroke:var(--c);stroke-width:1.5}
+.sheet{fill:var(--paper);stroke:var(--line)}.name{font-weight:700;font-size:14px}.soft{fill:var(--soft);font-size:12px}.left{text-anchor:start}
+.lane{stroke-width:2;opacity:.45}.leader{stroke-width:8}.candidate,.precandidate{stroke-width:5;stroke-dasharray:5 3}
+.down,.starting{stroke:var(--soft);stroke-dasharray:2 5}.rule{stroke:var(--line)}.lost{stroke:var(--bad);stroke-width:2.5}
+.tip{fill:var(--c);stroke:none}.says{paint-order:stroke;stroke:var(--paper);stroke-width:6px;stroke-linejoin:round}
+.box{fill:var(--paper);stroke:var(--c);stroke-width:1.5}.in{fill:var(--c);font-weight:600}
+.sure .box{fill:var(--c)}.sure text{fill:var(--paper)}.small{font-size:10.5px;font-weight:400}.gone .box{stroke-dasharray:2 3}.again{text-decoration:line-through}
+</style>
+`
+
+// drawing grows downwards.
+type drawing struct {
+	strings.Builder
+	lines    strings.Builder // of the messages; they lie below the words
+	width, y int
+	columns  []int // numbered as in page.Message
+}
+
+func (d *drawing) add(format string, args ...any) { fmt.Fprintf(d, format+"\n", args...) }
+
+func (d *drawing) text(x, y int, class, text string) {
+	d.add(`<text x="%d" y="%d" class="%s">%s</text>`, x, y, class, html.EscapeString(text))
+}
+
+func (d *drawing) x(column int) int {
+	if column == 0 {
+		return d.width / 2
+	}
+	return (2*slices.Index(d.columns, column) + 1) * d.width / (2 * len(d.columns))
+}
+
+// inside moves the middle of something so that all of it is in the picture.
+func (d *drawing) inside(x, width int) int { return min(max(x, width/2+6), d.width-width/2-6) }
+
+func colour(term int) string {
+	if term == 0 {
+		return "t0"
+	}
+	return fmt.Sprint("t", (term-1)%6+1)
+}
+
+// number stays on the line of the word before it.
+var number = regexp.MustCompile(` (\d)`)
+
+// wrap breaks texts into lines, and returns the width of the longest.
+func wrap(width int, texts ...string) (lines []string, widest int) {
+	size := func(text string) int { return letter * utf8.RuneCountInString(text) }
+	for _, text := range texts {
+		for i, word := range strings.Split(number.ReplaceAllString(text, "\u00a0$1"), " ") {
+			if n := len(lines) - 1; i > 0 && size(lines[n]+" "+word) <= width {
+				lines[n] += " " + word
+			} else {
+				lines = append(lines, word)
+			}
+			widest = max(widest, size(lines[len(lines)-1]))
+		}
+	}
+	return lines, widest
+}
+
+func (s *selection) svg(rows []row) []byte {
+	d := &drawing{}
+	for client := -3; client < 0; client++ {
+		if slices.ContainsFunc(rows, func(r row) bool { return r.message != nil && r.message.From == client }) {
+			d.columns = slices.Insert(d.columns, 0, client)
+		}
+	}
+	before, after := s.shown(s.first-1), s.shown(s.last)
+	for _, server := range after {
+		d.columns = append(d.columns, server.ID)
+	}
+	d.width = max(narrow, columnMin*len(d.columns))
+	withLogs := !slices.Contains(s.hidden, "logs") && slices.ContainsFunc(after, hasCommands)
+	if _, width := entryWidths(slices.Concat(before, after)); withLogs {
+		d.width = max(d.width, width)
+	}
+	if withLogs && slices.ContainsFunc(before, func(o page.Server) bool { return !slices.Equal(o.Log, before[0].Log) }) {
+		d.logs("The logs before", before)
+		d.add(`<path class="rule" d="M0 %dH%d"/>`, d.y, d.width)
+	}
+	d.names(before)
+
+	// The lanes lie below the rows, but only the rows say where a lane changes.
+	above := &drawing{width: d.width, y: d.y, columns: d.columns}
+	top, heights := d.y, map[int]int{} // where each frame has happened
+	for _, r := range rows {
+		if r.message != nil {
+			heights[r.frame] = above.arrow(*r.message, s.leftAt(r, heights, top))
+		} else {
+			heights[r.frame] = above.note(r, s.frames[r.frame].World)
+		}
+	}
+	d.y = above.y + 16
+	s.lanes(d, heights, top)
+	d.WriteString(above.lines.String() + above.String())
+	if withLogs {
+		d.add(`<path class="rule" d="M0 %dH%d"/>`, d.y, d.width)
+		d.logs("The logs in the end", after)
+	}
+	return fmt.Appendf(nil, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d">`+
+		"\n%s"+`<rect class="sheet" x=".5" y=".5" width="%d" height="%d" rx="10"/>`+"\n%s</svg>\n", d.width, d.y, style, d.width-1, d.y-1, d.String())
+}
+
+func hasCommands(s page.Server) bool {
+	return slices.ContainsFunc(s.Log, func(e page.Entry) bool { return e.Text != "★" })
+}
+
+// shown returns the servers of a frame that have a column.
+func (s *selection) shown(frame int) []page.Server {
+	return slices.DeleteFunc(slices.Clone(s.frames[frame].World.Servers), func(o page.Server) bool { return !s.shows(o.ID) })
+}
+
+// leftAt returns the height at which a message left: that of the last row before it.
+func (s *selection) leftAt(r row, heights map[int]int, top int) int {
+	for i := r.sentIn; i >= s.first; i-- {
+		if y, ok := heights[i]; ok {
+			return y
+		}
+	}
+	return top
+}
+
+func (d *drawing) names(servers []page.Server) {
+	for _, column := range d.columns {
+		if column < 0 {
+			d.text(d.x(column), d.y+24, "name", fmt.Sprintf("Client %c", 'A'-1-column))
+		}
+	}
+	for _, s := range servers {
+		d.text(d.x(s.ID), d.y+24, "name", fmt.Sprint("Server ", s.ID))
+		state := fmt.Sprintf("%s, term %d", s.State, s.Term)
+		if s.State == "down" || s.State == "starting" {
+			state = "not running"
+		}
+		d.text(d.x(s.ID), d.y+41, "soft", state)
+	}
+	d.y += header
+}
+
+// lanes draws a line for each column. Its colour is the term, and its thickness is the role.
+func (s *selection) lanes(d *drawing, heights map[int]int, top int) {
+	for _, column := range d.columns {
+		look, from, y := "t0", top, top
+		for i := s.first - 1; i <= s.last && column > 0; i++ {
+			y = max(y, heights[i])
+			server := s.frames[i].World.Servers[column-1]
+			if now := server.State + " " + colour(server.Term); now != look {
+				if y > from {
+					d.add(`<path class="lane %s" d="M%d %dV%d"/>`, look, d.x(column), from, y)
+				}
+				look, from = now, y
+			}
+		}
+		d.add(`<path class="lane %s" d="M%d %dV%d"/>`, look, d.x(column), from, d.y-4)
+	}
+}
+
+// arrow draws a message that left at a height, and returns the height just below it. While it
+// is on its way, it runs beside the lane of its sender.
+func (d *drawing) arrow(m page.Message, left int) int {
+	from, to, way := d.x(m.From), d.x(m.To), 1
+	if to < from {
+		way = -1
+	}
+	lines, width := wrap(max(way*(to-from)-24, 160), m.Text)
+	middle := d.inside(from+way*max(way*(to-from)/2+4, width/2+16), width)
+	d.y += 6
+	for _, line := range lines {
+		d.y += lineHeight
+		d.text(middle, d.y, "says", line)
+	}
+	end, y := to-way*6, d.y+8
+	d.y = y + 6
+	if m.Arrived == 0 {
+		end = to - way*30
+	}
+	fmt.Fprintf(&d.lines, `<g class="%s"><path d="M%d %dq%d 0 %[4]d 8V%dq0 8 %d 8H%d"/>`, colour(m.Term), from, left, way*10, y-8, way*8, end-way*2)
+	if m.Arrived == 0 {
+		fmt.Fprintf(&d.lines, `<path class="lost" d="M%d %dl12 12m0-12l-12 12"/></g>`+"\n", end-6, y-6)
+	} else {
+		fmt.Fprintf(&d.lines, `<path class="tip" d="M%d %dl%d-4.5v9z"/></g>`+"\n", end, y, -way*9)
+	}
+	return d.y
+}
+
+// note draws a box, and returns the height of its lower edge.
+func (d *drawing) note(r row, world page.World) int {
+	room, look := 170, "t0"
+	if r.column == 0 {
+		room = d.width - 60
+	} else if r.column > 0 && world.Servers[r.column-1].State != "down" {
+		look = colour(world.Servers[r.column-1].Term)
+	}
+	lines, width := wrap(room, r.notes...)
+	width += width/12 + 16 // the letters are bold
+	x, top, height := d.inside(d.x(r.column), width), d.y+10, len(lines)*lineHeight+8
+	d.add(`<g class="%s"><rect class="box" x="%d" y="%d" width="%d" height="%d" rx="7"/>`, look, x-width/2, top, width, height)
+	for i, line := range lines {
+		d.text(x, top+(i+1)*lineHeight, "in", line)
+	}
+	d.add("</g>")
+	d.y = top + height
+	return d.y
+}
+
+// logs draws a row for each server and a column for each index.
+func (d *drawing) logs(title string, servers []page.Server) {
+	widths, _ := entryWidths(servers)
+	d.text(12, d.y+21, "soft left", title+". A filled entry is committed, as far as the server knows.")
+	x := margin
+	for i, width := range widths {
+		d.text(x+width/2, d.y+40, "soft", fmt.Sprint(i+1))
+		x += width + 3
+	}
+	d.y += 46
+	for _, s := range servers {
+		d.text(12, d.y+22, "left", fmt.Sprint("Server ", s.ID))
+		x = margin
+		for i := range s.Log {
+			d.entry(s, i, x, widths[i])
+			x += widths[i] + 3
+		}
+		d.y += 39
+	}
+	d.y += 8
+}
+
+// entryWidths returns how wide each index of the logs is, and all of them with the names.
+func entryWidths(servers []page.Server) (widths []int, total int) {
+	for _, s := range servers {
+		for i, e := range s.Log {
+			if i == len(widths) {
+				widths = append(widths, 50)
+			}
+			widths[i] = max(widths[i], (letter+2)*utf8.RuneCountInString(e.Text)+12)
+			if i < s.Snapshot {
+				widths[i] = max(widths[i], 66)
+			}
+		}
+	}
+	for _, width := range widths {
+		total += width + 3
+	}
+	return widths, margin + total + 6
+}
+
+func (d *drawing) entry(s page.Server, i, x, width int) {
+	e := s.Log[i]
+	look, above, text, class := colour(e.Term), fmt.Sprint("term ", e.Term), e.Text, "in"
+	if e.By != "" {
+		above = e.By
+	}
+	if e.Text == "★" {
+		text, class = "empty", "in small"
+	}
+	if e.Repeated {
+		class += " again"
+	}
+	if i < s.Snapshot {
+		look, above, text, class = "t0 gone", "in the", "snapshot", "in small"
+	} else if i < s.Commit {
+		look += " sure"
+	}
+	d.add(`<g class="%s"><rect class="box" x="%d" y="%d" width="%d" height="34" rx="5"/>`, look, x, d.y, width)
+	d.text(x+width/2, d.y+13, "in small", above)
+	d.text(x+width/2, d.y+28, class, text)
+	d.add("</g>")
+}

@@ -1,0 +1,19 @@
+package viewer
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// figures returns the link of each picture that shows a run, by the picture's path in the repository.
+func (v Viewer) figures() (map[string]string, error) {
+	text, err := os.ReadFile(filepath.Join(v.Root, "docs", "figures", "runs.txt"))
+	links := map[string]string{}
+	for line := range strings.Lines(string(text)) {
+		if words := strings.Fields(line); len(words) == 2 && words[0] != "#" {
+			links["docs/figures/"+words[0]+".svg"] = words[1]
+		}
+	}
+	return links, err
+}

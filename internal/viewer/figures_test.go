@@ -1,0 +1,74 @@
+package viewer
+
+import (
+	"flag"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/explore"
+	"raftkv/internal/figure"
+)
+
+var update = flag.Bool("update", false, "draw docs/figures again")
+
+func draw(t *testing.T, link string) ([]byte, error) {
+	t.Helper()
+	run, err := repository.Follow(t.Context(), link)
+	require.NoError(t, err, link)
+	fields, err := explore.Fields(link)
+	require.NoError(t, err, link)
+	return figure.Draw(run, fields)
+}
+
+// Each picture shows what the code does today.
+func TestFigures(t *testing.T) {
+	links, err := repository.figures()
+	require.NoError(t, err)
+	require.NotEmpty(t, links)
+	for name, link := range links {
+		svg, err := draw(t, link)
+		require.NoError(t, err, name)
+		file := filepath.Join(repository.Root, name)
+		if *update {
+			require.NoError(t, os.WriteFile(file, svg, 0o600))
+		}
+		old, err := os.ReadFile(file)
+		require.NoError(t, err)
+		require.Equal(t, string(old), string(svg), "%s: run this test with -update, and look at the picture", name)
+	}
+}
+
+func TestFigureSelects(t *testing.T) {
+	const lost = "part=part4&do=0:timeout+1;14:A+append+x+bar;20:message+lose+35&from=14&at=83"
+	for selection, want := range map[string]map[string]bool{
+		"":            {"Client A": true, `class="lost"`: true, "“barbar”": true, "I do not lead.": true, "Vote for me": false},
+		"&show=1":     {"Server 1": true, "Server 2": false, "I do not lead.": false},
+		"&hide=lost":  {`class="lost"`: false, "The logs": true},
+		"&hide=logs":  {"The logs": false},
+		"&skip=60-70": {"I do not lead.": false, "“barbar”": true},
+	} {
+		svg, err := draw(t, lost+selection)
+		require.NoError(t, err)
+		for text, there := range want {
+			if there {
+				require.Contains(t, string(svg), text, selection)
+			} else {
+				require.NotContains(t, string(svg), text, selection)
+			}
+		}
+	}
+	for link, says := range map[string]string{
+		"part=part1&at=9999":       "the run has the steps 0 to",
+		"part=part1&from=x":        "the number of a step",
+		"part=part1&skip=9-3":      "use numbers like",
+		"story=one-vote&lines=99":  "the run has the steps 0 to",
+		"part=part1&from=9&at=10":  "nothing happens",
+		"story=one-vote&lines=6-x": "use numbers like",
+	} {
+		_, err := draw(t, link)
+		require.ErrorContains(t, err, says, link)
+	}
+}
