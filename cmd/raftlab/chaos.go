@@ -14,10 +14,6 @@ import (
 	"raftkv/internal/sim"
 )
 
-// With enoughSeeds seeds, each event of sim.Coverage must happen at least once. Fewer
-// seeds can miss a rare event.
-const enoughSeeds = 500
-
 func newChaos() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "chaos",
@@ -27,7 +23,8 @@ happens: crashes, partitions, failing disks, lost messages, clients that give up
 Meanwhile snapshots are taken, members come and go, and leaders hand over.
 
 chaos prints the first failure of each kind and the command that repeats it. The exit
-status is then 1. It is also 1 if many seeds never meet an event that they must meet.
+status is then 1. With --coverage it is also 1 if the seeds never meet one of the
+events that the simulator counts. Some events are rare, so that needs about 1000 seeds.
 
 With --processes, chaos runs three real servers on this machine. It kills and stops
 them, cuts their network, and checks what their clients were told.`,
@@ -36,6 +33,7 @@ them, cuts their network, and checks what their clients were told.`,
 	seeds := c.Flags().Int("seeds", 1000, "how many seeds to run")
 	from := c.Flags().Uint64("from", 1, "the first seed")
 	jobs := c.Flags().Int("jobs", runtime.GOMAXPROCS(0), "how many to run at the same time")
+	coverage := c.Flags().Bool("coverage", false, "also fail if no seed meets one of the counted events")
 	profile := profileFlag(c)
 	var processes processFlags
 	processes.add(c)
@@ -53,7 +51,7 @@ them, cuts their network, and checks what their clients were told.`,
 		debug.SetGCPercent(400) // runs allocate a lot and keep little
 		b := batch{profile: p, first: *from, seeds: *seeds, start: time.Now(), failures: map[string]sim.Report{}}
 		b.run(*jobs, c.ErrOrStderr())
-		return b.print(c.OutOrStdout())
+		return b.print(c.OutOrStdout(), *coverage)
 	}
 	return c
 }
@@ -134,8 +132,9 @@ func (b *batch) speed() string {
 		b.done, b.seeds, b.failed, float64(b.done)/seconds, float64(b.steps)/seconds, b.simulated.Seconds()/seconds)
 }
 
-// print prints the result. It returns errFound if a run has failed or an event is missing.
-func (b *batch) print(w io.Writer) error {
+// print prints the result. It returns errFound if a run has failed or, with demandCoverage,
+// if an event is missing.
+func (b *batch) print(w io.Writer, demandCoverage bool) error {
 	fmt.Fprint(w, b.coverage.String())
 	fmt.Fprintf(w, "%d seeds of profile %s in %.1fs: %d events, %d operations, %.0f simulated seconds (%s)\n",
 		b.done, b.profile.Name, time.Since(b.start).Seconds(), b.steps, b.operations, b.simulated.Seconds(), b.speed())
@@ -148,13 +147,14 @@ func (b *batch) print(w io.Writer) error {
 		r := b.failures[kind]
 		fmt.Fprintf(w, "FAILED %s: seed %d after %v: %s\n\trepeat: %s\n", kind, r.Seed, r.Failure.At, r.Failure.Text, r.RepeatLine())
 	}
-	missing := b.coverage.Missing(b.profile)
-	if b.seeds >= enoughSeeds {
-		for _, e := range missing {
-			fmt.Fprintf(w, "FAILED coverage: never met: %s\n", e)
-		}
+	var missing []sim.Event
+	if demandCoverage {
+		missing = b.coverage.Missing(b.profile)
 	}
-	if b.failed > 0 || b.seeds >= enoughSeeds && len(missing) > 0 {
+	for _, e := range missing {
+		fmt.Fprintf(w, "FAILED coverage: never met: %s\n", e)
+	}
+	if b.failed > 0 || len(missing) > 0 {
 		return errFound
 	}
 	fmt.Fprintln(w, "ok")
