@@ -13,15 +13,16 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
-	"sync/atomic"
+	"regexp"
+	"strings"
 	"time"
 
 	"raftkv/raft"
@@ -35,7 +36,13 @@ func Server(id raft.ServerID) string { return fmt.Sprintf("server-%d", id) }
 
 // ServerName is the name by which the other servers know a server. It stands in the
 // certificate, and no client has such a name. It is no address, because servers move.
-func ServerName(id raft.ServerID) string { return Server(id) + ".raftkv" }
+func ServerName(id raft.ServerID) string { return Server(id) + nameSuffix }
+
+const nameSuffix = ".raftkv"
+
+// clockSkew is how long a certificate is valid before it is made, because the clocks of two
+// machines differ.
+const clockSkew = time.Hour
 
 // MakeCA makes a new CA in dir. Like the other functions it creates dir if needed, never
 // overwrites a file, and returns the file that it has written.
@@ -71,14 +78,25 @@ func MakeServer(dir string, id raft.ServerID, hosts []string, valid time.Duratio
 	c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	c.DNSNames = []string{ServerName(id)}
 	for _, host := range hosts {
-		if ip := net.ParseIP(host); ip != nil {
+		name := strings.ToLower(host)
+		switch ip := net.ParseIP(host); {
+		case ip != nil && !ip.IsUnspecified():
 			c.IPAddresses = append(c.IPAddresses, ip)
-		} else {
+		case ip != nil || !hostName.MatchString(name):
+			return "", fmt.Errorf("invalid host %q; use a name or an IP address that clients use, without a port", host)
+		case name != ServerName(id) && serverNames.MatchString(name):
+			return "", fmt.Errorf("invalid host %q: with this name the server could speak for another one", host)
+		default:
 			c.DNSNames = append(c.DNSNames, host)
 		}
 	}
 	return sign(dir, c)
 }
+
+var (
+	hostName    = regexp.MustCompile(`^(\*\.)?([a-z0-9_-]+\.?)+$`)
+	serverNames = regexp.MustCompile(`^(\*|server-\d+)\.raftkv\.?$`)
+)
 
 // MakeClient makes the certificate of the clients.
 func MakeClient(dir string, valid time.Duration) (file string, err error) {
@@ -91,7 +109,7 @@ func newCertificate(name string, valid time.Duration) *x509.Certificate {
 	now := time.Now()
 	return &x509.Certificate{
 		Subject:   pkix.Name{CommonName: name},
-		NotBefore: now.Add(min(valid, 0) - time.Hour), // the clocks of two machines differ
+		NotBefore: now.Add(min(valid, 0) - clockSkew),
 		NotAfter:  now.Add(valid),
 		KeyUsage:  x509.KeyUsageDigitalSignature,
 	}
@@ -99,11 +117,18 @@ func newCertificate(name string, valid time.Duration) *x509.Certificate {
 
 func newKey() (*ecdsa.PrivateKey, error) { return ecdsa.GenerateKey(elliptic.P256(), rand.Reader) }
 
-// sign lets the CA in dir sign a certificate, and writes it with a new key.
+// sign lets the CA in dir sign a certificate, and writes it with a new key. The certificate
+// ends with the CA at the latest.
 func sign(dir string, c *x509.Certificate) (file string, err error) {
-	ca, err := tls.LoadX509KeyPair(filepath.Join(dir, "ca.crt"), filepath.Join(dir, "ca.key"))
+	ca, err := readPair(filepath.Join(dir, "ca.crt"), filepath.Join(dir, "ca.key"))
 	if err != nil {
 		return "", err
+	}
+	if time.Now().After(ca.Leaf.NotAfter) {
+		return "", fmt.Errorf("the CA in %s has expired at %s; make a new one", dir, ca.Leaf.NotAfter.Format(time.RFC3339))
+	}
+	if c.NotAfter.After(ca.Leaf.NotAfter) {
+		c.NotAfter = ca.Leaf.NotAfter
 	}
 	key, err := newKey()
 	if err != nil {
@@ -130,49 +155,29 @@ func write(file string, mode os.FileMode, certificate []byte, key *ecdsa.Private
 		}
 		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: bytes})...)
 	}
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
-	if err != nil {
-		return err
-	}
-	if _, err := f.Write(text); err != nil {
-		f.Close()
-		return err
-	}
-	return f.Close()
+	return createWhole(file, mode, text)
 }
 
-// Load returns how a holder connects, and how it accepts connections: both sides show a
-// certificate of the CA in dir. The holder's file is read again for each connection, so a
-// renewed certificate needs no restart. If it cannot be read, the last one is used.
-func Load(dir, holder string) (*tls.Config, error) {
-	ca, err := os.ReadFile(filepath.Join(dir, "ca.crt"))
+// createWhole makes a file that must not exist. The file gets its name when it is complete,
+// so neither a crash nor a running server finds a part of it.
+func createWhole(file string, mode os.FileMode, text []byte) error {
+	temp, err := os.CreateTemp(filepath.Dir(file), "."+filepath.Base(file)+".*.tmp")
 	if err != nil {
-		return nil, err
+		return err
 	}
-	authority := x509.NewCertPool()
-	if !authority.AppendCertsFromPEM(ca) {
-		return nil, fmt.Errorf("%s has no certificate", filepath.Join(dir, "ca.crt"))
+	defer os.Remove(temp.Name())
+	_, err = temp.Write(text)
+	temp.Chmod(mode) // some file systems have no modes
+	if err := errors.Join(err, temp.Sync(), temp.Close()); err != nil {
+		return err
 	}
-	file := filepath.Join(dir, holder+".pem")
-	var last atomic.Pointer[tls.Certificate]
-	load := func() (*tls.Certificate, error) {
-		c, err := tls.LoadX509KeyPair(file, file)
-		if err == nil {
-			last.Store(&c)
-		} else if last.Load() == nil {
-			return nil, fmt.Errorf("%s: %w", file, err)
-		}
-		return last.Load(), nil
+	if os.Link(temp.Name(), file) == nil { // unlike a rename, a link replaces nothing
+		return nil
 	}
-	if _, err := load(); err != nil {
-		return nil, err
+	// Either the file exists, or the file system has no links.
+	taken, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	if err != nil {
+		return err
 	}
-	return &tls.Config{
-		MinVersion:           tls.VersionTLS13,
-		RootCAs:              authority,
-		ClientCAs:            authority,
-		ClientAuth:           tls.RequireAndVerifyClientCert,
-		GetCertificate:       func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return load() },
-		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return load() },
-	}, nil
+	return errors.Join(taken.Close(), os.Rename(temp.Name(), file))
 }

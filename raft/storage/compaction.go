@@ -4,7 +4,6 @@ import (
 	"math"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"raftkv/raft"
 )
@@ -22,6 +21,7 @@ import (
 type logSegment struct {
 	sequence uint64
 	lowest   raft.Index
+	bytes    int64 // of its file
 }
 
 const (
@@ -109,6 +109,7 @@ func (s *FileStorage) forget(upTo raft.Index) (segments logSegments, kept []raft
 		p.closeFile()
 	}
 	p.stored = stay
+	s.countBytes()
 	return segments, kept, nil
 }
 
@@ -139,37 +140,26 @@ func (s *FileStorage) removeSnapshots(kept []raft.Index) error {
 	return s.fs.SyncDir(s.dir)
 }
 
-// Sizes returns how many bytes the log and the snapshots take on the disk. A file
-// that cannot be read counts as 0.
+// Sizes returns how many bytes the log and the snapshots take on the disk. Unfinished and
+// damaged snapshots do not count. It waits for no lock and opens no file: Windows could not
+// remove an open one.
 func (s *FileStorage) Sizes() (log, snapshots uint64) {
-	names, err := s.fs.ReadDir(s.dir)
-	if err != nil {
-		return 0, 0
+	return s.logBytes.Load(), s.snapshotBytes.Load()
+}
+
+// countBytes updates what Sizes returns. The caller holds mu.
+func (s *FileStorage) countBytes() {
+	var log, snapshots uint64
+	for _, segment := range s.segments {
+		log += uint64(segment.bytes)
 	}
-	for _, name := range names {
-		switch {
-		case strings.HasPrefix(name, "log-"):
-			log += s.sizeOf(name)
-		case strings.HasPrefix(name, "snapshot-"):
-			snapshots += s.sizeOf(name)
-		}
+	for _, stored := range s.snapshots.stored {
+		snapshots += uint64(stored.dataAt) + stored.Size
 	}
-	return log, snapshots
+	s.logBytes.Store(log)
+	s.snapshotBytes.Store(snapshots)
 }
 
 // FreeBytes returns how much room the disk has left. ok is false if the system does
 // not say it.
 func (s *FileStorage) FreeBytes() (free uint64, ok bool) { return freeBytes(s.dir) }
-
-func (s *FileStorage) sizeOf(name string) uint64 {
-	file, err := s.fs.Open(filepath.Join(s.dir, name))
-	if err != nil {
-		return 0
-	}
-	defer file.Close()
-	size, err := file.Size()
-	if err != nil || size < 0 {
-		return 0
-	}
-	return uint64(size)
-}

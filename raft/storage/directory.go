@@ -36,7 +36,7 @@ func checkNames(dir string, names []string) error {
 	for _, name := range names {
 		_, isSegment := segmentSequence(name)
 		_, isSnapshot := snapshotIndex(name)
-		if !isSegment && !isSnapshot && name != lockName && name != peersName && !slices.Contains(tempNames, name) {
+		if !isSegment && !isSnapshot && !isSystemName(name) && name != lockName && name != peersName && !slices.Contains(tempNames, name) {
 			return fmt.Errorf("directory %s %w (%s)", dir, ErrNotDataDir, name)
 		}
 	}
@@ -219,6 +219,13 @@ func Restore(dir string, o Options, snapshot raft.Snapshot, data io.Reader) erro
 	lock, err := o.FS.Lock(filepath.Join(dir, lockName))
 	if err != nil {
 		return err
+	}
+	// Another process can have filled the directory before the lock was taken.
+	if names, err = listDir(o.FS, dir); err == nil && len(names) > 1 {
+		err = fmt.Errorf("directory %s %w (%s)", dir, ErrInUse, identityName)
+	}
+	if err != nil {
+		return errors.Join(err, lock.Close())
 	}
 	// As at any first start, the identity comes last. If power is lost before,
 	// Open refuses the directory.

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"raftkv/raft"
 )
@@ -24,6 +25,8 @@ type FileStorage struct {
 
 	// Held while files of the log are removed or read again. Lock it before mu.
 	compacting sync.Mutex
+
+	logBytes, snapshotBytes atomic.Uint64 // see Sizes
 
 	mu        sync.Mutex
 	known     map[raft.ServerID]knownStore
@@ -169,7 +172,8 @@ func (s *FileStorage) beginSegment(batchBytes int) error {
 	}
 	full := s.file
 	s.file, s.size, s.end = file, size, segmentHeader
-	s.segments = append(s.segments, logSegment{next.sequence, noEntry})
+	s.segments = append(s.segments, logSegment{next.sequence, noEntry, size})
+	s.countBytes()
 	return full.Close()
 }
 

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 
 	"github.com/gofrs/flock"
 )
@@ -97,7 +98,24 @@ func (OSFS) SyncDir(dir string) error {
 func (OSFS) Open(name string) (File, error) { return openOS(name, os.O_RDONLY) }
 
 // OpenWrite opens an existing file for reading and writing.
-func (OSFS) OpenWrite(name string) (File, error) { return openOS(name, os.O_RDWR) }
+//
+// The Sync of such a file fails if the name no longer leads to the file. The system would
+// sync a removed file without an error, but the next start would not find its bytes.
+func (OSFS) OpenWrite(name string) (File, error) {
+	path, err := filepath.Abs(name)
+	if err != nil {
+		return nil, err
+	}
+	f, err := os.OpenFile(name, os.O_RDWR, 0)
+	if err != nil {
+		return nil, err
+	}
+	opened, err := f.Stat()
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return osFile{f, opened, path}, nil
+}
 
 // Create is os.Create.
 func (OSFS) Create(name string) (File, error) {
@@ -123,14 +141,20 @@ func (OSFS) Lock(name string) (io.Closer, error) {
 	return l, nil
 }
 
-type osFile struct{ *os.File }
+type osFile struct {
+	*os.File
+
+	// The file as it was opened, and its absolute path. Only OpenWrite sets them.
+	opened fs.FileInfo
+	path   string
+}
 
 func openOS(name string, flag int) (File, error) {
 	f, err := os.OpenFile(name, flag, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	return osFile{f}, nil
+	return osFile{File: f}, nil
 }
 
 func (f osFile) Size() (int64, error) {
@@ -141,15 +165,30 @@ func (f osFile) Size() (int64, error) {
 	return info.Size(), nil
 }
 
-func (f osFile) Sync() error { return syncData(f.File) }
+func (f osFile) Sync() error {
+	if err := syncData(f.File); err != nil || f.opened == nil {
+		return err
+	}
+	return checkName(f.path, f.opened)
+}
 
-// listDir returns the names in dir. If dir does not exist, there are none.
+// systemNames are what file systems and file managers put at the top of an empty volume.
+var systemNames = []string{
+	"lost+found", ".snapshot", ".snapshots", ".zfs",
+	".DS_Store", ".fseventsd", ".Spotlight-V100", ".Trashes", ".TemporaryItems",
+	"System Volume Information", "$RECYCLE.BIN", "desktop.ini", "Thumbs.db",
+}
+
+func isSystemName(name string) bool { return slices.Contains(systemNames, name) }
+
+// listDir returns the names in dir, without systemNames. If dir does not exist, there
+// are none.
 func listDir(fsys FS, dir string) ([]string, error) {
 	names, err := fsys.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	return names, err
+	return slices.DeleteFunc(names, isSystemName), err
 }
 
 // makeDir makes dir and its missing parents. Each is durable before the next is
@@ -168,7 +207,17 @@ func makeDir(fsys FS, dir string) error {
 	if err := fsys.Mkdir(dir); err != nil {
 		return err
 	}
-	return fsys.SyncDir(parent)
+	return syncParent(fsys, parent)
+}
+
+// syncParent syncs a directory above the data directory. A sync needs the right to read
+// the directory, which the server's user need not have. Then the system makes the name
+// durable within seconds; a file system with a journal does so at the first sync below.
+func syncParent(fsys FS, parent string) error {
+	if err := fsys.SyncDir(parent); !errors.Is(err, fs.ErrPermission) {
+		return err
+	}
+	return nil
 }
 
 // syncParents makes the path to dir durable. Only the sync of dir's own parent
@@ -179,7 +228,7 @@ func syncParents(fsys FS, dir string) error {
 		return nil
 	}
 	_ = syncParents(fsys, parent)
-	return fsys.SyncDir(parent)
+	return syncParent(fsys, parent)
 }
 
 // publish makes a file under a temporary name, lets write fill it, and renames it

@@ -136,6 +136,7 @@ func (s *FileStorage) open(o Options) error {
 		s.segments, s.size, s.end = f.log.segments, int64(len(f.last.bytes)), int64(f.log.end)
 		s.batch = f.log.batch
 		s.snapshots.stored = f.snapshots
+		s.countBytes()
 		err = s.resume(f)
 	}
 	if err != nil {

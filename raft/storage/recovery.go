@@ -70,7 +70,7 @@ func readLog(fsys FS, dir string, names []string, store raft.StoreID, onRecord f
 			}
 			return nil, nil, &CorruptError{before.file, int64(r.end), fmt.Sprintf("batch %d is missing", r.batch+1)}
 		}
-		r.segments = append(r.segments, logSegment{sequence, noEntry})
+		r.segments = append(r.segments, logSegment{sequence, noEntry, int64(len(seg.bytes))})
 		if err := r.segment(seg, i == len(sequences)-1); err != nil {
 			return nil, nil, err
 		}

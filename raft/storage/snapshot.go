@@ -75,6 +75,7 @@ func (s *FileStorage) publish(u *unfinishedSnapshot) error {
 		return s.fail(err)
 	}
 	s.snapshots.stored = append(s.snapshots.stored, &storedSnapshot{Snapshot: u.snapshot, file: path, dataAt: u.dataAt})
+	s.countBytes()
 	return nil
 }
 

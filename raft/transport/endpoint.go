@@ -27,6 +27,8 @@ type endpoint struct {
 	peers  map[raft.ServerID]*peer
 	cuts   map[raft.ServerID]cut // by server, also for those that are not peers
 
+	ownAddress string // as the last SetPeers had it; guarded by mu
+
 	log *logOnce
 
 	silent   []net.Conn    // incoming connections before their handshake has ended, oldest first; guarded by mu
@@ -175,6 +177,7 @@ func (e *endpoint) SetPeers(peers map[raft.ServerID]string) {
 	if e.closed {
 		return
 	}
+	e.checkOwnAddress(peers[e.cfg.ID])
 	for id, p := range e.peers {
 		addr, stays := peers[id]
 		moved := addr != "" && addr != p.addr

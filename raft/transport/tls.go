@@ -33,6 +33,13 @@ func secureDial(dial dialFunc, config *tls.Config) dialFunc {
 			return nil, err
 		}
 		config := config.Clone()
+		// A CA that was replaced since the start; see certs.Load.
+		if config.GetConfigForClient != nil {
+			changed, err := config.GetConfigForClient(&tls.ClientHelloInfo{Conn: conn})
+			if err == nil && changed != nil && changed.RootCAs != nil {
+				config.RootCAs = changed.RootCAs
+			}
+		}
 		config.ServerName = certs.ServerName(to)
 		return secureConn{tls.Client(conn, config)}, nil
 	}

@@ -76,6 +76,7 @@ type Config struct {
 	// its certs.ServerName, from a CA that the others trust; certs.Load returns such
 	// a configuration. Nil means neither proof nor encryption: everyone who reaches
 	// the port can then read, change and delete all data. Memory ignores it.
+	// If its GetConfigForClient returns RootCAs, they also count for a dial.
 	TLS *tls.Config
 
 	// Handle answers a request that another server made with Call. Each call has

@@ -1,0 +1,196 @@
+package certs
+
+import (
+	"bytes"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// Load returns how a holder connects, and how it accepts connections: both sides show a
+// certificate of a CA in ca.crt. The holder's file is read again for each connection, so a
+// renewed certificate needs no restart. ca.crt is read again for each connection that is
+// accepted, and for each one that package transport dials. If a file cannot be read, its
+// last content is used.
+//
+// Load does not judge the certificate; [Check] does.
+func Load(dir, holder string) (*tls.Config, error) {
+	authorities, err := renewed(func() (*x509.CertPool, error) { return readAuthorities(dir) })
+	if err != nil {
+		return nil, err
+	}
+	own, err := renewed(func() (*tls.Certificate, error) { return readOwn(dir, holder) })
+	if err != nil {
+		return nil, err
+	}
+	first := authorities()
+	config := &tls.Config{
+		MinVersion:           tls.VersionTLS13,
+		RootCAs:              first,
+		ClientCAs:            first,
+		ClientAuth:           tls.RequireAndVerifyClientCert,
+		GetCertificate:       func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return own(), nil },
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own(), nil },
+	}
+	config.GetConfigForClient = func(*tls.ClientHelloInfo) (changed *tls.Config, _ error) {
+		if now := authorities(); !now.Equal(first) {
+			changed = config.Clone()
+			changed.RootCAs, changed.ClientCAs = now, now
+			changed.SessionTicketsDisabled = true // a ticket can be of a CA that has gone
+		}
+		return changed, nil // nil keeps the configuration in use
+	}
+	return config, nil
+}
+
+// renewed returns a function that calls read, and returns the last good result if read fails.
+func renewed[T any](read func() (*T, error)) (func() *T, error) {
+	first, err := read()
+	var last atomic.Pointer[T]
+	last.Store(first)
+	return func() *T {
+		if now, err := read(); err == nil {
+			last.Store(now)
+		}
+		return last.Load()
+	}, err
+}
+
+// readPEM returns a file without the byte order marks of editors. A file that was joined
+// from several can have one before each block.
+func readPEM(file string) ([]byte, error) {
+	text, err := os.ReadFile(file)
+	return bytes.ReplaceAll(text, []byte("\uFEFF"), nil), err
+}
+
+func readAuthorities(dir string) (*x509.CertPool, error) {
+	file := filepath.Join(dir, "ca.crt")
+	text, err := readPEM(file)
+	if err != nil {
+		return nil, err
+	}
+	pool := x509.NewCertPool()
+	if !pool.AppendCertsFromPEM(text) {
+		return nil, fmt.Errorf("%s has no certificate in PEM form", file)
+	}
+	return pool, nil
+}
+
+func readOwn(dir, holder string) (*tls.Certificate, error) {
+	file := filepath.Join(dir, holder+".pem")
+	c, err := readPair(file, file)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	return &c, nil
+}
+
+func readPair(certificateFile, keyFile string) (tls.Certificate, error) {
+	certificate, err := readPEM(certificateFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := readPEM(keyFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(certificate, key)
+}
+
+// Check returns why servers with the same ca.crt would refuse the holder's certificate now:
+// it or its CA is expired or not yet valid, it is of another CA, or it is for another holder.
+// The error is one line that names the file.
+func Check(dir, holder string) error {
+	authorities, err := readAuthorities(dir)
+	if err != nil {
+		return err
+	}
+	own, err := readOwn(dir, holder)
+	if err != nil {
+		return err
+	}
+	file := filepath.Join(dir, holder+".pem")
+	usages := []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
+	if strings.HasPrefix(holder, "server-") {
+		usages = append(usages, x509.ExtKeyUsageServerAuth)
+		if name := holder + nameSuffix; own.Leaf.VerifyHostname(name) != nil {
+			return fmt.Errorf("%s is the certificate of %q, and does not have the name %s", file, own.Leaf.Subject.CommonName, name)
+		}
+	}
+	if end := endOfChain(own, authorities); time.Now().After(end) {
+		return fmt.Errorf("%s, or the certificate of its CA, has expired at %s", file, end.Format(time.RFC3339))
+	}
+	for _, usage := range usages { // Verify is content with one of several
+		_, err := chains(own, authorities, time.Now(), usage)
+		if errors.As(err, new(x509.UnknownAuthorityError)) {
+			return fmt.Errorf("%s is a certificate of another CA than ca.crt", file)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", file, err)
+		}
+	}
+	return nil
+}
+
+// Expiry returns when the certificate of a configuration from [Load] stops working: the
+// earliest end in its chain, with the CA. It is zero if config is nil or has no certificate.
+func Expiry(config *tls.Config) time.Time {
+	if config == nil || config.GetCertificate == nil {
+		return time.Time{}
+	}
+	own, err := config.GetCertificate(&tls.ClientHelloInfo{})
+	if err != nil || own == nil || own.Leaf == nil {
+		return time.Time{}
+	}
+	if config.GetConfigForClient != nil {
+		if changed, err := config.GetConfigForClient(&tls.ClientHelloInfo{}); err == nil && changed != nil {
+			config = changed
+		}
+	}
+	return endOfChain(own, config.RootCAs)
+}
+
+func endOfChain(own *tls.Certificate, authorities *x509.CertPool) time.Time {
+	// Only a chain that is valid can be built. If it has ended, it was valid when the
+	// certificate began, or when it was made.
+	for _, at := range []time.Time{time.Now(), own.Leaf.NotBefore, own.Leaf.NotBefore.Add(clockSkew)} {
+		found, err := chains(own, authorities, at, x509.ExtKeyUsageAny)
+		if err != nil {
+			continue
+		}
+		var latest time.Time
+		for _, chain := range found {
+			end := own.Leaf.NotAfter
+			for _, c := range chain {
+				if c.NotAfter.Before(end) {
+					end = c.NotAfter
+				}
+			}
+			if end.After(latest) {
+				latest = end
+			}
+		}
+		return latest
+	}
+	return own.Leaf.NotAfter
+}
+
+func chains(own *tls.Certificate, authorities *x509.CertPool, at time.Time, usage x509.ExtKeyUsage) ([][]*x509.Certificate, error) {
+	between := x509.NewCertPool()
+	for _, der := range own.Certificate[1:] {
+		c, err := x509.ParseCertificate(der)
+		if err != nil {
+			return nil, err
+		}
+		between.AddCert(c)
+	}
+	return own.Leaf.Verify(x509.VerifyOptions{
+		Roots: authorities, Intermediates: between, CurrentTime: at, KeyUsages: []x509.ExtKeyUsage{usage},
+	})
+}

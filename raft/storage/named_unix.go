@@ -1,0 +1,31 @@
+//go:build unix
+
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"syscall"
+)
+
+// checkName returns an error if path does not lead to the file that was opened there. It runs
+// at each Save, so it avoids the allocation of os.Stat.
+func checkName(path string, opened fs.FileInfo) error {
+	was, known := opened.Sys().(*syscall.Stat_t)
+	if !known {
+		return nil
+	}
+	var now syscall.Stat_t
+	err := syscall.Stat(path, &now)
+	for errors.Is(err, syscall.EINTR) {
+		err = syscall.Stat(path, &now)
+	}
+	switch {
+	case errors.Is(err, fs.ErrNotExist), err == nil && (now.Dev != was.Dev || now.Ino != was.Ino):
+		return fmt.Errorf("%s was removed or replaced while it was in use", path)
+	case err != nil:
+		return &fs.PathError{Op: "stat", Path: path, Err: err}
+	}
+	return nil
+}

@@ -1,0 +1,56 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+
+	"raftkv/raft"
+)
+
+// ReadStopped calls read with what a server would start from in this directory. snapshot
+// has the bytes of state.Snapshot, and is nil if there is none. Unlike Open, ReadStopped
+// repairs nothing and makes no file, so it works on a disk that is full or read-only.
+//
+// If a server uses the directory, the error is ErrLocked. No server can start there until
+// ReadStopped returns. The other errors are those of Open and of read.
+func ReadStopped(dir string, read func(state raft.PersistentState, snapshot io.Reader) error) (err error) {
+	fsys := OSFS{}
+	names, err := fsys.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	if slices.Contains(names, lockName) { // a running server has this file
+		lock, lockErr := fsys.Lock(filepath.Join(dir, lockName))
+		if errors.Is(lockErr, ErrLocked) {
+			return fmt.Errorf("data directory %s %w", dir, ErrLocked)
+		}
+		if lockErr != nil {
+			return lockErr
+		}
+		defer func() { err = errors.Join(err, lock.Close()) }()
+		// The server can have written until the lock was free.
+		if names, err = fsys.ReadDir(dir); err != nil {
+			return err
+		}
+	}
+	_, store, err := readIdentity(fsys, dir)
+	if err != nil {
+		return err
+	}
+	f, err := readState(fsys, dir, names, store, nil)
+	if err != nil {
+		return err
+	}
+	if len(f.snapshots) == 0 {
+		return read(f.log.state, nil)
+	}
+	newest := f.snapshots[len(f.snapshots)-1]
+	file, err := fsys.Open(newest.file)
+	if err != nil {
+		return err
+	}
+	return errors.Join(read(f.log.state, &snapshotReader{snapshot: newest, file: file}), file.Close())
+}
