@@ -98,13 +98,13 @@ func TestNewerFilesAreRefused(t *testing.T) {
 // each time it is started, and says which version it has found.
 func TestNewerStateStopsTheServer(t *testing.T) {
 	for want, change := range map[string]func(s storage.Storage, state []byte){
-		"entry 4: store: a command has version 2": func(s storage.Storage, _ []byte) {
+		"entry 4: store: a command has version 5": func(s storage.Storage, _ []byte) {
 			newer := store.Command{Kind: store.KindPut, Nonce: store.Nonce{7}, Key: "x", Value: "newer"}.Encode()
-			newer[0] = 2
+			newer[0] = 5
 			require.NoError(t, s.Save(raft.Save{CurrentTerm: 1, VotedFor: 1, FirstIndex: 4, Entries: []raft.LogEntry{{Term: 1, Kind: raft.EntryCommand, Command: newer}}}))
 		},
-		"entry 3: store: a snapshot has version 2": func(s storage.Storage, state []byte) {
-			state[0] = 2
+		"entry 3: store: a snapshot has version 5": func(s storage.Storage, state []byte) {
+			state[0] = 5
 			saveSnapshot(t, s, state)
 		},
 	} {

@@ -87,6 +87,21 @@ func (t *Table[R]) expire(k Kind) bool {
 	return true
 }
 
+// Forget ends the least recently used session of a kind if its retention is over or, with early,
+// in any case. It reports whether a session has ended. The table does this by itself; Forget is
+// for a state machine with a further limit of its own. Only Issued sessions can safely end early.
+func (t *Table[R]) Forget(k Kind, early bool) bool {
+	if expired := t.expire(k); expired || !early {
+		return expired
+	}
+	s := t.leastUsed(k, t.now)
+	if s != nil {
+		t.Close(s.id)
+		t.evicted++
+	}
+	return s != nil
+}
+
 // makeRoom makes sure that a kind has n free places. It forgets sessions whose retention
 // is over and, of issued ones, the least recently used. It reports false if that is not
 // enough. It never forgets the session that asks.

@@ -22,7 +22,9 @@ type Table[R Result[R]] struct {
 	expired, evicted int // since the last call of Ended
 }
 
-// Result is what the table needs to know of a request's result.
+// Result is what the table needs to know of a request's result. The table keeps a result as it
+// gets it, and does not copy what it points to. So a result must not share memory with
+// anything that changes later, such as the state: a repetition would get the changed answer.
 type Result[R any] interface {
 	// Size returns how many bytes Short would save.
 	Size() int
@@ -120,8 +122,8 @@ func New[R Result[R]](l Limits) Table[R] {
 	return t
 }
 
-// SetLimits replaces the limits, for example when the log brings them. They must not
-// change once there are sessions.
+// SetLimits replaces the limits, for example when the log brings them. Once there are
+// sessions, no limit must be lower than what the table holds, and ShortResults must stay.
 func (t *Table[R]) SetLimits(l Limits) { t.limits = l }
 
 // Clone returns an independent copy, in constant time. Another goroutine can read the
@@ -225,6 +227,12 @@ func (t *Table[R]) Close(id string) {
 	if h, known := t.byID.Delete(id); known {
 		t.remove(h.session.(*Session[R]))
 	}
+}
+
+// Has reports whether a client has a session.
+func (t *Table[R]) Has(id string) bool {
+	_, known := t.byID.Get(id)
+	return known
 }
 
 // session returns the session of a client, which the caller can change; nil if there is none.

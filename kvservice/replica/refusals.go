@@ -61,6 +61,13 @@ func Refuse(err error) (api.Status, string) {
 	return api.StatusFailedCommit, fmt.Sprintf("%v; the request may have been carried out or may still be", err)
 }
 
+// notUpgraded returns the answer to a command of a format that the store does not have yet.
+func notUpgraded(needed, has int) (api.Status, string) {
+	return api.StatusNotUpgraded, fmt.Sprintf(
+		"this request needs format %d, and the cluster has format %d; nothing was done; "+
+			"replace the program on all servers, then run raftkv upgrade", needed, has)
+}
+
 // gaveUp returns the answer to a request that took too long, or whose server is stopping.
 func gaveUp(waitedFor stage, stopping bool) (api.Status, string) {
 	switch {

@@ -15,6 +15,7 @@
 //	replica.go   writes, and what a new or a lost leadership changes
 //	waiters.go   the writes that wait for their entry
 //	reads.go     reads
+//	ticks.go     how the leader makes keys expire while no client writes
 //	refusals.go  what a client hears if there is no result
 //	snapshot.go  snapshots
 //	members.go   how a leader changes the members
@@ -51,7 +52,8 @@ type Config struct {
 	// SnapshotDue must call BeginSnapshot, at once or soon. It must not block.
 	SnapshotDue func()
 
-	// Submit gives a command of the server itself to Raft. No request waits for it.
+	// Submit gives a command of the server itself to Raft. No request waits for it. Like
+	// Host.Submit it must not keep the command for later: its stamp belongs to this leadership.
 	Submit func(command []byte)
 
 	// Applied hears what each entry has done, before any request gets its answer. It is for logs
@@ -85,6 +87,7 @@ type Replica struct {
 
 	freshness freshness
 	snapshots snapshots
+	ticks     ticks
 }
 
 // New returns a replica with an empty store.
@@ -146,13 +149,23 @@ func (r *Replica) Write(h Host, now time.Duration, c *store.Command) *Request {
 // submit stamps a command and gives it to Raft. The request waits for the entry from now on,
 // because the entry can be applied before Raft says where it has appended it.
 func (r *Replica) submit(now time.Duration, q *Request) {
+	if !r.allows(q.command) {
+		q.refuse(notUpgraded(q.command.Format(), r.store.Format()))
+		return
+	}
 	q.command.Stamp = r.clock.Stamp(now.Milliseconds())
-	command := q.command.Encode()
+	command := r.store.Encode(q.command)
 	r.waiters.add(q, q.command.Identity())
 	done := func(where raft.Submitted) { r.submitted(q, where) }
 	if err := q.host.Submit(command, done); err != nil {
 		done(raft.Submitted{Err: err})
 	}
+}
+
+// allows reports whether all members can read c. They can read the format of the store. A tick is
+// the first command of a new format, so its caller must have asked them.
+func (r *Replica) allows(c *store.Command) bool {
+	return c.Kind == store.KindTick || c.Format() <= r.store.Format()
 }
 
 // submitted takes in what Raft has done with a command.
@@ -204,6 +217,10 @@ func (r *Replica) Apply(now time.Duration, entry raft.CommitEntry) error {
 	if r.leading != 0 && !r.ready {
 		r.advanceLeadership(now, entry)
 	}
+	if entry.Kind == raft.EntryCommand {
+		r.ticks.applied(now, applied.Event)
+		r.Tick(now)
+	}
 	return nil
 }
 
@@ -226,12 +243,13 @@ func (r *Replica) advanceLeadership(now time.Duration, entry raft.CommitEntry) {
 	if entry.Kind == raft.EntryEmpty && entry.Term == r.leading {
 		r.clock.Start(r.store.Now(), now.Milliseconds())
 		r.clockRuns = true
+		r.ticks = ticks{leadingSince: now, quietSince: now}
 		if !written {
 			// If the command is lost, the next leader writes the settings. If two leaders do, the
 			// first entry counts.
 			settings := store.Command{Kind: store.KindSettings, Settings: r.config.Settings}
 			settings.Stamp = r.clock.Stamp(now.Milliseconds())
-			r.config.Submit(settings.Encode())
+			r.config.Submit(r.store.Encode(&settings))
 		}
 	}
 	if !r.clockRuns || !written {

@@ -41,15 +41,22 @@ func (st *Store) applyBatchWithKey(c *Command, entry *Applied) {
 		entry.Result, entry.Event = refuse(api.StatusTooLarge, api.OutcomeNotApplied,
 			"the batch has more operations than the store can remember under one key; nothing was done; send smaller batches"), EventRefused
 		return
+	case !st.olderRoom(c):
+		entry.Result, entry.Event = noOlderRoom()
+		return
 	}
+	fingerprint := st.recordedFingerprint(c, entry.Identity.Fingerprint)
 	s, verdict := st.sessions.Begin(&once.Request{
-		ID: string(c.ClientID), Number: 1, Fingerprint: entry.Identity.Fingerprint, Records: n,
+		ID: string(c.ClientID), Number: 1, Fingerprint: fingerprint, Records: n,
 	})
+	if verdict == once.Mismatch {
+		s, verdict = st.beginOlder(c)
+	}
 	switch verdict {
 	case once.First:
 		st.applyOperations(c, entry)
 		for i, o := range entry.Operations {
-			st.sessions.Record(s, uint64(i+1), entry.Identity.Fingerprint, o.Result)
+			st.sessions.Record(s, uint64(i+1), fingerprint, o.Result)
 		}
 	case once.Repeated:
 		entry.Result.Duplicate, entry.Event = true, EventDuplicate

@@ -98,7 +98,7 @@ func TestWhatIsNoBatch(t *testing.T) {
 		require.Panics(t, func() { batch.Encode() }, name)
 
 		b := Command{Kind: KindCloseSession, ClientID: "c"}.Encode()
-		b = append([]byte{commandVersion, 0, 0, 0}, b[5:5+len(Nonce{})]...)
+		b = append([]byte{firstFormat, 0, 0, 0}, b[5:5+len(Nonce{})]...)
 		requireRefused(t, l.applyRaw(batch.appendOperation(b)).Result, api.StatusBadRequest, api.OutcomeNotApplied)
 		require.Equal(t, before, l.a.Hash(), name)
 	}
@@ -262,12 +262,13 @@ func TestOverdueIsNotEvicted(t *testing.T) {
 // Every field counts, also those of an operation. The number of fields is here so
 // that a new one is not forgotten.
 func TestAppliedEqual(t *testing.T) {
-	require.Equal(t, 6, reflect.TypeFor[Applied]().NumField())
+	require.Equal(t, 7, reflect.TypeFor[Applied]().NumField())
 	l := newLog(t)
 	got := l.batch(appending("laptop", 1, "x", "a"), Command{Kind: KindGet, Key: "x"})
 	for _, change := range []func(a *Applied){
 		func(a *Applied) { a.Identity.Nonce[0]++ },
 		func(a *Applied) { a.Result.Value = "other" },
+		func(a *Applied) { a.ExpiredKeys++ },
 		func(a *Applied) { a.Event = EventDuplicate },
 		func(a *Applied) { a.Expired++ },
 		func(a *Applied) { a.Evicted++ },

@@ -8,36 +8,10 @@ import (
 	"raftkv/once"
 )
 
-// Kind says what a command does.
-type Kind uint8
-
-// The kinds of commands. Logs on disks hold these numbers, so a new kind goes to the
-// end. All from KindPut on are writes of one key.
-const (
-	KindSettings     Kind = iota + 1 // set the limits that all servers share
-	KindOpenSession                  // register a ClientID that a server has made
-	KindCloseSession                 // forget a client that is done
-	KindMark                         // change nothing: each server notes the hash of its state here
-	KindBatch                        // several operations in one entry
-	KindGet                          // a read with a place in the log, like a write
-	KindPut
-	KindAppend
-	KindCAS
-	KindDelete
-
-	endOfKinds
-)
-
 // MaxBatchOperations is how many operations a batch can have; it has at least one.
 // This limit decides which commands servers can read. api.MaxBatchOperations can be
 // less, but not more.
 const MaxBatchOperations = 1024
-
-// isWrite reports whether k changes one key.
-func (k Kind) isWrite() bool { return KindPut <= k && k < endOfKinds }
-
-// isOperation reports whether k reads or writes one key.
-func (k Kind) isOperation() bool { return k == KindGet || k.isWrite() }
 
 // LogTime is the time that all servers agree on. The leader writes it into every command.
 type LogTime = once.Time
@@ -70,11 +44,21 @@ type Command struct {
 	// version; 0 means that it must be absent. nil is no condition.
 	IfVersion *uint64
 
-	Settings Settings // KindSettings
+	// Settings of KindSettings. KindRaiseLimits has only Places and RetentionMillis, and 0
+	// keeps a limit as it is.
+	Settings Settings
 
 	// Operations of a KindBatch, in their order: reads and writes, each with its own
-	// identity or without one. They have no stamp and no nonce.
+	// identity or without one. Those of a KindTxn have no identity. They have no stamp and
+	// no nonce.
 	Operations []Command
+
+	TTLMillis uint64 // KindPutTTL and KindRenew: the lifetime of the key; at least 1
+	Amount    int64  // KindAdd
+	Min       *int64 // KindAdd: the lowest sum that is allowed; nil is no condition
+
+	// version is the first byte of a decoded command, if that is not the result of Format.
+	version byte
 }
 
 // Nonce is a random value that a server makes for one command.
@@ -133,23 +117,36 @@ func (c *Command) hasKey() bool { return IsKey(c.ClientID) }
 
 var errInconsistent = errors.New("store: the fields of the command contradict each other")
 
+// checkEntry is check for a command that is an entry by itself.
+func (c *Command) checkEntry() error {
+	if c.Kind.row().where&alone == 0 {
+		return errInconsistent
+	}
+	return c.check()
+}
+
 // check finds combinations that no server submits. The API refuses them too, but an
 // entry can come from another program.
 func (c *Command) check() error {
-	ok := c.conditionFits()
+	ok := c.conditionFits() && c.numbersFit()
 	switch {
 	case !ok:
 	case c.Kind == KindSettings:
 		ok = c.ClientID == "" && c.RequestID == 0 && c.Settings.complete()
+	case c.Kind == KindRaiseLimits:
+		raised := Settings{Places: c.Settings.Places, RetentionMillis: c.Settings.RetentionMillis}
+		ok = c.ClientID == "" && c.RequestID == 0 && c.Settings == raised
 	case c.Kind == KindOpenSession:
 		ok = IsIssued(c.ClientID) && c.RequestID == 0
 	case c.Kind == KindCloseSession:
 		ok = c.ClientID != "" && c.RequestID == 0
 	case c.Kind == KindBatch && c.hasKey():
-		ok = c.RequestID == 1 && c.AckedThrough == 0 && c.checkOperations()
+		ok = c.RequestID == 1 && c.AckedThrough == 0 && c.checkOperations(inBatch)
 	case c.Kind == KindBatch:
-		ok = c.ClientID == "" && c.RequestID == 0 && c.checkOperations()
-	case c.Kind.isWrite() && c.RequestID > 0:
+		ok = c.ClientID == "" && c.RequestID == 0 && c.checkOperations(inBatch)
+	case c.Kind == KindTxn && !c.checkTxn():
+		ok = false
+	case (c.Kind.isWrite() || c.Kind == KindTxn) && c.RequestID > 0:
 		ok = c.ClientID != "" && c.AckedThrough < c.RequestID && (!c.hasKey() || c.RequestID == 1)
 	default:
 		ok = c.ClientID == "" && c.RequestID == 0
@@ -165,18 +162,31 @@ func (c *Command) conditionFits() bool {
 	switch {
 	case c.Kind == KindCAS:
 		return c.IfVersion == nil && (!c.ExpectAbsent || c.CompareValue == "")
+	case c.Kind == KindCheck:
+		return !c.ExpectAbsent && c.IfVersion != nil
+	case c.Kind == KindRenew:
+		return !c.ExpectAbsent && c.IfVersion != nil && *c.IfVersion > 0
 	case c.Kind.isWrite():
 		return !c.ExpectAbsent
 	}
 	return !c.ExpectAbsent && c.IfVersion == nil
 }
 
-// checkOperations reports whether a batch has an allowed number of operations, and
-// only reads and writes. If the batch has an Idempotency-Key, they have no identity.
-func (c *Command) checkOperations() bool {
+// numbersFit reports whether c has the numbers of its kind, and no others. Encode would
+// drop them.
+func (c *Command) numbersFit() bool {
+	return c.Kind.hasTTL() == (c.TTLMillis > 0) && c.TTLMillis <= maxTTLMillis &&
+		(c.Kind == KindAdd || c.Amount == 0 && c.Min == nil)
+}
+
+func (k Kind) hasTTL() bool { return k == KindPutTTL || k == KindRenew }
+
+// checkOperations reports whether c has an allowed number of operations, and only such as
+// can stand there. If c has an Idempotency-Key, they have no identity.
+func (c *Command) checkOperations(place where) bool {
 	for i := range c.Operations {
 		o := &c.Operations[i]
-		if !o.Kind.isOperation() || o.Stamp != 0 || o.Nonce != (Nonce{}) || o.check() != nil {
+		if o.Kind.row().where&place == 0 || o.Stamp != 0 || o.Nonce != (Nonce{}) || o.check() != nil {
 			return false
 		}
 		if c.hasKey() && o.ClientID != "" {

@@ -2,6 +2,8 @@ package store
 
 import (
 	"bytes"
+	"fmt"
+	"math"
 
 	"raftkv/raft"
 )
@@ -15,6 +17,8 @@ type DataStore struct {
 	// writes counts the writes that changed something since the first entry of the log.
 	// It gives the versions, so it never goes back.
 	writes uint64
+
+	bytes uint64 // the length of all keys and values
 }
 
 // item is what a key holds. version is the value of writes after the last write of the
@@ -27,27 +31,47 @@ type item struct {
 func newDataStore() DataStore { return DataStore{items: newItems()} }
 
 func (s *DataStore) clone() DataStore {
-	return DataStore{items: s.items.IsoCopy(), writes: s.writes}
+	return DataStore{items: s.items.IsoCopy(), writes: s.writes, bytes: s.bytes}
 }
 
 // get returns what key holds. If the key is absent, found is false.
 func (s *DataStore) get(key string) (i item, found bool) { return s.items.Get(key) }
 
-// put sets key to value and returns the new version of key.
-func (s *DataStore) put(key, value string) uint64 { return s.putAt(s.items.find(key), value) }
-
-// putAt is put for a caller that has already looked for the key.
-func (s *DataStore) putAt(p place, value string) uint64 {
-	s.writes++
-	s.items.setAt(p, item{value, s.writes})
-	return s.writes
+// putAt makes the key at p hold i, and counts the writes up to its version.
+func (s *DataStore) putAt(p *place, i item) {
+	s.writes = i.version
+	s.bytes += uint64(len(p.key)+len(i.value)) - p.bytes()
+	s.items.setAt(*p, i)
 }
 
-// delete removes key. If key is absent, nothing changes and no write is counted.
-func (s *DataStore) delete(key string) {
-	if s.items.Delete(key) {
-		s.writes++
+// deleteAt removes the key at p, which exists, and counts the writes up to version.
+func (s *DataStore) deleteAt(p *place, version uint64) {
+	s.writes = version
+	s.bytes -= p.bytes()
+	s.items.Delete(p.key)
+}
+
+// bytes returns the length of the key and the value at p; 0 if the key is absent.
+func (p *place) bytes() uint64 {
+	if !p.found {
+		return 0
 	}
+	return uint64(len(p.key) + len(p.item.value))
+}
+
+// SkipVersions leaves out the next n versions. It is for a store that was read from a backup,
+// before any server has it: the cluster of the backup has gone on, and has given these versions
+// to other writes. The error says that too few versions would be left.
+func (st *Store) SkipVersions(n uint64) error {
+	// Half of the range is left for writes, and a version always fits into an int64.
+	const most = math.MaxInt64 / 2
+	if n > most || st.data.writes > most-n {
+		return fmt.Errorf("cannot skip %d versions after version %d; the sum can be at most %d", n, st.data.writes, uint64(most))
+	}
+	if st.settings.complete() { // otherwise it has never taken a write
+		st.data.writes += n
+	}
+	return nil
 }
 
 // Item is a key and what it holds.

@@ -12,18 +12,24 @@
 //
 // Reading order:
 //
+//	kinds.go      one row for each kind of command
 //	command.go    Command, and the Identity that tells requests apart
 //	encoding.go   the bytes of a command in the log
-//	store.go      Store, Apply and Settings
+//	store.go      Store and Apply
 //	write.go      a write is executed if it is new (the posts' lastRequestIDPerClient)
-//	batch.go      several operations in one entry
+//	execute.go    what an operation does to its key
+//	batch.go      several requests in one entry
+//	txn.go        several operations in one request: all or none
+//	deadlines.go  keys that expire
+//	settings.go   Settings
 //	result.go     Result and Applied
 //	datastore.go  DataStore: keys, values and versions
-//	snapshot.go   the whole state as bytes, and back
+//	snapshot.go   the whole state as bytes, and back (with restore.go and count.go)
 //	hash.go       one number for the whole state
 //
 // items.go and blocktree.go are an ordered map that takes little memory. You can
-// skip them: DataStore uses them like any other map.
+// skip them: DataStore uses them like any other map. You can also skip older.go, which
+// reads the data of the first release.
 //
 // Package once decides which write is new, and docs/sessions.md explains how.
 // docs/formats.md lists the bytes of snapshot.go.

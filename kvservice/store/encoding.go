@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -9,9 +10,10 @@ import (
 )
 
 // The bytes of a command. A number is a uvarint in its shortest form. A text is its
-// length, a number, and its bytes. So every command has exactly one encoding.
+// length, a number, and its bytes. A signed number n is the number 2n, or -2n-1 if n is
+// negative. So every command has exactly one encoding in each version.
 //
-//	version    1 byte
+//	version    1 byte      the format, see kinds.go
 //	stamp      number
 //	client     text
 //	request    number
@@ -21,8 +23,12 @@ import (
 //	operation  depends on kind:
 //	             settings      window, session bytes, result bytes, value bytes, retention,
 //	                           places: numbers; 1 if duplicates are reported, otherwise 0
-//	             read, write   key, compare value, value: texts; condition
-//	             batch         how many operations: a number; for each: client, request,
+//	             raise limits  retention, places: numbers
+//	             read, write   key, compare value, value: texts; condition; and then
+//	                             put with TTL, renew   the TTL: a number
+//	                             add                   the amount: a signed number; 0, or
+//	                                                   1 and the minimum: a signed number
+//	             batch, txn    how many operations: a number; for each: client, request,
 //	                           acked (only if request > 0), kind, operation
 //	             others        nothing
 //
@@ -30,8 +36,8 @@ import (
 // 2 if the key must have a version, which follows as a number.
 //
 // The fingerprint covers the kind and the operation. So a copy of a write has the same
-// fingerprint whether it comes alone or in a batch.
-const commandVersion = 1
+// fingerprint whether it comes alone or in a batch, and in every version.
+const commandVersion = NewestFormat
 
 const (
 	conditionNone    = 0
@@ -47,12 +53,38 @@ var ErrNewerVersion = errors.New("a newer version of raftkv wrote this; install 
 var (
 	errMalformed   = errors.New("store: these bytes are not a command")
 	errUnknownKind = errors.New("store: unknown kind of command")
+
+	// errOlderVersion stops a server like ErrNewerVersion: the programs that know only format 1
+	// stop there, so no server must go on.
+	errOlderVersion = errors.New("only a store that began with the release 88035eb can hold this; the log mixes two stores")
 )
 
-// Encode returns the bytes of c for the log. It panics if the fields of c contradict
-// each other: no server could apply such a command.
+// CheckCommandVersion returns ErrNewerVersion if a newer program wrote the command in b. A
+// server checks its log with it before it takes part in the cluster.
+func CheckCommandVersion(b []byte) error {
+	if len(b) > 0 && b[0] > commandVersion {
+		return fmt.Errorf(
+			"store: a command has version %d, this program reads versions up to %d: %w",
+			b[0], commandVersion, ErrNewerVersion)
+	}
+	return nil
+}
+
+// Encode returns the bytes of c for this store's log: those of [Command.Encode], unless the
+// store began with a release that has given version 1 another meaning.
+func (st *Store) Encode(c *Command) []byte {
+	b := c.Encode()
+	if st.origin.older {
+		b[0] = NewestFormat
+	}
+	return b
+}
+
+// Encode returns the bytes of c in the lowest version that can express it. A leader uses
+// [Store.Encode]. Both panic if the fields of c contradict each other: no server could apply
+// such a command.
 func (c Command) Encode() []byte {
-	if err := c.check(); err != nil {
+	if err := c.checkEntry(); err != nil {
 		panic(fmt.Sprintf(
 			"%v: kind %d, client %q, request %d, acked through %d",
 			err, c.Kind, c.ClientID, c.RequestID, c.AckedThrough))
@@ -62,7 +94,7 @@ func (c Command) Encode() []byte {
 		size += c.Operations[i].estimateSize()
 	}
 	b := make([]byte, 0, size)
-	b = append(b, commandVersion)
+	b = append(b, cmp.Or(c.version, byte(c.Format())))
 	b = binary.AppendUvarint(b, uint64(c.Stamp))
 	b = c.appendRequest(b)
 	if c.RequestID == 0 {
@@ -94,7 +126,10 @@ func (c *Command) appendOperation(b []byte) []byte {
 		for _, n := range c.Settings.numbers() {
 			b = binary.AppendUvarint(b, n)
 		}
-	case c.Kind == KindBatch:
+	case c.Kind == KindRaiseLimits:
+		b = binary.AppendUvarint(b, c.Settings.RetentionMillis)
+		b = binary.AppendUvarint(b, c.Settings.Places)
+	case c.Kind.row().class == container:
 		b = binary.AppendUvarint(b, uint64(len(c.Operations)))
 		for i := range c.Operations {
 			b = c.Operations[i].appendRequest(b)
@@ -105,6 +140,20 @@ func (c *Command) appendOperation(b []byte) []byte {
 		b = appendText(b, c.CompareValue)
 		b = appendText(b, c.Value)
 		b = c.appendCondition(b)
+		b = c.appendNumbers(b)
+	}
+	return b
+}
+
+// appendNumbers appends what only some kinds of operations have.
+func (c *Command) appendNumbers(b []byte) []byte {
+	switch {
+	case c.Kind.hasTTL():
+		return binary.AppendUvarint(b, c.TTLMillis)
+	case c.Kind == KindAdd && c.Min == nil:
+		return append(binary.AppendVarint(b, c.Amount), 0)
+	case c.Kind == KindAdd:
+		return binary.AppendVarint(append(binary.AppendVarint(b, c.Amount), 1), *c.Min)
 	}
 	return b
 }
@@ -135,30 +184,39 @@ func Decode(b []byte) (Command, error) {
 	case r.bad || version == 0:
 		return Command{}, errMalformed
 	case version > commandVersion:
-		return Command{}, fmt.Errorf(
-			"store: a command has version %d, this program reads versions up to %d: %w",
-			version, commandVersion, ErrNewerVersion)
+		return Command{}, CheckCommandVersion(b)
+	case isOlderVersion(version):
+		return Command{}, fmt.Errorf("store: a command has version %d: %w", version, errOlderVersion)
 	}
-	c := Command{Stamp: LogTime(r.number())}
-	r.request(&c)
-	if c.RequestID == 0 {
-		copy(c.Nonce[:], r.bytes(uint64(len(c.Nonce))))
-	}
+	var c Command
+	r.head(&c)
 	c.Kind = Kind(r.byte())
 	if r.bad {
 		return Command{}, errMalformed
 	}
-	if c.Kind == 0 || c.Kind >= endOfKinds {
+	if !c.Kind.existsIn(version) {
 		return Command{Stamp: c.Stamp}, errUnknownKind
 	}
-	r.operation(&c)
+	r.operation(&c, version)
 	if r.bad || r.left() > 0 {
 		return Command{}, errMalformed
 	}
-	if err := c.check(); err != nil {
+	if err := c.checkEntry(); err != nil {
 		return Command{}, err
 	}
+	if int(version) != c.Format() {
+		c.version = version
+	}
 	return c, nil
+}
+
+// head reads what stands between the version and the kind.
+func (r *reader) head(c *Command) {
+	c.Stamp = LogTime(r.number())
+	r.request(c)
+	if c.RequestID == 0 {
+		copy(c.Nonce[:], r.bytes(uint64(len(c.Nonce))))
+	}
 }
 
 func (r *reader) request(c *Command) {
@@ -168,7 +226,7 @@ func (r *reader) request(c *Command) {
 	}
 }
 
-func (r *reader) operation(c *Command) {
+func (r *reader) operation(c *Command, version byte) {
 	switch {
 	case c.Kind == KindSettings:
 		var numbers settingsNumbers
@@ -178,15 +236,34 @@ func (r *reader) operation(c *Command) {
 		ok := false
 		c.Settings, ok = numbers.settings()
 		r.bad = r.bad || !ok
-	case c.Kind == KindBatch:
-		r.operations(c)
+	case c.Kind == KindRaiseLimits:
+		c.Settings = Settings{RetentionMillis: r.number(), Places: r.number()}
+	case c.Kind.row().class == container:
+		r.operations(c, version)
 	case c.Kind.isOperation():
 		c.Key, c.CompareValue, c.Value = r.text(), r.text(), r.text()
 		r.condition(c)
+		r.numbers(c)
 	}
 }
 
-func (r *reader) operations(c *Command) {
+func (r *reader) numbers(c *Command) {
+	switch {
+	case c.Kind.hasTTL():
+		c.TTLMillis = r.number()
+	case c.Kind == KindAdd:
+		c.Amount = r.signed()
+		switch r.byte() {
+		case 0:
+		case 1:
+			c.Min = new(r.signed())
+		default:
+			r.bad = true
+		}
+	}
+}
+
+func (r *reader) operations(c *Command, version byte) {
 	count := r.number()
 	if count > MaxBatchOperations || count > uint64(r.left()) {
 		r.bad = true
@@ -197,11 +274,11 @@ func (r *reader) operations(c *Command) {
 		o := &c.Operations[i]
 		r.request(o)
 		o.Kind = Kind(r.byte())
-		if !o.Kind.isOperation() { // a batch in a batch could nest without end
+		if !o.Kind.isOperation() || !o.Kind.existsIn(version) { // a batch in a batch could nest without end
 			r.bad = true
 			return
 		}
-		r.operation(o)
+		r.operation(o, version)
 	}
 }
 
@@ -257,6 +334,11 @@ func (r *reader) number() uint64 {
 	}
 	r.at += n
 	return v
+}
+
+func (r *reader) signed() int64 {
+	n := r.number()
+	return int64(n>>1) ^ -int64(n&1)
 }
 
 func (r *reader) text() string { return r.bytes(r.number()) }

@@ -44,6 +44,19 @@ var goldenCommands = []struct {
 		{Kind: KindDelete, Key: "k", IfVersion: new(uint64(1))},
 		{Kind: KindGet, Key: "k"},
 	}}},
+	{"put with a TTL", Command{Kind: KindPutTTL, Stamp: 2, ClientID: "c", RequestID: 7, Key: "k", Value: "v", TTLMillis: 300}},
+	{"add", Command{Kind: KindAdd, Stamp: 2, Nonce: Nonce{11}, Key: "k", Amount: 1}},
+	{"add with a minimum", Command{Kind: KindAdd, Stamp: 2, ClientID: "c", RequestID: 8, Key: "k", Amount: -100, Min: new(int64(-1))}},
+	{"renew", Command{Kind: KindRenew, Stamp: 2, Nonce: Nonce{12}, Key: "k", IfVersion: new(uint64(7)), TTLMillis: 300}},
+	{"transaction", Command{Kind: KindTxn, Stamp: 2, ClientID: "c", RequestID: 9, AckedThrough: 8, Operations: []Command{
+		{Kind: KindCheck, Key: "lock", IfVersion: new(uint64(7))},
+		{Kind: KindAdd, Key: "a", Amount: 2},
+		{Kind: KindDelete, Key: "b"},
+	}}},
+	{"batch with an add", Command{Kind: KindBatch, Stamp: 2, Nonce: Nonce{13}, Operations: []Command{{Kind: KindAdd, Key: "k", Amount: 1}}}},
+	{"tick", Command{Kind: KindTick, Stamp: 2}},
+	{"raise limits", Command{Kind: KindRaiseLimits, Stamp: 2, Nonce: Nonce{14}, Settings: Settings{RetentionMillis: 1, Places: 1_000_000}}},
+	{"put with a long key", Command{Kind: KindPut, Stamp: 2, ClientID: NewKeyID(strings.Repeat("K", 65)), RequestID: 1, Key: "k"}},
 }
 
 func TestGoldenBytes(t *testing.T) {
@@ -77,7 +90,7 @@ func TestNewerVersionIsNotApplied(t *testing.T) {
 	before := l.a.Hash()
 	_, err := l.a.Apply(raft.CommitEntry{Index: 2, Command: b})
 	require.ErrorIs(t, err, ErrNewerVersion)
-	require.EqualError(t, err, "store: a command has version 2, this program reads versions up to 1: a newer version of raftkv wrote this; install that version or a later one")
+	require.EqualError(t, err, "store: a command has version 5, this program reads versions up to 4: a newer version of raftkv wrote this; install that version or a later one")
 	require.Equal(t, before, l.a.Hash())
 	require.EqualValues(t, 1, l.a.AppliedIndex())
 }
@@ -118,7 +131,11 @@ func FuzzCommand(f *testing.F) {
 		for i, command := range [][]byte{settings, b, b} {
 			applied, applyErr := m.Apply(raft.CommitEntry{Index: raft.Index(i + 1), Command: command})
 			if applyErr != nil {
-				require.ErrorIs(t, applyErr, ErrNewerVersion)
+				if isOlderVersion(b[0]) {
+					require.ErrorIs(t, applyErr, errOlderVersion)
+				} else {
+					require.ErrorIs(t, applyErr, ErrNewerVersion)
+				}
 				require.Equal(t, err, applyErr)
 				return
 			}

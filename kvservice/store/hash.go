@@ -9,8 +9,8 @@ import (
 )
 
 // Hash returns the SHA-256 of the whole state: keys, values and versions, sessions,
-// settings and log time. Two servers that have applied the same entries have the same
-// hash. The time that it takes grows with the state.
+// settings, deadlines and log time. Two servers that have applied the same entries have the
+// same hash, also if their programs differ. The time that it takes grows with the state.
 //
 // Hash does not use WriteSnapshot, so that a field that is missing in one of them is
 // found by comparing both.
@@ -34,6 +34,17 @@ func (st *Store) Hash() [sha256.Size]byte {
 		d.session(s)
 		return true
 	})
+	if st.Format() > firstFormat {
+		d.flag(st.origin.older)
+		d.number(st.origin.maxSessions)
+		d.number(st.origin.maxKeys)
+		d.number(uint64(st.Deadlines()))
+		st.deadlines.byKey.Scan(func(key string, at LogTime) bool {
+			d.text(key)
+			d.number(uint64(at))
+			return true
+		})
+	}
 	return [sha256.Size]byte(d.h.Sum(nil))
 }
 
@@ -75,6 +86,9 @@ func (d digest) session(s *once.Session[Result]) {
 		d.number(r.Version)
 		d.flag(r.Swapped)
 		d.text(r.Error)
+		if r.Failed > 0 { // never in format 1
+			d.number(uint64(r.Failed))
+		}
 		return true
 	})
 }

@@ -145,3 +145,14 @@ func requireRefused(t *testing.T, r Result, status api.Status, outcome api.Outco
 	require.NotEmpty(t, r.Error)
 	require.Equal(t, Result{Status: status, Outcome: outcome, Error: r.Error}, r, "a refusal has no result, and nobody else's")
 }
+
+// put and delete change a key without a command.
+func (s *DataStore) put(key, value string) {
+	s.putAt(new(s.items.find(key)), item{value, s.writes + 1})
+}
+
+func (s *DataStore) delete(key string) {
+	if p := s.items.find(key); p.found {
+		s.deleteAt(&p, s.writes+1)
+	}
+}

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"fmt"
 	"slices"
 
 	"raftkv/api"
@@ -20,6 +21,10 @@ type Result struct {
 	// is its result.
 	Duplicate bool
 
+	// Failed is the position of the operation that made a transaction fail, from 1; 0 if
+	// there is none.
+	Failed uint16
+
 	Error string // for people: why there is no result
 }
 
@@ -37,6 +42,7 @@ const (
 	EventDuplicate Event = "duplicate_detected" // an earlier copy was carried out
 	EventRefused   Event = "refused"            // nothing was done
 	EventMark      Event = "mark"               // each server notes the hash of its state
+	EventTick      Event = "tick"               // the log time has moved on
 )
 
 // Applied says what became of an entry.
@@ -50,6 +56,9 @@ type Applied struct {
 	Expired int
 	Evicted int
 
+	// ExpiredKeys counts the keys whose lifetime ended before the command.
+	ExpiredKeys int
+
 	// Operations says the same of each operation of a batch, in their order. Clients
 	// can also wait for one of them by its own identity. If the whole batch was refused,
 	// there are none.
@@ -59,7 +68,8 @@ type Applied struct {
 // Equal reports whether two servers came to the same result for an entry.
 func (a Applied) Equal(b Applied) bool {
 	return a.Identity == b.Identity && a.Result == b.Result && a.Event == b.Event &&
-		a.Expired == b.Expired && a.Evicted == b.Evicted && slices.EqualFunc(a.Operations, b.Operations, Applied.Equal)
+		a.Expired == b.Expired && a.Evicted == b.Evicted && a.ExpiredKeys == b.ExpiredKeys &&
+		slices.EqualFunc(a.Operations, b.Operations, Applied.Equal)
 }
 
 // Premature reports whether the entry is a write without a session. The session has
@@ -69,9 +79,12 @@ func (a Applied) Premature() bool { return a.Result.Status == api.StatusSessionE
 
 // Response returns the answer for the client that sent c.
 func (c Command) Response(r Result) api.Response {
+	if c.Kind == KindTxn {
+		return r.txnResponse()
+	}
 	if r.Status != api.StatusOK {
 		// An ErrorResponse has no PrevValue that a client could take for a result.
-		return &api.ErrorResponse{RespStatus: r.Status, Outcome: r.Outcome, Error: r.Error}
+		return &api.ErrorResponse{RespStatus: r.Status, Outcome: r.Outcome, PresentVersion: r.presentVersion(), Error: r.Error}
 	}
 	switch {
 	case c.Kind == KindCloseSession && c.hasKey():
@@ -92,4 +105,29 @@ func (c Command) Response(r Result) api.Response {
 		}
 	}
 	return &api.ErrorResponse{RespStatus: r.Status, Outcome: r.Outcome}
+}
+
+func (r Result) txnResponse() *api.TxnResponse {
+	answer := &api.TxnResponse{
+		RespStatus: r.Status, Outcome: r.Outcome, Version: r.Version, PresentVersion: r.presentVersion(),
+		Duplicate: r.Duplicate, Error: r.Error,
+	}
+	if r.Failed > 0 {
+		answer.Failed = new(int(r.Failed) - 1)
+	}
+	return answer
+}
+
+// presentVersion returns the version that a failed IfVersion has found, and 0 for all other
+// results. Only the text has it: a field would change what sessions record, and the state would
+// differ from that of a server of format 1.
+func (r Result) presentVersion() uint64 {
+	if r.Status != api.StatusConditionFailed {
+		return 0
+	}
+	var present, wanted uint64
+	if _, err := fmt.Sscanf(r.Error, conditionText, &present, &wanted); err != nil {
+		return 0
+	}
+	return present
 }

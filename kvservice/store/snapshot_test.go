@@ -224,12 +224,14 @@ func TestExplainedSnapshot(t *testing.T) {
 // Every field of the state is in the hash and in the snapshot. The numbers of
 // fields are here so that a new one is not forgotten.
 func TestEveryFieldIsInTheSnapshot(t *testing.T) {
-	require.Equal(t, 4, reflect.TypeFor[Store]().NumField())
-	require.Equal(t, 2, reflect.TypeFor[DataStore]().NumField())
+	require.Equal(t, 8, reflect.TypeFor[Store]().NumField(), "the changed keys are no part of the state")
+	require.Equal(t, 3, reflect.TypeFor[origin]().NumField())
+	require.Equal(t, 3, reflect.TypeFor[deadlines]().NumField(), "two follow from the first")
+	require.Equal(t, 3, reflect.TypeFor[DataStore]().NumField(), "the bytes follow from the items")
 	require.Equal(t, 2, reflect.TypeFor[item]().NumField())
 	require.Equal(t, 7, reflect.TypeFor[Settings]().NumField())
 	require.Equal(t, 7, reflect.TypeFor[once.Info]().NumField(), "the kind follows from the id, and three numbers from the records")
-	require.Equal(t, 8, reflect.TypeFor[Result]().NumField(), "Duplicate is never recorded")
+	require.Equal(t, 9, reflect.TypeFor[Result]().NumField(), "Duplicate is never recorded")
 
 	before := goldenStore(t)
 	changed := func(name string, change func(m *Store)) {
@@ -302,6 +304,33 @@ func TestEveryFieldIsInTheSnapshot(t *testing.T) {
 	result("result's version", func(_ *[32]byte, r *Result) { r.Version++ })
 	result("swapped", func(_ *[32]byte, r *Result) { r.Swapped = false })
 	result("error", func(_ *[32]byte, r *Result) { r.Error = "why" })
+
+	changed("format", func(m *Store) { m.upgraded = true })
+	seen := map[[32]byte]string{}
+	for name, change := range map[string]func(m *Store){
+		"nothing":          func(*Store) {},
+		"a deadline":       func(m *Store) { m.deadlines.set("x", 5) },
+		"another deadline": func(m *Store) { m.deadlines.set("x", 6) },
+		"origin":           func(m *Store) { m.origin = origin{older: true} },
+		"older limits":     func(m *Store) { m.origin = origin{true, 9, 9} },
+		"older sessions":   func(m *Store) { m.origin = origin{true, 8, 9} },
+		"older keys":       func(m *Store) { m.origin = origin{true, 9, 8} },
+		"failed": func(m *Store) {
+			sessionOf(m, issued('C')).Scan(func(_ uint64, _ *[32]byte, r *Result) bool {
+				if r.Status != "" {
+					r.Failed = 1
+				}
+				return true
+			})
+		},
+	} {
+		m := goldenStore(t)
+		m.upgraded = true
+		change(m)
+		require.Empty(t, seen[m.Hash()], name)
+		seen[m.Hash()] = name
+		restored(t, m)
+	}
 }
 
 // What a crash or a broken connection has left is not taken for a smaller state.
@@ -320,7 +349,7 @@ func TestSnapshotOfANewerVersion(t *testing.T) {
 	whole[0] = snapshotVersion + 1
 	_, err := ReadSnapshot(bytes.NewReader(whole))
 	require.ErrorIs(t, err, ErrNewerVersion)
-	require.EqualError(t, err, "store: a snapshot has version 2, this program reads versions up to 1: a newer version of raftkv wrote this; install that version or a later one")
+	require.EqualError(t, err, "store: a snapshot has version 5, this program reads versions up to 4: a newer version of raftkv wrote this; install that version or a later one")
 	_, err = ReadSnapshot(bytes.NewReader(whole[:1]))
 	require.ErrorIs(t, err, ErrNewerVersion, "nothing behind the version is looked at")
 	whole[0] = 0
@@ -346,7 +375,7 @@ func TestImpossibleSnapshots(t *testing.T) {
 	}
 
 	// Bytes that no store writes.
-	empty := []byte{snapshotVersion, 0, 0, 8, 6, 100, 50, 40, 30, 0, 9}
+	empty := []byte{firstFormat, 0, 0, 8, 6, 100, 50, 40, 30, 0, 9}
 	for name, rest := range map[string][]byte{
 		"keys the wrong way round": {2, 1, 'b', 0, 1, 1, 'a', 0, 2, 0},
 		"a key twice":              {2, 1, 'a', 0, 1, 1, 'a', 0, 2, 0},
@@ -361,7 +390,7 @@ func TestImpossibleSnapshots(t *testing.T) {
 		_, err := ReadSnapshot(bytes.NewReader(slices.Concat(empty, rest)))
 		require.ErrorContains(t, err, "not a snapshot", name)
 	}
-	_, err := ReadSnapshot(bytes.NewReader([]byte{snapshotVersion, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 1, 'c', 0, 0, 0}))
+	_, err := ReadSnapshot(bytes.NewReader([]byte{firstFormat, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 1, 'c', 0, 0, 0}))
 	require.ErrorContains(t, err, "not a snapshot", "a client without settings")
 	_, err = ReadSnapshot(bytes.NewReader(slices.Concat(empty, []byte{0, 0})))
 	require.NoError(t, err)
@@ -371,11 +400,11 @@ func TestImpossibleSnapshots(t *testing.T) {
 func TestSnapshotWithHugeLengths(t *testing.T) {
 	huge := []byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1}
 	for name, b := range map[string][]byte{
-		"keys":     slices.Concat([]byte{snapshotVersion, 0, 0, 8, 6, 100, 50, 40, 30, 0, 9}, huge),
-		"key":      slices.Concat([]byte{snapshotVersion, 0, 0, 8, 6, 100, 50, 40, 30, 0, 9, 1}, huge),
-		"value":    slices.Concat([]byte{snapshotVersion, 0, 0, 8, 6, 100, 50, 40, 30, 0, 9, 1, 0}, huge),
-		"sessions": slices.Concat([]byte{snapshotVersion, 0, 0, 8, 6, 100, 50, 40, 30, 0, 9, 0}, huge),
-		"records":  slices.Concat([]byte{snapshotVersion, 0, 0, 8, 6, 100, 50, 40, 30, 0, 9, 0, 1, 1, 'c', 0, 0}, huge),
+		"keys":     slices.Concat([]byte{firstFormat, 0, 0, 8, 6, 100, 50, 40, 30, 0, 9}, huge),
+		"key":      slices.Concat([]byte{firstFormat, 0, 0, 8, 6, 100, 50, 40, 30, 0, 9, 1}, huge),
+		"value":    slices.Concat([]byte{firstFormat, 0, 0, 8, 6, 100, 50, 40, 30, 0, 9, 1, 0}, huge),
+		"sessions": slices.Concat([]byte{firstFormat, 0, 0, 8, 6, 100, 50, 40, 30, 0, 9, 0}, huge),
+		"records":  slices.Concat([]byte{firstFormat, 0, 0, 8, 6, 100, 50, 40, 30, 0, 9, 0, 1, 1, 'c', 0, 0}, huge),
 	} {
 		used := allocated(func() {
 			_, err := ReadSnapshot(bytes.NewReader(b))
@@ -599,14 +628,14 @@ func FuzzSnapshot(f *testing.F) {
 	f.Add([]byte{})
 	f.Add(snapshotOf(f, newLogWith(f, reporting(short)).a))
 	f.Add([]byte{snapshotVersion + 1})
-	f.Add([]byte{snapshotVersion, 0, 0, 8, 6, 100, 50, 40, 30, 0, 9, 1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1})
+	f.Add([]byte{firstFormat, 0, 0, 8, 6, 100, 50, 40, 30, 0, 9, 1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		m, err := ReadSnapshot(bytes.NewReader(b))
 		if err != nil {
 			require.Nil(t, m)
 			return
 		}
-		if again := snapshotOf(t, m); !bytes.Equal(b, again) {
+		if again := snapshotOf(t, m); !bytes.Equal(b, again) && !isOlderVersion(b[0]) {
 			t.Fatalf("%x is read as a state that is written as %x", b, again)
 		}
 		if m.AppliedIndex() > math.MaxUint64-10 {

@@ -20,8 +20,14 @@ func (st *Store) applyWrite(c *Command, id *Identity) (Result, Event) {
 		return st.execute(c), EventCommitted // without a session the client never repeats it
 	}
 	result, verdict := st.sessions.Do(&once.Request{
-		ID: string(c.ClientID), Number: c.RequestID, AckedThrough: c.AckedThrough, Fingerprint: id.Fingerprint,
+		ID: string(c.ClientID), Number: c.RequestID, AckedThrough: c.AckedThrough,
+		Fingerprint: st.recordedFingerprint(c, id.Fingerprint),
 	}, func() Result { return st.execute(c) })
+	if verdict == once.Mismatch {
+		if s, older := st.beginOlder(c); older == once.Repeated {
+			result, verdict = s.Result(c.RequestID), older
+		}
+	}
 	switch verdict {
 	case once.First:
 		return result, EventCommitted

@@ -1,0 +1,139 @@
+package store
+
+import (
+	"fmt"
+	"strconv"
+
+	"raftkv/api"
+)
+
+// An operation on one key has two steps. judge decides, and changes nothing. carryOut
+// changes the key, and cannot fail. So a transaction can judge all its operations before it
+// carries out the first.
+
+// change is what an operation does to its key. The zero value changes nothing.
+type change struct {
+	set    bool // the key gets value
+	value  string
+	remove bool
+
+	ttl     LogTime // if it is not 0, the key expires after so long
+	forever bool    // the key loses its deadline
+}
+
+// conditionText is the Error of a failed IfVersion. Sessions record it, so it is part of the
+// state and must not change.
+const conditionText = "the key has version %d, not %d (0: absent); nothing was done"
+
+// execute carries out an operation on one key, or a transaction.
+func (st *Store) execute(c *Command) Result {
+	if c.Kind == KindTxn {
+		return st.executeTxn(c)
+	}
+	p := st.data.items.find(c.Key)
+	result, change := st.judge(c, p.item, p.found)
+	if version := st.data.writes + 1; st.carryOut(&p, change, version) && change.set {
+		result.Version = version
+	}
+	return result
+}
+
+// judge returns the result of an operation on a key that holds old, and what must change.
+// To add a kind of operation, add a case.
+func (st *Store) judge(c *Command, old item, found bool) (Result, change) {
+	if c.IfVersion != nil && *c.IfVersion != old.version {
+		return refuse(api.StatusConditionFailed, api.OutcomeNotApplied,
+			fmt.Sprintf(conditionText, old.version, *c.IfVersion)), change{}
+	}
+	result := Result{
+		Status:   api.StatusOK,
+		Outcome:  api.OutcomeApplied,
+		KeyFound: found,
+		Value:    old.value,
+		Version:  old.version,
+	}
+	var to change
+	switch c.Kind {
+	case KindGet, KindCheck:
+	case KindPut:
+		to = change{set: true, value: c.Value, forever: true}
+	case KindPutTTL:
+		to = change{set: true, value: c.Value, ttl: LogTime(c.TTLMillis)}
+	case KindAppend:
+		to = change{set: true, value: old.value + c.Value}
+	case KindCAS:
+		// An absent key has no value, not even the empty one.
+		result.Swapped = found && old.value == c.CompareValue
+		if c.ExpectAbsent {
+			result.Swapped = !found
+		}
+		if result.Swapped {
+			to = change{set: true, value: c.Value}
+		}
+	case KindDelete:
+		result.Version = 0
+		to = change{remove: found, forever: found}
+	case KindAdd:
+		sum, refusal := add(c, old.value, found)
+		if refusal.Status != "" {
+			return refusal, change{}
+		}
+		to = change{set: true, value: sum}
+	case KindRenew:
+		// The key exists, because IfVersion is not 0. It keeps its version, which is the
+		// fencing token of a lock.
+		to = change{ttl: LogTime(c.TTLMillis)}
+	default:
+		panic(fmt.Sprintf("store: kind %d is an operation in the table of kinds, but judge has no case for it", c.Kind))
+	}
+	if uint64(len(to.value)) > st.settings.ValueBytes {
+		return refuse(api.StatusTooLarge, api.OutcomeNotApplied,
+			fmt.Sprintf("the value would have %d bytes; the limit is %d", len(to.value), st.settings.ValueBytes)), change{}
+	}
+	return result, to
+}
+
+// add returns the new value of a KindAdd, or its refusal. A refusal does not quote the value:
+// sessions record its text, and their limits do not count that.
+func add(c *Command, old string, found bool) (sum string, refusal Result) {
+	n, err := strconv.ParseInt(old, 10, 64)
+	if found && err != nil {
+		return "", refuse(api.StatusBadRequest, api.OutcomeNotApplied,
+			"the value is not a decimal integer of 64 bits; nothing was done")
+	}
+	total := n + c.Amount
+	switch {
+	case (total < n) != (c.Amount < 0):
+		return "", refuse(api.StatusTooLarge, api.OutcomeNotApplied,
+			fmt.Sprintf("the sum of %d and %d does not fit into 64 bits; nothing was done", n, c.Amount))
+	case c.Min != nil && total < *c.Min:
+		return "", refuse(api.StatusConditionFailed, api.OutcomeNotApplied,
+			fmt.Sprintf("the sum would be %d, below the minimum %d; nothing was done", total, *c.Min))
+	}
+	return strconv.FormatInt(total, 10), Result{}
+}
+
+// carryOut makes a change to the key at p. It reports whether the key has got a value or was
+// removed. Then the store has counted that write as version.
+func (st *Store) carryOut(p *place, to change, version uint64) (written bool) {
+	switch {
+	case to.ttl > 0:
+		st.deadlines.set(p.key, st.Now()+to.ttl)
+	case to.forever:
+		st.deadlines.clear(p.key)
+	}
+	switch {
+	case to.set:
+		st.data.putAt(p, item{to.value, version})
+	case to.remove:
+		st.data.deleteAt(p, version)
+	default:
+		return false
+	}
+	st.changed = append(st.changed, p.key)
+	return true
+}
+
+// Changed returns the keys that the last entry has written or removed, expired ones included.
+// A key can be there twice. The slice is valid until the next Apply.
+func (st *Store) Changed() []string { return st.changed }

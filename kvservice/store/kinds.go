@@ -1,0 +1,144 @@
+package store
+
+import "raftkv/api"
+
+// Kind says what a command does.
+type Kind uint8
+
+// The kinds of commands. Logs on disks hold these numbers, so a new kind goes to the
+// end. It also needs a row in kinds.
+const (
+	KindSettings     Kind = iota + 1 // set the limits that all servers share
+	KindOpenSession                  // register a ClientID that a server has made
+	KindCloseSession                 // forget a client that is done
+	KindMark                         // change nothing: each server notes the hash of its state here
+	KindBatch                        // several operations in one entry
+	KindGet                          // a read with a place in the log, like a write
+	KindPut
+	KindAppend
+	KindCAS
+	KindDelete
+
+	KindPutTTL      // a put whose key expires
+	KindAdd         // add to a decimal integer
+	KindRenew       // give a key a new deadline
+	KindCheck       // only a condition, in a transaction
+	KindTxn         // several operations: all or none
+	KindTick        // change nothing, but move the log time on
+	KindRaiseLimits // raise Settings.Places and Settings.RetentionMillis
+
+	endOfKinds
+)
+
+// The formats. A command begins with its format, and a program stops at a format that it
+// does not know. So a new kind needs a new format: in a known one, the programs of earlier
+// releases would skip the command, and their states would differ in silence.
+const (
+	firstFormat = 1 // 2 and 3 are taken, see older.go
+
+	// NewestFormat is the highest format of commands and stores that this program reads.
+	NewestFormat = 4
+)
+
+// class says what a kind of command works on.
+type class uint8
+
+const (
+	control   class = iota + 1 // the store itself, or a session
+	keyRead                    // one key, which it does not change
+	keyWrite                   // one key
+	container                  // other commands, its Operations
+)
+
+// where is a set of the places in which a command can stand.
+type where uint8
+
+const (
+	alone where = 1 << iota
+	inBatch
+	inTxn
+
+	anywhere = alone | inBatch | inTxn
+)
+
+// kindRow is what the store knows of a kind, apart from its bytes and its effect.
+type kindRow struct {
+	format byte // the first one that has the kind
+	class  class
+	where  where
+	grows  bool // it can store more keys or longer values
+}
+
+// kinds has a row for each kind.
+var kinds = [endOfKinds]kindRow{
+	KindSettings:     {format: 1, class: control, where: alone},
+	KindOpenSession:  {format: 1, class: control, where: alone},
+	KindCloseSession: {format: 1, class: control, where: alone},
+	KindMark:         {format: 1, class: control, where: alone},
+	KindBatch:        {format: 1, class: container, where: alone},
+	KindGet:          {format: 1, class: keyRead, where: alone | inBatch},
+	KindPut:          {format: 1, class: keyWrite, where: anywhere, grows: true},
+	KindAppend:       {format: 1, class: keyWrite, where: anywhere, grows: true},
+	KindCAS:          {format: 1, class: keyWrite, where: alone | inBatch, grows: true},
+	KindDelete:       {format: 1, class: keyWrite, where: anywhere},
+
+	KindPutTTL:      {format: 4, class: keyWrite, where: anywhere, grows: true},
+	KindAdd:         {format: 4, class: keyWrite, where: anywhere, grows: true},
+	KindRenew:       {format: 4, class: keyWrite, where: anywhere},
+	KindCheck:       {format: 4, class: keyRead, where: inTxn},
+	KindTxn:         {format: 4, class: container, where: alone},
+	KindTick:        {format: 4, class: control, where: alone},
+	KindRaiseLimits: {format: 4, class: control, where: alone},
+}
+
+// row returns the row of k. It is zero if there is no such kind.
+func (k Kind) row() kindRow {
+	if k >= endOfKinds {
+		return kindRow{}
+	}
+	return kinds[k]
+}
+
+// isWrite reports whether k changes one key.
+func (k Kind) isWrite() bool { return k.row().class == keyWrite }
+
+// isOperation reports whether k reads or writes one key.
+func (k Kind) isOperation() bool { return k.row().class == keyRead || k.isWrite() }
+
+// existsIn reports whether a format has the kind k.
+func (k Kind) existsIn(format byte) bool { return k.row().format != 0 && k.row().format <= format }
+
+// Format returns the lowest format that can express c. A leader must not submit a command
+// whose format is above [Store.Format], because an older server would stop at it.
+func (c *Command) Format() int {
+	format := int(c.Kind.row().format)
+	if c.hasKey() && len(c.ClientID) > len(NewKeyID(""))+api.MaxIdempotencyKeyBytes {
+		// An older server would refuse the retry of an applied request as too long.
+		format = max(format, 4)
+	}
+	for i := range c.Operations {
+		format = max(format, c.Operations[i].Format())
+	}
+	return format
+}
+
+// Grows reports whether c can store more keys or longer values. A leader that is short of
+// room refuses such commands, and takes all others.
+func (c *Command) Grows() bool {
+	for i := range c.Operations {
+		if c.Operations[i].Grows() {
+			return true
+		}
+	}
+	return c.Kind.row().grows
+}
+
+// Format returns the format of the store: 1, or NewestFormat once it has applied a command
+// of that format. In format 1 its snapshot and its hash are those of the programs that know
+// only that format, so they can run beside this one.
+func (st *Store) Format() int {
+	if st.upgraded || st.origin.older {
+		return NewestFormat
+	}
+	return firstFormat
+}

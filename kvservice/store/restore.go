@@ -1,0 +1,266 @@
+package store
+
+import (
+	"bufio"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"slices"
+
+	"raftkv/api"
+	"raftkv/once"
+	"raftkv/raft"
+)
+
+// readHead reads what stands before the data, and returns a store that has only that. Its only
+// error is ErrNewerVersion. All others are in the reader.
+func readHead(r io.Reader) (*snapshotReader, *Store, error) {
+	in := &snapshotReader{r: bufio.NewReaderSize(r, snapshotPiece)}
+	in.version = in.byte()
+	if err := CheckSnapshotVersion(in.version); err != nil {
+		return nil, nil, err
+	}
+	if in.version == 0 {
+		in.refuse("its version is 0")
+	}
+	st := New()
+	if st.upgraded = in.version == NewestFormat; st.upgraded {
+		st.origin = in.origin()
+	}
+	st.appliedIndex = raft.Index(in.number())
+	st.sessions.Advance(LogTime(in.number()))
+	var settings Settings
+	if isOlderVersion(in.version) {
+		settings, st.origin = olderSettings(in.number, in.version)
+	} else {
+		settings = in.settings()
+	}
+	st.setSettings(settings)
+	return in, st, nil
+}
+
+// CheckSnapshotVersion returns ErrNewerVersion if a newer program wrote the snapshot that begins
+// with this byte. A server checks its snapshot with it before it takes part in the cluster.
+func CheckSnapshotVersion(version byte) error {
+	if version > snapshotVersion {
+		return fmt.Errorf(
+			"store: a snapshot has version %d, this program reads versions up to %d: %w",
+			version, snapshotVersion, ErrNewerVersion)
+	}
+	return nil
+}
+
+// snapshotReader reads one value after the other. After the first value that does not
+// fit, err is set and all later values are zero. So callers check err once, at the end of
+// a loop.
+type snapshotReader struct {
+	r   *bufio.Reader
+	buf []byte // the last text
+	err error
+
+	version byte
+}
+
+// refuse says why this is not a snapshot. Only the first reason counts.
+func (in *snapshotReader) refuse(format string, args ...any) {
+	if in.err == nil {
+		in.err = fmt.Errorf("store: not a snapshot: "+format, args...)
+	}
+}
+
+// failed notes an error of r.
+func (in *snapshotReader) failed(err error) {
+	switch {
+	case in.err != nil:
+	case err == io.EOF || err == io.ErrUnexpectedEOF:
+		in.err = fmt.Errorf("store: the snapshot was cut off: %w", io.ErrUnexpectedEOF)
+	default:
+		in.err = fmt.Errorf("store: reading a snapshot: %w", err)
+	}
+}
+
+func (in *snapshotReader) byte() byte {
+	if in.err != nil {
+		return 0
+	}
+	b, err := in.r.ReadByte()
+	if err != nil {
+		in.failed(err)
+	}
+	return b
+}
+
+func (in *snapshotReader) number() uint64 {
+	if in.err != nil {
+		return 0
+	}
+	b, err := in.r.Peek(binary.MaxVarintLen64)
+	v, n := binary.Uvarint(b)
+	switch {
+	case n == 0:
+		in.failed(err) // the number is cut off, so there is an error
+		return 0
+	case n < 0, n > 1 && b[n-1] == 0:
+		in.refuse("a number is not in its shortest form")
+		return 0
+	}
+	in.r.Discard(n)
+	return v
+}
+
+func (in *snapshotReader) origin() origin {
+	switch n := in.number(); n {
+	case 0:
+	case 1:
+		o := origin{older: true, maxSessions: in.number(), maxKeys: in.number()}
+		if (o.maxSessions == 0) != (o.maxKeys == 0) {
+			in.refuse("it has only one of the older limits")
+		}
+		return o
+	default:
+		in.refuse("its origin is %d", n)
+	}
+	return origin{}
+}
+
+func (in *snapshotReader) deadlines(st *Store) {
+	last := ""
+	for n, count := uint64(0), in.number(); n < count && in.err == nil; n++ {
+		key, at := in.text(), LogTime(in.number())
+		if _, found := st.data.get(key); !found || n > 0 && key <= last {
+			in.refuse("deadline %d of %d has no key, or is not above the previous one", n+1, count)
+		}
+		st.deadlines.set(key, at)
+		last = key
+	}
+}
+
+// settings are all zero in a snapshot from before the first command.
+func (in *snapshotReader) settings() Settings {
+	var numbers settingsNumbers
+	for i := range numbers {
+		numbers[i] = in.number()
+	}
+	s, ok := numbers.settings()
+	if !ok || s != (Settings{}) && !s.complete() {
+		in.refuse("its settings are %v", numbers)
+	}
+	return s
+}
+
+func (in *snapshotReader) fill(b []byte) {
+	if in.err != nil {
+		return
+	}
+	if _, err := io.ReadFull(in.r, b); err != nil {
+		in.failed(err)
+	}
+}
+
+// text allocates memory piece by piece, as the bytes come. Otherwise a damaged length
+// could use up all memory.
+func (in *snapshotReader) text() string {
+	in.buf = in.buf[:0]
+	for left := in.number(); left > 0; {
+		from := len(in.buf)
+		piece := min(left, snapshotPiece)
+		in.buf = slices.Grow(in.buf, int(piece))[:from+int(piece)]
+		if in.fill(in.buf[from:]); in.err != nil {
+			return ""
+		}
+		left -= piece
+	}
+	return string(in.buf)
+}
+
+func (in *snapshotReader) data(s *DataStore) {
+	s.writes = in.number()
+	loader := newItemLoader()
+	last := ""
+	for n, count := uint64(0), in.number(); n < count && in.err == nil; n++ {
+		key := in.text()
+		i := item{value: in.text(), version: in.number()}
+		if n > 0 && key <= last {
+			in.refuse("key %d of %d is not above the previous one", n+1, count)
+		}
+		if i.version == 0 || i.version > s.writes {
+			in.refuse("key %d of %d has version %d after %d writes", n+1, count, i.version, s.writes)
+		}
+		loader.add(key, i)
+		s.bytes += uint64(len(key) + len(i.value))
+		last = key
+	}
+	s.items = loader.done()
+}
+
+func (in *snapshotReader) sessions(t *once.Table[Result]) {
+	for n, count := uint64(0), in.number(); n < count && in.err == nil; n++ {
+		id, acked, lastUse := in.text(), in.number(), LogTime(in.number())
+		requests := in.number()
+		if in.err != nil {
+			return
+		}
+		s, err := t.Load(id, acked, lastUse)
+		for n := uint64(0); n < requests && err == nil; n++ {
+			number := in.number()
+			var fingerprint Fingerprint
+			in.fill(fingerprint[:])
+			result := in.result()
+			if in.err != nil {
+				return
+			}
+			err = t.LoadRequest(s, number, fingerprint, result)
+		}
+		if err != nil {
+			in.refuse("%w", err)
+		}
+	}
+}
+
+func (in *snapshotReader) result() Result {
+	flags := in.byte()
+	dropped := flags&flagDropped != 0
+	r := Result{
+		Outcome:  api.Outcome(in.text()),
+		KeyFound: flags&flagKeyFound != 0,
+		Swapped:  flags&flagSwapped != 0,
+	}
+	failed := flags&flagFailed != 0
+	if flags > allFlags || dropped && flags != flagDropped || failed && in.version != NewestFormat {
+		in.refuse("a result has the flags %#x", flags)
+	}
+	if dropped {
+		return r
+	}
+	r.Status = api.Status(in.text())
+	r.Value = in.text()
+	r.Version = in.number()
+	r.Error = in.text()
+	if isOlderVersion(in.version) {
+		r.Error = olderWords.Replace(r.Error)
+	}
+	if failed {
+		n := in.number()
+		if n == 0 || n > MaxTxnOperations {
+			in.refuse("operation %d of a transaction has failed", n)
+		}
+		r.Failed = uint16(n)
+	}
+	if r.Status == "" {
+		in.refuse("a result has no status")
+	}
+	return r
+}
+
+// end refuses bytes after the snapshot.
+func (in *snapshotReader) end() {
+	if in.err != nil {
+		return
+	}
+	switch _, err := in.r.ReadByte(); {
+	case err == nil:
+		in.refuse("more bytes follow")
+	case err != io.EOF:
+		in.failed(err)
+	}
+}
