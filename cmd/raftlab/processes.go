@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftkv/internal/bugs"
 	"raftkv/internal/chaos"
 )
 
@@ -70,13 +72,9 @@ func (f *processFlags) run(c *cobra.Command, seed uint64) error {
 	}
 	binary := f.binary
 	if binary == "" {
-		binary = filepath.Join(dir, "raftkv")
-		if runtime.GOOS == "windows" {
-			binary += ".exe"
-		}
-		build := exec.Command("go", "build", "-o", binary, "raftkv/cmd/raftkv")
-		if out, err := build.CombinedOutput(); err != nil {
-			return fmt.Errorf("cannot build raftkv: %v: %s", err, out)
+		var err error
+		if binary, err = buildProgram("raftkv/cmd/raftkv", dir); err != nil {
+			return err
 		}
 	}
 	report, err := chaos.Run(c.Context(), chaos.Config{
@@ -96,4 +94,24 @@ func (f *processFlags) run(c *cobra.Command, seed uint64) error {
 		return errFound
 	}
 	return nil
+}
+
+// buildProgram builds a main package of the sources into dir, and returns the program.
+func buildProgram(mainPackage, dir string) (string, error) {
+	name := path.Base(mainPackage)
+	program, err := filepath.Abs(filepath.Join(dir, name))
+	if err != nil {
+		return "", err
+	}
+	if runtime.GOOS == "windows" {
+		program += ".exe"
+	}
+	build := exec.Command("go", "build", "-o", program, mainPackage)
+	if build.Dir, err = bugs.Root("."); err != nil {
+		return "", fmt.Errorf("cannot build %s: %w", name, err)
+	}
+	if out, err := build.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("cannot build %s: %w: %s", name, err, out)
+	}
+	return program, nil
 }

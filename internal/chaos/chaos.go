@@ -99,6 +99,8 @@ type Report struct {
 	Unknown    int // neither
 	Repeated   int // applied by an earlier attempt than the one that was answered
 
+	Reads, Scans int // answered to readers that each ask only one server
+
 	LongestGap  time.Duration // between two applied operations
 	SlowestCall time.Duration // of a client
 }
@@ -111,15 +113,15 @@ func (r Report) String() string {
 		}
 	}
 	return fmt.Sprintf("%d operations: %d applied, %d not applied, %d unknown; %d applied by an earlier attempt; "+
-		"longest gap %v, slowest call %v; %d processes killed; faults: %s",
-		r.Operations, r.Applied, r.NotApplied, r.Unknown, r.Repeated,
+		"%d reads and %d scans at fixed servers; longest gap %v, slowest call %v; %d processes killed; faults: %s",
+		r.Operations, r.Applied, r.NotApplied, r.Unknown, r.Repeated, r.Reads, r.Scans,
 		r.LongestGap.Round(time.Millisecond), r.SlowestCall.Round(time.Millisecond), r.Kills, strings.Join(faults, ", "))
 }
 
 // Run harms a cluster while clients use it, heals it, and checks the result. Every
 // acknowledged token must be in the store once, no token can be there twice, and the history
-// of every key must be linearizable. The error is the first violation, or a failure of the run
-// itself.
+// of every key must be linearizable, with the reads and scans at each server. The error is the
+// first violation, or a failure of the run itself.
 func Run(ctx context.Context, config Config) (Report, error) {
 	r := newRun(config)
 	if r.config.Kills != 0 && !slices.ContainsFunc(r.config.Faults, Fault.kills) {

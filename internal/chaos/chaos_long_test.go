@@ -44,6 +44,8 @@ func chaos(t *testing.T, harm func(context.Context, Config) (Report, error), con
 	t.Log(report)
 	require.NoError(t, err)
 	require.NotZero(t, report.Applied)
+	require.NotZero(t, report.Reads)
+	require.NotZero(t, report.Scans)
 	return report
 }
 

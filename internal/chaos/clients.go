@@ -26,11 +26,16 @@ type clients struct {
 	report chan load.Report // gets the report when the last call has ended
 	clock  atomic.Int64     // orders calls and answers of all goroutines
 
+	readers sync.WaitGroup // readers.go
+
 	mu       sync.Mutex
 	history  []lincheck.Operation
 	seen     map[string]string // the value of each key in the last answer about it
 	failed   error             // the first error
 	repeated int
+	reads    int // that the readers got an answer for
+	scans    []scan
+	writes   []written
 }
 
 // clientKind says how many goroutines call, and how.
@@ -76,6 +81,7 @@ func startClients(endpoints []string, kind clientKind, seed uint64) *clients {
 		clientKind: kind, began: time.Now(), end: cancel,
 		report: make(chan load.Report, 1), seen: map[string]string{},
 	}
+	c.startReaders(ctx, endpoints, seed)
 	go func() {
 		var all []*kvclient.KVClient
 		for range kind.clients {
@@ -98,15 +104,21 @@ func startClients(endpoints []string, kind clientKind, seed uint64) *clients {
 // stop waits until the calls have ended, and returns what load has measured.
 func (c *clients) stop() load.Report {
 	c.end()
+	c.readers.Wait()
 	return <-c.report
 }
+
+// prefix returns how the keys begin that the clients use now.
+func (c *clients) prefix() string { return fmt.Sprintf("key%d-", time.Since(c.began)/c.keysLast) }
+
+func keyName(prefix string, number int) string { return fmt.Sprint(prefix, number) }
 
 // call makes one call. The error is that of the client.
 func (c *clients) call(client *kvclient.KVClient, number, n int, random *rand.Rand) error {
 	op := lincheck.Operation{
 		Client: number,
 		Kind:   []lincheck.Kind{lincheck.Append, lincheck.Append, lincheck.CAS, lincheck.Get}[random.IntN(4)],
-		Key:    fmt.Sprintf("key%d-%d", time.Since(c.began)/c.keysLast, random.IntN(c.keys)),
+		Key:    keyName(c.prefix(), random.IntN(c.keys)),
 	}
 	token := fmt.Sprintf("%d.%d;", number, n)
 	ctx, cancel := context.WithTimeout(context.Background(), c.timeout)
@@ -144,7 +156,7 @@ func (c *clients) call(client *kvclient.KVClient, number, n int, random *rand.Ra
 	default:
 		op.Outcome = lincheck.NotApplied
 	}
-	c.note(op, err, write.Duplicate)
+	c.note(op, err, write)
 	return err
 }
 
@@ -156,12 +168,15 @@ func (c *clients) lastSeen(key string) string {
 }
 
 // note writes down a call and its answer.
-func (c *clients) note(op lincheck.Operation, err error, repeated bool) {
+func (c *clients) note(op lincheck.Operation, err error, result kvclient.WriteResult) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.history = append(c.history, op)
-	if repeated {
+	if result.Duplicate {
 		c.repeated++
+	}
+	if result.Version != 0 {
+		c.writes = append(c.writes, written{op.Key, result.Version})
 	}
 	if err != nil {
 		if c.failed == nil {
@@ -204,7 +219,7 @@ func (c *clients) check(ctx context.Context, report *Report, endpoints []string)
 		c.history = append(c.history, op)
 		store[op.Key] = r.Value
 	}
-	report.Repeated = c.repeated
+	report.Repeated, report.Reads, report.Scans = c.repeated, c.reads, len(c.scans)
 	report.LongestGap = measured.LongestGap
 	report.SlowestCall = load.Percentile(measured.Latencies, 100)
 	report.Applied = measured.Calls[load.Applied]
@@ -215,6 +230,9 @@ func (c *clients) check(ctx context.Context, report *Report, endpoints []string)
 		return fmt.Errorf("a call failed: %w", c.failed)
 	}
 	if err := checkTokens(c.history, store); err != nil {
+		return err
+	}
+	if err := checkScans(c.scans, c.writes); err != nil {
 		return err
 	}
 	return lincheck.Check(c.history, lincheckStep)
