@@ -22,6 +22,8 @@ type row struct {
 	notes  []string
 }
 
+const hasSnapshot = "has a snapshot up to entry "
+
 func (s *selection) rows() (rows []row) {
 	quiet := map[int]bool{} // frames in which a message arrived that the picture leaves out
 	for i := 1; i <= s.last; i++ {
@@ -46,6 +48,9 @@ func (s *selection) rows() (rows []row) {
 		}
 		for _, r := range append(found, s.notes(i)...) {
 			if n := len(rows) - 1; n >= 0 && r.message == nil && rows[n].message == nil && rows[n].column == r.column && s.together(rows[n].frame, i) {
+				if strings.HasPrefix(r.notes[0], hasSnapshot) { // it replaces an earlier one
+					rows[n].notes = slices.DeleteFunc(rows[n].notes, func(note string) bool { return strings.HasPrefix(note, hasSnapshot) })
+				}
 				rows[n].notes, rows[n].frame = append(rows[n].notes, r.notes...), i
 			} else {
 				rows = append(rows, r)
@@ -159,7 +164,7 @@ func roleNotes(was, now page.Server) []string {
 
 func (s *selection) logNotes(was, now page.Server) (notes []string) {
 	if now.Snapshot > was.Snapshot {
-		return []string{fmt.Sprint("has a snapshot up to entry ", now.Snapshot)}
+		return []string{fmt.Sprint(hasSnapshot, now.Snapshot)}
 	}
 	for i, e := range was.Log {
 		if i >= now.Snapshot && (i >= len(now.Log) || now.Log[i].Term != e.Term) {

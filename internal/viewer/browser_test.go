@@ -277,9 +277,8 @@ func TestBrowserSite(t *testing.T) {
 	}
 
 	b = open(t, address+"docs/chapters/03-commands.html")
-	const beside = `frames[0].document.getElementById('about')?.textContent`
-	b.await(beside + `.includes('Figure 8')`)
-	b.click(`.wide[href*="lesson=3"]`)
+	const beside = `frames[0]?.document.getElementById('about')?.textContent`
+	b.click(`.play[href*="lesson=3"]`)
 	b.await(beside + `.includes('Press Next')`)
 	b.fits("site")
 }

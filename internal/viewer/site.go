@@ -1,10 +1,8 @@
 package viewer
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	_ "embed"
 	"encoding/json"
 	"fmt"
 	"io/fs"
@@ -15,23 +13,10 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/extension"
-	"github.com/yuin/goldmark/parser"
-
 	"raftkv/cmd/raftkv/page"
+	"raftkv/internal/book"
 	"raftkv/internal/explore"
 )
-
-//go:embed site.html
-var siteHTML string
-
-//go:embed site.css
-var siteCSS []byte
-
-// sitePolicy lets a page of the site load only what comes from its own server.
-const sitePolicy = `<meta http-equiv="Content-Security-Policy" content="default-src 'self'; ` +
-	`script-src 'self' 'wasm-unsafe-eval'; img-src 'self' data:; base-uri 'none'; form-action 'none'">`
 
 // site has the files of the static site, by their paths.
 type site struct {
@@ -45,10 +30,11 @@ func (v Viewer) WriteSite(ctx context.Context, dir string) error {
 	if entries, _ := os.ReadDir(dir); len(entries) > 0 {
 		return fmt.Errorf("%s is not empty; delete it, or name another folder", dir)
 	}
-	s := site{v, map[string][]byte{"site.css": siteCSS}}
-	if _, err := s.addDocument("README.md"); err != nil {
+	text, err := v.book()
+	if err != nil {
 		return err
 	}
+	s := site{v, text.Files}
 	if err := s.addPage(ctx); err != nil {
 		return err
 	}
@@ -64,66 +50,12 @@ func (v Viewer) WriteSite(ctx context.Context, dir string) error {
 	return nil
 }
 
-var (
-	markdown = goldmark.New(goldmark.WithExtensions(extension.Table), goldmark.WithParserOptions(parser.WithAutoHeadingID()))
-
-	heading   = regexp.MustCompile(`<h1[^>]*>([^<]*)`)
-	localLink = regexp.MustCompile(` (href|src)="([^":#]+)(#[^"]*)?"`)
-	// A moment is a figure with a link as its title, or a command that opens a link.
-	moment = regexp.MustCompile(`<img [^>]*title="([^"]+)">|<code>[^<]*raftlab explore '([^']+)'</code>`)
-)
-
-// addDocument adds a file of the repository, and all that it links to. It returns the file's path
-// in the site. A folder without a README.md has none.
-func (s site) addDocument(name string) (added string, err error) {
-	repository := os.DirFS(s.Root)
-	if info, err := fs.Stat(repository, name); err == nil && info.IsDir() {
-		name = path.Join(name, "README.md")
-		if _, err := fs.Stat(repository, name); err != nil {
-			return "", nil
-		}
+func (v Viewer) book() (*book.Book, error) {
+	runs, err := v.figures()
+	if err != nil {
+		return nil, err
 	}
-	added = strings.NewReplacer("README.md", "index.html", ".md", ".html", ".go", ".go.txt").Replace(name)
-	if _, done := s.files[added]; done {
-		return added, nil
-	}
-	if s.files[added], err = fs.ReadFile(repository, name); err != nil || path.Ext(name) != ".md" {
-		return added, err
-	}
-	s.files[added], err = s.render(name, s.files[added])
-	return added, err
-}
-
-// render turns a page of Markdown into HTML.
-func (s site) render(name string, source []byte) ([]byte, error) {
-	var converted bytes.Buffer
-	err := markdown.Convert(source, &converted)
-	top := strings.Repeat("../", strings.Count(name, "/"))
-	text := localLink.ReplaceAllStringFunc(converted.String(), func(attribute string) string {
-		m := localLink.FindStringSubmatch(attribute)
-		target, addErr := s.addDocument(path.Join(path.Dir(name), m[2]))
-		if err = cmp.Or(err, addErr); target == "" {
-			return ""
-		}
-		return fmt.Sprintf(` %s="%s%s%s"`, m[1], top, target, m[3])
-	})
-	beside := ""
-	text = moment.ReplaceAllStringFunc(text, func(element string) string {
-		m := moment.FindStringSubmatch(element)
-		link := m[1] + m[2]
-		if strings.Contains(link, "replay=") || strings.Contains(link, "bug=") {
-			return element // these need the go command
-		}
-		address := top + "explore/index.html#" + link
-		beside = cmp.Or(beside, `<iframe name="moment" title="The run, step by step" loading="lazy" src="`+address+`"></iframe>`)
-		return fmt.Sprintf(`%s <a class="wide" target="moment" href="%s">▶ Play it</a><a class="narrow" href="%[2]s">▶ Play it</a>`, element, address)
-	})
-	title := name
-	if m := heading.FindStringSubmatch(text); m != nil {
-		title = m[1]
-	}
-	fill := strings.NewReplacer("{policy}", sitePolicy, "{title}", title, "{top}", top, "{text}", text, "{beside}", beside)
-	return []byte(fill.Replace(siteHTML)), err
+	return book.New(os.DirFS(v.Root), runs)
 }
 
 // addPage adds the page of explore, with all stories, and the code that the lessons need.
@@ -133,7 +65,7 @@ func (s site) addPage(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	static := strings.NewReplacer("<head>", "<head>\n"+sitePolicy, "source.js", "explore.js")
+	static := strings.NewReplacer("<head>", `<head><meta http-equiv="Content-Security-Policy" content="`+book.Policy+`">`, "source.js", "explore.js")
 	s.files["explore/index.html"] = []byte(static.Replace(string(s.files["explore/index.html"])))
 
 	goroot, err := exec.CommandContext(ctx, "go", "env", "GOROOT").Output()

@@ -5,6 +5,7 @@
 //
 //	viewer.go     which code runs for a link, and the server of the page
 //	recording.go  a story, or a seed of the simulator, as frames
+//	figures.go    which run each picture of the chapters shows
 //	site.go       the docs and the page as a folder for any web server
 package viewer
 

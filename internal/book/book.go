@@ -1,0 +1,182 @@
+// Package book turns the pages of a repository into a site that reads like a book.
+//
+// There are two types here. A [Book] is README.md and everything that it leads to. A document is one
+// of its pages: a text, a file of source code, or the list of a folder.
+//
+//	book.go      which files the site has, and where
+//	markdown.go  a text as HTML, with its links, pictures and quoted code
+//	source.go    coloured code, and the line of a declaration
+//	contents.go  the table of contents, and the index for the search
+//	files/       the frame of each page, its style and its script
+package book
+
+import (
+	"bytes"
+	"embed"
+	"fmt"
+	"html"
+	"html/template"
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+)
+
+//go:embed files
+var assets embed.FS
+
+var frame = template.Must(template.ParseFS(assets, "files/page.html"))
+
+// Policy is a Content-Security-Policy that lets a page load only what comes from its own server.
+const Policy = "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; img-src 'self' data:; base-uri 'none'; form-action 'none'"
+
+// Book is a site. It expects the page of raftlab explore in its folder explore.
+type Book struct {
+	Files map[string][]byte // by their paths in the site
+
+	// Missing are the files that a page links to and that the repository lacks, such as the engines in
+	// the sources that raftlab carries. Such a link is plain text.
+	Missing []string
+
+	repository fs.FS
+	runs       map[string]string
+	documents  map[string]*document // by their paths in the repository
+	err        error
+}
+
+type document struct {
+	Address  string // its path in the site
+	Title    string
+	Body     template.HTML
+	Sections []section
+	IsSource bool
+
+	declared map[string]int // in Go code: the line of each name
+}
+
+// New renders README.md and all that it leads to. runs has the link of each picture that shows a
+// run, by the picture's path.
+func New(repository fs.FS, runs map[string]string) (*Book, error) {
+	b := &Book{Files: map[string][]byte{}, repository: repository, runs: runs, documents: map[string]*document{}}
+	if b.add("README.md") == nil {
+		return nil, fmt.Errorf("README.md: %w", fs.ErrNotExist)
+	}
+	groups := b.contents()
+	for _, d := range b.documents {
+		if _, copied := b.Files[d.Address]; !copied {
+			b.Files[d.Address] = b.page(d, groups)
+		}
+	}
+	b.Files["search.json"] = b.index(groups)
+	for _, name := range []string{"site.css", "site.js"} {
+		data, err := assets.ReadFile("files/" + name)
+		b.Files[name] = data
+		b.note(err)
+	}
+	slices.Sort(b.Missing)
+	b.Missing = slices.Compact(b.Missing)
+	return b, b.err
+}
+
+// note keeps the first error.
+func (b *Book) note(err error) {
+	if b.err == nil {
+		b.err = err
+	}
+}
+
+func (b *Book) exists(name string) bool {
+	_, err := fs.Stat(b.repository, name)
+	return err == nil
+}
+
+// add adds a file or a folder of the repository, and all that it links to. It returns nil if there
+// is none of that name.
+func (b *Book) add(name string) *document {
+	if readme := path.Join(name, "README.md"); b.exists(readme) {
+		name = readme
+	}
+	if d := b.documents[name]; d != nil {
+		return d
+	}
+	info, err := fs.Stat(b.repository, name)
+	if err != nil {
+		b.Missing = append(b.Missing, name)
+		return nil
+	}
+	// GitHub Pages publishes no name that begins with a dot.
+	address := strings.ReplaceAll("/"+name, "/.", "/dot-")[1:]
+	d := &document{Address: address + ".html", Title: name}
+	b.documents[name] = d
+	if info.IsDir() {
+		d.Address = address + "/index.html"
+		b.list(d, name)
+		return d
+	}
+	data, err := fs.ReadFile(b.repository, name)
+	b.note(err)
+	switch path.Ext(name) {
+	case ".md":
+		d.Address = strings.NewReplacer("README.md", "index.html", ".md", ".html").Replace(address)
+		b.markdown(d, name, data)
+	case ".png", ".svg":
+		d.Address = address
+		b.Files[address] = data
+	default:
+		b.source(d, name, data)
+	}
+	return d
+}
+
+// list makes the page of a folder that has no README.md.
+func (b *Book) list(d *document, folder string) {
+	entries, err := fs.ReadDir(b.repository, folder)
+	b.note(err)
+	body := "<h1>" + html.EscapeString(folder) + "</h1>\n<ul>\n"
+	for _, e := range entries {
+		name := path.Join(folder, e.Name())
+		text := "<code>" + html.EscapeString(e.Name()) + "</code>"
+		// Tests and deeper folders would bring the whole repository into the site.
+		if e.IsDir() && b.exists(name+"/README.md") || !e.IsDir() && !strings.HasSuffix(name, "_test.go") {
+			text = fmt.Sprintf(`<a href="%s">%s</a>`, d.top()+b.add(name).Address, text)
+		}
+		body += "<li>" + text + "</li>\n"
+	}
+	d.Body = template.HTML(body + "</ul>\n")
+}
+
+// top returns the way from a document to the top of the site.
+func (d *document) top() string { return strings.Repeat("../", strings.Count(d.Address, "/")) }
+
+// page puts a document into the frame that all pages have.
+func (b *Book) page(d *document, groups []group) []byte {
+	view := struct {
+		Policy, Top          string
+		Page, Previous, Next *document
+		Groups               []group
+	}{Policy: Policy, Top: d.top(), Page: d, Groups: groups}
+	for _, g := range groups {
+		if i := slices.Index(g.Pages, d); i >= 0 {
+			if i > 0 {
+				view.Previous = g.Pages[i-1]
+			}
+			if i+1 < len(g.Pages) {
+				view.Next = g.Pages[i+1]
+			}
+		}
+	}
+	var out bytes.Buffer
+	b.note(frame.Execute(&out, view))
+	return out.Bytes()
+}
+
+// texts returns the documents that came from Markdown, in the order of their paths.
+func (b *Book) texts() (all []*document) {
+	for _, name := range slices.Sorted(maps.Keys(b.documents)) {
+		if path.Ext(name) == ".md" {
+			all = append(all, b.documents[name])
+		}
+	}
+	return all
+}

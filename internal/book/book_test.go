@@ -1,0 +1,72 @@
+package book
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/stretchr/testify/require"
+)
+
+func small(t *testing.T) *Book {
+	t.Helper()
+	repository := fstest.MapFS{}
+	for name, text := range map[string]string{
+		"README.md":      "# Top\n[all](docs) [gone](engines/README.md) [folder](raft) [run](.ci/run)",
+		"docs/README.md": "# All\n## Learn\n[1](chapters/01.md)\n## Use\n[cli](cli.md)",
+		"docs/cli.md":    "# Commands\n## Get `x_y`, now\nA needle.\n## Again\n## Again",
+		"docs/chapters/01.md": strings.Join([]string{
+			"# 1. One",
+			"![Blind](../figures/a.svg)", "*Seen, with `code`.*", "![Only <this>](../figures/b.svg)",
+			"`raft/a.go#B.Step` `raft/a.go#Step` `raft/a.go#term` `mine/a.go` [`raft/a.go`](../cli.md)",
+			"`raftlab explore 'lesson=7&at=3'` `raftlab explore 'replay=1'`",
+			"<!-- code raft/a.go#A -->\n```go\ntype A struct{ term int } // <b>\n```",
+			"<details><summary>Answer</summary>", "It is *so*.", "</details>",
+		}, "\n\n"),
+		"docs/chapters/02.md": "# 2. Two",
+		"docs/figures/a.svg":  "<svg/>", "docs/figures/b.svg": "<svg/>", ".ci/run": "true\n",
+		"raft/a.go": "package raft\ntype A struct{ term int }\nfunc (A) Step() {}\nfunc (*B[T]) Step() { var term int }\n",
+	} {
+		repository[name] = &fstest.MapFile{Data: []byte(text)}
+	}
+	b, err := New(repository, map[string]string{"docs/figures/a.svg": "part=part1&do=1:a;2:b"})
+	require.NoError(t, err)
+	return b
+}
+
+func TestPagesOfASmallBook(t *testing.T) {
+	b := small(t)
+	for page, all := range map[string][]string{
+		"docs/chapters/01.html": {
+			`<figcaption>Seen, with <code>code</code>. <a class="play" href="../../explore/index.html#part=part1&amp;do=1:a;2:b">`,
+			`<figure><img src="../../docs/figures/b.svg" alt="Only `,
+			`<a href="../../raft/a.go.html#L4"><code>raft/a.go#B.Step</code></a>`,
+			`<a href="../../raft/a.go.html#L3"><code>raft/a.go#Step</code></a>`,
+			`<a href="../../raft/a.go.html#L2"><code>raft/a.go#term</code></a> <code>mine/a.go</code> <a href="../../docs/cli.html"><code>raft/a.go</code></a>`,
+			`href="../../explore/index.html#lesson=7&amp;at=3">▶ Play it</a> <code>raftlab explore 'replay=1'</code></p>`,
+			`<p><a href="../../raft/a.go.html#L2">raft/a.go#A</a></p><pre tabindex="0"><code><span class="keyword">type</span>`,
+			`<span class="comment">// &lt;b&gt;</span>`,
+			"<details><summary>Answer</summary>\n<p>It is <em>so</em>.</p>",
+			`rel="prev" href="../../index.html"`, `rel="next" href="../../docs/chapters/02.html"`,
+		},
+		"docs/cli.html":   {`<h2 id="get-x_y-now">`, `<h2 id="again-1">`, "<h2>Use</h2>", `aria-current="page">Commands`},
+		"index.html":      {`<a href="docs/index.html">all</a> <a>gone</a> <a href="raft/index.html">folder</a> <a href="dot-ci/run.html">`},
+		"raft/index.html": {`href="../raft/a.go.html"`},
+		"raft/a.go.html":  {`<span id="L3"><span class="keyword">func</span>`},
+	} {
+		for _, want := range all {
+			require.Contains(t, string(b.Files[page]), want)
+		}
+	}
+	require.NotContains(t, string(b.Files["docs/chapters/02.html"]), `rel="next"`, "the book ends here")
+	require.Equal(t, []string{"engines/README.md"}, b.Missing)
+}
+
+func TestSearchHasEachSection(t *testing.T) {
+	type entry struct{ Page, Title, Address, Text string }
+	var entries []entry
+	require.NoError(t, json.Unmarshal(small(t).Files["search.json"], &entries))
+	require.Contains(t, entries, entry{"Commands", "Get x_y, now", "docs/cli.html#get-x_y-now", "A needle."})
+	require.Len(t, entries, 10)
+}
