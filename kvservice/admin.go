@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"strings"
 	"time"
 
 	"raftkv/api"
@@ -17,19 +16,6 @@ import (
 
 // changePoll is how often a request for a change looks whether the change is complete.
 const changePoll = 10 * time.Millisecond
-
-// listMembersPath stands for GET PathAdminMembers in a forwarded request, which has no
-// method.
-const listMembersPath = "list-members"
-
-// isAdmin reports whether path is for operators.
-func isAdmin(path string) bool { return strings.HasPrefix(path, "/admin/") }
-
-// listMembers answers with the members as the leader sees them.
-func (s *KVService) listMembers(ctx context.Context, r *request) answerBytes {
-	r.path = listMembersPath
-	return s.answerAdmin(ctx, r)
-}
 
 // downloadSnapshot answers with the state as a snapshot file. It includes every write that
 // was answered before the request, unless the request asks for a stale one.
@@ -92,10 +78,7 @@ func (f fileStream) Read(b []byte) (int, error) {
 }
 
 // storeSnapshot takes a snapshot. That can take longer than other requests.
-func (s *KVService) storeSnapshot(_ context.Context, r *request) answerBytes {
-	if _, err := decode(&api.SnapshotRequest{}, r.body, s.limits); err != nil {
-		return encode(refusalOf(err))
-	}
+func (s *KVService) storeSnapshot(context.Context, *request, *api.SnapshotRequest) answerBytes {
 	start := time.Now()
 	index, size, err := s.TakeSnapshot(s.requests)
 	if err != nil {
@@ -111,47 +94,20 @@ func (s *KVService) storeSnapshot(_ context.Context, r *request) answerBytes {
 	})
 }
 
-// answerAdmin answers a request about members, leadership or the hash: here if this server
-// leads, otherwise through the leader.
-func (s *KVService) answerAdmin(ctx context.Context, r *request) answerBytes {
-	var members api.MembersRequest
-	var transfer api.TransferRequest
-	var err error
-	switch r.path {
-	case listMembersPath:
-	case api.PathAdminHash:
-		_, err = decode(&api.HashRequest{}, r.body, s.limits)
-	case api.PathAdminTransfer:
-		_, err = decode(&transfer, r.body, s.limits)
-	case api.PathAdminMembers:
-		_, err = decode(&members, r.body, s.limits)
-	default:
-		return encode(api.Refuse(api.StatusNotFound, "there is no path "+r.path))
-	}
-	if err != nil {
-		return encode(refusalOf(err))
-	}
-	if leader, elsewhere := s.leaderElsewhere(r); elsewhere {
-		return s.forward(ctx, leader, r)
-	}
+// leading returns the term in which this server leads, or the refusal if it does not.
+func (s *KVService) leading() (raft.Term, api.Response) {
 	status := s.raft.Status()
 	if status.State != raft.Leader {
-		return encode(s.refuse(api.StatusNotLeader,
-			"this server does not lead; nothing was done; ask the leader"))
+		return 0, s.refuse(api.StatusNotLeader, "this server does not lead; nothing was done; ask the leader")
 	}
-	switch r.path {
-	case api.PathAdminHash:
-		return encode(s.mark(ctx, r))
-	case api.PathAdminTransfer:
-		return encode(s.transfer(ctx, raft.ServerID(transfer.To)))
+	return status.Term, nil
+}
+
+func (s *KVService) answerTransfer(ctx context.Context, _ *request, q *api.TransferRequest) answerBytes {
+	if _, refusal := s.leading(); refusal != nil {
+		return encode(refusal)
 	}
-	if c, _ := s.raft.Configuration(); len(c.Voters) == 0 {
-		return encode(api.Refuse(api.StatusBadRequest, "this server is a gateway and has no members; use the tools of its engine"))
-	}
-	if r.path == api.PathAdminMembers {
-		return encode(s.changeMembers(ctx, status.Term, &members))
-	}
-	return encode(s.membersResponse())
+	return encode(s.transfer(ctx, raft.ServerID(q.To)))
 }
 
 // transfer hands leadership to another server and waits until a new leader is known.

@@ -303,11 +303,11 @@ func TestAdminIsForwardedOnce(t *testing.T) {
 	require.Contains(t, body, `"Learners":[4]`)
 	_, body = post(s, api.PathAdminMembers, `{"Expected":9,"Remove":[7]}`)
 	require.Contains(t, body, "server 7 is not a member")
-	require.Equal(t, []string{listMembersPath, api.PathAdminMembers + `{"Expected":9,"Remove":[7]}`}, forwarded)
+	require.Equal(t, []string{"list-members", api.PathAdminMembers + `{"Expected":9,"Remove":[7]}`}, forwarded)
 
 	// Two that take each other for the leader.
 	r.setStatus(func(st *raft.Status) { st.LeaderID = raft.None })
-	require.Contains(t, string(s.HandleForwarded(t.Context(), 2, []byte(listMembersPath+"\n"))), `"RespStatus":"NotLeader"`)
+	require.Contains(t, string(s.HandleForwarded(t.Context(), 2, []byte("list-members\n"))), `"RespStatus":"NotLeader"`)
 	// A snapshot is of the server that was asked.
 	require.Contains(t, string(s.HandleForwarded(t.Context(), 2, []byte(api.PathAdminSnapshot+"\n{}"))), `"RespStatus":"NotFound"`)
 }

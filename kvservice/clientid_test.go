@@ -18,8 +18,7 @@ import (
 func TestTwoProcessesIssueDifferentClientIDs(t *testing.T) {
 	const child = "RAFTKV_TEST_PRINT_CLIENT_ID"
 	if os.Getenv(child) != "" {
-		command := commandOf(api.NewRequest(api.PathSession))
-		fmt.Printf("id %s\n", command.ClientID)
+		fmt.Printf("id %s\n", newClientID())
 		return
 	}
 	first, second := "", ""

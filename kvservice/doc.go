@@ -8,9 +8,10 @@
 //
 // How a write travels:
 //
-//	http.go       finds the handler of the path; limits.go refuses requests over the limits
-//	requests.go   JSON becomes a store.Command
+//	http.go       finds the endpoint of the path; limits.go refuses requests over the limits
+//	endpoints.go  the table of all endpoints; dispatch calls the handler
 //	forward.go    a server that does not lead passes the request to the leader
+//	requests.go   JSON becomes a store.Command
 //	propose.go    the leader gives the command to the replica
 //	host.go       the replica submits it to Raft, and the request waits
 //	kvservice.go  Run gives the committed entry to the replica, which wakes the request
@@ -19,6 +20,7 @@
 // Beside it:
 //
 //	reads.go       reads, which need no place in the log; scans over several pages
+//	watch.go       reads that wait for a change
 //	snapshots.go   snapshots of the state, in the data directory and as files
 //	admin.go       the paths for operators; members.go: changes of the members
 //	sessions.go    which clients take the places of the session table
@@ -26,6 +28,7 @@
 //	diskspace.go   whether the leader's disk has room for more writes
 //	health.go      /livez and /readyz; metrics.go: /metrics; logging.go: what is logged
 //	founding.go    when a new cluster can begin
+//	nethttp.go     the same interface in a server of net/http
 //	engine.go      what another log than our Raft must offer
 //	node.go        Start; stop.go: Stop; conns.go: the connections of clients
 //

@@ -16,7 +16,7 @@ import (
 
 // A server that does not lead forwards a request to the leader over the connection that
 // Raft has. The message is a line and the body as the client wrote it. The line has the
-// path and the request's id. If the request has an Idempotency-Key, the line is:
+// name of the endpoint (usually its path) and the request's id. If the request has an Idempotency-Key, the line is:
 //
 //	keyed PATH ID KEY (in hexadecimal digits)
 //
@@ -58,7 +58,7 @@ func splitKey(line string) (rest, key string) {
 // forward passes a request to the leader.
 func (s *KVService) forward(ctx context.Context, leader raft.ServerID, r *request) answerBytes {
 	s.metrics.forwarded.WithLabelValues(forwardedOut).Inc()
-	line, body, err := s.call(ctx, leader, joinKey(r.path+" "+r.id, r.key), r.body)
+	line, body, err := s.call(ctx, leader, joinKey(r.endpoint.forwardedAs+" "+r.id, r.key), r.body)
 	status, replayed := strings.CutSuffix(line, replayedSuffix)
 	switch {
 	case err != nil:
@@ -110,18 +110,15 @@ func (s *KVService) HandleForwarded(ctx context.Context, from raft.ServerID, pay
 			s.config.ID, from))))
 	}
 	line, r.key = splitKey(line)
-	r.path, r.id, _ = strings.Cut(line, " ")
-	r.body = body
-	ctx, cancel := context.WithTimeout(ctx, s.config.RequestTimeout)
-	defer cancel()
-	if r.path == readIndexPath {
-		return s.answerReadIndex(ctx, body)
+	name, id, _ := strings.Cut(line, " ")
+	r.endpoint, r.id, r.body = forwarded[name], id, body
+	if r.endpoint == nil {
+		return replyOf(encode(api.Refuse(api.StatusNotFound, "there is no path "+name)))
 	}
-	s.metrics.forwarded.WithLabelValues(forwardedIn).Inc()
-	if isAdmin(r.path) || r.path == listMembersPath {
-		return replyOf(s.answerAdmin(ctx, r))
+	if r.endpoint.path != "" { // a client's request, not a server's own
+		s.metrics.forwarded.WithLabelValues(forwardedIn).Inc()
 	}
-	return replyOf(s.answer(ctx, r))
+	return replyOf(s.dispatch(ctx, r))
 }
 
 func replyOf(a answerBytes) []byte {

@@ -95,10 +95,11 @@ func (h *host) AskLeader(leader raft.ServerID, level api.Consistency, done func(
 }
 
 // answerReadIndex is the leader's side of AskLeader.
-func (s *KVService) answerReadIndex(ctx context.Context, level []byte) []byte {
-	a, refusal := s.await(ctx, func(h replica.Host) *replica.Request { return s.replica.ReadIndex(h, api.Consistency(level)) })
+func (s *KVService) answerReadIndex(ctx context.Context, r *request) answerBytes {
+	level := api.Consistency(r.body)
+	a, refusal := s.await(ctx, func(h replica.Host) *replica.Request { return s.replica.ReadIndex(h, level) })
 	if refusal != nil {
-		return joinLine(string(api.StatusNotLeader), nil)
+		return answerBytes{Status: api.StatusNotLeader}
 	}
-	return joinLine(string(api.StatusOK), strconv.AppendUint(nil, uint64(a.At.Index), 10))
+	return answerBytes{Status: api.StatusOK, Body: strconv.AppendUint(nil, uint64(a.At.Index), 10)}
 }

@@ -2,6 +2,7 @@ package kvservice
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +12,6 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,38 +26,13 @@ import (
 // request is a request of a client. It has come to this server, or another server has
 // forwarded it. Nothing here is memory of fasthttp.
 type request struct {
-	path      string
-	query     url.Values // of a GET
+	endpoint  *endpoint
+	query     url.Values // see parseQuery
 	body      []byte     // of a POST; nil until all of it is read
 	id        string     // to find the request in the log
 	key       string     // the Idempotency-Key; "" if there is none
 	forwarded bool
 	reservation
-}
-
-// handler answers a request. ctx ends at the latest time for the answer.
-type handler func(s *KVService, ctx context.Context, r *request) answerBytes
-
-// routes has the handlers of all paths, by method. Only the paths for monitoring are not
-// here, but in health.go.
-var routes = map[string]map[string]handler{
-	api.PathGet:          {"POST": (*KVService).answer},
-	api.PathPut:          {"POST": (*KVService).answer},
-	api.PathAppend:       {"POST": (*KVService).answer},
-	api.PathCAS:          {"POST": (*KVService).answer},
-	api.PathDelete:       {"POST": (*KVService).answer},
-	api.PathScan:         {"POST": (*KVService).answer},
-	api.PathBatch:        {"POST": (*KVService).answer},
-	api.PathSession:      {"POST": (*KVService).answer},
-	api.PathSessionClose: {"POST": (*KVService).answer},
-
-	api.PathStatus: {"GET": (*KVService).answerStatus, "HEAD": (*KVService).answerStatus},
-
-	api.PathAdminMembers:  {"GET": (*KVService).listMembers, "POST": (*KVService).answerAdmin},
-	api.PathAdminTransfer: {"POST": (*KVService).answerAdmin},
-	api.PathAdminHash:     {"GET": (*KVService).answerHash, "POST": (*KVService).answerAdmin},
-	api.PathAdminSnapshot: {"GET": (*KVService).downloadSnapshot, "POST": (*KVService).storeSnapshot},
-	api.PathAdminSessions: {"GET": (*KVService).listSessions},
 }
 
 // Handler serves the HTTP interface of docs/http.md.
@@ -88,7 +63,6 @@ func (s *KVService) serveHTTP(out *fasthttp.RequestCtx) {
 		label = "other" // so a client cannot make new metrics, or long lines in the log
 	}
 	r := &request{
-		path:        path,
 		id:          s.requestIDs.of(string(out.Request.Header.Peek(api.HeaderRequestID))),
 		reservation: reservation{capacity: s.capacity},
 	}
@@ -100,7 +74,7 @@ func (s *KVService) serveHTTP(out *fasthttp.RequestCtx) {
 			"this server has too many connections; nothing was done; "+
 				"try again after a pause, or ask another server"))
 	} else {
-		a = s.route(out, r)
+		a = s.route(out, path, r)
 	}
 	s.respond(out, r, a)
 	took := time.Since(began)
@@ -109,14 +83,8 @@ func (s *KVService) serveHTTP(out *fasthttp.RequestCtx) {
 	s.logRequest(r.id, label, a.Status, took)
 }
 
-// route checks a request and calls its handler.
-func (s *KVService) route(out *fasthttp.RequestCtx, r *request) (a answerBytes) {
-	defer func() {
-		if bug := recover(); bug != nil { // one request must not end the server
-			s.config.Logger.Error("a request has failed because of a bug", "request_id", r.id, "panic", bug, "stack", string(debug.Stack()))
-			a = encode(s.unknown(api.StatusFailedCommit, "the server has a bug"))
-		}
-	}()
+// route finds the endpoint of a request, checks the request and dispatches it.
+func (s *KVService) route(out *fasthttp.RequestCtx, path string, r *request) answerBytes {
 	select {
 	case <-s.attached:
 	case <-s.requests.Done():
@@ -132,16 +100,16 @@ func (s *KVService) route(out *fasthttp.RequestCtx, r *request) (a answerBytes) 
 	if now.LeaderID != raft.None && now.LeaderID != s.config.ID {
 		header.Set(api.HeaderLeader, s.config.HTTPAddrOf(now.LeaderID))
 	}
-	methods := routes[r.path]
-	handle := methods[string(out.Method())]
+	methods := routes[path]
+	r.endpoint = methods[string(out.Method())]
 	switch {
 	case methods == nil:
-		return encode(api.Refuse(api.StatusNotFound, fmt.Sprintf("there is no path %s; docs/http.md lists all", r.path)))
-	case handle == nil:
+		return encode(api.Refuse(api.StatusNotFound, fmt.Sprintf("there is no path %s; docs/http.md lists all", path)))
+	case r.endpoint == nil:
 		allowed := strings.Join(slices.Sorted(maps.Keys(methods)), ", ")
 		header.Set("Allow", allowed)
 		return encode(api.Refuse(api.StatusBadMethod, fmt.Sprintf(
-			"%s takes %s, not %s; a POST needs a JSON body", r.path, allowed, out.Method())))
+			"%s takes %s, not %s; a POST needs a JSON body", path, allowed, out.Method())))
 	}
 	if why := s.foreignPage(&out.Request.Header); why != "" {
 		return encode(api.Refuse(api.StatusBadRequest, why))
@@ -149,9 +117,10 @@ func (s *KVService) route(out *fasthttp.RequestCtx, r *request) (a answerBytes) 
 	if refusal := s.admit(out, r); refusal != nil {
 		return encode(refusal)
 	}
-	ctx, cancel := context.WithTimeout(s.requests, s.config.RequestTimeout)
-	defer cancel()
-	return handle(s, ctx, r)
+	if a, redirected := s.redirect(out, r); redirected {
+		return a
+	}
+	return s.dispatch(s.requests, r)
 }
 
 // isAmbiguous reports whether a proxy in front of this server could see another end of this
@@ -187,10 +156,18 @@ func (s *KVService) foreignPage(h *fasthttp.RequestHeader) string {
 		}
 	}
 	name := hostOf(string(host))
-	if s.config.TLS != nil || !isDomain(name) || strings.EqualFold(name, hostOf(s.config.HTTPAddrOf(s.config.ID))) {
+	if s.config.TLS != nil || !isDomain(name) || s.isKnownAs(name) {
 		return ""
 	}
-	return fmt.Sprintf("this server is not known as %q; use its IP address, or start it with --advertise-http and this name", host)
+	return fmt.Sprintf("this server is not known as %q; use its IP address, or start it with this name in --hosts or --advertise-http", host)
+}
+
+// isKnownAs reports whether name is the host of this server's address, or one of Config.Hosts.
+func (s *KVService) isKnownAs(name string) bool {
+	same := func(addr string) bool {
+		return strings.EqualFold(strings.TrimSuffix(name, "."), strings.TrimSuffix(hostOf(addr), "."))
+	}
+	return same(s.config.HTTPAddrOf(s.config.ID)) || slices.ContainsFunc(s.config.Hosts, same)
 }
 
 // isDomain reports whether a host is a name that a website can have.
@@ -247,7 +224,7 @@ func (r *request) Close() error {
 }
 
 func writeJSON(out *fasthttp.RequestCtx, a answerBytes) {
-	code := api.HTTPStatus(a.Status)
+	code := cmp.Or(a.Code, api.HTTPStatus(a.Status))
 	out.SetStatusCode(code)
 	out.SetContentType("application/json")
 	if a.Replayed {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"raftkv/api"
+	"raftkv/internal/kv/watch"
 	"raftkv/kvservice/replica"
 	"raftkv/kvservice/store"
 	"raftkv/raft"
@@ -66,6 +67,11 @@ type Config struct {
 	// into the log. If the log has another value, Run returns an error. "" accepts both.
 	Duplicates api.Duplicates
 
+	// Hosts are further names by which clients reach this server, for example that of a proxy.
+	// Without TLS the server refuses a request for any other name than these, its own, localhost
+	// and IP addresses, because a web page could have sent it.
+	Hosts []string
+
 	TLS    *tls.Config  // of the node; the metrics tell when its certificate expires
 	Limits api.Limits   // zero fields mean the defaults
 	Logger *slog.Logger // nil discards
@@ -86,6 +92,8 @@ type KVService struct {
 
 	requests       context.Context // of all requests of clients
 	cancelRequests context.CancelFunc
+	watching       context.Context // ends when watches must not wait
+	endWatches     context.CancelFunc
 
 	capacity      *capacity
 	answerTime    time.Duration // how long a client can take for a large answer
@@ -97,11 +105,14 @@ type KVService struct {
 	mu         sync.Mutex
 	replica    *replica.Replica
 	scans      []*keptScan // reads.go
+	watches    watch.Table
 	lastLeader knownLeader
 	hashes     []*stateHash // hash.go; oldest first
 
 	hashing sync.Mutex // held while a hash is computed; locked before mu
 	paging  sync.Mutex // one page of a scan at a time, so that scans leave processors for other requests
+
+	comparing sync.Mutex // held in watch.Watch.Compare
 
 	taking     chan struct{} // holds a value while a snapshot is being taken
 	background sync.WaitGroup
@@ -145,6 +156,7 @@ func New(config Config) *KVService {
 		Applied:       s.applied,
 	})
 	s.requests, s.cancelRequests = context.WithCancel(context.Background())
+	s.watching, s.endWatches = context.WithCancel(s.requests)
 	s.metrics = newMetrics(s)
 	return s
 }
@@ -158,6 +170,7 @@ func (s *KVService) Run(r Raft, commitChan <-chan raft.CommitEntry) error {
 	s.attach(r)
 	defer s.background.Wait()
 	defer close(s.stopped)
+	defer s.endWatches()
 	for entry := range commitChan {
 		s.applyingSince.Store(int64(time.Since(s.start)))
 		err := s.apply(entry)
@@ -187,6 +200,7 @@ func (s *KVService) apply(entry raft.CommitEntry) error {
 // applied hears from the replica what an entry has done. The lock is held.
 func (s *KVService) applied(entry raft.CommitEntry, applied store.Applied) {
 	s.logApplied(entry, applied)
+	s.watches.Replaced()
 	if applied.Event == store.EventMark {
 		s.startHash(entry.Index)
 	}

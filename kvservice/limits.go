@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"sync"
 
 	"github.com/valyala/fasthttp"
@@ -18,6 +17,7 @@ import (
 // lists all limits.
 const (
 	maxRequests  = 2048 // requests to read and write keys
+	maxWatches   = 1024 // watches; they wait long, and must not keep out other requests
 	maxAdmin     = 64   // requests to PathAdmin…, so that an overload does not block operators
 	maxDownloads = 2    // downloads of a snapshot; each keeps a state in memory
 
@@ -34,9 +34,9 @@ const (
 
 // capacity counts what the server holds.
 type capacity struct {
-	conns                      int // how many connections of clients can be open; see conns.go
-	requests, admin, downloads slots
-	bodies, answers            byteBudget
+	conns                               int // how many connections of clients can be open; see conns.go
+	requests, watches, admin, downloads slots
+	bodies, answers                     byteBudget
 }
 
 func newCapacity() *capacity { return newCapacityWith(maxBodyBytes, maxAnswersBytes) }
@@ -45,12 +45,21 @@ func newCapacityWith(bodyBytes, answerBytes int) *capacity {
 	return &capacity{
 		conns:     maxConns(),
 		requests:  make(slots, maxRequests),
+		watches:   make(slots, maxWatches),
 		admin:     make(slots, maxAdmin),
 		downloads: make(slots, maxDownloads),
 		bodies:    byteBudget{size: bodyBytes},
 		answers:   byteBudget{size: answerBytes},
 	}
 }
+
+// pool says which slots the requests of an endpoint take.
+type pool func(*capacity) slots
+
+func clientPool(c *capacity) slots { return c.requests }
+func watchPool(c *capacity) slots  { return c.watches }
+func adminPool(c *capacity) slots  { return c.admin }
+func noPool(*capacity) slots       { return nil } // for requests that never wait
 
 // slots is a semaphore.
 type slots chan struct{}
@@ -225,19 +234,16 @@ func (r *reservation) readBody(body io.Reader, announced int) ([]byte, error) {
 // admit reads what a request brings and takes a slot for it. If the server cannot take the
 // request, admit returns the refusal.
 func (s *KVService) admit(out *fasthttp.RequestCtx, r *request) (refusal api.Response) {
-	if !out.IsPost() {
-		r.query, _ = url.ParseQuery(string(out.URI().QueryString()))
-	} else if refusal := s.readPost(out, r); refusal != nil {
+	r.query = parseQuery(out.URI().QueryString())
+	if out.IsPost() {
+		if refusal := s.readPost(out, r); refusal != nil {
+			return refusal
+		}
+	}
+	if refusal := refuseQuery(r); refusal != nil {
 		return refusal
 	}
-	free := s.capacity.requests
-	switch {
-	case r.path == api.PathStatus:
-		return nil // it never waits
-	case isAdmin(r.path):
-		free = s.capacity.admin
-	}
-	if !r.takeSlot(free) {
+	if free := r.endpoint.pool(s.capacity); free != nil && !r.takeSlot(free) {
 		return s.refuse(api.StatusBusy, fmt.Sprintf(
 			"this server already has %d requests, its limit; nothing was done; try again after a pause", cap(free)))
 	}
@@ -288,6 +294,8 @@ func valueBytes(r api.Response) (n int) {
 		return len(r.PrevValue)
 	case *api.CASResponse:
 		return len(r.PrevValue)
+	case *api.WatchResponse:
+		return valueBytes(&api.ScanResponse{Items: r.Items})
 	case *api.ScanResponse:
 		for _, item := range r.Items {
 			n += len(item.Key) + len(item.Value)
@@ -301,7 +309,7 @@ func valueBytes(r api.Response) (n int) {
 func (s *KVService) answerOverCapacity(r api.Response) api.Response {
 	const why = "the answers that wait to be sent are too large"
 	switch r.(type) {
-	case *api.GetResponse, *api.ScanResponse:
+	case *api.GetResponse, *api.ScanResponse, *api.WatchResponse:
 		return s.refuse(api.StatusBusy, why+"; nothing was done; try again after a pause")
 	}
 	return s.unknown(api.StatusTimeout, why)

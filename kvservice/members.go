@@ -12,6 +12,31 @@ import (
 	"raftkv/raft"
 )
 
+// listMembers answers with the members as the leader sees them.
+func (s *KVService) listMembers(context.Context, *request) answerBytes {
+	if _, refusal := s.leadingMembers(); refusal != nil {
+		return encode(refusal)
+	}
+	return encode(s.membersResponse())
+}
+
+func (s *KVService) answerMembers(ctx context.Context, _ *request, q *api.MembersRequest) answerBytes {
+	term, refusal := s.leadingMembers()
+	if refusal != nil {
+		return encode(refusal)
+	}
+	return encode(s.changeMembers(ctx, term, q))
+}
+
+// leadingMembers is like leading, but also refuses on a gateway.
+func (s *KVService) leadingMembers() (raft.Term, api.Response) {
+	term, refusal := s.leading()
+	if c, _ := s.raft.Configuration(); refusal == nil && len(c.Voters) == 0 {
+		return 0, api.Refuse(api.StatusBadRequest, "this server is a gateway and has no members; use the tools of its engine")
+	}
+	return term, refusal
+}
+
 // membersResponse returns the present configuration and its members.
 func (s *KVService) membersResponse() *api.MembersResponse {
 	configuration, index := s.raft.Configuration()
@@ -122,6 +147,9 @@ func (s *KVService) changeMembers(ctx context.Context, term raft.Term, r *api.Me
 // changeRefused returns the answer for an error of PlanChange or ChangeConfiguration.
 func (s *KVService) changeRefused(err error) api.Response {
 	if bad, ok := errors.AsType[*api.RequestError](err); ok {
+		if bad.Status == api.StatusConfigurationChanged {
+			return s.refuse(bad.Status, bad.Text) // names the leader, which has the present members
+		}
 		return bad.Response()
 	}
 	switch {

@@ -233,6 +233,7 @@ var (
 	gaugeKeys         = gauge("raftkv_keys", "Keys in the store.")
 	gaugeWaiters      = gauge("raftkv_waiters", "Requests that wait for an entry to be applied.")
 	gaugeWaitingReads = gauge("raftkv_waiting_reads", "Reads that wait for the store to come to an index.")
+	gaugeWatches      = gauge("raftkv_watches", "Watches that this server holds.")
 	gaugeBusy         = gauge(
 		"raftkv_loop_busy_seconds",
 		"How long the server's loop has been at what it does now; 0 while it waits.")
@@ -254,7 +255,7 @@ var (
 		gaugeCommit, gaugeApplied, gaugeFirst, gaugeLast, gaugeSnapshot, gaugeConfig,
 		gaugeForgetful, gaugeLogBytes, gaugeSnapshotBytes, gaugeFreeBytes,
 		gaugeSessions, gaugeSessionPlaces, gaugeResultBytes, gaugeKeys, gaugeWaiters, gaugeWaitingReads, gaugeBusy, gaugeHeard, gaugePeers, gaugePeersConnected,
-		gaugeCertificate, counterRejected,
+		gaugeWatches, gaugeIdempotencyKeys, gaugeCertificate, counterRejected,
 	}
 
 	roles = []raft.CMState{raft.Follower, raft.PreCandidate, raft.Candidate, raft.Leader}
@@ -322,6 +323,7 @@ func (c state) Collect(out chan<- prometheus.Metric) {
 		places[k] = table.Usage(k).Places
 	}
 	waiting, reads := s.replica.Waiting()
+	watches, idempotencyKeys := s.watches.Len(), table.Usage(once.Key).Sessions
 	s.mu.Unlock()
 	put(gaugeApplied, float64(applied))
 	put(gaugeKeys, float64(keys))
@@ -332,6 +334,8 @@ func (c state) Collect(out chan<- prometheus.Metric) {
 	}
 	put(gaugeWaiters, float64(waiting))
 	put(gaugeWaitingReads, float64(reads))
+	put(gaugeWatches, float64(watches))
+	put(gaugeIdempotencyKeys, float64(idempotencyKeys))
 }
 
 func certificateExpiry(config *tls.Config) float64 {

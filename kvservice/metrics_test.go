@@ -44,7 +44,7 @@ func busy(t testing.TB) (*KVService, *instantRaft) {
 		post(s, c.path, c.body)
 	}
 	s.HandleForwarded(t.Context(), 2, []byte("/get r\n{}"))
-	s.forward(t.Context(), 2, &request{path: api.PathPut, reservation: reservation{capacity: s.capacity}})
+	s.forward(t.Context(), 2, &request{endpoint: forwarded[api.PathPut], reservation: reservation{capacity: s.capacity}})
 	s.metrics.saved(time.Millisecond)
 	s.metrics.snapshotSeconds.Observe(1)
 	return s, r
@@ -192,7 +192,7 @@ func BenchmarkWrite(b *testing.B) {
 	b.Run("with", func(b *testing.B) { run(b, (*KVService).serveHTTP) })
 	b.Run("without", func(b *testing.B) {
 		run(b, func(s *KVService, out *fasthttp.RequestCtx) {
-			s.route(out, &request{path: api.PathPut, reservation: reservation{capacity: s.capacity}})
+			s.route(out, api.PathPut, &request{reservation: reservation{capacity: s.capacity}})
 		})
 	})
 }

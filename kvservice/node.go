@@ -66,6 +66,7 @@ type NodeConfig struct {
 	TrailingBytes   int           // see raft.Config
 
 	Duplicates api.Duplicates // see Config
+	Hosts      []string       // see Config
 
 	// ObserveMessage sees the messages between the servers; see server.NodeConfig.
 	ObserveMessage func(now raft.Status, m raft.Message, arrived bool)
@@ -144,11 +145,13 @@ func Start(config NodeConfig) (*Node, error) {
 		RequestTimeout: config.RequestTimeout,
 		SnapshotBytes:  config.SnapshotBytes,
 		Duplicates:     config.Duplicates,
+		Hosts:          config.Hosts,
 		TLS:            config.TLS,
 		Logger:         config.Logger,
 	})
 	n.service.answerTime = n.timeouts.answer
 	n.service.capacity = cmp.Or(config.capacity, n.service.capacity)
+	n.serve(listener, config.TLS) // before the log is read, so that /livez answers
 	// With room for some entries, Raft's loop and the updater can work at the same time.
 	commitChan := make(chan raft.CommitEntry, 256)
 	n.raft, err = config.Open(server.NodeConfig{
@@ -170,14 +173,11 @@ func Start(config NodeConfig) (*Node, error) {
 		Logger:          config.Logger,
 	}, n.service)
 	if err != nil {
-		listener.Close()
+		n.service.cancelRequests() // they wait for the start
+		n.drain()
+		<-n.serving.Done()
 		return nil, err
 	}
-	n.http = newHTTPServer(n.service, n.timeouts)
-	if config.TLS != nil {
-		listener = tls.NewListener(listener, config.TLS)
-	}
-	n.listener = newClientListener(listener, n.service.capacity.conns, reserveConns)
 	n.run(commitChan)
 	return n, nil
 }
@@ -225,7 +225,25 @@ func identityOf(config NodeConfig) (server.Identity, error) {
 	return server.NewIdentity(config.ClusterName, config.ID, members), nil
 }
 
-// run starts the goroutines of the node. If one of them fails, all end.
+// serve begins to serve clients. Their requests wait until the service runs.
+func (n *Node) serve(listener net.Listener, security *tls.Config) {
+	n.http = newHTTPServer(n.service, n.timeouts)
+	if security != nil {
+		listener = tls.NewListener(listener, security)
+	}
+	n.listener = newClientListener(listener, n.service.capacity.conns, reserveConns)
+	serving, served := context.WithCancel(context.Background())
+	n.serving = serving
+	go func() {
+		defer served()
+		if err := n.http.Serve(n.listener); err != nil {
+			n.endWith(fmt.Errorf("cannot serve clients: %w", err))
+		}
+		n.listener.served.Wait()
+	}()
+}
+
+// run starts the other goroutines of the node. If one of them fails, all end.
 func (n *Node) run(commitChan <-chan raft.CommitEntry) {
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -234,15 +252,6 @@ func (n *Node) run(commitChan <-chan raft.CommitEntry) {
 			for range commitChan { // otherwise the server could not stop
 			}
 		}
-	})
-	serving, served := context.WithCancel(context.Background())
-	n.serving = serving
-	running.Go(func() {
-		defer served()
-		if err := n.http.Serve(n.listener); err != nil {
-			n.endWith(fmt.Errorf("cannot serve clients: %w", err))
-		}
-		n.listener.served.Wait()
 	})
 	running.Go(func() {
 		<-n.raft.Done()
@@ -254,6 +263,7 @@ func (n *Node) run(commitChan <-chan raft.CommitEntry) {
 			n.err = err
 		}
 		running.Wait()
+		<-n.serving.Done()
 		close(n.done)
 	}()
 }
@@ -309,7 +319,7 @@ func (n *Node) httpAddrOf(id raft.ServerID) string {
 
 // httpAddr returns the address to tell other servers and clients.
 func httpAddr(config NodeConfig, identity server.Identity, listens net.Addr) (string, error) {
-	addr := cmp.Or(config.AdvertiseHTTP, listens.String())
+	addr := cmp.Or(config.AdvertiseHTTP, asTyped(config.HTTPAddr, listens))
 	if api.CheckAddress(addr) != nil && config.AdvertiseHTTP == "" {
 		_, port, _ := net.SplitHostPort(addr)
 		host, _, _ := net.SplitHostPort(cmp.Or(raftAddr(config, identity), config.RaftAddr))
@@ -319,6 +329,17 @@ func httpAddr(config NodeConfig, identity server.Identity, listens net.Addr) (st
 		return "", fmt.Errorf("clients would be told to connect to %s: %w; use --advertise-http host:port", addr, err)
 	}
 	return addr, nil
+}
+
+// asTyped returns where a listener is, with the name of the host that was given for it. A certificate
+// can be for that name only, and the name can get another IP address.
+func asTyped(given string, listens net.Addr) string {
+	host, _, err := net.SplitHostPort(given)
+	_, port, _ := net.SplitHostPort(listens.String())
+	if ip, ok := listens.(*net.TCPAddr); err != nil || host == "" || !ok || ip.IP.IsUnspecified() {
+		return listens.String()
+	}
+	return net.JoinHostPort(host, port)
 }
 
 // raftAddr returns the Raft address to announce, or "" for the one where the server listens.

@@ -16,7 +16,22 @@ import (
 // Every server answers reads from its own state. It only asks the leader for the read index:
 // how far the state must have come.
 
-// get answers a read of one key.
+// answerGet answers a read of one key. Only a read through the log needs the leader.
+func (s *KVService) answerGet(ctx context.Context, r *request, q *api.GetRequest) answerBytes {
+	if q.Consistency != api.ConsistencyLog {
+		return s.encodeAs(ctx, r, s.get(ctx, q), q.Encoding)
+	}
+	if !r.forwarded {
+		s.countRead(q.Consistency) // only at the server that the client has asked
+	}
+	r.key = "" // a read can be repeated without a key
+	if leader, elsewhere := s.leaderElsewhere(r); elsewhere {
+		return s.forward(ctx, leader, r)
+	}
+	return s.write(ctx, r, operationOf(q.Operation()), q.Encoding)
+}
+
+// get reads one key from this server's state.
 func (s *KVService) get(ctx context.Context, r *api.GetRequest) api.Response {
 	s.countRead(r.Consistency)
 	if refusal := s.awaitFresh(ctx, r.Consistency); refusal != nil {
@@ -98,7 +113,11 @@ type keptScan struct {
 	freshAt time.Time // as KVService.freshAt returns it
 }
 
-// scan answers a read of many keys.
+func (s *KVService) answerScan(ctx context.Context, r *request, q *api.ScanRequest) answerBytes {
+	return s.encodeAs(ctx, r, s.scan(ctx, q), q.Encoding)
+}
+
+// scan reads one page.
 func (s *KVService) scan(ctx context.Context, r *api.ScanRequest) api.Response {
 	s.countRead(r.Consistency)
 	state := s.keptScan(raft.Index(r.At))

@@ -6,41 +6,83 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/go-json-experiment/json/jsontext"
 
 	"raftkv/api"
 	"raftkv/kvservice/replica"
 	"raftkv/kvservice/store"
-	"raftkv/raft"
 )
 
-// kinds are the commands for the requests about one key, by path.
-var kinds = map[string]store.Kind{
-	api.PathGet:    store.KindGet,
-	api.PathPut:    store.KindPut,
-	api.PathAppend: store.KindAppend,
-	api.PathCAS:    store.KindCAS,
-	api.PathDelete: store.KindDelete,
+// The handlers in this file make a command of a valid request, and an answer of its result.
+
+// writeKey answers a write of one key.
+func writeKey[Q api.KeyRequest](s *KVService, ctx context.Context, r *request, q Q) answerBytes {
+	o := q.Operation()
+	return s.write(ctx, r, operationOf(o), o.Encoding)
 }
 
-// commandOf makes a command of a valid request. The operations of a batch are left to
-// operationsOf.
-func commandOf(r api.Request) store.Command {
-	switch r := r.(type) {
-	case api.KeyRequest:
-		return operationOf(r.Operation())
-	case *api.BatchRequest:
-		return store.Command{Kind: store.KindBatch}
-	case *api.SessionCloseRequest:
-		if r.IdempotencyKey != "" {
-			return store.Command{Kind: store.KindCloseSession, ClientID: store.NewKeyID(r.IdempotencyKey)}
-		}
-		return store.Command{Kind: store.KindCloseSession, ClientID: r.ClientID}
+// write answers with the result of a command that can have an identity.
+func (s *KVService) write(ctx context.Context, r *request, command store.Command, e api.Encoding) answerBytes {
+	if err := setKey(&command, r.key); err != nil {
+		return encode(refusalOf(err))
 	}
-	return store.Command{Kind: store.KindOpenSession, ClientID: store.NewIssuedID(rand.Text())}
+	return s.execute(ctx, r, command, e, func(applied store.Applied) api.Response { return command.Response(applied.Result) })
 }
 
+// execute puts a command into the log. respond makes the answer when the command is applied.
+func (s *KVService) execute(
+	ctx context.Context, r *request, command store.Command, e api.Encoding, respond func(store.Applied) api.Response,
+) answerBytes {
+	replayed := false
+	response := s.propose(ctx, r.id, command, func(a replica.Answer) api.Response {
+		replayed = r.key != "" && a.Applied.Result.Duplicate
+		return respond(a.Applied)
+	})
+	reply := s.encodeAs(ctx, r, response, e)
+	reply.Replayed = replayed
+	return reply
+}
+
+func (s *KVService) answerBatch(ctx context.Context, r *request, q *api.BatchRequest) answerBytes {
+	command := store.Command{Kind: store.KindBatch, Operations: operationsOf(q.Operations)}
+	acknowledgeBelow(command.Operations, q.Operations)
+	if err := setKey(&command, r.key); err != nil {
+		return encode(refusalOf(err))
+	}
+	return s.execute(ctx, r, command, api.EncodingText, func(applied store.Applied) api.Response {
+		if len(applied.Operations) == 0 { // it was refused as a whole
+			return command.Response(applied.Result)
+		}
+		return s.batchResponse(ctx, r, q, command, applied)
+	})
+}
+
+func (s *KVService) openSession(ctx context.Context, r *request, _ *api.SessionRequest) answerBytes {
+	return s.changeSession(ctx, r, store.KindOpenSession, newClientID())
+}
+
+// newClientID returns an id that no server has issued or will issue.
+func newClientID() api.ClientID {
+	return store.NewIssuedID(rand.Text())
+}
+
+func (s *KVService) closeSession(ctx context.Context, r *request, q *api.SessionCloseRequest) answerBytes {
+	if q.IdempotencyKey != "" {
+		return s.changeSession(ctx, r, store.KindCloseSession, store.NewKeyID(q.IdempotencyKey))
+	}
+	return s.changeSession(ctx, r, store.KindCloseSession, q.ClientID)
+}
+
+func (s *KVService) changeSession(ctx context.Context, r *request, kind store.Kind, id api.ClientID) answerBytes {
+	if r.key != "" {
+		return encode(api.Refuse(api.StatusBadRequest, "only writes and /batch take an Idempotency-Key"))
+	}
+	return s.write(ctx, r, store.Command{Kind: kind, ClientID: id}, api.EncodingText)
+}
+
+// operationOf makes the command for one key.
 func operationOf(o api.Operation) store.Command {
 	value, _ := o.Encoding.Decode(o.Value) // both are valid
 	compare, _ := o.Encoding.Decode(o.CompareValue)
@@ -51,113 +93,26 @@ func operationOf(o api.Operation) store.Command {
 	}
 }
 
-// encodingOf returns how the client wants the values of the answer.
-func encodingOf(r api.Request) api.Encoding {
-	switch r := r.(type) {
-	case *api.ScanRequest:
-		return r.Encoding
-	case api.KeyRequest:
-		return r.Operation().Encoding
+// operationsOf makes the commands of a batch or a transaction.
+func operationsOf(operations []api.BatchOperation) []store.Command {
+	commands := make([]store.Command, len(operations))
+	for i, o := range operations {
+		commands[i] = operationOf(o.Request.(api.KeyRequest).Operation())
 	}
-	return api.EncodingText
+	return commands
 }
 
-func decode[R api.Request](r R, body []byte, limits api.Limits) (R, error) {
-	if err := api.Decode(body, r); err != nil {
-		return r, err
+// setKey gives a command the identity of an Idempotency-Key, if there is one: request 1 of a
+// session that has no other. No client can choose the id of such a session.
+func setKey(command *store.Command, key string) error {
+	if key == "" {
+		return nil
 	}
-	return r, r.Validate(limits)
-}
-
-// answer carries out a request: here if this server leads, otherwise through the leader. Only
-// the server that carries it out decodes the body.
-func (s *KVService) answer(ctx context.Context, r *request) answerBytes {
-	leader, elsewhere := s.leaderElsewhere(r)
-	if elsewhere && r.path != api.PathGet && r.path != api.PathScan {
-		return s.forward(ctx, leader, r)
-	}
-	request := api.NewRequest(r.path)
-	if request == nil {
-		return encode(api.Refuse(api.StatusNotFound, "there is no path "+r.path))
-	}
-	if _, err := decode(request, r.body, s.limits); err != nil {
-		return encode(refusalOf(err))
-	}
-	encoding := encodingOf(request)
-	switch q := request.(type) { // every server can answer a read
-	case *api.ScanRequest:
-		return s.encodeAs(ctx, r, s.scan(ctx, q), encoding)
-	case *api.GetRequest:
-		if q.Consistency != api.ConsistencyLog {
-			return s.encodeAs(ctx, r, s.get(ctx, q), encoding)
-		}
-		if !r.forwarded {
-			s.countRead(q.Consistency) // only at the server that the client has asked
-		}
-		if elsewhere {
-			return s.forward(ctx, leader, r)
-		}
-	}
-	command := commandOf(request)
-	if r.key != "" {
-		if err := setKey(&command, request, r.key); err != nil {
-			return encode(refusalOf(err))
-		}
-	}
-	batch, isBatch := request.(*api.BatchRequest)
-	if isBatch {
-		command.Operations = operationsOf(batch)
-	}
-	replayed := false
-	response := s.propose(ctx, r.id, command, func(a replica.Answer) api.Response {
-		replayed = r.key != "" && a.Applied.Result.Duplicate
-		if len(a.Applied.Operations) > 0 {
-			return s.batchResponse(ctx, r, batch, command, a.Applied)
-		}
-		return command.Response(a.Applied.Result)
-	})
-	reply := s.encodeAs(ctx, r, response, encoding)
-	reply.Replayed = replayed
-	return reply
-}
-
-// leaderElsewhere returns the leader if this server must forward a request to it.
-func (s *KVService) leaderElsewhere(r *request) (leader raft.ServerID, elsewhere bool) {
-	leader = s.raft.Status().LeaderID
-	return leader, replica.MustForward(s.config.ID, leader, r.forwarded)
-}
-
-// setKey gives a command the identity of an Idempotency-Key: request 1 of a session that
-// has no other. No client can choose the id of such a session.
-func setKey(command *store.Command, request api.Request, key string) error {
-	var identified bool
-	switch r := request.(type) {
-	case *api.GetRequest:
-		return nil // a read can be repeated without a key
-	case *api.BatchRequest:
-		for _, o := range r.Operations {
-			identified = identified || commandOf(o.Request).RequestID != 0
-		}
-	case api.KeyRequest:
-		identified = command.RequestID != 0
-	default:
-		return badRequest("only writes and /batch take an Idempotency-Key")
-	}
-	if identified {
+	if command.RequestID != 0 || slices.ContainsFunc(command.Operations, func(c store.Command) bool { return c.RequestID != 0 }) {
 		return badRequest("a write has an Idempotency-Key or a ClientID, not both")
 	}
 	command.ClientID, command.RequestID = store.NewKeyID(key), 1
 	return nil
-}
-
-// operationsOf makes the commands of a valid batch.
-func operationsOf(r *api.BatchRequest) []store.Command {
-	commands := make([]store.Command, len(r.Operations))
-	for i, o := range r.Operations {
-		commands[i] = commandOf(o.Request)
-	}
-	acknowledgeBelow(commands, r.Operations)
-	return commands
 }
 
 // acknowledgeBelow sets AckedThrough for the writes of a batch that do not name it. For a
@@ -210,7 +165,7 @@ func (s *KVService) batchResponse(
 	}
 	for i := range applied.Operations {
 		result := command.Operations[i].Response(applied.Operations[i].Result)
-		api.EncodeValues(result, encodingOf(batch.Operations[i].Request))
+		api.EncodeValues(result, batch.Operations[i].Request.(api.KeyRequest).Operation().Encoding)
 		response.Results[i] = encode(result).Body
 	}
 	return response
@@ -231,6 +186,7 @@ type answerBytes struct {
 	Status api.Status
 	Body   []byte // one JSON object
 
+	Code     int           // of HTTP; 0 means the one of Status
 	Replayed bool          // an earlier copy of a write with an Idempotency-Key was carried out
 	File     io.ReadCloser // in place of Body, if it is not nil
 }

@@ -352,7 +352,7 @@ func TestCancelledRequestsLeaveNoWaiter(t *testing.T) {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Duration(i%100)*time.Millisecond)
 			clients.Go(func() {
 				defer cancel()
-				s.answer(ctx, &request{path: api.PathPut, body: []byte(`{"Key":"x","Value":"1"}`), reservation: reservation{capacity: s.capacity}})
+				s.dispatch(ctx, &request{endpoint: forwarded[api.PathPut], body: []byte(`{"Key":"x","Value":"1"}`), reservation: reservation{capacity: s.capacity}})
 			})
 		}
 		for range 120 {

@@ -37,6 +37,7 @@ func (s *KVService) restore(entry raft.CommitEntry) error {
 	if err := s.replica.Install(entry, state); err != nil {
 		return err
 	}
+	s.watches.Replaced()
 	s.config.Logger.Info(
 		"state taken from a snapshot",
 		"event", "snapshot_restored", "raft.term", uint64(entry.Term), "raft.commit_index", uint64(entry.Index))

@@ -36,6 +36,7 @@ var defaultTimeouts = timeouts{
 // order, clients get every answer that the node can still give.
 func (n *Node) stop() error {
 	n.service.stopping.Store(true)
+	n.service.endWatches()
 	n.handOver()
 	n.drain()
 	return n.raft.Stop()

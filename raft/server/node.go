@@ -93,7 +93,8 @@ type Node struct {
 	files *storage.FileStorage
 	tcp   *transport.TCP
 
-	observeMessage func(raft.Status, raft.Message, bool) // can be nil
+	// observeMessage points to a function, or to nil. A function here would make Node incomparable.
+	observeMessage *func(raft.Status, raft.Message, bool)
 }
 
 // Open starts a server on a data directory and a port. If it fails, the error is
@@ -110,7 +111,7 @@ func Open(config NodeConfig) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{observeMessage: config.ObserveMessage}
+	n := &Node{observeMessage: new(config.ObserveMessage)}
 	n.files, err = storage.Open(config.Dir, storage.Options{FS: config.FS, Identity: config.Identity})
 	if err != nil {
 		listener.Close()
@@ -184,11 +185,11 @@ func (t nodeTransport) Send(messages []raft.Message) {
 }
 
 func (n *Node) observe(messages []raft.Message, arrived bool) {
-	if n.observeMessage == nil {
+	if *n.observeMessage == nil {
 		return
 	}
 	for _, m := range messages {
-		n.observeMessage(n.Status(), m, arrived)
+		(*n.observeMessage)(n.Status(), m, arrived)
 	}
 }
 

@@ -1,0 +1,41 @@
+package kvservice
+
+import (
+	"fmt"
+
+	"github.com/valyala/fasthttp"
+
+	"raftkv/api"
+)
+
+// You can skip this file. It keeps programs working that were written for an earlier release.
+
+// Hurry is the former name of StopNow.
+//
+// Deprecated: use [Node.StopNow].
+func (n *Node) Hurry() { n.StopNow() }
+
+// The header Raft-Leader has replaced ?redirect, and raftkv_session_places this metric.
+var gaugeIdempotencyKeys = gauge("raftkv_idempotency_keys",
+	`Idempotency-Keys that are remembered. Deprecated: use raftkv_session_places{kind="key"}.`)
+
+// redirect sends a client that has asked for it with ?redirect to the leader, if that is another
+// server whose address is known. A snapshot is always taken by the server that was asked.
+func (s *KVService) redirect(out *fasthttp.RequestCtx, r *request) (a answerBytes, redirected bool) {
+	if !r.query.Has("redirect") || !out.IsPost() || r.endpoint.path == api.PathAdminSnapshot {
+		return a, false
+	}
+	leader, elsewhere := s.leaderElsewhere(r)
+	if !elsewhere || s.config.HTTPAddrOf(leader) == "" {
+		return a, false
+	}
+	scheme := "http://"
+	if s.config.TLS != nil {
+		scheme = "https://"
+	}
+	location := scheme + s.config.HTTPAddrOf(leader) + r.endpoint.path
+	out.Response.Header.Set("Location", location)
+	a = encode(s.refuse(api.StatusNotLeader, fmt.Sprintf("server %d leads; ask it at %s", leader, location)))
+	a.Code = fasthttp.StatusTemporaryRedirect
+	return a, true
+}

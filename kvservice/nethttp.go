@@ -1,0 +1,52 @@
+package kvservice
+
+import (
+	"io"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/valyala/fasthttp"
+)
+
+// HTTPHandler is Handler for a server of net/http. That server must set its own timeouts and limit
+// its connections. If clients reach it by a domain name, put the name into Config.Hosts.
+func (s *KVService) HTTPHandler() http.Handler { return http.HandlerFunc(s.serveNetHTTP) }
+
+func (s *KVService) serveNetHTTP(w http.ResponseWriter, req *http.Request) {
+	var out fasthttp.RequestCtx
+	out.Init2(responseConn{response: http.NewResponseController(w)}, nil, true)
+	defer out.Request.Reset() // releases what the request holds, as fasthttp's server does
+	defer out.Response.Reset()
+	out.Request.SetRequestURI(req.URL.RequestURI())
+	out.Request.Header.SetMethod(req.Method)
+	out.Request.Header.SetHost(req.Host)
+	for name, values := range req.Header {
+		for _, value := range values {
+			out.Request.Header.Add(name, value)
+		}
+	}
+	if req.Body != nil && req.Body != http.NoBody {
+		out.Request.SetBodyStream(req.Body, int(req.ContentLength))
+	}
+
+	s.serveHTTP(&out)
+
+	for name, value := range out.Response.Header.All() {
+		w.Header().Add(string(name), string(value))
+	}
+	w.WriteHeader(out.Response.StatusCode())
+	if stream := out.Response.BodyStream(); stream == nil {
+		_, _ = w.Write(out.Response.Body()) // an error means that the client has gone
+	} else if _, err := io.Copy(w, stream); err != nil {
+		panic(http.ErrAbortHandler) // breaks the connection, so the client sees that the file is incomplete
+	}
+}
+
+// responseConn stands in for the connection. The service only sets its deadline for writing.
+type responseConn struct {
+	net.Conn
+	response *http.ResponseController
+}
+
+func (c responseConn) SetWriteDeadline(t time.Time) error { return c.response.SetWriteDeadline(t) }

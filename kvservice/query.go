@@ -1,0 +1,48 @@
+package kvservice
+
+import (
+	"fmt"
+	"net/url"
+	"reflect"
+	"strings"
+
+	"raftkv/api"
+)
+
+// parseQuery reads the parameters of a URL, with their names in lower case. It is nil if there are
+// none.
+func parseQuery(text []byte) url.Values {
+	if len(text) == 0 {
+		return nil
+	}
+	given, _ := url.ParseQuery(string(text)) // keeps the parameters that it can read
+	query := url.Values{}
+	for name, values := range given {
+		name = strings.ToLower(name)
+		query[name] = append(query[name], values...)
+	}
+	return query
+}
+
+// refuseQuery refuses a parameter that names a field of the body, or the Idempotency-Key. If the
+// server ignored /put?IfVersion=0, the write would lose its condition. Other parameters can be for
+// a proxy, and are ignored.
+func refuseQuery(r *request) api.Response {
+	body := r.endpoint.handler.body
+	if len(r.query) == 0 || body == nil {
+		return nil
+	}
+	if r.query.Has("idempotency-key") || r.query.Has("idempotencykey") {
+		return api.Refuse(api.StatusBadRequest, "the URL has an Idempotency-Key; send it as a header")
+	}
+	fields := reflect.VisibleFields(body)
+	if _, has := body.FieldByName("Operations"); has {
+		fields = append(fields, reflect.VisibleFields(reflect.TypeFor[api.Operation]())...)
+	}
+	for _, field := range fields {
+		if field.Name != "Path" && r.query.Has(strings.ToLower(field.Name)) { // Path is no field in JSON
+			return api.Refuse(api.StatusBadRequest, fmt.Sprintf("the URL has the parameter %s; put it into the JSON body", field.Name))
+		}
+	}
+	return nil
+}
