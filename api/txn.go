@@ -62,7 +62,7 @@ type TxnRequest struct {
 type TxnResponse struct {
 	RespStatus Status
 	Outcome    Outcome
-	Version    uint64 `json:",omitzero"` // of all keys that got a value; 0 if none did
+	Version    uint64 `json:",omitzero"` // of all keys that got a value; 0 if no key has changed
 
 	// Failed is the position of the refused operation, from 0. It is nil if no operation
 	// was refused, although the request as a whole can be.

@@ -48,8 +48,9 @@ func TestPlanChange(t *testing.T) {
 		{"replace all", `{"Expected":0,"Promote":[4],"Remove":[1,2,3]}`, []raft.ServerID{4}, nil, 1},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			r, err := decode(&api.MembersRequest{}, []byte(tc.body), api.Limits{})
-			require.NoError(t, err)
+			r := &api.MembersRequest{}
+			require.NoError(t, api.Decode([]byte(tc.body), r))
+			require.NoError(t, r.Validate(api.Limits{}))
 			before := four()
 			next, begin, err := replica.PlanChange(before, 0, r)
 			require.NoError(t, err)

@@ -17,8 +17,11 @@ const reservedLog = 64 << 20
 // roomCheck is how often the leader looks. Meanwhile its writes take much less than reservedLog.
 const roomCheck = 100 * time.Millisecond
 
-// diskRoom is what the leader has found lately.
-type diskRoom struct {
+// room is what the leader has found lately.
+type room struct {
+	state atomic.Uint64 // store.Store.Bytes
+
+	// Of the disk:
 	next     atomic.Int64 // when to look again, as time since start
 	short    atomic.Bool
 	snapshot atomic.Uint64 // bytes of the newest one
@@ -26,8 +29,15 @@ type diskRoom struct {
 
 // refuseForRoom returns the answer to a command for which there is no room, and nil if there is.
 func (s *KVService) refuseForRoom(command *store.Command) api.Response {
-	if !storesMore(command) || s.raft.Status().State != raft.Leader {
+	if !command.Grows() || s.raft.Status().State != raft.Leader {
 		return nil
+	}
+	// Only the leader decides, before the log. If Apply refused, servers with different limits
+	// would have different states.
+	if limit, has := s.config.MemoryBytes, s.room.state.Load(); limit > 0 && has >= limit {
+		return s.refuse(api.StatusDiskFull, fmt.Sprintf(
+			"the store takes %d bytes of memory, and the limit of server %d, the leader, is %d; "+
+				"nothing was done; delete keys, or raise the limit", has, s.config.ID, limit))
 	}
 	now, next := int64(s.now()), s.room.next.Load()
 	if now >= next && s.room.next.CompareAndSwap(next, now+int64(roomCheck)) {
@@ -40,18 +50,4 @@ func (s *KVService) refuseForRoom(command *store.Command) api.Response {
 	return s.refuse(api.StatusDiskFull, fmt.Sprintf(
 		"the disk of server %d, the leader, is nearly full; nothing was done; "+
 			"make room, move the leadership, or delete keys and run raftkv snapshot take", s.config.ID))
-}
-
-// storesMore reports whether a command can make the store larger.
-func storesMore(c *store.Command) bool {
-	switch c.Kind {
-	case store.KindPut, store.KindAppend, store.KindCAS:
-		return true
-	}
-	for i := range c.Operations {
-		if storesMore(&c.Operations[i]) {
-			return true
-		}
-	}
-	return false
 }

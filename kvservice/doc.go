@@ -25,8 +25,9 @@
 //	admin.go       the paths for operators; members.go: changes of the members
 //	sessions.go    which clients take the places of the session table
 //	hash.go        whether all servers have the same state
-//	diskspace.go   whether the leader's disk has room for more writes
+//	diskspace.go   whether the leader's disk and memory have room for more writes
 //	health.go      /livez and /readyz; metrics.go: /metrics; logging.go: what is logged
+//	upgrade.go     when the log can have a new format; newcluster.go: without an operator
 //	founding.go    when a new cluster can begin
 //	nethttp.go     the same interface in a server of net/http
 //	engine.go      what another log than our Raft must offer

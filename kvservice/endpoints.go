@@ -44,10 +44,14 @@ func listEndpoints() []endpoint {
 		{post, api.PathAppend, api.PathAppend, theLeader, clientPool, withBody(writeKey[*api.AppendRequest]), store.KindAppend},
 		{post, api.PathCAS, api.PathCAS, theLeader, clientPool, withBody(writeKey[*api.CASRequest]), store.KindCAS},
 		{post, api.PathDelete, api.PathDelete, theLeader, clientPool, withBody(writeKey[*api.DeleteRequest]), store.KindDelete},
+		{post, api.PathAdd, api.PathAdd, theLeader, clientPool, withBody(writeKey[*api.AddRequest]), store.KindAdd},
+		{post, api.PathRenew, api.PathRenew, theLeader, clientPool, withBody(writeKey[*api.RenewRequest]), store.KindRenew},
+		{path: api.PathCheck, kind: store.KindCheck}, // only in a transaction
 
 		{post, api.PathScan, api.PathScan, anyServer, clientPool, withBody(S.answerScan), 0},
 		{post, api.PathWatch, "", anyServer, watchPool, withBody(S.answerWatch), 0},
 		{post, api.PathBatch, api.PathBatch, theLeader, clientPool, withBody(S.answerBatch), 0},
+		{post, api.PathTxn, api.PathTxn, theLeader, clientPool, withBody(S.answerTxn), 0},
 		{post, api.PathSession, api.PathSession, theLeader, clientPool, withBody(S.openSession), 0},
 		{post, api.PathSessionClose, api.PathSessionClose, theLeader, clientPool, withBody(S.closeSession), 0},
 
@@ -62,9 +66,12 @@ func listEndpoints() []endpoint {
 		{get, api.PathAdminSnapshot, "", anyServer, adminPool, plain(S.downloadSnapshot), 0},
 		{post, api.PathAdminSnapshot, "", anyServer, adminPool, withBody(S.storeSnapshot), 0},
 		{get, api.PathAdminSessions, "", anyServer, adminPool, plain(S.listSessions), 0},
+		{post, api.PathAdminLimits, api.PathAdminLimits, theLeader, adminPool, withBody(S.raiseLimits), 0},
+		{post, api.PathAdminUpgrade, api.PathAdminUpgrade, theLeader, adminPool, withBody(S.answerUpgrade), 0},
 
 		// Only between servers.
 		{"", "", readIndexPath, anyServer, noPool, plain(S.answerReadIndex), 0},
+		{"", "", formatPath, anyServer, noPool, plain(S.answerFormat), 0},
 	}
 }
 

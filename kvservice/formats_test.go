@@ -94,8 +94,8 @@ func TestNewerFilesAreRefused(t *testing.T) {
 	}
 }
 
-// If the log or a snapshot holds a state of a newer version, the server stops there,
-// each time it is started, and says which version it has found.
+// If the log or a snapshot holds a state of a newer version, the server does not start, and says
+// which version it has found. It has not voted or appended, so its files are as before.
 func TestNewerStateStopsTheServer(t *testing.T) {
 	for want, change := range map[string]func(s storage.Storage, state []byte){
 		"entry 4: store: a command has version 5": func(s storage.Storage, _ []byte) {
@@ -109,12 +109,25 @@ func TestNewerStateStopsTheServer(t *testing.T) {
 		},
 	} {
 		dir := dataDirectory(t, change)
+		before := filesOf(t, dir)
 		for range 2 {
-			n, err := startOn(dir)
-			require.NoError(t, err)
-			<-n.Done()
-			require.ErrorIs(t, n.Err(), store.ErrNewerVersion)
-			require.ErrorContains(t, n.Err(), want)
+			_, err := startOn(dir)
+			require.ErrorIs(t, err, store.ErrNewerVersion)
+			require.ErrorContains(t, err, want)
+			require.Equal(t, before, filesOf(t, dir))
 		}
 	}
+}
+
+// filesOf returns a checksum of each file in a directory.
+func filesOf(t *testing.T, dir string) map[string]uint32 {
+	entries, err := os.ReadDir(dir)
+	require.NoError(t, err)
+	sums := map[string]uint32{}
+	for _, e := range entries {
+		data, err := os.ReadFile(filepath.Join(dir, e.Name()))
+		require.NoError(t, err)
+		sums[e.Name()] = crc32.ChecksumIEEE(data)
+	}
+	return sums
 }

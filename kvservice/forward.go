@@ -57,6 +57,11 @@ func splitKey(line string) (rest, key string) {
 
 // forward passes a request to the leader.
 func (s *KVService) forward(ctx context.Context, leader raft.ServerID, r *request) answerBytes {
+	if len(r.key) > api.MaxIdempotencyKeyBytes { // an older leader would not check the length
+		if refusal := s.awaitFormat(ctx); refusal != nil {
+			return encode(refusal)
+		}
+	}
 	s.metrics.forwarded.WithLabelValues(forwardedOut).Inc()
 	line, body, err := s.call(ctx, leader, joinKey(r.endpoint.forwardedAs+" "+r.id, r.key), r.body)
 	status, replayed := strings.CutSuffix(line, replayedSuffix)
@@ -65,6 +70,10 @@ func (s *KVService) forward(ctx context.Context, leader raft.ServerID, r *reques
 		return encode(s.refuse(replica.ForwardFailed(err)))
 	case !api.Status(status).Known():
 		return encode(s.refuse(replica.ForwardFailed(replica.ErrAnswerLost)))
+	case api.Status(status) == api.StatusNotFound: // the leader does not know the endpoint
+		return encode(s.refuse(api.StatusNotUpgraded, fmt.Sprintf(
+			"server %d, the leader, runs an older program; nothing was done; "+
+				"replace the program on all servers, then run raftkv upgrade", leader)))
 	case !r.tryReserveAnswer(len(body)):
 		return encode(s.unknown(api.StatusFailedCommit, "the answers that wait to be sent are too large"))
 	}

@@ -259,6 +259,7 @@ func (s *KVService) status() *api.StatusResponse {
 	s.mu.Lock()
 	state := s.replica.Store()
 	applied, sessions, keys, duplicates := state.AppliedIndex(), state.Clients(), state.Keys(), s.replica.Duplicates()
+	format := state.Format()
 	s.mu.Unlock()
 	log, snapshots := s.raft.DiskBytes()
 	return &api.StatusResponse{
@@ -280,6 +281,7 @@ func (s *KVService) status() *api.StatusResponse {
 		Sessions:      sessions,
 		Keys:          keys,
 		Duplicates:    duplicates,
+		Format:        format,
 		LogBytes:      log,
 		SnapshotBytes: snapshots,
 		TransferTo:    uint64(now.TransferTo),

@@ -73,7 +73,7 @@ func TestWrongIdempotencyKeys(t *testing.T) {
 	for path, body := range bodies {
 		for _, keys := range [][]string{
 			{""}, {" "}, {`""`}, {`"a`}, {`a"`}, {`"a" b`}, {`"a\x"`}, {"a b"}, {"a,b"}, {"ключ"}, {"a\tb"},
-			{"a", "b"}, {"a", "a"}, {strings.Repeat("k", api.MaxIdempotencyKeyBytes+1)},
+			{"a", "b"}, {"a", "a"}, {strings.Repeat("k", api.MaxLongIdempotencyKeyBytes+1)},
 		} {
 			w := postKeyed(s, path, keys[0], body, keys[1:]...)
 			require.Equal(t, 400, w.Code, "%s %q", path, keys)

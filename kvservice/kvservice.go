@@ -67,6 +67,11 @@ type Config struct {
 	// into the log. If the log has another value, Run returns an error. "" accepts both.
 	Duplicates api.Duplicates
 
+	// MemoryBytes limits the counted bytes of the state (store.Store.Bytes). At the limit the
+	// leader answers DiskFull to writes that can store more. Reads, deletes and renewals go on,
+	// and a larger state still opens. Zero means no limit.
+	MemoryBytes uint64
+
 	// Hosts are further names by which clients reach this server, for example that of a proxy.
 	// Without TLS the server refuses a request for any other name than these, its own, localhost
 	// and IP addresses, because a web page could have sent it.
@@ -78,7 +83,7 @@ type Config struct {
 }
 
 // KVService is the service of one server. Any goroutine can call its methods. Call Run
-// once.
+// once. A new cluster of such services needs POST /admin/upgrade; one of Nodes does not.
 type KVService struct {
 	config  Config
 	cluster string // config.Cluster as clients see it
@@ -99,7 +104,8 @@ type KVService struct {
 	answerTime    time.Duration // how long a client can take for a large answer
 	metrics       *metrics
 	requestIDs    *requestIDs
-	room          diskRoom
+	room          room
+	founding      founding
 	applyingSince atomic.Int64 // when Run began with the present entry, as time since start; 0 between entries
 
 	mu         sync.Mutex
@@ -152,7 +158,7 @@ func New(config Config) *KVService {
 		Duplicates:    config.Duplicates,
 		SnapshotBytes: config.SnapshotBytes,
 		SnapshotDue:   s.startSnapshot,
-		Submit:        s.submitSettings,
+		Submit:        s.submitOwn,
 		Applied:       s.applied,
 	})
 	s.requests, s.cancelRequests = context.WithCancel(context.Background())
@@ -171,6 +177,10 @@ func (s *KVService) Run(r Raft, commitChan <-chan raft.CommitEntry) error {
 	defer s.background.Wait()
 	defer close(s.stopped)
 	defer s.endWatches()
+	s.background.Go(s.tick)
+	if s.founding.enabled {
+		s.background.Go(s.upgradeNewCluster)
+	}
 	for entry := range commitChan {
 		s.applyingSince.Store(int64(time.Since(s.start)))
 		err := s.apply(entry)
@@ -200,7 +210,8 @@ func (s *KVService) apply(entry raft.CommitEntry) error {
 // applied hears from the replica what an entry has done. The lock is held.
 func (s *KVService) applied(entry raft.CommitEntry, applied store.Applied) {
 	s.logApplied(entry, applied)
-	s.watches.Replaced()
+	s.watches.Changed(s.replica.Store().Changed())
+	s.room.state.Store(s.replica.Store().Bytes())
 	if applied.Event == store.EventMark {
 		s.startHash(entry.Index)
 	}

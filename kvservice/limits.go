@@ -264,7 +264,7 @@ func (s *KVService) readPost(out *fasthttp.RequestCtx, r *request) (refusal api.
 		keys = append(keys, string(key))
 	}
 	var err error
-	if r.key, err = api.ParseIdempotencyKey(keys); err != nil {
+	if r.key, err = api.ParseLongIdempotencyKey(keys); err != nil {
 		return refusalOf(err)
 	}
 	announced := max(header.ContentLength(), -1)

@@ -58,6 +58,9 @@ func (s *KVService) logApplied(entry raft.CommitEntry, applied store.Applied) {
 	if applied.Event == store.EventNone {
 		return
 	}
+	if applied.ExpiredKeys > 0 {
+		s.metrics.expiredKeys.Add(float64(applied.ExpiredKeys))
+	}
 	if applied.Expired > 0 {
 		s.metrics.ended.WithLabelValues(endedExpired).Add(float64(applied.Expired))
 	}

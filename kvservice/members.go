@@ -25,6 +25,9 @@ func (s *KVService) answerMembers(ctx context.Context, _ *request, q *api.Member
 	if refusal != nil {
 		return encode(refusal)
 	}
+	if refusal := s.refuseOlderVoters(ctx, q.Promote); refusal != nil {
+		return encode(refusal)
+	}
 	return encode(s.changeMembers(ctx, term, q))
 }
 

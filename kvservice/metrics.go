@@ -14,6 +14,7 @@ import (
 	"raftkv/kvservice/store"
 	"raftkv/once"
 	"raftkv/raft"
+	"raftkv/raft/certs"
 )
 
 // metrics are the counters of one service, in a registry of its own. docs/operate.md
@@ -38,6 +39,7 @@ type metrics struct {
 	commitLatency   prometheus.Histogram // in milliseconds; the name is given
 	staleReads      prometheus.Counter
 	premature       prometheus.Counter
+	expiredKeys     prometheus.Counter
 	leaderChanges   prometheus.Counter
 	snapshotSeconds prometheus.Histogram
 	saveSeconds     prometheus.Histogram
@@ -98,6 +100,7 @@ func newMetrics(s *KVService) *metrics {
 		premature: newCounter(
 			"dedup_premature_eviction_total",
 			"Writes without a session (expired, evicted, closed or unknown), as applied here since the start."),
+		expiredKeys: newCounter("raftkv_expired_keys_total", "Keys whose lifetime has ended, as applied here since the start."),
 		leaderChanges: newCounter(
 			"raft_leader_changes_total", "Leaderships that this server has learned of since its start."),
 		snapshotSeconds: newHistogram(
@@ -116,7 +119,7 @@ func newMetrics(s *KVService) *metrics {
 	applied := newCounterVec(
 		"raftkv_applied_commands_total",
 		"Commands applied since the start, those read again from the log included, by what became of them.", "event")
-	for _, event := range []store.Event{store.EventCommitted, store.EventDuplicate, store.EventRefused, store.EventMark} {
+	for _, event := range []store.Event{store.EventCommitted, store.EventDuplicate, store.EventRefused, store.EventMark, store.EventTick} {
 		m.applied[event] = applied.WithLabelValues(string(event))
 	}
 	// Let the first event show as an increase here, too.
@@ -125,7 +128,7 @@ func newMetrics(s *KVService) *metrics {
 	}
 	m.registry.MustRegister(
 		m.requests, m.requestSeconds, m.inFlight, reads, m.forwarded, applied, m.ended,
-		m.commitLatency, m.staleReads, m.premature, m.leaderChanges, m.snapshotSeconds, m.saveSeconds,
+		m.commitLatency, m.staleReads, m.premature, m.expiredKeys, m.leaderChanges, m.snapshotSeconds, m.saveSeconds,
 		state{s}, buildInfo(), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
 	return m
@@ -233,6 +236,11 @@ var (
 	gaugeKeys         = gauge("raftkv_keys", "Keys in the store.")
 	gaugeWaiters      = gauge("raftkv_waiters", "Requests that wait for an entry to be applied.")
 	gaugeWaitingReads = gauge("raftkv_waiting_reads", "Reads that wait for the store to come to an index.")
+	gaugeExpiring     = gauge("raftkv_expiring_keys", "Keys that have a lifetime.")
+	gaugeFormat       = gauge("raftkv_format", "The format of the store: 1, or 4 after the upgrade.")
+	gaugeStateBytes   = gauge("raftkv_state_bytes", "What the store takes in memory, as it counts that.")
+	gaugeStateLimit   = gauge("raftkv_state_limit_bytes", "At this size of the store, this server refuses growing writes when it leads; 0 without a limit.")
+	gaugePlacesLimit  = gauge("raftkv_session_places_limit", "Requests that the session table can remember for each kind of client.")
 	gaugeWatches      = gauge("raftkv_watches", "Watches that this server holds.")
 	gaugeBusy         = gauge(
 		"raftkv_loop_busy_seconds",
@@ -255,6 +263,7 @@ var (
 		gaugeCommit, gaugeApplied, gaugeFirst, gaugeLast, gaugeSnapshot, gaugeConfig,
 		gaugeForgetful, gaugeLogBytes, gaugeSnapshotBytes, gaugeFreeBytes,
 		gaugeSessions, gaugeSessionPlaces, gaugeResultBytes, gaugeKeys, gaugeWaiters, gaugeWaitingReads, gaugeBusy, gaugeHeard, gaugePeers, gaugePeersConnected,
+		gaugeExpiring, gaugeFormat, gaugeStateBytes, gaugeStateLimit, gaugePlacesLimit,
 		gaugeWatches, gaugeIdempotencyKeys, gaugeCertificate, counterRejected,
 	}
 
@@ -323,6 +332,8 @@ func (c state) Collect(out chan<- prometheus.Metric) {
 		places[k] = table.Usage(k).Places
 	}
 	waiting, reads := s.replica.Waiting()
+	expiring, format, stateBytes := state.Deadlines(), state.Format(), state.Bytes()
+	settings, _ := state.Settings()
 	watches, idempotencyKeys := s.watches.Len(), table.Usage(once.Key).Sessions
 	s.mu.Unlock()
 	put(gaugeApplied, float64(applied))
@@ -334,19 +345,20 @@ func (c state) Collect(out chan<- prometheus.Metric) {
 	}
 	put(gaugeWaiters, float64(waiting))
 	put(gaugeWaitingReads, float64(reads))
+	put(gaugeExpiring, float64(expiring))
+	put(gaugeFormat, float64(format))
+	put(gaugeStateBytes, float64(stateBytes))
+	put(gaugeStateLimit, float64(s.config.MemoryBytes))
+	put(gaugePlacesLimit, float64(settings.Places))
 	put(gaugeWatches, float64(watches))
 	put(gaugeIdempotencyKeys, float64(idempotencyKeys))
 }
 
 func certificateExpiry(config *tls.Config) float64 {
-	if config == nil || config.GetCertificate == nil {
-		return 0
+	if end := certs.Expiry(config); !end.IsZero() {
+		return float64(end.Unix())
 	}
-	c, err := config.GetCertificate(nil)
-	if err != nil {
-		return 0
-	}
-	return float64(c.Leaf.NotAfter.Unix())
+	return 0
 }
 
 func oneIf(b bool) float64 {

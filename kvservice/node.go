@@ -65,8 +65,9 @@ type NodeConfig struct {
 	SnapshotBytes   int           // see Config
 	TrailingBytes   int           // see raft.Config
 
-	Duplicates api.Duplicates // see Config
-	Hosts      []string       // see Config
+	Duplicates  api.Duplicates // see Config
+	Hosts       []string       // see Config
+	MemoryBytes uint64         // see Config
 
 	// ObserveMessage sees the messages between the servers; see server.NodeConfig.
 	ObserveMessage func(now raft.Status, m raft.Message, arrived bool)
@@ -77,6 +78,8 @@ type NodeConfig struct {
 	timeouts timeouts  // zero means defaultTimeouts
 	files    server.FS // nil means the operating system's
 	capacity *capacity // nil means the usual one
+
+	keepFormat bool // a new cluster does not upgrade itself
 
 	Logger *slog.Logger // nil discards
 }
@@ -145,10 +148,15 @@ func Start(config NodeConfig) (*Node, error) {
 		RequestTimeout: config.RequestTimeout,
 		SnapshotBytes:  config.SnapshotBytes,
 		Duplicates:     config.Duplicates,
+		MemoryBytes:    config.MemoryBytes,
 		Hosts:          config.Hosts,
 		TLS:            config.TLS,
 		Logger:         config.Logger,
 	})
+	n.service.founding.enabled = !config.keepFormat
+	if isFirstMember(config) {
+		n.service.founding.begin()
+	}
 	n.service.answerTime = n.timeouts.answer
 	n.service.capacity = cmp.Or(config.capacity, n.service.capacity)
 	n.serve(listener, config.TLS) // before the log is read, so that /livez answers
@@ -165,6 +173,7 @@ func Start(config NodeConfig) (*Node, error) {
 		Handle:          n.service.HandleForwarded,
 		CommitChan:      commitChan,
 		Observe:         n.service.Observe,
+		CheckData:       checkData,
 		ElectionTimeout: config.ElectionTimeout,
 		TrailingBytes:   config.TrailingBytes,
 		ObserveSave:     n.service.metrics.saved,

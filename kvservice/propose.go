@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"log/slog"
 	"time"
 
 	"raftkv/api"
@@ -24,7 +25,13 @@ func (s *KVService) propose(
 		command.Nonce = newNonce()
 	}
 	began := time.Now()
-	a, refusal := s.await(ctx, func(h replica.Host) *replica.Request { return s.replica.Write(h, s.now(), &command) })
+	write := func(h replica.Host) *replica.Request { return s.replica.Write(h, s.now(), &command) }
+	a, refusal := s.await(ctx, write)
+	if refusal != nil && refusal.Head().RespStatus == api.StatusNotUpgraded { // nothing was submitted
+		if refusal = s.awaitFormat(ctx); refusal == nil {
+			a, refusal = s.await(ctx, write)
+		}
+	}
 	if refusal != nil {
 		return refusal
 	}
@@ -33,14 +40,34 @@ func (s *KVService) propose(
 	return respond(a)
 }
 
-// submitSettings gives the settings of a new cluster to Raft.
-func (s *KVService) submitSettings(command []byte) {
-	warn := func(err error) {
+// submitOwn gives a command of the server itself to Raft: the settings of a new cluster, or a tick.
+// The lock is held.
+func (s *KVService) submitOwn(command []byte) {
+	level, what := slog.LevelDebug, "tick not written; the leader will try again"
+	if _, written := s.replica.Store().Settings(); !written {
+		level, what = slog.LevelWarn, "settings not written; the next leader will try"
+		s.founding.begin()
+	}
+	report := func(err error) {
 		if err != nil {
-			s.config.Logger.Warn("settings not written; the next leader will try", "err", err)
+			s.config.Logger.Log(context.Background(), level, what, "err", err)
 		}
 	}
-	warn(s.raft.Propose(command, func(where raft.Submitted) { warn(where.Err) }))
+	report(s.raft.Propose(command, func(where raft.Submitted) { report(where.Err) }))
+}
+
+// tick lets the replica write ticks, until Run returns.
+func (s *KVService) tick() {
+	ticker := time.NewTicker(replica.TickInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+			s.locked(func() { s.replica.Tick(s.now()) })
+		case <-s.stopped:
+			return
+		}
+	}
 }
 
 // unknown answers a request that may have got into a log.

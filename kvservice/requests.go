@@ -59,6 +59,13 @@ func (s *KVService) answerBatch(ctx context.Context, r *request, q *api.BatchReq
 	})
 }
 
+func (s *KVService) answerTxn(ctx context.Context, r *request, q *api.TxnRequest) answerBytes {
+	return s.write(ctx, r, store.Command{
+		Kind: store.KindTxn, Operations: operationsOf(q.Operations),
+		ClientID: q.ClientID, RequestID: q.RequestID, AckedThrough: api.Acked(q.RequestID, q.AckedThrough),
+	}, api.EncodingText)
+}
+
 func (s *KVService) openSession(ctx context.Context, r *request, _ *api.SessionRequest) answerBytes {
 	return s.changeSession(ctx, r, store.KindOpenSession, newClientID())
 }
@@ -86,8 +93,12 @@ func (s *KVService) changeSession(ctx context.Context, r *request, kind store.Ki
 func operationOf(o api.Operation) store.Command {
 	value, _ := o.Encoding.Decode(o.Value) // both are valid
 	compare, _ := o.Encoding.Decode(o.CompareValue)
+	kind := kinds[o.Path]
+	if kind == store.KindPut && o.TTLMillis != 0 {
+		kind = store.KindPutTTL // so a put without a lifetime keeps the first format
+	}
 	return store.Command{
-		Kind: kinds[o.Path], Key: o.Key, Value: value,
+		Kind: kind, Key: o.Key, Value: value, TTLMillis: o.TTLMillis, Amount: o.Amount, Min: o.Min,
 		CompareValue: compare, ExpectAbsent: o.ExpectAbsent, IfVersion: o.IfVersion,
 		ClientID: o.ClientID, RequestID: o.RequestID, AckedThrough: api.Acked(o.RequestID, o.AckedThrough),
 	}

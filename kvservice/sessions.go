@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"raftkv/api"
+	"raftkv/kvservice/replica"
 	"raftkv/kvservice/store"
 	"raftkv/once"
 )
@@ -45,7 +46,7 @@ func sessionsResponse(state *store.Store, kind string, limit int) *api.SessionsR
 	settings, _ := state.Settings()
 	r := &api.SessionsResponse{
 		RespStatus: api.StatusOK, Outcome: api.OutcomeApplied,
-		Places: settings.Places, ResultBytes: table.ResultBytes(),
+		Places: settings.Places, RetentionMillis: settings.RetentionMillis, ResultBytes: table.ResultBytes(),
 	}
 	for i, usage := range []*api.SessionUsage{&r.Issued, &r.Chosen, &r.Keys} {
 		*usage = api.SessionUsage(table.Usage(sessionKinds[i]))
@@ -72,4 +73,17 @@ func sessionsResponse(state *store.Store, kind string, limit int) *api.SessionsR
 		r.Sessions = append(r.Sessions, listed)
 	}
 	return r
+}
+
+// raiseLimits raises limits of the session table.
+func (s *KVService) raiseLimits(ctx context.Context, r *request, q *api.LimitsRequest) answerBytes {
+	command := store.Command{Kind: store.KindRaiseLimits, Settings: store.Settings{Places: q.Places, RetentionMillis: q.RetentionMillis}}
+	return encode(s.propose(ctx, r.id, command, func(a replica.Answer) api.Response {
+		if a.Applied.Result.Status != api.StatusOK {
+			return command.Response(a.Applied.Result)
+		}
+		var now store.Settings
+		s.locked(func() { now, _ = s.replica.Store().Settings() })
+		return &api.LimitsResponse{RespStatus: api.StatusOK, Outcome: api.OutcomeApplied, Places: now.Places, RetentionMillis: now.RetentionMillis}
+	}))
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"maps"
 	"net"
@@ -75,6 +76,8 @@ type NodeConfig struct {
 	ElectionTimeout   time.Duration           // see Config
 	HeartbeatInterval time.Duration           // see Config
 
+	CheckData func(saved raft.PersistentState, snapshot io.Reader) error // see Config
+
 	// ObserveSave, if not nil, is called with the time that each write to the
 	// disk took, including its sync. It runs in the loop and must not block.
 	ObserveSave func(time.Duration)
@@ -130,6 +133,7 @@ func Open(config NodeConfig) (*Node, error) {
 		},
 		Storage:              timedStorage{n.files, config.ObserveSave},
 		CommitChan:           config.CommitChan,
+		CheckData:            config.CheckData,
 		Observe:              config.Observe,
 		ObserveConfiguration: n.configurationChanged,
 		ElectionTimeout:      config.ElectionTimeout,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"runtime"
@@ -39,6 +40,11 @@ type Config struct {
 	// A slow receiver does not block the server. If it falls far behind, Submit
 	// returns raft.ErrBusy.
 	CommitChan chan<- raft.CommitEntry
+
+	// CheckData, if not nil, sees what the storage holds before the server votes, appends or
+	// answers. snapshot has the bytes of the newest snapshot, and is nil if there is none. If the
+	// state machine cannot read the data, return an error; New returns it.
+	CheckData func(saved raft.PersistentState, snapshot io.Reader) error
 
 	// Observe, if not nil, is called whenever the role, the term or the known
 	// leader has changed. It sees every change, also a leadership that was lost
@@ -118,6 +124,9 @@ func New(config Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := config.checkData(saved); err != nil {
+		return nil, err
+	}
 	cm, effects, err := raft.NewConsensusModule(config.Raft, saved)
 	if err != nil {
 		return nil, err
@@ -147,6 +156,21 @@ func New(config Config) (*Server, error) {
 		s.commits <- effects.Commit // the snapshot from which the state machine starts
 	}
 	return s, nil
+}
+
+func (c Config) checkData(saved raft.PersistentState) error {
+	if c.CheckData == nil {
+		return nil
+	}
+	if saved.Snapshot.Index == 0 {
+		return c.CheckData(saved, nil)
+	}
+	snapshot, err := c.Storage.OpenSnapshot(saved.Snapshot.Index)
+	if err != nil {
+		return err
+	}
+	defer snapshot.Close()
+	return c.CheckData(saved, snapshot)
 }
 
 // Start begins to take part in the cluster. Call it once.

@@ -1,0 +1,169 @@
+package kvservice
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"sync"
+	"time"
+
+	"raftkv/api"
+	"raftkv/kvservice/replica"
+	"raftkv/kvservice/store"
+	"raftkv/raft"
+)
+
+// An older program stops at the first command of a format that it does not know. So the leader
+// writes no such command before all members have said that they can read it. Then it writes a tick,
+// which switches the store to that format for good. An older program that joins later stops at that
+// entry, or at the snapshot, and says why.
+
+// formatPath is the name with which the leader asks a member for the newest format that it can
+// read. A program that knows only the first format answers NotFound.
+const formatPath = "format"
+
+// askFormatTime is how long the leader waits for the answers.
+const askFormatTime = 2 * time.Second
+
+func (s *KVService) answerFormat(context.Context, *request) answerBytes {
+	return answerBytes{Status: api.StatusOK, Body: []byte(strconv.Itoa(store.NewestFormat))}
+}
+
+// format returns the format of this server's state, which can lag.
+func (s *KVService) format() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.replica.Store().Format()
+}
+
+func (s *KVService) answerUpgrade(ctx context.Context, r *request, _ *api.UpgradeRequest) answerBytes {
+	if refusal := s.upgrade(ctx, r.id); refusal != nil {
+		return encode(refusal)
+	}
+	return encode(&api.UpgradeResponse{RespStatus: api.StatusOK, Outcome: api.OutcomeApplied, Format: s.format()})
+}
+
+// upgrade switches the store to the newest format. id is that of the request.
+func (s *KVService) upgrade(ctx context.Context, id string) (refusal api.Response) {
+	if _, refusal := s.leading(); refusal != nil {
+		return refusal
+	}
+	if refusal := s.awaitFresh(ctx, api.ConsistencyLinearizable); refusal != nil || s.format() == store.NewestFormat {
+		return refusal
+	}
+	configuration, index := s.raft.Configuration()
+	switch older, silent := s.askFormats(ctx, configuration.Members()); {
+	case len(older) > 0:
+		s.founding.end()
+		return s.refuse(api.StatusNotUpgraded, fmt.Sprintf(
+			"server %d runs an older program; nothing was done; replace it, and try again", older[0]))
+	case len(silent) > 0:
+		return s.refuse(api.StatusNotUpgraded, fmt.Sprintf(
+			"server %d does not answer, so it can be older; nothing was done; start it or remove it, and try again", silent[0]))
+	}
+	if _, now := s.raft.Configuration(); now != index {
+		return s.refuse(api.StatusBusy, "the members have just changed; nothing was done; try again")
+	}
+	return s.propose(ctx, id, store.Command{Kind: store.KindTick}, func(a replica.Answer) api.Response {
+		s.config.Logger.Info("store upgraded", "event", "upgraded", "format", store.NewestFormat, "raft.commit_index", uint64(a.At.Index))
+		return nil
+	})
+}
+
+// askFormats asks other servers, all at once. It returns those that cannot read the newest format,
+// and those that have not answered. A gateway has no members, so it asks none.
+func (s *KVService) askFormats(ctx context.Context, ids []raft.ServerID) (older, silent []raft.ServerID) {
+	ctx, cancel := context.WithTimeout(ctx, askFormatTime)
+	defer cancel()
+	formats := make([]int, len(ids)) // 0 without an answer
+	var asking sync.WaitGroup
+	for i, id := range ids {
+		asking.Go(func() { formats[i] = s.askFormat(ctx, id) })
+	}
+	asking.Wait()
+	for i, id := range ids {
+		if formats[i] == 0 {
+			silent = append(silent, id)
+		} else if formats[i] < store.NewestFormat {
+			older = append(older, id)
+		}
+	}
+	return older, silent
+}
+
+// askFormat returns the newest format that a server can read, or 0 if it does not say.
+func (s *KVService) askFormat(ctx context.Context, id raft.ServerID) int {
+	if id == s.config.ID {
+		return store.NewestFormat
+	}
+	status, body, _ := s.call(ctx, id, formatPath, nil) // after an error the status is ""
+	if api.Status(status) == api.StatusNotFound {
+		return api.FormatFirst
+	}
+	if format, err := strconv.Atoi(string(body)); err == nil && api.Status(status) == api.StatusOK {
+		return format
+	}
+	return 0
+}
+
+// refuseOlderVoters refuses to give a vote to a server that will stop at the store's format. It can
+// have the log before it has tried to apply it.
+func (s *KVService) refuseOlderVoters(ctx context.Context, promote []uint64) api.Response {
+	if len(promote) == 0 || s.format() < store.NewestFormat {
+		return nil
+	}
+	ids := make([]raft.ServerID, len(promote))
+	for i, id := range promote {
+		ids[i] = raft.ServerID(id)
+	}
+	if older, _ := s.askFormats(ctx, ids); len(older) > 0 { // Raft refuses those that are silent
+		return s.refuse(api.StatusNotUpgraded, fmt.Sprintf(
+			"server %d runs an older program, which cannot read this store; nothing was done; replace it", older[0]))
+	}
+	return nil
+}
+
+// awaitFormat returns nil if the store has the newest format. This server's state can lag, so
+// only a linearizable read can show that the store does not.
+func (s *KVService) awaitFormat(ctx context.Context) (refusal api.Response) {
+	if s.format() == store.NewestFormat {
+		return nil
+	}
+	s.awaitFoundingUpgrade(ctx)
+	if refusal := s.awaitFresh(ctx, api.ConsistencyLinearizable); refusal != nil {
+		if head := refusal.Head(); head.Outcome != api.OutcomeNotApplied {
+			return s.refuse(api.StatusBusy, head.Error+"; nothing was done") // the write has not begun
+		}
+		return refusal
+	}
+	if s.format() == store.NewestFormat {
+		return nil
+	}
+	return s.refuse(api.StatusNotUpgraded,
+		"transactions, add, lifetimes, long Idempotency-Keys and higher limits need the new format; "+
+			"nothing was done; replace the program on all servers, then run raftkv upgrade")
+}
+
+// checkData returns store.ErrNewerVersion if a newer program has written the snapshot or the log.
+func checkData(saved raft.PersistentState, snapshot io.Reader) error {
+	if snapshot != nil {
+		var version [1]byte
+		_, err := io.ReadFull(snapshot, version[:])
+		if err == nil {
+			err = store.CheckSnapshotVersion(version[0])
+		}
+		if err != nil {
+			return fmt.Errorf("entry %d: %w", saved.Snapshot.Index, err)
+		}
+	}
+	for i, entry := range saved.Entries {
+		if entry.Kind != raft.EntryCommand {
+			continue
+		}
+		if err := store.CheckCommandVersion(entry.Command); err != nil {
+			return fmt.Errorf("entry %d: %w", saved.Start.Index+raft.Index(i)+1, err)
+		}
+	}
+	return nil
+}
