@@ -95,7 +95,7 @@ func TestDamageThatDoesNoHarmIsLogged(t *testing.T) {
 
 	var log bytes.Buffer
 	t.Run("second run", func(t *testing.T) { openAlone(t, dir, &log, nil) })
-	require.Equal(t, 1, strings.Count(log.String(), "level=WARN"), log.String())
+	require.Equal(t, 1, strings.Count(log.String(), `level=WARN msg="a file is damaged`), log.String())
 	require.Contains(t, log.String(), filepath.Base(newest))
 }
 
