@@ -35,7 +35,7 @@ linters:
       - std-error-handling # Close, Flush, Remove and printing
     rules:
       # The files that keep old names working use these names, and so do their tests.
-      - path: (^|/)(deprecated[^/]*|older[^/]*)\.go$
+      - path: (^|/)(deprecated|older)
         text: SA1019
 
 issues:

@@ -29,7 +29,7 @@ var rooms = map[string]struct{ folders, mayImport []string }{
 var pure = []string{"raft", "once", "kvservice/store"}
 
 // The simulator runs what these decide. They can count with times, but not read a clock.
-var decisions = []string{"raft/loop", "kvservice/replica", "kvclient/retry"}
+var decisions = []string{"raft/loop", "kvservice/replica", "kvclient/retry", "internal/kv/watch"}
 
 var impure = []string{"time", "os", "net", "sync", "context", "runtime", "math/rand", "math/rand/v2", "crypto/rand"}
 

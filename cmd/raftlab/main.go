@@ -53,6 +53,7 @@ func newCommand() *cobra.Command {
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.AddCommand(newChaos(), newReplay(), newShrink(), newScenario(), newHash(), newPlay(), newExplore(), newZoo(), newSkeleton(), newCheck(), newHint(), newGrade(), newTest())
+	addDeprecated(root)
 	return root
 }
 

@@ -173,6 +173,8 @@ func diffFor(b bugs.Bug, folder string) string {
 	return strings.TrimSpace(diff.String())
 }
 
+var errEscaped = errors.New("the tests do not find every bug")
+
 func newZooRun() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "run [NAME…]",
@@ -197,6 +199,9 @@ Exits 1 if a test does not find its bug, or if a patch no longer fits the source
 		if err != nil {
 			return err
 		}
+		if formatOf(c) == "json" {
+			return printZooResults(c.OutOrStdout(), results)
+		}
 		fmt.Fprint(c.OutOrStdout(), bugs.Table(results))
 		caught := 0
 		for _, r := range results {
@@ -208,7 +213,7 @@ Exits 1 if a test does not find its bug, or if a patch no longer fits the source
 		}
 		fmt.Fprintf(c.OutOrStdout(), "%d of %d in %.0f s\n", caught, len(results), time.Since(began).Seconds())
 		if caught < len(results) {
-			return errors.New("the tests do not find every bug")
+			return errEscaped
 		}
 		return nil
 	}

@@ -110,6 +110,9 @@ func (l Lab) build(ctx context.Context, files map[string][]byte, binary string) 
 		}
 		changed[path.Join(l.Dir, name)] = string(files[name])
 	}
+	if err := l.completeOlder(changed); err != nil {
+		return err
+	}
 	dir, err := os.MkdirTemp("", "raftlab-")
 	if err != nil {
 		return err

@@ -1,0 +1,381 @@
+package mutants
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"raftkv/rafttest/program"
+)
+
+// Options say what to run.
+type Options struct {
+	Root string   // of the repository
+	Part string   // "part1" to "part5"
+	Dir  string   // of the student's tests
+	Bugs []string // only these, by name; nil for all that apply to the part
+	Jobs int      // how many at the same time; at least 1
+}
+
+// Target is something that the tests were run against.
+type Target struct {
+	Name  string `json:"name"`
+	Title string `json:"title"`
+
+	// Failed are the tests that failed, with the first line of why.
+	Failed []Failure `json:"failed,omitempty"`
+
+	right   bool // a correct variant, or the solution itself
+	letter  bool // true to the letter of Figure 2, on which stories rely: terms are counted one by one
+	changed map[string]string
+}
+
+// Failure is a test that failed on a target.
+type Failure struct {
+	Test string `json:"test"`
+	Says string `json:"says"`
+}
+
+// Result is what became of a student's tests.
+type Result struct {
+	Part  string   `json:"part"`
+	Tests []string `json:"tests"`
+
+	// Killed and Missed are the bugs that the tests found and did not find. What a
+	// test says that also fails on correct code counts for nothing.
+	Killed []Target `json:"killed"`
+	Missed []Target `json:"missed"`
+
+	// Alarms are the correct variants on which tests failed.
+	Alarms []Target `json:"false_alarms"`
+
+	Variants int `json:"variants"` // how many correct ones there were, the solution among them
+}
+
+// Run runs a student's tests against everything that Targets returns. It needs
+// the sources of the repository and the go command. The error is a sentence for
+// the student if the tests cannot be run on the solution at all.
+func Run(ctx context.Context, o Options) (Result, error) {
+	targets, err := Targets(o.Root, o.Part)
+	if err != nil {
+		return Result{}, err
+	}
+	if targets, err = chosen(targets, o.Bugs); err != nil {
+		return Result{}, err
+	}
+	p := parts[o.Part]
+	own, err := filepath.Glob(filepath.Join(o.Root, p.dir, "*_test.go"))
+	if err != nil {
+		return Result{}, err
+	}
+	p.ownTests = slices.Clone(formerTests)
+	for _, path := range own {
+		p.ownTests = append(p.ownTests, filepath.Base(path))
+	}
+	s, err := read(o.Dir, p)
+	if err != nil {
+		return Result{}, err
+	}
+	dir, err := os.MkdirTemp("", "raftlab-mutants-")
+	if err != nil {
+		return Result{}, err
+	}
+	defer os.RemoveAll(dir)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+
+	r := runner{o: o, p: p, s: s, dir: dir}
+	// The solution first: if the tests do not compile, one message is enough.
+	if err := r.run(ctx, &targets[0]); err != nil {
+		return Result{}, err
+	}
+	queue := make(chan *Target)
+	var workers sync.WaitGroup
+	for range max(1, o.Jobs) {
+		workers.Go(func() {
+			for t := range queue {
+				if err := r.run(ctx, t); err != nil {
+					cancel(fmt.Errorf("%s: %w", t.Name, err))
+				}
+			}
+		})
+	}
+	for i := range targets[1:] {
+		select {
+		case queue <- &targets[1+i]:
+		case <-ctx.Done():
+		}
+	}
+	close(queue)
+	workers.Wait()
+	if ctx.Err() != nil {
+		return Result{}, context.Cause(ctx)
+	}
+	return sum(o.Part, s.tests, targets), nil
+}
+
+// chosen returns the correct targets and the named bugs.
+func chosen(targets []Target, bugs []string) ([]Target, error) {
+	if len(bugs) == 0 {
+		return targets, nil
+	}
+	for _, name := range bugs {
+		if !slices.ContainsFunc(targets, func(t Target) bool { return !t.right && t.Name == name }) {
+			return nil, fmt.Errorf("there is no bug %q that applies to this part", name)
+		}
+	}
+	return slices.DeleteFunc(targets, func(t Target) bool { return !t.right && !slices.Contains(bugs, t.Name) }), nil
+}
+
+// sum judges the targets.
+func sum(part string, tests []string, targets []Target) Result {
+	r := Result{Part: part, Tests: tests}
+	alarmists := map[string]bool{}
+	for _, t := range targets {
+		if !t.right {
+			continue
+		}
+		r.Variants++
+		if len(t.Failed) > 0 {
+			r.Alarms = append(r.Alarms, t)
+		}
+		for _, f := range t.Failed {
+			alarmists[f.Test] = true
+		}
+	}
+	for _, t := range targets {
+		if t.right {
+			continue
+		}
+		t.Failed = slices.DeleteFunc(t.Failed, func(f Failure) bool { return alarmists[f.Test] })
+		if len(t.Failed) > 0 {
+			r.Killed = append(r.Killed, t)
+		} else {
+			r.Missed = append(r.Missed, t)
+		}
+	}
+	return r
+}
+
+// runner is one call of Run.
+type runner struct {
+	o   Options
+	p   part
+	s   student
+	dir string
+}
+
+// run builds the part with a target's change and the student's tests in it, and
+// runs those.
+func (r *runner) run(ctx context.Context, t *Target) error {
+	dir, err := os.MkdirTemp(r.dir, "target-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	binary := filepath.Join(dir, "tests.exe")
+	if err := r.build(ctx, dir, binary, *t); err != nil {
+		return err
+	}
+	return r.tests(ctx, binary, t)
+}
+
+// build compiles a test binary, without what a debugger wants. Nothing is written to
+// the sources: go build's -overlay puts the changed files and the student's in their
+// place, and hides the part's own tests.
+func (r *runner) build(ctx context.Context, dir, binary string, t Target) error {
+	replace := map[string]string{}
+	place := func(name string) string { return filepath.Join(r.o.Root, r.p.dir, name) }
+	add := func(path, text string) error {
+		copied := filepath.Join(dir, fmt.Sprintf("%d.go", len(replace)))
+		replace[path] = copied
+		return os.WriteFile(copied, []byte(text), 0o644)
+	}
+	for _, name := range r.p.ownTests {
+		replace[place(name)] = "" // as if it were not there
+	}
+	adapter, err := adapters.ReadFile("adapters/" + r.o.Part + ".go.txt")
+	if err != nil {
+		return err
+	}
+	if err := add(place(adapterFile), string(adapter)); err != nil {
+		return err
+	}
+	for name, text := range r.s.files {
+		if err := add(place(name), string(text)); err != nil {
+			return err
+		}
+	}
+	if len(r.s.stories) > 0 {
+		if err := add(place("student_stories_test.go"), r.s.storyFile(r.p)); err != nil {
+			return err
+		}
+	}
+	for file, text := range t.changed {
+		if err := add(filepath.Join(r.o.Root, filepath.FromSlash(file)), text); err != nil {
+			return err
+		}
+	}
+	list, err := json.Marshal(struct{ Replace map[string]string }{replace})
+	if err != nil {
+		return err
+	}
+	overlay := filepath.Join(dir, "overlay.json")
+	if err := os.WriteFile(overlay, list, 0o644); err != nil {
+		return err
+	}
+	cmd := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", overlay, "-o", binary, "./"+r.p.dir)
+	cmd.Dir = r.o.Root
+	out, err := cmd.CombinedOutput()
+	if cmd.ProcessState == nil {
+		return err
+	}
+	if err != nil {
+		return fmt.Errorf("the tests do not compile on the %s:\n%s", t.Name, strings.ReplaceAll(strings.TrimSpace(string(out)), dir+string(filepath.Separator), ""))
+	}
+	return nil
+}
+
+// tests runs each test of the student's, all in one process as far as it lives.
+// A test in which it dies has failed; those that have had no turn get one in
+// another process.
+func (r *runner) tests(ctx context.Context, binary string, t *Target) error {
+	waiting := slices.Clone(r.s.tests)
+	if t.right && !t.letter {
+		waiting = slices.DeleteFunc(waiting, func(test string) bool { return strings.HasPrefix(test, storyTest+"/") })
+	}
+	for len(waiting) > 0 {
+		args := []string{"-test.v", "-test.run=" + next(waiting), "-test.timeout=0"}
+		out, end, err := confine(ctx, binary, args...)
+		if err != nil {
+			return err
+		}
+		left := len(waiting)
+		waiting = slices.DeleteFunc(waiting, func(test string) bool {
+			passed, says := outcome(out, test)
+			if says != "" {
+				t.Failed = append(t.Failed, Failure{test, says})
+			}
+			return passed || says != ""
+		})
+		if end.UserTime()+end.SystemTime() >= limits.CPU*9/10 && !t.right && len(t.Failed) > 0 {
+			break // a bug that loops for ever would cost each test as much
+		}
+		if len(waiting) < left {
+			continue
+		}
+		// It died before a test could say that it had begun.
+		for _, test := range waiting {
+			t.Failed = append(t.Failed, Failure{test, "the tests ended early: " + end.String()})
+		}
+		break
+	}
+	slices.SortFunc(t.Failed, func(a, b Failure) int { return strings.Compare(a.Test, b.Test) })
+	return nil
+}
+
+// next returns those of the waiting tests that run in one process, and the
+// pattern that matches their names and no others, as -test.run wants it.
+func next(waiting []string) (pattern string) {
+	_, _, stories := strings.Cut(waiting[0], "/")
+	var names []string
+	for _, test := range waiting {
+		name, story, isStory := strings.Cut(test, "/")
+		if isStory == stories {
+			names = append(names, regexp.QuoteMeta(name))
+			if stories {
+				names[len(names)-1] = regexp.QuoteMeta(story)
+			}
+		}
+	}
+	pattern = "^(" + strings.Join(names, "|") + ")$"
+	if stories {
+		pattern = "^" + storyTest + "$/" + pattern
+	}
+	return pattern
+}
+
+// outcome looks in the output of a run for what became of a test: whether it has
+// passed, or the first line of what it said when it failed or died. Neither if
+// it has not begun.
+func outcome(out, test string) (passed bool, says string) {
+	_, rest, found := strings.Cut("\n"+out, "\n=== RUN   "+test+"\n")
+	if !found {
+		return false, ""
+	}
+	if regexp.MustCompile(`(?m)^ *--- PASS: ` + regexp.QuoteMeta(test) + ` \(`).MatchString(rest) {
+		return true, ""
+	}
+	for line := range strings.Lines(rest) {
+		line = strings.TrimSpace(line)
+		if place.MatchString(line) && !strings.HasSuffix(line, ".go:") {
+			line = place.ReplaceAllString(line, "")
+		}
+		if line == "" || strings.HasPrefix(line, "=== ") || strings.HasPrefix(line, "--- ") || strings.HasPrefix(line, "Error Trace:") || frame.MatchString(line) {
+			continue
+		}
+		return false, short(line)
+	}
+	return false, "it failed without a word"
+}
+
+var (
+	place = regexp.MustCompile(`^\S+\.go:\d+: ?`)
+	frame = regexp.MustCompile(`^(/\S+|\S+\.go):\d+$`)
+)
+
+func short(line string) string {
+	line = strings.Join(strings.Fields(line), " ")
+	if r := []rune(line); len(r) > 200 {
+		return string(r[:200]) + " …"
+	}
+	return strings.ToValidUTF8(line, strconv.Quote("?"))
+}
+
+// The limits for one run of a student's tests against one target.
+var limits = program.Limits{CPU: 20 * time.Second, Memory: 512 << 20}
+
+const (
+	maxOutput = 4 << 20
+	maxWait   = 5 * time.Minute // for a test that sleeps, and for systems without limits
+)
+
+// confine runs a test program within the limits, and returns what it has printed.
+func confine(ctx context.Context, binary string, args ...string) (string, *os.ProcessState, error) {
+	limited, cancel := context.WithTimeout(ctx, maxWait)
+	defer cancel()
+	out := &cappedBuffer{full: cancel}
+	cmd := exec.CommandContext(limited, binary, args...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = filepath.Dir(binary), out, out
+	if err := limits.Start(cmd); err != nil {
+		return "", nil, err
+	}
+	if err := cmd.Wait(); cmd.ProcessState == nil {
+		return "", nil, err
+	}
+	return out.text.String(), cmd.ProcessState, ctx.Err()
+}
+
+// cappedBuffer keeps the first maxOutput bytes, and calls full if more come.
+type cappedBuffer struct {
+	text bytes.Buffer
+	full func()
+}
+
+func (b *cappedBuffer) Write(p []byte) (int, error) {
+	if b.text.Len()+len(p) > maxOutput {
+		b.full()
+		return len(p), nil
+	}
+	return b.text.Write(p)
+}
