@@ -1,7 +1,7 @@
 # `make check` before each commit, about a minute. The stages are those of CI;
 # .ci/run says what each one does.
 
-.PHONY: check test long fuzz gen dist
+.PHONY: check test long fuzz gen dist promise
 
 check:
 	.ci/run gofmt vet lint race builds
@@ -25,3 +25,7 @@ gen:
 # Archives of both programs for Linux, macOS and Windows, in dist/.
 dist:
 	go run ./internal/dist
+
+# Before a release: adds today's names, commands, flags, routes and metrics to internal/promised.
+promise:
+	go test -tags long -count=1 -run Promised ./internal/promised ./cmd/raftkv ./cmd/raftlab -promise

@@ -1,0 +1,61 @@
+// Package promise keeps the lists of what users' programs rely on: names, commands, flags, routes,
+// fields and metrics. The lists are in internal/promised. Only tests use this package.
+package promise
+
+import (
+	"errors"
+	"flag"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var add = flag.Bool("promise", false, "add what is new to the lists in internal/promised")
+
+// Keep fails the test if the list in file has a line that today lacks. New lines are no failure.
+// With the flag -promise it adds them to the file. It never removes a line.
+func Keep(t *testing.T, file string, today []string) {
+	t.Helper()
+	promised := Read(t, file)
+	today = slices.Sorted(slices.Values(today))
+	for _, line := range promised {
+		if _, found := slices.BinarySearch(today, line); !found {
+			t.Errorf("%s promises this, but it is gone or has changed:\n\t%s%s", file, line, similar(today, line))
+		}
+	}
+	if *add {
+		all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(promised, today))))
+		if err := os.WriteFile(file, []byte(strings.Join(all, "\n")+"\n"), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// Read returns the lines of a list.
+func Read(t *testing.T, file string) (lines []string) {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if *add && errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil || len(text) == 0 {
+		t.Fatalf("%s is missing or empty: %v", file, err)
+	}
+	for line := range strings.Lines(string(text)) {
+		lines = append(lines, strings.TrimSpace(line))
+	}
+	return lines
+}
+
+// similar returns today's lines about the same thing as line. A colon ends the name of the thing.
+func similar(today []string, line string) (text string) {
+	name, _, _ := strings.Cut(line, ": ")
+	for _, other := range today {
+		if strings.HasPrefix(other, name+": ") {
+			text += "\ntoday:\n\t" + other
+		}
+	}
+	return text
+}

@@ -1,0 +1,41 @@
+//go:build long
+
+package promised
+
+import (
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/kv/promise"
+)
+
+var flagInHelp = regexp.MustCompile(`(?m)^  -(\S+)( \S+)?`)
+
+func TestPromisedEngines(t *testing.T) {
+	modules, err := filepath.Glob("../../engines/*/go.mod")
+	require.NoError(t, err)
+	var lines []string
+	for _, module := range modules {
+		lines = append(lines, exportedNames(t, filepath.Dir(module))...)
+	}
+	const programs = "../../engines/store"
+	for _, p := range goList(t, programs, "-find", "./...") {
+		if name := path.Base(p.ImportPath); p.Name == "main" && strings.HasPrefix(name, "raftkv-") {
+			cmd := exec.Command("go", "run", p.ImportPath, "serve", "--help")
+			cmd.Dir, cmd.Env = programs, append(os.Environ(), "GOWORK=off")
+			help, err := cmd.CombinedOutput()
+			require.NoError(t, err, string(help))
+			for _, m := range flagInHelp.FindAllStringSubmatch(string(help), -1) {
+				lines = append(lines, strings.TrimSuffix(name+" serve --"+m[1]+":"+m[2], ":"))
+			}
+		}
+	}
+	promise.Keep(t, "engines.txt", lines)
+}

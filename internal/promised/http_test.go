@@ -1,0 +1,101 @@
+package promised
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/common/expfmt"
+	"github.com/prometheus/common/model"
+	"github.com/stretchr/testify/require"
+
+	"raftkv/api"
+	"raftkv/internal/kv/promise"
+	"raftkv/kvservice/kvtest"
+)
+
+func TestPromisedRoutesAndMetrics(t *testing.T) {
+	cluster := kvtest.Start(t)
+	cluster.Leader()
+	lines := slices.Concat(routes(t, cluster.Addrs()[0]), metricsInSources(t))
+	// Some metrics appear when a server has passed a write on, or has received one.
+	for _, addr := range cluster.Addrs() {
+		require.Eventually(t, func() bool {
+			status, _ := ask(t, "POST", addr, api.PathPut, `{"Key": "k", "Value": "v"}`)
+			return status == http.StatusOK
+		}, time.Minute, 10*time.Millisecond)
+	}
+	for _, addr := range cluster.Addrs() {
+		lines = append(lines, servedMetrics(t, addr)...)
+	}
+	promise.Keep(t, "http.txt", lines)
+}
+
+func ask(t *testing.T, method, addr, path, body string) (status int, text string) {
+	request, err := http.NewRequestWithContext(t.Context(), method, "http://"+addr+path, strings.NewReader(body))
+	require.NoError(t, err)
+	request.Header.Set("Content-Type", "application/json")
+	request.Close = true
+	response, err := http.DefaultClient.Do(request)
+	require.NoError(t, err)
+	defer response.Body.Close()
+	answer, err := io.ReadAll(response.Body)
+	require.NoError(t, err)
+	return response.StatusCode, string(answer)
+}
+
+// routes returns the methods and paths that a server knows. No body is valid, so nothing changes.
+func routes(t *testing.T, addr string) (lines []string) {
+	for _, path := range append(api.Paths(), "/metrics", "/livez", "/readyz") {
+		for method, body := range map[string]string{"GET": "", "POST": "{"} {
+			if status, _ := ask(t, method, addr, path, body); status != http.StatusNotFound && status != http.StatusMethodNotAllowed {
+				lines = append(lines, fmt.Sprintf("route %s %s", method, path))
+			}
+		}
+	}
+	return lines
+}
+
+var metricName = regexp.MustCompile(`"((?:raftkv|raft|dedup)_[a-z_]+)"`)
+
+// metricsInSources also finds the metrics that only some servers have, such as those with certificates.
+func metricsInSources(t *testing.T) (lines []string) {
+	files, err := filepath.Glob("../../kvservice/*.go")
+	require.NoError(t, err)
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		for _, m := range metricName.FindAllStringSubmatch(string(text), -1) {
+			if !strings.HasSuffix(file, "_test.go") {
+				lines = append(lines, "metric "+m[1])
+			}
+		}
+	}
+	return lines
+}
+
+// servedMetrics returns the type and the labels of our own metrics.
+func servedMetrics(t *testing.T, addr string) (lines []string) {
+	_, text := ask(t, "GET", addr, "/metrics", "")
+	parser := expfmt.NewTextParser(model.UTF8Validation)
+	families, err := parser.TextToMetricFamilies(strings.NewReader(text))
+	require.NoError(t, err)
+	for name, family := range families {
+		// Not every system tells the free room of a disk.
+		if !metricName.MatchString(`"`+name+`"`) || strings.Contains(name, "free_bytes") {
+			continue
+		}
+		lines = append(lines, fmt.Sprintf("metric %s: %s", name, strings.ToLower(family.GetType().String())))
+		for _, label := range family.GetMetric()[0].GetLabel() {
+			lines = append(lines, fmt.Sprintf("metric %s: label %s", name, label.GetName()))
+		}
+	}
+	return lines
+}

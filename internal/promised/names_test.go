@@ -1,0 +1,217 @@
+package promised
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"go/constant"
+	"go/importer"
+	"go/token"
+	"go/types"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/kv/promise"
+)
+
+func TestPromisedNames(t *testing.T) {
+	promise.Keep(t, "go.txt", exportedNames(t, "../.."))
+}
+
+type listedPackage struct{ ImportPath, Name, Export string }
+
+func goList(t *testing.T, module string, args ...string) (all []listedPackage) {
+	var errs bytes.Buffer
+	cmd := exec.Command("go", append([]string{"list", "-json=ImportPath,Name,Export"}, args...)...)
+	cmd.Dir, cmd.Stderr = module, &errs
+	out, err := cmd.Output()
+	require.NoError(t, err, errs.String())
+	for list := json.NewDecoder(bytes.NewReader(out)); list.More(); {
+		var p listedPackage
+		require.NoError(t, list.Decode(&p))
+		all = append(all, p)
+	}
+	return all
+}
+
+// exportedNames returns the lines for all packages of a module that another module can import.
+func exportedNames(t *testing.T, module string) (lines []string) {
+	// go test repeats a test only if a folder has changed that the test itself has read.
+	require.NoError(t, filepath.WalkDir(module, func(_ string, e fs.DirEntry, err error) error {
+		if err == nil && e.Name() == ".git" && e.IsDir() {
+			return filepath.SkipDir
+		}
+		return err
+	}))
+	var public []string
+	for _, p := range goList(t, module, "-find", "./...") {
+		folders := strings.Split(p.ImportPath, "/")
+		if p.Name != "main" && !slices.Contains(folders, "internal") && !slices.Contains(folders, "examples") {
+			public = append(public, p.ImportPath)
+		}
+	}
+	if len(public) == 0 {
+		return nil
+	}
+	compiled := map[string]string{}
+	for _, p := range goList(t, module, append([]string{"-export"}, public...)...) {
+		compiled[p.ImportPath] = p.Export
+	}
+	imports := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(compiled[path]) })
+	for _, path := range public {
+		if compiled[path] == "" {
+			continue // it has only tests
+		}
+		p, err := imports.Import(path)
+		require.NoError(t, err)
+		lines = append(lines, describePackage(p)...)
+	}
+	return lines
+}
+
+// describer writes the lines of one package. A line changes only if a program can notice it.
+type describer struct {
+	pkg   *types.Package
+	lines []string
+}
+
+func describePackage(p *types.Package) []string {
+	d := describer{pkg: p}
+	for _, name := range p.Scope().Names() {
+		switch o := p.Scope().Lookup(name).(type) {
+		case *types.Const:
+			d.add(name, "const %s%s", d.text(o.Type()), storedValue(o))
+		case *types.Var:
+			d.add(name, "var %s", d.text(o.Type()))
+		case *types.Func:
+			d.add(name, "%s", d.text(o.Type()))
+		case *types.TypeName:
+			d.describeType(name, o.Type())
+		}
+	}
+	return d.lines
+}
+
+// add adds a line, if all parts of the name are exported.
+func (d *describer) add(name, format string, args ...any) {
+	if !slices.ContainsFunc(strings.Split(name, "."), func(part string) bool { return !token.IsExported(part) }) {
+		d.lines = append(d.lines, d.pkg.Path()+"."+name+": "+fmt.Sprintf(format, args...))
+	}
+}
+
+// storedValue returns the value of a constant that stands in files, messages or scripts: a text, one
+// of an enumeration, an exit code. The values of other constants are limits, which can grow.
+func storedValue(c *types.Const) string {
+	named, _ := types.Unalias(c.Type()).(*types.Named)
+	if c.Val().Kind() == constant.String || strings.HasPrefix(c.Name(), "Exit") || named != nil && named.Obj().Pkg().Path() != "time" {
+		return " = " + c.Val().ExactString()
+	}
+	return ""
+}
+
+func (d *describer) describeType(name string, t types.Type) {
+	parameters := ""
+	if named, ok := types.Unalias(t).(*types.Named); ok {
+		parameters = d.typeParameters(named.TypeParams())
+	}
+	switch u := t.Underlying().(type) {
+	case *types.Struct:
+		d.add(name, "type%s struct", parameters)
+		if types.Comparable(t) {
+			d.add(name, "comparable")
+		}
+		d.describeFields(name, u, 0)
+	case *types.Interface:
+		// One line for all methods: users implement the interface, so a new method breaks them.
+		var methods []string
+		for m := range u.Methods() {
+			methods = append(methods, m.Name()+strings.TrimPrefix(d.text(m.Type()), "func"))
+		}
+		if u.IsMethodSet() {
+			d.add(name, "type%s interface{%s}", parameters, strings.Join(methods, "; "))
+		} else {
+			d.add(name, "type%s %s", parameters, d.text(u))
+		}
+		return
+	default:
+		d.add(name, "type%s %s", parameters, d.text(u))
+	}
+	ofValue := types.NewMethodSet(t)
+	for m := range types.NewMethodSet(types.NewPointer(t)).Methods() {
+		receiver := "pointer"
+		if ofValue.Lookup(m.Obj().Pkg(), m.Obj().Name()) != nil {
+			receiver = "value"
+		}
+		d.add(name+"."+m.Obj().Name(), "%s method%s", receiver, strings.TrimPrefix(d.text(m.Type()), "func"))
+	}
+}
+
+// describeFields also describes the fields of embedded structs.
+func (d *describer) describeFields(name string, s *types.Struct, depth int) {
+	for i := range s.NumFields() {
+		f := s.Field(i)
+		field := "field " + d.text(f.Type())
+		if inJSON, _, _ := strings.Cut(reflect.StructTag(s.Tag(i)).Get("json"), ","); inJSON != "" && inJSON != f.Name() {
+			field += ", in JSON " + inJSON
+		}
+		d.add(name+"."+f.Name(), "%s", field)
+		inner := f.Type()
+		if pointer, ok := inner.(*types.Pointer); ok {
+			inner = pointer.Elem()
+		}
+		if embedded, ok := inner.Underlying().(*types.Struct); ok && f.Embedded() && depth < 3 {
+			d.describeFields(name, embedded, depth+1)
+		}
+	}
+}
+
+func (d *describer) typeParameters(list *types.TypeParamList) string {
+	var all []string
+	for p := range list.TypeParams() {
+		all = append(all, p.Obj().Name()+" "+d.text(p.Constraint()))
+	}
+	if all == nil {
+		return ""
+	}
+	return "[" + strings.Join(all, ", ") + "]"
+}
+
+// text returns a type without aliases and without the names of parameters.
+func (d *describer) text(t types.Type) string {
+	switch t := types.Unalias(t).(type) {
+	case *types.Signature:
+		parameters := d.tuple(t.Params())
+		if last := len(parameters) - 1; t.Variadic() {
+			parameters[last] = "..." + strings.TrimPrefix(parameters[last], "[]")
+		}
+		text := "func" + d.typeParameters(t.TypeParams()) + "(" + strings.Join(parameters, ", ") + ")"
+		if results := d.tuple(t.Results()); results != nil {
+			text += " (" + strings.Join(results, ", ") + ")"
+		}
+		return text
+	case *types.Pointer:
+		return "*" + d.text(t.Elem())
+	case *types.Slice:
+		return "[]" + d.text(t.Elem())
+	case *types.Map:
+		return "map[" + d.text(t.Key()) + "]" + d.text(t.Elem())
+	default:
+		return types.TypeString(t, types.RelativeTo(d.pkg))
+	}
+}
+
+func (d *describer) tuple(t *types.Tuple) (texts []string) {
+	for v := range t.Variables() {
+		texts = append(texts, d.text(v.Type()))
+	}
+	return texts
+}
