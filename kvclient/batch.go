@@ -24,7 +24,7 @@ type BatchResult struct {
 // Batch carries out many writes in their order, with few requests and few entries of the
 // log. It returns one result for each write. It is not a transaction: one write can fail while
 // the others succeed, and writes of other clients can come in between. A write with an
-// IdempotencyKey is refused.
+// IdempotencyKey is refused. See also [KVClient.Txn] and [KVClient.GetMany].
 func (c *KVClient) Batch(ctx context.Context, writes []Write) []BatchResult {
 	results := make([]BatchResult, len(writes))
 	ctx, done, err := c.begin(ctx)
@@ -44,6 +44,11 @@ func (c *KVClient) Batch(ctx context.Context, writes []Write) []BatchResult {
 // batchOnce carries out the first writes, as many as fit into one request, and returns how
 // many.
 func (c *KVClient) batchOnce(ctx context.Context, writes []Write, results []BatchResult) int {
+	if w := writes[0]; w.IdempotencyKey != "" {
+		results[0].Err = fmt.Errorf("kvclient: %s not applied: %w", w.Op, badRequest(
+			"a write in a Batch cannot have an Idempotency-Key; send it alone, or give the key to a Txn"))
+		return 1
+	}
 	s, err := c.currentSession(ctx)
 	var ids []Identity
 	if err == nil {
@@ -85,10 +90,10 @@ func fitting(n int, write func(i int) Write) int {
 }
 
 // mustGoAlone reports that w cannot be part of a batch: it is not valid, is larger than the
-// default limits of a server, or has an Idempotency-Key.
+// default limits of a server, has an Idempotency-Key, or is a transaction.
 func (w Write) mustGoAlone() bool {
 	most := api.Limits{}.WithDefaults()
-	return w.check() != nil || w.IdempotencyKey != "" || w.Key == "" ||
+	return w.Op == OpTxn || w.check() != nil || w.IdempotencyKey != "" || w.Key == "" ||
 		len(w.Key) > most.KeyBytes || max(len(w.Value), len(w.CompareValue)) > most.ValueBytes
 }
 

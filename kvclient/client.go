@@ -21,6 +21,10 @@ import (
 // of a full window can be in progress.
 const maxConnections = retry.Window
 
+// maxWatches limits the connections for watches to one server. It is more than a server holds, so
+// a watch that is too many gets Busy and asks the next server.
+const maxWatches = 2048
+
 // connectTimeout limits a dial, and also a TLS handshake. net/http continues both after the
 // attempt has ended, and they count towards maxConnections.
 const connectTimeout = 10 * time.Second
@@ -31,7 +35,7 @@ const connectTimeout = 10 * time.Second
 type KVClient struct {
 	seeds  []string // the endpoints given to New
 	scheme string   // http or https, for addresses that servers report
-	http   *http.Client
+	http   [lanes]*http.Client
 
 	// send makes one attempt. It is sendHTTP, except in tests.
 	send func(ctx context.Context, endpoint string, op operation) attempt
@@ -71,17 +75,17 @@ func New(serviceAddrs []string, options ...Option) *KVClient {
 		DisableCompression:  true,
 	}
 	c := &KVClient{
-		http: &http.Client{
-			Transport: transport,
-			// net/http would repeat a redirected write without the rules of this package.
-			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		},
 		scheme:      "http",
 		registering: make(chan struct{}, 1),
 		began:       time.Now(),
 	}
 	for _, option := range options {
 		option(c, transport)
+	}
+	watches := transport.Clone()
+	watches.MaxConnsPerHost, watches.MaxIdleConnsPerHost = maxWatches, maxWatches
+	c.http = [lanes]*http.Client{
+		laneCalls: newHTTP(transport), laneWatches: newHTTP(watches), laneRenewals: newHTTP(transport.Clone()),
 	}
 	if slices.ContainsFunc(serviceAddrs, func(a string) bool { return strings.HasPrefix(a, "https://") }) {
 		c.scheme = "https"
@@ -93,6 +97,14 @@ func New(serviceAddrs []string, options ...Option) *KVClient {
 	c.send = c.sendHTTP
 	c.life, c.end = context.WithCancelCause(context.Background())
 	return c
+}
+
+func newHTTP(transport *http.Transport) *http.Client {
+	return &http.Client{
+		Transport: transport,
+		// net/http would repeat a redirected write without the rules of this package.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
 }
 
 // Option changes a client.
@@ -111,7 +123,7 @@ func WithTLS(config *tls.Config) Option {
 // second longer than the calls. It can be called more than once and always returns nil.
 //
 // If a write has ended with an [UnknownError], the session stays open so that the write
-// can be resumed. It expires by itself.
+// can be resumed. It expires by itself. So do the keys of locks that were not unlocked.
 func (c *KVClient) Close() error {
 	c.mu.Lock()
 	c.closed = true
@@ -119,7 +131,9 @@ func (c *KVClient) Close() error {
 	c.end(ErrClosed)
 	c.calls.Wait()
 	c.closeSession()
-	c.http.CloseIdleConnections()
+	for _, lane := range c.http {
+		lane.CloseIdleConnections()
+	}
 	return nil
 }
 
@@ -194,7 +208,8 @@ func WithConsistency(level api.Consistency) ReadOption {
 	return func(r *api.GetRequest) { r.Consistency = level }
 }
 
-// Put sets key to value. A value can be any bytes. A key must be valid UTF-8.
+// Put sets key to value. A value can be any bytes. A key must be valid UTF-8. Without [TTL] the key
+// does not expire, even if it had a lifetime before.
 func (c *KVClient) Put(ctx context.Context, key, value string, options ...WriteOption) (WriteResult, error) {
 	return c.write(ctx, Write{Op: OpPut, Key: key, Value: value}.with(options))
 }
@@ -213,6 +228,22 @@ func (c *KVClient) CAS(ctx context.Context, key, compare, value string, options 
 // Delete removes key. An absent key is not an error.
 func (c *KVClient) Delete(ctx context.Context, key string, options ...WriteOption) (WriteResult, error) {
 	return c.write(ctx, Write{Op: OpDelete, Key: key}.with(options))
+}
+
+// Renew gives key a new lifetime of ttl if it still has this version, which it keeps. If the key has
+// expired or was written again, the error is [ErrConditionFailed].
+func (c *KVClient) Renew(ctx context.Context, key string, version uint64, ttl time.Duration) error {
+	_, err := c.write(ctx, renewal(key, version, ttl))
+	if errors.Is(err, ErrDuplicate) {
+		return nil // there is no result that could be lost
+	}
+	return err
+}
+
+func renewal(key string, version uint64, ttl time.Duration) Write {
+	w := Write{Op: OpRenew, Key: key, IfVersion: &version}
+	TTL(ttl)(&w)
+	return w
 }
 
 // Get returns the value of key. The answer includes every write that was acknowledged before

@@ -1,9 +1,10 @@
 // Package kvclient is the store's client for Go programs. It finds the leader, retries
 // safely, and reports honestly how each write ended.
 //
-// There are three types here. A [KVClient] has the operations: Put, Append, CAS, Delete,
-// Get, Scan. A [Write] with its [Identity] is one write, for programs that finish their
-// writes after a restart.
+// There are four types here. A [KVClient] has the operations: Put, Append, CAS, Delete, Add,
+// Renew, Txn, Get, GetMany, Scan, Watch, Lock. A [Write] is one operation of a transaction. With
+// an [Identity] it is a write that a program can finish after a restart. A [Lock] is a lock that
+// the client holds. The examples are recipes for common tasks; docs/recipes.md explains them.
 //
 // Share one KVClient among all goroutines: it sends writes that are made at the same time
 // in one request. A write ends in one of four ways:
@@ -24,9 +25,15 @@
 // The other files:
 //
 //	write.go    writes whose identity the caller keeps; how a write looks in JSON
+//	options.go  conditions, lifetimes and Idempotency-Keys
+//	request.go  how a write becomes a request, and an answer its result
+//	txn.go      transactions and counters
 //	batch.go    many writes in one call
-//	scan.go     many keys at once
+//	scan.go     many keys at once, by prefix; getmany.go: by name
+//	watch.go    waiting for a change
+//	lock.go     locks
 //	admin.go    members, leadership, snapshots, the session table, the hash of the state
+//	upgrade.go  the format of the cluster, and its limits
 //	session.go  registration and request numbers
 //	servers.go  the search for the members of the cluster
 //	errors.go   the errors

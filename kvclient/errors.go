@@ -3,6 +3,8 @@ package kvclient
 import (
 	"errors"
 	"fmt"
+	"regexp"
+	"strconv"
 
 	"raftkv/api"
 )
@@ -20,12 +22,34 @@ var ErrNoEndpoints = errors.New("kvclient: no endpoints given")
 // see whether it has swapped. errors.Is finds ErrDuplicate in a *[StatusError].
 var ErrDuplicate = errors.New("kvclient: an earlier attempt was applied, but its result is lost")
 
+// ErrConditionFailed means that a key has another version than [IfVersion] says, or that a sum would
+// be below [Min]. Nothing was changed. errors.Is finds it in a *[StatusError].
+var ErrConditionFailed = errors.New("kvclient: the condition has failed")
+
+// VersionError is the [ErrConditionFailed] of an [IfVersion].
+type VersionError struct {
+	Version uint64 // that the key had instead; 0 if it was absent
+	Err     error  // the *StatusError
+}
+
+func (e *VersionError) Error() string { return e.Err.Error() }
+func (e *VersionError) Unwrap() error { return e.Err }
+
+// TxnError means that the store has refused an operation of a transaction. No key was changed.
+type TxnError struct {
+	Failed int   // the position of the first operation that was refused, from 0
+	Err    error // wraps the *StatusError
+}
+
+func (e *TxnError) Error() string { return fmt.Sprintf("operation %d: %v", e.Failed, e.Err) }
+func (e *TxnError) Unwrap() error { return e.Err }
+
 // UnknownError means that a write was sent, but no answer with its result came back in time.
 // The write was applied once, can still be applied once, or never will be.
 //
 // Do not repeat the write as a new one: it could be applied twice. To learn how it ended, call
-// [KVClient.Resume] with its identity before you send a later write of the same ClientID. After
-// a later write, read the key: the unknown write can no longer change it. errors.Is finds
+// [KVClient.Resume] with its Identity and Write before you send a later write of the same ClientID.
+// After a later write, read the key: the unknown write can no longer change it. errors.Is finds
 // context.DeadlineExceeded or context.Canceled if the context ended the call.
 type UnknownError struct {
 	// ClientID and RequestID are the write's identity. They are "" and 0 for a write without
@@ -38,6 +62,15 @@ type UnknownError struct {
 	IdempotencyKey string
 
 	Err error // of the last attempt
+
+	// AckedThrough and Write are the rest of what [KVClient.Resume] needs.
+	AckedThrough uint64
+	Write        Write
+}
+
+// Identity returns the identity for [KVClient.Resume].
+func (e *UnknownError) Identity() Identity {
+	return Identity{ClientID: e.ClientID, RequestID: e.RequestID, AckedThrough: e.AckedThrough}
 }
 
 func (e *UnknownError) Error() string {
@@ -70,13 +103,47 @@ func (e *StatusError) Error() string {
 	return fmt.Sprintf("%s: %s", e.Status, e.Message)
 }
 
-// Is makes errors.Is find [ErrDuplicate].
+// Is makes errors.Is find [ErrDuplicate] and [ErrConditionFailed].
 func (e *StatusError) Is(target error) bool {
+	if target == ErrConditionFailed {
+		return e.Status == api.StatusConditionFailed
+	}
 	return target == ErrDuplicate && e.Status == api.StatusDuplicateRequest && e.Outcome == api.OutcomeApplied
 }
 
 func newStatusError(head api.ErrorResponse) *StatusError {
 	return &StatusError{Status: head.RespStatus, Outcome: head.Outcome, Message: head.Error}
+}
+
+// badRequest returns the error for a request that the client does not send.
+func badRequest(text string) error {
+	return &StatusError{Status: api.StatusBadRequest, Outcome: api.OutcomeNotApplied, Message: text}
+}
+
+// presentVersion finds the version in the text of a failed condition. The field PresentVersion is not
+// enough: it is missing both for an absent key and in the answers of older servers.
+var presentVersion = regexp.MustCompile(`the key has version (\d+),`)
+
+// errorOf returns the error for an answer without a result.
+func errorOf(answer api.Response) error {
+	head := answer.Head()
+	var err error = newStatusError(head)
+	if m := presentVersion.FindStringSubmatch(head.Error); m != nil && head.RespStatus == api.StatusConditionFailed {
+		if version, bad := strconv.ParseUint(m[1], 10, 64); bad == nil {
+			err = &VersionError{Version: version, Err: err}
+		}
+	}
+	if txn, ok := answer.(*api.TxnResponse); ok && txn.Failed != nil {
+		err = &TxnError{Failed: *txn.Failed, Err: err}
+	}
+	return err
+}
+
+// isRecorded reports whether a refusal comes from the execution of a write. The store records such a
+// refusal under the write's identity.
+func isRecorded(err error) bool {
+	_, inTxn := errors.AsType[*TxnError](err)
+	return inTxn || errors.Is(err, ErrConditionFailed)
 }
 
 // GaveUpError means that the context of a call ended, or the client was closed. errors.Is finds

@@ -489,7 +489,7 @@ func FuzzAnswer(f *testing.F) {
 	f.Fuzz(func(t *testing.T, code int, body []byte) {
 		c := New([]string{"a"})
 		defer c.Close()
-		c.http.Transport = roundTrip(func(*http.Request) (*http.Response, error) {
+		c.http[laneCalls].Transport = roundTrip(func(*http.Request) (*http.Response, error) {
 			return &http.Response{StatusCode: code, Body: io.NopCloser(strings.NewReader(string(body)))}, nil
 		})
 		a := c.sendHTTP(t.Context(), "http://a", operation{method: "POST", path: "/put", answer: func() api.Response { return new(api.PutResponse) }})
@@ -583,7 +583,7 @@ func TestIdempotencyKey(t *testing.T) {
 
 	// After the first doubt the error says by what to find out.
 	ctx, cancel := context.WithCancel(t.Context())
-	c.http.Transport = roundTrip(func(*http.Request) (*http.Response, error) {
+	c.http[laneCalls].Transport = roundTrip(func(*http.Request) (*http.Response, error) {
 		cancel()
 		return &http.Response{StatusCode: 504, Body: io.NopCloser(strings.NewReader(`{"RespStatus":"Timeout","Outcome":"unknown"}`))}, nil
 	})
@@ -593,7 +593,7 @@ func TestIdempotencyKey(t *testing.T) {
 	require.Equal(t, key, unknown.IdempotencyKey)
 	require.ErrorContains(t, err, "unknown whether")
 
-	for _, wrong := range []string{strings.Repeat("x", api.MaxIdempotencyKeyBytes+1), "ä", "a\nb"} {
+	for _, wrong := range []string{strings.Repeat("x", api.MaxLongIdempotencyKeyBytes+1), "ä", "a\nb"} {
 		_, err = c.Put(t.Context(), "k", "v", WithIdempotencyKey(wrong))
 		requireNotUnknown(t, err)
 		require.ErrorContains(t, err, "Idempotency-Key")

@@ -20,20 +20,30 @@ func (c *KVClient) call(ctx context.Context, op operation, known *retry.Known) (
 }
 
 // retry makes attempts at one server after another, until an answer is final or ctx ends.
-// With once it also stops after an attempt whose outcome is unknown. Package retry decides,
-// and this function carries out what it says.
+// With once it also stops after an attempt whose outcome is unknown. Package retry decides.
 func (c *KVClient) retry(
 	ctx context.Context, once bool, try func(ctx context.Context, endpoint string) attempt,
 ) (api.Response, error) {
-	if len(c.seeds) == 0 {
-		return nil, ErrNoEndpoints
-	}
 	timing := retry.DefaultTiming
 	if once {
 		// After the request is sent, a timeout ends the whole call. See also limitConnecting.
 		timing.FirstTimeout = timing.MaxTimeout
 	}
-	call := retry.NewCall(once, timing)
+	return c.follow(ctx, retry.NewCall(once, timing), try)
+}
+
+// sender returns a function that makes one attempt at op.
+func (c *KVClient) sender(op operation) func(ctx context.Context, endpoint string) attempt {
+	return func(ctx context.Context, endpoint string) attempt { return c.send(ctx, endpoint, op) }
+}
+
+// follow makes the attempts that call asks for, until it has ended or ctx ends.
+func (c *KVClient) follow(
+	ctx context.Context, call retry.Call, try func(ctx context.Context, endpoint string) attempt,
+) (api.Response, error) {
+	if len(c.seeds) == 0 {
+		return nil, ErrNoEndpoints
+	}
 	var last error
 	for {
 		if ctx.Err() != nil {

@@ -46,7 +46,20 @@ type operation struct {
 
 	// anyCluster allows an answer from a server of another cluster.
 	anyCluster bool
+
+	lane lane
 }
+
+// lane names a pool of connections. Watches keep theirs for seconds, so they must not take those of
+// other calls. The renewal of a lock must wait for neither.
+type lane int
+
+const (
+	laneCalls lane = iota
+	laneWatches
+	laneRenewals
+	lanes
+)
 
 // attempt is the result of one attempt.
 type attempt struct {
@@ -125,7 +138,7 @@ func (c *KVClient) sendHTTP(ctx context.Context, endpoint string, op operation) 
 		req.Header.Set(api.HeaderIdempotencyKey, op.key)
 	}
 	req.GetBody = nil // forbids net/http to repeat the request
-	resp, err := c.doHTTP(endpoint, req, op.anyCluster)
+	resp, err := c.doHTTP(endpoint, req, op)
 	if err != nil {
 		return failed(err)
 	}
@@ -164,13 +177,13 @@ func limitConnecting(ctx context.Context) (context.Context, context.CancelFunc) 
 }
 
 // doHTTP sends a request. An address that was not given to New can belong to another cluster by
-// now, so such a request names the cluster that it is for, unless anyCluster is set.
-func (c *KVClient) doHTTP(endpoint string, req *http.Request, anyCluster bool) (*http.Response, error) {
+// now, so such a request names the cluster that it is for, unless op.anyCluster is set.
+func (c *KVClient) doHTTP(endpoint string, req *http.Request, op operation) (*http.Response, error) {
 	given := slices.Contains(c.seeds, endpoint)
-	if cluster := c.cluster.Load(); cluster != nil && !given && !anyCluster {
+	if cluster := c.cluster.Load(); cluster != nil && !given && !op.anyCluster {
 		req.Header.Set(api.HeaderCluster, *cluster)
 	}
-	resp, err := c.http.Do(req)
+	resp, err := c.http[op.lane].Do(req)
 	if err != nil {
 		return nil, err
 	}
@@ -193,7 +206,7 @@ func judged(answer api.Response) attempt {
 	head := answer.Head()
 	a := attempt{answer: answer, outcome: head.Outcome}
 	if head.RespStatus != api.StatusOK && head.RespStatus != api.StatusDuplicateRequest {
-		a.err = newStatusError(head)
+		a.err = errorOf(answer)
 	}
 	return a
 }
@@ -211,6 +224,9 @@ func contradiction(code int, answer api.Response) error {
 	case api.StatusOK:
 		if s, ok := answer.(*api.SessionResponse); ok && s.ClientID == "" {
 			return errors.New("a session without ClientID")
+		}
+		if w, ok := answer.(*api.WatchResponse); ok && w.Tag == "" {
+			return errors.New("a watch without Tag")
 		}
 		if applied {
 			return nil

@@ -25,7 +25,8 @@
 //     sends the write under a new number, but only if no attempt was applied ([SendAnew]).
 //
 // Writes of a session that begin at the same time are sent together ([Queue], [Batch]).
-// docs/sessions.md explains what the cluster does.
+// docs/sessions.md explains what the cluster does. [Lease] has the timing of a lock, and
+// [NewWatchCall] that of a watch.
 //
 // All types here are plain values without goroutine, lock or clock. Package kvclient gives them
 // real time and the answers of real servers. The simulator gives them virtual time, so it runs

@@ -7,6 +7,7 @@ import "raftkv/api"
 type Known struct {
 	applied bool // an answer had the write's result
 	unknown bool // an attempt may have been applied, or still can be
+	refused bool // see Recorded
 }
 
 // Add adds the outcome of one more attempt. An attempt without a valid answer is
@@ -23,6 +24,11 @@ func (k *Known) Add(attempt api.Outcome) {
 	}
 }
 
+// Recorded notes that the store has executed the write under its identity and has refused it, for
+// example because its condition has failed. The store records such a refusal like a result. So no
+// earlier attempt was applied, and no later one will be.
+func (k *Known) Recorded() { k.refused = true }
+
 // Outcome returns the outcome of the write. It is [api.OutcomeNotApplied] only if this is true
 // for every attempt, because a refusal says nothing about earlier attempts. An answer with the
 // result settles everything: the server has stored it under this identity, so no other attempt
@@ -31,7 +37,7 @@ func (k *Known) Outcome() api.Outcome {
 	switch {
 	case k.applied:
 		return api.OutcomeApplied
-	case k.unknown:
+	case k.unknown && !k.refused:
 		return api.OutcomeUnknown
 	}
 	return api.OutcomeNotApplied

@@ -1,0 +1,183 @@
+package kvclient
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"raftkv/api"
+	"raftkv/kvclient/retry"
+)
+
+// MinLockTTL is the shortest lifetime that [KVClient.Lock] takes.
+const MinLockTTL = retry.MinLockTTL
+
+// ErrLockLost means that a lock's key has expired or was changed, or that no renewal has succeeded
+// in time. Another program can hold the lock.
+var ErrLockLost = errors.New("kvclient: the lock may be lost")
+
+// Lock is a lock that this client has taken. Any goroutine can call its methods.
+//
+// A program can be paused at any moment, so two programs can believe that they hold the lock. To be
+// safe, put [Lock.Check] into each transaction, and give [Lock.Token] to other systems.
+type Lock struct {
+	client *KVClient
+	key    string
+	ttl    time.Duration
+	token  uint64
+
+	ctx      context.Context
+	end      context.CancelCauseFunc
+	released atomic.Bool // Unlock has deleted the key
+}
+
+// Lock waits until key is absent, and then holds it with this value, for example the holder's name.
+// Programs that wait are served in no order. ctx limits only the waiting.
+//
+// The client renews the lock after each third of ttl, until [Lock.Unlock] or [KVClient.Close]. If
+// the program dies, the lock is free after ttl. ttl must be at least [MinLockTTL]. Ten seconds let
+// the lock outlast a slow election.
+//
+// If the error is an [UnknownError], the key may have been set. It expires after ttl.
+func (c *KVClient) Lock(ctx context.Context, key, value string, ttl time.Duration) (*Lock, error) {
+	if ttl < MinLockTTL {
+		return nil, badRequest(fmt.Sprintf("a lock needs a TTL of at least %v, not %v", MinLockTTL, ttl))
+	}
+	l := &Lock{client: c, key: key, ttl: ttl}
+	for {
+		lease, taken, err := l.take(ctx, value)
+		switch {
+		case err != nil:
+		case taken:
+			if err = c.enter(); err == nil {
+				l.ctx, l.end = context.WithCancelCause(context.WithoutCancel(ctx))
+				go l.keep(lease)
+				return l, nil
+			}
+		default:
+			err = c.awaitAbsent(ctx, key)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("kvclient: lock %q: %w", key, err)
+		}
+	}
+}
+
+// take tries once to set the key. If it has, the lease is not yet due for renewal.
+func (l *Lock) take(ctx context.Context, value string) (_ retry.Lease, taken bool, _ error) {
+	c := l.client
+	lease := retry.NewLease(l.ttl, c.now())
+	result, err := c.Put(ctx, l.key, value, IfVersion(0), TTL(l.ttl))
+	l.token = result.Version
+	if errors.Is(err, ErrDuplicate) {
+		// The answer with the token is lost. While the lease lasts, the key is still the one
+		// that this put has set. Later it can be that of another holder with the same value.
+		var got GetResult
+		got, err = c.Get(ctx, l.key)
+		if err == nil && (!got.KeyFound || got.Value != value || c.now() >= lease.EndsAt()) {
+			return lease, false, nil
+		}
+		l.token = got.Version
+	}
+	for err == nil && c.now() >= lease.RenewAt() { // the answer was slow
+		lease, err = l.renew(ctx, lease)
+	}
+	if isRefusedByTheKey(err) {
+		return lease, false, nil
+	}
+	return lease, err == nil, err
+}
+
+// isRefusedByTheKey reports whether a write with IfVersion has found another version. A cluster that
+// keeps no results says only that the first copy was refused.
+func isRefusedByTheKey(err error) bool {
+	refused, ok := errors.AsType[*StatusError](err)
+	return ok && refused.Outcome == api.OutcomeNotApplied &&
+		(refused.Status == api.StatusConditionFailed || refused.Status == api.StatusDuplicateRequest)
+}
+
+func (c *KVClient) awaitAbsent(ctx context.Context, key string) error {
+	for items, err := range c.Watch(ctx, Watch{Key: key}) {
+		if len(items) == 0 {
+			return err
+		}
+	}
+	return nil
+}
+
+// renew sets the key's lifetime again, and returns the new lease.
+//
+// The renewal has no identity, because a second copy only moves the deadline further. So it waits
+// neither in the client's queue nor for its window, and acknowledges no write that the program
+// wants to resume.
+func (l *Lock) renew(ctx context.Context, old retry.Lease) (retry.Lease, error) {
+	c := l.client
+	ctx, unlink := c.link(ctx)
+	defer unlink()
+	op, err := renewal(l.key, l.token, l.ttl).operation(Identity{})
+	if err != nil {
+		return old, err
+	}
+	op.once, op.lane = false, laneRenewals
+	lease := retry.NewLease(l.ttl, c.now())
+	if _, err := c.follow(ctx, retry.NewCall(false, old.Timing()), c.sender(op)); err != nil {
+		return old, err
+	}
+	return lease, nil
+}
+
+// keep renews the lock until it is released or may be lost.
+func (l *Lock) keep(lease retry.Lease) {
+	c := l.client
+	defer c.calls.Done()
+	ctx, unlink := c.link(l.ctx)
+	defer unlink()
+	var err error
+	for err == nil && sleep(ctx, lease.RenewAt()-c.now()) {
+		inTime, cancel := context.WithTimeout(ctx, lease.EndsAt()-c.now())
+		lease, err = l.renew(inTime, lease)
+		cancel()
+	}
+	if ctx.Err() != nil {
+		l.end(context.Cause(ctx))
+		return
+	}
+	// Not %w: a caller must not take the cause for the end of its own deadline.
+	l.end(fmt.Errorf("%w: %q was not renewed: %s", ErrLockLost, l.key, err.Error()))
+}
+
+// Token returns the fencing token: the version of the lock's key. Each holder has a higher token
+// than all earlier ones. Another system is safe if it refuses requests with a lower token than the
+// highest that it has seen.
+func (l *Lock) Token() uint64 { return l.token }
+
+// Check returns an operation for [KVClient.Txn]. It makes the transaction fail with
+// [ErrConditionFailed] unless the lock is still held.
+func (l *Lock) Check() Write { return Write{Op: OpCheck, Key: l.key, IfVersion: new(l.token)} }
+
+// Context returns a context for the work under the lock. It ends with the cause [ErrLockLost] if a
+// renewal finds the key changed, or has not succeeded when only a third of the lifetime is left. It
+// also ends with Unlock, and with the cause [ErrClosed] when the client is closed.
+func (l *Lock) Context() context.Context { return l.ctx }
+
+// Unlock stops the renewals and deletes the key, unless another holder has it. Then the error is
+// [ErrLockLost]. After any other error the key expires by itself, or Unlock can be called again.
+//
+// ctx must not come from [Lock.Context], because Unlock ends that one first.
+func (l *Lock) Unlock(ctx context.Context) error {
+	l.end(nil) // first: the work must not go on while another program can take the lock
+	if l.released.Load() {
+		return nil
+	}
+	_, err := l.client.Delete(ctx, l.key, IfVersion(l.token))
+	switch {
+	case err == nil || errors.Is(err, ErrDuplicate):
+		l.released.Store(true)
+		return nil
+	case isRefusedByTheKey(err):
+		return fmt.Errorf("%w: %q has expired or was changed", ErrLockLost, l.key)
+	}
+	return fmt.Errorf("kvclient: unlock %q: %w", l.key, err)
+}

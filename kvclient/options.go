@@ -1,0 +1,75 @@
+package kvclient
+
+import (
+	"fmt"
+	"time"
+)
+
+// WriteOption adds a condition, a lifetime or an Idempotency-Key to a write. If an option does not
+// fit the write, the write is refused.
+type WriteOption func(*Write)
+
+// IfVersion applies a put, an append, a delete or an add only if the key has this version (see
+// [WriteResult]). Version 0 means that the key is absent. If the condition fails, the error is
+// [ErrConditionFailed], and nothing was changed. A *[VersionError] in it has the key's version.
+func IfVersion(version uint64) WriteOption {
+	return func(w *Write) { w.IfVersion = &version }
+}
+
+// ExpectAbsent makes a CAS set the key only if it is absent. Its compare value must be "".
+func ExpectAbsent() WriteOption {
+	return func(w *Write) { w.ExpectAbsent = true }
+}
+
+// Min applies an add only if the sum is at least n. Otherwise the error is [ErrConditionFailed].
+func Min(n int64) WriteOption {
+	return func(w *Write) { w.Min = &n }
+}
+
+// TTL makes the key of a put expire after d, which is from 100 ms to 365 days. It is rounded up to
+// whole milliseconds. See also [KVClient.Renew].
+func TTL(d time.Duration) WriteOption {
+	return func(w *Write) {
+		if d <= 0 { // as TTLMillis this would mean "never"
+			w.badOption = fmt.Sprintf("a TTL must be positive, not %v", d)
+			return
+		}
+		w.TTLMillis = uint64((d-1)/time.Millisecond) + 1
+	}
+}
+
+// RequireIdempotencyKey is [WithIdempotencyKey], but refuses the write if key is "". Use it for a
+// key that comes from outside, such as a header.
+func RequireIdempotencyKey(key string) WriteOption {
+	return func(w *Write) {
+		if w.IdempotencyKey = key; key == "" {
+			w.badOption = "the Idempotency-Key is missing"
+		}
+	}
+}
+
+// WithIdempotencyKey gives a write an identity of the caller's own, such as an order number:
+// 1 to api.MaxLongIdempotencyKeyBytes printable ASCII characters, different for each write. Before
+// [KVClient.Upgrade] the limit is api.MaxIdempotencyKeyBytes. Such a write belongs to no session
+// and is not sent in a batch.
+//
+// The key "" means no key: then each call is a new write. [RequireIdempotencyKey] refuses it.
+//
+// A call with the same key, from any program, returns the result of the first call, with
+// Duplicate set. So after an [UnknownError] repeat the call. The cluster remembers the key for
+// a day after its last use, or longer after [KVClient.RaiseLimits]. If another write has the same
+// key, it is refused with api.StatusRequestMismatch.
+func WithIdempotencyKey(key string) WriteOption {
+	return func(w *Write) { w.IdempotencyKey = key }
+}
+
+func (w Write) with(options []WriteOption) Write {
+	if len(options) == 0 {
+		return w
+	}
+	changed := w // allocates, because options get its address; most writes have no options
+	for _, option := range options {
+		option(&changed)
+	}
+	return changed
+}

@@ -1,0 +1,85 @@
+package kvclient
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"raftkv/api"
+)
+
+// Txn is the content of a [Write] with [OpTxn].
+type Txn struct {
+	// Operations are 1 to api.MaxTxnOperations writes, each on another key. They can be OpPut,
+	// OpAppend, OpDelete, OpAdd, OpRenew and OpCheck. They have no IdempotencyKey.
+	Operations []Write
+}
+
+// Txn carries out all operations or none, as one write. See [Txn] for what they can be. The only
+// option is an Idempotency-Key.
+//
+// The result has only Version and Duplicate. All keys that were written get this version; it is 0
+// if no value has changed. If an operation is refused, the error is a *[TxnError] with its
+// position.
+func (c *KVClient) Txn(ctx context.Context, operations []Write, options ...WriteOption) (WriteResult, error) {
+	// A queued write can outlive its call, and then the caller can reuse its memory.
+	own := slices.Clone(operations)
+	for i, w := range own {
+		own[i].IfVersion, own[i].Min = clonePointer(w.IfVersion), clonePointer(w.Min)
+	}
+	return c.write(ctx, Write{Op: OpTxn, Txn: &Txn{own}}.with(options))
+}
+
+func clonePointer[T int64 | uint64](p *T) *T {
+	if p == nil {
+		return nil
+	}
+	return new(*p)
+}
+
+// Add adds amount to the value of key and returns the sum. The value is a decimal integer of 64
+// bits, and an absent key counts as 0. If the sum would be below [Min], the error is
+// [ErrConditionFailed]. A value that is no such integer and an overflow are refused, too.
+func (c *KVClient) Add(ctx context.Context, key string, amount int64, options ...WriteOption) (sum int64, err error) {
+	w := Write{Op: OpAdd, Key: key, Amount: amount}.with(options)
+	result, err := c.write(ctx, w)
+	if err != nil {
+		return 0, err
+	}
+	return w.Sum(result), nil
+}
+
+// Sum returns what the key holds after w, which is an [OpAdd] with this result.
+func (w Write) Sum(result WriteResult) int64 {
+	before, _ := strconv.ParseInt(result.PrevValue, 10, 64) // 0 for an absent key; the store has refused other text
+	return before + w.Amount
+}
+
+// operationsMistake returns why an operation cannot be in a transaction, or "".
+func (t *Txn) operationsMistake() string {
+	for i, w := range t.Operations {
+		text := w.mistake()
+		switch {
+		case w.Op == OpCAS:
+			text = "a transaction has no cas; use a put with IfVersion"
+		case w.Op == OpTxn:
+			text = "a transaction cannot contain another one"
+		case w.IdempotencyKey != "":
+			text = "only the whole transaction can have an Idempotency-Key"
+		}
+		if text != "" {
+			return fmt.Sprintf("operation %d: %s", i, text)
+		}
+	}
+	return ""
+}
+
+// request returns the transaction as the server takes it, without an identity.
+func (t *Txn) request() *api.TxnRequest {
+	r := &api.TxnRequest{Operations: make([]api.BatchOperation, len(t.Operations))}
+	for i, w := range t.Operations {
+		r.Operations[i].Request = w.request(Identity{}, new(operation))
+	}
+	return r
+}

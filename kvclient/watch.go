@@ -1,0 +1,75 @@
+package kvclient
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"net/http"
+
+	"raftkv/api"
+	"raftkv/kvclient/retry"
+)
+
+// Watch says which keys [KVClient.Watch] follows: one Key, or all keys with a Prefix. The zero
+// Watch means all keys.
+type Watch struct {
+	Key, Prefix string
+
+	// Limit, with Prefix, follows only the first keys. 1 is the head of a queue. With 0 the watch
+	// follows all, and fails with api.StatusTooLarge if they are more than a page of a scan.
+	Limit int
+}
+
+// Watch yields the keys as they are now, and then again whenever they differ. Each state is
+// complete, in the order of the keys, and is a linearizable read. An absent key is not in it.
+//
+// It is no feed of all events: if the keys change twice while the caller is busy, it sees only the
+// last state. To get every event, use a queue (docs/recipes.md).
+//
+// Watch goes on at another server if one fails. It ends when the caller leaves the loop, or with
+// an error: ctx has ended, the client is closed, or the cluster refuses the watch.
+func (c *KVClient) Watch(ctx context.Context, w Watch) iter.Seq2[[]api.Item, error] {
+	return func(yield func([]api.Item, error) bool) {
+		for tag := ""; ; {
+			answer, err := c.watchOnce(ctx, w, tag)
+			if err != nil {
+				yield(nil, fmt.Errorf("kvclient: watch: %w", err))
+				return
+			}
+			if answer.Tag != tag && !yield(answer.Items, nil) {
+				return
+			}
+			tag = answer.Tag
+		}
+	}
+}
+
+// watchOnce asks until a server answers. It is a call of its own, so that the body of the caller's
+// loop can close the client.
+func (c *KVClient) watchOnce(ctx context.Context, w Watch, tag string) (*api.WatchResponse, error) {
+	ctx, done, err := c.begin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	request := api.WatchRequest{Key: w.Key, Limit: w.Limit, Tag: tag}
+	if w.Key == "" || w.Prefix != "" { // the server refuses both together
+		request.Prefix = &w.Prefix
+	}
+	body, err := api.Encode(&request)
+	if err != nil {
+		return nil, badRequest(err.Error())
+	}
+	op := operation{
+		method: http.MethodPost,
+		path:   api.PathWatch,
+		body:   body,
+		answer: func() api.Response { return new(api.WatchResponse) },
+		lane:   laneWatches,
+	}
+	answer, err := c.follow(ctx, retry.NewWatchCall(tag != ""), c.sender(op))
+	if err != nil {
+		return nil, err
+	}
+	return answer.(*api.WatchResponse), nil
+}
