@@ -68,6 +68,7 @@ func (s *simulation) applyEntry(n *node, e raft.CommitEntry) {
 type applied struct {
 	result      store.Applied
 	hash        [32]byte // of the state after it; only at every hashEvery-th index
+	keys        int      // in the state after it
 	tick        int64    // when the first server applied it
 	afterExpiry []bool   // which operations were repeated after their session had ended; nil if none
 }
@@ -96,12 +97,14 @@ func (s *simulation) checkApplied(n *node, e raft.CommitEntry, result *store.App
 	if first := &s.applied[e.Index]; !first.result.Equal(*result) || first.hash != hash {
 		s.fail("state", "server %d at index %d has %+v and hash %x, another server had %+v and %x",
 			n.id, e.Index, *result, hash[:4], first.result, first.hash[:4])
+	} else if keys := n.store().Keys(); keys != first.keys {
+		s.fail("state", "server %d has %d keys at index %d, another server had %d", n.id, keys, e.Index, first.keys)
 	}
 }
 
 // firstApplied notes what the first server has made of an entry.
 func (s *simulation) firstApplied(n *node, e raft.CommitEntry, result *store.Applied, hash [32]byte) {
-	first := applied{result: *result, hash: hash, tick: s.tick()}
+	first := applied{result: *result, hash: hash, keys: n.store().Keys(), tick: s.tick()}
 	s.appliedAt[result.Identity] = e.Index
 	var c store.Command
 	var err error
@@ -110,10 +113,11 @@ func (s *simulation) firstApplied(n *node, e raft.CommitEntry, result *store.App
 			s.fail("apply", "index %d: %v", e.Index, err)
 			return
 		}
+		s.checkFormat(e, &c)
 		s.checkSessions(e.Index, &c, &first)
+		s.checkData(n, e.Index, &c, result)
 	}
 	s.applied = append(s.applied, first)
-	s.noteValues(n, e.Index, &c)
 	for i := range result.Operations {
 		s.appliedAt[result.Operations[i].Identity] = e.Index
 		s.tookEffect(n, e, &c.Operations[i], &result.Operations[i], operationID{result.Identity, i})

@@ -26,6 +26,7 @@ func (s *simulation) request(e *exchange, server *node, wait time.Duration) *req
 			continue // its caller has given up; only a batch with a key is repeated unchanged
 		}
 		call.attempt++
+		s.noteSend(call)
 		r.attempts = append(r.attempts, attempt{call, call.attempt})
 	}
 	r.consistency, r.command = r.attempts[0].call.consistency, r.attempts[0].call.command
@@ -153,6 +154,10 @@ func (s *simulation) takeAnswer(r *request, call *clientCall, result store.Resul
 	if s.sentAnew(call, result) {
 		return
 	}
+	call.result = result
+	if a.watched != nil {
+		call.watch = a.watched
+	}
 	switch result.Status {
 	case "", api.StatusFailedCommit, api.StatusTimeout: // the request must not be repeated
 		s.endCall(call)
@@ -173,6 +178,15 @@ func (s *simulation) takeAnswer(r *request, call *clientCall, result store.Resul
 		}
 		s.endCall(call)
 	case api.StatusConditionFailed, api.StatusTooLarge: // TooLarge: there cannot be so many keys
+		s.endCall(call)
+	case api.StatusBadRequest, api.StatusNotUpgraded: // BadRequest: an Add has met text
+		if call.then == nil {
+			s.wrongAnswer(call, result)
+			return
+		}
+		if result.Status == api.StatusNotUpgraded {
+			s.count(RefusedBeforeUpgrade)
+		}
 		s.endCall(call)
 	case api.StatusRequestMismatch, api.StatusStaleRequest:
 		// Another client has used this number, or has settled it.

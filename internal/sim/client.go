@@ -80,6 +80,12 @@ type clientCall struct {
 
 	operationIDs []operationID // where checkLog can find it
 	answeredAt   raft.Index    // the index of the entry with the answer
+	toldBefore   raft.Index    // simulation.told when the call began
+
+	// A call of an application (application_calls.go).
+	then   func()       // goes on when the call has ended
+	watch  *watchCall   // in place of command; the answer replaces it
+	result store.Result // the last answer
 }
 
 // mustNotRepeat reports whether the call must end after an unknown attempt.
@@ -157,7 +163,7 @@ func (s *simulation) nextCall(c *client) {
 			op := c.script[0]
 			c.script = c.script[1:]
 			s.beginCall(c, op)
-		case s.operations >= s.plan.operations:
+		case s.operations-s.applicationCalls >= s.plan.operations:
 			s.openCallers--
 		default:
 			s.operations++
@@ -228,7 +234,7 @@ func (s *simulation) beginCall(c *client, op lincheck.Operation) {
 func (s *simulation) newCall(c *client, op lincheck.Operation) *clientCall {
 	op.Client = c.index
 	op.Call = s.tick()
-	call := &clientCall{client: c, op: op}
+	call := &clientCall{client: c, op: op, toldBefore: s.told}
 	call.command = commandOf(&op)
 	call.consistency = s.drawConsistency(call)
 	s.tracer.called(call)
@@ -325,9 +331,16 @@ func (s *simulation) endCall(call *clientCall) {
 		s.count(CallNotApplied)
 	}
 	s.tracer.answered(call)
-	s.history = append(s.history, call)
+	if call.command.Kind != store.KindTick { // an upgrade can be repeated
+		s.history = append(s.history, call)
+	}
+	if call.consistency != stale {
+		s.told = max(s.told, call.answeredAt)
+	}
 	s.closeIfDone(c)
-	if call.batchOf == nil {
+	if call.then != nil {
+		s.after(0, call.then)
+	} else if call.batchOf == nil {
 		s.nextCall(c)
 	}
 }

@@ -18,6 +18,7 @@ const (
 	commands
 	persistence
 	full
+	coordination
 )
 
 // The events.
@@ -146,6 +147,19 @@ var (
 	ConditionRepeated          = newEvent(full, "conditional writes repeated and told of their first success")
 	ClockJumped                = newEvent(full, "clocks that jumped")
 	StampBehind                = newEvent(full, "commands stamped behind the log's time")
+
+	RefusedBeforeUpgrade      = newEvent(coordination, "writes refused before the upgrade")
+	TxnRefusedLate            = newEvent(coordination, "transactions refused for a later operation than the first")
+	TxnRepeated               = newEvent(coordination, "transactions repeated and told of their first success")
+	TxnRefusalRepeated        = newEvent(coordination, "transactions repeated and told of their first refusal")
+	ItemExpired               = newEvent(coordination, "keys expired")
+	ExpiredUnderAnotherLeader = newEvent(coordination, "keys expired after a change of the leader")
+	WriteFenced               = newEvent(coordination, "writes refused because their lock was lost")
+	WatchWoken                = newEvent(coordination, "watches woken")
+	WokenWhileComparing       = newEvent(coordination, "watches woken between reading and waiting")
+	WokenBySnapshot           = newEvent(coordination, "snapshots installed under a watch")
+	WatchUnchanged            = newEvent(coordination, "watches answered without a change")
+	NoChangeRefused           = newEvent(coordination, "watches whose server could not confirm that nothing had changed")
 )
 
 // eventTexts and eventProfiles describe the events, by Event.
@@ -166,7 +180,7 @@ func newEvent(smallest int, text string) Event {
 func (e Event) String() string { return eventTexts[e] }
 
 // Coverage counts events. It must be at least as long as the list of events.
-type Coverage [128]int64
+type Coverage [160]int64
 
 // Add adds the counts of another run.
 func (c *Coverage) Add(other *Coverage) {
@@ -175,11 +189,12 @@ func (c *Coverage) Add(other *Coverage) {
 	}
 }
 
-// Missing returns the events that runs of a profile can meet and did not.
+// Missing returns the events that runs of a profile can meet and did not. Of Coordination it
+// demands only its own events, because its few usual clients seldom meet the rare ones of Full.
 func (c *Coverage) Missing(p Profile) []Event {
 	var missing []Event
 	for e, smallest := range eventProfiles {
-		if c[e] == 0 && smallest <= slices.Index(Profiles(), p) {
+		if c[e] == 0 && smallest <= slices.Index(Profiles(), p) && p.Coordination == (smallest == coordination) {
 			missing = append(missing, Event(e))
 		}
 	}

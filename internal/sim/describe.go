@@ -16,6 +16,27 @@ func describeOperation(op *lincheck.Operation) string {
 	return describe(commandOf(op))
 }
 
+// describe returns what the client asks for.
+func (c *clientCall) describe() string {
+	if c.watch != nil {
+		return c.watch.String()
+	}
+	return describe(c.command)
+}
+
+// describeEnd returns what the client has asked for and what it was told.
+func (c *clientCall) describeEnd() string {
+	switch {
+	case c.then == nil:
+		return describeAnswer(&c.op, c.consistency)
+	case c.result.Status != api.StatusOK:
+		return strings.TrimSuffix(c.describe()+", "+string(c.result.Status), ", ")
+	case c.watch != nil:
+		return c.describe() + " = " + describeItems(c.watch.items)
+	}
+	return fmt.Sprintf("%s, version %d", c.describe(), c.result.Version)
+}
+
 // describeAnswer returns what a client has asked for and what it was told.
 func describeAnswer(op *lincheck.Operation, l consistency) string {
 	text := describeOperation(op)
@@ -86,7 +107,24 @@ func describe(c store.Command) string {
 		return text + ": " + strings.Join(each, "; ")
 	case store.KindGet:
 		return "get " + c.Key
-	case store.KindPut:
+	case store.KindTick:
+		return "tick"
+	case store.KindTxn:
+		var each []string
+		for _, o := range c.Operations {
+			each = append(each, describe(o))
+		}
+		text = "txn {" + strings.Join(each, "; ") + "}"
+	case store.KindAdd:
+		text = fmt.Sprintf("add %s %d", c.Key, c.Amount)
+		if c.Min != nil {
+			text += fmt.Sprintf(" min %d", *c.Min)
+		}
+	case store.KindRenew:
+		text = "renew " + c.Key
+	case store.KindCheck:
+		text = "check " + c.Key
+	case store.KindPut, store.KindPutTTL:
 		text = fmt.Sprintf("put %s %q", c.Key, c.Value)
 	case store.KindAppend:
 		text = fmt.Sprintf("append %s %q", c.Key, c.Value)
@@ -99,6 +137,9 @@ func describe(c store.Command) string {
 		text = "delete " + c.Key
 	default:
 		return fmt.Sprintf("kind %d", c.Kind)
+	}
+	if c.TTLMillis > 0 {
+		text += fmt.Sprintf(" for %d ms", c.TTLMillis)
 	}
 	if c.IfVersion != nil {
 		text += fmt.Sprintf(" if version %d", *c.IfVersion)

@@ -45,7 +45,12 @@ func (s *simulation) sendCalls(calls ...*clientCall) {
 func (s *simulation) begin(e *exchange) {
 	calls, c := e.calls, e.calls[0].client
 	e.client, e.servers, e.began = c, &c.servers, s.now()
-	e.retry = retry.NewCall(slices.ContainsFunc(calls, (*clientCall).mustNotRepeat), s.timing())
+	timing := s.timing()
+	if calls[0].watch != nil {
+		timing.FirstTimeout += s.plan.watchWait
+		timing.MaxTimeout += s.plan.watchWait
+	}
+	e.retry = retry.NewCall(slices.ContainsFunc(calls, (*clientCall).mustNotRepeat), timing)
 	// After the end of all faults the client asks the leader. A random server could have been
 	// removed, and then its answer proves nothing.
 	if calls[0].consistency != throughLog && c.readRandom.chance(s.plan.readAnywhere) && !s.healed {

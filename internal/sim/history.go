@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"raftkv/api"
 	"raftkv/kvservice/store"
 	"raftkv/raft"
 	"raftkv/rafttest/lincheck"
@@ -32,6 +33,8 @@ func (s *simulation) checkHistory() {
 		}
 		s.fail(kind, "%v", err)
 	}
+	s.checkOrder(executed)
+	s.checkApplications()
 }
 
 // checkStates demands that all servers have applied the same entries and have equal states.
@@ -110,8 +113,8 @@ func (s *simulation) checkCalls(executed map[operationID][]execution) []lincheck
 	var history []lincheck.Operation
 	for _, call := range s.history {
 		op := call.op
-		if call.consistency == stale {
-			continue // checkRead and checkAge have checked it
+		if call.consistency == stale || call.watch != nil {
+			continue // it was checked when the server answered
 		}
 		if op.Kind == lincheck.Get {
 			history = append(history, op)
@@ -123,13 +126,18 @@ func (s *simulation) checkCalls(executed map[operationID][]execution) []lincheck
 			if !e.afterExpiry && (i > 0 || op.Outcome == lincheck.NotApplied) {
 				s.fail("exactly once", "a write was carried out once too often, at index %d: %s", e.index, op)
 			}
-			if i != own {
+			if i != own && call.then == nil {
 				history = append(history, e.operation(op))
 			}
 		}
 		switch {
 		case op.Outcome == lincheck.Applied && own < 0:
 			s.fail("exactly once", "an applied write is missing in the log: %s", op)
+		case call.then != nil:
+			if own >= 0 && call.result.Status == api.StatusOK && modelResult(call.result) != modelResult(all[own].result) {
+				s.fail("model", "%s was answered with %+v, but index %d has %+v", call.describe(), call.result, all[own].index, all[own].result)
+			}
+			continue
 		case op.Outcome == lincheck.Unknown && own >= 0:
 			op = all[own].operation(op)
 		case op.Outcome == lincheck.Unknown:

@@ -130,6 +130,9 @@ func (s *simulation) start(n *node) {
 	s.note(n, "starts")
 	s.committed(n, effects.Commit)
 	s.setTimers(n, effects.Timers)
+	if s.profile.Coordination {
+		s.scheduleTick(n)
+	}
 }
 
 // openDisk reads a server's disk. If a fault prevents that, the server tries again later.

@@ -26,6 +26,10 @@ type Profile struct {
 	// Most seeds use what goes beyond the paper's Figure 2: pre-vote, quorum check, snapshots,
 	// reads beside the log, changes of the members, transfers.
 	Extensions bool
+
+	// Applications use transactions, keys that expire, locks and watches, beside a few other
+	// clients.
+	Coordination bool
 }
 
 // The profiles, from part1-election to the whole store.
@@ -34,10 +38,13 @@ var (
 	Commands    = Profile{Name: "commands", Clients: true}
 	Persistence = Profile{Name: "persistence", Clients: true, Crashes: true}
 	Full        = Profile{Name: "full", Clients: true, Crashes: true, Disks: true, Extensions: true}
+
+	// Coordination is a profile of its own, so that the seeds of Full keep their runs.
+	Coordination = Profile{Name: "coordination", Clients: true, Crashes: true, Disks: true, Extensions: true, Coordination: true}
 )
 
 // Profiles returns all profiles, the smallest first.
-func Profiles() []Profile { return []Profile{Elections, Commands, Persistence, Full} }
+func Profiles() []Profile { return []Profile{Elections, Commands, Persistence, Full, Coordination} }
 
 // ProfileNamed returns the profile with the given name.
 func ProfileNamed(name string) (Profile, error) {
@@ -130,6 +137,13 @@ type plan struct {
 	sharedKeys int   // of 1000 writes with an Idempotency-Key, how many share it as a batch
 	closing    int   // after how many of 1000 calls the client closes its session
 	clockSpeed []int // of each server: how fast the clock of its stamps runs, 1000 is true
+
+	// Profile.Coordination.
+	applications     []application
+	applicationPause time.Duration // the mean, between two rounds
+	upgradeAt        time.Duration
+	watchWait        time.Duration // then a server says that nothing has changed
+	watchDelay       time.Duration // the mean, between two steps of a watch
 }
 
 // slowLink is one direction between two servers. Each message takes longer there.
@@ -167,6 +181,7 @@ func (d plan) String() string {
 		d.clientDelay, d.clientLoss, d.serverWait, d.forwarding, d.settings.Window, d.settings.SessionBytes, d.settings.ResultBytes)
 	d.describeFeatures(&b)
 	d.describeSessions(&b)
+	d.describeApplications(&b)
 	fmt.Fprintf(&b, "healed at %v", d.healAt)
 	return b.String()
 }
@@ -196,6 +211,18 @@ func (d *plan) describeSessions(b *strings.Builder) {
 		d.settings.RetentionMillis, d.settings.Places, d.settings.ReportDuplicates, d.closing)
 	fmt.Fprintf(b, "of 1000 writes %d have a condition, of 1000 with a key %d share it; log clocks at %v/1000\n",
 		d.conditions, d.sharedKeys, d.clockSpeed)
+}
+
+func (d *plan) describeApplications(b *strings.Builder) {
+	if d.applications == nil {
+		return
+	}
+	fmt.Fprintf(b, "upgrade at %v; watches wait %v, with %v between their steps; a round every %v of:",
+		d.upgradeAt, d.watchWait, d.watchDelay, d.applicationPause)
+	for _, a := range d.applications {
+		fmt.Fprintf(b, " %s", applicationNames[a])
+	}
+	fmt.Fprintln(b)
 }
 
 // sessionsEnd reports whether a session can expire within a run.

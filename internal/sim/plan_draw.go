@@ -113,6 +113,9 @@ func drawPlan(p Profile, seed uint64) plan {
 
 	d.healAt = s.span(20*time.Second, 25*time.Second)
 	d.mustRecoverIn = 100*timeout + time.Duration(d.operations)*20*ms
+	if p.Coordination {
+		d.drawApplications(newRNG(seed, "applications"))
+	}
 	return d
 }
 
@@ -222,6 +225,44 @@ func (d *plan) drawSessions(s *rng) {
 			d.clockSpeed = append(d.clockSpeed, pick(s, 300, 900, 1000, 1100, 3000))
 		}
 	}
+}
+
+// drawApplications replaces most of the usual calls by applications.
+func (d *plan) drawApplications(s *rng) {
+	const ms = time.Millisecond
+	d.operations /= 8
+	d.applications = []application{leases, locks, watches, watches}
+	for a := range applicationKinds {
+		for range s.between(0, 2) {
+			d.applications = append(d.applications, a)
+		}
+	}
+	d.settings.Places += uint64(len(d.applications))
+	d.applicationPause = pick(s, 50*ms, 150*ms, 400*ms, 1500*ms)
+	d.burstEvery = pick(s, 0, 0, 0, 3*time.Second)
+	d.upgradeAt = pick(s, 0, 0, s.span(0, 5*time.Second))
+	d.watchWait = pick(s, 300*ms, time.Second, 5*time.Second)
+	d.watchDelay = pick(s, ms/10, 2*ms, 20*ms)
+	// Lifetimes are compared with the true time only if all clocks have the same speed.
+	d.faults[jumpClock] = 0
+	if s.oneIn(2) {
+		d.clockSpeed = nil
+	}
+	d.mustRecoverIn += 4 * longestTTL // the last calls end, and then all keys must expire
+	if s.oneIn(5) {
+		d.idleCluster()
+	}
+}
+
+// idleCluster has long lifetimes and no writes in between, so that only ticks move the log time.
+// The leader changes every few seconds, and little else goes wrong.
+func (d *plan) idleCluster() {
+	d.applications = []application{leases, leases, watches}
+	d.operations, d.burstEvery, d.upgradeAt = 0, longestTTL*3/4, 0
+	d.clockSpeed, d.slowLinks, d.drop, d.slowSave = nil, nil, 0, 0
+	d.changeEvery, d.triggers = 0, [triggers]int{}
+	d.faultEvery = 4 * time.Second
+	d.faults = [faultKinds]int{crashLeader: 2, isolateLeader: 1, transferLeader: 1, crashAll: 1}
 }
 
 // restlessLeader is a rare combination. A leader sends entries, crashes before it has written

@@ -5,7 +5,6 @@ import (
 
 	"raftkv/api"
 	"raftkv/kvservice/replica"
-	"raftkv/kvservice/store"
 	"raftkv/raft"
 )
 
@@ -104,7 +103,7 @@ func (s *simulation) answerRead(n *node, r *request) {
 	result := n.store().Get(r.command.Key)
 	s.tracer.hasRead(n, r)
 	s.checkRead(n, r.command.Key, result)
-	s.answer(r, answer{result: result})
+	s.answer(r, answer{result: result, index: n.store().AppliedIndex()})
 }
 
 // checkStale checks the age that a server claims for a stale read.
@@ -118,40 +117,4 @@ func (s *simulation) checkStale(n *node) {
 		n.service.freshAt, n.service.freshSentAt = at, n.heard.sentAt
 	}
 	s.checkAge(n)
-}
-
-// valueAt is the value of a key from an index on.
-type valueAt struct {
-	index  raft.Index
-	result store.Result
-}
-
-// noteValues notes the values that an entry has changed, when the first server has applied it.
-func (s *simulation) noteValues(n *node, at raft.Index, c *store.Command) {
-	for i := range c.Operations {
-		s.noteValues(n, at, &c.Operations[i])
-	}
-	if s.plan.readMix == ([consistencies]int{}) || c.Key == "" || c.Kind == store.KindGet {
-		return
-	}
-	now := n.store().Get(c.Key)
-	if past := s.values[c.Key]; len(past) == 0 || past[len(past)-1].result != now {
-		s.values[c.Key] = append(past, valueAt{at, now})
-	}
-}
-
-// checkRead demands that a read returns what the key held at the server's applied index. This
-// must hold for every consistency.
-func (s *simulation) checkRead(n *node, key string, got store.Result) {
-	at := n.store().AppliedIndex()
-	want := store.Result{Status: api.StatusOK, Outcome: api.OutcomeApplied}
-	for _, v := range s.values[key] {
-		if v.index > at {
-			break
-		}
-		want = v.result
-	}
-	if got != want {
-		s.fail("state", "server %d reads %+v from key %s at index %d, where it was %+v", n.id, got, key, at, want)
-	}
 }

@@ -74,6 +74,8 @@ func (s *simulation) notRecovered() string {
 		return "the final client has not written and read every key"
 	case s.openCallers > 0:
 		return fmt.Sprintf("%d calls have not ended", s.openCallers)
+	case len(s.lifetimes) > 0:
+		return fmt.Sprintf("%d keys have not expired", len(s.lifetimes))
 	}
 	var leader *node
 	for _, n := range s.finalMembers() {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"raftkv/api"
+	"raftkv/internal/kv/watch"
 	"raftkv/kvservice/replica"
 	"raftkv/kvservice/store"
 	"raftkv/raft"
@@ -14,6 +15,8 @@ import (
 // service is the service of a server: the replica that users run. A crash loses all of it.
 type service struct {
 	replica     *replica.Replica
+	watches     watch.Table
+	submitting  int           // commands that wait for the loop
 	freshAt     time.Duration // replica.FreshAt at the last stale read
 	freshSentAt time.Duration // when the leader sent what freshAt relies on
 }
@@ -32,12 +35,27 @@ func (s *simulation) newService(n *node, c raft.Configuration) service {
 			SnapshotBytes: s.plan.snapshotBytes,
 			SnapshotDue:   func() { s.startSnapshot(n) },
 			Submit: func(command []byte) {
-				n.waiting.AddSubmit(command, func(raft.Submitted) {})
+				s.ownSubmitted(n.submit(command, func(where raft.Submitted) { s.ownSubmitted(where.Err) }))
 				s.wake(n)
 			},
-			Applied: func(e raft.CommitEntry, a store.Applied) { s.checkApplied(n, e, &a) },
+			Applied: func(e raft.CommitEntry, a store.Applied) {
+				s.checkApplied(n, e, &a)
+				n.service.watches.Changed(n.store().Changed())
+			},
 		}),
 	}
+}
+
+// submit gives a command to the server's loop.
+func (n *node) submit(command []byte, done func(raft.Submitted)) error {
+	err := n.waiting.AddSubmit(command, func(where raft.Submitted) {
+		n.service.submitting--
+		done(where)
+	})
+	if err == nil {
+		n.service.submitting++
+	}
+	return err
 }
 
 // store returns the server's state, to read it.
@@ -78,8 +96,9 @@ func (r *request) identified() bool {
 type answer struct {
 	result     store.Result
 	operations []store.Applied // of a batch that was applied
-	index      raft.Index      // of the entry with the answer, or 0
+	index      raft.Index      // of the entry with the answer, or of the state that was read; or 0
 	leader     raft.ServerID   // the server to ask instead, or None
+	watched    *watchCall      // of a watch: the new state
 }
 
 // refusal is the answer to a request without a result. It names the leader that the server
@@ -93,6 +112,9 @@ func (s *simulation) handleRequest(n *node, r *request) {
 	r.server, r.incarnation = n, n.incarnation
 	var q *replica.Request
 	switch leader := n.status.LeaderID; {
+	case r.attempts[0].call.watch != nil:
+		s.handleWatch(n, r, r.attempts[0].call.watch)
+		return
 	case r.consistency != throughLog:
 		q = n.service.replica.Read(requestHost{s, n, r}, r.consistency.level())
 	case s.plan.forwarding && replica.MustForward(n.id, leader, r.via != nil):
@@ -129,7 +151,7 @@ type requestHost struct {
 func (h requestHost) Submit(command []byte, done func(raft.Submitted)) error {
 	defer h.s.wake(h.n)
 	h.r.submitted, h.r.after = true, h.n.store().AppliedIndex()
-	return h.n.waiting.AddSubmit(command, func(where raft.Submitted) {
+	return h.n.submit(command, func(where raft.Submitted) {
 		h.r.term = where.Term
 		done(where)
 	})

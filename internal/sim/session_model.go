@@ -166,7 +166,10 @@ func (b *sessionModel) operation(index raft.Index, c *store.Command, a *store.Ap
 }
 
 func (b *sessionModel) write(index raft.Index, c *store.Command, a *store.Applied) (evicted int, anew bool, err error) {
-	n := max(1, len(c.Operations))
+	n := 1 // also of a transaction
+	if c.Kind == store.KindBatch {
+		n = len(c.Operations)
+	}
 	if b.settings.RetentionMillis > 0 && uint64(n) > b.settings.Places {
 		if a.Result.Status != api.StatusTooLarge {
 			err = fmt.Errorf("a batch of %d operations with one key gets %s", n, a.Result.Status)

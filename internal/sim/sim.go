@@ -7,6 +7,7 @@ import (
 
 	"raftkv/internal/core"
 	"raftkv/internal/invariant"
+	"raftkv/internal/sim/model"
 	"raftkv/internal/trace"
 	"raftkv/kvservice/store"
 	"raftkv/raft"
@@ -127,11 +128,24 @@ type simulation struct {
 	sessions        sessionModel                      // who has a session
 
 	states       map[raft.Index][32]byte // the hash of the state in each snapshot, by index
-	values       map[string][]valueAt    // all values of each key, if there are reads beside the log
 	committedAt  []time.Duration         // when each index was committed
 	longestPause time.Duration
 	changes      int       // changes of the members that were scheduled
 	jointSince   raft.Term // the term of the latest joint configuration
+
+	// What the keys must hold (data.go).
+	data    *model.Model
+	results map[modelRequest]model.Result
+	told    raft.Index // the highest index at which a call was answered
+
+	// Profile.Coordination.
+	applicationCalls int // of the operations
+	firstSends       map[store.Identity]firstSend
+	lifetimes        map[string]lifetime // of the keys that have a deadline
+	steadiness       steadiness
+	highestToken     uint64 // that a client got for the lock
+	upgradeAsked     bool
+	upgradedAt       raft.Index
 }
 
 // RunSeed runs one seed until it ends or fails. Several can run at the same time.
@@ -166,7 +180,10 @@ func newSimulation(config Config, seed uint64) *simulation {
 		executedIn: map[store.Identity]firstExecution{},
 		sessions:   newSessionModel(),
 		states:     map[raft.Index][32]byte{},
-		values:     map[string][]valueAt{},
+		data:       model.New(),
+		results:    map[modelRequest]model.Result{},
+		firstSends: map[store.Identity]firstSend{},
+		lifetimes:  map[string]lifetime{},
 	}
 	if s.newCore == nil {
 		s.newCore = core.Raft
@@ -190,6 +207,9 @@ func newSimulation(config Config, seed uint64) *simulation {
 func (s *simulation) run() {
 	s.startServers()
 	s.startClients()
+	if s.profile.Coordination {
+		s.startApplications()
+	}
 	s.scheduleFault()
 	s.scheduleChange()
 	s.after(s.healAt, s.heal)
@@ -211,6 +231,9 @@ func (s *simulation) startServers() {
 	}
 	s.tracer.begins()
 	for _, n := range s.nodes {
+		if s.profile.Coordination {
+			n.clockOffset = n.clock.span(0, time.Hour) // no two monotonic clocks agree
+		}
 		s.start(n)
 	}
 }

@@ -75,6 +75,7 @@ func (s *simulation) takeSnapshot(n *node) {
 		if err := snapshot.State.HandOver(&b); err != nil {
 			s.fail("snapshot", "server %d cannot write its state: %v", n.id, err)
 		}
+		s.checkSnapshotFormat(snapshot.Label.Index, b.Bytes())
 		return b.Bytes()
 	}}
 	n.snapshot = t
@@ -189,6 +190,10 @@ func (s *simulation) restore(n *node, e raft.CommitEntry) {
 	if err := n.service.replica.Install(e, m); err != nil {
 		s.fail("snapshot", "server %d cannot install its snapshot: %v", n.id, err)
 	}
+	if n.service.watches.Len() > 0 {
+		s.count(WokenBySnapshot)
+	}
+	n.service.watches.Replaced()
 }
 
 // countSnapshots counts what happened to snapshots in a step.

@@ -142,7 +142,7 @@ func (w *tracer) called(call *clientCall) {
 	}
 	w.count++
 	call.number = w.count
-	w.take(trace.Call{At: w.s.now(), Client: call.client.index, Call: call.number, Text: describe(call.command)})
+	w.take(trace.Call{At: w.s.now(), Client: call.client.index, Call: call.number, Text: call.describe()})
 }
 
 func (w *tracer) tried(r *request, server *node) {
@@ -182,7 +182,7 @@ func (w *tracer) answered(call *clientCall) {
 	if w != nil {
 		w.take(trace.Answer{
 			At: w.s.now(), Client: call.client.index, Call: call.number,
-			Outcome: call.op.Outcome.String(), Text: describeAnswer(&call.op, call.consistency),
+			Outcome: call.op.Outcome.String(), Text: call.describeEnd(),
 		})
 	}
 }

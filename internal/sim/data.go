@@ -1,0 +1,157 @@
+package sim
+
+import (
+	"slices"
+
+	"raftkv/api"
+	"raftkv/internal/sim/model"
+	"raftkv/kvservice/store"
+	"raftkv/raft"
+	"raftkv/rafttest/lincheck"
+)
+
+// The checker of histories looks at each key alone, so it cannot see half a transaction. Here
+// package model reads the same log as the servers. Each result, each state and each read must be
+// the model's. If the log also keeps the order of the calls, the whole store is linearizable.
+
+// modelRequest names an operation that its session must execute at most once.
+type modelRequest struct {
+	client     api.ClientID
+	generation int // of the client's session
+	number     uint64
+	position   int // in a batch with an Idempotency-Key
+}
+
+var modelKinds = map[store.Kind]model.Kind{
+	store.KindGet: model.Get, store.KindPut: model.Put, store.KindPutTTL: model.Put, store.KindAppend: model.Append,
+	store.KindCAS: model.CAS, store.KindDelete: model.Delete, store.KindAdd: model.Add, store.KindRenew: model.Renew,
+	store.KindCheck: model.Check, store.KindTxn: model.Txn,
+}
+
+func modelOperation(c *store.Command) model.Operation {
+	o := model.Operation{
+		Kind: modelKinds[c.Kind], Key: c.Key, Value: c.Value, CompareValue: c.CompareValue, ExpectAbsent: c.ExpectAbsent,
+		IfVersion: c.IfVersion, TTLMillis: c.TTLMillis, Amount: c.Amount, Min: c.Min,
+	}
+	for i := range c.Operations {
+		o.Operations = append(o.Operations, modelOperation(&c.Operations[i]))
+	}
+	return o
+}
+
+func modelResult(r store.Result) model.Result {
+	return model.Result{
+		Status: string(r.Status), KeyFound: r.KeyFound, Value: r.Value, Version: r.Version, Swapped: r.Swapped,
+		Failed: int(r.Failed),
+	}
+}
+
+// sessionRefusals keep an operation from being executed. checkSessions has judged them.
+var sessionRefusals = []api.Status{
+	api.StatusSessionExpired, api.StatusBusy, api.StatusStaleRequest, api.StatusWindowExceeded, api.StatusRequestMismatch,
+}
+
+// checkData gives a command to the model when the first server has applied it.
+func (s *simulation) checkData(n *node, at raft.Index, c *store.Command, a *store.Applied) {
+	for _, key := range s.data.Begin(uint64(at), uint64(c.Stamp)) {
+		s.expired(at, key)
+	}
+	if c.Kind == store.KindSettings && s.data.MaxValueBytes == 0 {
+		s.data.MaxValueBytes = c.Settings.ValueBytes
+	}
+	if modelKinds[c.Kind] != "" {
+		s.checkResult(at, c, s.requestOf(c, 0), a)
+	}
+	for i := range a.Operations {
+		o := &c.Operations[i]
+		request := s.requestOf(o, 0)
+		if c.RequestID > 0 {
+			request = s.requestOf(c, i)
+		}
+		s.checkResult(at, o, request, &a.Operations[i])
+	}
+	want := s.data.ScanAt(uint64(at), "")
+	for _, item := range want {
+		s.checkRead(n, item.Key, n.store().Get(item.Key))
+	}
+	if got := n.store().Keys(); got != len(want) {
+		s.fail("model", "server %d has %d keys at index %d, the model has %d: %v", n.id, got, at, len(want), want)
+	}
+}
+
+// requestOf returns the zero value for an operation without a session.
+func (s *simulation) requestOf(c *store.Command, position int) modelRequest {
+	session := s.sessions.latest[c.ClientID]
+	if c.RequestID == 0 || session == nil {
+		return modelRequest{}
+	}
+	return modelRequest{c.ClientID, session.generation, c.RequestID, position}
+}
+
+// checkResult compares the result of one operation with the model's. A copy must get the result
+// of the first time, even if that was a refusal.
+func (s *simulation) checkResult(at raft.Index, c *store.Command, request modelRequest, a *store.Applied) {
+	got := a.Result
+	if slices.Contains(sessionRefusals, got.Status) {
+		return
+	}
+	want, repeated := s.results[request]
+	if repeated != got.Duplicate {
+		s.fail("exactly once", "index %d: %s: executed before: %t, but answered as a duplicate: %t",
+			at, describe(*c), repeated, got.Duplicate)
+		return
+	}
+	if !repeated {
+		want = s.data.Execute(modelOperation(c))
+		s.executed(at, c, a.Identity, want)
+	}
+	if request != (modelRequest{}) {
+		s.results[request] = want
+	}
+	s.countResult(c, want, repeated)
+	applied := want.Status == string(api.StatusOK)
+	resultKept := !repeated || got.Status != api.StatusDuplicateRequest
+	if applied != (got.Outcome == api.OutcomeApplied) || resultKept && modelResult(got) != want {
+		s.fail("model", "index %d: %s: the result is %+v, the model has %+v", at, describe(*c), got, want)
+	}
+}
+
+func (s *simulation) countResult(c *store.Command, r model.Result, repeated bool) {
+	switch {
+	case c.Kind != store.KindTxn:
+	case repeated && r.Failed > 0:
+		s.count(TxnRefusalRepeated)
+	case repeated:
+		s.count(TxnRepeated)
+	case r.Failed > 1:
+		s.count(TxnRefusedLate)
+	}
+}
+
+// checkRead demands that a read returns what the key held at the server's applied index. This
+// must hold for every consistency.
+func (s *simulation) checkRead(n *node, key string, got store.Result) {
+	at := n.store().AppliedIndex()
+	want := s.data.At(uint64(at), key)
+	if got.Status != api.StatusOK || got.KeyFound != (want.Version != 0) || got.Value != want.Value || got.Version != want.Version {
+		s.fail("state", "server %d reads %+v from key %s at index %d, where the model has %+v", n.id, got, key, at, want)
+	}
+}
+
+// checkOrder demands that the log keeps the order of the calls. If a call began after another
+// one had its answer, a write stands later in the log, and a read sees at least that state.
+func (s *simulation) checkOrder(executed map[operationID][]execution) {
+	for _, call := range s.history {
+		if call.op.Kind == lincheck.Get {
+			if call.op.Outcome == lincheck.Applied && call.consistency != stale && call.answeredAt < call.toldBefore {
+				s.fail("order", "client %d: %s: it sees index %d, but an earlier call was answered at index %d",
+					call.client.index, call.describe(), call.answeredAt, call.toldBefore)
+			}
+			continue
+		}
+		if all := call.executions(executed); len(all) > 0 && all[0].index <= call.toldBefore {
+			s.fail("order", "client %d: %s: it stands at index %d, but an earlier call was answered at index %d",
+				call.client.index, call.describe(), all[0].index, call.toldBefore)
+		}
+	}
+}
