@@ -14,9 +14,9 @@
 // machine, to the last byte.
 //
 // The core under test is anything that satisfies internal/core. The storage, the service
-// (kvservice/replica), the loop of a server (raft/loop) and the decisions of clients
-// (kvclient/retry) are the code that users run. The clock, the links and the checker of
-// histories are those of package rafttest.
+// (kvservice/replica), its watches (internal/kv/watch), the loop of a server (raft/loop) and the
+// decisions of clients (kvclient/retry) are the code that users run. The clock, the links and
+// the checker of histories are those of package rafttest.
 //
 // The simulator imitates the code around them, so it cannot find bugs there:
 //
@@ -52,9 +52,14 @@
 //	attempts.go         requests and answers on their way
 //	client_sessions.go  sessions that begin, end and are resumed
 //
+//	applications.go     transfers, locks and more (also application_calls.go)
+//	watches.go          the steps of a watch at a server
+//
 //	recovery.go         all faults end, and the cluster must work
 //	history.go          the final checks
 //	session_model.go    which clients have a session, by the rules of docs/sessions.md
+//	data.go             each result and read, compared with package model
+//	lifetimes.go        each expiry, compared with the true time
 //	coverage.go         counts what the runs have met
 //	trace.go            the run as lines of a trace file
 //	swarm.go            many seeds in a go test

@@ -23,6 +23,12 @@ func TestFinalChecks(t *testing.T) {
 		{"a read saw what nobody wrote", func(s *simulation) bool {
 			return s.spoilCall(lincheck.Get, lincheck.Applied, func(c *clientCall) { c.op.Before = "ghost" })
 		}, "linearizability"},
+		{"a read saw an older state than an earlier call", func(s *simulation) bool {
+			return s.spoilCall(lincheck.Get, lincheck.Applied, func(c *clientCall) { c.toldBefore = c.answeredAt + 1 })
+		}, "order"},
+		{"a write stands before an earlier call", func(s *simulation) bool {
+			return s.spoilCall(lincheck.Put, lincheck.Applied, func(c *clientCall) { c.toldBefore = c.answeredAt })
+		}, "order"},
 		{"an applied write is called not applied", func(s *simulation) bool {
 			return s.spoilCall(lincheck.Put, lincheck.Applied, func(c *clientCall) { c.op.Outcome = lincheck.NotApplied })
 		}, "exactly once"},
