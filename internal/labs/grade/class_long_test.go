@@ -115,9 +115,8 @@ func TestClassTwice(t *testing.T) {
 		}
 	}
 	report := func(jobs int) map[string]string {
-		submissions, others, err := Find(dir)
+		submissions, err := Find(dir)
 		require.NoError(t, err)
-		require.Empty(t, others)
 		require.Len(t, submissions, size)
 		class, err := Run(t.Context(), Options{Part: part, Jobs: jobs}, submissions)
 		require.NoError(t, err)

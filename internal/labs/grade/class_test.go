@@ -41,7 +41,7 @@ func handInFiles(t *testing.T, lab labs.Lab, dir, login string, changed bugs.Fil
 		require.NoError(t, os.MkdirAll(filepath.Dir(to), 0o755))
 		require.NoError(t, os.WriteFile(to, []byte(text), 0o644))
 	}
-	return Submission{login, filepath.Join(dir, login)}
+	return Submission{Login: login, Path: filepath.Join(dir, login)}
 }
 
 // load returns the labs that the tests try out: the first one, or all.

@@ -1,6 +1,6 @@
 // Package grade marks a class. There are three types here:
 //
-//   - [Submission] is the folder or zip of one student. [Find] returns those of a class.
+//   - [Submission] is the folder or archive of one student. [Find] returns those of a class.
 //   - [Mark] is the result of one student. [Class] has all marks. [Run] returns it.
 //
 // The same submissions give the same marks, unless their code depends on chance.

@@ -25,7 +25,7 @@ type Status string
 // The values of Status.
 const (
 	Graded    Status = "graded"     // the checks have run
-	NoProgram Status = "no program" // a file is missing, or the files do not compile
+	NoProgram Status = "no program" // the files cannot be found or read, or do not compile
 )
 
 // Mark is the result of one student.
@@ -37,6 +37,9 @@ type Mark struct {
 
 	// Notes say why there is no program. They are sentences or lines of the compiler.
 	Notes []string `json:"notes,omitempty"`
+
+	// Remarks say which files were left out, renamed or added. They change no points.
+	Remarks []string `json:"remarks,omitempty"`
 
 	Checks []labs.Result `json:"checks"`
 
@@ -63,6 +66,10 @@ type Options struct {
 	Seeds []uint64 // replace the published seeds; can be nil
 	Jobs  int      // how many submissions to mark at the same time
 
+	// Only is the login of the one student to mark; "" marks all. The others are still read,
+	// for Mark.SameAs.
+	Only string
+
 	// Known are marks of an earlier run. Run keeps those whose key has not changed.
 	Known []Mark
 
@@ -85,18 +92,28 @@ func Run(ctx context.Context, o Options, submissions []Submission) (Class, error
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 
-	class := Class{Part: o.Part, Seeds: o.Seeds, Max: lab.Points(), Marks: make([]Mark, len(submissions))}
+	class := Class{Part: o.Part, Seeds: o.Seeds, Max: lab.Points()}
 	g := grader{o: o, lab: lab, known: map[string]Mark{}, forms: map[string]map[string]string{}}
-	solution, err := lab.Solution()
-	if err != nil {
+	if g.taker, err = newTaker(lab); err != nil {
 		return Class{}, err
 	}
-	g.forms[published] = form(lab, solution)
+	g.forms[published] = form(lab, g.taker.solution)
+	g.healthy = sync.OnceValue(func() error { return lab.Build(ctx, g.taker.solution, filepath.Join(dir, "solution.exe")) })
+	submissions = slices.DeleteFunc(slices.Clone(submissions), func(s Submission) bool {
+		if o.Only == "" || s.Login == o.Only {
+			return false
+		}
+		if w, err := g.taker.take(s); err == nil {
+			g.forms[s.Login] = form(lab, w.files)
+		}
+		return true
+	})
+	class.Marks = make([]Mark, len(submissions))
 	if g.version, err = lab.Version(); err != nil {
 		return Class{}, err
 	}
 	for _, m := range o.Known {
-		g.known[m.Login] = m
+		g.known[m.Login+" "+m.Key] = m
 	}
 	next := make(chan int)
 	var workers sync.WaitGroup
@@ -134,7 +151,9 @@ type grader struct {
 	o       Options
 	lab     labs.Lab
 	version string
-	known   map[string]Mark
+	known   map[string]Mark // by login and key
+	taker   *taker
+	healthy func() error // compiles the published solution
 
 	mu    sync.Mutex                   // is held while Report runs
 	forms map[string]map[string]string // of each student's functions
@@ -143,16 +162,20 @@ type grader struct {
 // grade marks one submission. It writes the program to binary.
 func (g *grader) grade(ctx context.Context, binary string, s Submission) (Mark, error) {
 	mark := Mark{Login: s.Login, Max: g.lab.Points()}
-	files, err := s.Take(g.lab)
-	if err == nil {
-		mark.Key = g.key(files)
+	w, err := g.taker.take(s)
+	if files := w.files; err == nil {
+		mark.Key, mark.Remarks = g.key(files), w.remarks
 		g.mu.Lock()
 		g.forms[s.Login] = form(g.lab, files)
 		g.mu.Unlock()
-		if known, ok := g.known[s.Login]; ok && known.Key == mark.Key {
+		if known, ok := g.known[s.Login+" "+mark.Key]; ok {
+			known.Remarks = w.remarks
 			return known, g.tell(known, false)
 		}
 		err = g.lab.Build(ctx, files, binary)
+		if err != nil && !errors.As(err, new(labs.ProblemError)) && ctx.Err() == nil && g.healthy() == nil {
+			err = refusef("the files do not compile with ours; keep the names that were there\n%v", err)
+		}
 	}
 	var problem labs.ProblemError
 	switch {
@@ -194,16 +217,16 @@ func (g *grader) key(files map[string][]byte) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// ReadSeeds reads numbers between blanks or line ends. # begins a comment.
+// ReadSeeds reads numbers between blanks, commas or line ends. # begins a comment.
 func ReadSeeds(r io.Reader) ([]uint64, error) {
 	text, err := io.ReadAll(r)
 	if err != nil {
 		return nil, err
 	}
 	var seeds []uint64
-	for n, line := range strings.Split(string(text), "\n") {
+	for n, line := range strings.Split(string(plainText(text)), "\n") {
 		line, _, _ = strings.Cut(line, "#")
-		for _, word := range strings.Fields(line) {
+		for _, word := range strings.Fields(strings.NewReplacer(",", " ", ";", " ").Replace(line)) {
 			seed, err := strconv.ParseUint(word, 10, 64)
 			if err != nil || seed == 0 || slices.Contains(seeds, seed) {
 				return nil, fmt.Errorf("line %d: %q is not a seed; seeds are different whole numbers above 0", n+1, word)

@@ -54,7 +54,7 @@ func (c Class) WriteHTML(dir string) error {
 		}
 		matrix.Rows = append(matrix.Rows, r)
 		for n, check := range m.Checks {
-			if check.Points < check.Max {
+			if check.Points < check.Max && n < len(matrix.Lost) {
 				matrix.Lost[n]++
 			}
 		}

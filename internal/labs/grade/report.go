@@ -1,11 +1,10 @@
 package grade
 
 import (
-	"encoding/csv"
 	"encoding/json"
 	"fmt"
 	"io"
-	"strconv"
+	"slices"
 	"strings"
 
 	"raftkv/internal/labs"
@@ -29,27 +28,11 @@ func ReadJSON(r io.Reader) (c Class, err error) {
 
 // WriteCSV writes a class as a table. Each student has a line, and each check has a column.
 func (c Class) WriteCSV(w io.Writer) error {
-	table := csv.NewWriter(w)
-	header := []string{"login", "part", "points", "max", "status"}
-	if len(c.Marks) > 0 {
-		for _, r := range c.Marks[0].Checks {
-			header = append(header, r.ID)
-		}
-	}
-	table.Write(append(header, "first failure", "property", "event", "seed", "same as"))
+	var t Table
 	for _, m := range c.Marks {
-		row := []string{cell(m.Login), c.Part, strconv.Itoa(m.Points), strconv.Itoa(m.Max), string(m.Status)}
-		for _, r := range m.Checks {
-			row = append(row, strconv.Itoa(r.Points))
-		}
-		first, property, event, seed := "", strings.Join(m.Notes, "; "), "", ""
-		if f, ok := m.FirstFailure(); ok {
-			first, property, event, seed = f.ID, f.Property, f.Event, strconv.FormatUint(f.Seed, 10)
-		}
-		table.Write(append(row, first, cell(property), cell(event), seed, cell(m.SameAs)))
+		t.Set(c.Part, m)
 	}
-	table.Flush()
-	return table.Error()
+	return t.Write(w)
 }
 
 // cell returns a text that a spreadsheet does not read as a formula. Students can choose
@@ -89,7 +72,7 @@ type gradescopeTest struct {
 
 // WriteGradescope writes a mark as the results.json of Gradescope's autograders.
 func (m Mark) WriteGradescope(w io.Writer) error {
-	g := gradescope{Score: m.Points, Output: strings.Join(m.Notes, "\n"), Tests: []gradescopeTest{}}
+	g := gradescope{Score: m.Points, Output: strings.Join(slices.Concat(m.Notes, m.Remarks), "\n"), Tests: []gradescopeTest{}}
 	for _, r := range m.Checks {
 		t := gradescopeTest{Name: r.Title, Number: r.ID, Score: r.Points, MaxScore: r.Max, Status: "failed"}
 		if r.Status == labs.OK {

@@ -22,14 +22,31 @@ func TestFind(t *testing.T) {
 	for _, name := range []string{"c.zip", "marks.csv"} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o644))
 	}
-	found, others, err := Find(dir)
+	found, err := Find(dir, filepath.Join(dir, "marks.csv"))
 	require.NoError(t, err)
-	require.Equal(t, []string{"marks.csv"}, others)
-	require.Equal(t, []Submission{{"a", filepath.Join(dir, "a")}, {"b", filepath.Join(dir, "b")}, {"c", filepath.Join(dir, "c.zip")}}, found)
+	require.Equal(t, []Submission{{Login: "a", Path: filepath.Join(dir, "a")}, {Login: "b", Path: filepath.Join(dir, "b")}, {Login: "c", Path: filepath.Join(dir, "c.zip")}}, found)
 
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "a.zip"), nil, 0o644))
-	_, _, err = Find(dir)
-	require.ErrorContains(t, err, "a is there as a folder and as a zip")
+	for _, name := range []string{
+		"a.zip", "D.ZIP", "e.tar.gz", "notes.pdf", "Thumbs.db", "~$marks.xlsx",
+		"Li Wei_71_assignsubmission_file_election.go", "Li Wei_71_assignsubmission_file_raft.go",
+		"smith_LATE_123_4567_election-1.go", "smith_LATE_123_4568_raft.go",
+		"Lab_kim_attempt_2026-01-02-03-04-05.txt", "Lab_kim_attempt_2026-01-02-03-04-05_x.zip",
+	} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o644))
+	}
+	found, err = Find(dir, filepath.Join(dir, "marks.csv"))
+	require.NoError(t, err)
+	var logins []string
+	for _, s := range found {
+		logins = append(logins, s.Login+strings.Repeat("+", len(s.More)))
+	}
+	require.Equal(t, []string{"D", "Lab_kim_attempt_2026-01-02-03-04-05_x+", "Li Wei_71+", "a", "a.zip", "b", "c", "e", "notes.pdf", "smith_LATE_123+"}, logins)
+}
+
+// takeSmall returns the files of a submission for the lab of small.
+func takeSmall(t *testing.T, path string) (map[string][]byte, error) {
+	w, err := (&taker{lab: small(t)}).take(Submission{Path: path})
+	return w.files, err
 }
 
 // small is a lab in which a student writes one file.
@@ -49,7 +66,7 @@ func takeFolder(t *testing.T, files map[string]string) (map[string][]byte, error
 		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
 		require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
 	}
-	return Submission{"student", dir}.Take(small(t))
+	return takeSmall(t, dir)
 }
 
 func takeZip(t *testing.T, write func(z *zip.Writer)) (map[string][]byte, error) {
@@ -59,7 +76,7 @@ func takeZip(t *testing.T, write func(z *zip.Writer)) (map[string][]byte, error)
 	require.NoError(t, z.Close())
 	path := filepath.Join(t.TempDir(), "student.zip")
 	require.NoError(t, os.WriteFile(path, data.Bytes(), 0o644))
-	return Submission{"student", path}.Take(small(t))
+	return takeSmall(t, path)
 }
 
 func TestTake(t *testing.T) {
@@ -71,7 +88,7 @@ func TestTake(t *testing.T) {
 		"in the part":    {map[string]string{"part1-election/raft.go": "ours", "part2-commands/raft.go": "theirs"}, "ours"},
 		"below a folder": {map[string]string{"lab 1/final/raft.go": "ours"}, "ours"},
 		"top first":      {map[string]string{"raft.go": "ours", "old/raft.go": "theirs"}, "ours"},
-		"twice":          {map[string]string{"old/raft.go": "", "new/raft.go": ""}, "!raft.go is there 2 times: new/raft.go, old/raft.go"},
+		"twice":          {map[string]string{"old/raft.go": "1", "new/raft.go": "2"}, "!raft.go is there 2 times: new/raft.go, old/raft.go"},
 		"missing":        {map[string]string{"draft.go": ""}, "!raft.go is missing"},
 		"huge":           {map[string]string{"raft.go": strings.Repeat("x", maxFile+1)}, "!at most 262144 are read"},
 	} {
@@ -120,12 +137,12 @@ func TestTakeRefusesWhatLeadsOut(t *testing.T) {
 	require.NoError(t, os.WriteFile(secret, []byte("package secret"), 0o644))
 	dir := t.TempDir()
 	require.NoError(t, os.Symlink(secret, filepath.Join(dir, "raft.go")))
-	_, err := Submission{"s", dir}.Take(small(t))
-	require.ErrorContains(t, err, "raft.go is not a regular file")
+	_, err := takeSmall(t, dir)
+	require.ErrorContains(t, err, "raft.go cannot be read: it is not a regular file")
 
 	dir = t.TempDir()
 	require.NoError(t, os.Symlink(filepath.Dir(secret), filepath.Join(dir, "part1-election")))
-	_, err = Submission{"s", dir}.Take(small(t))
+	_, err = takeSmall(t, dir)
 	require.ErrorContains(t, err, "raft.go is missing") // it is not looked for behind a link
 
 	for name, why := range map[string]string{
@@ -146,12 +163,12 @@ func TestTakeRefusesWhatLeadsOut(t *testing.T) {
 		_, err = w.Write([]byte(secret))
 		require.NoError(t, err)
 	})
-	require.ErrorContains(t, err, "a symbolic link: raft.go")
+	require.ErrorContains(t, err, "raft.go cannot be read: it is not a regular file")
 
 	path := filepath.Join(t.TempDir(), "no.zip")
 	require.NoError(t, os.WriteFile(path, []byte("PK? no"), 0o644))
-	_, err = Submission{"s", path}.Take(small(t))
-	require.ErrorContains(t, err, "the zip cannot be read")
+	_, err = takeSmall(t, path)
+	require.ErrorContains(t, err, "no.zip cannot be read")
 	require.ErrorAs(t, err, new(labs.ProblemError))
 }
 

@@ -1,0 +1,135 @@
+package grade
+
+import (
+	"bytes"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Table is the marks as a spreadsheet has them. A teacher can have added columns and rows.
+type Table struct {
+	columns []string
+	rows    []map[string]string
+	comma   rune
+}
+
+// ReadTable reads what [Table.Write] has written, also after a spreadsheet has saved it. It
+// returns an error if the text is not the marks of this part.
+func ReadTable(text []byte, part string) (Table, error) {
+	text = plainText(text)
+	if len(bytes.TrimSpace(text)) == 0 {
+		return Table{}, nil
+	}
+	for _, comma := range ",;\t|" {
+		r := csv.NewReader(bytes.NewReader(text))
+		r.Comma, r.FieldsPerRecord, r.LazyQuotes = comma, -1, true
+		lines, err := r.ReadAll()
+		head := slices.IndexFunc(lines, func(line []string) bool {
+			return slices.ContainsFunc(line, func(name string) bool { return column(name) == "login" })
+		})
+		if err == nil && head >= 0 {
+			return tableOf(lines[head], lines[head+1:], comma, part)
+		}
+	}
+	return Table{}, errors.New("it has no column login")
+}
+
+func column(name string) string { return strings.ToLower(strings.TrimSpace(name)) }
+
+func tableOf(head []string, lines [][]string, comma rune, part string) (Table, error) {
+	t := Table{comma: comma}
+	for _, line := range lines {
+		row := map[string]string{}
+		for i, value := range line {
+			for len(t.columns) < max(len(head), i+1) {
+				n := len(t.columns)
+				if n < len(head) && column(head[n]) != "" && !t.has(head[n]) {
+					t.columns = append(t.columns, head[n])
+				} else {
+					t.columns = append(t.columns, fmt.Sprint("column ", n+1))
+				}
+			}
+			row[column(t.columns[i])] = value
+		}
+		if other := column(row["part"]); other != part && strings.HasPrefix(other, "part") && other != "part" {
+			return Table{}, fmt.Errorf("it has the marks of %s", other)
+		}
+		if strings.TrimSpace(strings.Join(line, "")) != "" {
+			t.rows = append(t.rows, row)
+		}
+	}
+	return t, nil
+}
+
+func (t *Table) has(name string) bool {
+	return slices.ContainsFunc(t.columns, func(other string) bool { return column(other) == column(name) })
+}
+
+// find returns the row of a student, or -1.
+func (t *Table) find(login string) int {
+	return slices.IndexFunc(t.rows, func(row map[string]string) bool {
+		name := strings.TrimSpace(row["login"])
+		return name == strings.TrimSpace(login) || name == strings.TrimSpace(cell(login))
+	})
+}
+
+// Has reports whether a student has a row.
+func (t *Table) Has(login string) bool { return t.find(login) >= 0 }
+
+// Set writes a mark into the student's row. Cells that a teacher has added stay.
+func (t *Table) Set(part string, m Mark) {
+	i := t.find(m.Login)
+	if i < 0 {
+		i = slices.IndexFunc(t.rows, func(row map[string]string) bool { return row["login"] > m.Login })
+		if i < 0 {
+			i = len(t.rows)
+		}
+		t.rows = slices.Insert(t.rows, i, map[string]string{})
+	}
+	set := func(name, value string) {
+		if !t.has(name) {
+			t.columns = append(t.columns, name)
+		}
+		t.rows[i][name] = value
+	}
+	set("login", cell(m.Login))
+	set("part", part)
+	set("points", strconv.Itoa(m.Points))
+	set("max", strconv.Itoa(m.Max))
+	set("status", string(m.Status))
+	for _, r := range m.Checks {
+		set(r.ID, strconv.Itoa(r.Points))
+	}
+	first, property, event, seed := "", strings.Join(m.Notes, "; "), "", ""
+	if f, ok := m.FirstFailure(); ok {
+		first, property, event, seed = f.ID, f.Property, f.Event, strconv.FormatUint(f.Seed, 10)
+	}
+	set("first failure", first)
+	set("property", cell(property))
+	set("event", cell(event))
+	set("seed", seed)
+	set("same as", cell(m.SameAs))
+	set("remarks", cell(strings.Join(m.Remarks, "; ")))
+}
+
+// Write writes the table as CSV. Each student has a line, and each check has a column.
+func (t *Table) Write(w io.Writer) error {
+	lines := [][]string{t.columns}
+	for _, row := range t.rows {
+		var line []string
+		for _, name := range t.columns {
+			line = append(line, row[column(name)])
+		}
+		lines = append(lines, line)
+	}
+	out := csv.NewWriter(w)
+	if t.comma != 0 {
+		out.Comma = t.comma
+	}
+	return out.WriteAll(lines)
+}

@@ -1,0 +1,239 @@
+package grade
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+// Limits for a submission.
+const (
+	maxFile     = 256 << 10 // bytes of a source file
+	maxArchive  = 64 << 20  // bytes of an archive
+	maxUnpacked = 256 << 20 // bytes that are unpacked in all
+	maxDepth    = 4         // archives in archives
+	maxEntries  = 20000     // files in one submission
+	maxAdded    = 20        // source files that a student has added
+)
+
+var (
+	errTooMuch = fmt.Errorf("it unpacks to more than %d MB", maxUnpacked>>20)
+	errTooMany = fmt.Errorf("it has more than %d files", maxEntries)
+)
+
+// goEnding matches the end of the name of a source file. Notepad and mail programs add ".txt".
+var goEnding = regexp.MustCompile(`(?i)\.go(\.txt)?$`)
+
+// source is a Go file of a submission.
+type source struct {
+	name  string // with slashes; an archive counts as a folder
+	depth int    // how many archives it is in
+	text  []byte
+	err   error // why there is no text
+}
+
+// unpacker collects the Go files of a submission, in memory. It writes nothing, so no archive
+// can write outside of its folder or fill the disk.
+type unpacker struct {
+	sources []source
+	broken  []string // a sentence for each archive or folder that could not be read
+	others  []string // the names of other files
+
+	entries  int
+	unpacked int64
+}
+
+// unpack reads a submission. If the result has no sources, broken or others say why.
+func (s Submission) unpack() *unpacker {
+	u := &unpacker{}
+	for _, file := range append([]string{s.Path}, s.More...) {
+		name := filepath.Base(file)
+		open := func() (io.ReadCloser, error) { return os.Open(file) }
+		info, err := os.Stat(file)
+		switch {
+		case err != nil:
+		case info.IsDir():
+			err = u.folder(file)
+		case goEnding.MatchString(name):
+			err = u.add("", 0, member{name, info.Mode(), open})
+		case !info.Mode().IsRegular():
+			err = errNoArchive
+		default:
+			folder := ""
+			if len(s.More) > 0 {
+				folder = name
+			}
+			if err = u.archive(folder, 1, open); errors.Is(err, errNoArchive) && !archiveEnding.MatchString(name) {
+				u.others, err = append(u.others, name), nil
+			}
+		}
+		u.note(name, err)
+	}
+	return u
+}
+
+func (u *unpacker) note(name string, err error) {
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
+		err = failed.Err // the path is one of this machine
+	}
+	if err != nil {
+		u.broken = append(u.broken, fmt.Sprintf("%s cannot be read: %v", name, err))
+	}
+}
+
+func (u *unpacker) folder(dir string) error {
+	root, err := os.OpenRoot(dir) // no symbolic link leads out of it
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	var walk func(folder string) error // fs.WalkDir refuses names that are not UTF-8
+	walk = func(folder string) error {
+		f, err := root.Open(cmp.Or(folder, "."))
+		if err != nil {
+			return err
+		}
+		entries, err := f.ReadDir(-1)
+		if err := errors.Join(err, f.Close()); err != nil {
+			return err
+		}
+		slices.SortFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
+		for _, e := range entries {
+			name := path.Join(folder, e.Name())
+			switch {
+			case litter.MatchString(e.Name()):
+			case e.IsDir():
+				err = walk(name)
+			default:
+				err = u.add("", 0, member{name, e.Type(), func() (io.ReadCloser, error) { return root.Open(name) }})
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	before := len(u.sources)
+	if err = walk(""); err != nil {
+		u.sources = u.sources[:before]
+	}
+	return err
+}
+
+// archive adds the files of an archive as if they were in a folder. After an error it has
+// added none, because a mark for a part of them would be wrong.
+func (u *unpacker) archive(folder string, depth int, open func() (io.ReadCloser, error)) error {
+	if depth > maxDepth {
+		return fmt.Errorf("it is in %d other archives", maxDepth)
+	}
+	data, err := u.read(open, maxArchive)
+	if err != nil {
+		return err
+	}
+	before := len(u.sources)
+	if err = eachMember(data, u.limit, func(m member) error { return u.add(folder, depth, m) }); err != nil {
+		u.sources = u.sources[:before]
+	}
+	return err
+}
+
+// add takes one file.
+func (u *unpacker) add(folder string, depth int, m member) error {
+	if u.entries++; u.entries > maxEntries {
+		return errTooMany
+	}
+	name := strings.ToValidUTF8(strings.ReplaceAll(m.name, `\`, "/"), "?")
+	if m.mode.IsDir() || strings.HasSuffix(name, "/") {
+		return nil
+	}
+	if name == "" || name[0] == '/' || slices.Contains(strings.Split(name, "/"), "..") {
+		return fmt.Errorf("it has a path that is not allowed: %q", m.name)
+	}
+	name = path.Join(folder, name)
+	switch {
+	case slices.ContainsFunc(strings.Split(name, "/"), litter.MatchString):
+	case goEnding.MatchString(name):
+		s := source{name: name, depth: depth, err: errors.New("it is not a regular file")}
+		if m.mode.IsRegular() {
+			s.text, s.err = u.read(m.open, maxFile)
+			s.text = plainText(s.text)
+		}
+		u.sources = append(u.sources, s)
+	case archiveEnding.MatchString(name) && m.mode.IsRegular():
+		u.note(name, u.archive(name, depth+1, m.open))
+	default:
+		u.others = append(u.others, name)
+	}
+	if u.unpacked > maxUnpacked {
+		return errTooMuch
+	}
+	return nil
+}
+
+// read reads a file. It does not believe the size that an archive names.
+func (u *unpacker) read(open func() (io.ReadCloser, error), most int) ([]byte, error) {
+	r, err := open()
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	data, err := io.ReadAll(io.LimitReader(u.limit(r), int64(most)+1))
+	if len(data) > most {
+		return nil, fmt.Errorf("it has too many bytes; at most %d are read", most)
+	}
+	return data, err
+}
+
+// limit returns a reader that fails when the submission has unpacked too much.
+func (u *unpacker) limit(r io.Reader) io.Reader { return limited{r, &u.unpacked} }
+
+type limited struct {
+	r     io.Reader
+	total *int64
+}
+
+func (l limited) Read(p []byte) (int, error) {
+	if *l.total > maxUnpacked {
+		return 0, errTooMuch
+	}
+	n, err := l.r.Read(p)
+	*l.total += int64(n)
+	return n, err
+}
+
+// plainText returns a text as UTF-8, without a byte order mark and with the line ends of Unix.
+// It reads UTF-16 if there is such a mark, and takes what is not UTF-8 for Latin-1.
+func plainText(data []byte) []byte {
+	var runes []rune
+	switch little := bytes.HasPrefix(data, []byte("\xff\xfe")); {
+	case little, bytes.HasPrefix(data, []byte("\xfe\xff")):
+		var order binary.ByteOrder = binary.BigEndian
+		if little {
+			order = binary.LittleEndian
+		}
+		var units []uint16
+		for i := 0; i+1 < len(data); i += 2 {
+			units = append(units, order.Uint16(data[i:]))
+		}
+		data = []byte(string(utf16.Decode(units)))
+	case !utf8.Valid(data):
+		for _, b := range data {
+			runes = append(runes, rune(b))
+		}
+		data = []byte(string(runes))
+	}
+	data = bytes.ReplaceAll(bytes.TrimPrefix(data, []byte("\ufeff")), []byte("\r\n"), []byte("\n"))
+	return bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
+}
