@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"net"
 	"net/http"
@@ -18,14 +17,14 @@ import (
 
 func newExplore() *cobra.Command {
 	c := &cobra.Command{
-		Use:   "explore [LINK]",
+		Use:   "explore [LINK | FILE.jsonl]",
 		Short: "Step through the code, a story or a seed in a browser",
 		Long: `Explore serves a page for this machine. It runs the parts of the tutorial, or the store, under
 control: go to the next event or back, crash servers, lose a message. If you do something in the
 past, both futures stay, so that you can compare them.
 
 The address of the page always says what you see. LINK is the part of an address after #.
-docs/explore.md lists its fields.`,
+docs/explore.md lists its fields. FILE.jsonl is the trace of a run, as a failed test writes it.`,
 		Example: `  raftlab explore lesson=7
   raftlab explore 'part=part1&bug=double-vote'
   raftlab explore story=figure8
@@ -46,6 +45,9 @@ docs/explore.md lists its fields.`,
 			return err
 		}
 		link := strings.Join(args, "")
+		if info, err := os.Stat(link); err == nil && !info.IsDir() || strings.HasSuffix(link, ".jsonl") {
+			v.Trace, link = link, "trace=yes"
+		}
 		link = link[strings.Index(link, "#")+1:]
 		if *folder != "" {
 			lab, err := labOf(*folder, *part)
@@ -93,7 +95,7 @@ func servePage(c *cobra.Command, v viewer.Viewer, link string, port int) error {
 	if err != nil {
 		return fmt.Errorf("%w; use another port with --port", err)
 	}
-	fmt.Fprintf(c.OutOrStdout(), "open http://%s/#%s\n", listener.Addr(), cmp.Or(link, "part=store"))
+	fmt.Fprintf(c.OutOrStdout(), "open http://%s/%s\n", listener.Addr(), strings.TrimSuffix("#"+link, "#"))
 	return http.Serve(listener, handler)
 }
 

@@ -22,7 +22,7 @@ func small(t *testing.T) *Book {
 			"`raft/a.go#B.Step` `raft/a.go#Step` `raft/a.go#term` `mine/a.go` [`raft/a.go`](../cli.md)",
 			"`raftlab explore 'lesson=7&at=3'` `raftlab explore 'replay=1'`",
 			"<!-- code raft/a.go#A -->\n```go\ntype A struct{ term int } // <b>\n```",
-			"<details><summary>Answer</summary>", "It is *so*.", "</details>",
+			"<details><summary>Answer</summary>", "It is *so*.", "</details>", "**Next:** [Two](02.md)",
 		}, "\n\n"),
 		"docs/chapters/02.md": "# 2. Two",
 		"docs/figures/a.svg":  "<svg/>", "docs/figures/b.svg": "<svg/>", ".ci/run": "true\n",
@@ -60,6 +60,7 @@ func TestPagesOfASmallBook(t *testing.T) {
 		}
 	}
 	require.NotContains(t, string(b.Files["docs/chapters/02.html"]), `rel="next"`, "the book ends here")
+	require.NotContains(t, string(b.Files["docs/chapters/01.html"]), "Next:")
 	require.Equal(t, []string{"engines/README.md"}, b.Missing)
 }
 

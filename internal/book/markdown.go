@@ -29,6 +29,7 @@ var (
 	code      = regexp.MustCompile(`(?s)<a .*?</a>|(?:<!-- code (\S+)[^>]*-->\s*)?<pre><code(?: class="language-([^"]+)")?>(.*?)</code></pre>|<code>([^<]*)</code>`)
 	symbol    = regexp.MustCompile(`^[\w./-]+\.go(#[\w.]+)?$`)
 	moment    = regexp.MustCompile(`raftlab explore '([^']+)'$`)
+	onward    = regexp.MustCompile(`<p><strong>Next:</strong> <a [^>]*>[^<]*</a>\.?</p>\n$`) // the frame has this link
 	tag       = regexp.MustCompile(`(?s)<!--.*?-->|<[^>]*>`)
 	notInName = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
@@ -46,7 +47,7 @@ func (b *Book) markdown(d *document, name string, source []byte) {
 	var converted bytes.Buffer
 	b.note(converter.Convert(source, &converted))
 	folder := path.Dir(name)
-	text := d.nameSections(converted.String())
+	text := d.nameSections(onward.ReplaceAllString(converted.String(), ""))
 	text = replace(text, picture, func(m []string) string {
 		button := ""
 		if link := b.runs[path.Join(folder, m[1])]; link != "" {

@@ -9,6 +9,7 @@
 //	frames.go     a frame for each event
 //	sentences.go  what has happened in a frame
 //	lessons.go    the lessons
+//	checks.go     what lessons ask about a run
 //	play.go       the same game in a terminal
 //
 // Package viewer brings the frames to a browser.
@@ -27,10 +28,12 @@ import (
 
 // Run is what the page gets for a link.
 type Run struct {
-	Frames []page.Frame
-	Solved int    `json:",omitzero"` // the frame at which the link's lesson is solved
-	About  string `json:",omitzero"` // what a recorded run is
-	Error  string `json:",omitzero"` // why there are no frames
+	Frames   []page.Frame
+	Solved   int      `json:",omitzero"` // the frame at which the link's lesson is solved
+	Remarks  []Remark `json:",omitzero"` // about wrong ways before that
+	FromZero bool     `json:",omitzero"` // the reader counts servers from 0, so server 1 is shown as S0
+	About    string   `json:",omitzero"` // what a recorded run is
+	Error    string   `json:",omitzero"` // why there are no frames
 }
 
 // Follow runs a link.
@@ -43,7 +46,7 @@ func Follow(text string) (run Run) {
 		return Run{Error: err.Error()}
 	}
 	if l.lesson != 0 {
-		run.Solved = Lessons[l.lesson-1].solvedAt(run.Frames)
+		run.Solved, run.Remarks = Lessons[l.lesson-1].judge(run.Frames)
 	}
 	return run
 }

@@ -101,19 +101,45 @@ func TestExploreRefusesLinks(t *testing.T) {
 	}
 }
 
-// Each lesson has a way that solves it, and one that seems to and must not. It is not solved when it
-// begins.
+// Each lesson has a way that solves it without a remark, and one that seems to and gets a remark of
+// its own. It is not solved when it begins, and then says so in the end.
 func TestLessons(t *testing.T) {
-	require.Zero(t, Lessons[7].solvedAt(runLink(t, "part=part4&do=30:A+append+x+barbar")), "no answer was lost")
+	solved, _ := Lessons[7].judge(runLink(t, "part=part4&do=30:A+append+x+barbar"))
+	require.Zero(t, solved, "no answer was lost")
 	for _, l := range Lessons {
 		if strings.Contains(l.Begin, "bug=") {
 			continue // it needs the compiler: TestBrowserLessons in package viewer
 		}
 		t.Run(l.Title, func(t *testing.T) {
-			require.NotZero(t, l.solvedAt(runLink(t, l.Way)), story(runLink(t, l.Way)))
-			require.Zero(t, l.solvedAt(runLink(t, l.Wrong)), story(runLink(t, l.Wrong)))
-			require.Zero(t, l.solvedAt(runLink(t, l.Begin)))
+			solved, remarks := l.judge(runLink(t, l.Way))
+			require.NotZero(t, solved, story(runLink(t, l.Way)))
+			require.Empty(t, remarks)
+
+			solved, remarks = l.judge(runLink(t, l.Wrong))
+			require.Zero(t, solved, story(runLink(t, l.Wrong)))
+			require.NotContains(t, []string{"", unfinished}, remarks[len(remarks)-1].Text)
+
+			solved, remarks = l.judge(runLink(t, l.Begin))
+			require.Zero(t, solved)
+			require.NotEmpty(t, remarks[len(remarks)-1].Text)
 			require.True(t, strings.HasPrefix(l.Way, strings.Split(l.Begin, "&at=")[0]), "the way begins where the lesson does")
 		})
+	}
+}
+
+// Next stops at each sentence. So every answer with a result needs one while it is on its way.
+func TestNextStopsWhileAnAnswerIsOnItsWay(t *testing.T) {
+	for _, name := range []string{"part4", "part5", "store"} {
+		frames := runLink(t, "part="+name+"&do=30:A+append+x+bar")
+		answers := 0
+		for i, f := range frames {
+			for _, m := range f.World.Messages {
+				if m.Text == answerDone {
+					answers++
+					require.True(t, ever(frames[:i], func(f page.Frame) bool { return f.Line != nil && f.World.Now >= m.Sent }), name)
+				}
+			}
+		}
+		require.Equal(t, 1, answers, name)
 	}
 }

@@ -10,193 +10,263 @@ import (
 // Lesson is a task for a visitor of the page.
 type Lesson struct {
 	Title, Task string
-	Hint        string
-	Done        string // what the visitor has seen, when the task is done
-	Begin       string // the link with which it begins
+	Hint        string   // the idea
+	Steps       []string // what to press. TestBrowserLessons reads them on the page, and does as they say.
+	Done        string   // what the visitor has seen, when the task is done
+	Begin       string   // the link with which it begins
 
-	// solved looks at a run up to a moment.
+	// Both look at a run up to a moment. missed says what has gone another way than the task needs;
+	// "" if nothing has.
 	solved func(run []page.Frame) bool
+	missed func(run []page.Frame) string
 
 	Way, Wrong string // two links: one solves the task, and one seems to
 }
 
-// solvedAt returns the first frame at which a lesson is solved; 0 if there is none.
-func (l Lesson) solvedAt(run []page.Frame) int {
+// Remark is what a lesson says about a wrong way, from one frame up to the next remark.
+type Remark struct {
+	At   int
+	Text string // "" ends the remark before
+}
+
+// unfinished is the remark at the end of a run in which nothing has gone wrong, but too little was done.
+const unfinished = "The run has ended, and the task is not done. Do something now, or press Start again. Hint shows the way."
+
+// judge returns the first frame at which a lesson is solved, or 0, and the remarks before that frame.
+func (l Lesson) judge(run []page.Frame) (solved int, remarks []Remark) {
+	said := ""
 	for i := range run {
 		if l.solved(run[:i+1]) {
-			return i
+			return i, remarks
+		}
+		text := l.missed(run[:i+1])
+		if text == "" && i == len(run)-1 {
+			text = unfinished
+		}
+		if text != said {
+			remarks, said = append(remarks, Remark{i, text}), text
 		}
 	}
-	return 0
+	return 0, remarks
 }
+
+// when returns a text if a condition holds.
+func when(condition bool, text string) string {
+	if condition {
+		return text
+	}
+	return ""
+}
+
+// With this seed server 1 wins, and a client asks server 1 first. So no request makes a detour.
+const (
+	firstCandidate = "seed=5&at=1"
+	firstLeader    = "seed=5&at=18"
+)
+
+// Steps that many lessons have.
+const (
+	pressSend   = "Press Send."
+	pressRepair = "Press Repair all connections."
+	untilDone   = "Press Next until the task is done."
+)
+
+var loseTheAnswer = []string{pressSend, "Press Next until the page says “is on its way”.", "Beside “Done.”, press Lose it.", untilDone}
 
 // Lessons are all lessons. The chapters name them by their numbers, from 1.
 var Lessons = []Lesson{{
-	Title: "Another leader", Begin: "seed=1",
-	Task: "Wait until a server leads. Then make another server the leader, without crashing or cutting anything.",
-	Hint: "A server asks for votes when it has waited long enough. The menu ••• of a server can end its wait.",
-	Done: "A newer term is enough. The old leader followed as soon as a message told it of that term.",
-	solved: func(run []page.Frame) bool {
-		return len(leaders(run)) > 1 && !ever(run, func(f page.Frame) bool { return len(f.World.Cut) > 0 || down(f.World) > 0 })
+	Title: "Another leader", Begin: firstLeader,
+	Task:   "Server 1 leads. Make another server the leader, without crashing or cutting anything.",
+	Hint:   "A server asks for votes when it has waited long enough. The menu ••• of a server can end its wait.",
+	Steps:  []string{"At server 3, press ••• and then Let it ask for votes now.", untilDone},
+	Done:   "A newer term is enough. The old leader follows as soon as a message tells it of that term.",
+	solved: func(run []page.Frame) bool { return len(leaders(run)) > 1 && !harmed(run) },
+	missed: func(run []page.Frame) string {
+		return when(harmed(run), "You have crashed a server or cut a connection. That can bring another leader, but the task is to do it without. Press Start again.")
 	},
-	Way: "seed=1&do=30:timeout+3", Wrong: "seed=1&do=30:crash+2",
+	Way: "seed=5&do=18:timeout+3", Wrong: "seed=5&do=18:crash+1",
 }, {
-	Title: "Nobody wins", Begin: "seed=1",
-	Task: "Bring about an election in which each server gets one vote, so that none wins.",
-	Hint: "Each server has one vote in a term. A server that asks for votes gives its own vote to itself.",
-	Done: "The votes were split. The servers wait for random times, so it will hardly happen again and again.",
+	Title: "Nobody wins", Begin: firstCandidate,
+	Task:  "Server 1 has just asked for votes. Bring about an election in which each server gets one vote, so that none wins.",
+	Hint:  "Each server has one vote in a term. A server that asks for votes gives its own vote to itself.",
+	Steps: []string{"At server 2, press ••• and then Let it ask for votes now.", "At server 3, press ••• and then Let it ask for votes now."},
+	Done:  "The votes are split. The servers wait for random times, so that will hardly happen again and again.",
 	solved: func(run []page.Frame) bool {
-		now := run[len(run)-1].World.Servers
+		now := latest(run).Servers
 		return !slices.ContainsFunc(now, func(s page.Server) bool { return s.State != "candidate" || s.Term != now[0].Term })
 	},
-	Way: "seed=1&do=0:timeout+1;1:timeout+2;2:timeout+3", Wrong: "seed=1&do=0:timeout+1;1:timeout+1",
+	missed: func(run []page.Frame) string {
+		return when(told(run, "gives its one vote"), "A server has given its vote to another one, which has two of three now. All must ask before a request arrives. Press Start again.")
+	},
+	Way: "seed=5&do=1:timeout+2;2:timeout+3", Wrong: "seed=5&do=1:timeout+2",
 }, {
-	Title: "Two of three", Begin: "seed=1&at=30",
-	Task: "Crash a server. After that, let a client append something. It must get an answer.",
-	Hint: "Two of three are a majority. If you crash the leader, the client must wait for the next one.",
-	Done: "The entry is on two disks of three. The third server will get it when it is back.",
+	Title: "Two of three", Begin: firstLeader,
+	Task:  "Crash a server. After that, let a client append something. It must get an answer.",
+	Hint:  "Two of three are a majority. If you crash the leader, the client must wait for the next one.",
+	Steps: []string{"At server 3, press Crash.", pressSend, untilDone},
+	Done:  "The entry is on two disks of three. The third server will get it when it is back.",
 	solved: func(run []page.Frame) bool {
-		return ever(run, func(f page.Frame) bool {
-			return down(f.World) == 1 && slices.ContainsFunc(calls(f.World), func(c page.Call) bool {
-				return c.Ended > 0 && strings.HasPrefix(c.Text, "append") && c.Began >= firstCrash(run)
-			})
+		return down(latest(run)) == 1 && slices.ContainsFunc(calls(latest(run)), func(c page.Call) bool {
+			return c.Ended > 0 && strings.HasPrefix(c.Text, "append") && c.Began >= firstCrash(run)
 		})
 	},
-	Way: "seed=1&do=30:crash+1;31:A+append+x+bar", Wrong: "seed=1&do=30:A+append+x+bar;80:crash+1",
+	missed: func(run []page.Frame) string {
+		if down(latest(run)) > 1 {
+			return "Too many servers are down: the rest is no majority, so nothing can be committed. Restart one."
+		}
+		return when(allAnswered(latest(run)), "The client has an answer, but not to an append that it sent after a crash. Send one while a server is down.")
+	},
+	Way: "seed=5&do=18:crash+3;19:A+append+x+bar", Wrong: "seed=5&do=18:A+append+x+bar;40:crash+3",
 }, {
-	Title: "One of three", Begin: "seed=1&at=30",
-	Task: "Crash two servers, and let a client send a request. What does the client hear within a second?",
-	Hint: "After the request, press Play.",
-	Done: "Nothing. One server cannot know what the other two have decided without it.",
+	Title: "One of three", Begin: firstLeader,
+	Task:  "Crash two servers, and let a client send a request. What does the client hear within a second?",
+	Hint:  "Send the request after both crashes, and let time pass.",
+	Steps: []string{"At server 2, press Crash.", "At server 3, press Crash.", pressSend, untilDone},
+	Done:  "No result. One server cannot know what the other two have decided without it.",
 	solved: func(run []page.Frame) bool {
-		now := run[len(run)-1].World
+		now := latest(run)
 		return down(now) == 2 && slices.ContainsFunc(calls(now), func(c page.Call) bool { return c.Ended == 0 && now.Now-c.Began > 1000 })
 	},
-	Way: "seed=1&do=30:crash+1;31:crash+3;32:A+put+x+1", Wrong: "seed=1&do=30:crash+1;31:A+put+x+1",
+	missed: func(run []page.Frame) string {
+		return when(allAnswered(latest(run)), "The client got its answer, because a majority was still running. Send a request while two servers are down.")
+	},
+	Way: "seed=5&do=18:crash+2;19:crash+3;20:A+put+x+1", Wrong: "seed=5&do=18:crash+2;19:A+put+x+1",
 }, {
-	Title: "Written is not committed", Begin: "seed=1&at=30",
+	Title: "Written is not committed", Begin: firstLeader,
 	Task: "Make an entry vanish from a log.",
-	Hint: "Only an entry on a minority can vanish. Cut off the leader and send it a request. Wait for another leader, and repair the connections.",
-	Done: "The entry was never committed, so no client had been promised anything. The client asked again elsewhere.",
+	Hint: "Only an entry on a minority can vanish. A leader that is cut off still writes the requests that it gets.",
+	Steps: []string{
+		"At server 1, press ••• and then Cut it off.", pressSend, "Press Next until the page says “leads now”.", pressRepair, untilDone,
+	},
+	Done: "The entry was never committed, so no client had been promised anything. The client asks again elsewhere.",
 	solved: func(run []page.Frame) bool {
 		return ever(run, func(f page.Frame) bool { return f.Line != nil && f.Line.Turn == "overwritten" })
 	},
-	Way: "seed=1&do=30:isolate+2;31:A+append+x+bar;120:heal", Wrong: "seed=1&do=30:isolate+2;120:heal",
-}, {
-	Title: "A short log cannot win", Begin: "seed=1&at=30",
-	Task: "Server 3 must ask for votes while it lacks a committed entry. Who refuses, and why?",
-	Hint: "Cut off server 3, let a client append something, and repair the connections. Then end the wait of server 3 at once.",
-	Done: "A server does not vote for a shorter log. Every majority has a server with the entry, so no server can win without it.",
-	solved: func(run []page.Frame) bool {
-		return told(run, "has entries that server 3 lacks")
+	missed: func(run []page.Frame) string {
+		switch now := latest(run); {
+		case allAnswered(now) && !conflict(now):
+			return "A majority has this entry, so it is committed and will never vanish. Cut off the leader before it gets a request."
+		case told(run, "All connections work again") && len(calls(now)) == 0:
+			return "No client has sent anything to the leader while it was cut off, so it has no entry to lose. Press Start again."
+		}
+		return ""
 	},
-	Way: "seed=1&do=30:isolate+3;31:A+append+x+bar;60:heal;61:timeout+3", Wrong: "seed=1&do=30:isolate+3;40:heal;41:timeout+3",
+	Way: "seed=5&do=18:isolate+1;19:A+append+x+bar;60:heal", Wrong: "seed=5&do=18:isolate+1;60:heal",
 }, {
-	Title: "The lost answer", Begin: "seed=1&at=30",
-	Task: "A client appends “bar” to x. Lose the answer “Done.” In the end x must hold one bar, and the client must know it.",
-	Hint: "Send the request, and press Next until the answer is on its way. You can lose it in the list below.",
-	Done: "The client asked again with the same request number, “A 1”. The store knew that number, and did not do it again.",
+	Title: "A short log cannot win", Begin: firstLeader,
+	Task: "Server 3 must ask for votes while it lacks a committed entry. Who refuses, and why?",
+	Hint: "Server 3 misses a write while it is cut off. After the repair it must ask before the leader has sent the entry.",
+	Steps: []string{
+		"At server 3, press ••• and then Cut it off.", pressSend, "Press Next until the page says “is committed”.", pressRepair,
+		"At server 3, press ••• and then Let it ask for votes now.", untilDone,
+	},
+	Done:   "A server does not vote for a shorter log. Every majority has a server with the entry, so no server can win without it.",
+	solved: func(run []page.Frame) bool { return told(run, "has entries that server 3 lacks") },
+	missed: func(run []page.Frame) string {
+		if told(run, "vote of this term to server 3") {
+			return "Server 3 has got a vote, because it lacked no entry when it asked. Press Start again."
+		}
+		now := latest(run)
+		return when(allAnswered(now) && len(now.Servers[2].Log) >= len(now.Servers[0].Log),
+			"Server 3 has got the entry, so its log is as good as the others. It must miss a write, and ask for votes before it catches up.")
+	},
+	Way: "seed=5&do=18:isolate+3;19:A+append+x+bar;26:heal;27:timeout+3", Wrong: "seed=5&do=18:isolate+3;19:heal;20:timeout+3",
+}, {
+	Title: "The lost answer", Begin: firstLeader,
+	Task:  "A client appends “bar” to x. Lose the answer “Done.” In the end x must hold one bar, and the client must know it.",
+	Hint:  "Send the request, and press Next until the answer is on its way. Each message on its way has a button Lose it.",
+	Steps: loseTheAnswer,
+	Done:  "The client asked again with the same request number, “A 1”. The store knew that number, and did not do it again.",
 	solved: func(run []page.Frame) bool {
-		now := run[len(run)-1].World
+		now := latest(run)
 		return holds(now, "bar") && slices.ContainsFunc(calls(now), func(c page.Call) bool { return c.Duplicate })
 	},
-	Way: "seed=1&do=30:A+append+x+bar;43:message+lose+65", Wrong: "seed=1&do=30:A+append+x+bar;37:message+lose+57",
+	missed: missedTheAnswer,
+	Way:    "seed=5&do=18:A+append+x+bar;25:message+lose+40", Wrong: "seed=5&do=18:A+append+x+bar;19:message+lose+32",
 }, {
-	Title: "The same without a memory", Begin: "part=part4&seed=1&at=30",
-	Task: "Part 4 does not know which requests it has seen. Let a client append “bar” to x only once. Lose the answer, so that x becomes “barbar”.",
-	Hint: "Send the request, and press Next until the answer “Done.” is on its way. Lose that answer.",
-	Done: "The client got no answer, so it asked again, and part 4 appended again. Part 5 repairs this.",
+	Title: "The same without a memory", Begin: "part=part4&seed=5&at=14",
+	Task:  "Part 4 does not know which requests it has seen. Let a client append “bar” to x only once. Lose the answer, so that x becomes “barbar”.",
+	Hint:  "Send the request, and press Next until the answer “Done.” is on its way. Lose that answer.",
+	Steps: loseTheAnswer,
+	Done:  "The client got no answer, so it asked again, and part 4 appended again. Part 5 repairs this.",
 	solved: func(run []page.Frame) bool {
-		wishes := 0
-		for _, f := range run {
-			if f.Line != nil && strings.Contains(f.Line.Text, " wants: append") {
-				wishes++
-			}
-		}
-		return wishes == 1 && told(run, " wants: append x bar.") && holds(run[len(run)-1].World, "barbar")
+		return count(run, " wants: append") == 1 && told(run, " wants: append x bar.") && holds(latest(run), "barbar")
 	},
-	Way: "part=part4&seed=1&do=30:A+append+x+bar;45:message+lose+68", Wrong: "part=part4&seed=1&do=30:A+append+x+bar;60:A+append+x+bar",
+	missed: missedTheAnswer,
+	Way:    "part=part4&seed=5&do=14:A+append+x+bar;21:message+lose+35", Wrong: "part=part4&seed=5&do=14:A+append+x+bar;40:A+append+x+bar",
 }, {
-	Title: "Two leaders", Begin: "seed=1&at=30",
-	Task: "Bring about a moment at which two servers believe that they lead. Is that a fault?",
-	Hint: "Cut off the leader, and let time pass.",
-	Done: "It is no fault. They lead in different terms, and the old leader can commit nothing.",
-	solved: func(run []page.Frame) bool {
-		return ever(run, func(f page.Frame) bool { return len(leaders([]page.Frame{f})) == 2 })
+	Title: "Two leaders", Begin: firstLeader,
+	Task:   "Bring about a moment at which two servers believe that they lead. Is that a fault?",
+	Hint:   "A leader leads until it hears of a newer term. Take care that it hears nothing.",
+	Steps:  []string{"At server 1, press ••• and then Cut it off.", untilDone},
+	Done:   "It is no fault. They lead in different terms, and the old leader can commit nothing.",
+	solved: func(run []page.Frame) bool { return len(leaders(run[len(run)-1:])) == 2 },
+	missed: func(run []page.Frame) string {
+		return when(len(leaders(run)) > 1, "There is a new leader, but the old one has crashed or has heard of the new term. It must keep running, and hear nothing.")
 	},
-	Way: "seed=1&do=30:isolate+2", Wrong: "seed=1&do=30:crash+2",
+	Way: "seed=5&do=18:isolate+1", Wrong: "seed=5&do=18:crash+1",
 }, {
 	Title: "Two of five may go", Begin: "seed=1&servers=5&at=60",
-	Task: "Of five servers, crash the leader and another one. After that, a client must still get an answer.",
-	Hint: "Server 4 leads. Crash it and another one, send a request, and press Play.",
-	Done: "Three of five are a majority. With six servers, too, only two could go.",
+	Task:  "Of five servers, crash the leader and another one. After that, a client must still get an answer.",
+	Hint:  "Three servers are left. They must elect a leader before the client can get its answer.",
+	Steps: []string{"At server 4, press Crash.", "At server 2, press Crash.", "Press Next until the page says “leads now”.", pressSend, untilDone},
+	Done:  "Three of five are a majority. With six servers, too, only two could go.",
 	solved: func(run []page.Frame) bool {
-		now := run[len(run)-1].World
+		now := latest(run)
 		return down(now) == 2 && len(leaders(run)) > 1 && slices.ContainsFunc(calls(now), func(c page.Call) bool { return c.Ended > 0 && c.Began >= firstCrash(run) })
+	},
+	missed: func(run []page.Frame) string {
+		if down(latest(run)) > 2 {
+			return "Too many servers are down: a majority of five is three. Restart one."
+		}
+		return when(allAnswered(latest(run)), "The client got its answer before the leader and one more server were down. Crash both, then send again.")
 	},
 	Way: "seed=1&servers=5&do=60:crash+4;61:crash+5;62:A+append+x+bar", Wrong: "seed=1&servers=5&do=60:crash+4;61:crash+5;62:crash+1;63:A+append+x+bar",
 }, {
-	Title: "The vote on the disk", Begin: "seed=1",
+	Title: "The vote on the disk", Begin: firstCandidate,
 	Task: "Server 2 votes, crashes and starts again. Then another server asks for its vote in the same term. What does it say?",
-	Hint: "End the waits of servers 1 and 3, one right after the other. When server 2 has voted, crash it and start it again.",
+	Hint: "You need a second candidate in term 1. Crash server 2 after the first request has reached it, and before the second one does.",
+	Steps: []string{
+		"At server 3, press ••• and then Let it ask for votes now.", "Press Next until the page says “Yes: server 2”.",
+		"At server 2, press Crash.", "At server 2, press Restart.", untilDone,
+	},
 	Done: "The vote was on its disk before it was sent. If the server could vote twice, there could be two leaders in one term.",
 	solved: func(run []page.Frame) bool {
-		restart := slices.IndexFunc(run, func(f page.Frame) bool {
-			return f.Line != nil && strings.Contains(f.Line.Text, "Server 2 starts again")
-		})
-		return restart > 0 && told(run[:restart], "Yes: server 2") && told(run[restart:], "server 2 has voted for server")
+		return told(since(since(run, "Yes: server 2"), "Server 2 starts again"), "server 2 has voted for server")
 	},
-	Way: "seed=1&do=0:timeout+1;1:timeout+3;3:crash+2;4:restart+2", Wrong: "seed=1&do=0:timeout+1;1:timeout+3;2:crash+2;3:restart+2",
+	missed: func(run []page.Frame) string {
+		switch {
+		case told(run, "server 2 has voted for server"):
+			return "Server 2 has refused, but it has not crashed since its vote. Press Back to the vote, then crash and restart it."
+		case told(run, "leads now") && !told(run, "Server 3 must not wait"):
+			return "The election is over, and there was only one candidate to ask server 2. Press Start again, and make a second one."
+		}
+		return ""
+	},
+	Way: "seed=5&do=1:timeout+3;3:crash+2;4:restart+2", Wrong: "seed=5&do=1:timeout+3;2:crash+2;3:restart+2",
 }, {
-	Title: "A server that votes twice", Begin: "bug=double-vote&seed=1",
+	Title: "A server that votes twice", Begin: "bug=double-vote&" + firstCandidate,
 	Task:   "This code has a bug: a server does not check whether it has voted. Make the bug break a rule of Raft.",
-	Hint:   "With one candidate nothing goes wrong. End the waits of two servers, one right after the other.",
+	Hint:   "With one candidate nothing goes wrong. Server 1 has just asked for votes. Make a second candidate at once.",
+	Steps:  []string{"At server 3, press ••• and then Let it ask for votes now.", untilDone},
 	Done:   "With two votes of one server, two candidates can win the same term. Most elections never show this bug.",
 	solved: func(run []page.Frame) bool { return told(run, "A rule of Raft is broken") },
-	Way:    "bug=double-vote&seed=1&do=0:timeout+1;1:timeout+3", Wrong: "bug=double-vote&seed=1&do=0:timeout+1",
+	missed: func(run []page.Frame) string {
+		return when(told(run, "leads now") && count(run, "begins term 1.") == 1,
+			"There was one candidate, so no server was asked twice, and the bug did no harm. Press Start again.")
+	},
+	Way: "bug=double-vote&seed=5&do=1:timeout+3", Wrong: "bug=double-vote&seed=5&do=1:timeout+1",
 }}
 
-func ever(run []page.Frame, is func(page.Frame) bool) bool { return slices.ContainsFunc(run, is) }
-
-func told(run []page.Frame, text string) bool {
-	return ever(run, func(f page.Frame) bool { return f.Line != nil && strings.Contains(f.Line.Text, text) })
-}
-
-// leaders returns the servers that have led.
-func leaders(run []page.Frame) map[int]bool {
-	found := map[int]bool{}
-	for _, f := range run {
-		for _, s := range f.World.Servers {
-			if s.State == "leader" {
-				found[s.ID] = true
-			}
-		}
+// missedTheAnswer is the remark of the lessons in which an answer must get lost.
+func missedTheAnswer(run []page.Frame) string {
+	switch {
+	case count(run, " wants: ") > 1:
+		return "That is a second request, with a number of its own. The task needs one request that the client repeats by itself. Press Start again."
+	case told(run, " wants: ") && !told(run, " wants: append x bar."):
+		return "The task needs the request “append x bar”. Press Start again."
+	case told(run, "The message “append x bar” is lost") && !told(run, "is on its way"):
+		return "You have lost the request, so the store has done nothing yet. The client will ask again. Lose the answer then."
 	}
-	return found
-}
-
-func down(w page.World) (n int) {
-	for _, s := range w.Servers {
-		if s.State == "down" {
-			n++
-		}
-	}
-	return n
-}
-
-// firstCrash returns when a server went down.
-func firstCrash(run []page.Frame) float64 {
-	i := slices.IndexFunc(run, func(f page.Frame) bool { return down(f.World) > 0 })
-	return run[max(i, 0)].World.Now
-}
-
-func calls(w page.World) (all []page.Call) {
-	for _, c := range w.Clients {
-		all = append(all, c.Calls...)
-	}
-	return all
-}
-
-func holds(w page.World, value string) bool {
-	return slices.ContainsFunc(w.Servers, func(s page.Server) bool { return s.Data["x"] == value })
+	return when(answered(latest(run)), "The answer has arrived, so the client has no reason to ask again. Press Back until “Done.” is on its way, and lose it.")
 }

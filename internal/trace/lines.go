@@ -24,6 +24,9 @@ type Run struct {
 	Repeat  string `json:",omitempty"` // the command that runs it again
 	Servers []raft.ServerID
 	Plan    string `json:",omitempty"` // the plan of the seed, in a few lines
+
+	// FromZero says that the reader counts servers from 0. The numbers in the file still begin at 1.
+	FromZero bool `json:",omitempty"`
 }
 
 // FormatVersion is the Format of the files that this package writes.

@@ -23,7 +23,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/internal/bugs"
-	"raftkv/internal/explore"
 	"raftkv/internal/sim"
 	"raftkv/internal/trace"
 	"raftkv/raft"
@@ -150,6 +149,8 @@ func TestBrowserDemo(t *testing.T) {
 func TestBrowserFutures(t *testing.T) {
 	b := openExplore(t)
 	b.picture("first")
+	b.says("is on its way")
+	b.run(`follow('part=store&at=0')`)
 	b.press("ArrowRight", "ArrowRight", "ArrowRight", "ArrowRight")
 	b.await(`!way && document.querySelector('#names .leader')`)
 	b.press("ArrowLeft")
@@ -170,40 +171,6 @@ func TestBrowserFutures(t *testing.T) {
 	b.press(" ")
 	b.fits("futures")
 	b.drawsQuickly(`jump(findNext(Boolean))`)
-}
-
-// solves gives the orders of a link with the buttons of the page, and reports the verdict.
-func (b *browser) solves(lesson int, link string) bool {
-	b.run(`follow('lesson=%d')`, lesson)
-	fields, _ := explore.Fields(link)
-	for i, order := range strings.Split(fields.Get("do"), ";") {
-		frame, words, _ := strings.Cut(order, ":")
-		b.run(`$('position').value = %s; $('position').oninput()`, frame)
-		if w := strings.Fields(words); w[0] == "A" {
-			b.run(`$('path').value = '/%s'; $('key').value = %q; $('value').value = %q`, w[1], w[2], w[3])
-			b.click("#ask .main")
-		} else {
-			button := fmt.Sprintf(`[data-order=%q]`, words)
-			if w[0] == "timeout" || w[0] == "isolate" {
-				b.click("details:has(" + button + ") summary")
-			}
-			b.click(button)
-		}
-		b.await(fmt.Sprint(`mine.orders.length > `, i))
-	}
-	return b.run(`jump(mine.frames.at(mine.solved ?? -1)); $('verdict').textContent.startsWith('✓')`).(bool)
-}
-
-func TestBrowserLessons(t *testing.T) {
-	b := openExplore(t)
-	for i, l := range explore.Lessons {
-		require.False(t, b.solves(i+1, l.Wrong), l.Title)
-		require.True(t, b.solves(i+1, l.Way), l.Title)
-		require.Equal(t, b.run(`$('logs').querySelectorAll('tbody').length`), b.run(`$('names').children.length`))
-		b.run(`scrollTo(0, 0)`)
-		b.picture(fmt.Sprint("lesson-", i+1))
-	}
-	b.says("double vote")
 }
 
 // The page shows the logs that the simulator has.
@@ -256,29 +223,11 @@ func TestBrowserOwnCode(t *testing.T) {
 	require.NoError(t, err)
 	for body, says := range map[string]string{`fmt.Print("here"); panic("not written")`: "has panicked: not written", `fmt.Print(oops)`: "undefined: oops"} {
 		text := strings.NewReplacer("package raft\n", "package raft\nimport \"fmt\"\n", "startElection() {", "startElection() {"+body).Replace(string(ours))
-		handler, err := Viewer{repository.Root, func() (bugs.Files, error) { return bugs.Files{file: text}, nil }}.Handler()
+		handler, err := Viewer{Root: repository.Root, Own: func() (bugs.Files, error) { return bugs.Files{file: text}, nil }}.Handler()
 		require.NoError(t, err)
 		b := open(t, serve(t, handler)+"#part=part1&at=1")
 		b.await(`contents`)
 		b.run(`follow(location.hash)`)
 		b.says(says)
 	}
-}
-
-// The site works below any path of a server that only has files.
-func TestBrowserSite(t *testing.T) {
-	dir := t.TempDir()
-	require.NoError(t, repository.WriteSite(t.Context(), filepath.Join(dir, "site")))
-	address := serve(t, http.FileServer(http.Dir(dir))) + "/site/"
-	b := open(t, address+"explore/")
-	b.awaitPicture()
-	for _, n := range []int{7, 8, 12} { // the store, a part, and a bug
-		require.True(t, b.solves(n, explore.Lessons[n-1].Way))
-	}
-
-	b = open(t, address+"docs/chapters/03-commands.html")
-	const beside = `frames[0]?.document.getElementById('about')?.textContent`
-	b.click(`.play[href*="lesson=3"]`)
-	b.await(beside + `.includes('Press Next')`)
-	b.fits("site")
 }

@@ -4,6 +4,7 @@ package viewer
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -22,6 +23,8 @@ type browser struct {
 	from    *bufio.Reader
 	last    int // the number of the last command
 	session string
+
+	navigations int // how many pages the tab has opened
 }
 
 type object = map[string]any
@@ -35,7 +38,7 @@ func open(t *testing.T, address string) *browser {
 	require.NoError(t, err)
 	defer theirOut.Close()
 	process := exec.Command("chromium", "--headless=new", "--remote-debugging-pipe", "--user-data-dir="+t.TempDir(), "--hide-scrollbars",
-		"--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync")
+		"--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync")
 	if os.Geteuid() == 0 {
 		process.Args = append(process.Args, "--no-sandbox") // otherwise it does not start
 	}
@@ -89,6 +92,9 @@ func (b *browser) read() (m message) {
 	require.NoError(b.t, json.Unmarshal(text[:len(text)-1], &m))
 	require.NotEqual(b.t, "Runtime.exceptionThrown", m.Method, "%s", m.Params)
 	require.Empty(b.t, string(m.Error))
+	if m.Method == "Page.frameNavigated" && !bytes.Contains(m.Params, []byte(`"parentId"`)) {
+		b.navigations++
+	}
 	return m
 }
 
@@ -132,7 +138,7 @@ func (b *browser) await(expression string) float64 {
 func (b *browser) click(selector string) {
 	at := b.run(`{
 		const e = document.querySelector(%q)
-		e.scrollIntoView({ block: 'nearest' })
+		e.scrollIntoView({ block: 'center' })
 		const box = e.getClientRects()[0];
 		[box.x + box.width / 2, box.y + box.height / 2]
 	}`, selector).([]any)

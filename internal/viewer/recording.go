@@ -41,7 +41,7 @@ func newRecording() *recording {
 func (r *recording) take(line trace.Line) {
 	switch l := line.(type) {
 	case trace.Run:
-		r.About = l.Title
+		r.About, r.FromZero = cmp.Or(l.Title, "A recorded run"), l.FromZero
 		r.frame(0, page.Line{Text: "The run begins.", Detail: l.Plan})
 	case trace.Statement:
 		r.statement = l.Line
@@ -57,7 +57,10 @@ func (r *recording) take(line trace.Line) {
 	case trace.Send:
 		r.send(l)
 	case trace.Arrive:
-		m := r.messages[l.Message]
+		m, sent := r.messages[l.Message]
+		if !sent { // a file can hold only the end of a run
+			return
+		}
 		if !l.Down {
 			m.Arrived = millis(l.At)
 		}
@@ -67,7 +70,7 @@ func (r *recording) take(line trace.Line) {
 	case trace.Attempt:
 		if c, open := r.calls[l.Client][l.Call]; open {
 			c.Server, c.Attempts = int(l.Server), c.Attempts+1
-			r.call(l.At, l.Client, l.Call, c, fmt.Sprintf("asks server %d: %s", l.Server, c.Text))
+			r.call(l.At, l.Client, l.Call, c, fmt.Sprintf("asks server %d: %s", r.label(c.Server), c.Text))
 		}
 	case trace.Effect:
 		r.frame(l.At, page.Line{Text: fmt.Sprintf("A call of client %d takes effect at entry %d.", l.Client, l.Index), Detail: r.calls[l.Client][l.Call].Text})
@@ -77,7 +80,11 @@ func (r *recording) take(line trace.Line) {
 		r.call(l.At, l.Client, l.Call, c, fmt.Sprintf("is told “%s”: %s", l.Outcome, l.Text))
 		delete(r.calls[l.Client], l.Call)
 	case trace.Fault:
-		r.faults[l.Fault] = l.Text + trace.Links(l.Links)
+		var links [][2]raft.ServerID
+		for _, link := range l.Links {
+			links = append(links, [2]raft.ServerID{raft.ServerID(r.label(int(link[0]))), raft.ServerID(r.label(int(link[1])))})
+		}
+		r.faults[l.Fault] = l.Text + trace.Links(links)
 		r.fault(l.At, "A fault begins: "+r.faults[l.Fault])
 	case trace.FaultEnd:
 		text := r.faults[l.Fault]
@@ -101,6 +108,14 @@ func (r *recording) frame(at time.Duration, line page.Line) {
 	r.next = page.World{Now: r.next.Now}
 }
 
+// label returns the number by which the reader knows a server.
+func (r *recording) label(id int) int {
+	if r.FromZero {
+		return id - 1
+	}
+	return id
+}
+
 func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
 func (r *recording) step(l trace.Step) {
@@ -117,12 +132,13 @@ func (r *recording) step(l trace.Step) {
 
 	line := page.Line{Server: s.ID, Detail: l.Summary()}
 	if m, ok := r.messages[l.Message]; ok {
-		line.Text = fmt.Sprintf("Server %d to server %d: “%s”", m.From, m.To, m.Text)
+		line.Text = fmt.Sprintf("Server %d to server %d: “%s”", r.label(m.From), r.label(m.To), m.Text)
 		line.Dull = r.statement == 0 && (m.Kind == "beat" || m.Kind == "ack")
-		if m.Kind == "vote" && (s.VotedFor != m.From || s.Term != m.Term) {
+		if m.Kind == "vote" && m.Term != 0 && (s.VotedFor != m.From || s.Term != m.Term) {
 			line.Text += fmt.Sprintf(" Server %d refuses.", s.ID)
 		}
 	}
+	l.Server = raft.ServerID(r.label(s.ID))
 	if turn, text := tellChange(before, l); turn != "" {
 		line.Text, line.Turn, line.Dull = strings.TrimSpace(line.Text+" "+text), turn, false
 	}
@@ -156,15 +172,20 @@ func tellChange(before, now trace.Step) (turn, text string) {
 }
 
 func (r *recording) send(l trace.Send) {
-	m := page.Say(raft.Message{From: l.From, To: l.To, Body: l.Body.(raft.Body)})
-	m.Sent = millis(l.At)
-	if round := reflect.ValueOf(l.Body).FieldByName("Round"); r.tellRounds && round.IsValid() {
-		m.Text += fmt.Sprintf(" Round %d.", round.Uint())
+	var m page.Message
+	if body, ok := l.Body.(raft.Body); ok {
+		m = page.Say(raft.Message{From: l.From, To: l.To, Body: body})
+		if round := reflect.ValueOf(body).FieldByName("Round"); r.tellRounds && round.IsValid() {
+			m.Text += fmt.Sprintf(" Round %d.", round.Uint())
+		}
+	} else {
+		m = messageOfFile(l)
 	}
+	m.Sent = millis(l.At)
 	r.messages[l.Message] = m
 	if l.Lost != "" {
 		r.next.Messages = append(r.next.Messages, m)
-		r.frame(l.At, page.Line{Text: fmt.Sprintf("A message from server %d to server %d is lost: %s.", l.From, l.To, l.Lost), Detail: l.Text, Dull: true})
+		r.frame(l.At, page.Line{Text: fmt.Sprintf("A message from server %d to server %d is lost: %s.", r.label(m.From), r.label(m.To), l.Lost), Detail: l.Text, Dull: true})
 	}
 }
 

@@ -60,13 +60,14 @@ func (v Viewer) book() (*book.Book, error) {
 
 // addPage adds the page of explore, with all stories, and the code that the lessons need.
 func (s site) addPage(ctx context.Context) (err error) {
-	for _, name := range []string{"index.html", "page.css", "picture.js", "explore.js", "runs.js"} {
+	for _, name := range []string{"explore.html", "explore.css", "page.css", "picture.js", "explore.js", "runs.js"} {
 		if s.files["explore/"+name], err = fs.ReadFile(page.Files, name); err != nil {
 			return err
 		}
 	}
-	static := strings.NewReplacer("<head>", `<head><meta http-equiv="Content-Security-Policy" content="`+book.Policy+`">`, "source.js", "explore.js")
-	s.files["explore/index.html"] = []byte(static.Replace(string(s.files["explore/index.html"])))
+	policy := `<meta http-equiv="Content-Security-Policy" content="` + book.Policy + `">`
+	s.files["explore/index.html"] = []byte(strings.Replace(string(s.files["explore/explore.html"]), "<head>", "<head>\n"+policy, 1))
+	delete(s.files, "explore/explore.html")
 
 	goroot, err := exec.CommandContext(ctx, "go", "env", "GOROOT").Output()
 	if err != nil {

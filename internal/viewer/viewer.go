@@ -5,6 +5,7 @@
 //
 //	viewer.go     which code runs for a link, and the server of the page
 //	recording.go  a story, or a seed of the simulator, as frames
+//	tracefile.go  the same for a file that a test has written
 //	figures.go    which run each picture of the chapters shows
 //	site.go       the docs and the page as a folder for any web server
 package viewer
@@ -38,6 +39,9 @@ type Viewer struct {
 	// Own returns a student's files, which run in place of ours. It can be nil. The viewer calls
 	// it for each run, so the student can change the code and load the page again.
 	Own func() (bugs.Files, error)
+
+	// Trace is the path of the file that the link trace=yes shows. It can be empty.
+	Trace string
 }
 
 // contents is what the page offers.
@@ -75,7 +79,14 @@ func (v Viewer) Handler() (http.Handler, error) {
 		}
 		sendJSON(w, run)
 	})
-	return page.Handler("explore.js", mux), nil
+	files := page.Handler("explore.js", mux)
+	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if req.URL.Path == "/" { // index.html is the page of the demo
+			req = req.Clone(req.Context())
+			req.URL.Path = "/explore.html"
+		}
+		files.ServeHTTP(w, req)
+	}), nil
 }
 
 func sendJSON(w http.ResponseWriter, value any) {
@@ -83,7 +94,7 @@ func sendJSON(w http.ResponseWriter, value any) {
 	json.NewEncoder(w).Encode(value) // an error means that the browser has gone
 }
 
-var knownFields = []string{"part", "seed", "servers", "do", "at", "lesson", "bug", "story", "replay", "profile", "shrink", "from", "lines", "show", "hide", "skip"}
+var knownFields = []string{"part", "seed", "servers", "do", "at", "lesson", "bug", "story", "replay", "profile", "shrink", "from", "lines", "show", "hide", "skip", "trace"}
 
 // Follow returns the run of a link. With a bug or a student's files, it needs the go command.
 func (v Viewer) Follow(ctx context.Context, link string) (explore.Run, error) {
@@ -97,6 +108,8 @@ func (v Viewer) Follow(ctx context.Context, link string) (explore.Run, error) {
 		}
 	}
 	switch {
+	case fields.Has("trace"):
+		return v.traceFile()
 	case fields.Has("bug") || v.Own != nil:
 		return v.compileAndFollow(ctx, fields)
 	case fields.Has("story"):

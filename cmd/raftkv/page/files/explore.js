@@ -4,9 +4,11 @@
 
 const still = matchMedia('(prefers-reduced-motion: reduce)')
 const parts = { part1: 'Part 1: elections', part2: 'Part 2: commands', part3: 'Part 3: persistence', part4: 'Part 4: a service', part5: 'Part 5: exactly once', store: 'The full key/value store' }
+// A link without fields opens here: an election, a write, and its answer on the way.
+const opening = 'part=store&seed=5&do=18:A+append+x+bar&at=25'
 let contents = null // { Lessons, Bugs, Static }
 let fields = null // of the link, without its orders and its moment
-let futures = [] // each { orders: [[after, words]], frames, solved, about, seen }
+let futures = [] // each { orders: [[after, words]], frames, solved, remarks, about, fromZero, seen }
 let mine = null // the future that is shown
 let now = 0 // in milliseconds of the run
 let way = null // where now moves to: { to, from, began, takes }
@@ -16,6 +18,7 @@ const part = () => fields.get('part') ?? 'store'
 const lesson = () => contents.Lessons[fields.get('lesson') - 1]
 const told = f => f.Line && !f.Line.Dull
 const turn = f => f.Line?.Turn
+const stops = f => told(f) || f === mine.frames.at(-1) || f === mine.frames[mine.solved] // Next and Back
 
 function link (fields, orders) {
   const all = orders.map(([after, words]) => after + ':' + encodeURIComponent(words).replaceAll('%20', '+'))
@@ -41,11 +44,30 @@ function draw () {
   say(line.Text, line.Turn === 'broken')
   $('heal').hidden = !world.Cut
   $('position').max = mine.frames.length - 1; $('position').value = n
+  $('back').disabled = n === 0
+  $('next').disabled = $('play').disabled = n === mine.frames.length - 1
+  drawVerdict(n)
   if (mine.about) return drawEvents(n)
   drawTalk()
   drawFutures()
-  $('verdict').textContent = n >= mine.solved ? '✓ ' + lesson().Done : ''
-  $('onward').classList.toggle('main', n >= mine.solved)
+}
+
+// drawVerdict says that the lesson is solved, or what has gone another way, or that the run is over.
+function drawVerdict (n) {
+  const solved = n >= mine.solved
+  const over = $('next').disabled && !mine.about ? 'The run ends here. If you do something, it goes on.' : ''
+  const text = solved ? '✓ ' + lesson().Done : mine.remarks.findLast(r => r.At <= n)?.Text || over
+  if ($('verdict').textContent !== text) $('verdict').textContent = text
+  $('verdict').classList.toggle('solved', solved)
+  $('onward').classList.toggle('main', solved)
+}
+
+// help shows nothing, the idea of the lesson, or what to press: level is 0, 1 or 2.
+function help (level) {
+  help.level = level
+  $('hint').textContent = level === 1 ? lesson().Hint : ''
+  $('steps').innerHTML = level === 2 ? lesson().Steps.map(step => `<li>${safe(step)}</li>`).join(' ') : ''
+  $('help-me').textContent = ['Hint', 'Show the steps', 'Hide the steps'][level]
 }
 
 function say (text, bad) {
@@ -71,11 +93,13 @@ function list (id, title, items) {
 }
 
 const flying = () => messagesIn(mine.frames, now, now + 0.0005).filter(m => m.ID && m.Arrived > now)
-const harms = id => [['lose', 'Lose it'], ['delay', 'Hold it up'], ['double', 'Double it']].map(([verb, text]) => `<button data-order="message ${verb} ${id}">${text}</button>`).join(' ')
+const harms = id => [['lose', 'Lose it'], ['delay', 'Delay'], ['double', 'Double']].map(([verb, text]) => `<button data-order="message ${verb} ${id}">${text}</button>`).join(' ')
 
 function drawTalk () {
-  const name = id => id < 0 ? 'Client ' + 'ABC'[-id - 1] : 'S' + id
-  list('talk', 'Messages on their way', flying().map(m => `<b>${name(m.From)} → ${name(m.To)}</b> ${safe(m.Text)} ${harms(m.ID)}`))
+  const name = id => id < 0 ? 'ABC'[-id - 1] : 'S' + id
+  const rank = m => m.From < 0 || m.To < 0 ? 0 : m.Kind === 'beat' || m.Kind === 'ack' ? 2 : 1 // the list shows only its first rows
+  const rows = flying().sort((a, b) => rank(a) - rank(b)).map(m => `<span><b>${name(m.From)} → ${name(m.To)}</b> “${safe(m.Text)}”</span> ${harms(m.ID)}`)
+  list('talk', 'Messages on their way', rows)
 }
 
 function drawFutures () {
@@ -96,44 +120,19 @@ function drawEvents (n) {
     `<button data-frame="${first + i}" ${first + i === n ? 'aria-current="true"' : ''}><small>${first + i}</small><span>${safe(line.Text)}<pre>${safe(line.Detail ?? '')}</pre></span></button>`))
   const { Faults: faults, Callers: clients } = mine.frames[n].World
   const calls = clients.flatMap(c => (c.Calls ?? []).map(call => `Client ${c.ID}: ${call.Text} → ${call.Answer ?? `waits since ${call.Began.toFixed(0)} ms`}`))
-  list('talk', 'Faults and calls', [...faults ?? [], ...calls].map(safe))
+  list('talk', 'Faults and calls', [...faults ?? [], ...calls].map(text => `<span>${safe(text)}</span>`))
   $('talk').hidden = fields.has('story')
 }
 
-// drawFigure draws a stretch of the run as one still picture, for the chapters.
-function drawFigure (hash) {
-  const asked = fieldsOf(hash); const [first, last] = stretch(asked)
-  const shown = id => !id || id < 0 || !asked.has('show') || asked.get('show').includes(id)
-  const frames = mine.frames.slice(0, last + 1).map(({ World: w, Line }) => ({
-    Line,
-    World: { ...w, Servers: w.Servers.filter(s => shown(s.ID)).map(s => ({ ...s, Timeout: 0 })), Clients: w.Clients?.slice(0, 1), Messages: w.Messages?.filter(m => shown(m.From) && shown(m.To)) }
-  }))
-  const marks = []
-  for (const { World: w, Line: line } of frames.slice(first).filter(mine.about ? told : turn)) {
-    if (!shown(line.Server) || !(line.Turn || shown(line.Text.match(/^Server (\d)/)?.[1]))) continue
-    const before = marks.at(-1)
-    if (w.Now - before?.at < 0.5 && before.server === (line.Server ?? before.server)) before.text += ' ' + line.Text
-    else marks.push({ at: w.Now, server: line.Server, text: line.Text })
-  }
-  const { World: world } = frames[last]; const t0 = frames[first].World.Now; const margin = (world.Now - t0) / 25
-  document.body.className = 'recorded figure'
-  drawNames($('names'), world, () => [])
-  drawLogs($('logs'), world)
-  drawLanes($('lanes'), frames, { t0: t0 - margin, t1: world.Now + margin, now: world.Now + margin, zero: 0, clockless: true, marks })
-  $('scale').textContent = 'time →'
-  list('talk', '', marks.map(m => safe(m.text)))
-}
-
-// stretch returns the first and the last frame that a link names.
-function stretch (asked) {
-  const end = mine.frames.length - 1
-  if (asked.has('lines')) {
-    const [first, last] = asked.get('lines').split('-').map(Number)
-    return [mine.frames.findIndex(f => f.Line?.Statement >= first), +asked.get('at') || mine.frames.findLastIndex(f => f.Line?.Statement <= last)]
-  }
-  const fails = mine.about && turn(mine.frames[end]) === 'broken'
-  const last = Math.min(asked.get('at') ?? (fails ? end : 0), end)
-  return [+(asked.get('from') ?? last), last]
+// firstShown returns the frame at which a link opens. If the link names none, that is the failure,
+// or else the first leader: before that the picture is empty.
+function firstShown (asked) {
+  const { frames } = mine; const end = frames.length - 1
+  if (asked.has('from')) return frames[asked.get('from')]
+  if (asked.has('lines')) return frames.find(f => f.Line?.Statement >= parseInt(asked.get('lines')))
+  if (asked.has('at')) return frames[Math.min(asked.get('at'), end)]
+  if (asked.has('trace') || turn(frames[end]) === 'broken') return frames[end]
+  return frames.find(f => turn(f) === 'leader')
 }
 
 // ---------------------------------------------------------------- time
@@ -195,7 +194,7 @@ async function load (fields, orders) {
   if (wish !== loading) return null
   loading = draw.shown = null
   if (run instanceof Error) return say(run.message, true)
-  return { orders, frames: run.Frames, solved: run.Solved, about: run.About, seen: 0 }
+  return { orders, frames: run.Frames, solved: run.Solved, remarks: run.Remarks ?? [], about: run.About, fromZero: run.FromZero, seen: 0 }
 }
 
 // order does something now. If time had gone on from here, that future stays, and another one begins.
@@ -210,22 +209,30 @@ async function order (words) {
 }
 
 async function follow (hash) {
-  const asked = fieldsOf(hash)
+  const opens = !fieldsOf(hash).size
+  const asked = fieldsOf(opens ? opening : hash)
   for (const [name, value] of fieldsOf(contents.Lessons[asked.get('lesson') - 1]?.Begin ?? '')) if (!asked.has(name)) asked.set(name, value)
   const kept = new URLSearchParams([...asked].filter(([name, value]) => value && !['do', 'at', 'from', 'lines', 'show', 'hide', 'skip'].includes(name)))
   const orders = [...(asked.get('do') ?? '').matchAll(/(\d+):([^;]*)/g)].map(m => [+m[1], m[2]])
+  const before = fields && lesson()
   const first = await load(kept, orders)
   if (first) { fields = kept; futures = [first]; mine = first }
   if (!mine) return
-  document.body.className = mine.about ? 'recorded' : ''
-  $('about').textContent = mine.about ?? 'The real code runs here, step by step. Press Next.'
+  serverName = id => 'S' + (mine.fromZero ? id - 1 : id)
+  $('about').textContent = mine.about ?? (opens
+    ? 'The real code runs here. Server 1 has won an election and committed a write. Lose its answer and see what the client does, or press Next.'
+    : 'The real code runs here, step by step. Press Next.')
+  $('about').hidden = !!lesson()
+  $('lessons').options[0].text = lesson() ? 'Leave the lessons' : 'Choose a lesson …'
+  $('bug').hidden = !!lesson() || !contents.Bugs.length || (contents.Static && !!mine.about) || fields.has('trace')
   $('part').value = part(); $('bug').value = fields.get('bug') ?? ''; $('lessons').value = fields.get('lesson') ?? ''
-  $('part').hidden = !!mine.about; $('find').hidden = !mine.about
+  $('part').hidden = !!mine.about || !!lesson(); $('find').hidden = !mine.about
   $('ask').hidden = !!mine.about || part() === 'part1'
   $('path').hidden = part() < 'part4'
-  $('scale').textContent = 'time →'
-  $('lesson').hidden = !lesson(); $('task').textContent = lesson()?.Task; $('hint').textContent = ''
-  if (first) jump(mine.frames[stretch(asked)[0]] ?? mine.frames[0])
+  $('lesson').hidden = !lesson(); $('task').textContent = lesson()?.Task
+  help(lesson() && lesson() === before ? help.level : 0)
+  if (lesson()) { $('ask').reset(); $('path').onchange() } // the steps say only “Send”
+  if (first) jump(firstShown(asked) ?? mine.frames[0])
 }
 
 function ordersFor (s, world) {
@@ -237,36 +244,29 @@ function ordersFor (s, world) {
 
 $('ask').onsubmit = e => {
   e.preventDefault()
-  const verb = $('path').value.slice(1); const key = $('key').value; const value = $('value').value
+  const verb = $('path').value; const key = $('key').value; const value = $('value').value
   if (part() < 'part4') return order(`submit ${key}=${value}`)
   const calls = mine.frames[at()].World.Clients.map(c => c.Calls?.at(-1))
-  const free = 'ABC'[calls.findIndex(c => !c || c.Ended)] ?? 'C'
+  const free = 'ABC'[[...calls, null].findIndex(c => !c || c.Ended)] ?? 'C'
   order(`${free} ${verb} ${key}${verb === 'get' ? '' : ' ' + value}`)
 }
 
 // ---------------------------------------------------------------- the page
 
-$('acts').replaceChildren($('steps').content)
-$('choices').hidden = false
-$('again').hidden = true; $('path').querySelector('[value="/cas"]').remove()
-$('key').value = 'x'; $('value').value = 'bar'; $('ask').querySelector('span').textContent = 'A client:'
-for (const id of ['key', 'value']) Object.assign($(id), { required: true, pattern: '[^;\\s]+', title: 'one word without a semicolon' })
-$('help').querySelector('dl').innerHTML = [
-  ['→ ←', 'next event, one back'], ['Shift + → ←', 'to the next change: a leader, a commit, a fault'], ['j k', 'next step, one back, also heartbeats'], ['Space', 'play, pause'],
-  ['1 … 5', 'go to that server: crash it, cut it off'], ['m', 'go to the messages on their way'], ['a', 'write a request'], ['f', 'show the other future'],
-  ['/', 'search in a story or a seed; Enter finds the next step, Shift + Enter the one before']
-].map(([keys, text]) => `<dt><kbd>${keys}</kbd></dt><dd>${text}</dd>`).join('')
-
+$('path').onchange = () => { $('value').hidden = $('value').disabled = $('path').value === 'get' }
 $('keys').onclick = () => $('help').showModal()
-$('next').onclick = () => go(findNext(told))
-$('back').onclick = () => jump(findLast(told))
-$('play').onclick = () => way?.plays ? jump() : go(mine.frames.at(-1), true)
+$('next').onclick = () => go(findNext(stops))
+$('back').onclick = () => jump(findLast(stops))
+$('play').onclick = () => way?.plays ? jump() : go(mine.frames.at(at() < mine.solved ? mine.solved : -1), true)
 $('position').oninput = () => jump(mine.frames[$('position').value])
 $('find').onkeydown = e => { if (e.key === 'Enter') search(e.shiftKey) }
 $('part').onchange = $('bug').onchange = () => follow(new URLSearchParams({ ...mine?.about ? Object.fromEntries(fields) : { part: $('part').value }, bug: $('bug').value }).toString())
-$('lessons').onchange = $('retry').onclick = () => follow('lesson=' + $('lessons').value)
+$('lessons').onchange = $('retry').onclick = () => follow($('lessons').value && 'lesson=' + $('lessons').value)
 $('onward').onclick = () => follow('lesson=' + (fields.get('lesson') % contents.Lessons.length + 1))
-$('help-me').onclick = () => { $('hint').textContent = lesson().Hint }
+$('help-me').onclick = () => help((help.level + 1) % 3)
+$('book').onclick = e => { // back to the place in the text, if the reader came from there
+  if (history.length > 1 && document.referrer.startsWith(new URL('..', location).href)) { e.preventDefault(); history.back() }
+}
 
 document.addEventListener('click', e => {
   const { order: words, future, frame } = e.target.closest('button')?.dataset ?? {}
@@ -284,7 +284,7 @@ document.addEventListener('click', e => {
 addEventListener('keydown', e => {
   if (e.key === 'Escape') { document.activeElement.blur(); document.body.click() } // closes the menus
   if (!mine || e.ctrlKey || e.altKey || e.metaKey || $('help').open || e.target.closest('input, select') || (e.key === ' ' && e.target.closest('button, summary'))) return
-  const is = e.shiftKey ? turn : told
+  const is = e.shiftKey ? turn : stops
   const key = {
     ArrowRight: () => go(findNext(is)), ArrowLeft: () => jump(findLast(is)), j: () => jump(findNext(Boolean)), k: () => jump(findLast(Boolean)),
     ' ': $('play').onclick, f: () => showFuture(futures.indexOf(mine) + 1), '?': $('keys').onclick,
@@ -299,7 +299,9 @@ download('data/contents.json').then(answer => answer.json()).then(offered => {
   for (const [id, name] of Object.entries(parts)) $('part').add(new Option(name, id))
   for (const name of contents.Bugs) $('bug').add(new Option('Bug: ' + name, name))
   contents.Lessons.forEach((l, i) => $('lessons').add(new Option(`Lesson ${i + 1}: ${l.Title}`, i + 1)))
-  $('bug').hidden = $('lessons').hidden = !contents.Lessons.length
+  $('lessons').hidden = !contents.Lessons.length
+  document.body.classList.toggle('embedded', parent !== window)
+  $('book').hidden = !contents.Static || parent !== window
   addEventListener('hashchange', e => follow(new URL(e.newURL).hash))
   follow(location.hash)
 }, e => say(e.message, true))

@@ -10,6 +10,7 @@ const states = {
   down: '✕ down', paused: '❄ paused', starting: '… starts'
 }
 const clientName = c => c.ID === 'you' ? 'You' : 'Client ' + safe(c.ID)
+let serverName = id => 'S' + id
 const size = name => parseFloat(getComputedStyle(document.body).getPropertyValue(name))
 
 // frameAt returns the number of the last frame at or before a time.
@@ -50,7 +51,7 @@ function rolesIn (frames, t0, now) {
 const steps = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10000]
 const beads = { prevote: '?', would: '✓', vote: '?', yes: '✓', no: '✗', refuse: '✗', append: '+', snapshot: '+', handover: '→', request: '?', answer: '!' }
 
-function drawLanes (svg, frames, { t0, t1, now, zero, clockless, marks }) {
+function drawLanes (svg, frames, { t0, t1, now, zero, clockless }) {
   const { World: world } = frames[frameAt(frames, now)]
   const width = svg.clientWidth; const clients = world.Clients ?? []
   const clientHeight = size('--client'); const serverHeight = size('--server')
@@ -89,7 +90,7 @@ function drawLanes (svg, frames, { t0, t1, now, zero, clockless, marks }) {
     stroke(`message ${m.Kind} ${color(m.Term)}`, `M${x0} ${y0}L${ex.toFixed(1)} ${ey.toFixed(1)}`)
     if (close && m.Arrived && part < 1) stroke(`message ahead ${color(m.Term)}`, `M${ex.toFixed(1)} ${ey.toFixed(1)}L${x1} ${y1}`)
     if (!m.Arrived && (close || !faint)) stroke('cross', `M${ex - 4} ${ey - 4}l8 8m0-8l-8 8`)
-    else if (close && !marks && (beads[m.Kind] || (m.ID && part < 1))) {
+    else if (close && (beads[m.Kind] || (m.ID && part < 1))) {
       const along = part < 1 ? Math.max(part, 0.2) : 0.72 // messages that leave together must not hide each other
       const bx = x0 + (x1 - x0) * along; const by = y0 + (y1 - y0) * along
       above.push(`<g class="bead ${color(m.Term)}" ${m.ID && part < 1 ? `data-message="${m.ID}"` : ''}><circle cx="${bx}" cy="${by}" r="8"/><text x="${bx}" y="${by + 4}">${beads[m.Kind] ?? ''}</text><title>${safe(m.Text)}</title></g>`)
@@ -109,7 +110,7 @@ function drawLanes (svg, frames, { t0, t1, now, zero, clockless, marks }) {
   }
 
   for (const s of world.Servers.filter(s => s.Timeout)) {
-    out.push(`<text class="waits" x="${width - 6}" y="${y(s.ID) + 18}">waits ${Math.max(0, s.Timeout - now).toFixed(0)} ms<tspan x="${width - 6}" dy="14">for a leader</tspan></text>`)
+    out.push(`<text class="waits" x="${width - 6}" y="${y(s.ID) + 17}">election timer<tspan x="${width - 6}" dy="13">${Math.max(0, s.Timeout - now).toFixed(0)} ms left</tspan></text>`)
   }
 
   for (const c of clients) {
@@ -121,11 +122,12 @@ function drawLanes (svg, frames, { t0, t1, now, zero, clockless, marks }) {
       if (call.Attempts > 1 && x1 - x0 > 4) above.push(`<text class="role t0" text-anchor="end" x="${x0 - 5}" y="${y(c.ID) + 4}">${call.Ended ? 'waited' : 'waits'} ${(end - call.Began).toFixed(0)} ms</text>`)
     }
   }
-  const taken = {} // how far the numbers in each row reach
-  marks?.forEach(({ at, server }, i) => {
-    const row = server ?? (clients.length ? -1 : world.Servers[0].ID)
-    const cx = taken[row] = Math.max(x(at), (taken[row] ?? -20) + 20)
-    above.push(`<g class="mark"><circle cx="${cx}" cy="${y(row)}" r="10"/><text x="${cx}" y="${y(row) + 4}">${i + 1}</text></g>`)
+  // A cut joins the two rows that cannot reach each other. It stands where no message is drawn yet, if there is room.
+  const cuts = world.Cut ?? []; const room = x(now) + 16 * cuts.length + 6 < width
+  cuts.forEach(([a, b], i) => {
+    const cx = (room ? x(now) : 0) + 14 + 16 * i; const gap = y(a) + serverHeight / 2
+    above.push(`<g class="cut" stroke="var(--bad)" stroke-width="2" fill="var(--bad)"><title>${serverName(a)} and ${serverName(b)} cannot reach each other</title>` +
+      `<path d="M${cx} ${y(a)}V${gap - 6}m-6 3l12 -6m0 6l-12 6m6 -3V${y(b)}"/><circle cx="${cx}" cy="${y(a)}" r="2.5"/><circle cx="${cx}" cy="${y(b)}" r="2.5"/></g>`)
   })
   out.push(`<path class="now" d="M${x(now)} 0V${height}"/>`, ...above)
   svg.setAttribute('height', height)
@@ -138,10 +140,11 @@ function drawNames (list, world, orders) {
   for (const s of world.Servers) {
     const [first, ...more] = orders(s, world)
     const button = ([order, words]) => `<button data-order="${order}">${words}</button>`
+    const alone = world.Cut?.filter(pair => pair.includes(s.ID)).length === world.Servers.length - 1
     rows.push({
-      key: JSON.stringify([s.ID, s.State, s.Term, s.VotedFor, first, more]), kind: 'server ' + s.State,
-      html: `<b>S${s.ID} <span class="term ${color(s.Term)}">term ${s.Term}</span></b><span>${states[s.State]}</span>` +
-        (!first && s.VotedFor ? `<small>voted for S${s.VotedFor}</small>` : '') +
+      key: JSON.stringify([serverName(s.ID), alone, s.State, s.Term, s.VotedFor, first, more]), kind: 'server ' + s.State,
+      html: `<b>${serverName(s.ID)} <span class="term ${color(s.Term)}">term ${s.Term}</span></b><span>${states[s.State]}${alone ? ' <span title="cut off">✂</span>' : ''}</span>` +
+        (!first && s.VotedFor ? `<small>voted for ${serverName(s.VotedFor)}</small>` : '') +
         (first ? `<div role="group" aria-label="Server ${s.ID}">${button(first)}${more.length ? `<details><summary aria-label="More for server ${s.ID}">•••</summary><div>${more.map(button).join('')}</div></details>` : ''}</div>` : '')
     })
   }
@@ -182,7 +185,7 @@ function drawLogs (box, world) {
     })
     const data = Object.entries(s.Data ?? {}).map(([key, value]) => `<b>${safe(key)} = ${safe(value)}</b>`).join(' ')
     const holds = s.Unsaved > 0 ? `the last ${s.Unsaved} not on its disk` : s.State === 'down' ? 'on its disk' : data && 'data: ' + data
-    rows.push(`<tbody class="${s.State}"><tr><th class="who" scope="row" rowspan="2">S${s.ID}</th>${cells.join('')}<td class="rest"></td></tr><tr><td class="holds" colspan="${indexes.length + 1}"><span>${holds}</span></td></tr></tbody>`)
+    rows.push(`<tbody class="${s.State}"><tr><th class="who" scope="row" rowspan="2">${serverName(s.ID)}</th>${cells.join('')}<td class="rest"></td></tr><tr><td class="holds" colspan="${indexes.length + 1}"><span>${holds}</span></td></tr></tbody>`)
   }
   if (drawLogs.rows?.length !== rows.length) box.innerHTML = `<table>${rows.join('')}</table>`
   else rows.forEach((html, i) => { if (html !== drawLogs.rows[i]) box.firstChild.children[i].outerHTML = html })

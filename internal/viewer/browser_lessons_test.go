@@ -1,0 +1,164 @@
+//go:build browser
+
+package viewer
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/explore"
+)
+
+// person uses the explorer with the mouse alone, and finds each button by its words.
+type person struct {
+	*browser
+	scrolls bool // on a phone; Next must stay on the screen then
+
+	pressed func(step string) // can be nil
+}
+
+// newPerson sets the size of the window, and ends the animations, which only take time.
+func newPerson(b *browser, width, height int) person {
+	b.window(width, height)
+	b.call("Emulation.setEmulatedMedia", object{"features": []object{{"name": "prefers-reduced-motion", "value": "reduce"}}}, nil)
+	return person{browser: b, scrolls: width < 600}
+}
+
+// text returns the visible words of an element.
+func (b *browser) text(selector string) string {
+	text, _ := b.run(`document.querySelector(%q).innerText`, selector).(string)
+	return text
+}
+
+// push clicks a button with some words, in the first of the places that has the text beside. The
+// button must be on the screen, and nothing can cover it.
+func (p person) push(places, beside, words string) {
+	at, found := p.run(`{
+		const place = [...document.querySelectorAll(%q)].find(e => e.innerText.includes(%q))
+		const button = [...place?.querySelectorAll('button, summary') ?? []].find(e => e.checkVisibility() && !e.disabled && e.innerText.trim() === %q)
+		const middle = e => {
+			const box = e.getBoundingClientRect(); const at = [box.x + box.width / 2, box.y + box.height / 2]
+			return e.contains(document.elementFromPoint(...at)) && at
+		}
+		if (button && %t && !middle(button)) scrollBy(0, button.getBoundingClientRect().top - innerHeight * 0.6)
+		button && middle($('next')) && middle(button)
+	}`, places, beside, words, p.scrolls).([]any)
+	require.True(p.t, found, "%q (%s) and Next are not both on the screen; the page says: %s", words, beside, p.text("#said"))
+	for _, kind := range []string{"mousePressed", "mouseReleased"} {
+		p.call("Input.dispatchMouseEvent", object{"type": kind, "x": at[0], "y": at[1], "button": "left", "clickCount": 1}, nil)
+	}
+	p.await(`!loading`)
+}
+
+func (p person) solved() bool { return strings.HasPrefix(p.text("#verdict"), "✓") }
+
+// nextUntil presses Next as often as a patient person would.
+func (p person) nextUntil(there func() bool) {
+	for presses := 0; !there(); presses++ {
+		require.Less(p.t, presses, 30, "too many times Next")
+		p.push("main", "", "Next ▶")
+	}
+}
+
+var (
+	stepUntil  = regexp.MustCompile(`^Press Next until (?:the page says “(.+)”|the task is done)\.$`)
+	stepServer = regexp.MustCompile(`^At server (\d), press (••• and then )?(.+)\.$`)
+	stepBeside = regexp.MustCompile(`^Beside (“.+”), press (.+)\.$`)
+	stepPress  = regexp.MustCompile(`^Press (.+)\.$`)
+)
+
+// obey does what one step of a hint says.
+func (p person) obey(step string) {
+	if m := stepUntil.FindStringSubmatch(step); m != nil {
+		p.nextUntil(func() bool { return m[1] == "" && p.solved() || m[1] != "" && strings.Contains(p.text("#said"), m[1]) })
+	} else if m := stepServer.FindStringSubmatch(step); m != nil {
+		if m[2] != "" {
+			p.push("#names li", "S"+m[1]+" ", "•••")
+		}
+		p.push("#names li", "S"+m[1]+" ", m[3])
+	} else if m := stepBeside.FindStringSubmatch(step); m != nil {
+		p.push("#talk li", m[1], m[2])
+	} else {
+		m := stepPress.FindStringSubmatch(step)
+		require.NotNil(p.t, m, "nobody could follow %q", step)
+		p.push("main", "", m[1])
+	}
+}
+
+// solve asks for the hint of the lesson that is open, and follows it.
+func (p person) solve() {
+	p.push("#lesson", "", "Hint")
+	require.NotEmpty(p.t, p.text("#hint"))
+	p.push("#lesson", "", "Show the steps")
+	steps, _ := p.run(`[...$('steps').children].map(li => li.innerText)`).([]any)
+	for _, step := range steps {
+		require.Empty(p.t, p.text("#verdict"), "a verdict before %q", step)
+		p.obey(fmt.Sprint(step))
+		if p.pressed != nil {
+			p.pressed(fmt.Sprint(step))
+		}
+	}
+	require.True(p.t, p.solved(), "%s: %s", p.text("#task"), p.text("#verdict"))
+	require.Equal(p.t, true, p.run(`{ const box = $('verdict').getBoundingClientRect(); %t || box.top > 0 && box.bottom < innerHeight }`, p.scrolls))
+}
+
+// A person goes through all lessons by their hints, on a small laptop and on a phone.
+func TestBrowserLessons(t *testing.T) {
+	b := openExplore(t)
+	for _, size := range [][2]int{{1366, 768}, {390, 740}} {
+		p := newPerson(b, size[0], size[1])
+		b.run(`location.hash = 'lesson=1'`)
+		for i, l := range explore.Lessons {
+			b.await(fmt.Sprintf(`!loading && $('task').innerText === %q`, l.Task))
+			require.NotZero(t, b.run(`$('lanes').querySelectorAll('.message').length`), "%s begins with an empty picture", l.Title)
+			p.pressed = func(step string) {
+				if i+1 == 7 && step != "Press Send." {
+					b.picture(fmt.Sprintf("lesson-7-%d-%s", size[0], strings.ToLower(regexp.MustCompile(`\W+`).ReplaceAllString(step, "-"))))
+				}
+			}
+			p.solve()
+			b.picture(fmt.Sprint("lesson-", i+1, "-", size[0]))
+			require.LessOrEqual(t, b.run(`document.documentElement.scrollWidth`), float64(size[0]))
+			b.run(`scrollTo(0, 0)`)
+			p.push("#lesson", "", "Next lesson")
+		}
+		b.await(`location.hash.includes('lesson=1&')`)
+	}
+}
+
+// A wrong way gets a sentence. At the end of a run Next is off.
+func TestBrowserWrongWays(t *testing.T) {
+	p := newPerson(openExplore(t), 1366, 768)
+	for i, l := range explore.Lessons {
+		p.run(`follow('lesson=%d&%s&at=9999')`, i+1, l.Wrong)
+		require.NotEmpty(t, p.text("#verdict"), l.Title)
+		require.False(t, p.solved(), l.Title)
+		require.NotContains(t, p.text("#verdict"), "The run has ended", l.Title)
+		require.Equal(t, true, p.run(`$('next').disabled`))
+	}
+	p.run(`follow('lesson=7')`)
+	p.obey("Press Send.")
+	p.obey("Press Next until the page says “Client A hears”.")
+	require.Contains(t, p.text("#verdict"), "Press Back")
+	p.picture("wrong-way")
+	p.push("main", "", "◀ Back")
+	p.obey("Beside “Done.”, press Lose it.")
+	p.obey("Press Next until the task is done.")
+
+	p.run(`follow('lesson=9')`)
+	p.obey("At server 1, press ••• and then Cut it off.")
+	require.Equal(t, 2.0, p.run(`$('lanes').querySelectorAll('.cut').length`))
+}
+
+func TestBrowserTraceFile(t *testing.T) {
+	handler, err := withTrace(t, traceFromZero).Handler()
+	require.NoError(t, err)
+	b := open(t, serve(t, handler)+"#trace=yes")
+	b.awaitPicture()
+	b.says("The run fails")
+	require.Regexp(t, `(?s)^S0 .*S1 `, b.text("#names"))
+}

@@ -1,0 +1,84 @@
+package viewer
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"raftkv/cmd/raftkv/page"
+	"raftkv/internal/explore"
+	"raftkv/internal/trace"
+)
+
+// traceFile returns the run in the file v.Trace. It reads the file each time, so a reload of the
+// page shows the latest run of a test.
+func (v Viewer) traceFile() (explore.Run, error) {
+	if v.Trace == "" {
+		return explore.Run{}, errors.New("this link needs a file: raftlab explore FILE.jsonl")
+	}
+	data, err := os.ReadFile(v.Trace)
+	if err != nil {
+		return explore.Run{}, err
+	}
+	r, number := newRecording(), 0
+	for text := range bytes.Lines(bytes.TrimPrefix(data, []byte("\ufeff"))) {
+		if number++; len(bytes.TrimSpace(text)) == 0 {
+			continue
+		}
+		line, err := trace.Unmarshal(text)
+		if err == nil {
+			err = r.fits(line)
+		}
+		if err != nil {
+			return explore.Run{}, fmt.Errorf("%s, line %d, is no line of a trace: %w", v.Trace, number, err)
+		}
+		r.take(line)
+	}
+	if len(r.steps) == 0 {
+		return explore.Run{}, fmt.Errorf("%s has no step of a server, so there is nothing to show", v.Trace)
+	}
+	return r.Run, nil
+}
+
+// fits returns an error if a line of a file cannot follow the lines before it.
+func (r *recording) fits(line trace.Line) error {
+	if _, isRun := line.(trace.Run); isRun != (len(r.Frames) == 0) {
+		return errors.New(`a trace has one line of the kind "run", at its beginning`)
+	}
+	switch l := line.(type) {
+	case trace.Run:
+		if l.Format > trace.FormatVersion {
+			return fmt.Errorf("its format is %d, and this raftlab knows %d; use a newer one", l.Format, trace.FormatVersion)
+		}
+	case trace.Step:
+		if l.Server == 0 {
+			return errors.New("the step names no server")
+		}
+	case trace.Log:
+		if stepped := r.Frames[len(r.Frames)-1].World.Servers; l.From == 0 || len(stepped) == 0 || stepped[0].ID != int(l.Server) {
+			return errors.New("a log must come right after a step of its server, and begin at index 1 or later")
+		}
+	}
+	return nil
+}
+
+// messageOfFile returns a message of which only the name of its type and a text are known.
+func messageOfFile(l trace.Send) page.Message {
+	m := page.Message{From: int(l.From), To: int(l.To), Kind: "request", Text: cmp.Or(l.Text, l.Type)}
+	switch reply := strings.Contains(l.Type, "Reply"); {
+	case strings.Contains(l.Type, "Append") && reply:
+		m.Kind = "ack"
+	case strings.Contains(l.Type, "Append"):
+		m.Kind = "beat" // most of them are; the logs show the others
+	case reply:
+		m.Kind = "answer"
+	case strings.Contains(l.Type, "Vote"):
+		m.Kind = "vote"
+	case strings.Contains(l.Type, "Snapshot"):
+		m.Kind = "snapshot"
+	}
+	return m
+}
