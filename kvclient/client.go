@@ -31,7 +31,8 @@ const connectTimeout = 10 * time.Second
 
 // KVClient talks to one cluster. Any number of goroutines can use it. Each method blocks
 // until its call has ended, or its context. Give every call a context with a deadline:
-// without one, a call waits forever for a cluster that does not come back.
+// without one, a call waits forever for a cluster that does not come back. See also
+// [WithDefaultTimeout].
 type KVClient struct {
 	seeds  []string // the endpoints given to New
 	scheme string   // http or https, for addresses that servers report
@@ -41,6 +42,8 @@ type KVClient struct {
 	send func(ctx context.Context, endpoint string, op operation) attempt
 
 	cluster atomic.Pointer[string] // the id that one of the seeds has reported last
+
+	defaultTimeout time.Duration // 0 for none
 
 	began time.Time // the times of package retry count from here
 
@@ -118,6 +121,25 @@ func WithTLS(config *tls.Config) Option {
 	}
 }
 
+// WithDefaultTimeout ends each call after d if its context has no deadline. errors.Is finds
+// context.DeadlineExceeded in its error. A watch, and so the wait for a lock, ends only if no server
+// has answered for d. A server can take five seconds for that, so d should be at least ten.
+func WithDefaultTimeout(d time.Duration) Option {
+	return func(c *KVClient, _ *http.Transport) { c.defaultTimeout = d }
+}
+
+// limit adds the default timeout to ctx.
+func (c *KVClient) limit(ctx context.Context) (context.Context, context.CancelFunc) {
+	if c.defaultTimeout <= 0 {
+		return ctx, func() {}
+	}
+	if _, limited := ctx.Deadline(); limited {
+		return ctx, func() {}
+	}
+	return context.WithTimeoutCause(ctx, c.defaultTimeout, fmt.Errorf(
+		"the cluster has not served the call within the default timeout of %v: %w", c.defaultTimeout, context.DeadlineExceeded))
+}
+
 // Close ends the calls in progress with [ErrClosed], waits for them, and closes the
 // session and the connections. Later calls return ErrClosed. Close takes at most half a
 // second longer than the calls. It can be called more than once and always returns nil.
@@ -142,9 +164,11 @@ func (c *KVClient) begin(ctx context.Context) (_ context.Context, done func(), e
 	if err := c.enter(); err != nil {
 		return nil, nil, err
 	}
+	ctx, cancel := c.limit(ctx)
 	ctx, unlink := c.link(ctx)
 	return ctx, func() {
 		unlink()
+		cancel()
 		c.calls.Done()
 	}, nil
 }
@@ -342,6 +366,8 @@ func (c *KVClient) write(ctx context.Context, w Write) (WriteResult, error) {
 		return WriteResult{}, err
 	}
 	defer c.calls.Done()
+	ctx, cancel := c.limit(ctx)
+	defer cancel()
 	result, s, err := c.writeQueued(ctx, w)
 	if mustSendAnew(err) {
 		c.forget(s)

@@ -82,7 +82,9 @@ func (l *Lock) take(ctx context.Context, value string) (_ retry.Lease, taken boo
 		l.token = got.Version
 	}
 	for err == nil && c.now() >= lease.RenewAt() { // the answer was slow
-		lease, err = l.renew(ctx, lease)
+		limited, cancel := c.limit(ctx)
+		lease, err = l.renew(limited, lease)
+		cancel()
 	}
 	if isRefusedByTheKey(err) {
 		return lease, false, nil

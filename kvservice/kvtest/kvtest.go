@@ -2,6 +2,9 @@
 // cut connections while your program works. The servers have real sockets, files and
 // goroutines, and use the real time.
 //
+// Nothing waits forever. If the cluster cannot serve for 20 seconds, a method of [Cluster] ends the
+// test, and a call of [Cluster.Client] without a deadline returns an error.
+//
 // There is one type here: [Cluster], which [Start] returns.
 package kvtest
 
@@ -12,10 +15,14 @@ import (
 	"testing"
 	"time"
 
+	"raftkv/api"
 	"raftkv/kvclient"
 	"raftkv/kvservice"
 	"raftkv/raft"
 )
+
+// patience is how long the cluster can fail to serve.
+var patience = 20 * time.Second
 
 // Cluster is three servers. Only one goroutine can use it at a time. All its methods end
 // the test if something does not work.
@@ -33,7 +40,8 @@ type server struct {
 	cut        bool
 }
 
-// Start starts three servers with empty files. They stop when the test ends.
+// Start starts three servers with empty files, and waits until all features can be used. The
+// servers stop when the test ends.
 func Start(t testing.TB) *Cluster {
 	t.Helper()
 	c := &Cluster{t, t.TempDir(), map[raft.ServerID]string{}, map[raft.ServerID]*server{}, nil}
@@ -43,13 +51,15 @@ func Start(t testing.TB) *Cluster {
 	}
 	t.Cleanup(func() {
 		for id := range c.servers {
-			c.Crash(id)
+			c.stop(id)
 		}
 	})
 	for id := range c.servers {
 		c.Restart(id)
 	}
 	c.client = c.Client()
+	// The upgrade needs all servers, so the test must not crash one before it.
+	c.await("the new cluster has not upgraded itself", func(s *api.StatusResponse) bool { return s.Format >= api.FormatTxn })
 	return c
 }
 
@@ -62,9 +72,10 @@ func (c *Cluster) Addrs() (addrs []string) {
 	return addrs
 }
 
-// Client returns a new client of the cluster. It is closed when the test ends.
+// Client returns a new client of the cluster. It is closed when the test ends. Its calls without a
+// deadline end after 20 seconds.
 func (c *Cluster) Client() *kvclient.KVClient {
-	client := kvclient.New(c.Addrs())
+	client := kvclient.New(c.Addrs(), kvclient.WithDefaultTimeout(patience))
 	c.t.Cleanup(func() { client.Close() })
 	return client
 }
@@ -72,22 +83,67 @@ func (c *Cluster) Client() *kvclient.KVClient {
 // Leader waits for a leader that is not cut off, and returns its id.
 func (c *Cluster) Leader() raft.ServerID {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	return c.await("no leader", func(s *api.StatusResponse) bool { return s.Role == "leader" })
+}
+
+// await waits for a server that is not cut off and whose status is ok, and returns its id.
+func (c *Cluster) await(otherwise string, ok func(*api.StatusResponse) bool) raft.ServerID {
+	c.t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	for tick := time.NewTicker(5 * time.Millisecond); ; {
+	tick := time.NewTicker(5 * time.Millisecond)
+	defer tick.Stop()
+	for {
 		for id, s := range c.servers {
 			if s.node == nil || s.cut {
 				continue
 			}
-			if status, err := c.client.Status(ctx, s.node.HTTPAddr()); err == nil && status.Role == "leader" {
-				tick.Stop()
+			if status, err := c.client.Status(ctx, s.node.HTTPAddr()); err == nil && ok(status) {
 				return id
 			}
 		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			c.t.Fatal("kvtest: no leader within 20 s; a majority of the servers must run and not be cut off")
+			c.t.Fatalf("kvtest: %s within %v; a majority of the servers must run and not be cut off", otherwise, patience)
+		}
+	}
+}
+
+// server returns a server by its id.
+func (c *Cluster) server(id raft.ServerID) *server {
+	c.t.Helper()
+	s := c.servers[id]
+	if s == nil {
+		c.t.Fatalf("kvtest: there is no server %d; the ids are 1 to %d", id, len(c.servers))
+	}
+	return s
+}
+
+// noteOutage explains in the test's log why calls will wait.
+func (c *Cluster) noteOutage() {
+	c.t.Helper()
+	working := 0
+	for _, s := range c.servers {
+		if s.node != nil && !s.cut {
+			working++
+		}
+	}
+	if working <= len(c.servers)/2 {
+		c.t.Logf("kvtest: no majority: %d of %d servers run and are not cut off; calls wait until Restart or Heal", working, len(c.servers))
+	}
+}
+
+// Snapshot makes each running server take a snapshot. So after Crash and Restart a server builds its
+// state from the snapshot, not from the log.
+func (c *Cluster) Snapshot() {
+	c.t.Helper()
+	for id, s := range c.servers {
+		if s.node == nil {
+			continue
+		}
+		if _, err := c.client.TakeSnapshot(context.Background(), s.node.HTTPAddr()); err != nil {
+			c.t.Fatalf("kvtest: server %d takes no snapshot: %v", id, err)
 		}
 	}
 }
@@ -104,7 +160,13 @@ func (c *Cluster) CrashLeader() raft.ServerID {
 // its files survive. If the server is down, Crash does nothing.
 func (c *Cluster) Crash(id raft.ServerID) {
 	c.t.Helper()
-	s := c.servers[id]
+	c.stop(id)
+	c.noteOutage()
+}
+
+func (c *Cluster) stop(id raft.ServerID) {
+	c.t.Helper()
+	s := c.server(id)
 	if s.node == nil {
 		return
 	}
@@ -121,7 +183,7 @@ func (c *Cluster) Crash(id raft.ServerID) {
 // nothing.
 func (c *Cluster) Restart(id raft.ServerID) {
 	c.t.Helper()
-	s := c.servers[id]
+	s := c.server(id)
 	if s.node != nil {
 		return
 	}
@@ -146,8 +208,10 @@ func (c *Cluster) Restart(id raft.ServerID) {
 // Cut cuts a server off from the other servers until Heal. It still runs, and clients
 // reach it.
 func (c *Cluster) Cut(id raft.ServerID) {
-	s := c.servers[id]
+	c.t.Helper()
+	s := c.server(id)
 	s.cut = true
+	c.noteOutage()
 	for other := range c.servers {
 		if s.node != nil && other != id {
 			s.node.Cut(other)

@@ -1,0 +1,111 @@
+// Payments is a service whose POST /charge debits an account exactly once for each Idempotency-Key,
+// and replays the original response to every repetition. It keeps no state of its own, so any number
+// of copies can run, and each can be killed at any moment. See docs/recipes.md.
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"raftkv/api"
+	"raftkv/kvclient"
+)
+
+func main() {
+	address := flag.String("http", "127.0.0.1:8000", "address for clients, host:port")
+	endpoints := flag.String("endpoints", "127.0.0.1:8080", "addresses of the store, with commas")
+	flag.Parse()
+	listener, err := net.Listen("tcp", *address)
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("serving at", listener.Addr())
+	http.Handle("POST /charge", service{kvclient.New(strings.Split(*endpoints, ","))})
+	log.Fatal((&http.Server{ReadTimeout: 10 * time.Second}).Serve(listener))
+}
+
+type request struct {
+	Account string `json:"account"`
+	Amount  int64  `json:"amount"`
+}
+
+// record is what the store keeps of a charge, for a day.
+type record struct {
+	Request request
+	Status  int
+	Body    string
+}
+
+type service struct{ kv *kvclient.KVClient }
+
+func (s service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	key, err := api.ParseLongIdempotencyKey(r.Header.Values(api.HeaderIdempotencyKey))
+	if err != nil || key == "" {
+		http.Error(w, "send one Idempotency-Key of 1 to 255 printable ASCII characters", http.StatusBadRequest)
+		return
+	}
+	q := request{Account: "demo"}
+	body := json.NewDecoder(http.MaxBytesReader(w, r.Body, 256))
+	body.DisallowUnknownFields() // a misspelled "account" must not debit the default one
+	if body.Decode(&q) != nil || q.Amount <= 0 {
+		http.Error(w, `send {"account": NAME, "amount": a positive integer}`, http.StatusBadRequest)
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), 10*time.Second)
+	defer cancel()
+	first, replayed, err := s.charge(ctx, "charge/"+key, q)
+	switch {
+	case err != nil:
+		log.Printf("charge %q: %v", key, err)
+		http.Error(w, "the outcome is unknown; repeat the request with the same key", http.StatusServiceUnavailable)
+	case first.Request != q:
+		http.Error(w, "another request has this Idempotency-Key", http.StatusUnprocessableEntity)
+	default:
+		if replayed {
+			w.Header().Set(api.HeaderIdempotentReplayed, "true")
+		}
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(first.Status)
+		_, _ = fmt.Fprintln(w, first.Body) // a client that misses it asks again
+	}
+}
+
+// charge returns the record of the first request with this key. If there is none, it makes one.
+func (s service) charge(ctx context.Context, key string, q request) (first record, replayed bool, err error) {
+	first = record{q, http.StatusOK, fmt.Sprintf(`{"charge":%q,"amount":%d}`, rand.Text(), q.Amount)}
+	debit := kvclient.Write{Op: kvclient.OpAdd, Key: "balance/" + q.Account, Amount: -q.Amount, Min: new(int64(0))}
+	_, err = s.kv.Txn(ctx, []kvclient.Write{first.create(key), debit})
+	if failed(err, 1) { // a refusal is a response, too
+		first = record{q, http.StatusPaymentRequired, `{"error":"the balance is too low"}`}
+		_, err = s.kv.Txn(ctx, []kvclient.Write{first.create(key)})
+	}
+	if !failed(err, 0) {
+		return first, false, err
+	}
+	stored, err := s.kv.Get(ctx, key)
+	if err == nil {
+		err = json.Unmarshal([]byte(stored.Value), &first)
+	}
+	return first, true, err
+}
+
+// create returns the write that stores r, unless key exists.
+func (r record) create(key string) kvclient.Write {
+	value, _ := json.Marshal(r) //nolint:errchkjson // it has only strings and integers
+	return kvclient.Write{Op: kvclient.OpPut, Key: key, Value: string(value), IfVersion: new(uint64(0)), TTLMillis: 24 * 60 * 60 * 1000}
+}
+
+// failed reports whether the condition of this operation has failed.
+func failed(err error, operation int) bool {
+	refused, ok := errors.AsType[*kvclient.TxnError](err)
+	return ok && refused.Failed == operation && errors.Is(err, kvclient.ErrConditionFailed)
+}
