@@ -1,14 +1,17 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"raftkv/api"
+	"raftkv/kvclient"
 	"raftkv/kvclient/load"
 )
 
@@ -21,36 +24,19 @@ func benchCommand() *cobra.Command {
 		Short: "Load a cluster and measure what clients see",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := f.check(); err != nil {
-				return err
-			}
-			var err error
-			if w.Options, err = f.options(); err != nil {
-				return err
-			}
 			w.Endpoints, w.CallTimeout, w.Consistency = f.list(), f.timeout, api.Consistency(reads)
 			if !cmd.Flags().Changed("duration") && w.Calls > 0 {
 				w.Duration = 0
 			}
-			report, err := w.Run(cmd.Context())
-			if err != nil && report.Calls == nil {
-				return refused("%v", err)
-			}
-			if printErr := f.printBench(cmd, report); printErr != nil {
-				return printErr
-			}
-			if html != "" {
-				if err := writeBenchPage(html, report); err != nil {
-					return refused("cannot write the page: %v", err)
+			return call(&f, cmd, action{inSteps: true}, func(ctx context.Context, _ *kvclient.KVClient) (run benchRun, err error) {
+				if w.Options, err = f.options(io.Discard); err != nil {
+					return run, err
 				}
-			}
-			if err != nil {
-				return unknown("the store does not hold what it acknowledged: %v", err)
-			}
-			if report.Calls[load.Applied] == 0 {
-				return unavailable("no call succeeded at %s: %s", f.endpoints, firstError(report))
-			}
-			return nil
+				if run.report, run.lost = w.Run(ctx); run.lost != nil && run.report.Calls == nil {
+					return run, refused("%v", run.lost)
+				}
+				return run, nil
+			}, func(_ io.Writer, run benchRun) error { return f.endBench(cmd, run, html) })
 		},
 	}
 	f.addTo(cmd)
@@ -86,12 +72,48 @@ func firstError(r load.Report) string {
 	return "no call ended in time"
 }
 
+// benchRun is a workload that has ended.
+type benchRun struct {
+	report load.Report
+	lost   error // of --check
+}
+
+// endBench prints the report and writes the page. What the store did counts more for the exit code
+// than an error of these two.
+func (f *clientFlags) endBench(cmd *cobra.Command, run benchRun, html string) error {
+	err := f.printBench(cmd, run.report)
+	if html != "" {
+		if pageErr := writeBenchPage(html, run.report); pageErr != nil {
+			err = refused("cannot write the page: %v", pageErr)
+		}
+	}
+	switch {
+	case run.lost != nil:
+		return unknown("the store does not hold what it acknowledged: %v", run.lost)
+	case run.report.Calls[load.Applied] == 0:
+		return unavailable("no call succeeded at %s: %s", f.endpoints, firstError(run.report))
+	}
+	return err
+}
+
 func writeBenchPage(name string, report load.Report) error {
-	file, err := os.Create(name)
+	file, err := createFile(name)
+	if errors.Is(err, errNotPlain) { // such as /dev/stdout
+		device, err := os.OpenFile(name, os.O_WRONLY, 0)
+		if err != nil {
+			return err
+		}
+		return errors.Join(report.WriteHTML(device, "raftkv bench"), device.Close())
+	}
 	if err != nil {
 		return err
 	}
-	return errors.Join(report.WriteHTML(file, "raftkv bench"), file.Close())
+	defer file.discard()
+	file.Chmod(0o644) // some file systems have no modes
+	if err := report.WriteHTML(file, "raftkv bench"); err != nil {
+		return err
+	}
+	return file.publish()
 }
 
 // benchResult is how a report looks in JSON.

@@ -7,7 +7,9 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,7 +28,7 @@ type certFlags struct {
 }
 
 func (f *certFlags) addTo(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.dir, "certs", os.Getenv(certsEnv), "directory with certificates, see raftkv cert; also "+certsEnv)
+	cmd.Flags().StringVar(&f.dir, "certs", strings.TrimRight(os.Getenv(certsEnv), "\r\n"), "directory with certificates, see raftkv cert; also "+certsEnv)
 	cmd.Flags().BoolVar(&f.insecure, "insecure", false, "talk to other machines without certificates")
 }
 
@@ -79,17 +81,27 @@ ca.key: with it, any machine can join the cluster.`,
 			func(dir string, _ []string, valid time.Duration) (string, error) { return certs.MakeCA(dir, valid) }),
 		makeCertCommand("server ID HOST…", "Make the certificate of a server, for the names and IP addresses that clients use",
 			cobra.MinimumNArgs(2), 5*365, func(dir string, args []string, valid time.Duration) (string, error) {
-				id, err := strconv.ParseUint(args[0], 10, 64)
+				id, err := strconv.ParseUint(trimmed(args[0]), 10, 64)
 				if err != nil || id == 0 {
 					return "", fmt.Errorf("invalid server %q; use a number from 1", args[0])
 				}
-				return certs.MakeServer(dir, raft.ServerID(id), args[1:], valid)
+				hosts := splitList(strings.Join(args[1:], " "))
+				if len(hosts) == 0 {
+					return "", errors.New("no host is given; name the addresses that clients use")
+				}
+				for i, host := range hosts {
+					hosts[i] = strings.Trim(host, "[]") // as an IPv6 address stands in a URL
+				}
+				return certs.MakeServer(dir, raft.ServerID(id), hosts, valid)
 			}),
 		makeCertCommand("client", "Make the certificate of the clients", cobra.NoArgs, 5*365,
 			func(dir string, _ []string, valid time.Duration) (string, error) { return certs.MakeClient(dir, valid) }),
 	)
 	return cmd
 }
+
+// maxDays is well below the 292 years that a time.Duration can hold.
+const maxDays = 100_000
 
 func makeCertCommand(use, short string, args cobra.PositionalArgs, days int, make func(dir string, args []string, valid time.Duration) (string, error)) *cobra.Command {
 	var dir string
@@ -98,8 +110,8 @@ func makeCertCommand(use, short string, args cobra.PositionalArgs, days int, mak
 		Short: short,
 		Args:  args,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if days <= 0 {
-				return refused("invalid --days %d; use at least 1", days)
+			if days <= 0 || days > maxDays {
+				return refused("invalid --days %d; use 1 to %d", days, maxDays)
 			}
 			valid := time.Duration(days) * 24 * time.Hour
 			file, err := make(dir, args, valid)
@@ -111,11 +123,17 @@ func makeCertCommand(use, short string, args cobra.PositionalArgs, days int, mak
 			case err != nil:
 				return refused("no certificate was made: %v", err)
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "%s: valid until %s\n", file, time.Now().Add(valid).Format(time.DateOnly))
+			end, note := time.Now().Add(valid), ""
+			if holder, ok := strings.CutSuffix(filepath.Base(file), ".pem"); ok {
+				if config, err := certs.Load(dir, holder); err == nil && end.Sub(certs.Expiry(config)) > time.Hour {
+					end, note = certs.Expiry(config), ", when its CA ends"
+				}
+			}
+			fmt.Fprintf(cmd.OutOrStdout(), "%s: valid until %s%s\n", file, end.Local().Format(time.DateOnly), note)
 			return nil
 		},
 	}
 	cmd.Flags().StringVar(&dir, "certs", "certs", "directory for the certificates, with the CA")
 	cmd.Flags().IntVar(&days, "days", days, "how long the certificate is valid")
-	return cmd
+	return changing(cmd)
 }

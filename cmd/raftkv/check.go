@@ -30,16 +30,10 @@ You can run it while the cluster is in use. The exit code is 0 if all states are
 1 if they differ, and 4 if a member does not answer.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			client, ctx, done, err := f.connect(cmd.Context(), cmd.ErrOrStderr())
-			if err != nil {
-				return err
-			}
-			defer done()
-			found, err := findHashes(ctx, client)
-			if err != nil {
-				return unavailable("cannot compare the servers (%s); try again later", reason(err))
-			}
-			return f.printCheck(cmd.OutOrStdout(), found)
+			a := action{failed: "cannot compare the servers", later: "try again later", inSteps: true}
+			return call(&f, cmd, a, func(ctx context.Context, client *kvclient.KVClient) (checked, error) {
+				return findHashes(ctx, client, f.timeout)
+			}, f.printCheck)
 		},
 	}
 	f.addTo(cmd)
@@ -67,18 +61,24 @@ type nodeHash struct {
 
 // findHashes writes a mark to the log and asks all members for their hashes. It returns an error
 // if there is no leader.
-func findHashes(ctx context.Context, client *kvclient.KVClient) (c checked, err error) {
+func findHashes(ctx context.Context, client *kvclient.KVClient, timeout time.Duration) (c checked, err error) {
 	for range checkMarks {
-		members, err := client.Members(ctx)
+		var members *api.MembersResponse
+		markCtx, cancel := context.WithTimeout(ctx, timeout)
+		if members, err = client.Members(markCtx); err == nil {
+			c.Index, err = client.Mark(markCtx)
+		}
+		cancel()
 		if err != nil {
 			return c, err
 		}
-		if c.Index, err = client.Mark(ctx); err != nil {
-			return c, err
-		}
-		var again bool
-		c.Nodes, again = askForHashes(ctx, client, members.Members, c.Index)
-		if !again {
+		c.Nodes = atOnce(members.Members, func(m api.Member) nodeHash {
+			ctx, cancel := context.WithCancelCause(ctx)
+			defer cancel(nil)
+			go func(mark uint64) { cancel(awaitStandstill(ctx, client, m.HTTP, mark, timeout)) }(c.Index)
+			return askForHash(ctx, client, m, c.Index)
+		})
+		if !slices.ContainsFunc(c.Nodes, func(n nodeHash) bool { return n.skipped }) {
 			break
 		}
 	}
@@ -87,17 +87,25 @@ func findHashes(ctx context.Context, client *kvclient.KVClient) (c checked, err 
 	return c, nil
 }
 
-// askForHashes asks all members at the same time. again says that a member has no hash for this
-// mark, so another mark is needed.
-func askForHashes(ctx context.Context, client *kvclient.KVClient, members []api.Member, index uint64) (nodes []nodeHash, again bool) {
-	// A server that hangs must not use all the time. Half is left for another mark.
-	if deadline, ok := ctx.Deadline(); ok {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
-		defer cancel()
+// awaitStandstill returns when a server has made no progress for timeout, or when ctx ends. A server
+// makes progress while it applies entries before the mark, and while it answers after the mark: then
+// it computes the hash, which takes long for a large store.
+func awaitStandstill(ctx context.Context, client *kvclient.KVClient, endpoint string, mark uint64, timeout time.Duration) error {
+	var applied uint64
+	for moved := time.Now(); time.Since(moved) < timeout; {
+		select {
+		case <-time.After(timeout / 4):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		askCtx, cancel := context.WithDeadline(ctx, moved.Add(timeout))
+		status, err := client.Status(askCtx, endpoint)
+		cancel()
+		if err == nil && (status.Applied > applied || status.Applied >= mark) {
+			applied, moved = status.Applied, time.Now()
+		}
 	}
-	nodes = atOnce(members, func(m api.Member) nodeHash { return askForHash(ctx, client, m, index) })
-	return nodes, slices.ContainsFunc(nodes, func(n nodeHash) bool { return n.skipped })
+	return context.DeadlineExceeded
 }
 
 // askForHash asks a server until it has reached the mark.

@@ -2,10 +2,8 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"io"
-	"net"
 	"net/url"
 	"os"
 	"strings"
@@ -32,17 +30,18 @@ const (
 
 // clientFlags are the flags of the commands that ask a cluster.
 type clientFlags struct {
-	endpoints string
-	timeout   time.Duration
-	format    string
-	session   string
-	certs     certFlags
-	holder    string // of the certificate; "" means certs.Client
+	endpoints   string
+	timeout     time.Duration
+	format      string
+	session     string
+	certs       certFlags
+	keepPending bool   // see deprecated.go
+	holder      string // of the certificate; "" means certs.Client
 }
 
 // addTo adds the flags that every such command has.
 func (f *clientFlags) addTo(cmd *cobra.Command) {
-	defaults := os.Getenv(endpointsEnv)
+	defaults := trimmed(os.Getenv(endpointsEnv))
 	if defaults == "" {
 		defaults = defaultEndpoints
 	}
@@ -97,12 +96,20 @@ func (f *clientFlags) checkFormat() error {
 }
 
 func (f *clientFlags) list() []string {
-	return strings.FieldsFunc(f.endpoints, func(r rune) bool { return r == ',' || r == ' ' })
+	return splitList(f.endpoints)
+}
+
+// scheme returns how this command talks to the servers.
+func (f *clientFlags) scheme() string {
+	if f.certs.dir != "" || strings.Contains(f.endpoints, "https://") {
+		return "https"
+	}
+	return "http"
 }
 
 // client returns a client for the endpoints.
-func (f *clientFlags) client() (*kvclient.KVClient, error) {
-	options, err := f.options()
+func (f *clientFlags) client(stderr io.Writer) (*kvclient.KVClient, error) {
+	options, err := f.options(stderr)
 	if err != nil {
 		return nil, err
 	}
@@ -110,7 +117,7 @@ func (f *clientFlags) client() (*kvclient.KVClient, error) {
 }
 
 // options returns the options of all clients.
-func (f *clientFlags) options() ([]kvclient.Option, error) {
+func (f *clientFlags) options(stderr io.Writer) ([]kvclient.Option, error) {
 	var plain []string // the addresses that get no TLS by themselves
 	for _, e := range f.list() {
 		if !strings.HasPrefix(e, "https://") {
@@ -121,54 +128,12 @@ func (f *clientFlags) options() ([]kvclient.Option, error) {
 	if config == nil || err != nil {
 		return nil, err
 	}
-	return []kvclient.Option{kvclient.WithTLS(config)}, nil
-}
-
-// connect returns a client, and a context for one call. It says on stderr if no server runs.
-func (f *clientFlags) connect(ctx context.Context, stderr io.Writer) (c *kvclient.KVClient, callCtx context.Context, done func(), err error) {
-	if err := f.check(); err != nil {
-		return nil, nil, nil, err
-	}
-	if c, err = f.client(); err != nil {
-		return nil, nil, nil, err
-	}
-	f.noticeNoServer(ctx, stderr)
-	callCtx, cancel := context.WithTimeout(ctx, f.timeout)
-	return c, callCtx, func() {
-		cancel()
-		c.Close()
-	}, nil
-}
-
-// noticeTimeout limits how long a command looks for a server before it says that there is none.
-const noticeTimeout = 700 * time.Millisecond
-
-// noticeNoServer prints one line if no server can be reached. Then the command goes on trying,
-// because a server can be starting.
-func (f *clientFlags) noticeNoServer(ctx context.Context, stderr io.Writer) {
-	ctx, cancel := context.WithTimeout(ctx, min(f.timeout, noticeTimeout))
-	defer cancel()
-	reached := make(chan bool, len(f.list()))
-	for _, e := range f.list() {
-		u, _ := parseEndpoint(e) // it is valid
-		go func() {
-			address := net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), u.Scheme))
-			conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
-			if err == nil {
-				conn.Close()
-			}
-			reached <- err == nil
-		}()
-	}
-	for range f.list() {
-		if <-reached {
-			return
+	if f.holder == "" { // a server checks its own certificate
+		if err := certs.Check(f.certs.dir, certs.Client); err != nil {
+			warn(stderr, "the servers will probably refuse the certificate: %v", err)
 		}
 	}
-	if ctx.Err() != context.Canceled {
-		fmt.Fprintf(stderr, "raftkv: warning: no server runs at %s; start some with `raftkv demo`, or set "+
-			"--endpoints; trying for %v\n", f.endpoints, f.timeout)
-	}
+	return []kvclient.Option{kvclient.WithTLS(config)}, nil
 }
 
 // The output formats, -w.

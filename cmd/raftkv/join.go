@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"strconv"
 	"time"
 
@@ -34,7 +35,7 @@ func (f *serveFlags) findCluster(ctx context.Context) (joined, error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	addresses := clientFlags{endpoints: f.join, certs: f.certs, holder: certs.Server(raft.ServerID(f.id))}
-	client, err := addresses.client()
+	client, err := addresses.client(io.Discard)
 	if err != nil {
 		return joined{}, err
 	}
@@ -105,5 +106,5 @@ func (f *serveFlags) joinHint(found joined) string {
 			f.id, uint64(found.cluster))
 	}
 	return fmt.Sprintf("joining: cluster %016x; add this server with: raftkv member add %d=%s",
-		uint64(found.cluster), f.id, f.announcedRaft())
+		uint64(found.cluster), f.id, shellWord(f.announcedRaft()))
 }

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"errors"
+	"context"
 	"fmt"
 	"io"
 
@@ -14,7 +14,7 @@ import (
 func getCommand() *cobra.Command {
 	var f clientFlags
 	var level string
-	var inBase64 bool
+	var inBase64, raw bool
 	cmd := &cobra.Command{
 		Use:   "get KEY",
 		Short: "Print the value of a key",
@@ -24,29 +24,23 @@ func getCommand() *cobra.Command {
 			if err := checkLevel(level); err != nil {
 				return err
 			}
-			client, ctx, done, err := f.connect(cmd.Context(), cmd.ErrOrStderr())
-			if err != nil {
-				return err
-			}
-			defer done()
-			result, err := client.Get(ctx, args[0], kvclient.WithConsistency(api.Consistency(level)))
-			if err != nil {
-				return f.explain(cmd, getFailure(args[0], err))
-			}
-			if err := f.printGet(cmd.OutOrStdout(), args[0], result, wanted(inBase64)); err != nil {
-				return err
-			}
-			if !result.KeyFound {
-				text := fmt.Sprintf("key %q does not exist; create it with `raftkv put`", args[0])
-				return &failure{api.ExitAbsent, text}
-			}
-			return nil
+			key := args[0]
+			return call(&f, cmd, action{failed: fmt.Sprintf("cannot read %q", key)},
+				func(ctx context.Context, client *kvclient.KVClient) (kvclient.GetResult, error) {
+					return client.Get(ctx, key, kvclient.WithConsistency(api.Consistency(level)))
+				}, func(out io.Writer, result kvclient.GetResult) error {
+					if err := f.printGet(out, key, result, wanted(inBase64), raw); err != nil || result.KeyFound {
+						return err
+					}
+					return &failure{code: api.ExitAbsent, text: fmt.Sprintf("key %q does not exist; create it with `raftkv put`", key)}
+				})
 		},
 	}
 	f.addTo(cmd)
 	cmd.Flags().StringVar(&level, "consistency", string(api.ConsistencyLinearizable),
 		"linearizable, lease, log or stale")
 	cmd.Flags().BoolVar(&inBase64, "base64", false, "print the value in base64")
+	cmd.Flags().BoolVar(&raw, "raw", false, "print no newline after the value, for a copy byte for byte")
 	return cmd
 }
 
@@ -67,16 +61,7 @@ func checkLevel(level string) error {
 	return refused("unknown --consistency %q; use linearizable, lease, log or stale", level)
 }
 
-func getFailure(key string, err error) *failure {
-	var status *kvclient.StatusError
-	if errors.As(err, &status) && isInvalid(status) {
-		return refused("cannot read %q: %v", key, status)
-	}
-	return unavailable("cannot read %q (%s); try again later (`raftkv status` shows the servers)",
-		key, reason(err))
-}
-
-func (f *clientFlags) printGet(w io.Writer, key string, r kvclient.GetResult, e api.Encoding) error {
+func (f *clientFlags) printGet(w io.Writer, key string, r kvclient.GetResult, e api.Encoding, raw bool) error {
 	switch f.format {
 	case formatJSON:
 		value, encoding := api.EncodeValue(r.Value, e)
@@ -105,7 +90,10 @@ func (f *clientFlags) printGet(w io.Writer, key string, r kvclient.GetResult, e 
 	if e == api.EncodingBase64 {
 		value, _ = api.EncodeValue(value, e)
 	}
-	_, err := fmt.Fprintln(w, value)
+	if !raw {
+		value += "\n"
+	}
+	_, err := io.WriteString(w, value)
 	return err
 }
 
@@ -147,34 +135,33 @@ func writeCommand(use, short string, nArgs int, write func(args []string) kvclie
 		Short: short,
 		Args:  cobra.ExactArgs(nArgs),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			fromInput := nArgs > 1 && args[nArgs-1] == "-" // before a value in base64 can become "-"
 			if err := options.decode(args[1:]); err != nil {
 				return err
 			}
-			if last := nArgs - 1; last > 0 && args[last] == "-" {
-				value, err := readValue(cmd.InOrStdin())
+			if fromInput {
+				value, err := options.readValue(cmd)
 				if err != nil {
 					return err
 				}
-				args[last] = value
+				args[nArgs-1] = value
 			}
 			w := write(args)
 			if err := options.applyTo(cmd, &w); err != nil {
 				return err
 			}
-			result, err := f.write(cmd.Context(), cmd.ErrOrStderr(), w)
-			if err != nil {
-				return f.explain(cmd, err)
-			}
-			return f.printWrite(cmd.OutOrStdout(), w, result, wanted(options.base64))
+			return f.write(cmd, w, wanted(options.base64))
 		},
 	}
 	if nArgs > 1 {
 		cmd.Long = short + ".\nIf VALUE is -, it is read from standard input, byte for byte."
+		cmd.Flags().StringVar(&options.stdin, "stdin", "", "how to read a VALUE of -: raw (the default) or base64")
 	}
 	f.addTo(cmd)
 	f.addSession(cmd)
+	f.addKeepPending(cmd)
 	options.addTo(cmd)
-	return cmd
+	return changing(cmd)
 }
 
 // writeOptions are the flags of a write.
@@ -182,6 +169,7 @@ type writeOptions struct {
 	ifVersion    uint64
 	expectAbsent bool
 	base64       bool
+	stdin        string
 	key          string
 }
 
@@ -219,7 +207,7 @@ func (o *writeOptions) applyTo(cmd *cobra.Command, w *kvclient.Write) error {
 	return nil
 }
 
-// decode decodes the values from base64. Standard input is never base64.
+// decode decodes the values from base64.
 func (o *writeOptions) decode(values []string) error {
 	for i, text := range values {
 		if !o.base64 || text == "-" {
@@ -234,23 +222,10 @@ func (o *writeOptions) decode(values []string) error {
 	return nil
 }
 
-// maxValueBytes limits what is read from standard input. The limits of the servers are lower.
-const maxValueBytes = 64 << 20
-
-func readValue(in io.Reader) (string, error) {
-	value, err := io.ReadAll(io.LimitReader(in, maxValueBytes+1))
-	if err != nil {
-		return "", refused("cannot read the value from standard input: %v", err)
-	}
-	if len(value) > maxValueBytes {
-		return "", refused("the value on standard input is larger than %d MiB; split it", maxValueBytes>>20)
-	}
-	return string(value), nil
-}
-
 // printWrite prints the result of a write that was applied. It returns the failure of a CAS that
 // found another value.
-func (f *clientFlags) printWrite(out io.Writer, w kvclient.Write, r written, e api.Encoding) error {
+func (f *clientFlags) printWrite(out io.Writer, r written, e api.Encoding) error {
+	w := r.write
 	notSwapped := w.Op == kvclient.OpCAS && !r.Swapped
 	var err error
 	switch f.format {
@@ -292,7 +267,7 @@ func (f *clientFlags) printWrite(out io.Writer, w kvclient.Write, r written, e a
 		case r.KeyFound:
 			holds = "holds another value"
 		}
-		return &failure{api.ExitNotSwapped, fmt.Sprintf("not swapped: %q %s; read the key and decide again",
+		return &failure{code: api.ExitNotSwapped, text: fmt.Sprintf("not swapped: %q %s; read the key and decide again",
 			w.Key, holds)}
 	}
 	return err
@@ -304,21 +279,4 @@ func swappedOf(w kvclient.Write, r written) *bool {
 		return nil
 	}
 	return &r.Swapped
-}
-
-// explain also prints a failure as a JSON object if the output format is json. It returns the
-// failure.
-func (f *clientFlags) explain(cmd *cobra.Command, err error) error {
-	var failed *failure
-	if f.format != formatJSON || !errors.As(err, &failed) {
-		return err
-	}
-	outcome := api.OutcomeNotApplied
-	if failed.code == api.ExitUnknown {
-		outcome = api.OutcomeUnknown
-	}
-	return errors.Join(err, printJSON(cmd.OutOrStdout(), struct {
-		Outcome api.Outcome
-		Error   string
-	}{outcome, oneLine(failed.text)}))
 }

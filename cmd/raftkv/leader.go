@@ -1,8 +1,9 @@
 package main
 
 import (
-	"errors"
+	"context"
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
@@ -28,41 +29,36 @@ func leaderCommand() *cobra.Command {
 					return err
 				}
 			}
-			client, ctx, done, err := f.connect(cmd.Context(), cmd.ErrOrStderr())
-			if err != nil {
-				return err
-			}
-			defer done()
-			leader, err := client.TransferLeadership(ctx, to)
-			if err != nil {
-				return f.explain(cmd, transferFailure(err))
-			}
-			out := cmd.OutOrStdout()
-			switch f.format {
-			case formatJSON:
-				return printJSON(out, struct{ Leader uint64 }{leader})
-			case formatTable:
-				return printTable(out, []any{"LEADER"}, []any{leader})
-			}
-			_, err = fmt.Fprintf(out, "OK: server %d leads\n", leader)
-			return err
+			return call(&f, cmd, transferAction, func(ctx context.Context, client *kvclient.KVClient) (uint64, error) {
+				return client.TransferLeadership(ctx, to)
+			}, f.printLeader)
 		},
 	}
 	f.addTo(transfer)
-	cmd.AddCommand(transfer)
+	cmd.AddCommand(changing(transfer))
 	return cmd
 }
 
-func transferFailure(err error) *failure {
-	var open *kvclient.UnknownError
-	var status *kvclient.StatusError
-	switch {
-	case errors.As(err, &open):
-		return unknown("unknown whether leadership has moved (%s); `raftkv status` shows the leader",
-			reason(open.Err))
-	case errors.As(err, &status) && isInvalid(status):
-		return refused("leadership has not moved: %s", status.Message)
+var transferAction = action{
+	failed: "leadership has not moved",
+	unknown: func(open *kvclient.UnknownError) *failure {
+		return unknown("unknown whether leadership has moved (%s); `raftkv status` shows the leader", reason(open.Err))
+	},
+	refusal: func(status *kvclient.StatusError) *failure {
+		if isInvalid(status) {
+			return refused("leadership has not moved: %s", status.Message)
+		}
+		return nil
+	},
+}
+
+func (f *clientFlags) printLeader(out io.Writer, leader uint64) error {
+	switch f.format {
+	case formatJSON:
+		return printJSON(out, struct{ Leader uint64 }{leader})
+	case formatTable:
+		return printTable(out, []any{"LEADER"}, []any{leader})
 	}
-	return unavailable("leadership has not moved (%s); try again later (`raftkv status` shows the servers)",
-		reason(err))
+	_, err := fmt.Fprintf(out, "OK: server %d leads\n", leader)
+	return err
 }

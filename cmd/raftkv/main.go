@@ -33,6 +33,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/signal"
 	"runtime"
@@ -60,7 +61,7 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	root := rootCommand()
 	root.SetArgs(args)
 	root.SetIn(stdin)
-	stdout, stderr = printable(stdout), printable(stderr)
+	stdout, stderr = newStream(ctx, stdout), newStream(ctx, stderr)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	cmd, err := root.ExecuteContextC(ctx)
@@ -70,6 +71,8 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	var failed *failure
 	switch {
 	case errors.As(err, &failed):
+	case errors.As(err, new(*fs.PathError)), errors.Is(err, errInterrupted): // the command line is right
+		failed = refused("cannot print the result: %v", err)
 	case cmd.HasSubCommands(): // the command line is wrong
 		failed = refused("%v; see `%s --help`", err, cmd.CommandPath())
 	default:
@@ -94,6 +97,7 @@ func rootCommand() *cobra.Command {
 		getCommand(), scanCommand(), putCommand(), appendCommand(), casCommand(), deleteCommand(),
 		sessionCommand(), statusCommand(), checkCommand(), memberCommand(), leaderCommand(), snapshotCommand(),
 		certCommand(), logCommand(), benchCommand(), versionCommand())
+	readAsTyped(root)
 	return root
 }
 
@@ -108,20 +112,22 @@ func isGroup(cmd *cobra.Command) {
 type failure struct {
 	code int
 	text string
+
+	operation *int // the position of the operation that a transaction failed at
 }
 
 func (f *failure) Error() string { return f.text }
 
 func refused(format string, args ...any) *failure {
-	return &failure{api.ExitRefused, fmt.Sprintf(format, args...)}
+	return &failure{code: api.ExitRefused, text: fmt.Sprintf(format, args...)}
 }
 
 func unavailable(format string, args ...any) *failure {
-	return &failure{api.ExitUnavailable, fmt.Sprintf(format, args...)}
+	return &failure{code: api.ExitUnavailable, text: fmt.Sprintf(format, args...)}
 }
 
 func unknown(format string, args ...any) *failure {
-	return &failure{api.ExitUnknown, fmt.Sprintf(format, args...)}
+	return &failure{code: api.ExitUnknown, text: fmt.Sprintf(format, args...)}
 }
 
 // oneLine joins the lines of an error.
@@ -180,7 +186,10 @@ nothing and needs no lock. While a server runs on the directory, the newest reco
 can be incomplete.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := storage.Dump(cmd.OutOrStdout(), args[0], nil); err != nil {
+			_, err := untilSignal(cmd.Context(), 0, func() (struct{}, error) {
+				return struct{}{}, storage.Dump(cmd.OutOrStdout(), args[0], nil)
+			})
+			if err != nil {
 				return refused("cannot dump %s: %v", args[0], err)
 			}
 			return nil

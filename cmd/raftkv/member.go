@@ -25,7 +25,7 @@ func memberCommand() *cobra.Command {
 		Short: "Show and change the members of the cluster",
 	}
 	isGroup(cmd)
-	cmd.AddCommand(memberListCommand(), memberAddCommand(), memberReplaceCommand(),
+	cmd.AddCommand(memberListCommand(), changing(memberAddCommand()), changing(memberReplaceCommand()),
 		memberChangeCommand("promote ID…", "Make learners voters, as soon as they have the whole log", promote),
 		memberChangeCommand("demote ID…", "Make voters learners", demote),
 		memberChangeCommand("remove ID…", "Remove servers from the cluster", remove))
@@ -55,16 +55,9 @@ func memberListCommand() *cobra.Command {
 		Short: "Show the members, as the leader sees them",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			m, done, err := newMemberCall(&f, cmd)
-			if err != nil {
-				return err
-			}
-			defer done()
-			now, err := m.members(cmd.Context())
-			if err != nil {
-				return f.explain(cmd, err)
-			}
-			return f.printMembers(cmd.OutOrStdout(), now)
+			return call(&f, cmd, memberAction, func(ctx context.Context, client *kvclient.KVClient) (*api.MembersResponse, error) {
+				return (&memberCall{client: client, flags: &f}).members(ctx)
+			}, f.printMembers)
 		},
 	}
 	f.addTo(cmd)
@@ -172,11 +165,11 @@ func memberChangeCommand(use, short string, change changeMembers) *cobra.Command
 		},
 	}
 	f.addTo(cmd)
-	return cmd
+	return changing(cmd)
 }
 
 func parseID(text string) (uint64, error) {
-	id, err := strconv.ParseUint(text, 10, 64)
+	id, err := strconv.ParseUint(trimmed(text), 10, 64)
 	if err != nil || id == 0 {
 		return 0, refused("invalid server id %q; use a number from 1", text)
 	}
@@ -193,6 +186,7 @@ func parseNewMember(arg string) (api.NewMember, error) {
 	if err != nil {
 		return api.NewMember{}, err
 	}
+	address = trimmed(address)
 	if err := api.CheckAddress(address); err != nil {
 		return api.NewMember{}, refused("invalid address %q in %q: %v; use host:port", address, arg, err)
 	}
@@ -215,50 +209,31 @@ type memberCall struct {
 	notes  io.Writer // progress messages
 }
 
-func newMemberCall(f *clientFlags, cmd *cobra.Command) (*memberCall, func(), error) {
-	if err := f.check(); err != nil {
-		return nil, nil, err
-	}
-	client, err := f.client()
-	if err != nil {
-		return nil, nil, err
-	}
-	f.noticeNoServer(cmd.Context(), cmd.ErrOrStderr())
-	return &memberCall{client, f, cmd.ErrOrStderr()}, func() { client.Close() }, nil
-}
-
 // runMember runs a command and prints the resulting configuration.
 func runMember(f *clientFlags, cmd *cobra.Command, steps func(context.Context, *memberCall) (*api.MembersResponse, error)) error {
-	m, done, err := newMemberCall(f, cmd)
-	if err != nil {
-		return err
-	}
-	defer done()
-	now, err := steps(cmd.Context(), m)
-	if err != nil {
-		return f.explain(cmd, changeFailure(err))
-	}
-	return f.printChange(cmd.OutOrStdout(), now)
+	return call(f, cmd, memberAction, func(ctx context.Context, client *kvclient.KVClient) (*api.MembersResponse, error) {
+		return steps(ctx, &memberCall{client, f, cmd.ErrOrStderr()})
+	}, f.printChange)
 }
 
-func changeFailure(err error) *failure {
-	var ready *failure
-	var open *kvclient.UnknownError
-	var status *kvclient.StatusError
-	switch {
-	case errors.As(err, &ready):
-		return ready
-	case errors.As(err, &open):
+var memberAction = action{
+	failed:  "nothing was changed",
+	later:   "repeat the command later (`raftkv status` shows the servers)",
+	inSteps: true,
+	unknown: func(open *kvclient.UnknownError) *failure {
 		return unknown("unknown whether the members have changed (%s); "+
 			"see `raftkv member list`, or repeat the command, which does nothing twice", reason(open.Err))
-	case errors.As(err, &status) && status.Status == api.StatusConfigurationChanged:
-		return &failure{api.ExitNotSwapped, "nothing was changed: another command has changed the members; " +
-			"see `raftkv member list` and decide again"}
-	case errors.As(err, &status) && isInvalid(status):
-		return refused("nothing was changed: %s", status.Message)
-	}
-	return unavailable("nothing was changed (%s); repeat the command later (`raftkv status` shows the "+
-		"servers)", reason(err))
+	},
+	refusal: func(status *kvclient.StatusError) *failure {
+		switch {
+		case status.Status == api.StatusConfigurationChanged:
+			return &failure{code: api.ExitNotSwapped, text: "nothing was changed: another command has changed the members; " +
+				"see `raftkv member list` and decide again"}
+		case isInvalid(status):
+			return refused("nothing was changed: %s", status.Message)
+		}
+		return nil
+	},
 }
 
 func (m *memberCall) note(format string, args ...any) {
@@ -459,7 +434,7 @@ func (f *clientFlags) printMembers(out io.Writer, now *api.MembersResponse) erro
 	for _, m := range now.Members {
 		line := fmt.Sprintf("server %d: %s, raft %s", m.ID, m.Role, m.Raft)
 		if m.HTTP != "" {
-			line += ", clients http://" + m.HTTP
+			line += ", clients " + f.scheme() + "://" + m.HTTP
 		}
 		if m.ID == now.Leader {
 			line += ", leads"

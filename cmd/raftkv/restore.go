@@ -8,14 +8,14 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"raftkv/api"
 	"raftkv/kvservice"
-	"raftkv/kvservice/store"
 	"raftkv/raft"
-	"raftkv/raft/server"
 	"raftkv/raft/storage"
 )
 
@@ -73,13 +73,11 @@ func (r *restoreFlags) restore(path string) (*content, string, error) {
 	if err := api.CheckAddress(r.raft); err != nil {
 		return nil, "", refused("invalid --raft %q: %v; use host:port", r.raft, err)
 	}
-	names, err := os.ReadDir(r.data)
+	before, err := os.ReadDir(r.data)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, "", refused("nothing was restored: %v", err)
 	}
-	if len(names) > 0 {
-		return nil, "", refused("nothing was restored: %s is not empty; use a new directory", r.data)
-	}
+	existed := err == nil
 	// Read the whole file first, so that a damaged file leaves no directory.
 	c, err := inspect(path)
 	if err != nil {
@@ -91,10 +89,30 @@ func (r *restoreFlags) restore(path string) (*content, string, error) {
 		Server:      raft.ServerID(r.id),
 		Members:     []storage.Member{{ID: raft.ServerID(r.id), Addr: r.raft}},
 	}
-	if err := r.fill(path, identity); err != nil {
-		return nil, "", refused("nothing was restored: %v", errors.Join(err, os.RemoveAll(r.data)))
+	switch err := r.fill(path, identity); {
+	case errors.Is(err, storage.ErrInUse), errors.Is(err, storage.ErrLocked): // the files are not ours
+		return nil, "", refused("nothing was restored: %s is not empty; use a new directory", r.data)
+	case err != nil:
+		return nil, "", refused("nothing was restored: %v", errors.Join(err, r.undo(before, existed)))
 	}
 	return c, fmt.Sprintf("%016x", uint64(identity.Cluster)), nil
+}
+
+// undo removes what a failed restore has made. The directory can be a mount point, or a link.
+func (r *restoreFlags) undo(before []fs.DirEntry, existed bool) error {
+	now, err := os.ReadDir(r.data)
+	if err != nil {
+		return nil // nothing was made
+	}
+	for _, e := range now {
+		if !slices.ContainsFunc(before, func(b fs.DirEntry) bool { return b.Name() == e.Name() }) {
+			err = errors.Join(err, os.Remove(filepath.Join(r.data, e.Name())))
+		}
+	}
+	if !existed {
+		err = errors.Join(err, os.Remove(r.data))
+	}
+	return err
 }
 
 // newClusterID returns a random id. An id from the name and the addresses, as at a first start,
@@ -144,78 +162,4 @@ func (f *clientFlags) printRestored(out io.Writer, dir, cluster string, c *conte
 	_, err := fmt.Fprintf(out, "OK: %s holds cluster %s with %s and %s, as of index %d of cluster %s\n",
 		dir, cluster, counted(c.Keys, "key"), counted(c.Sessions, "session"), c.Index, c.Cluster)
 	return err
-}
-
-// readDirectory applies the whole log in the data directory of a stopped server. The result has
-// every committed entry that was stored there. Its last entries were perhaps never committed.
-func readDirectory(dir string) (m *store.Store, header kvservice.SnapshotHeader, err error) {
-	identity, err := storage.ReadIdentity(dir, nil)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, header, fmt.Errorf("%s is not a data directory: no server was ever started there", dir)
-	}
-	if err != nil {
-		return nil, header, err
-	}
-	s, err := storage.Open(dir, storage.Options{Identity: identity})
-	if err != nil {
-		return nil, header, err
-	}
-	defer func() { err = errors.Join(err, s.Close()) }()
-	state, err := s.Load()
-	if err != nil {
-		return nil, header, err
-	}
-	m, at := store.New(), raft.LogPosition{Index: state.Snapshot.Index, Term: state.Snapshot.Term}
-	configuration, configurationIndex := server.FirstConfiguration(identity.Members), raft.Index(0)
-	if at.Index > 0 {
-		configuration, configurationIndex = state.Snapshot.Configuration, state.Snapshot.ConfigurationIndex
-		if m, err = readStored(s, at.Index); err != nil {
-			return nil, header, err
-		}
-	}
-	for i, e := range state.Entries {
-		index := state.Start.Index + 1 + raft.Index(i)
-		if index <= at.Index {
-			continue // in the snapshot
-		}
-		if _, err := m.Apply(raft.CommitEntry{Index: index, Term: e.Term, Kind: e.Kind, Command: e.Command}); err != nil {
-			return nil, header, fmt.Errorf("entry %d: %w", index, err)
-		}
-		if e.Kind == raft.EntryConfiguration {
-			if configuration, err = raft.DecodeConfiguration(e.Command); err != nil {
-				return nil, header, fmt.Errorf("entry %d: %w", index, err)
-			}
-			configurationIndex = index
-		}
-		at = raft.LogPosition{Index: index, Term: e.Term}
-	}
-	if at.Index == 0 {
-		return nil, header, fmt.Errorf("the log in %s is empty", dir)
-	}
-	return m, kvservice.SnapshotHeader{
-		Cluster:       fmt.Sprintf("%016x", uint64(identity.Cluster)),
-		ClusterName:   identity.ClusterName,
-		Server:        uint64(identity.Server),
-		Index:         uint64(at.Index),
-		Term:          uint64(at.Term),
-		Configuration: kvservice.ConfigurationOf(configuration, configurationIndex),
-	}, nil
-}
-
-func readStored(s storage.Storage, index raft.Index) (*store.Store, error) {
-	bytes, err := s.OpenSnapshot(index)
-	if err != nil {
-		return nil, err
-	}
-	defer bytes.Close()
-	return store.ReadSnapshot(bytes)
-}
-
-// saveDirectory writes the content of a data directory to a snapshot file.
-func saveDirectory(dir, path string) (*content, error) {
-	m, header, err := readDirectory(dir)
-	if err != nil {
-		return nil, refused("nothing was saved: %v", err)
-	}
-	return saveFile(path, func(w io.Writer) error { return kvservice.WriteSnapshotFile(w, header, m.WriteSnapshot) })
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -15,8 +16,7 @@ import (
 
 func scanCommand() *cobra.Command {
 	var f clientFlags
-	var scan kvclient.Scan
-	var inBase64, all bool
+	var scan scanOptions
 	cmd := &cobra.Command{
 		Use:     "scan [PREFIX]",
 		Aliases: []string{"ls", "list"},
@@ -24,7 +24,7 @@ func scanCommand() *cobra.Command {
 		Long: `Scan prints one line for each key, in order: the key, a tab, the value. Without PREFIX it
 prints all keys. If there are more than --limit keys, the exit code is 6, and standard
 error says how to continue in the same state of the store. The server keeps this state for
-a minute. With --all, scan prints all keys of one state.`,
+a minute. With --all, scan prints all keys of one state, page by page.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if scan.Limit < 1 || scan.Limit > api.MaxScanLimit {
@@ -35,24 +35,11 @@ a minute. With --all, scan prints all keys of one state.`,
 				return refused("unknown --consistency %q for a scan; use linearizable, lease or stale",
 					scan.Consistency)
 			}
-			client, ctx, done, err := f.connect(cmd.Context(), cmd.ErrOrStderr())
-			if err != nil {
-				return err
+			if scan.all && !cmd.Flags().Changed("limit") {
+				scan.Limit = api.MaxScanLimit
 			}
-			defer done()
 			scan.Prefix = strings.Join(args, "")
-			result, err := scanPages(ctx, client, scan, all)
-			if err != nil {
-				return f.explain(cmd, scanFailure(scan.Prefix, err))
-			}
-			if err := f.printScan(cmd.OutOrStdout(), result, wanted(inBase64)); err != nil {
-				return err
-			}
-			if result.Next != "" {
-				return &failure{api.ExitMore, fmt.Sprintf("there are more keys; use --all, or continue with "+
-					"--after %q --at %d --endpoints %s", result.Next, result.AppliedIndex, result.Server)}
-			}
-			return nil
+			return f.scan(cmd, scan)
 		},
 	}
 	f.addTo(cmd)
@@ -61,67 +48,93 @@ a minute. With --all, scan prints all keys of one state.`,
 		"read the state at this log index, if the server still has it; 0 means the newest")
 	cmd.Flags().IntVar(&scan.Limit, "limit", api.DefaultScanLimit,
 		"maximum number of keys; with --all, for each request")
-	cmd.Flags().BoolVar(&all, "all", false, "print all keys")
+	cmd.Flags().BoolVar(&scan.all, "all", false, "print all keys")
 	cmd.Flags().StringVar((*string)(&scan.Consistency), "consistency", string(api.ConsistencyLinearizable),
 		"linearizable, lease or stale")
-	cmd.Flags().BoolVar(&inBase64, "base64", false, "print values in base64")
+	cmd.Flags().BoolVar(&scan.base64, "base64", false, "print values in base64")
+	addExitZero(cmd, &scan.exitZero)
 	return cmd
 }
 
-// scanPages returns one page, or all pages together.
-func scanPages(ctx context.Context, client *kvclient.KVClient, scan kvclient.Scan, all bool) (result kvclient.ScanResult, err error) {
-	result, err = client.Scan(ctx, scan)
-	for all && err == nil && result.Next != "" {
-		page := result
-		result, err = client.Scan(ctx, scan.Rest(page))
-		result.Items = append(page.Items, result.Items...)
-	}
-	return result, err
+// scanOptions are the flags of scan.
+type scanOptions struct {
+	kvclient.Scan
+	base64, all, exitZero bool
 }
 
-func scanFailure(prefix string, err error) *failure {
-	var status *kvclient.StatusError
-	if errors.As(err, &status) && isInvalid(status) {
-		return refused("cannot scan %q: %v", prefix, status)
+func (f *clientFlags) scan(cmd *cobra.Command, o scanOptions) error {
+	a := action{
+		failed:  fmt.Sprintf("cannot scan %q", o.Prefix),
+		inSteps: true,
+		refusal: func(status *kvclient.StatusError) *failure {
+			if status.Status != api.StatusScanExpired {
+				return nil
+			}
+			return unavailable("cannot continue the scan of %q (%s)", o.Prefix, status.Message)
+		},
 	}
-	if status != nil && status.Status == api.StatusScanExpired {
-		return unavailable("cannot continue the scan of %q (%s)", prefix, status.Message)
-	}
-	return unavailable("cannot scan %q (%s); try again later (`raftkv status` shows the servers)",
-		prefix, reason(err))
+	printer := f.itemPrinter(cmd, o.base64)
+	return call(f, cmd, a, func(ctx context.Context, client *kvclient.KVClient) (kvclient.ScanResult, error) {
+		last, err := f.printPages(ctx, client, o, printer)
+		if printer.begun { // after an error, Next in JSON shows that keys are missing
+			err = errors.Join(err, printer.endScan(last))
+		}
+		return last, err
+	}, func(_ io.Writer, last kvclient.ScanResult) error {
+		if last.Next == "" {
+			return nil
+		}
+		more := fmt.Sprintf("there are more keys; use --all, or continue with --after %s --at %d --endpoints %s",
+			shellWord(last.Next), last.AppliedIndex, shellWord(last.Server))
+		if !o.exitZero {
+			return &failure{code: api.ExitMore, text: more}
+		}
+		if f.format != formatJSON {
+			fmt.Fprintf(cmd.ErrOrStderr(), "raftkv: %s\n", more)
+		}
+		return nil
+	})
 }
 
-func (f *clientFlags) printScan(w io.Writer, r kvclient.ScanResult, e api.Encoding) error {
-	switch f.format {
-	case formatJSON:
-		items := make([]api.Item, len(r.Items))
-		for i, item := range r.Items {
-			item.Value, item.Encoding = api.EncodeValue(item.Value, e)
-			items[i] = item
+// printPages prints one page, or each page as it comes. It returns the last one that it has printed.
+// The timeout is for each page.
+func (f *clientFlags) printPages(ctx context.Context, client *kvclient.KVClient, o scanOptions, printer *itemPrinter) (last kvclient.ScanResult, err error) {
+	for scan := o.Scan; ; scan = scan.Rest(last) {
+		pageCtx, cancel := context.WithTimeout(ctx, f.timeout)
+		page, err := client.Scan(pageCtx, scan)
+		cancel()
+		if err != nil {
+			return last, err
 		}
-		return printJSON(w, struct {
-			Items        []api.Item
-			Next         string `json:",omitzero"`
-			Stale        bool   `json:",omitzero"`
-			AppliedIndex uint64
-			Server       string `json:",omitzero"`
-		}{items, r.Next, r.Stale, r.AppliedIndex, r.Server})
-	case formatTable:
-		rows := [][]any{{"KEY", "VERSION", "VALUE"}}
-		for _, item := range r.Items {
-			rows = append(rows, []any{fmt.Sprintf("%q",
-				item.Key), item.Version, fmt.Sprintf("%q", item.Value)})
+		last = page
+		if !o.all || page.Next == "" {
+			return last, printer.print(page.Items)
 		}
-		return printTable(w, rows...)
-	}
-	for _, item := range r.Items {
-		value := item.Value
-		if e == api.EncodingBase64 {
-			value, _ = api.EncodeValue(value, e)
-		}
-		if _, err := fmt.Fprintf(w, "%s\t%s\n", item.Key, value); err != nil {
-			return err
+		keepCtx, cancel := context.WithCancel(ctx)
+		go keepState(keepCtx, client, scan.Rest(page))
+		err = printer.print(page.Items)
+		cancel()
+		if err != nil {
+			return last, err
 		}
 	}
-	return nil
+}
+
+// keepStateEvery is well below the minute for which a server keeps the state of a scan.
+const keepStateEvery = 15 * time.Second
+
+// keepState reads one key now and then, until ctx ends. So the server keeps the state of the scan
+// while a slow reader, such as a pager, holds up the output.
+func keepState(ctx context.Context, client *kvclient.KVClient, scan kvclient.Scan) {
+	scan.Limit = 1
+	for {
+		select {
+		case <-time.After(keepStateEvery):
+			if _, err := client.Scan(ctx, scan); err != nil {
+				return // the next page reports it
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"net"
 	"os"
 	"os/signal"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -219,11 +220,13 @@ func memberList(members map[raft.ServerID]string) string {
 	return strings.Join(items, ",")
 }
 
+var aroundEquals = regexp.MustCompile(`\s*=\s*`)
+
 // parseMembers reads a list such as 1=127.0.0.1:9080,2=127.0.0.1:9081.
 func parseMembers(list string) (map[raft.ServerID]string, error) {
 	members := map[raft.ServerID]string{}
 	taken := map[string]raft.ServerID{}
-	for item := range strings.SplitSeq(list, ",") {
+	for item := range slices.Values(splitList(aroundEquals.ReplaceAllString(list, "="))) {
 		number, address, ok := strings.Cut(item, "=")
 		n, err := strconv.ParseUint(number, 10, 64)
 		if !ok || err != nil || n == 0 {

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"io"
 	"maps"
 	"slices"
 
@@ -18,11 +20,13 @@ func sessionCommand() *cobra.Command {
 	isGroup(cmd)
 	cmd.AddCommand(sessionShowCommand(), sessionResumeCommand(),
 		sessionListCommand(), sessionCloseCommand())
+	addDeprecatedSessionCommands(cmd)
 	return cmd
 }
 
-// needSessionFile refuses --session none.
-func (f *clientFlags) needSessionFile() error {
+// needSessionFile chooses the session file, and refuses --session none.
+func (f *clientFlags) needSessionFile(cmd *cobra.Command) error {
+	f.useLocalSessionFile(cmd)
 	if f.session == noSessionFile {
 		return refused("--session none has nothing to show or resume; use the path of a session file")
 	}
@@ -39,7 +43,7 @@ func sessionShowCommand() *cobra.Command {
 			if err := f.checkFormat(); err != nil {
 				return err
 			}
-			if err := f.needSessionFile(); err != nil {
+			if err := f.needSessionFile(cmd); err != nil {
 				return err
 			}
 			s, err := readSections(f.session)
@@ -74,54 +78,45 @@ func sessionResumeCommand() *cobra.Command {
 resume prints its result. If not, the cluster applies it now. It is never applied twice.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			w, result, err := f.resume(cmd)
-			if err != nil {
+			if err := f.needSessionFile(cmd); err != nil {
 				return f.explain(cmd, err)
 			}
-			return f.printWrite(cmd.OutOrStdout(), w, result, api.EncodingText)
+			return call(&f, cmd, action{inSteps: true}, func(ctx context.Context, client *kvclient.KVClient) (written, error) {
+				return f.resume(ctx, cmd.ErrOrStderr(), client)
+			}, func(out io.Writer, r written) error { return f.printWrite(out, r, api.EncodingText) })
 		},
 	}
 	f.addTo(cmd)
 	f.addSession(cmd)
-	return cmd
+	return changing(cmd)
 }
 
-func (f *clientFlags) resume(cmd *cobra.Command) (w kvclient.Write, result written, err error) {
-	if err := f.check(); err != nil {
-		return w, result, err
-	}
-	if err := f.needSessionFile(); err != nil {
-		return w, result, err
-	}
-	file, err := openSessionFile(cmd.Context(), f.session, f.timeout)
+func (f *clientFlags) resume(ctx context.Context, stderr io.Writer, client *kvclient.KVClient) (written, error) {
+	file, err := openSessionFile(ctx, f.session, f.timeout)
 	if err != nil {
-		return w, result, err
+		return written{}, err
 	}
 	defer file.close()
 	if len(file.sections.pending()) == 0 {
-		return w, result, refused("no write is pending in %s; there is nothing to resume", f.session)
+		return written{}, refused("no write is pending in %s; there is nothing to resume", f.session)
 	}
-	client, ctx, done, err := f.connect(cmd.Context(), cmd.ErrOrStderr())
-	if err != nil {
-		return w, result, err
-	}
-	defer done()
+	ctx, cancel := context.WithTimeout(ctx, f.timeout)
+	defer cancel()
 	cluster, err := client.ClusterID(ctx)
 	if err != nil {
-		return w, result, unknown("the outcome of the pending write is still unknown (%s); "+
+		return written{}, unknown("the outcome of the pending write is still unknown (%s); "+
 			"check --endpoints and the servers (`raftkv status`)", reason(err))
 	}
 	s := file.sections[cluster]
 	if s == nil || s.Pending == nil {
-		return w, result, refused("no write is pending for cluster %s, but one is for %s; "+
+		return written{}, refused("no write is pending for cluster %s, but one is for %s; "+
 			"set --endpoints to that cluster",
 			cluster, file.sections.pending()[0])
 	}
-	w = *s.Pending
+	w := *s.Pending
 	r, err := client.Resume(ctx, s.identity(), w)
-	file.settle(cmd.ErrOrStderr(), cluster, err)
-	result, err = writtenOrNot(w, r, err)
-	return w, result, err
+	file.settle(stderr, cluster, err)
+	return writtenOrNot(w, r, err)
 }
 
 // pending returns the clusters with a pending write, in order.

@@ -1,12 +1,15 @@
 package main
 
 import (
+	"context"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"raftkv/api"
+	"raftkv/kvclient"
 )
 
 func sessionListCommand() *cobra.Command {
@@ -18,43 +21,40 @@ func sessionListCommand() *cobra.Command {
 		Short: "Show how full the cluster's session table is, and the largest sessions",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			client, ctx, done, err := f.connect(cmd.Context(), cmd.ErrOrStderr())
-			if err != nil {
-				return err
-			}
-			defer done()
-			r, err := client.Sessions(ctx, kind, limit)
-			if err != nil {
-				return f.explain(cmd, err)
-			}
-			if f.format == formatJSON {
-				return printJSON(cmd.OutOrStdout(), r)
-			}
-			out := cmd.OutOrStdout()
-			err = printTable(out, []any{"KIND", "SESSIONS", "PLACES", "LIMIT"},
-				[]any{"issued", r.Issued.Sessions, r.Issued.Places, r.Places},
-				[]any{"chosen", r.Chosen.Sessions, r.Chosen.Places, r.Places},
-				[]any{"key", r.Keys.Sessions, r.Keys.Places, r.Places})
-			if err != nil || len(r.Sessions) == 0 {
-				return err
-			}
-			rows := [][]any{{"SESSION", "PLACES", "RESULTS", "UNUSED"}}
-			for _, s := range r.Sessions {
-				name := string(s.ClientID)
-				if s.IdempotencyKey != "" {
-					name = fmt.Sprintf("key %q", s.IdempotencyKey)
-				}
-				unused := time.Duration(s.UnusedSeconds) * time.Second
-				rows = append(rows, []any{name, s.Places, fmt.Sprintf("%d B", s.ResultBytes), unused})
-			}
-			fmt.Fprintln(out)
-			return printTable(out, rows...)
+			return call(&f, cmd, action{failed: "cannot list the sessions"},
+				func(ctx context.Context, client *kvclient.KVClient) (*api.SessionsResponse, error) {
+					return client.Sessions(ctx, kind, limit)
+				}, f.printSessions)
 		},
 	}
 	f.addTo(cmd)
 	cmd.Flags().StringVar(&kind, "kind", "", "list only issued or chosen ids, or keys: issued, chosen or key")
 	cmd.Flags().IntVar(&limit, "limit", 20, "how many sessions to list")
 	return cmd
+}
+
+func (f *clientFlags) printSessions(out io.Writer, r *api.SessionsResponse) error {
+	if f.format == formatJSON {
+		return printJSON(out, r)
+	}
+	err := printTable(out, []any{"KIND", "SESSIONS", "PLACES", "LIMIT"},
+		[]any{"issued", r.Issued.Sessions, r.Issued.Places, r.Places},
+		[]any{"chosen", r.Chosen.Sessions, r.Chosen.Places, r.Places},
+		[]any{"key", r.Keys.Sessions, r.Keys.Places, r.Places})
+	if err != nil || len(r.Sessions) == 0 {
+		return err
+	}
+	rows := [][]any{{"SESSION", "PLACES", "RESULTS", "UNUSED"}}
+	for _, s := range r.Sessions {
+		name := string(s.ClientID)
+		if s.IdempotencyKey != "" {
+			name = fmt.Sprintf("key %q", s.IdempotencyKey)
+		}
+		unused := time.Duration(s.UnusedSeconds) * time.Second
+		rows = append(rows, []any{name, s.Places, fmt.Sprintf("%d B", s.ResultBytes), unused})
+	}
+	fmt.Fprintln(out)
+	return printTable(out, rows...)
 }
 
 func sessionCloseCommand() *cobra.Command {
@@ -68,26 +68,33 @@ If the client has chosen its ClientID, or used an Idempotency-Key, a late copy o
 write would be applied again. So close such a session only if its program has ended.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			client, ctx, done, err := f.connect(cmd.Context(), cmd.ErrOrStderr())
-			if err != nil {
+			return call(&f, cmd, action{inSteps: true}, func(ctx context.Context, client *kvclient.KVClient) (struct{}, error) {
+				return struct{}{}, f.closeSessions(ctx, client, args, keys)
+			}, func(out io.Writer, _ struct{}) error {
+				_, err := fmt.Fprintln(out, "OK")
 				return err
-			}
-			defer done()
-			for _, id := range args {
-				if keys {
-					err = client.ForgetKey(ctx, id)
-				} else {
-					err = client.CloseSession(ctx, api.ClientID(id))
-				}
-				if err != nil {
-					return f.explain(cmd, err)
-				}
-			}
-			_, err = fmt.Fprintln(cmd.OutOrStdout(), "OK")
-			return err
+			})
 		},
 	}
 	f.addTo(cmd)
 	cmd.Flags().BoolVar(&keys, "keys", false, "the IDs are Idempotency-Keys")
-	return cmd
+	return changing(cmd)
+}
+
+// closeSessions closes one session after the other. The timeout is for each.
+func (f *clientFlags) closeSessions(ctx context.Context, client *kvclient.KVClient, ids []string, areKeys bool) error {
+	for i, id := range ids {
+		stepCtx, cancel := context.WithTimeout(ctx, f.timeout)
+		var err error
+		if areKeys {
+			err = client.ForgetKey(stepCtx, id)
+		} else {
+			err = client.CloseSession(stepCtx, api.ClientID(id))
+		}
+		cancel()
+		if err != nil {
+			return action{failed: fmt.Sprintf("closed %d of %s, but not %q", i, counted(len(ids), "session"), id)}.failure(err)
+		}
+	}
+	return nil
 }

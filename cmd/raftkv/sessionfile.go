@@ -1,13 +1,13 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -27,7 +27,7 @@ const sessionFormat = 1
 func userSessionFile() string {
 	dir, err := os.UserConfigDir()
 	if err != nil {
-		return ".raftkv-session"
+		return localSessionFile
 	}
 	return filepath.Join(dir, "raftkv", "session")
 }
@@ -63,6 +63,13 @@ func (s *section) identity() kvclient.Identity {
 
 // parseSections reads a session file.
 func parseSections(data []byte) (sections, error) {
+	data, err := withoutMark(data)
+	if err != nil {
+		return nil, err
+	}
+	if len(bytes.TrimSpace(data)) == 0 { // as mktemp makes it; a crash leaves no empty file
+		return sections{}, nil
+	}
 	var head struct{ Format int }
 	if err := json.Unmarshal(data, &head); err != nil {
 		return nil, err
@@ -119,6 +126,9 @@ func (s sections) bytes() ([]byte, error) {
 // readSections reads the session file. A missing file is empty. Reading needs no lock, because
 // the file is always replaced as a whole.
 func readSections(path string) (sections, error) {
+	if _, err := plainFile(path); err != nil {
+		return nil, refused("cannot use the session file: %v; use another with --session", err)
+	}
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return sections{}, nil
@@ -154,10 +164,18 @@ func openSessionFile(ctx context.Context, path string, timeout time.Duration) (*
 			return nil, refused("cannot create the folder of the session file: %v; use another with --session", err)
 		}
 	}
+	// All names of one file must lead to one lock.
+	path, err := plainFile(path)
+	if err != nil {
+		return nil, refused("cannot use the session file: %v; use another with --session", err)
+	}
 	f := &sessionFile{path: path, lock: flock.New(path + ".lock")}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	locked, err := f.lock.TryLockContext(ctx, lockRetry)
+	if errors.Is(ctx.Err(), context.Canceled) && !locked {
+		return nil, unavailable("nothing was sent: interrupted while waiting for the session file %s", path)
+	}
 	if ctx.Err() != nil && !locked {
 		return nil, unavailable("another raftkv has held the session file %s for %v; "+
 			"wait for it, or use another with --session", path, timeout)
@@ -206,16 +224,4 @@ func writeSynced(path string, data []byte) error {
 		err = file.Sync()
 	}
 	return errors.Join(err, file.Close())
-}
-
-// syncDir makes a rename in dir durable.
-func syncDir(dir string) error {
-	if runtime.GOOS == "windows" {
-		return nil // Windows cannot sync directories, and it journals renames
-	}
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }

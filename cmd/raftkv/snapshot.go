@@ -8,7 +8,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -27,7 +26,8 @@ func snapshotCommand() *cobra.Command {
 		Short: "Take, save, inspect and restore snapshots of the store",
 	}
 	isGroup(cmd)
-	cmd.AddCommand(snapshotTakeCommand(), snapshotSaveCommand(), snapshotInspectCommand(), snapshotRestoreCommand())
+	cmd.AddCommand(changing(snapshotTakeCommand()), changing(snapshotSaveCommand()), snapshotInspectCommand(),
+		changing(snapshotRestoreCommand()))
 	return cmd
 }
 
@@ -45,22 +45,18 @@ func snapshotTakeCommand() *cobra.Command {
 		Short: "Make every server take a snapshot and shorten its log",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			client, ctx, done, err := f.connect(cmd.Context(), cmd.ErrOrStderr())
-			if err != nil {
-				return err
-			}
-			defer done()
-			results := atOnce(f.list(), func(endpoint string) taken {
-				answer, err := client.TakeSnapshot(ctx, endpoint)
-				return taken{endpoint, answer, shortly(err)}
-			})
-			if err := f.printTaken(cmd.OutOrStdout(), results); err != nil {
-				return err
-			}
-			if !slices.ContainsFunc(results, func(t taken) bool { return t.Snapshot != nil }) {
+			return call(&f, cmd, action{eachServer: true}, func(ctx context.Context, client *kvclient.KVClient) ([]taken, error) {
+				return atOnce(f.list(), func(endpoint string) taken {
+					answer, err := client.TakeSnapshot(ctx, endpoint)
+					return taken{endpoint, answer, shortly(err)}
+				}), nil
+			}, func(out io.Writer, results []taken) error {
+				err := f.printTaken(out, results)
+				if err != nil || slices.ContainsFunc(results, func(t taken) bool { return t.Snapshot != nil }) {
+					return err
+				}
 				return unavailable("no server has taken a snapshot; `raftkv status` shows the servers")
-			}
-			return nil
+			})
 		},
 	}
 	f.addTo(cmd)
@@ -116,25 +112,15 @@ have last entries that were never committed.`,
 				if err := f.checkFormat(); err != nil {
 					return err
 				}
-				content, err := saveDirectory(data, args[0])
+				content, err := saveDirectory(cmd.Context(), data, args[0])
 				if err != nil {
 					return f.explain(cmd, err)
 				}
 				return f.printContent(cmd.OutOrStdout(), args[0], content)
 			}
-			if err := f.check(); err != nil {
-				return err
-			}
-			client, err := f.client()
-			if err != nil {
-				return err
-			}
-			defer client.Close()
-			content, err := f.save(cmd.Context(), client, args[0], api.Consistency(level))
-			if err != nil {
-				return f.explain(cmd, err)
-			}
-			return f.printContent(cmd.OutOrStdout(), args[0], content)
+			return call(&f, cmd, action{inSteps: true, silent: true}, func(ctx context.Context, client *kvclient.KVClient) (*content, error) {
+				return f.save(ctx, client, args[0], api.Consistency(level))
+			}, func(out io.Writer, c *content) error { return f.printContent(out, args[0], c) })
 		},
 	}
 	f.addTo(cmd)
@@ -148,9 +134,11 @@ have last entries that were never committed.`,
 // refuse, so it asks again until the timeout.
 func (f *clientFlags) save(ctx context.Context, client *kvclient.KVClient, path string, level api.Consistency) (*content, error) {
 	askCtx, cancel := context.WithTimeout(ctx, f.timeout)
-	views := askAll(askCtx, client, f.list())
+	views := survey(askCtx, client, f.list(), retry.DefaultTiming.FirstTimeout)
 	cancel()
-	views = slices.DeleteFunc(views, func(v nodeView) bool { return v.Status == nil })
+	if err := oneCluster(views); err != nil {
+		return nil, err
+	}
 	leader := leaderOf(views)
 	slices.SortStableFunc(views, func(a, b nodeView) int {
 		if level == api.ConsistencyLinearizable && (a.Status.ID == leader) != (b.Status.ID == leader) {
@@ -215,27 +203,38 @@ type writerFunc func([]byte) (int, error)
 
 func (f writerFunc) Write(b []byte) (int, error) { return f(b) }
 
-// saveFile writes a temporary file first, so that the file at path is always complete.
+// saveFile writes a temporary file first, and checks it. So the file at path is always complete.
 func saveFile(path string, write func(io.Writer) error) (*content, error) {
-	temp := path + ".tmp"
-	file, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	unwritable := func(err error) error { return refused("cannot write the snapshot: %v; use another file", err) }
+	before, _ := os.Stat(path)
+	file, err := createFile(path)
 	if err != nil {
-		return nil, refused("cannot write the snapshot: %v; use another file", err)
+		return nil, unwritable(err)
 	}
-	defer os.Remove(temp)
-	written := write(file)
-	if err := errors.Join(file.Sync(), file.Close()); err != nil {
-		return nil, refused("cannot write the snapshot: %v; use another file", err)
+	defer file.discard()
+	var diskErr error
+	err = write(writerFunc(func(b []byte) (n int, _ error) {
+		n, diskErr = file.Write(b)
+		return n, diskErr
+	}))
+	if diskErr != nil {
+		return nil, unwritable(diskErr)
 	}
-	if written != nil {
-		return nil, written
-	}
-	c, err := inspect(temp)
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(os.Rename(temp, path), syncDir(filepath.Dir(path))); err != nil {
-		return nil, refused("cannot write the snapshot: %v; use another file", err)
+	c, err := inspect(file.Name())
+	if err != nil {
+		return nil, err
+	}
+	// A save that began later can have ended earlier. Its backup has all that this one has.
+	if now, err := os.Stat(path); err == nil && (before == nil || !os.SameFile(before, now)) {
+		if other, err := inspect(path); err == nil && other.Cluster == c.Cluster && other.Index > c.Index && other.Term >= c.Term {
+			return other, nil
+		}
+	}
+	if err := file.publish(); err != nil {
+		return nil, unwritable(err)
 	}
 	return c, nil
 }
@@ -275,7 +274,7 @@ func snapshotInspectCommand() *cobra.Command {
 			if err := f.checkFormat(); err != nil {
 				return err
 			}
-			c, err := inspect(args[0])
+			c, err := untilSignal(cmd.Context(), 0, func() (*content, error) { return inspect(args[0]) })
 			if err != nil {
 				return f.explain(cmd, refused("cannot use %s: %v", args[0], err))
 			}

@@ -23,6 +23,8 @@ type nodeView struct {
 	Error    string              `json:",omitzero"`
 }
 
+func (v nodeView) answers() bool { return v.Status != nil }
+
 func statusCommand() *cobra.Command {
 	var f clientFlags
 	cmd := &cobra.Command{
@@ -33,21 +35,14 @@ know. Each server answers for itself, so a server without connection to the othe
 still call itself leader. With -w table, a second table shows which servers see each other.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			client, ctx, done, err := f.connect(cmd.Context(), io.Discard)
-			if err != nil {
-				return err
-			}
-			defer done()
-			views := askCluster(ctx, client, f.list(), f.timeout/2)
-			if err := f.printStatus(cmd, views); err != nil {
-				return err
-			}
-			for _, v := range views {
-				if v.Status != nil {
-					return nil
+			return call(&f, cmd, action{silent: true, eachServer: true}, func(ctx context.Context, client *kvclient.KVClient) ([]nodeView, error) {
+				return askCluster(ctx, client, f.list(), f.timeout/2), nil
+			}, func(_ io.Writer, views []nodeView) error {
+				if err := f.printStatus(cmd, views); err != nil || slices.ContainsFunc(views, nodeView.answers) {
+					return err
 				}
-			}
-			return unavailable("no server answers at %s; check --endpoints and the servers", f.endpoints)
+				return unavailable("no server answers at %s; check --endpoints and the servers", f.endpoints)
+			})
 		},
 	}
 	f.addTo(cmd)

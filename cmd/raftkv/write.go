@@ -7,44 +7,49 @@ import (
 	"io"
 	"unicode/utf8"
 
+	"github.com/spf13/cobra"
+
 	"raftkv/api"
 	"raftkv/kvclient"
 )
 
 // written is the result of a write that was applied.
 type written struct {
+	write kvclient.Write
 	kvclient.WriteResult
 	resultLost bool // the result is lost; only Duplicate is valid
 }
 
-// writtenOrNot returns the result of a write, or the failure for the user.
+// writtenOrNot returns the result of a write, or its error.
 func writtenOrNot(w kvclient.Write, result kvclient.WriteResult, err error) (written, error) {
 	switch {
+	case err == nil:
+		return written{write: w, WriteResult: result}, nil
 	case !errors.Is(err, kvclient.ErrDuplicate):
-		return written{WriteResult: result}, writeFailure(w, err)
+		return written{}, writeFailure(w, err)
 	case w.Op == kvclient.OpCAS:
 		return written{}, unknown("%s was applied by an earlier attempt, but the result is lost; "+
 			"read the key to see whether it swapped", describe(w))
 	}
-	return written{WriteResult: kvclient.WriteResult{Duplicate: true}, resultLost: true}, nil
+	return written{write: w, WriteResult: kvclient.WriteResult{Duplicate: true}, resultLost: true}, nil
 }
 
-// write carries out one write. Its Idempotency-Key protects it against doubling, or else the
-// session file.
-func (f *clientFlags) write(ctx context.Context, stderr io.Writer, w kvclient.Write) (written, error) {
-	if err := f.check(); err != nil {
-		return written{}, err
-	}
+// write executes one write and prints its result. Its Idempotency-Key protects it against doubling,
+// or else the session file.
+func (f *clientFlags) write(cmd *cobra.Command, w kvclient.Write, e api.Encoding) error {
 	if err := checkWrite(w); err != nil {
-		return written{}, err
+		return f.explain(cmd, err)
 	}
-	result, err := f.writeProtected(ctx, stderr, w)
-	return writtenOrNot(w, result, err)
+	f.useLocalSessionFile(cmd)
+	return call(f, cmd, action{inSteps: true}, func(ctx context.Context, client *kvclient.KVClient) (written, error) {
+		result, err := f.writeProtected(ctx, cmd.ErrOrStderr(), client, w)
+		return writtenOrNot(w, result, err)
+	}, func(out io.Writer, r written) error { return f.printWrite(out, r, e) })
 }
 
-func (f *clientFlags) writeProtected(ctx context.Context, stderr io.Writer, w kvclient.Write) (kvclient.WriteResult, error) {
+func (f *clientFlags) writeProtected(ctx context.Context, stderr io.Writer, client *kvclient.KVClient, w kvclient.Write) (kvclient.WriteResult, error) {
 	if w.IdempotencyKey != "" || f.session == noSessionFile {
-		return f.writeWithoutSession(ctx, stderr, w)
+		return f.writeWithoutSession(ctx, stderr, client, w)
 	}
 	// Hold the lock until the call has ended: the file has room for only one pending write.
 	file, err := openSessionFile(ctx, f.session, f.timeout)
@@ -52,11 +57,8 @@ func (f *clientFlags) writeProtected(ctx context.Context, stderr io.Writer, w kv
 		return kvclient.WriteResult{}, err
 	}
 	defer file.close()
-	client, ctx, done, err := f.connect(ctx, stderr)
-	if err != nil {
-		return kvclient.WriteResult{}, err
-	}
-	defer done()
+	ctx, cancel := context.WithTimeout(ctx, f.timeout)
+	defer cancel()
 
 	cluster, err := client.ClusterID(ctx)
 	if err != nil {
@@ -64,6 +66,9 @@ func (f *clientFlags) writeProtected(ctx context.Context, stderr io.Writer, w kv
 	}
 	s := file.sections[cluster]
 	if s != nil && s.Pending != nil {
+		if f.keepPending {
+			return kvclient.WriteResult{}, refuseWhilePending(s)
+		}
 		// Do not send the earlier write again, because it could undo a newer one. When its session
 		// is closed, the cluster refuses every late copy of it.
 		if err := client.CloseSession(ctx, s.ClientID); err != nil {
@@ -94,13 +99,18 @@ func (f *clientFlags) writeProtected(ctx context.Context, stderr io.Writer, w kv
 	return result, err
 }
 
-// checkWrite refuses a write that the session file cannot store.
+// checkWrite refuses a write that the session file cannot store, or that no server accepts.
 func checkWrite(w kvclient.Write) error {
 	switch {
 	case w.Key == "":
 		return refused("the key is empty; use at least one character")
 	case !utf8.ValidString(w.Key):
 		return refused("the key %q is not valid UTF-8; encode it, for example as base64", w.Key)
+	case len(w.Key) > limits.KeyBytes:
+		return refused("nothing was sent: the key has %d bytes, and the limit is %d", len(w.Key), limits.KeyBytes)
+	case max(len(w.Value), len(w.CompareValue)) > limits.ValueBytes:
+		return refused("nothing was sent: the value has %d bytes, and the limit is %d; split it",
+			max(len(w.Value), len(w.CompareValue)), limits.ValueBytes)
 	}
 	return nil
 }
@@ -138,12 +148,9 @@ func (f *sessionFile) settle(stderr io.Writer, cluster string, err error) {
 	}
 }
 
-func (f *clientFlags) writeWithoutSession(ctx context.Context, stderr io.Writer, w kvclient.Write) (kvclient.WriteResult, error) {
-	client, ctx, done, err := f.connect(ctx, stderr)
-	if err != nil {
-		return kvclient.WriteResult{}, err
-	}
-	defer done()
+func (f *clientFlags) writeWithoutSession(ctx context.Context, stderr io.Writer, client *kvclient.KVClient, w kvclient.Write) (kvclient.WriteResult, error) {
+	ctx, cancel := context.WithTimeout(ctx, f.timeout)
+	defer cancel()
 	if w.IdempotencyKey == "" {
 		fmt.Fprintln(stderr, "raftkv: warning: --session none is unprotected: "+
 			"if the answer is lost, you cannot find out whether the write was applied")
@@ -165,62 +172,31 @@ func notSent(w kvclient.Write, err error) error {
 		describe(w), reason(err))
 }
 
-// writeFailure returns the failure for the user, and nil for nil.
-func writeFailure(w kvclient.Write, err error) error {
-	var ready *failure
-	var open *kvclient.UnknownError
-	var status *kvclient.StatusError
-	switch {
-	case err == nil:
+// writeFailure returns the failure of a write for the user.
+func writeFailure(w kvclient.Write, err error) *failure {
+	a := action{failed: describe(w) + " was not applied"}
+	a.unknown = func(open *kvclient.UnknownError) *failure {
+		next := "run `raftkv session resume` to find out; the next write gives it up"
+		switch {
+		case open.IdempotencyKey != "":
+			next = "to find out, repeat the command with the same --idempotency-key"
+		case open.ClientID == "":
+			next = "read the key before you repeat the command"
+		}
+		return unknown("unknown whether %s was applied (%s); %s", describe(w), reason(open.Err), next)
+	}
+	a.refusal = func(status *kvclient.StatusError) *failure {
+		switch status.Status {
+		case api.StatusConditionFailed:
+			return &failure{code: api.ExitNotSwapped, text: fmt.Sprintf("%s: %s; read the key and decide again", a.failed, status.Message)}
+		case api.StatusDiskFull:
+			return unavailable("%s: %s", a.failed, status.Message)
+		case api.StatusDuplicateRequest:
+			return refused("%s: an earlier attempt was refused, and the reason is lost; read the key and decide again", a.failed)
+		}
 		return nil
-	case errors.As(err, &ready):
-		return ready
-	case errors.As(err, &open) && open.IdempotencyKey != "":
-		return unknown("unknown whether %s was applied (%s); to find out, repeat the command with the same "+
-			"--idempotency-key", describe(w), reason(open.Err))
-	case errors.As(err, &open) && open.ClientID == "":
-		return unknown("unknown whether %s was applied (%s); read the key before you repeat the command",
-			describe(w), reason(open.Err))
-	case errors.As(err, &open):
-		return unknown("unknown whether %s was applied (%s); run `raftkv session resume` to find out; "+
-			"the next write gives it up", describe(w), reason(open.Err))
-	case errors.As(err, &status) && status.Status == api.StatusConditionFailed:
-		return &failure{api.ExitNotSwapped, fmt.Sprintf("%s was not applied: %s; read the key and decide "+
-			"again", describe(w), status.Message)}
-	case errors.As(err, &status) && status.Status == api.StatusDiskFull:
-		return unavailable("%s was not applied: %s", describe(w), status.Message)
-	case errors.As(err, &status) && status.Status == api.StatusDuplicateRequest:
-		return refused("%s was not applied: an earlier attempt was refused, and the reason is lost; "+
-			"read the key and decide again", describe(w))
-	case errors.As(err, &status) && isInvalid(status):
-		return refused("%s was not applied: %v", describe(w), status)
 	}
-	return unavailable("%s was not applied (%s); try again later (`raftkv status` shows the servers)",
-		describe(w), reason(err))
-}
-
-// isInvalid reports that the request itself is invalid, so a retry is useless.
-func isInvalid(status *kvclient.StatusError) bool {
-	return api.ExitCode(api.Refuse(status.Status, "")) == api.ExitRefused
-}
-
-// reason returns a short explanation of an error.
-func reason(err error) string {
-	var gaveUp *kvclient.GaveUpError
-	if !errors.As(err, &gaveUp) {
-		return err.Error()
-	}
-	text := "no result in time"
-	if errors.Is(gaveUp.Cause, context.Canceled) {
-		text = "interrupted"
-	}
-	if gaveUp.Last != nil {
-		text += "; last attempt: " + gaveUp.Last.Error()
-	}
-	if errors.Is(gaveUp.Last, io.EOF) {
-		text += "; if the server has certificates, use --certs"
-	}
-	return text
+	return a.failure(err)
 }
 
 // describe returns the operation and the key of a write, without its value.

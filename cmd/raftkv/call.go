@@ -1,0 +1,118 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"raftkv/api"
+	"raftkv/kvclient"
+)
+
+// action describes what a command asks of the cluster, for [call].
+type action struct {
+	failed string // says that nothing was done: "leadership has not moved"
+	later  string // what to do if the cluster is unavailable; "" means tryLater
+
+	// unknown is the failure if the outcome is unknown. It is nil if a repetition does no harm.
+	unknown func(*kvclient.UnknownError) *failure
+
+	// refusal can return a failure in the command's own words, or nil.
+	refusal func(*kvclient.StatusError) *failure
+
+	inSteps    bool // --timeout is not for the whole call; ask applies it to each step
+	eachServer bool // the command reports on each endpoint, so they need not be one cluster
+	silent     bool // the command itself says if no server runs
+}
+
+const tryLater = "try again later (`raftkv status` shows the servers)"
+
+// call is the course of every command that asks a cluster: connect, ask, turn an error into an
+// exit code, print.
+func call[R any](
+	f *clientFlags, cmd *cobra.Command, a action,
+	ask func(context.Context, *kvclient.KVClient) (R, error), show func(io.Writer, R) error,
+) error {
+	ctx := cmd.Context()
+	client, err := f.connect(ctx, cmd.ErrOrStderr(), a)
+	if err != nil {
+		return f.explain(cmd, err)
+	}
+	defer client.Close()
+	if !a.inSteps {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, f.timeout)
+		defer cancel()
+	}
+	result, err := ask(ctx, client)
+	if err != nil {
+		return f.explain(cmd, a.failure(err))
+	}
+	return show(cmd.OutOrStdout(), result)
+}
+
+// failure returns the line and the exit code for an error of kvclient.
+func (a action) failure(err error) *failure {
+	if ready, ok := errors.AsType[*failure](err); ok {
+		return ready
+	}
+	if open, ok := errors.AsType[*kvclient.UnknownError](err); ok && a.unknown != nil {
+		return a.unknown(open)
+	}
+	if status, ok := errors.AsType[*kvclient.StatusError](err); ok {
+		if a.refusal != nil {
+			if own := a.refusal(status); own != nil {
+				return own
+			}
+		}
+		if isInvalid(status) {
+			return refused("%s: %v", a.failed, status)
+		}
+	}
+	return unavailable("%s (%s); %s", a.failed, reason(err), cmp.Or(a.later, tryLater))
+}
+
+// isInvalid reports that the request itself is invalid, so a retry is useless.
+func isInvalid(status *kvclient.StatusError) bool {
+	return api.ExitCode(api.Refuse(status.Status, "")) == api.ExitRefused
+}
+
+// reason returns a short explanation of an error.
+func reason(err error) string {
+	gaveUp, ok := errors.AsType[*kvclient.GaveUpError](err)
+	if !ok {
+		return err.Error()
+	}
+	text := "no result in time"
+	if errors.Is(gaveUp.Cause, context.Canceled) {
+		text = "interrupted"
+	}
+	if gaveUp.Last != nil {
+		text += "; last attempt: " + gaveUp.Last.Error()
+	}
+	if errors.Is(gaveUp.Last, io.EOF) {
+		text += "; if the server has certificates, use --certs"
+	}
+	return text
+}
+
+// explain also prints a failure as a JSON object if the output format is json. It returns the
+// failure.
+func (f *clientFlags) explain(cmd *cobra.Command, err error) error {
+	failed, ok := errors.AsType[*failure](err)
+	if f.format != formatJSON || !ok {
+		return err
+	}
+	outcome := api.OutcomeNotApplied
+	if failed.code == api.ExitUnknown {
+		outcome = api.OutcomeUnknown
+	}
+	return errors.Join(err, printJSON(cmd.OutOrStdout(), struct {
+		Outcome api.Outcome
+		Error   string
+		Failed  *int `json:",omitzero"`
+	}{outcome, oneLine(failed.text), failed.operation}))
+}

@@ -1,0 +1,106 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"raftkv/kvclient"
+)
+
+const (
+	// noticeTimeout limits how long a command looks for a server before it says that there is none.
+	noticeTimeout = 700 * time.Millisecond
+
+	// surveyGrace is how long a command waits for the other endpoints when one has answered.
+	surveyGrace = 100 * time.Millisecond
+)
+
+// connect checks the flags and the endpoints, and returns a client. It says on stderr if no server
+// runs.
+func (f *clientFlags) connect(ctx context.Context, stderr io.Writer, a action) (*kvclient.KVClient, error) {
+	if err := f.check(); err != nil {
+		return nil, err
+	}
+	client, err := f.client(stderr)
+	if err != nil {
+		return nil, err
+	}
+	if a.silent || !f.noticeNoServer(ctx, stderr) || a.eachServer || len(f.list()) == 1 {
+		return client, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, min(f.timeout, noticeTimeout))
+	defer cancel()
+	if err := oneCluster(survey(ctx, client, f.list(), surveyGrace)); err != nil {
+		return nil, errors.Join(err, client.Close())
+	}
+	return client, nil
+}
+
+// noticeNoServer prints one line if no server can be reached. Then the command goes on trying,
+// because a server can be starting.
+func (f *clientFlags) noticeNoServer(ctx context.Context, stderr io.Writer) (found bool) {
+	ctx, cancel := context.WithTimeout(ctx, min(f.timeout, noticeTimeout))
+	defer cancel()
+	reached := make(chan bool, len(f.list()))
+	for _, e := range f.list() {
+		u, _ := parseEndpoint(e) // it is valid
+		go func() {
+			address := net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), u.Scheme))
+			conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+			reached <- err == nil && conn.Close() == nil
+		}()
+	}
+	for range f.list() {
+		if <-reached {
+			return true
+		}
+	}
+	if !errors.Is(ctx.Err(), context.Canceled) {
+		warn(stderr, "no server runs at %s; start some with `raftkv demo`, or set --endpoints; trying for %v",
+			f.endpoints, f.timeout)
+	}
+	return false
+}
+
+// survey returns the endpoints that answer. After the first answer, the others get as much time
+// again, and grace. So a server that hangs does not hold up the command.
+func survey(ctx context.Context, client *kvclient.KVClient, endpoints []string, grace time.Duration) (answered []nodeView) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	began := time.Now()
+	views := atOnce(endpoints, func(endpoint string) nodeView {
+		status, err := client.Status(ctx, endpoint)
+		if err == nil {
+			time.AfterFunc(time.Since(began)+grace, cancel)
+		}
+		return nodeView{Endpoint: endpoint, Status: status}
+	})
+	for _, v := range views {
+		if v.Status != nil {
+			answered = append(answered, v)
+		}
+	}
+	return answered
+}
+
+// oneCluster refuses servers of different clusters. A client would write to one and read from
+// another.
+func oneCluster(answered []nodeView) error {
+	for _, v := range answered {
+		if first := answered[0]; v.Status.Cluster != first.Status.Cluster {
+			return refused("nothing was done: %s is of cluster %s, but %s is of cluster %s; set --endpoints to one "+
+				"cluster. Each `raftkv snapshot restore` makes a new one", first.Endpoint, first.Status.Cluster, v.Endpoint, v.Status.Cluster)
+		}
+	}
+	return nil
+}
+
+// warn prints a line that does not end the command.
+func warn(stderr io.Writer, format string, args ...any) {
+	fmt.Fprintf(stderr, "raftkv: warning: %s\n", oneLine(fmt.Sprintf(format, args...)))
+}

@@ -1,0 +1,111 @@
+package main
+
+// This file has what scripts for the release 88035eb need. None of it is in the help.
+
+import (
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+)
+
+// localSessionFile is the session file of 88035eb, in the working directory.
+const localSessionFile = ".raftkv-session"
+
+// useLocalSessionFile chooses the session file of 88035eb, if the working directory has one and
+// --session is not given. The exception: a write is pending in the user's file, and none here.
+func (f *clientFlags) useLocalSessionFile(cmd *cobra.Command) {
+	info, err := os.Lstat(localSessionFile)
+	// In a shared directory another user could leave a write for `session resume` to send.
+	if cmd.Flags().Changed("session") || err != nil || !info.Mode().IsRegular() || !ownedByUser(info) {
+		return
+	}
+	if !hasPending(f.session) || hasPending(localSessionFile) {
+		f.session = localSessionFile
+	}
+}
+
+func hasPending(path string) bool {
+	s, err := readSections(path)
+	return err == nil && len(s.pending()) > 0
+}
+
+func hiddenBool(cmd *cobra.Command, to *bool, name, usage string) {
+	cmd.Flags().BoolVar(to, name, false, usage)
+	cmd.Flags().Lookup(name).Hidden = true
+}
+
+// addKeepPending adds the flag with which a write does not give up a pending one.
+func (f *clientFlags) addKeepPending(cmd *cobra.Command) {
+	hiddenBool(cmd, &f.keepPending, "keep-pending", "if an earlier write is pending, send nothing and end with exit code 5")
+}
+
+// refuseWhilePending is the failure of --keep-pending.
+func refuseWhilePending(s *section) error {
+	return unknown("nothing was sent: it is not known how the %s before ended; run `raftkv session resume` to "+
+		"find out, or `raftkv session drop` to give it up", describe(*s.Pending))
+}
+
+// addExitZero adds the flag with which a scan ends with 0 although there are more keys.
+func addExitZero(cmd *cobra.Command, to *bool) {
+	hiddenBool(cmd, to, "exit-zero", "end with exit code 0 if there are more keys")
+}
+
+// sessionDropCommand is `raftkv session drop`.
+//
+// Deprecated: the next write gives up a pending one, and also makes the cluster refuse its copies.
+func sessionDropCommand() *cobra.Command {
+	var f clientFlags
+	cmd := &cobra.Command{
+		Use:    "drop [CLUSTER]",
+		Hidden: true,
+		Short:  "Give up the pending write: its outcome stays unknown",
+		Long: `Drop forgets the pending write. It talks to no server. A copy of the write that is still
+under way can be applied until the next write of this session file is applied.`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := f.needSessionFile(cmd); err != nil {
+				return err
+			}
+			file, err := openSessionFile(cmd.Context(), f.session, f.timeout)
+			if err != nil {
+				return err
+			}
+			defer file.close()
+			s, err := file.sections.choose(args, f.session)
+			if err != nil {
+				return err
+			}
+			dropped := *s.Pending
+			s.Pending = nil
+			if err := file.save(); err != nil {
+				return refused("cannot write the session file: %v", err)
+			}
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "dropped %s, request %d of %s; whether it was applied stays unknown\n",
+				describe(dropped), s.LastRequestID, s.ClientID)
+			return err
+		},
+	}
+	cmd.Flags().DurationVar(&f.timeout, "timeout", defaultTimeout, "how long to wait for another raftkv that uses the session file")
+	f.addSession(cmd)
+	return changing(cmd)
+}
+
+// choose returns the section whose pending write is meant.
+func (s sections) choose(args []string, path string) (*section, error) {
+	pending := s.pending()
+	switch {
+	case len(args) == 1 && slices.Contains(pending, args[0]):
+		return s[args[0]], nil
+	case len(args) == 1:
+		return nil, refused("no write is pending for cluster %q in %s; see `raftkv session show`", args[0], path)
+	case len(pending) == 0:
+		return nil, refused("no write is pending in %s; there is nothing to drop", path)
+	case len(pending) > 1:
+		return nil, refused("writes are pending for %d clusters; name one: `raftkv session drop %s`", len(pending), shellWord(pending[0]))
+	}
+	return s[pending[0]], nil
+}
+
+func addDeprecatedSessionCommands(session *cobra.Command) { session.AddCommand(sessionDropCommand()) }

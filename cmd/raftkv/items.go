@@ -1,0 +1,119 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"raftkv/api"
+	"raftkv/kvclient"
+)
+
+// itemPrinter prints a list of keys and values piece by piece, for scan and watch.
+type itemPrinter struct {
+	out, stderr io.Writer
+	format      string
+	encoding    api.Encoding
+
+	begun  bool // the list has its beginning, and not its end
+	items  int  // in this list
+	warned bool
+}
+
+func (f *clientFlags) itemPrinter(cmd *cobra.Command, inBase64 bool) *itemPrinter {
+	return &itemPrinter{out: cmd.OutOrStdout(), stderr: cmd.ErrOrStderr(), format: f.format, encoding: wanted(inBase64)}
+}
+
+// print adds items to the list. The columns of a table fit each piece.
+func (p *itemPrinter) print(items []api.Item) error {
+	var text bytes.Buffer
+	var err error
+	switch p.format {
+	case formatJSON:
+		err = p.asJSON(&text, items)
+	case formatTable:
+		err = p.asTable(&text, items)
+	default:
+		p.asLines(&text, items)
+	}
+	if err != nil {
+		return err
+	}
+	p.begun = true
+	p.items += len(items)
+	return p.write(text.Bytes())
+}
+
+func (p *itemPrinter) asJSON(text *bytes.Buffer, items []api.Item) error {
+	if !p.begun {
+		text.WriteString(`{"Items":[`)
+	}
+	for i, item := range items {
+		if p.items+i > 0 {
+			text.WriteByte(',')
+		}
+		item.Value, item.Encoding = api.EncodeValue(item.Value, p.encoding)
+		if err := printJSON(text, item); err != nil {
+			return err
+		}
+		text.Truncate(text.Len() - len("\n"))
+	}
+	return nil
+}
+
+func (p *itemPrinter) asTable(text *bytes.Buffer, items []api.Item) error {
+	var rows [][]any
+	if !p.begun {
+		rows = append(rows, []any{"KEY", "VERSION", "VALUE"})
+	}
+	for _, item := range items {
+		rows = append(rows, []any{strconv.Quote(item.Key), item.Version, strconv.Quote(item.Value)})
+	}
+	return printTable(text, rows...)
+}
+
+func (p *itemPrinter) asLines(text *bytes.Buffer, items []api.Item) {
+	for _, item := range items {
+		if p.encoding == api.EncodingBase64 {
+			item.Value, _ = api.EncodeValue(item.Value, p.encoding)
+		}
+		if !p.warned && (strings.ContainsAny(item.Key, "\t\n") || strings.Contains(item.Value, "\n")) {
+			p.warned = true
+			warn(p.stderr, "the key %q or its value has a line end or a tab, so the output is not one line for each "+
+				"key; use -w json, or --base64 for values", item.Key)
+		}
+		fmt.Fprintf(text, "%s\t%s\n", item.Key, item.Value)
+	}
+}
+
+// endScan ends the list. last is the last page of the scan.
+func (p *itemPrinter) endScan(last kvclient.ScanResult) error {
+	if p.format != formatJSON {
+		return nil
+	}
+	var rest bytes.Buffer
+	err := printJSON(&rest, struct {
+		Next         string `json:",omitzero"`
+		Stale        bool   `json:",omitzero"`
+		AppliedIndex uint64
+		Server       string `json:",omitzero"`
+	}{last.Next, last.Stale, last.AppliedIndex, last.Server})
+	if err != nil {
+		return err
+	}
+	return p.write(append([]byte("],"), bytes.TrimPrefix(rest.Bytes(), []byte("{"))...))
+}
+
+func (p *itemPrinter) write(text []byte) error {
+	if len(text) == 0 {
+		return nil
+	}
+	if _, err := p.out.Write(text); err != nil {
+		return refused("cannot print the keys: %v", err)
+	}
+	return nil
+}

@@ -1,0 +1,96 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"raftkv/kvservice"
+	"raftkv/kvservice/store"
+	"raftkv/raft"
+	"raftkv/raft/server"
+	"raftkv/raft/storage"
+)
+
+// rescued is the state of a stopped server.
+type rescued struct {
+	store  *store.Store
+	header kvservice.SnapshotHeader
+}
+
+// saveDirectory writes the content of a data directory to a snapshot file. It changes nothing in the
+// directory.
+func saveDirectory(ctx context.Context, dir, path string) (*content, error) {
+	if isIn(dir, path) {
+		return nil, refused("nothing was saved: %s is in the data directory; use a file outside %s", path, dir)
+	}
+	r, err := untilSignal(ctx, 0, func() (rescued, error) { return readDirectory(dir) })
+	if err != nil {
+		return nil, refused("nothing was saved: %v", err)
+	}
+	return saveFile(path, func(w io.Writer) error { return kvservice.WriteSnapshotFile(w, r.header, r.store.WriteSnapshot) })
+}
+
+// isIn reports whether path leads to a name in dir.
+func isIn(dir, path string) bool {
+	path, pathErr := plainFile(path)
+	parent, parentErr := os.Stat(filepath.Dir(path))
+	info, err := os.Stat(dir)
+	return errors.Join(pathErr, parentErr, err) == nil && os.SameFile(parent, info)
+}
+
+// readDirectory applies the whole log in the data directory of a stopped server. The result has
+// every committed entry that was stored there. Its last entries were perhaps never committed.
+func readDirectory(dir string) (r rescued, err error) {
+	identity, err := storage.ReadIdentity(dir, nil)
+	if errors.Is(err, fs.ErrNotExist) {
+		return r, fmt.Errorf("%s is not a data directory: no server was ever started there", dir)
+	}
+	if err != nil {
+		return r, err
+	}
+	r.store = store.New()
+	r.header = kvservice.SnapshotHeader{
+		Cluster:       fmt.Sprintf("%016x", uint64(identity.Cluster)),
+		ClusterName:   identity.ClusterName,
+		Server:        uint64(identity.Server),
+		Configuration: kvservice.ConfigurationOf(server.FirstConfiguration(identity.Members), 0),
+	}
+	err = storage.ReadStopped(dir, r.replay)
+	if err == nil && r.header.Index == 0 {
+		err = fmt.Errorf("the log in %s is empty", dir)
+	}
+	return r, err
+}
+
+func (r *rescued) replay(state raft.PersistentState, snapshot io.Reader) (err error) {
+	if s := state.Snapshot; snapshot != nil {
+		if r.store, err = store.ReadSnapshot(snapshot); err != nil {
+			return err
+		}
+		r.header.Index, r.header.Term = uint64(s.Index), uint64(s.Term)
+		r.header.Configuration = kvservice.ConfigurationOf(s.Configuration, s.ConfigurationIndex)
+	}
+	for i, e := range state.Entries {
+		index := state.Start.Index + 1 + raft.Index(i)
+		if index <= state.Snapshot.Index {
+			continue
+		}
+		if _, err := r.store.Apply(raft.CommitEntry{Index: index, Term: e.Term, Kind: e.Kind, Command: e.Command}); err != nil {
+			return fmt.Errorf("entry %d: %w", index, err)
+		}
+		if e.Kind == raft.EntryConfiguration {
+			configuration, err := raft.DecodeConfiguration(e.Command)
+			if err != nil {
+				return fmt.Errorf("entry %d: %w", index, err)
+			}
+			r.header.Configuration = kvservice.ConfigurationOf(configuration, index)
+		}
+		r.header.Index, r.header.Term = uint64(index), uint64(e.Term)
+	}
+	return nil
+}

@@ -1,0 +1,63 @@
+package main
+
+import (
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"raftkv/api"
+)
+
+// limits are those of every server. What is larger is refused before it is sent or remembered.
+var limits = api.Limits{}.WithDefaults()
+
+// readInput returns standard input, up to the size of a request. what names it in errors.
+func readInput(cmd *cobra.Command, what string) ([]byte, error) {
+	input, err := untilSignal(cmd.Context(), 0, func() ([]byte, error) {
+		return io.ReadAll(io.LimitReader(cmd.InOrStdin(), int64(limits.BodyBytes)+1))
+	})
+	if err != nil {
+		return nil, refused("nothing was sent: cannot read %s from standard input: %v", what, err)
+	}
+	if len(input) > limits.BodyBytes {
+		return nil, refused("nothing was sent: %s on standard input is larger than %d MiB, and a value can have %d MiB; split it",
+			what, limits.BodyBytes>>20, limits.ValueBytes>>20)
+	}
+	return input, nil
+}
+
+// The values of --stdin.
+const (
+	stdinRaw    = "raw"
+	stdinBase64 = "base64"
+)
+
+// readValue returns the value on standard input.
+func (o *writeOptions) readValue(cmd *cobra.Command) (string, error) {
+	if o.stdin != "" && o.stdin != stdinRaw && o.stdin != stdinBase64 {
+		return "", refused("unknown --stdin %q; use raw or base64", o.stdin)
+	}
+	input, err := readInput(cmd, "the value")
+	if err != nil {
+		return "", err
+	}
+	value := string(input)
+	if o.stdin == stdinRaw || o.stdin == "" && !o.base64 {
+		return value, nil
+	}
+	decoded, err := api.EncodingBase64.Decode(strings.Join(strings.FieldsFunc(value, isFiller), ""))
+	switch {
+	case o.stdin == stdinBase64 && err != nil:
+		return "", refused("nothing was sent: standard input is not base64 with padding")
+	case o.stdin == stdinBase64:
+		return decoded, nil
+	case err != nil || decoded == "": // only the bytes themselves can be meant
+	case strings.HasSuffix(value, "\n"): // as raftkv get --base64 and other programs print it
+		return "", refused("nothing was sent: standard input looks like base64, but --base64 is only for arguments " +
+			"and output; add --stdin base64 to decode it, or --stdin raw to store it as it is")
+	default:
+		warn(cmd.ErrOrStderr(), "standard input is stored as it is; to decode it, use --stdin base64")
+	}
+	return value, nil
+}
