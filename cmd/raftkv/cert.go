@@ -1,10 +1,12 @@
 package main
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -49,6 +51,37 @@ func (f *certFlags) load(holder string, addresses ...string) (*tls.Config, error
 		}
 	}
 	return nil, nil
+}
+
+// checkCertificateEvery is how often a server looks at its files, which an operator can replace.
+const checkCertificateEvery = 10 * time.Second
+
+// watch logs why the holder's certificate cannot work: now, and until ctx ends whenever that changes.
+// The server runs all the same, because it takes a better certificate without a restart.
+func (f *certFlags) watch(ctx context.Context, holder string, logger *slog.Logger) {
+	var last string
+	check := func() {
+		err := certs.Check(f.dir, holder)
+		switch {
+		case shortly(err) == last:
+		case err != nil:
+			logger.Error("the certificate of this server cannot work; replace the file", "err", err)
+		default:
+			logger.Info("the certificate of this server works")
+		}
+		last = shortly(err)
+	}
+	check()
+	go func() {
+		for {
+			select {
+			case <-time.After(checkCertificateEvery):
+				check()
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
 }
 
 // onThisMachine reports whether no other machine is behind an address host:port.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -171,11 +172,16 @@ type writeOptions struct {
 	base64       bool
 	stdin        string
 	key          string
+	ttl          time.Duration
 }
 
 const (
 	ifVersionFlag      = "if-version"
 	idempotencyKeyFlag = "idempotency-key"
+	ttlFlag            = "ttl"
+
+	minTTL = api.MinTTLMillis * time.Millisecond
+	maxTTL = api.MaxTTLMillis * time.Millisecond
 )
 
 func (o *writeOptions) addTo(cmd *cobra.Command) {
@@ -183,9 +189,24 @@ func (o *writeOptions) addTo(cmd *cobra.Command) {
 		cmd.Flags().BoolVar(&o.expectAbsent, "expect-absent", false,
 			"set the key only if it is absent; COMPARE must be ''")
 	} else {
-		cmd.Flags().Uint64Var(&o.ifVersion, ifVersionFlag, 0, "write only if the key has this version; 0 means absent (exit code 3 if not)")
+		o.addIfVersion(cmd)
+	}
+	if cmd.Name() == string(kvclient.OpPut) {
+		o.addTTL(cmd)
 	}
 	cmd.Flags().BoolVar(&o.base64, "base64", false, "values are base64 on the command line and with -w json")
+	o.addKey(cmd)
+}
+
+func (o *writeOptions) addIfVersion(cmd *cobra.Command) {
+	cmd.Flags().Uint64Var(&o.ifVersion, ifVersionFlag, 0, "write only if the key has this version; 0 means absent (exit code 3 if not)")
+}
+
+func (o *writeOptions) addTTL(cmd *cobra.Command) {
+	cmd.Flags().DurationVar(&o.ttl, ttlFlag, 0, "delete the key after this time, such as 10s or 24h")
+}
+
+func (o *writeOptions) addKey(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&o.key, idempotencyKeyFlag, "",
 		"unique text for this write, such as an order number: repeating the command changes nothing "+
 			"and prints the first result; no session file is used")
@@ -198,6 +219,12 @@ func (o *writeOptions) applyTo(cmd *cobra.Command, w *kvclient.Write) error {
 	}
 	if cmd.Flags().Changed(idempotencyKeyFlag) && o.key == "" {
 		return refused("--idempotency-key must not be empty; omit it, or use unique text")
+	}
+	if cmd.Flags().Changed(ttlFlag) {
+		if o.ttl < minTTL || o.ttl > maxTTL {
+			return refused("invalid --ttl %v; use %v to 8760h", o.ttl, minTTL)
+		}
+		kvclient.TTL(o.ttl)(w)
 	}
 	w.IdempotencyKey = o.key
 	w.ExpectAbsent = o.expectAbsent
@@ -226,6 +253,13 @@ func (o *writeOptions) decode(values []string) error {
 // found another value.
 func (f *clientFlags) printWrite(out io.Writer, r written, e api.Encoding) error {
 	w := r.write
+	if w.Op == kvclient.OpTxn && f.format != formatSimple {
+		return f.printTxn(out, r)
+	}
+	var sum *int64
+	if w.Op == kvclient.OpAdd && !r.resultLost {
+		sum = new(w.Sum(r.WriteResult))
+	}
 	notSwapped := w.Op == kvclient.OpCAS && !r.Swapped
 	var err error
 	switch f.format {
@@ -237,13 +271,17 @@ func (f *clientFlags) printWrite(out io.Writer, r written, e api.Encoding) error
 			Key        string
 			KeyFound   bool
 			PrevValue  string
-			Swapped    *bool `json:",omitzero"`
+			Swapped    *bool  `json:",omitzero"`
+			Sum        *int64 `json:",omitzero"`
 			Version    uint64
 			Encoding   api.Encoding `json:",omitzero"`
 			Duplicate  bool         `json:",omitzero"`
 			ResultLost bool         `json:",omitzero"`
-		}{api.OutcomeApplied, w.Op, w.Key, r.KeyFound, prev, swappedOf(w, r), r.Version, encoding, r.Duplicate, r.resultLost})
+		}{api.OutcomeApplied, w.Op, w.Key, r.KeyFound, prev, swappedOf(w, r), sum, r.Version, encoding, r.Duplicate, r.resultLost})
 	case formatTable:
+		if sum != nil {
+			return printTable(out, []any{"OP", "KEY", "VERSION", "DUPLICATE", "SUM"}, []any{w.Op, fmt.Sprintf("%q", w.Key), r.Version, r.Duplicate, *sum})
+		}
 		err = printTable(out,
 			[]any{"OP", "KEY", "FOUND", "VERSION", "SWAPPED", "DUPLICATE", "PREVIOUS"},
 			[]any{w.Op, fmt.Sprintf("%q",
@@ -251,6 +289,8 @@ func (f *clientFlags) printWrite(out io.Writer, r written, e api.Encoding) error
 	default:
 		switch {
 		case notSwapped: // the failure says it
+		case sum != nil:
+			_, err = fmt.Fprintln(out, *sum)
 		case r.resultLost:
 			_, err = fmt.Fprintln(out, "OK (applied by an earlier attempt, whose result is lost)")
 		case r.Duplicate:

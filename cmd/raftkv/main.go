@@ -2,30 +2,36 @@
 // the session file.
 //
 //	main.go         the list of commands, errors and exit codes; log dump, version
-//	flags.go        the flags and output formats that commands share
-//	terminal.go     what reaches a terminal
+//	call.go         how every command asks a cluster; connect.go: the check of the endpoints
+//	flags.go        the flags and output formats that commands share; typed.go: how they are read
+//	streams.go      output that a signal or a broken pipe ends; terminal.go: what reaches a terminal
+//	files.go        files that survive a crash and a second writer
+//	deprecated.go   what scripts for the release 88035eb need
 //
 // Commands that read and write keys:
 //
-//	keys.go         get, put, append, cas, delete
+//	keys.go         get, put, append, cas, delete; stdin.go: values from standard input
+//	txn.go          txn, add, renew
 //	write.go        how a write uses the session file
 //	sessionfile.go  the session file
 //	session.go      session show, resume
-//	scan.go         scan
+//	scan.go         scan; watch.go: watch; items.go: the output of both
+//	lock.go         lock
 //	bench.go        bench
 //
 // Commands that run and watch a cluster:
 //
-//	serve.go        serve; founding.go: the start of a new cluster
-//	join.go         its flag --join; profile.go: its flag --pprof
+//	serve.go        serve; founding.go: the start of a new cluster; logqueue.go: its log
+//	join.go         its flag --join; memory.go: --memory; profile.go: --pprof
 //	cert.go         cert; the flags --certs and --insecure
 //	demo_command.go demo; folder internal/demo runs it, and folder page has its page
 //	status.go       status; status_tables.go: its tables
 //	check.go        check; session_admin.go: session list, close
+//	upgrade.go      upgrade, session limits
 //	member.go       member list, add, promote, demote, remove, replace
 //	leader.go       leader transfer
-//	snapshot.go     snapshot take, save, inspect
-//	restore.go      snapshot restore, and snapshot save --data
+//	snapshot.go     snapshot take, save, inspect; rescue.go: snapshot save --data
+//	restore.go      snapshot restore
 package main
 
 import (
@@ -59,7 +65,7 @@ func main() {
 // run runs one command line and returns its exit code.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	root := rootCommand()
-	root.SetArgs(args)
+	root.SetArgs(markAmounts(args))
 	root.SetIn(stdin)
 	stdout, stderr = newStream(ctx, stdout), newStream(ctx, stderr)
 	root.SetOut(stdout)
@@ -95,6 +101,7 @@ func rootCommand() *cobra.Command {
 	isGroup(root)
 	root.AddCommand(demoCommand(), serveCommand(),
 		getCommand(), scanCommand(), putCommand(), appendCommand(), casCommand(), deleteCommand(),
+		addCommand(), renewCommand(), txnCommand(), watchCommand(), lockCommand(), upgradeCommand(),
 		sessionCommand(), statusCommand(), checkCommand(), memberCommand(), leaderCommand(), snapshotCommand(),
 		certCommand(), logCommand(), benchCommand(), versionCommand())
 	readAsTyped(root)

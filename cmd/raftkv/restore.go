@@ -2,9 +2,11 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"os"
@@ -15,17 +17,22 @@ import (
 
 	"raftkv/api"
 	"raftkv/kvservice"
+	"raftkv/kvservice/store"
 	"raftkv/raft"
 	"raftkv/raft/storage"
 )
 
 // restoreFlags are the flags of snapshot restore.
 type restoreFlags struct {
-	id          uint64
-	data        string
-	raft        string
-	clusterName string
+	id           uint64
+	data         string
+	raft         string
+	clusterName  string
+	skipVersions uint64
 }
+
+// defaultSkipVersions is about a day of 10,000 writes a second.
+const defaultSkipVersions = 1_000_000_000
 
 func snapshotRestoreCommand() *cobra.Command {
 	var f clientFlags
@@ -42,7 +49,7 @@ cluster cannot join it by mistake.`,
 			if err := f.checkFormat(); err != nil {
 				return err
 			}
-			c, cluster, err := r.restore(args[0])
+			c, cluster, err := r.restore(cmd.Context(), args[0])
 			if err != nil {
 				return f.explain(cmd, err)
 			}
@@ -56,6 +63,8 @@ cluster cannot join it by mistake.`,
 	flags.StringVar(&r.raft, "raft", "127.0.0.1:9080", "raft address of the server, host:port")
 	flags.StringVar(&r.clusterName, "cluster-name", "",
 		"name of the new cluster; default: the name of the old one")
+	flags.Uint64Var(&r.skipVersions, "skip-versions", defaultSkipVersions,
+		"leave out so many versions: more than the old cluster, and each earlier restore, has given since the backup")
 	for _, name := range []string{"id", "data"} {
 		cmd.MarkFlagRequired(name)
 	}
@@ -63,7 +72,7 @@ cluster cannot join it by mistake.`,
 }
 
 // restore creates the data directory. It returns the content and the id of the new cluster.
-func (r *restoreFlags) restore(path string) (*content, string, error) {
+func (r *restoreFlags) restore(ctx context.Context, path string) (*content, string, error) {
 	switch {
 	case r.id == 0:
 		return nil, "", refused("invalid --id 0; use a number from 1")
@@ -79,17 +88,21 @@ func (r *restoreFlags) restore(path string) (*content, string, error) {
 	}
 	existed := err == nil
 	// Read the whole file first, so that a damaged file leaves no directory.
-	c, err := inspect(path)
+	b, err := untilSignal(ctx, 0, func() (backup, error) { return readBackup(path) })
 	if err != nil {
 		return nil, "", refused("cannot use %s: %v", path, err)
 	}
+	if err := b.store.SkipVersions(r.skipVersions); err != nil {
+		return nil, "", refused("invalid --skip-versions %d: %v", r.skipVersions, err)
+	}
+	c := &content{b.header, b.store.Keys(), b.store.Clients()}
 	identity := storage.Identity{
 		Cluster:     newClusterID(),
 		ClusterName: cmp.Or(r.clusterName, c.ClusterName),
 		Server:      raft.ServerID(r.id),
 		Members:     []storage.Member{{ID: raft.ServerID(r.id), Addr: r.raft}},
 	}
-	switch err := r.fill(path, identity); {
+	switch err := r.fill(b, identity); {
 	case errors.Is(err, storage.ErrInUse), errors.Is(err, storage.ErrLocked): // the files are not ours
 		return nil, "", refused("nothing was restored: %s is not empty; use a new directory", r.data)
 	case err != nil:
@@ -128,24 +141,44 @@ func newClusterID() (id raft.ClusterID) {
 	return id
 }
 
-// fill creates a data directory with the file as its snapshot and an empty log. This server is
-// the only member.
-func (r *restoreFlags) fill(path string, identity storage.Identity) error {
+// backup is the content of a snapshot file.
+type backup struct {
+	header kvservice.SnapshotHeader
+	store  *store.Store
+}
+
+func readBackup(path string) (b backup, err error) {
 	file, err := os.Open(path)
 	if err != nil {
-		return err
+		return b, err
 	}
 	defer file.Close()
 	header, body, err := kvservice.ReadSnapshotFile(file)
 	if err != nil {
+		return b, err
+	}
+	b.header = header
+	b.store, err = store.ReadSnapshot(body)
+	return b, err
+}
+
+// fill creates a data directory with the backup as its snapshot and an empty log. This server is
+// the only member.
+func (r *restoreFlags) fill(b backup, identity storage.Identity) error {
+	snapshot := raft.Snapshot{Index: raft.Index(b.header.Index), Term: raft.Term(b.header.Term)}
+	sum := crc32.New(crc32.MakeTable(crc32.Castagnoli))
+	err := b.store.WriteSnapshot(writerFunc(func(p []byte) (int, error) {
+		snapshot.Size += uint64(len(p))
+		return sum.Write(p)
+	}))
+	if err != nil {
 		return err
 	}
-	return storage.Restore(r.data, storage.Options{Identity: identity}, raft.Snapshot{
-		Index:    raft.Index(header.Index),
-		Term:     raft.Term(header.Term),
-		Size:     header.Bytes,
-		Checksum: header.CRC32C,
-	}, body)
+	snapshot.Checksum = sum.Sum32()
+	body, w := io.Pipe()
+	defer body.Close()
+	go func() { w.CloseWithError(b.store.WriteSnapshot(w)) }()
+	return storage.Restore(r.data, storage.Options{Identity: identity}, snapshot, body)
 }
 
 func (f *clientFlags) printRestored(out io.Writer, dir, cluster string, c *content) error {

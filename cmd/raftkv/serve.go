@@ -53,6 +53,8 @@ type serveFlags struct {
 	control         bool
 	report          bool
 	pprof           string
+	memoryLimit     string
+	hosts           []string
 	certs           certFlags
 }
 
@@ -75,17 +77,33 @@ data directory stores all this at the first start, so you can omit these flags l
 			if err != nil {
 				return err
 			}
+			memory, err := f.memory()
+			if err != nil {
+				return err
+			}
+			config.MemoryBytes = stateLimit(memory)
+			collectBefore(memory)
+			if f.report {
+				config.ObserveMessage = demo.Reporter(cmd.OutOrStdout())
+			}
+			// The server goes on if the reader of its output ends or stands still.
+			surviveBrokenPipes()
+			out, flushOut := queued(cmd.OutOrStdout(), rawStream(cmd.OutOrStdout()))
+			defer flushOut()
+			cmd.SetOut(out)
+			log, flushLog := queued(cmd.ErrOrStderr(), rawStream(cmd.ErrOrStderr()))
+			defer flushLog()
 			if hint != "" {
-				fmt.Fprintln(cmd.OutOrStdout(), hint)
+				fmt.Fprintln(out, hint)
 			}
 			if f.pprof != "" {
 				if _, err := serveProfiles(f.pprof); err != nil {
 					return err
 				}
 			}
-			config.Logger = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: f.logLevel}))
-			if f.report {
-				config.ObserveMessage = demo.Reporter(cmd.OutOrStdout())
+			config.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: f.logLevel}))
+			if config.TLS != nil {
+				f.certs.watch(cmd.Context(), certs.Server(config.ID), config.Logger)
 			}
 			return serve(cmd, config, f.control)
 		},
@@ -110,6 +128,10 @@ data directory stores all this at the first start, so you can omit these flags l
 	flags.StringVar(&f.duplicates, "duplicates", "", duplicatesUsage)
 	flags.TextVar(&f.logLevel, "log-level", slog.LevelInfo,
 		"what to log: debug (every request), info, warn or error")
+	flags.StringVar(&f.memoryLimit, "memory", "",
+		"memory that the server can use, such as 4GiB; 0 means no limit; default: that of the machine or container")
+	flags.StringArrayVar(&f.hosts, "hosts", nil,
+		"further names by which clients reach this server, such as that of a proxy, separated by commas")
 	f.certs.addTo(cmd)
 	flags.StringVar(&f.pprof, "pprof", "", "loopback address for go tool pprof; empty means none")
 	flags.BoolVar(&f.control, "control", false, "read commands from standard input, and stop at its end")
@@ -162,6 +184,9 @@ func (f *serveFlags) config(ctx context.Context) (config kvservice.NodeConfig, h
 		ElectionTimeout: f.electionTimeout,
 		Duplicates:      api.Duplicates(f.duplicates),
 	}
+	if config.Hosts, err = parseHosts(f.hosts); err != nil {
+		return config, "", err
+	}
 	if f.cluster != "" {
 		if f.join != "" {
 			return config, "", refused("--cluster starts a new cluster and --join joins a running one; " +
@@ -197,6 +222,18 @@ func (f *serveFlags) config(ctx context.Context) (config kvservice.NodeConfig, h
 	}
 	// The directory has the first members, and the log has the present ones.
 	return config, "", nil
+}
+
+// parseHosts returns the names in --hosts, without ports.
+func parseHosts(lists []string) (hosts []string, err error) {
+	for _, item := range splitList(strings.Join(lists, ",")) {
+		u, err := parseEndpoint(item)
+		if err != nil || u.Hostname() == "" || strings.Trim(u.Path, "/") != "" || strings.Contains(item, "*") {
+			return nil, refused("invalid host %q in --hosts; use names such as kv.example.com, without *", item)
+		}
+		hosts = append(hosts, u.Hostname())
+	}
+	return hosts, nil
 }
 
 const duplicatesUsage = "answer to repeated requests: cached (the first result; the default) or report; " +

@@ -19,7 +19,7 @@ func sessionCommand() *cobra.Command {
 	}
 	isGroup(cmd)
 	cmd.AddCommand(sessionShowCommand(), sessionResumeCommand(),
-		sessionListCommand(), sessionCloseCommand())
+		sessionListCommand(), sessionCloseCommand(), sessionLimitsCommand())
 	addDeprecatedSessionCommands(cmd)
 	return cmd
 }

@@ -107,7 +107,9 @@ func TestLaterWriteGivesUpTheUnknownOne(t *testing.T) {
 		pass(w, forward)
 	})
 	require.Equal(t, 5, s.run("append", "k", "old", "--timeout", "300ms").code)
-	sent := g.count(api.PathAppend)
+	// The first gate can still get the last attempt of that command.
+	g = newGate(t, g.target)
+	s.endpoints = g.URL
 	g.set(func(w http.ResponseWriter, r request, forward func() (int, []byte)) {
 		if isWrite(r.path) {
 			_, answer := (<-held)() // the copy arrives at last
@@ -120,7 +122,7 @@ func TestLaterWriteGivesUpTheUnknownOne(t *testing.T) {
 	got := s.run("put", "k", "new")
 	require.Equal(t, 0, got.code, got.stderr)
 	require.Contains(t, got.stderr, `gave up the earlier append "k"`)
-	require.Equal(t, sent, g.count(api.PathAppend), "it is not sent again")
+	require.Zero(t, g.count(api.PathAppend), "it is not sent again")
 	require.Nil(t, s.section().Pending)
 	g.set(nil)
 	require.Equal(t, output{stdout: "OK\n"}, s.run("append", "k", "er"))
@@ -341,9 +343,8 @@ func TestDamagedSessionFile(t *testing.T) {
 	g := newGate(t, "127.0.0.1:1")
 	s := newShell(t, g.URL)
 	for name, content := range map[string]string{
-		"empty":             "",
 		"half":              `{"Format": 1, "Clusters": {"a": {"Cli`,
-		"newer":             `{"Format": 2, "Clusters": {}, "More": 1}`,
+		"newer":             `{"Format": 3, "Clusters": {}, "More": 1}`,
 		"no format":         `{"Clusters": {}}`,
 		"unknown field":     `{"Format": 1, "Clusters": {}, "Extra": 1}`,
 		"section twice":     `{"Format": 1, "Clusters": {"a": {"ClientID": "s", "LastRequestID": 1}, "a": {"ClientID": "s", "LastRequestID": 1}}}`,
@@ -394,10 +395,10 @@ func TestGoldenSessionFile(t *testing.T) {
 func TestNewerSessionFile(t *testing.T) {
 	t.Parallel()
 	s := newShell(t, "127.0.0.1:1")
-	require.NoError(t, os.WriteFile(s.path(sessionName), []byte(`{"Format": 2, "Clusters": [], "More": 1}`), 0o600))
+	require.NoError(t, os.WriteFile(s.path(sessionName), []byte(`{"Format": 3, "Clusters": [], "More": 1}`), 0o600))
 	got := s.run("put", "k", "v")
 	require.Equal(t, 1, got.code)
-	require.Contains(t, got.stderr, "session: it was written by a newer raftkv: it has format 2, and this program knows format 1; use that raftkv, or another file with --session\n")
+	require.Contains(t, got.stderr, "session: it was written by a newer raftkv: it has format 3, and this program knows format 2; use that raftkv, or another file with --session\n")
 }
 
 // Writes are pending for two other clusters.

@@ -18,9 +18,13 @@ import (
 	"raftkv/kvclient"
 )
 
-// sessionFormat is the version of the session file. Every version must keep the field Format, so
-// that an older program can report it.
-const sessionFormat = 1
+// The versions of the session file. Every version must keep the field Format, so that an older
+// program can report it. The file has the lowest version that can hold its pending writes, so an
+// older program can share it.
+const (
+	firstSessionFormat = 1
+	sessionFormat      = 2 // has txn, add, renew and lifetimes
+)
 
 // userSessionFile returns the session file of this user. A user without a home directory, such as
 // a system service, has one in each working directory.
@@ -78,7 +82,7 @@ func parseSections(data []byte) (sections, error) {
 		return nil, fmt.Errorf("%w: it has format %d, and this program knows format %d",
 			errNewerSession, head.Format, sessionFormat)
 	}
-	if head.Format != sessionFormat {
+	if head.Format < firstSessionFormat {
 		return nil, fmt.Errorf("it has format %d, and this program knows format %d",
 			head.Format, sessionFormat)
 	}
@@ -107,12 +111,26 @@ func parseSections(data []byte) (sections, error) {
 
 func validWrite(w kvclient.Write) bool {
 	switch w.Op {
-	case kvclient.OpPut, kvclient.OpAppend, kvclient.OpDelete:
+	case kvclient.OpPut, kvclient.OpAppend, kvclient.OpDelete, kvclient.OpAdd:
 		return w.Key != "" && !w.ExpectAbsent
 	case kvclient.OpCAS:
 		return w.Key != "" && w.IfVersion == nil
+	case kvclient.OpRenew:
+		return w.Key != "" && w.IfVersion != nil
+	case kvclient.OpTxn:
+		return w.Txn != nil && len(w.Txn.Operations) > 0
 	}
 	return false
+}
+
+// format returns the lowest version that can hold the sections.
+func (s sections) format() int {
+	for _, one := range s {
+		if w := one.Pending; w != nil && (w.TTLMillis != 0 || w.Op == kvclient.OpAdd || w.Op == kvclient.OpRenew || w.Op == kvclient.OpTxn) {
+			return sessionFormat
+		}
+	}
+	return firstSessionFormat
 }
 
 // bytes returns the content of the session file.
@@ -120,7 +138,7 @@ func (s sections) bytes() ([]byte, error) {
 	return json.Marshal(struct {
 		Format   int
 		Clusters sections
-	}{sessionFormat, s}, json.Deterministic(true), jsontext.WithIndent("  "))
+	}{s.format(), s}, json.Deterministic(true), jsontext.WithIndent("  "))
 }
 
 // readSections reads the session file. A missing file is empty. Reading needs no lock, because

@@ -246,7 +246,8 @@ type content struct {
 	Sessions int
 }
 
-// inspect reads a whole snapshot file, which proves that it can be restored.
+// inspect reads a whole snapshot file and checks its form and its checksum. It keeps none of it in
+// memory.
 func inspect(path string) (*content, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -257,11 +258,11 @@ func inspect(path string) (*content, error) {
 	if err != nil {
 		return nil, err
 	}
-	m, err := store.ReadSnapshot(body)
+	keys, sessions, err := store.CountSnapshot(body)
 	if err != nil {
 		return nil, err
 	}
-	return &content{header, m.Keys(), m.Clients()}, nil
+	return &content{header, keys, sessions}, nil
 }
 
 func snapshotInspectCommand() *cobra.Command {

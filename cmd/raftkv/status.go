@@ -25,6 +25,11 @@ type nodeView struct {
 
 func (v nodeView) answers() bool { return v.Status != nil }
 
+// awaitsUpgrade reports whether the server leads a cluster that has the first format.
+func (v nodeView) awaitsUpgrade() bool {
+	return v.Status != nil && v.Status.Role == "leader" && v.Status.Format == api.FormatFirst
+}
+
 func statusCommand() *cobra.Command {
 	var f clientFlags
 	cmd := &cobra.Command{
@@ -169,6 +174,9 @@ func (f *clientFlags) printStatus(cmd *cobra.Command, views []nodeView) error {
 		if _, err := fmt.Fprintln(out, line); err != nil {
 			return err
 		}
+	}
+	if slices.ContainsFunc(views, nodeView.awaitsUpgrade) {
+		fmt.Fprintf(out, "format %d: transactions, add, lifetimes and locks need `raftkv upgrade`\n", api.FormatFirst)
 	}
 	return now.print(out)
 }

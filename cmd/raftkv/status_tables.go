@@ -10,7 +10,7 @@ import (
 
 // clusterTable returns one row for each server, with its own answer.
 func clusterTable(views []nodeView) [][]any {
-	rows := [][]any{{"ENDPOINT", "ID", "ROLE", "TERM", "LEADER", "COMMIT", "APPLIED", "LAG", "LOG", "SNAPSHOT", "DISK", "KEYS", "SESSIONS", "CONFIGURATION"}}
+	rows := [][]any{{"ENDPOINT", "ID", "ROLE", "TERM", "LEADER", "COMMIT", "APPLIED", "LAG", "LOG", "SNAPSHOT", "DISK", "KEYS", "SESSIONS", "CONFIGURATION", "FORMAT"}}
 	var committed uint64
 	for _, v := range views {
 		if v.Status != nil {
@@ -28,7 +28,7 @@ func clusterTable(views []nodeView) [][]any {
 			committed - min(s.Applied, committed), // entries behind the highest known commit index
 			fmt.Sprintf("%d-%d", s.FirstIndex, s.LastIndex), s.SnapshotIndex,
 			fmt.Sprintf("%s+%s", bytesText(s.LogBytes), bytesText(s.SnapshotBytes)),
-			s.Keys, s.Sessions, s.Configuration.Index,
+			s.Keys, s.Sessions, s.Configuration.Index, max(s.Format, api.FormatFirst),
 		})
 	}
 	return rows

@@ -37,10 +37,10 @@ func TestACutOffLeaderShows(t *testing.T) {
 		sees(3, "follower", 4, 2, 61, 2),
 		{Endpoint: "host:4", Error: "connection refused"},
 	}
-	require.Equal(t, `ENDPOINT  ID  ROLE      TERM  LEADER  COMMIT  APPLIED  LAG  LOG   SNAPSHOT  DISK      KEYS  SESSIONS  CONFIGURATION
-host:1    1   leader    3     1       57      57       4    1-58  0         16M+1.5K  12    3         0
-host:2    2   leader    4     2       61      61       0    1-62  0         16M+1.5K  12    3         0
-host:3    3   follower  4     2       61      61       0    1-62  0         16M+1.5K  12    3         0
+	require.Equal(t, `ENDPOINT  ID  ROLE      TERM  LEADER  COMMIT  APPLIED  LAG  LOG   SNAPSHOT  DISK      KEYS  SESSIONS  CONFIGURATION  FORMAT
+host:1    1   leader    3     1       57      57       4    1-58  0         16M+1.5K  12    3         0              1
+host:2    2   leader    4     2       61      61       0    1-62  0         16M+1.5K  12    3         0              1
+host:3    3   follower  4     2       61      61       0    1-62  0         16M+1.5K  12    3         0              1
 host:4    -   no answer: connection refused
 `, table(t, clusterTable(views)))
 	require.Equal(t, `AS SEEN BY  TERM  SERVER 1        SERVER 2          SERVER 3

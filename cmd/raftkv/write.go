@@ -102,6 +102,7 @@ func (f *clientFlags) writeProtected(ctx context.Context, stderr io.Writer, clie
 // checkWrite refuses a write that the session file cannot store, or that no server accepts.
 func checkWrite(w kvclient.Write) error {
 	switch {
+	case w.Op == kvclient.OpTxn: // parseTxn has checked it
 	case w.Key == "":
 		return refused("the key is empty; use at least one character")
 	case !utf8.ValidString(w.Key):
@@ -175,6 +176,11 @@ func notSent(w kvclient.Write, err error) error {
 // writeFailure returns the failure of a write for the user.
 func writeFailure(w kvclient.Write, err error) *failure {
 	a := action{failed: describe(w) + " was not applied"}
+	var operation *int
+	if txn, ok := errors.AsType[*kvclient.TxnError](err); ok && w.Txn != nil && txn.Failed >= 0 && txn.Failed < len(w.Txn.Operations) {
+		operation = &txn.Failed
+		a.failed += fmt.Sprintf(": operation %d, %s", txn.Failed, describe(w.Txn.Operations[txn.Failed]))
+	}
 	a.unknown = func(open *kvclient.UnknownError) *failure {
 		next := "run `raftkv session resume` to find out; the next write gives it up"
 		switch {
@@ -196,10 +202,15 @@ func writeFailure(w kvclient.Write, err error) *failure {
 		}
 		return nil
 	}
-	return a.failure(err)
+	failed := a.failure(err)
+	failed.operation = operation
+	return failed
 }
 
 // describe returns the operation and the key of a write, without its value.
 func describe(w kvclient.Write) string {
+	if w.Txn != nil {
+		return "txn of " + counted(len(w.Txn.Operations), "operation")
+	}
 	return fmt.Sprintf("%s %q", w.Op, w.Key)
 }

@@ -126,6 +126,9 @@ func Check(dir, holder string) error {
 	if end := endOfChain(own, authorities); time.Now().After(end) {
 		return fmt.Errorf("%s, or the certificate of its CA, has expired at %s", file, end.Format(time.RFC3339))
 	}
+	if time.Now().Before(own.Leaf.NotBefore) {
+		return fmt.Errorf("%s is not valid before %s; check the clock", file, own.Leaf.NotBefore.Format(time.RFC3339))
+	}
 	for _, usage := range usages { // Verify is content with one of several
 		_, err := chains(own, authorities, time.Now(), usage)
 		if errors.As(err, new(x509.UnknownAuthorityError)) {

@@ -1,0 +1,163 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"runtime"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"raftkv/api"
+	"raftkv/kvclient"
+)
+
+const (
+	tokenEnv       = "RAFTKV_TOKEN" //nolint:gosec // the name of a variable
+	defaultLockTTL = 10 * time.Second
+)
+
+// lockOptions are the arguments of lock.
+type lockOptions struct {
+	key, value string
+	ttl, wait  time.Duration
+	command    []string
+}
+
+func lockCommand() *cobra.Command {
+	var f clientFlags
+	var o lockOptions
+	cmd := &cobra.Command{
+		Use:   "lock KEY [flags] -- COMMAND…",
+		Short: "Run a command while holding a lock",
+		Long: `Lock waits until KEY is absent, sets it, runs COMMAND, and deletes KEY. If raftkv dies, the
+key expires after --ttl. COMMAND gets the fencing token in ` + tokenEnv + `.
+
+The exit code is that of COMMAND. If the lock may be lost, raftkv stops COMMAND and ends with 5.`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case cmd.ArgsLenAtDash() != 1 || len(args) < 2:
+				return refused("give a key, then --, then the command: raftkv lock KEY -- COMMAND…")
+			case o.ttl < kvclient.MinLockTTL || o.ttl > maxTTL:
+				return refused("invalid --ttl %v; use %v to 8760h", o.ttl, kvclient.MinLockTTL)
+			case o.wait < 0:
+				return refused("invalid --wait %v; use more than 0, or 0 for no limit", o.wait)
+			}
+			o.key, o.command = args[0], args[1:]
+			if err := checkWrite(kvclient.Write{Op: kvclient.OpPut, Key: o.key, Value: o.value}); err != nil {
+				return err
+			}
+			if _, err := exec.LookPath(o.command[0]); err != nil {
+				return refused("the lock was not taken: %v", err)
+			}
+			surviveBrokenPipes()
+			a := action{failed: fmt.Sprintf("the lock %q was not taken", o.key), inSteps: true}
+			return call(&f, cmd, a, func(ctx context.Context, client *kvclient.KVClient) (*kvclient.Lock, error) {
+				return f.takeLock(ctx, cmd.ErrOrStderr(), client, o)
+			}, func(_ io.Writer, lock *kvclient.Lock) error { return f.runLocked(cmd, lock, o) })
+		},
+	}
+	f.addTo(cmd)
+	host, _ := os.Hostname()
+	cmd.Flags().DurationVar(&o.ttl, ttlFlag, defaultLockTTL, "how long the lock outlasts a raftkv that has died")
+	cmd.Flags().DurationVar(&o.wait, "wait", 0, "how long to wait for another holder (then exit code 3); 0 means no limit")
+	cmd.Flags().StringVar(&o.value, "value", fmt.Sprintf("process %d on %s", os.Getpid(), host), "the value of the key, which names the holder")
+	cmd.Flags().Lookup("value").DefValue = "" // the help is another process
+	return cmd
+}
+
+// takeLock waits for the lock. --timeout is for the first answer of the cluster.
+func (f *clientFlags) takeLock(ctx context.Context, stderr io.Writer, client *kvclient.KVClient, o lockOptions) (*kvclient.Lock, error) {
+	readCtx, cancel := context.WithTimeout(ctx, f.timeout)
+	defer cancel()
+	held, err := client.Get(readCtx, o.key)
+	if err != nil {
+		return nil, err
+	}
+	if held.KeyFound {
+		warn(stderr, "waiting for the lock %q, whose value is %.200q", o.key, held.Value)
+	}
+	waitCtx := ctx
+	if o.wait > 0 {
+		waitCtx, cancel = context.WithTimeout(ctx, o.wait)
+		defer cancel()
+	}
+	lock, err := client.Lock(waitCtx, o.key, o.value, o.ttl)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return nil, &failure{code: api.ExitNotSwapped, text: fmt.Sprintf("the lock %q was not free within %v; the command has not run", o.key, o.wait)}
+	}
+	return lock, err
+}
+
+// runLocked runs the command, and frees the lock when the command has ended.
+func (f *clientFlags) runLocked(cmd *cobra.Command, lock *kvclient.Lock, o lockOptions) error {
+	// Linux kills a child when the thread that started it ends.
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	child := exec.Command(o.command[0], o.command[1:]...) //nolint:gosec,noctx // it is the user's command, and supervise ends it
+	child.Env = append(os.Environ(), tokenEnv+"="+strconv.FormatUint(lock.Token(), 10))
+	child.Stdin, child.Stdout, child.Stderr = cmd.InOrStdin(), rawStream(cmd.OutOrStdout()), rawStream(cmd.ErrOrStderr())
+	err := supervise(cmd.Context(), child, lock.Context(), f.timeout, o.ttl)
+
+	// Without an answer the key expires by itself, so a longer wait gains nothing.
+	timeout := min(f.timeout, o.ttl)
+	if cmd.Context().Err() != nil || lock.Context().Err() != nil {
+		timeout = min(timeout, time.Second)
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(cmd.Context()), timeout)
+	defer cancel()
+	lost := context.Cause(lock.Context())
+	switch unlockErr := lock.Unlock(ctx); {
+	case lost != nil:
+		return unknown("the lock %q may be lost, so the command was stopped (%v); check what it has done", o.key, lost)
+	case errors.Is(unlockErr, kvclient.ErrLockLost):
+		return unknown("the lock %q was lost while the command ran; check what it has done", o.key)
+	case unlockErr != nil:
+		warn(cmd.ErrOrStderr(), "the lock %q was not freed (%s); it expires within %v", o.key, reason(unlockErr), o.ttl)
+	}
+	if ended, ok := errors.AsType[*exec.ExitError](err); ok {
+		return &failure{code: exitCodeOf(ended), text: fmt.Sprintf("%s has ended with %v", o.command[0], ended)}
+	}
+	if err != nil {
+		return refused("cannot run %s: %v", o.command[0], err)
+	}
+	return nil
+}
+
+// supervise runs child until it has ended. When signal or held ends, it asks child to stop. It kills
+// child after patience, or in time before another program can get the lock.
+func supervise(signal context.Context, child *exec.Cmd, held context.Context, patience, ttl time.Duration) error { //nolint:revive // two contexts
+	stop := ownProcesses(child)
+	child.WaitDelay = time.Second
+	if err := child.Start(); err != nil {
+		return err
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- child.Wait() }()
+	interrupted, lost := signal.Done(), held.Done()
+	var afterSignal, afterLoss <-chan time.Time
+	for {
+		select {
+		case err := <-ended:
+			if interrupted == nil || lost == nil {
+				stop(true) // what it has started must not outlast the lock
+			}
+			return err
+		case <-interrupted:
+			interrupted, afterSignal = nil, time.After(patience)
+			stop(false)
+		case <-lost:
+			lost, afterLoss = nil, time.After(ttl/6) // a third of the lifetime is left
+			stop(false)
+		case <-afterSignal:
+			stop(true)
+		case <-afterLoss:
+			stop(true)
+		}
+	}
+}

@@ -1,0 +1,182 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/api"
+	"raftkv/raft"
+)
+
+func TestExitCodeSurvivesALostOutput(t *testing.T) {
+	t.Parallel()
+	s := newShell(t, startNode(t).HTTPAddr())
+	full := writerFunc(func([]byte) (int, error) { return 0, &os.PathError{Op: "write", Path: "stdout", Err: io.ErrShortWrite} })
+	for args, code := range map[string]int{
+		"append k x": 0, "add n 1": 0, "cas n no v -w json": 3, "upgrade": 0, "snapshot take": 0, "member remove 9": 0,
+		"snapshot save " + s.path("s"): 0, "cert ca --certs " + s.path("c"): 0, "status": 1, "scan -w json": 1,
+	} {
+		var stderr bytes.Buffer
+		require.Equal(t, code, run(t.Context(), s.withFlags(strings.Fields(args)), nil, full, &stderr), args)
+		require.Contains(t, stderr.String(), "cannot print", args)
+		require.NotContains(t, stderr.String(), "usage", args)
+	}
+}
+
+func TestValuesGoThroughPipes(t *testing.T) {
+	t.Parallel()
+	g := newGate(t, startNode(t).HTTPAddr())
+	s := newShell(t, g.URL)
+	s.expect(
+		step{args: "put a -", stdin: strings.Repeat("x", limits.ValueBytes+1), code: 1, stderr: "nothing was sent"},
+		step{args: "put " + strings.Repeat("k", limits.KeyBytes+1) + " v", code: 1, stderr: "nothing was sent"},
+		step{args: "put a - --base64", stdin: "aGVsbG8=\n", code: 1, stderr: "--stdin base64"},
+		step{args: "put a - --stdin base64", stdin: "!", code: 1},
+	)
+	require.Zero(t, g.count(""))
+	require.NoFileExists(t, s.path(sessionName))
+	s.expect(
+		step{args: "put a - --stdin base64", stdin: "AP8K\r\nCg==\r\n", stdout: "OK\n"},
+		step{args: "get a --raw", stdout: "\x00\xff\n\n"},
+		step{args: "scan", stdout: "a\t\x00\xff\n\n\n", stderr: "not one line for each key"},
+		step{args: "put a LQ== --base64", stdin: "not this", stdout: "OK\n"},
+		step{args: "get a --raw", stdout: "-"},
+	)
+}
+
+func TestSignalEndsEveryWait(t *testing.T) {
+	t.Parallel()
+	s := newShell(t, startNode(t).HTTPAddr())
+	s.expect(step{args: "put k -", stdin: strings.Repeat("x", limits.ValueBytes), stdout: "OK\n"})
+	input, _ := io.Pipe()
+	reader, output, err := os.Pipe() // it holds less than the value
+	require.NoError(t, err)
+	t.Cleanup(func() {
+		input.CloseWithError(nil)
+		require.NoError(t, reader.Close())
+		require.NoError(t, output.Close())
+	})
+	for _, args := range [][]string{{"put", "k", "-"}, {"txn"}, {"get", "k"}} {
+		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+		ended := make(chan int, 1)
+		go func() { ended <- run(ctx, s.withFlags(args), input, output, io.Discard) }()
+		select {
+		case code := <-ended:
+			require.NotZero(t, code, args)
+		case <-time.After(30 * time.Second):
+			require.Fail(t, "it still waits", args)
+		}
+		cancel()
+	}
+}
+
+// Each page is printed before the next is read, and has its own timeout.
+func TestScanAllStreams(t *testing.T) {
+	t.Parallel()
+	g := newGate(t, startNode(t).HTTPAddr())
+	s := newShell(t, g.URL)
+	s.expect(step{args: "txn", stdin: `[{"Add":{"Key":"a","Amount":1}},{"Add":{"Key":"b","Amount":1}},{"Add":{"Key":"c","Amount":1}}]`, stdout: "OK\n"})
+	var out bytes.Buffer
+	slow := writerFunc(func(b []byte) (int, error) {
+		if out.Len() == 0 {
+			require.Equal(t, 1, g.count(api.PathScan))
+			<-time.After(2 * time.Second) // the whole timeout
+		}
+		return out.Write(b)
+	})
+	require.Zero(t, run(t.Context(), s.withFlags(strings.Fields("scan --all --limit 1 --timeout 2s -w json")), nil, slow, t.Output()))
+	var all struct{ Items []api.Item }
+	require.NoError(t, json.Unmarshal(out.Bytes(), &all))
+	require.Len(t, all.Items, 3)
+}
+
+// A server that answers while it computes its hash makes progress.
+func TestCheckWaitsForASlowHash(t *testing.T) {
+	t.Parallel()
+	node := startNode(t)
+	g := newGate(t, node.HTTPAddr())
+	var ready atomic.Bool
+	defer time.AfterFunc(3*time.Second, func() { ready.Store(true) }).Stop()
+	g.set(func(w http.ResponseWriter, r request, forward func() (int, []byte)) {
+		pass(w, func() (int, []byte) {
+			code, answer := forward()
+			switch {
+			case r.path != api.PathAdminHash || code == http.StatusOK: // the gate drops ?index=, so the server refuses that
+				return code, bytes.ReplaceAll(answer, []byte(node.HTTPAddr()), []byte(g.Listener.Addr().String()))
+			case ready.Load():
+				return http.StatusOK, []byte(`{"RespStatus":"OK","Outcome":"applied","Hash":"aa"}`)
+			}
+			return http.StatusGatewayTimeout, []byte(`{"RespStatus":"Timeout","Outcome":"unknown"}`)
+		})
+	})
+	got := newShell(t, g.URL).run("check", "--timeout", "2s")
+	require.Zero(t, got.code, got.stderr)
+}
+
+func TestEndpointsOfTwoClustersAreRefused(t *testing.T) {
+	t.Parallel()
+	views := []nodeView{{Endpoint: "a", Status: &api.StatusResponse{Cluster: "1"}}, {Endpoint: "b", Status: &api.StatusResponse{Cluster: "1"}}}
+	require.NoError(t, oneCluster(views))
+	var gates []string
+	for cluster := range 2 {
+		g := newGate(t, "")
+		g.set(func(w http.ResponseWriter, _ request, _ func() (int, []byte)) {
+			fmt.Fprintf(w, `{"RespStatus":"OK","Outcome":"applied","Cluster":"%d"}`, cluster)
+		})
+		gates = append(gates, g.URL)
+	}
+	s := newShell(t, gates...)
+	for _, args := range []string{"put k v", "get k", "check", "snapshot save s", "member list"} {
+		// On a busy machine one of the two can miss the survey.
+		require.Eventually(t, func() bool {
+			got := s.run(append(strings.Fields(args), "--timeout", "1s")...)
+			return got.code == api.ExitRefused && strings.Contains(got.stderr, "is of cluster 1")
+		}, 30*time.Second, time.Millisecond, args)
+	}
+}
+
+func TestSessionCommandsWithoutACluster(t *testing.T) {
+	t.Parallel()
+	for _, args := range []string{"session list", "session close s-1"} {
+		got := newShell(t, "127.0.0.1:1").run(strings.Fields(args + " --timeout 100ms -w json")...)
+		require.Equal(t, api.ExitUnavailable, got.code, args)
+		require.Contains(t, got.stdout, `"Outcome":"not_applied"`, args)
+	}
+}
+
+func TestInputAsPeopleTypeIt(t *testing.T) {
+	t.Parallel()
+	address := startNode(t).HTTPAddr()
+	s := newShell(t, "\uFEFF"+address+"\r\n\t"+address+" \r\n")
+	require.NoError(t, os.WriteFile(s.path(sessionName), nil, 0o600)) // mktemp
+	s.expect(step{args: "add n 010 --min 09", stdout: "10\n"}, step{args: "add n 0 --min 011", code: 3})
+	text, err := os.ReadFile(s.path(sessionName))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(s.path(sessionName), append([]byte("\uFEFF"), text...), 0o600))
+	require.EqualValues(t, 2, s.section().LastRequestID)
+
+	members, err := parseMembers("\uFEFF1 = a:1, 2=b:2,\r\n3=c:3,\r\n")
+	require.NoError(t, err)
+	require.Equal(t, map[raft.ServerID]string{1: "a:1", 2: "b:2", 3: "c:3"}, members)
+	hosts, err := parseHosts([]string{"kv, https://kv.example.com:443/", "lb:80"})
+	require.NoError(t, err)
+	require.Equal(t, []string{"kv", "kv.example.com", "lb"}, hosts)
+}
+
+func TestMemberListNamesTheScheme(t *testing.T) {
+	var out bytes.Buffer
+	f := clientFlags{certs: certFlags{dir: "certs"}}
+	require.NoError(t, f.printMembers(&out, &api.MembersResponse{Members: []api.Member{{ID: 1, HTTP: "db1:8080"}}}))
+	require.Contains(t, out.String(), "https://db1:8080")
+}

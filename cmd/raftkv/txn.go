@@ -1,0 +1,192 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"raftkv/api"
+	"raftkv/kvclient"
+)
+
+func txnCommand() *cobra.Command {
+	var f clientFlags
+	var options writeOptions
+	cmd := &cobra.Command{
+		Use:   "txn < FILE",
+		Short: "Apply several writes, all or none",
+		Long: `Txn reads a transaction from standard input, as JSON: the body of POST /txn, or only its
+list of operations. It applies all operations or none. If a condition fails, the exit code is 3.
+
+  echo '[{"Add":{"Key":"ann","Amount":-10,"Min":0}}, {"Add":{"Key":"bob","Amount":10}}]' | raftkv txn
+
+The operations are Put, Append, Delete, Add, Renew and Check, each on another key.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			input, err := readInput(cmd, "the transaction")
+			if err != nil {
+				return f.explain(cmd, err)
+			}
+			w, err := parseTxn(input)
+			if err != nil {
+				return f.explain(cmd, refused("nothing was sent: standard input is no transaction: %v; see `raftkv txn --help`", err))
+			}
+			if err := options.applyTo(cmd, &w); err != nil {
+				return err
+			}
+			return f.write(cmd, w, api.EncodingText)
+		},
+	}
+	f.addTo(cmd)
+	f.addSession(cmd)
+	f.addKeepPending(cmd)
+	options.addKey(cmd)
+	return changing(cmd)
+}
+
+// opsByPath are the operations of a transaction.
+var opsByPath = map[string]kvclient.Op{
+	api.PathPut: kvclient.OpPut, api.PathAppend: kvclient.OpAppend, api.PathDelete: kvclient.OpDelete,
+	api.PathAdd: kvclient.OpAdd, api.PathRenew: kvclient.OpRenew, api.PathCheck: kvclient.OpCheck,
+}
+
+// parseTxn reads a transaction by the rules of the servers.
+func parseTxn(input []byte) (w kvclient.Write, err error) {
+	if input, err = withoutMark(input); err != nil {
+		return w, err
+	}
+	switch input = bytes.TrimSpace(input); {
+	case len(input) == 0:
+		return w, errors.New("it is empty")
+	case input[0] == '[':
+		input = fmt.Appendf(nil, `{"Operations":%s}`, input)
+	}
+	var request api.TxnRequest
+	if err = api.Decode(input, &request); err == nil {
+		err = request.Validate(limits)
+	}
+	if invalid, ok := errors.AsType[*api.RequestError](err); ok {
+		return w, errors.New(invalid.Text)
+	}
+	if err != nil {
+		return w, err
+	}
+	if request.ClientID != "" {
+		return w, errors.New("it has a ClientID, but raftkv numbers its writes itself; remove it, or use --idempotency-key")
+	}
+	w = kvclient.Write{Op: kvclient.OpTxn, Txn: new(kvclient.Txn)}
+	for _, operation := range request.Operations {
+		onKey, _ := operation.Request.(api.KeyRequest) // Validate has refused all others
+		o := onKey.Operation()
+		value, err := o.Encoding.Decode(o.Value)
+		if err != nil {
+			return w, err
+		}
+		w.Txn.Operations = append(w.Txn.Operations, kvclient.Write{
+			Op: opsByPath[o.Path], Key: o.Key, Value: value, IfVersion: o.IfVersion, TTLMillis: o.TTLMillis, Amount: o.Amount, Min: o.Min,
+		})
+	}
+	return w, nil
+}
+
+func (f *clientFlags) printTxn(out io.Writer, r written) error {
+	if f.format == formatTable {
+		return printTable(out, []any{"OP", "OPERATIONS", "VERSION", "DUPLICATE"},
+			[]any{r.write.Op, len(r.write.Txn.Operations), r.Version, r.Duplicate})
+	}
+	return printJSON(out, struct {
+		Outcome    api.Outcome
+		Op         kvclient.Op
+		Version    uint64
+		Duplicate  bool `json:",omitzero"`
+		ResultLost bool `json:",omitzero"`
+	}{api.OutcomeApplied, r.write.Op, r.Version, r.Duplicate, r.resultLost})
+}
+
+func addCommand() *cobra.Command {
+	var f clientFlags
+	var options writeOptions
+	var least int64
+	cmd := &cobra.Command{
+		Use:   "add KEY AMOUNT",
+		Short: "Add a number to the value of a key, and print the sum",
+		Long:  "Add adds AMOUNT, which can be negative, to a whole number, and prints the sum. An absent key counts as 0.",
+		Args:  cobra.ExactArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			key, number := strings.TrimPrefix(args[0], noFlag), strings.TrimPrefix(args[1], noFlag)
+			amount, err := strconv.ParseInt(trimmed(number), 10, 64)
+			if err != nil {
+				return refused("invalid amount %q; use a whole number of 64 bits, such as 5 or -5", number)
+			}
+			w := kvclient.Write{Op: kvclient.OpAdd, Key: key, Amount: amount}
+			if cmd.Flags().Changed("min") {
+				w.Min = &least
+			}
+			if err := options.applyTo(cmd, &w); err != nil {
+				return err
+			}
+			return f.write(cmd, w, api.EncodingText)
+		},
+	}
+	f.addTo(cmd)
+	f.addSession(cmd)
+	f.addKeepPending(cmd)
+	options.addIfVersion(cmd)
+	options.addKey(cmd)
+	cmd.Flags().Int64Var(&least, "min", 0, "add only if the sum is at least this (exit code 3 if not)")
+	return changing(cmd)
+}
+
+// noFlag marks a negative number as an argument. No real argument can contain this byte.
+const noFlag = "\x00"
+
+var negativeNumber = regexp.MustCompile(`^-\d`)
+
+// markAmounts lets `raftkv add KEY -5` work without "--". A number after a flag is that flag's value.
+func markAmounts(args []string) []string {
+	if len(args) == 0 || args[0] != "add" {
+		return args
+	}
+	marked := slices.Clone(args)
+	for i := 1; i < len(args); i++ {
+		afterFlag := strings.HasPrefix(args[i-1], "--") && !strings.Contains(args[i-1], "=")
+		if negativeNumber.MatchString(args[i]) && !afterFlag {
+			marked[i] = noFlag + args[i]
+		}
+	}
+	return marked
+}
+
+func renewCommand() *cobra.Command {
+	var f clientFlags
+	var options writeOptions
+	cmd := &cobra.Command{
+		Use:   "renew KEY --if-version N --ttl DURATION",
+		Short: "Give a key a new lifetime, and keep its value and version",
+		Args:  cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if options.ifVersion == 0 || !cmd.Flags().Changed(ttlFlag) {
+				return refused("renew needs --ttl, and --if-version with the version of the key, which `raftkv put -w json` prints")
+			}
+			w := kvclient.Write{Op: kvclient.OpRenew, Key: args[0]}
+			if err := options.applyTo(cmd, &w); err != nil {
+				return err
+			}
+			return f.write(cmd, w, api.EncodingText)
+		},
+	}
+	f.addTo(cmd)
+	f.addSession(cmd)
+	f.addKeepPending(cmd)
+	cmd.Flags().Uint64Var(&options.ifVersion, ifVersionFlag, 0, "the version that the key must have (exit code 3 if not)")
+	options.addTTL(cmd)
+	options.addKey(cmd)
+	return changing(cmd)
+}
