@@ -2,10 +2,11 @@ package demo
 
 import (
 	"fmt"
+	"regexp"
 	"sort"
-	"strings"
 	"time"
 
+	"raftkv/api"
 	"raftkv/cmd/raftkv/page"
 	"raftkv/kvservice/store"
 	"raftkv/raft"
@@ -14,7 +15,7 @@ import (
 
 const (
 	shownEntries = 12
-	shownKeys    = 3
+	shownKeys    = 6
 )
 
 // disk is what a server's own files hold. So the page shows also what a server that is down has.
@@ -120,25 +121,48 @@ func showEntry(e raft.LogEntry) page.Entry {
 		return shown
 	}
 	if c.RequestID != 0 {
-		shown.By = fmt.Sprint(strings.TrimRight(string(c.ClientID), "-0123456789abcdef"), " ", c.RequestID)
+		shown.By = fmt.Sprint(clientName(c.ClientID), " ", c.RequestID)
 	}
-	switch c.Kind {
-	case store.KindSettings:
-		shown.Text = "⚙"
-	case store.KindPut:
-		shown.Text = c.Key + "=" + c.Value
-	case store.KindAppend:
-		shown.Text = c.Key + "+" + c.Value
-	case store.KindCAS:
-		shown.Text = fmt.Sprintf("%s=%s?%s", c.Key, c.CompareValue, c.Value)
-	case store.KindDelete:
-		shown.Text = "delete " + c.Key
-	case store.KindGet:
-		shown.Text = "read " + c.Key
-	case store.KindBatch:
-		shown.Text = fmt.Sprintf("%d together", len(c.Operations))
-	default:
-		shown.Text = "client"
-	}
+	shown.Text = showCommand(c)
 	return shown
+}
+
+var tabID = regexp.MustCompile(`^(you|tab\d+)-[0-9a-f]{4}$`)
+
+// clientName returns a ClientID without the random end that a tab of the page gives it.
+func clientName(id api.ClientID) string { return tabID.ReplaceAllString(string(id), "$1") }
+
+func showCommand(c store.Command) string {
+	switch c.Kind {
+	case store.KindSettings, store.KindRaiseLimits:
+		return "⚙"
+	case store.KindTick:
+		return "⏱"
+	case store.KindPut:
+		return c.Key + "=" + c.Value
+	case store.KindPutTTL:
+		return fmt.Sprintf("%s=%s for %gs", c.Key, c.Value, float64(c.TTLMillis)/1000)
+	case store.KindAppend:
+		return c.Key + "+" + c.Value
+	case store.KindAdd:
+		return fmt.Sprintf("%s%+d", c.Key, c.Amount)
+	case store.KindCAS:
+		return fmt.Sprintf("%s=%s?%s", c.Key, c.CompareValue, c.Value)
+	case store.KindDelete:
+		return "delete " + c.Key
+	case store.KindRenew:
+		return "renew " + c.Key
+	case store.KindCheck:
+		return c.Key + "?"
+	case store.KindGet:
+		return "read " + c.Key
+	case store.KindTxn:
+		if len(c.Operations) == 2 {
+			return showCommand(c.Operations[0]) + ", " + showCommand(c.Operations[1])
+		}
+		return fmt.Sprintf("%d as one", len(c.Operations))
+	case store.KindBatch:
+		return fmt.Sprintf("%d together", len(c.Operations))
+	}
+	return "client"
 }

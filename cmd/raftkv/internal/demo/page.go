@@ -27,7 +27,9 @@ func (d *demo) startPage(ctx context.Context, port int, folder string) error {
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /live/frames", d.recorder.serveFrames)
-	mux.HandleFunc("POST /live/ask", newVisitor(d.endpoints, d.recorder).serveAsk)
+	visitor := newVisitor(d.endpoints, d.recorder)
+	mux.HandleFunc("POST /live/ask", visitor.serveAsk)
+	mux.HandleFunc("POST /live/watch", visitor.serveWatch)
 	mux.HandleFunc("POST /live/do", d.serveDo)
 	server := &http.Server{
 		Handler:           page.Handler("live.js", mux),

@@ -4,12 +4,13 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net"
 	"net/http"
-	"slices"
-	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -22,6 +23,7 @@ const (
 	attemptPause   = 100 * time.Millisecond
 	callTimeout    = 20 * time.Second
 	keptCalls      = 30
+	keptTabs       = 1000
 )
 
 // visitor is the client on the demo's page. It sends plain requests, so that the page can show what
@@ -30,20 +32,22 @@ const (
 type visitor struct {
 	endpoints []string
 	recorder  *recorder
-	id        api.ClientID
 
 	mu     sync.Mutex // one request at a time
-	number uint64     // of the last write
-	last   wish
+	tabs   map[string]*tab
+	opened int // how many tabs there have been
 	server int // that was asked last; 0 at first
 }
 
-// wish is what the visitor wants. Again repeats the last request with its number, at another
-// server.
-type wish struct {
-	Again              bool
-	Path               string
-	Key, Value, Expect string
+// tab is a tab of a browser. For the store, each is a client of its own.
+type tab struct {
+	name   string // "you", then "tab2", "tab3", …
+	id     api.ClientID
+	number uint64 // of the last write
+	last   *request
+
+	lock  string // the key of the lock that the tab has taken last
+	token uint64
 }
 
 // attempt is a request as it went over the wire, and its answer.
@@ -53,50 +57,84 @@ type attempt struct {
 	Request string
 	Answer  string
 	Error   string `json:",omitzero"`
+
+	unsent bool // no server has got it
 }
 
 func newVisitor(endpoints []string, r *recorder) *visitor {
-	// With --dir, the store may remember the visitor of an earlier demo. So this one has a new name.
-	return &visitor{endpoints: endpoints, recorder: r, id: api.ClientID(fmt.Sprintf("you-%04x", rand.N(1<<16)))}
+	return &visitor{endpoints: endpoints, recorder: r, tabs: map[string]*tab{}}
+}
+
+func (v *visitor) tab(key string) *tab {
+	if t := v.tabs[key]; t != nil {
+		return t
+	}
+	if len(v.tabs) == keptTabs {
+		clear(v.tabs)
+	}
+	t := &tab{name: "you"}
+	if v.opened++; v.opened > 1 {
+		t.name = fmt.Sprint("tab", v.opened)
+	}
+	t.beginSession()
+	v.tabs[key] = t
+	return t
+}
+
+// beginSession takes a new ClientID. With --dir, the store can remember those of an earlier demo.
+func (t *tab) beginSession() {
+	t.id, t.number = api.ClientID(fmt.Sprintf("%s-%04x", t.name, rand.N(1<<16))), 0
 }
 
 func (v *visitor) serveAsk(w http.ResponseWriter, req *http.Request) {
 	var want wish
-	err := json.NewDecoder(http.MaxBytesReader(w, req.Body, 1<<16)).Decode(&want)
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if want.Again {
-		want = v.last
-	}
-	if err != nil || !slices.Contains([]string{api.PathGet, api.PathPut, api.PathAppend, api.PathCAS}, want.Path) {
-		http.Error(w, "Path must be /get, /put, /append or /cas", http.StatusBadRequest)
+	if err := json.NewDecoder(http.MaxBytesReader(w, req.Body, 1<<16)).Decode(&want); err != nil {
+		http.Error(w, "the request is too long, or no JSON", http.StatusBadRequest)
 		return
 	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
 	ctx, cancel := context.WithTimeout(req.Context(), callTimeout)
 	defer cancel()
+	attempts, err := v.ask(ctx, v.tab(want.Tab), want)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
 	w.Header().Set("Content-Type", "application/json")
-	json.NewEncoder(w).Encode(v.ask(ctx, want))
+	json.NewEncoder(w).Encode(attempts)
 }
 
 // ask sends a request to one server after the other, until one has an answer.
-func (v *visitor) ask(ctx context.Context, want wish) (attempts []attempt) {
-	if !want.Again && want.Path != api.PathGet {
-		v.number++
+func (v *visitor) ask(ctx context.Context, t *tab, want wish) (attempts []attempt, err error) {
+	if !want.Again {
+		err = t.begin(want)
+	} else if t.last == nil {
+		err = errors.New("this tab has sent no request yet")
 	}
-	v.last = want
-	v.last.Again = true
-	body := v.request(want)
-	call := page.Call{Text: want.text()}
-	for {
+	if err != nil {
+		return nil, err
+	}
+	call := page.Call{Text: t.last.text}
+	for first := !want.Again; ; { // first: no server has an earlier copy
 		v.server = v.server%len(v.endpoints) + 1
 		call.Server, call.Attempts = v.server, call.Attempts+1
 		v.note(call)
-		a := attempt{Server: v.server, URL: v.endpoints[v.server-1] + want.Path, Request: string(body)}
-		answer, final := a.send(ctx)
+		a := attempt{Server: v.server, URL: v.endpoints[v.server-1] + t.last.path, Request: string(t.last.body)}
+		answer, final := a.send(ctx, attemptTimeout)
 		attempts = append(attempts, a)
+		// The store knows a session from its first write, and that can have reached no log.
+		if answer.RespStatus == api.StatusSessionExpired {
+			t.beginSession()
+			final = !first || t.begin(want) != nil
+		}
+		first = first && a.unsent
 		if final || ctx.Err() != nil {
-			v.end(call, want, answer)
-			return attempts
+			if t.last.Path == wishLock && answer.RespStatus == api.StatusOK {
+				t.lock, t.token = t.last.Key, answer.Version
+			}
+			v.end(call, *t.last, answer)
+			return attempts, nil
 		}
 		select {
 		case <-time.After(attemptPause):
@@ -105,30 +143,13 @@ func (v *visitor) ask(ctx context.Context, want wish) (attempts []attempt) {
 	}
 }
 
-// request returns the JSON for a wish. Package api has the same structs with more fields.
-func (v *visitor) request(want wish) []byte {
-	var request any = struct{ Key string }{want.Key}
-	switch want.Path {
-	case api.PathPut, api.PathAppend:
-		request = api.PutRequest{Key: want.Key, Value: want.Value, ClientID: v.id, RequestID: v.number}
-	case api.PathCAS:
-		request = api.CASRequest{Key: want.Key, CompareValue: want.Expect, Value: want.Value, ClientID: v.id, RequestID: v.number}
+// begin makes a wish the last request of the tab.
+func (t *tab) begin(want wish) error {
+	r, err := t.request(want)
+	if err == nil {
+		t.last, t.number = &r, max(t.number, r.number)
 	}
-	body, err := json.Marshal(request)
-	if err != nil {
-		panic(err) // these structs have no value that JSON cannot hold
-	}
-	return body
-}
-
-func (w wish) text() string {
-	switch w.Path {
-	case api.PathGet:
-		return "get " + w.Key
-	case api.PathCAS:
-		return fmt.Sprintf("cas %s %s → %s", w.Key, w.Expect, w.Value)
-	}
-	return fmt.Sprintf("%s %s %s", w.Path[1:], w.Key, w.Value)
+	return err
 }
 
 // answer has the fields of all answers that the page explains.
@@ -138,11 +159,13 @@ type answer struct {
 	KeyFound   bool
 	Swapped    bool
 	Duplicate  bool
+	Version    uint64
+	Error      string
 }
 
 // send makes one attempt. final is false if another server may do better.
-func (a *attempt) send(ctx context.Context) (got answer, final bool) {
-	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+func (a *attempt) send(ctx context.Context, timeout time.Duration) (got answer, final bool) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, a.URL, bytes.NewReader([]byte(a.Request)))
 	if err != nil {
@@ -151,7 +174,8 @@ func (a *attempt) send(ctx context.Context) (got answer, final bool) {
 	req.Header.Set("Content-Type", "application/json")
 	res, err := http.DefaultClient.Do(req)
 	if err != nil {
-		a.Error = "no answer"
+		failed, ok := errors.AsType[*net.OpError](err)
+		a.Error, a.unsent = "no answer", ok && failed.Op == "dial"
 		return got, false
 	}
 	defer res.Body.Close()
@@ -182,33 +206,24 @@ func (v *visitor) note(call page.Call) {
 	})
 }
 
-func (v *visitor) end(call page.Call, want wish, got answer) {
-	number := v.number
+func (v *visitor) end(call page.Call, r request, got answer) {
 	v.recorder.add(time.Now(), func(at float64) {
 		calls := v.recorder.world.Clients[0].Calls
 		now := &calls[len(calls)-1]
-		now.Ended, now.Duplicate, now.Answer = at, got.Duplicate, string(got.RespStatus)
-		text := fmt.Sprintf("Done. Your %s is on the disks of a majority of the servers, so it will not get lost.", want.Path[1:])
-		if v.recorder.world.Servers[call.Server-1].State == "follower" {
-			text = fmt.Sprintf("Done. Server %d passed your %s on to the leader, and a majority of the servers has it on disk.", call.Server, want.Path[1:])
-		}
-		switch {
+		var text string
+		now.Answer, text = r.outcome(call.Server, got)
+		now.Ended, now.Duplicate = at, got.Duplicate
+		switch verb := strings.TrimPrefix(r.path, "/"); {
 		case got.RespStatus == "":
 			now.Answer = "no answer"
 			text = "No server could answer. Your request may still be executed later. Send the same request again to get its result."
 		case got.Duplicate || got.RespStatus == api.StatusDuplicateRequest:
-			text = fmt.Sprintf("The store has seen your request %d before. It did not do it again, and repeated the first answer.", number)
-		case got.RespStatus != api.StatusOK:
-			text = fmt.Sprintf("Server %d refuses your request: %s.", call.Server, got.RespStatus)
-		case want.Path == api.PathGet && !got.KeyFound:
-			now.Answer = "nothing"
-			text = fmt.Sprintf("Server %d answers: there is no %s.", call.Server, want.Key)
-		case want.Path == api.PathGet:
-			now.Answer = strconv.Quote(got.Value)
-			text = fmt.Sprintf("Server %d answers: %s holds %s.", call.Server, want.Key, now.Answer)
-		case want.Path == api.PathCAS && !got.Swapped:
-			now.Answer = "not swapped"
-			text = fmt.Sprintf("Server %d changed nothing, because %s does not hold %q.", call.Server, want.Key, want.Expect)
+			text = fmt.Sprintf("The store has seen your request %d before. It did not do it again, and repeated the first answer.", r.number)
+		case text != "":
+		case v.recorder.world.Servers[call.Server-1].State == "follower":
+			text = fmt.Sprintf("Done. Server %d passed your %s on to the leader, and a majority of the servers has it on disk.", call.Server, verb)
+		default:
+			text = fmt.Sprintf("Done. Your %s is on the disks of a majority of the servers, so it will not get lost.", verb)
 		}
 		if call.Attempts > 1 && got.RespStatus != "" {
 			text += fmt.Sprintf(" It took %d attempts and %.0f ms.", call.Attempts, now.Ended-now.Began)

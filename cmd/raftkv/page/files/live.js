@@ -59,6 +59,7 @@ function tell () {
   $('talk').hidden = !moment
   if (!moment) return
   const { t0, t1 } = span(moment)
+  $('prevote').hidden = !messagesIn(frames, t0, t1).some(m => m.Kind === 'prevote')
   const said = messagesIn(frames, t0, t1).filter(m => moment.Line.Turn !== 'leader' || (m.Kind !== 'beat' && m.Kind !== 'ack'))
     .map(m => ({ at: m.Sent, who: `S${m.From} → S${m.To}`, text: m.Text, lost: !m.Arrived }))
   for (const c of moment.World.Clients?.flatMap(c => c.Calls ?? []) ?? []) {
@@ -100,32 +101,94 @@ function orders (s, world) {
     ...world.Servers.filter(o => o !== s && !isCut(o)).map(o => [`cut ${s.ID} ${o.ID}`, `Cut its connection to S${o.ID}`])]
 }
 
-const post = (path, body) => fetch(path, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) })
+const tab = String(Math.random()) // for the store, each tab is a client of its own
+const post = (path, body, signal) => fetch(path, { signal, method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) })
 
 async function ask (wish) {
   go(null)
+  const disabled = $('again').disabled
   $('again').disabled = true
-  const answer = await post('/live/ask', wish)
-  $('again').disabled = false
+  const answer = await post('/live/ask', { ...wish, Tab: tab })
+  $('again').disabled = disabled && !answer.ok
+  if (answer.ok) return showWire(await answer.json(), wish.Again)
+  $('said').textContent = `Nothing was sent: ${(await answer.text()).trim()}.`
+}
+
+function showWire (all, keep) {
   const quote = s => `'${s.replaceAll("'", `'\\''`)}'`
-  const all = await answer.json(); const shown = all.length > 4 ? [...all.slice(0, 1), ...all.slice(-2)] : all
+  const shown = all.length > 4 ? [...all.slice(0, 1), ...all.slice(-2)] : all
   const html = shown.map(a => {
     const command = `curl -H 'Content-Type: application/json' -d ${quote(a.Request)} ${a.URL}`
     return `<div><pre>${safe(command)}</pre><button data-copy="${safe(command)}">Copy</button><pre class="answer">${a.Error ?? safe(a.Answer).replace('&quot;Duplicate&quot;:true', '<mark>$&</mark>')}</pre></div>`
   })
   if (all.length > shown.length) html.splice(1, 0, `<p>… ${all.length - shown.length} more attempts …</p>`)
   $('wire').hidden = false
-  $('wire').querySelector('div').innerHTML = (wish.Again ? $('wire').querySelector('div').innerHTML : '') + html.join('')
+  $('wire').querySelector('div').innerHTML = (keep ? $('wire').querySelector('div').innerHTML : '') + html.join('')
 }
+
+let watching = null // ends the watch
+
+// watch asks again and again, with the tag of the last answer. A server waits until the answer differs.
+async function watch (key) {
+  unwatch()
+  const { signal } = watching = new AbortController()
+  const say = html => { $('watching').firstChild.innerHTML = `You watch <b>${safe(key)}</b>. ${html}` }
+  $('watching').hidden = false
+  say('')
+  for (let tag = ''; !signal.aborted;) {
+    const a = await post('/live/watch', { Key: key, Tag: tag }, signal).then(answer => answer.json()).catch(() => null)
+    const got = a?.Answer && JSON.parse(a.Answer)
+    if (signal.aborted) return
+    if (got?.Tag) {
+      const holds = got.Items?.length ? `it holds <mark>${safe(got.Items[0].Value)}</mark>` : 'it is <mark>absent</mark>'
+      say(`Server ${a.Server} says: ${holds}${tag ? '' : '. Now write it'}.`)
+      if (!tag) showWire([a], false)
+      tag = got.Tag
+    } else {
+      if (got?.Error) say(`Server ${a.Server} refuses: ${safe(got.Error)}`)
+      await new Promise(resolve => setTimeout(resolve, 300)) // then another server
+    }
+  }
+}
+
+function unwatch () {
+  watching?.abort()
+  $('watching').hidden = true
+}
+
+// The fields of each operation, with an example. Operations of one family keep what was typed.
+const families = {
+  keys: { key: 'basket', value: 'pen;' }, accounts: { key: 'ann', value: '10' }, lock: { key: 'door', value: '' }, guarded: { key: 'room', value: 'mine' }
+}
+const operations = {
+  '/append': ['keys', 'key', 'value'],
+  '/put': ['keys', 'key', 'value'],
+  '/get': ['keys', 'key'],
+  '/cas': ['keys', 'key', 'expect', 'value'],
+  expire: ['keys', 'key', 'value'],
+  watch: ['keys', 'key'],
+  '/add': ['accounts', 'key', 'value'],
+  transfer: ['accounts', 'key', 'to', 'value'],
+  lock: ['lock', 'key'],
+  guarded: ['guarded', 'key', 'value'],
+  unlock: ['lock']
+}
+let family = 'keys'
 
 $('ask').onsubmit = e => {
   e.preventDefault()
-  ask({ Path: $('path').value, Key: $('key').value, Value: $('value').value, Expect: $('expect').value })
+  if ($('path').value === 'watch') return watch($('key').value)
+  ask({ Path: $('path').value, Key: $('key').value, To: $('to').value, Value: $('value').value, Expect: $('expect').value })
 }
 $('path').onchange = () => {
-  $('value').hidden = $('path').value === '/get'
-  $('expect').hidden = $('path').value !== '/cas'
+  const [next, ...shown] = operations[$('path').value]
+  families[family] = { key: $('key').value, value: $('value').value }
+  family = next
+  for (const id of ['key', 'value']) $(id).value = families[family][id]
+  for (const id of ['key', 'to', 'expect', 'value']) $(id).hidden = !shown.includes(id)
+  $('key').required = !$('key').hidden
 }
+$('unwatch').onclick = unwatch
 $('again').onclick = () => ask({ Again: true })
 $('keys').onclick = () => $('help').showModal()
 

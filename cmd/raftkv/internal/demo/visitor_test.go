@@ -1,0 +1,78 @@
+package demo
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/api"
+	"raftkv/kvservice/kvtest"
+	"raftkv/kvservice/store"
+)
+
+// visit returns a function that sends a wish of a tab to a new cluster, and returns the last answer.
+func visit(t *testing.T) (*visitor, func(tab string, w wish) string) {
+	t.Helper()
+	var endpoints []string
+	for _, e := range kvtest.Start(t).Addrs() {
+		endpoints = append(endpoints, "http://"+strings.TrimPrefix(e, "http://"))
+	}
+	v := newVisitor(endpoints, nil)
+	return v, func(tab string, w wish) string {
+		attempts, err := v.ask(t.Context(), v.tab(tab), w)
+		require.NoError(t, err)
+		return attempts[len(attempts)-1].Answer
+	}
+}
+
+func TestEachTabRepeatsItsOwnRequest(t *testing.T) {
+	t.Parallel()
+	v, ask := visit(t)
+	first := ask("a", wish{Path: api.PathAppend, Key: "k", Value: "a"})
+	_, err := v.ask(t.Context(), v.tab("b"), wish{Again: true})
+	require.ErrorContains(t, err, "no request yet")
+	ask("b", wish{Path: api.PathAppend, Key: "k", Value: "b"})
+	again := ask("a", wish{Again: true})
+	require.Equal(t, first, strings.Replace(again, `,"Duplicate":true`, "", 1))
+	require.NotEqual(t, first, again)
+	require.Contains(t, ask("a", wish{Path: api.PathGet, Key: "k"}), `"Value":"ab"`)
+}
+
+func TestFirstWriteThatReachesNoLog(t *testing.T) {
+	t.Parallel()
+	_, ask := visit(t)
+	require.Contains(t, ask("a", wish{Path: api.PathPut, Key: strings.Repeat("k", 2000)}), "not_applied")
+	require.Contains(t, ask("a", wish{Path: api.PathAppend, Key: "k", Value: "a"}), `"OK"`)
+	require.Contains(t, ask("a", wish{Path: api.PathGet, Key: "k"}), `"Value":"a"`)
+}
+
+func TestTransferLockAndWatchOfThePage(t *testing.T) {
+	t.Parallel()
+	v, ask := visit(t)
+	transfer := wish{Path: wishTransfer, Key: "ann", To: "bob", Value: "7"}
+	ask("a", wish{Path: api.PathAdd, Key: "ann", Value: "10"})
+	require.Contains(t, ask("a", transfer), `"OK"`)
+	require.Contains(t, ask("a", transfer), "ConditionFailed")
+	watched := httptest.NewRecorder()
+	v.serveWatch(watched, httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", strings.NewReader(`{"Key":"bob"}`)))
+	require.Contains(t, watched.Body.String(), `\"Value\":\"7\"`)
+
+	lock, guarded := wish{Path: wishLock, Key: "door"}, wish{Path: wishGuarded, Key: "room", Value: "mine"}
+	require.Contains(t, ask("a", lock), `"OK"`)
+	require.Contains(t, ask("b", lock), "ConditionFailed")
+	require.Contains(t, ask("a", guarded), `"OK"`)
+	require.Contains(t, ask("a", wish{Path: wishUnlock}), `"OK"`)
+	require.Contains(t, ask("b", lock), `"OK"`)
+	require.Contains(t, ask("a", guarded), "ConditionFailed")
+}
+
+func TestEntriesAsThePageShowsThem(t *testing.T) {
+	for id, want := range map[api.ClientID]string{"me": "me", "cafe-1234": "cafe-1234", "you-0a1f": "you", "tab2-ffff": "tab2"} {
+		require.Equal(t, want, clientName(id))
+	}
+	transfer := []store.Command{{Kind: store.KindAdd, Key: "ann", Amount: -7}, {Kind: store.KindAdd, Key: "bob", Amount: 7}}
+	require.Equal(t, "ann-7, bob+7", showCommand(store.Command{Kind: store.KindTxn, Operations: transfer}))
+}

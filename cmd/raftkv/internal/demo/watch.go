@@ -1,0 +1,33 @@
+package demo
+
+import (
+	"encoding/json"
+	"math/rand/v2"
+	"net/http"
+	"time"
+
+	"raftkv/api"
+)
+
+// watchTimeout is a little more than a server waits for a change.
+const watchTimeout = 7 * time.Second
+
+// serveWatch makes one attempt of a watch, at any server. The page repeats it with the tag of the last
+// answer. A watch is no write, so it waits beside the visitor's other requests.
+func (v *visitor) serveWatch(w http.ResponseWriter, req *http.Request) {
+	var want struct{ Key, Tag string }
+	err := json.NewDecoder(http.MaxBytesReader(w, req.Body, 1<<16)).Decode(&want)
+	var body []byte
+	if err == nil {
+		body, err = api.Encode(&api.WatchRequest{Key: want.Key, Tag: want.Tag})
+	}
+	if err != nil {
+		http.Error(w, "send a Key and a Tag", http.StatusBadRequest)
+		return
+	}
+	server := rand.IntN(len(v.endpoints)) //nolint:gosec // any server will do
+	a := attempt{Server: server + 1, URL: v.endpoints[server] + api.PathWatch, Request: string(body)}
+	a.send(req.Context(), watchTimeout)
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(a) //nolint:errchkjson // the page has gone
+}

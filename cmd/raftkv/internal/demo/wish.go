@@ -1,0 +1,123 @@
+package demo
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"raftkv/api"
+)
+
+// The wishes that are not simply a path of the API.
+const (
+	wishExpire    = "expire"    // a put with a lifetime
+	wishTransfer  = "transfer"  // a transaction of two adds
+	wishLock      = "lock"      // a put with a lifetime, if the key is absent
+	wishGuarded   = "guarded"   // a transaction: a check of the lock, and a put
+	wishUnlock    = "unlock"    // a delete, if the key has the token as its version
+	lifetimeShown = "8 seconds" // lifetimeMillis in words
+
+	lifetimeMillis = 8000
+)
+
+// wish is what the visitor wants. Again repeats the last request of the tab with its number, at
+// another server.
+type wish struct {
+	Tab                string // chosen by the page, to tell the tabs of browsers apart
+	Again              bool
+	Path               string
+	Key, Value, Expect string
+	To                 string // the key that a transfer goes to
+}
+
+// request is a wish as it goes to a server.
+type request struct {
+	wish
+	path   string
+	body   []byte
+	text   string // for the page
+	number uint64 // 0 for a read
+}
+
+// request returns the request for a wish, with the next number of the tab. An error is for the visitor.
+func (t *tab) request(w wish) (request, error) {
+	r := request{wish: w, path: w.Path, number: t.number + 1, text: fmt.Sprintf("%s %s %s", strings.TrimPrefix(w.Path, "/"), w.Key, w.Value)}
+	amount, notANumber := strconv.ParseInt(strings.TrimSpace(w.Value), 10, 64)
+	if notANumber != nil && (w.Path == api.PathAdd || w.Path == wishTransfer) {
+		return r, fmt.Errorf("%q is not a whole number", w.Value)
+	}
+	if t.token == 0 && (w.Path == wishGuarded || w.Path == wishUnlock) {
+		return r, errors.New("take the lock first")
+	}
+	put := api.PutRequest{Key: w.Key, Value: w.Value, ClientID: t.id, RequestID: r.number}
+	var body api.Request = &put
+	switch w.Path {
+	case api.PathPut, api.PathAppend:
+	case api.PathGet:
+		body, r.number, r.text = &api.GetRequest{Key: w.Key}, 0, "get "+w.Key
+	case api.PathCAS:
+		body = &api.CASRequest{Key: w.Key, CompareValue: w.Expect, Value: w.Value, ClientID: t.id, RequestID: r.number}
+		r.text = fmt.Sprintf("cas %s %s → %s", w.Key, w.Expect, w.Value)
+	case api.PathAdd:
+		body = &api.AddRequest{Key: w.Key, Amount: amount, ClientID: t.id, RequestID: r.number}
+	case wishExpire:
+		put.TTLMillis = lifetimeMillis
+		r.path, r.text = api.PathPut, fmt.Sprintf("put %s %s for %s", w.Key, w.Value, lifetimeShown)
+	case wishLock:
+		put.Value, put.TTLMillis, put.IfVersion = t.name, lifetimeMillis, new(uint64(0))
+		r.path, r.text = api.PathPut, "lock "+w.Key
+	case wishUnlock:
+		body = &api.DeleteRequest{Key: t.lock, IfVersion: &t.token, ClientID: t.id, RequestID: r.number}
+		r.path, r.text = api.PathDelete, "unlock "+t.lock
+	case wishTransfer:
+		body = t.txn(&api.AddRequest{Key: w.Key, Amount: -amount, Min: new(int64(0))}, &api.AddRequest{Key: w.To, Amount: amount})
+		r.path, r.text = api.PathTxn, fmt.Sprintf("transfer %d from %s to %s", amount, w.Key, w.To)
+	case wishGuarded:
+		body = t.txn(&api.CheckRequest{Key: t.lock, IfVersion: t.token}, &api.PutRequest{Key: w.Key, Value: w.Value})
+		r.path, r.text = api.PathTxn, fmt.Sprintf("put %s %s with token %d", w.Key, w.Value, t.token)
+	default:
+		return r, fmt.Errorf("the page has no operation %q", w.Path)
+	}
+	var err error
+	r.body, err = api.Encode(body)
+	return r, err
+}
+
+func (t *tab) txn(first, second api.Request) *api.TxnRequest {
+	return &api.TxnRequest{Operations: []api.BatchOperation{{Request: first}, {Request: second}}, ClientID: t.id, RequestID: t.number + 1}
+}
+
+// outcome returns the short answer and the sentence for a request that a server has executed or
+// refused. If the request is a plain write that was applied, the sentence is "".
+func (r request) outcome(server int, got answer) (short, sentence string) {
+	short = string(got.RespStatus)
+	switch failed := got.RespStatus == api.StatusConditionFailed; {
+	case failed && r.Path == wishTransfer:
+		return short, fmt.Sprintf("Refused, because %s would fall below 0. Neither key has changed. Add something to %[1]s first.", r.Key)
+	case failed && r.Path == wishLock:
+		return short, "The lock is taken. It is free when its holder unlocks it, or when its lifetime is over."
+	case failed:
+		return short, "Refused, because your lock has ended. Your token is old, so you cannot disturb the next holder."
+	case got.RespStatus != api.StatusOK:
+		return short, fmt.Sprintf("Server %d refuses your request: %s.", server, strings.TrimSuffix(short+": "+got.Error, ": "))
+	}
+	switch {
+	case r.Path == api.PathGet && !got.KeyFound:
+		return "nothing", fmt.Sprintf("Server %d answers: there is no %s.", server, r.Key)
+	case r.Path == api.PathGet:
+		return strconv.Quote(got.Value), fmt.Sprintf("Server %d answers: %s holds %q.", server, r.Key, got.Value)
+	case r.Path == api.PathCAS && !got.Swapped:
+		return "not swapped", fmt.Sprintf("Server %d changed nothing, because %s does not hold %q.", server, r.Key, r.Expect)
+	case r.Path == wishTransfer:
+		return short, fmt.Sprintf("Done. One entry of the log has changed both %s and %s, so no crash can leave half a transfer.", r.Key, r.To)
+	case r.Path == wishExpire:
+		return short, fmt.Sprintf("Done. The leader now writes ticks (⏱) with its time. After %s, all servers delete %s at the same tick.", lifetimeShown, r.Key)
+	case r.Path == wishLock:
+		return fmt.Sprint("token ", got.Version), fmt.Sprintf("You hold the lock for %s, with token %d. Put under the lock now, and again when it has expired.",
+			lifetimeShown, got.Version)
+	case r.Path == wishGuarded:
+		return short, "Done. One transaction has checked your token and written the key."
+	}
+	return short, ""
+}
