@@ -1,6 +1,8 @@
 package store
 
 import (
+	"cmp"
+
 	"raftkv/api"
 	"raftkv/once"
 )
@@ -37,7 +39,7 @@ func (st *Store) applyBatchWithKey(c *Command, entry *Applied) {
 	case !st.settings.complete():
 		entry.Result, entry.Event = beforeSettings(c), EventRefused
 		return
-	case uint64(n) > min(st.settings.Window, st.settings.Places):
+	case uint64(n) > min(st.settings.Window, cmp.Or(st.origin.maxKeys, st.settings.Places)):
 		entry.Result, entry.Event = refuse(api.StatusTooLarge, api.OutcomeNotApplied,
 			"the batch has more operations than the store can remember under one key; nothing was done; send smaller batches"), EventRefused
 		return

@@ -160,9 +160,6 @@ func (st *Store) olderRoom(c *Command) bool {
 	}
 	if c.hasKey() {
 		needed := max(1, len(c.Operations))
-		if uint64(needed) > st.origin.maxKeys {
-			return false
-		}
 		for uint64(t.Usage(once.Key).Places+needed) > st.origin.maxKeys {
 			if !t.Forget(once.Key, false) {
 				return false

@@ -3,6 +3,7 @@ package store
 import (
 	"bufio"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -72,7 +73,7 @@ func (in *snapshotReader) refuse(format string, args ...any) {
 func (in *snapshotReader) failed(err error) {
 	switch {
 	case in.err != nil:
-	case err == io.EOF || err == io.ErrUnexpectedEOF:
+	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
 		in.err = fmt.Errorf("store: the snapshot was cut off: %w", io.ErrUnexpectedEOF)
 	default:
 		in.err = fmt.Errorf("store: reading a snapshot: %w", err)
@@ -104,7 +105,7 @@ func (in *snapshotReader) number() uint64 {
 		in.refuse("a number is not in its shortest form")
 		return 0
 	}
-	in.r.Discard(n)
+	_, _ = in.r.Discard(n) // Peek has these bytes
 	return v
 }
 

@@ -1,0 +1,109 @@
+package olddata
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/api"
+	"raftkv/kvservice"
+	"raftkv/raft"
+	"raftkv/raft/server"
+	"raftkv/raft/storage"
+	"raftkv/raft/transport"
+)
+
+// The directories record the ports of their servers, which another program can have. So the
+// servers of this test talk through memory, with the same frames and the same handshake.
+type memoryEngine struct {
+	*server.Server
+	links *transport.Memory
+	files *storage.FileStorage
+}
+
+func (e *memoryEngine) Addr() string                     { return "" }
+func (e *memoryEngine) PeerHTTP(id raft.ServerID) string { return e.links.PeerHTTP(id) }
+func (e *memoryEngine) Connected(id raft.ServerID) bool  { return e.links.Connected(id) }
+func (e *memoryEngine) Cut(id raft.ServerID)             { e.links.Cut(id) }
+func (e *memoryEngine) Heal(id raft.ServerID)            { e.links.Heal(id) }
+func (e *memoryEngine) DiskBytes() (uint64, uint64)      { return e.files.Sizes() }
+func (e *memoryEngine) FreeBytes() (uint64, bool)        { return e.files.FreeBytes() }
+func (e *memoryEngine) Stop() error {
+	return errors.Join(e.Server.Stop(), e.links.Close(), e.files.Close())
+}
+
+func openInMemory(network *transport.Network, config server.NodeConfig) (kvservice.Engine, error) {
+	identity := config.Identity
+	files, err := storage.Open(config.Dir, storage.Options{Identity: identity})
+	if err != nil {
+		return nil, err
+	}
+	s, err := server.New(server.Config{
+		Raft: raft.Config{
+			Cluster: identity.Cluster, ID: identity.Server,
+			Configuration: server.FirstConfiguration(identity.Members), AddedAfter: identity.AddedAfter,
+		},
+		Storage: files, CommitChan: config.CommitChan, Observe: config.Observe, ElectionTimeout: 500 * time.Millisecond,
+	})
+	if err != nil {
+		return nil, errors.Join(err, files.Close())
+	}
+	members, _ := s.Configuration()
+	peers := map[raft.ServerID]string{}
+	for _, a := range members.Addresses {
+		peers[a.ID] = a.Addr
+	}
+	links := network.Join(transport.Config{
+		Cluster: identity.Cluster, ID: identity.Server, Store: files.StoreID(), HTTPAddr: config.HTTPAddr,
+		Peers: peers, Deliver: s.Deliver, Handle: config.Handle,
+	})
+	s.Start(links)
+	return &memoryEngine{s, links, files}, nil
+}
+
+// start runs the servers of a fixture until stop, or to the end of the test.
+func (f *fixture) start(t *testing.T) (addrs []string, stop func()) {
+	network := transport.NewNetwork()
+	var nodes []*kvservice.Node
+	stop = func() {
+		for _, n := range nodes {
+			require.NoError(t, n.Stop())
+		}
+		nodes = nil
+	}
+	t.Cleanup(stop)
+	for _, id := range f.Voters {
+		n, err := kvservice.Start(kvservice.NodeConfig{
+			ID: raft.ServerID(id), Data: filepath.Join(f.dir, fmt.Sprint("server-", id)), HTTPAddr: "127.0.0.1:0",
+			Open: func(config server.NodeConfig, _ *kvservice.KVService) (kvservice.Engine, error) {
+				return openInMemory(network, config)
+			},
+		})
+		require.NoError(t, err)
+		nodes, addrs = append(nodes, n), append(addrs, n.HTTPAddr())
+	}
+	return addrs, stop
+}
+
+func TestSystemDirectoriesOfEachRelease(t *testing.T) {
+	eachRelease(t, func(t *testing.T, f *fixture) {
+		addrs, stop := f.start(t)
+		f.verify(t, addrs...)
+		for _, addr := range addrs {
+			status := ask[api.StatusResponse](t, addr, api.PathStatus, "", nil)
+			require.Equal(t, f.Cluster, status.Cluster)
+			require.Equal(t, f.Voters, status.Configuration.Voters)
+			require.Equal(t, "OK", ask[answer](t, addr, api.PathAdminSnapshot, "", []byte(`{}`)).RespStatus)
+		}
+
+		// All of it also survives a snapshot by this program.
+		stop()
+		addrs, _ = f.start(t)
+		f.verify(t, addrs...)
+		require.Equal(t, f.NextVersion, nextVersion(t, addrs[0]))
+	})
+}

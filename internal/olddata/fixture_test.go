@@ -1,0 +1,137 @@
+package olddata
+
+import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"raftkv/api"
+)
+
+// fixture is an unpacked archive, with the content of its expected.json.
+type fixture struct {
+	dir string
+
+	Cluster     string
+	Voters      []uint64
+	NextVersion uint64
+	Keys        []struct {
+		Key, ValueBase64 string
+		Version          uint64
+	}
+	Repeats []struct {
+		Name, Path, IdempotencyKey string
+		Body                       json.RawMessage
+		Answer                     answer
+	}
+}
+
+// answer has the fields of the answer to a write that must never change.
+type answer struct {
+	RespStatus, Outcome, Value, PrevValue, Encoding string
+	KeyFound, Swapped, Duplicate                    bool
+	Version                                         uint64
+	Results                                         []answer
+}
+
+// eachRelease runs a test on a new copy of each archive.
+func eachRelease(t *testing.T, test func(*testing.T, *fixture)) {
+	archives, err := filepath.Glob("testdata/data-*.tar.gz")
+	require.NoError(t, err)
+	require.GreaterOrEqual(t, len(archives), 2)
+	for _, archive := range archives {
+		t.Run(filepath.Base(archive), func(t *testing.T) {
+			t.Parallel()
+			f := &fixture{dir: t.TempDir()}
+			unpack(t, archive, f.dir)
+			expected, err := os.ReadFile(filepath.Join(f.dir, "expected.json"))
+			require.NoError(t, err)
+			require.NoError(t, json.Unmarshal(expected, f))
+			require.Len(t, f.Keys, 43)
+			require.Len(t, f.Repeats, 81)
+			test(t, f)
+		})
+	}
+}
+
+func unpack(t *testing.T, archive, dir string) {
+	packed, err := os.ReadFile(archive)
+	require.NoError(t, err)
+	plain, err := gzip.NewReader(bytes.NewReader(packed))
+	require.NoError(t, err)
+	for files := tar.NewReader(plain); ; {
+		header, err := files.Next()
+		if errors.Is(err, io.EOF) {
+			return
+		}
+		require.NoError(t, err)
+		_, name, _ := strings.Cut(header.Name, "/")
+		if header.Typeflag == tar.TypeDir {
+			require.NoError(t, os.MkdirAll(filepath.Join(dir, name), 0o700))
+			continue
+		}
+		content, err := io.ReadAll(files)
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
+	}
+}
+
+// ask sends a request until a server has an answer. Without a body it is a GET. Every request of
+// these tests is safe to repeat.
+func ask[Answer any](t *testing.T, addr, path, key string, body []byte) (answer Answer) {
+	t.Helper()
+	method := http.MethodPost
+	if body == nil {
+		method = http.MethodGet
+	}
+	require.EventuallyWithT(t, func(c *assert.CollectT) {
+		request, err := http.NewRequestWithContext(t.Context(), method, "http://"+addr+path, bytes.NewReader(body))
+		require.NoError(c, err)
+		request.Close = true
+		request.Header.Set("Content-Type", "application/json")
+		if key != "" {
+			request.Header.Set(api.HeaderIdempotencyKey, key)
+		}
+		response, err := http.DefaultClient.Do(request)
+		require.NoError(c, err)
+		defer func() { _ = response.Body.Close() }()
+		require.Less(c, response.StatusCode, http.StatusInternalServerError)
+		require.NoError(c, json.NewDecoder(response.Body).Decode(&answer))
+	}, time.Minute, 20*time.Millisecond)
+	return answer
+}
+
+// verify compares the keys on each server, and the answers to the repeated requests.
+func (f *fixture) verify(t *testing.T, addrs ...string) {
+	t.Helper()
+	sameKeys := func() {
+		for _, addr := range addrs {
+			items := ask[api.ScanResponse](t, addr, api.PathScan, "", []byte(`{"Prefix":"","Limit":1000,"Encoding":"base64"}`)).Items
+			require.Len(t, items, len(f.Keys))
+			for i, want := range f.Keys {
+				require.Equal(t, api.Item{Key: want.Key, Value: want.ValueBase64, Version: want.Version, Encoding: items[i].Encoding}, items[i])
+			}
+		}
+	}
+	sameKeys()
+	for _, r := range f.Repeats {
+		require.Equal(t, r.Answer, ask[answer](t, addrs[0], r.Path, r.IdempotencyKey, r.Body), r.Name)
+	}
+	sameKeys()
+}
+
+func nextVersion(t *testing.T, addr string) uint64 {
+	return ask[answer](t, addr, api.PathPut, "next", []byte(`{"Key":"next","Value":""}`)).Version
+}

@@ -1,0 +1,131 @@
+package store
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/hex"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/api"
+	"raftkv/raft"
+)
+
+func applyNext(t *testing.T, st *Store, command []byte) Applied {
+	t.Helper()
+	applied, err := st.Apply(raft.CommitEntry{Index: st.AppliedIndex() + 1, Command: command})
+	require.NoError(t, err)
+	return applied
+}
+
+// encodeOlder writes a command in a version of 88035eb.
+func encodeOlder(version byte, c Command) []byte {
+	b := c.appendRequest(binary.AppendUvarint([]byte{version}, uint64(c.Stamp)))
+	if c.RequestID == 0 {
+		b = append(b, c.Nonce[:]...)
+	}
+	return c.appendOlder(b, c.Kind.isWrite() && version > 1)
+}
+
+// olderStore returns a store that has applied the default settings of 88035eb.
+func olderStore(t *testing.T) *Store {
+	settings, err := hex.DecodeString("020100000102030000000000000000000000000001800880800480804080b89929a08d06a08d06")
+	require.NoError(t, err)
+	st := New()
+	require.Equal(t, api.StatusOK, applyNext(t, st, settings).Result.Status)
+	return st
+}
+
+// Each entry does what it did in 88035eb, also with a full table. And a server that applies the
+// entries has the state of one that reads that release's snapshot.
+func TestLogsOfTheOlderRelease(t *testing.T) {
+	files, err := filepath.Glob("testdata/88035eb/*.txt")
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		st := New()
+		for line := range strings.Lines(string(text)) {
+			fields := strings.Fields(line)
+			b, err := hex.DecodeString(fields[1])
+			require.NoError(t, err)
+			where := fmt.Sprintf("%s after entry %d", file, st.AppliedIndex())
+			if fields[0] == "entry" {
+				require.Equal(t, fields[2], describeResults(applyNext(t, st, b)), where)
+				continue
+			}
+			read, err := ReadSnapshot(bytes.NewReader(b))
+			require.NoError(t, err, where)
+			require.Equal(t, snapshotOf(t, read), snapshotOf(t, st), where)
+			keys, clients, err := CountSnapshot(bytes.NewReader(b))
+			require.NoError(t, err)
+			require.Equal(t, []int{st.Keys(), st.Clients()}, []int{keys, clients})
+			st = restored(t, st) // a snapshot of today in the middle of an older log
+		}
+		applyNext(t, st, st.Encode(&Command{Kind: KindTick}))
+		restored(t, st)
+	}
+}
+
+func describeResults(a Applied) string {
+	var all []string
+	for _, o := range append([]Applied{a}, a.Operations...) {
+		all = append(all, fmt.Sprintf("%s,%d,%s,%v", o.Result.Status, o.Result.Version, o.Result.Value, o.Result.Duplicate))
+	}
+	return strings.Join(all, ";")
+}
+
+// The get of 88035eb has the number of a later put, and a later get that of its delete.
+func TestVersionOneMeansWhatTheOriginSays(t *testing.T) {
+	get := Command{Kind: KindGet, Key: "x"}.Encode()
+	older := encodeOlder(1, Command{Kind: KindGet, Key: "x"})
+
+	st := olderStore(t)
+	require.Equal(t, api.StatusOK, applyNext(t, st, older).Result.Status)
+	require.Equal(t, api.StatusBadRequest, applyNext(t, st, get).Result.Status)
+	require.Equal(t, NewestFormat, st.Format())
+	put := st.Encode(&Command{Kind: KindPut, Key: "x", Value: "1"})
+	require.EqualValues(t, NewestFormat, put[0], "88035eb would skip version 1")
+	applyNext(t, st, put)
+	st = restored(t, st)
+	require.Equal(t, "1", applyNext(t, st, older).Result.Value, "the snapshot has the origin")
+
+	st = newLog(t).a
+	require.Equal(t, api.StatusOK, applyNext(t, st, get).Result.Status)
+	require.Equal(t, api.StatusBadRequest, applyNext(t, st, older).Result.Status)
+	require.Equal(t, get, st.Encode(&Command{Kind: KindGet, Key: "x"}))
+	_, err := st.Apply(raft.CommitEntry{Index: st.AppliedIndex() + 1, Command: encodeOlder(2, Command{Kind: KindPut, Key: "x"})})
+	require.ErrorIs(t, err, errOlderVersion, "d8cf94f stops there, too")
+	require.NotErrorIs(t, err, ErrNewerVersion)
+}
+
+func TestRetryOfAnOlderRequest(t *testing.T) {
+	put := Command{Kind: KindAppend, ClientID: "laptop", RequestID: 1, Key: "x", Value: "a"}
+	batch := Command{Kind: KindBatch, ClientID: NewKeyID("k"), RequestID: 1, Operations: []Command{
+		{Kind: KindAppend, Key: "x", Value: "b"}, {Kind: KindGet, Key: "x"},
+	}}
+	st := olderStore(t)
+	applyNext(t, st, encodeOlder(1, put))
+	applyNext(t, st, encodeOlder(3, batch))
+	for _, c := range []Command{put, batch} {
+		require.Equal(t, EventDuplicate, applyNext(t, st, st.Encode(&c)).Event)
+	}
+	put.Value, batch.Operations[0].Value = "other", "other"
+	add := Command{Kind: KindAdd, ClientID: "laptop", RequestID: 1, Key: "x"}
+	for _, c := range []Command{put, batch, add} {
+		require.Equal(t, api.StatusRequestMismatch, applyNext(t, st, st.Encode(&c)).Result.Status)
+	}
+	require.Equal(t, "ab", st.Get("x").Value)
+}
+
+func TestOlderWords(t *testing.T) {
+	today := batchFull(&Command{}).Error
+	require.Equal(t, today, olderWords.Replace(
+		"the results of this batch are too large; this operation was not carried out now, send it in another batch"))
+}
