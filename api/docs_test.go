@@ -35,7 +35,7 @@ func TestStatusesOfTheHTTPPage(t *testing.T) {
 // Every body in the table of bad input is refused as it says.
 func TestBadInputOfTheHTTPPage(t *testing.T) {
 	rows := regexp.MustCompile("(?m)^\\| `([{\\[].*)` \\| `(\\w+)` \\|").FindAllStringSubmatch(httpPage(t), -1)
-	require.Len(t, rows, 23)
+	require.Len(t, rows, 24)
 	for _, row := range rows {
 		require.Equal(t, Status(row[2]), refusal(t, row[1], new(PutRequest)).Status, row[1])
 	}
@@ -70,6 +70,10 @@ func TestAdminExamplesOfTheHTTPPage(t *testing.T) {
 			request, response = &TransferRequest{}, &TransferResponse{}
 		case PathAdminHash:
 			request, response = &HashRequest{}, &HashResponse{}
+		case PathAdminUpgrade:
+			request, response = &UpgradeRequest{}, &UpgradeResponse{}
+		case PathAdminLimits:
+			request, response = &LimitsRequest{}, &LimitsResponse{}
 		case PathAdminSessions:
 			response = &SessionsResponse{}
 		case PathAdminSnapshot:
@@ -87,5 +91,5 @@ func TestAdminExamplesOfTheHTTPPage(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, answer.String(), string(encoded))
 	}
-	require.Equal(t, map[string]int{PathStatus: 1, PathAdminMembers: 2, PathAdminTransfer: 1, PathAdminSnapshot: 1, PathAdminHash: 2, PathAdminSessions: 1}, seen)
+	require.Equal(t, map[string]int{PathStatus: 1, PathAdminMembers: 2, PathAdminTransfer: 1, PathAdminSnapshot: 1, PathAdminHash: 2, PathAdminSessions: 1, PathAdminUpgrade: 1, PathAdminLimits: 1}, seen)
 }

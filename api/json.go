@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -13,11 +14,13 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Decode reads a request: one JSON object and nothing after it. It refuses a missing,
-// unknown or doubled field, a name in the wrong case, and text that is not valid UTF-8. A
-// reader that guessed could guess a wrong identity, and then a write would be executed
-// twice. The error is a *RequestError with StatusBadRequest. Call Validate afterwards.
+// Decode reads a request: one JSON object and nothing after it. A byte order mark can stand
+// before it, and the case of a name does not matter. It refuses a missing, unknown or doubled
+// field, also in two spellings, and text that is not valid UTF-8. A reader that guessed could
+// guess a wrong identity, and then a write would be executed twice. The error is a
+// *RequestError with StatusBadRequest. Call Validate afterwards.
 func Decode(data []byte, r Request) error {
+	data = bytes.TrimPrefix(data, []byte("\uFEFF"))
 	if decodePlain(data, r) {
 		return nil
 	}
@@ -30,7 +33,10 @@ func decodeAny(data []byte, r Request) error {
 	if err != nil {
 		return badRequest("%s", explain(err))
 	}
-	if err := json.Unmarshal(data, r, json.RejectUnknownMembers(true)); err != nil {
+	if err := respell(given, r); err != nil {
+		return err
+	}
+	if err := json.Unmarshal(data, r, json.RejectUnknownMembers(true), json.MatchCaseInsensitiveNames(true)); err != nil {
 		return badRequest("%s", explain(err))
 	}
 	for _, name := range r.required() {
@@ -62,6 +68,26 @@ func decodeAny(data []byte, r Request) error {
 		return checkGivenIdentity(given, Operation{ClientID: r.ClientID})
 	case KeyRequest:
 		return checkGivenIdentity(given, r.Operation())
+	}
+	return nil
+}
+
+// respell replaces each name by that of its field in r. So the checks of a field hold for each
+// spelling. Only the case can differ, although Unmarshal would also accept client_id.
+func respell(names []string, r Request) error {
+	fields := reflect.TypeOf(r).Elem()
+	for i, name := range names {
+		field, known := fields.FieldByName(name)
+		if !known {
+			field, known = fields.FieldByNameFunc(func(field string) bool { return strings.EqualFold(field, name) })
+		}
+		switch {
+		case !known:
+			return badRequest("unknown field %.100q", name)
+		case slices.Contains(names[:i], field.Name):
+			return badRequest("%s is there twice, in two spellings", field.Name)
+		}
+		names[i] = field.Name
 	}
 	return nil
 }
@@ -174,6 +200,9 @@ func Encode(v any) ([]byte, error) {
 // Unmarshal would take for the zero value.
 func fieldNames(data []byte) ([]string, error) {
 	dec := jsontext.NewDecoder(bytes.NewReader(data))
+	if bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) {
+		return nil, errors.New("the body is UTF-16; send UTF-8")
+	}
 	if dec.PeekKind() != '{' {
 		return nil, fmt.Errorf("the body must be a JSON object")
 	}

@@ -97,7 +97,7 @@ func BatchName(path string) string {
 // operationNamed is the reverse of BatchName. It returns nil for an unknown name.
 func operationNamed(name string) Request {
 	for _, r := range requests {
-		if r.name == name && name != "" {
+		if strings.EqualFold(r.name, name) && name != "" {
 			return r.new()
 		}
 	}

@@ -86,3 +86,17 @@ func TestLongIdempotencyKey(t *testing.T) {
 	_, err = ParseLongIdempotencyKey([]string{longest + "k"})
 	require.ErrorContains(t, err, "the limit is 255")
 }
+
+func TestSpellingDoesNotMatter(t *testing.T) {
+	for _, tc := range []struct{ path, usual, typed string }{
+		{PathPut, `{"Key":"k","Value":"v","ClientID":"c","RequestID":1,"IfVersion":0}`, `{"key":"k","VALUE":"v","clientId":"c","requestid":1,"ifVersion":0}`},
+		{PathGet, `{"Key":"k"}`, "\uFEFF" + `{"Key":"k"}` + "\r\n"},
+		{PathTxn, `{"Operations":[{"Add":{"Key":"k","Amount":1}}]}`, `{"operations":[{"add":{"key":"k","amount":1}}]}`},
+		{PathBatch, `{"Operations":[{"CAS":{"Key":"k","CompareValue":"","Value":"v"}}]}`, `{"Operations":[{"cas":{"Key":"k","CompareValue":"","Value":"v"}}]}`},
+	} {
+		want, got := NewRequest(tc.path), NewRequest(tc.path)
+		require.NoError(t, Decode([]byte(tc.usual), want))
+		require.NoError(t, Decode([]byte(tc.typed), got), tc.typed)
+		require.Equal(t, want, got)
+	}
+}

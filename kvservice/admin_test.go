@@ -336,7 +336,7 @@ func TestAdminDoors(t *testing.T) {
 		require.Equal(t, tc.code, w.Code, "%s %s", tc.method, tc.path)
 		require.Equal(t, tc.allow, w.Header().Get("Allow"), "%s %s", tc.method, tc.path)
 	}
-	for _, body := range []string{``, `{}`, `{"Expected":9,"remove":[1]}`, `{"Expected":9,"Remove":[1]} x`} {
+	for _, body := range []string{``, `{}`, `{"Expected":9,"Removed":[1]}`, `{"Expected":9,"Remove":[1]} x`} {
 		code, answer := post(s, api.PathAdminMembers, body)
 		require.Equal(t, 400, code, answer)
 	}
@@ -402,8 +402,8 @@ func (s *system) join(id raft.ServerID) {
 	n, err := Start(NodeConfig{
 		ID: id, Data: filepath.Join(s.dir, fmt.Sprint(id)), HTTPAddr: "127.0.0.1:0",
 		RaftAddr: l.Addr().String(), RaftListener: l, Join: raft.ClusterID(cluster),
-		Duplicates: s.duplicates[id],
-		Logger:     slog.New(slog.NewTextHandler(s.logs[id], nil)),
+		Duplicates: s.duplicates[id], Open: s.open, RequestTimeout: s.timeout,
+		Logger: slog.New(slog.NewTextHandler(s.logs[id], nil)),
 	})
 	require.NoError(s.t, err)
 	s.nodes[id] = n

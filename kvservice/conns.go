@@ -102,7 +102,14 @@ func (l *clientListener) closeConns() {
 type clientConn struct {
 	net.Conn
 	inReserve bool
+	hasSent   bool // the client has sent a byte; only the goroutine that reads uses it
 	close     func() error
+}
+
+func (c *clientConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	c.hasSent = c.hasSent || n > 0
+	return n, err
 }
 
 func (c *clientConn) Close() error { return c.close() }

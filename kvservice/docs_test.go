@@ -24,7 +24,7 @@ func TestExamplesOfTheHTTPPage(t *testing.T) {
 	examples := regexp.MustCompile(`\$ curl (?:-H '([\w-]+): (.*)' )?--json '(.*)' localhost:8080(/\S+)\n +(.*)\n`).FindAllStringSubmatch(string(page), -1)
 	require.Greater(t, len(examples), 15)
 
-	s, _ := newInstant(t, nil)
+	s, _ := newUpgraded(t, Config{ID: 1})
 	drawn := strings.NewReplacer() // a server draws a ClientID; the page shows one
 	for _, example := range examples {
 		body, path, want := drawn.Replace(example[3]), example[4], drawn.Replace(example[5])
@@ -61,6 +61,7 @@ func TestLimitsOfTheOperatePage(t *testing.T) {
 		fmt.Sprintf("| request with body | %d MiB, %d s |", api.Limits{}.WithDefaults().BodyBytes>>20, p.body/time.Second),
 		fmt.Sprintf("%d of clients, %d for `/admin/…`", maxRequests, maxAdmin),
 		fmt.Sprintf("| %d MiB; the first %d KiB of each body do not count", maxBodyBytes>>20, smallBytes>>10),
+		fmt.Sprintf("| %d, apart from those requests |", maxWatches),
 		fmt.Sprintf("| time until the answer | %d s | `Timeout` |", New(Config{}).config.RequestTimeout/time.Second),
 		fmt.Sprintf("| %d MiB; answers below %d KiB do not count", maxAnswersBytes>>20, smallBytes>>10),
 		fmt.Sprintf("| %d s; for a download of the store, %[1]d s for each piece", p.answer/time.Second),

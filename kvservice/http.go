@@ -240,10 +240,11 @@ func writeJSON(out *fasthttp.RequestCtx, a answerBytes) {
 // Then fasthttp closes the connection. A client that has sent nothing gets no answer: it would
 // take that for the answer to its first request.
 func refuseUnreadable(out *fasthttp.RequestCtx, err error) {
-	if _, nothing := err.(net.Error); nothing { // after the first byte fasthttp wraps the error
-		out.Conn().Close()
+	if conn, ok := out.Conn().(*clientConn); ok && !conn.hasSent {
+		conn.Close()
 		return
 	}
+	out.Conn().SetWriteDeadline(time.Now().Add(time.Second)) // that of the last answer can be over
 	writeJSON(out, encode(api.Refuse(api.StatusBadRequest, "the server cannot read the request, or it came too slowly")))
 	if errors.As(err, new(*fasthttp.ErrSmallBuffer)) {
 		out.SetStatusCode(fasthttp.StatusRequestHeaderFieldsTooLarge)

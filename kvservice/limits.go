@@ -2,10 +2,12 @@ package kvservice
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
 	"sync"
+	"unicode/utf8"
 
 	"github.com/valyala/fasthttp"
 
@@ -274,35 +276,73 @@ func (s *KVService) readPost(out *fasthttp.RequestCtx, r *request) (refusal api.
 	}
 	switch {
 	case max(announced, len(body)) > s.limits.BodyBytes:
-		return api.Refuse(api.StatusTooLarge, fmt.Sprintf("the body is larger than %d bytes", s.limits.BodyBytes))
+		return s.bodyTooLarge()
 	case errors.Is(err, errOverCapacity):
 		return s.refuse(api.StatusBusy,
 			"the bodies of all requests together are too large; nothing was done; try again after a pause")
 	case err != nil:
-		return api.Refuse(api.StatusBadRequest, "the body was cut off")
+		out.SetConnectionClose() // the rest of the body must not be taken for a request
+		return api.Refuse(api.StatusBadRequest, "the body was cut off, or it came too slowly")
 	}
 	r.body = body
 	return nil
 }
 
-// valueBytes returns how many bytes of keys and values an answer has.
+func (s *KVService) bodyTooLarge() api.Response {
+	return api.Refuse(api.StatusTooLarge, fmt.Sprintf("the body is larger than %d bytes", s.limits.BodyBytes))
+}
+
+// answerExpect answers a client that asks with "Expect: 100-continue" whether it should send its
+// body. After a refusal, fasthttp closes the connection.
+func (s *KVService) answerExpect(out *fasthttp.RequestCtx) (code int) {
+	if out.Request.Header.ContentLength() <= s.limits.BodyBytes {
+		return fasthttp.StatusContinue
+	}
+	writeJSON(out, encode(s.bodyTooLarge()))
+	return out.Response.StatusCode()
+}
+
+// valueBytes returns how many bytes the keys and values of an answer take in JSON.
 func valueBytes(r api.Response) (n int) {
 	switch r := r.(type) {
 	case *api.GetResponse:
-		return len(r.Value)
+		return jsonBytes(r.Value)
 	case *api.PutResponse:
-		return len(r.PrevValue)
+		return jsonBytes(r.PrevValue)
 	case *api.CASResponse:
-		return len(r.PrevValue)
+		return jsonBytes(r.PrevValue)
 	case *api.WatchResponse:
 		return valueBytes(&api.ScanResponse{Items: r.Items})
 	case *api.ScanResponse:
 		for _, item := range r.Items {
-			n += len(item.Key) + len(item.Value)
+			n += jsonBytes(item.Key) + jsonBytes(item.Value)
 		}
 	}
 	return n
 }
+
+// jsonBytes returns about how many bytes a value takes in JSON. A zero byte takes six.
+func jsonBytes(value string) int {
+	n := len(value)
+	if !utf8.ValidString(value) {
+		return base64.StdEncoding.EncodedLen(n)
+	}
+	for i := range len(value) {
+		n += int(escapeBytes[value[i]])
+	}
+	return n
+}
+
+// escapeBytes is how many more bytes than one each byte takes in JSON.
+var escapeBytes = func() (more [256]uint8) {
+	for c := range ' ' {
+		more[c] = uint8(len(`\u0000`) - 1)
+	}
+	for _, c := range "\"\\\b\f\n\r\t" {
+		more[c] = 1
+	}
+	return more
+}()
 
 // answerOverCapacity replaces an answer for which there is no capacity. If r answers a
 // write, the write has been done.

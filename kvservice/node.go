@@ -193,9 +193,10 @@ func Start(config NodeConfig) (*Node, error) {
 
 func newHTTPServer(s *KVService, t timeouts) *fasthttp.Server {
 	return &fasthttp.Server{
-		Handler:      s.Handler(),
-		ErrorHandler: refuseUnreadable,
-		ReadTimeout:  t.header,
+		Handler:       s.Handler(),
+		ErrorHandler:  refuseUnreadable,
+		ExpectHandler: s.answerExpect,
+		ReadTimeout:   t.header,
 		HeaderReceived: func(*fasthttp.RequestHeader) fasthttp.RequestConfig {
 			return fasthttp.RequestConfig{ReadTimeout: t.body} // from here on
 		},

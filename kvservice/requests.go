@@ -169,7 +169,7 @@ func (s *KVService) batchResponse(
 	}
 	values := 0
 	for i := range applied.Operations {
-		values += len(applied.Operations[i].Result.Value)
+		values += jsonBytes(applied.Operations[i].Result.Value)
 	}
 	if !r.reserveAnswer(ctx, values) {
 		return s.answerOverCapacity(response)

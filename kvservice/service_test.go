@@ -478,7 +478,7 @@ func TestBadInput(t *testing.T) {
 			{"empty key", "POST", "/put", "", `{"Key":"","Value":"1"}`, 400, api.StatusBadRequest},
 			{"unknown field", "POST", "/put", "", `{"Key":"x","Value":"1","TTL":3}`, 400, api.StatusBadRequest},
 			{"doubled field", "POST", "/put", "", `{"Key":"x","Key":"y","Value":"1"}`, 400, api.StatusBadRequest},
-			{"wrong case", "POST", "/put", "", `{"key":"x","Value":"1"}`, 400, api.StatusBadRequest},
+			{"two spellings", "POST", "/put", "", `{"key":"x","Key":"y","Value":"1"}`, 400, api.StatusBadRequest},
 			{"wrong type", "POST", "/put", "", `{"Key":7,"Value":"1"}`, 400, api.StatusBadRequest},
 			{"null", "POST", "/put", "", `{"Key":"x","Value":null}`, 400, api.StatusBadRequest},
 			{"second value", "POST", "/put", "", `{"Key":"x","Value":"1"} {}`, 400, api.StatusBadRequest},

@@ -51,6 +51,7 @@ func (l *lone) start(timeouts timeouts, capacity ...*capacity) {
 		code, _ := l.post(1, "/get", `{"Key":"x","Consistency":"log"}`)
 		return code == 200
 	})
+	l.awaitUpgrade()
 }
 
 // goPost sends a request and gives its answer, or an error.

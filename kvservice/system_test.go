@@ -54,12 +54,14 @@ type system struct {
 	ports   map[raft.ServerID]*net.TCPListener
 	client  *http.Client
 
-	trailing int       // NodeConfig.TrailingBytes
-	files    server.FS // NodeConfig's
-	election time.Duration
-	capacity func() *capacity // NodeConfig's; nil means the usual one
-	tls      func(raft.ServerID) *tls.Config
-	open     func(server.NodeConfig, *KVService) (Engine, error) // NodeConfig's
+	trailing   int       // NodeConfig.TrailingBytes
+	files      server.FS // NodeConfig's
+	election   time.Duration
+	timeout    time.Duration    // NodeConfig.RequestTimeout
+	keepFormat bool             // NodeConfig's
+	capacity   func() *capacity // NodeConfig's; nil means the usual one
+	tls        func(raft.ServerID) *tls.Config
+	open       func(server.NodeConfig, *KVService) (Engine, error) // NodeConfig's
 
 	duplicates map[raft.ServerID]api.Duplicates // NodeConfig.Duplicates
 }
@@ -69,9 +71,13 @@ func newSystem(t *testing.T) *system { return newSystemWith(t, func(*system) {})
 
 // newSteadySystem starts three nodes whose election timers do not run out. Node 1 leads until
 // it hands over. Use it if the test depends on who leads, on the term or on the length of the log.
-func newSteadySystem(t *testing.T) *system {
+func newSteadySystem(t *testing.T) *system { return newSteadySystemWith(t, func(*system) {}) }
+
+// newSteadySystemWith is newSteadySystem with what prepare sets before the nodes start.
+func newSteadySystemWith(t *testing.T, prepare func(s *system)) *system {
 	var cluster raft.ClusterID
 	s := newSystemWith(t, func(s *system) {
+		prepare(s)
 		s.open = func(config server.NodeConfig, _ *KVService) (Engine, error) {
 			cluster = config.Identity.Cluster
 			config.ElectionTimeout, config.HeartbeatInterval = time.Hour, 15*time.Millisecond
@@ -96,8 +102,19 @@ func newSteadySystem(t *testing.T) *system {
 		{Cluster: cluster, From: 2, To: 1, Body: raft.AppendEntriesArgs{Term: 1, LeaderID: 2}},
 		{Cluster: cluster, From: 2, To: 1, Body: raft.TimeoutNowArgs{Term: 1, LeaderID: 2}},
 	})
+	if !s.keepFormat {
+		s.awaitUpgrade()
+	}
 	s.catchUp()
 	return s
+}
+
+// awaitUpgrade waits until all nodes have the newest format.
+func (s *system) awaitUpgrade() {
+	s.t.Helper()
+	for id := range s.nodes {
+		s.eventually("the upgrade", func() bool { return s.status(id).Format == api.FormatTxn })
+	}
 }
 
 // newSystemWith is newSystem with what prepare sets before the nodes start.
@@ -156,6 +173,8 @@ func (s *system) config(id raft.ServerID) NodeConfig {
 
 		TrailingBytes:   s.trailing,
 		ElectionTimeout: s.election,
+		RequestTimeout:  s.timeout,
+		keepFormat:      s.keepFormat,
 		files:           s.files,
 		Duplicates:      s.duplicates[id],
 	}

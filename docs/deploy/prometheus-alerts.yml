@@ -108,11 +108,11 @@ groups:
           runbook: "docs/runbook.md#clients-get-busy"
 
       - alert: RaftkvSessionTableFull
-        expr: raftkv_session_places > 90000
+        expr: raftkv_session_places > ignoring (kind) group_left () 0.9 * raftkv_session_places_limit
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the places for clients of one kind ({{ $labels.kind }}) are nearly taken; the limit is 100,000"
+          summary: "the places for clients of one kind ({{ $labels.kind }}) are nearly taken"
           runbook: "docs/runbook.md#the-session-table-is-full"
 
       - alert: RaftkvPrematureEviction
@@ -129,6 +129,14 @@ groups:
         annotations:
           summary: "the disk of {{ $labels.instance }} has only {{ $value | humanize1024 }}B left"
           runbook: "docs/runbook.md#a-disk-is-full"
+
+      - alert: RaftkvMemoryFull
+        expr: raftkv_state_bytes > 0.8 * (raftkv_state_limit_bytes > 0)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "the store takes {{ $value | humanize1024 }}B, more than 80 % of the limit of {{ $labels.instance }}"
+          runbook: "docs/runbook.md#the-memory-is-full"
 
       - alert: RaftkvLogGrows
         expr: raftkv_log_bytes > 1e9

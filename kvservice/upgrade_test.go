@@ -1,0 +1,177 @@
+package kvservice
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/api"
+	"raftkv/kvservice/store"
+	"raftkv/raft"
+	"raftkv/raft/server"
+)
+
+// notFound is what a program of the first format replies to a name that it does not know.
+const notFound = "NotFound\n" + `{"RespStatus":"NotFound","Outcome":"not_applied"}`
+
+var longKey = strings.Repeat("k", api.MaxLongIdempotencyKeyBytes)
+
+func TestNothingNewIsWrittenBeforeTheUpgrade(t *testing.T) {
+	s, r := newInstant(t, nil)
+	for _, q := range [][2]string{
+		{api.PathPut, `{"Key":"x","Value":"1","TTLMillis":100}`},
+		{api.PathAdd, samples[api.PathAdd].body},
+		{api.PathRenew, samples[api.PathRenew].body},
+		{api.PathBatch, samples[api.PathBatch].body},
+		{api.PathTxn, `{"Operations":[{"Delete":{"Key":"x"}}]}`},
+		{api.PathAdminLimits, `{"Places":1000000}`},
+		{api.PathSessionClose, `{"IdempotencyKey":"` + longKey + `"}`},
+		{api.PathAdminUpgrade, `{}`}, // the others do not answer
+	} {
+		require.Contains(t, requireStatus(t, s, api.StatusNotUpgraded, q[0], q[1]), `"Outcome":"not_applied"`)
+	}
+	require.Equal(t, http.StatusConflict, postKeyed(s, api.PathDelete, longKey, `{"Key":"x"}`).Code)
+	require.Zero(t, r.submits)
+}
+
+// A leader whose state lags must not deny an upgrade that is committed.
+func TestLaggingLeaderWaitsForTheUpgrade(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, r := serve(t)
+		r.readIndex, _, _ = r.append(store.Command{Kind: store.KindTick}.Encode())
+		p := goPost(s, api.PathAdd, `{"Key":"n","Amount":1}`)
+		for range 2 { // the tick, then the write
+			require.False(t, p.isDone(), p.body)
+			r.commit()
+			synctest.Wait()
+		}
+		require.Equal(t, http.StatusOK, p.code, p.body)
+	})
+}
+
+func TestFollowerOfAnOlderLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, r := serve(t)
+		s.follow(r, 2, 2)
+		r.call = func(payload []byte) ([]byte, error) {
+			require.NotContains(t, string(payload), keyedPrefix, "it would take the long key")
+			if strings.HasPrefix(string(payload), readIndexPath) {
+				return []byte("OK\n2"), nil
+			}
+			return []byte(notFound), nil
+		}
+		for _, path := range []string{api.PathTxn, api.PathAdminUpgrade} {
+			require.Contains(t, requireStatus(t, s, api.StatusNotUpgraded, path, `{}`), "server 2, the leader, runs an older program")
+		}
+		require.Contains(t, postKeyed(s, api.PathDelete, longKey, `{"Key":"x"}`).Body.String(), "NotUpgraded")
+	})
+}
+
+func TestLimitsOnlyRise(t *testing.T) {
+	s, _ := newUpgraded(t, Config{ID: 1})
+	require.Contains(t, requireStatus(t, s, api.StatusOK, api.PathAdminLimits, `{"Places":1000000}`), `"Places":1000000,"RetentionMillis":86400000`)
+	requireStatus(t, s, api.StatusBadRequest, api.PathAdminLimits, `{"Places":999999,"RetentionMillis":172800000}`)
+	_, sessions := get(s, api.PathAdminSessions)
+	require.Contains(t, sessions, `"Places":1000000`)
+	require.Contains(t, sessions, `"RetentionMillis":86400000`)
+	for _, replayed := range []string{"", "true"} {
+		w := postKeyed(s, api.PathDelete, longKey, `{"Key":"x"}`)
+		require.Equal(t, http.StatusOK, w.Code)
+		require.Equal(t, replayed, w.Header().Get(api.HeaderIdempotentReplayed))
+	}
+}
+
+// withOlder lets the node whose id is in older answer the question for its format as an older
+// program does.
+func (s *system) withOlder(older *atomic.Uint64) {
+	s.open = func(config server.NodeConfig, _ *KVService) (Engine, error) {
+		handle := config.Handle
+		config.Handle = func(ctx context.Context, from raft.ServerID, payload []byte) []byte {
+			if uint64(config.Identity.Server) == older.Load() && strings.HasPrefix(string(payload), formatPath) {
+				return []byte(notFound)
+			}
+			return handle(ctx, from, payload)
+		}
+		return server.Open(config)
+	}
+}
+
+// refusedWith repeats a request while there is no leader, until it gets the code 409 and text.
+func (s *system) refusedWith(id raft.ServerID, path, body, text string) {
+	s.t.Helper()
+	s.eventually(text, func() bool {
+		code, answer := s.post(id, path, body)
+		require.NotEqual(s.t, http.StatusOK, code, answer)
+		return code == http.StatusConflict && strings.Contains(answer, text)
+	})
+}
+
+func TestSystemNewClusterNeedsNoUpgrade(t *testing.T) {
+	s := newSystem(t)
+	s.insist(2, api.PathAdd, `{"Key":"n","Amount":1,"ClientID":"c","RequestID":1}`)
+	s.awaitUpgrade()
+}
+
+func TestSystemUpgradeAsksEveryMember(t *testing.T) {
+	var older atomic.Uint64
+	s := newSystemWith(t, func(s *system) {
+		s.keepFormat = true
+		s.withOlder(&older)
+	})
+	const write = `{"Key":"log","Value":"once","ClientID":"c","RequestID":1}`
+	before := s.first(1, api.PathAppend, write)
+
+	// An existing cluster does not upgrade itself when its servers restart.
+	s.keepFormat = false
+	s.restartAll()
+	s.refusedWith(1, api.PathAdd, `{"Key":"n","Amount":1}`, "run raftkv upgrade")
+
+	older.Store(4)
+	s.join(4)
+	s.change(1, `"Add":[{"ID":4,"Raft":%q}]}`, s.nodes[4].RaftAddr())
+	s.refusedWith(2, api.PathAdminUpgrade, `{}`, "server 4 runs an older program")
+	s.stop(3)
+	older.Store(0)
+	s.refusedWith(2, api.PathAdminUpgrade, `{}`, "server 3 does not answer")
+	require.Equal(t, api.FormatFirst, s.status(s.leader(1, 2)).Format)
+
+	s.start(3)
+	s.eventually("the upgrade", func() bool {
+		_, answer := s.post(2, api.PathAdminUpgrade, `{}`)
+		return strings.Contains(answer, `"Format":4`)
+	})
+	s.awaitUpgrade()
+	require.Contains(t, s.insist(3, api.PathAdminUpgrade, `{}`), `"Format":4`, "it can be repeated")
+	require.Equal(t, before, s.first(3, api.PathAppend, write), "a retry across the upgrade")
+
+	older.Store(4)
+	promote := fmt.Sprintf(`{"Expected":%d,"Promote":[4]}`, s.status(1).Configuration.Index)
+	s.refusedWith(1, api.PathAdminMembers, promote, "server 4 runs an older program")
+}
+
+func TestNewClusterWithAnOlderMemberKeepsItsFormat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := New(Config{ID: 1})
+		s.founding.enabled = true
+		r := &scriptedRaft{commits: make(chan raft.CommitEntry)}
+		var reply atomic.Value
+		reply.Store(notFound)
+		r.call = func([]byte) ([]byte, error) { return []byte(reply.Load().(string)), nil }
+		go func() { require.NoError(t, s.Run(r, r.commits)) }()
+		defer close(r.commits)
+		synctest.Wait()
+		s.lead(r, 1)
+		requireStatus(t, s, api.StatusNotUpgraded, api.PathAdd, `{"Key":"n","Amount":1}`)
+		reply.Store("OK\n4") // the member is replaced; now the operator decides
+		<-time.After(foundingTime)
+		synctest.Wait()
+		require.Len(t, r.log, 2, "the empty entry and the settings")
+	})
+}
