@@ -3,6 +3,7 @@ package kvservice
 import (
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"net/http"
 	"strings"
@@ -111,7 +112,7 @@ func (s *system) heal() {
 func (s *system) depose() {
 	term := s.nodes[2].raft.Status().Term
 	s.nodes[2].raft.(*server.Node).Deliver([]raft.Message{
-		{Cluster: s.nodes[2].service.config.Cluster, From: 1, To: 2, Body: raft.TimeoutNowArgs{Term: term, LeaderID: 1}},
+		{Cluster: s.nodes[2].service.config.Cluster, From: 1, To: 2, Body: raft.TimeoutNowArgs{Term: term, LeaderID: 1, Round: math.MaxInt32}},
 	})
 	require.Equal(s.t, raft.ServerID(2), s.leader(2, 3))
 }
