@@ -22,12 +22,12 @@ type Store struct {
 	upgraded  bool // the store has applied a command of NewestFormat
 	origin    origin
 
-	changed []string // by the last entry; no part of the state
+	changed *[]string // by the last entry; no part of the state. The pointer keeps Store comparable
 }
 
 // New returns the state before the first entry.
 func New() *Store {
-	return &Store{data: newDataStore(), deadlines: newDeadlines(), sessions: once.New[Result](once.Limits{})}
+	return &Store{data: newDataStore(), deadlines: newDeadlines(), sessions: once.New[Result](once.Limits{}), changed: new([]string)}
 }
 
 // Now returns the log time: the greatest stamp of all entries so far.
@@ -64,7 +64,7 @@ func (st *Store) Clone() *Store {
 	c := *st
 	c.data = st.data.clone()
 	c.sessions = st.sessions.Clone()
-	c.deadlines, c.changed = st.deadlines.clone(), nil
+	c.deadlines, c.changed = st.deadlines.clone(), new([]string)
 	return &c
 }
 
@@ -78,8 +78,8 @@ func (st *Store) Apply(e raft.CommitEntry) (Applied, error) {
 	if e.Index != st.appliedIndex+1 {
 		panic(fmt.Sprintf("store: entry %d applied after entry %d", e.Index, st.appliedIndex))
 	}
-	clear(st.changed) // the keys share memory with their command
-	st.changed = st.changed[:0]
+	clear(*st.changed) // the keys share memory with their command
+	*st.changed = (*st.changed)[:0]
 	if e.Kind != raft.EntryCommand {
 		st.appliedIndex = e.Index // an entry of raft's own
 		return Applied{}, nil
