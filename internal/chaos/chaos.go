@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"raftkv/api"
 	"raftkv/kvclient"
 )
 
@@ -99,7 +100,7 @@ type Report struct {
 	Unknown    int // neither
 	Repeated   int // applied by an earlier attempt than the one that was answered
 
-	Reads, Scans int // answered to readers that each ask only one server
+	Visits // of further clients, which each ask only one server
 
 	LongestGap  time.Duration // between two applied operations
 	SlowestCall time.Duration // of a client
@@ -113,15 +114,15 @@ func (r Report) String() string {
 		}
 	}
 	return fmt.Sprintf("%d operations: %d applied, %d not applied, %d unknown; %d applied by an earlier attempt; "+
-		"%d reads and %d scans at fixed servers; longest gap %v, slowest call %v; %d processes killed; faults: %s",
-		r.Operations, r.Applied, r.NotApplied, r.Unknown, r.Repeated, r.Reads, r.Scans,
+		"%d reads, %d scans and %d writes at fixed servers; longest gap %v, slowest call %v; %d processes killed; faults: %s",
+		r.Operations, r.Applied, r.NotApplied, r.Unknown, r.Repeated, r.Reads, r.Scans, r.Writes,
 		r.LongestGap.Round(time.Millisecond), r.SlowestCall.Round(time.Millisecond), r.Kills, strings.Join(faults, ", "))
 }
 
 // Run harms a cluster while clients use it, heals it, and checks the result. Every
 // acknowledged token must be in the store once, no token can be there twice, and the history
-// of every key must be linearizable, with the reads and scans at each server. The error is the
-// first violation, or a failure of the run itself.
+// of every key must be linearizable, and all servers must have one state. The error is the first
+// violation, or a failure of the run itself.
 func Run(ctx context.Context, config Config) (Report, error) {
 	r := newRun(config)
 	if r.config.Kills != 0 && !slices.ContainsFunc(r.config.Faults, Fault.kills) {
@@ -142,7 +143,38 @@ func Run(ctx context.Context, config Config) (Report, error) {
 	harmErr := r.harm(ctx)
 	r.heal()
 	checkErr := clients.check(ctx, &r.report, r.endpoints())
+	if checkErr == nil {
+		checkErr = r.compareStates(ctx)
+	}
 	return r.report, errors.Join(harmErr, checkErr, ctx.Err())
+}
+
+// compareStates demands that all servers have the same hash at a mark. A server that catches up
+// by a snapshot can miss a mark, so it tries again with a new one.
+func (r *run) compareStates(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	for {
+		index, err := r.operator.Mark(ctx)
+		var hashes []string
+		for _, s := range r.servers {
+			var state *api.HashResponse
+			if err == nil {
+				state, err = r.operator.StateHash(ctx, s.http.target(), index)
+			}
+			if err == nil {
+				hashes = append(hashes, state.Hash)
+			}
+		}
+		switch {
+		case len(slices.Compact(slices.Clone(hashes))) > 1:
+			return fmt.Errorf("the servers have different states at index %d: %v", index, hashes)
+		case err == nil:
+			return nil
+		case sleep(ctx, r.config.ElectionTimeout) != nil:
+			return fmt.Errorf("the healed servers do not tell their hashes: %w", err)
+		}
+	}
 }
 
 // run is a cluster under chaos.

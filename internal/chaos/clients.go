@@ -26,14 +26,14 @@ type clients struct {
 	report chan load.Report // gets the report when the last call has ended
 	clock  atomic.Int64     // orders calls and answers of all goroutines
 
-	readers sync.WaitGroup // readers.go
+	visitors sync.WaitGroup // visitors.go
 
 	mu       sync.Mutex
 	history  []lincheck.Operation
 	seen     map[string]string // the value of each key in the last answer about it
 	failed   error             // the first error
 	repeated int
-	reads    int // that the readers got an answer for
+	visits   Visits
 	scans    []scan
 	writes   []written
 }
@@ -81,7 +81,7 @@ func startClients(endpoints []string, kind clientKind, seed uint64) *clients {
 		clientKind: kind, began: time.Now(), end: cancel,
 		report: make(chan load.Report, 1), seen: map[string]string{},
 	}
-	c.startReaders(ctx, endpoints, seed)
+	c.startVisitors(ctx, endpoints, seed)
 	go func() {
 		var all []*kvclient.KVClient
 		for range kind.clients {
@@ -104,7 +104,7 @@ func startClients(endpoints []string, kind clientKind, seed uint64) *clients {
 // stop waits until the calls have ended, and returns what load has measured.
 func (c *clients) stop() load.Report {
 	c.end()
-	c.readers.Wait()
+	c.visitors.Wait()
 	return <-c.report
 }
 
@@ -219,7 +219,7 @@ func (c *clients) check(ctx context.Context, report *Report, endpoints []string)
 		c.history = append(c.history, op)
 		store[op.Key] = r.Value
 	}
-	report.Repeated, report.Reads, report.Scans = c.repeated, c.reads, len(c.scans)
+	report.Repeated, report.Visits = c.repeated, c.visits
 	report.LongestGap = measured.LongestGap
 	report.SlowestCall = load.Percentile(measured.Latencies, 100)
 	report.Applied = measured.Calls[load.Applied]

@@ -12,7 +12,7 @@
 //	chaos.go    Config, Report and Run
 //	members.go  ChangeMembers: the members of a cluster change while leaders are killed
 //	clients.go  the calls, and the check of their history
-//	readers.go  reads and scans at each server, also at followers
+//	visitors.go reads, scans and writes at each server, also at followers
 //	process.go  one server as a process
 //	proxy.go    the network between the servers and in front of their clients
 //
