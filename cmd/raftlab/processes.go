@@ -23,6 +23,7 @@ type processFlags struct {
 	keep     string
 	faults   []string
 	shared   bool
+	apps     bool
 	kills    int
 	binary   string
 	etcd     string
@@ -33,6 +34,7 @@ func (f *processFlags) add(c *cobra.Command) {
 	c.Flags().DurationVar(&f.duration, "duration", time.Minute, "with --processes: for how long")
 	c.Flags().StringVar(&f.keep, "keep", "", "with --processes: keep data and logs in this folder")
 	c.Flags().BoolVar(&f.shared, "shared-client", false, "with --processes: 64 goroutines share one client, and no call must fail")
+	c.Flags().BoolVar(&f.apps, "applications", false, "with --processes: also run transfers, a lock, watches, a counter and a queue, and kill their clients")
 	c.Flags().IntVar(&f.kills, "kills", 0, "with --processes: stop after so many kills, not after --duration")
 	c.Flags().StringVar(&f.binary, "binary", "", "with --processes: run this program of engines/store, not raftkv")
 	c.Flags().StringVar(&f.etcd, "etcd", "", "with --binary raftkv-etcd: addresses of an etcd for tests; keys chaos-* stay there")
@@ -77,6 +79,13 @@ func (f *processFlags) run(c *cobra.Command, seed uint64) error {
 			return err
 		}
 	}
+	var applications string
+	if f.apps {
+		var err error
+		if applications, err = buildProgram("raftkv/internal/chaos/app/chaos-app", dir); err != nil {
+			return err
+		}
+	}
 	report, err := chaos.Run(c.Context(), chaos.Config{
 		Binary:       binary,
 		Etcd:         f.etcd,
@@ -85,6 +94,7 @@ func (f *processFlags) run(c *cobra.Command, seed uint64) error {
 		Seed:         seed,
 		Faults:       faults,
 		SharedClient: f.shared,
+		Applications: applications,
 		Kills:        f.kills,
 		Log:          c.ErrOrStderr(),
 	})

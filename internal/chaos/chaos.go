@@ -33,6 +33,10 @@ type Config struct {
 	// succeed: its timeout of 30 s is longer than any harm.
 	SharedClient bool
 
+	// Applications, if set, is the program of package app/chaos-app. Its processes transfer money,
+	// hold a lock, watch, count and work on a queue beside the other clients. They are killed, too.
+	Applications string
+
 	// Kills, if not 0, ends the harm after so many kills instead of Duration. One of the
 	// Faults must kill.
 	Kills int
@@ -104,6 +108,8 @@ type Report struct {
 
 	LongestGap  time.Duration // between two applied operations
 	SlowestCall time.Duration // of a client
+
+	Applications *ApplicationReport // nil without Config.Applications, or if they have failed
 }
 
 func (r Report) String() string {
@@ -113,10 +119,14 @@ func (r Report) String() string {
 			faults = append(faults, fmt.Sprintf("%s %d", f, n))
 		}
 	}
-	return fmt.Sprintf("%d operations: %d applied, %d not applied, %d unknown; %d applied by an earlier attempt; "+
+	text := fmt.Sprintf("%d operations: %d applied, %d not applied, %d unknown; %d applied by an earlier attempt; "+
 		"%d reads, %d scans and %d writes at fixed servers; longest gap %v, slowest call %v; %d processes killed; faults: %s",
 		r.Operations, r.Applied, r.NotApplied, r.Unknown, r.Repeated, r.Reads, r.Scans, r.Writes,
 		r.LongestGap.Round(time.Millisecond), r.SlowestCall.Round(time.Millisecond), r.Kills, strings.Join(faults, ", "))
+	if r.Applications != nil {
+		text += "\n" + r.Applications.String()
+	}
+	return text
 }
 
 // Run harms a cluster while clients use it, heals it, and checks the result. Every
@@ -139,10 +149,22 @@ func Run(ctx context.Context, config Config) (Report, error) {
 	if r.config.SharedClient {
 		kind = oneClient(r.config.Clients)
 	}
+	var applications *applications
+	if r.config.Applications != "" {
+		var err error
+		if applications, err = r.startApplications(ctx); err != nil {
+			return r.report, err
+		}
+	}
 	clients := startClients(r.endpoints(), kind, r.config.Seed)
 	harmErr := r.harm(ctx)
 	r.heal()
 	checkErr := clients.check(ctx, &r.report, r.endpoints())
+	if applications != nil {
+		var err error
+		r.report.Applications, err = applications.finish(ctx)
+		checkErr = errors.Join(checkErr, err)
+	}
 	if checkErr == nil {
 		checkErr = r.compareStates(ctx)
 	}

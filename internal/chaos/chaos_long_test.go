@@ -35,10 +35,23 @@ func TestSystemLeadersKilledUnderLoad(t *testing.T) {
 	require.Equal(t, report.Operations, report.Applied)
 }
 
+// The recipes of the manual lose nothing and double nothing while their clients and the leaders
+// are killed, and the holder of the lock is paused.
+func TestSystemApplicationsSurviveKills(t *testing.T) {
+	config := Config{Faults: []Fault{KillLeader}, Kills: 5, Clients: 1, Applications: program(t, "chaos-app")}
+	report := chaos(t, Run, config).Applications
+	for what, n := range map[string]int{
+		"transfers": report.Transfers, "audits": report.Audits, "increments": report.Increments, "paused holders": report.Stalls,
+		"configurations": report.StatesSeen, "counted": report.Counted, "jobs": report.Jobs, "kills": report.Kills["transfer"],
+	} {
+		require.NotZero(t, n, what)
+	}
+}
+
 // chaos runs harm against the program, and checks that nothing is left running.
 func chaos(t *testing.T, harm func(context.Context, Config) (Report, error), config Config) Report {
 	defer leaktest.CheckTimeout(t, 10*time.Second)()
-	config.Binary, config.Dir, config.Log = program(t), t.TempDir(), t.Output()
+	config.Binary, config.Dir, config.Log = program(t, "raftkv"), t.TempDir(), t.Output()
 	config.Seed = uint64(time.Now().UnixNano())
 	report, err := harm(t.Context(), config)
 	t.Log(report)
@@ -49,23 +62,21 @@ func chaos(t *testing.T, harm func(context.Context, Config) (Report, error), con
 	return report
 }
 
-// program returns the program under test, which is built once.
-func program(t *testing.T) string {
-	binary, err := build()
-	require.NoError(t, err)
-	return binary
+// program returns raftkv or chaos-app, which are built once.
+func program(t *testing.T, name string) string {
+	require.NoError(t, build())
+	return filepath.Join(built, name)
 }
 
-var build = sync.OnceValues(func() (string, error) {
+var build = sync.OnceValue(func() error {
 	var err error
 	if built, err = os.MkdirTemp("", "chaos-"); err != nil {
-		return "", err
+		return err
 	}
-	binary := filepath.Join(built, "raftkv")
 	// Linking takes half the time without tables for a debugger.
-	out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", binary, "raftkv/cmd/raftkv").CombinedOutput()
+	out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", built, "raftkv/cmd/raftkv", "./app/chaos-app").CombinedOutput()
 	os.Stderr.Write(out)
-	return binary, err
+	return err
 })
 
 var built string // the folder of the program; "" if no test has wanted it

@@ -16,6 +16,10 @@
 //	process.go  one server as a process
 //	proxy.go    the network between the servers and in front of their clients
 //
+//	applications.go  transfers, a lock, watches, a counter and a queue, in processes of package app
+//	jobs.go          what these processes do, and what must hold
+//	worker.go        one of these processes, which is killed in the middle of its jobs
+//
 // The same seed gives the same order of faults, but not the same run: processes, disks and
 // clocks are real.
 package chaos

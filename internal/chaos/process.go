@@ -120,6 +120,15 @@ func (s *server) kill() {
 	<-s.exited
 }
 
+func (s *server) pause() error { return stopProcess(s.process.Process) }
+
+func (s *server) resume() error {
+	if !s.running() {
+		return nil
+	}
+	return continueProcess(s.process.Process)
+}
+
 // close ends the process and its proxies.
 func (s *server) close() {
 	s.kill()

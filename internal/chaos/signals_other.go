@@ -2,10 +2,13 @@
 
 package chaos
 
-import "errors"
+import (
+	"errors"
+	"os"
+)
 
-func (s *server) pause() error {
+func stopProcess(*os.Process) error {
 	return errors.New("this system cannot stop a process and continue it")
 }
 
-func (s *server) resume() error { return nil }
+func continueProcess(*os.Process) error { return nil }

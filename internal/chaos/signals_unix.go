@@ -2,13 +2,10 @@
 
 package chaos
 
-import "syscall"
+import (
+	"os"
+	"syscall"
+)
 
-func (s *server) pause() error { return s.process.Process.Signal(syscall.SIGSTOP) }
-
-func (s *server) resume() error {
-	if !s.running() {
-		return nil
-	}
-	return s.process.Process.Signal(syscall.SIGCONT)
-}
+func stopProcess(p *os.Process) error     { return p.Signal(syscall.SIGSTOP) }
+func continueProcess(p *os.Process) error { return p.Signal(syscall.SIGCONT) }

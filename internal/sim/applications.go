@@ -9,6 +9,7 @@ import (
 
 	"raftkv/api"
 	"raftkv/internal/sim/model"
+	"raftkv/kvclient/retry"
 	"raftkv/kvservice/store"
 )
 
@@ -137,6 +138,7 @@ func (s *simulation) checkAccounts(items []model.Item) {
 func (p *program) lock(done func()) {
 	s := p.s
 	ttl, before := p.random.between(300, 3000), s.highestToken
+	lease := retry.NewLease(time.Duration(ttl)*time.Millisecond, s.now())
 	take := store.Command{Kind: store.KindPutTTL, Key: lockKey, Value: p.token(), IfVersion: new(uint64(0)), TTLMillis: uint64(ttl)}
 	p.write(take, func(r store.Result) {
 		if r.Status != api.StatusOK {
@@ -149,18 +151,23 @@ func (p *program) lock(done func()) {
 			s.fail("lock", "client %d gets the token %d after another client got %d", p.index, r.Version, before)
 		}
 		s.highestToken = max(s.highestToken, r.Version)
-		p.hold(r.Version, take.TTLMillis, done)
+		p.hold(r.Version, take.TTLMillis, lease, done)
 	})
 }
 
-// hold renews the lock and writes under it, until it is lost or the client unlocks.
-func (p *program) hold(token, ttlMillis uint64, done func()) {
+// hold renews the lock and writes under it, until it is lost or the client unlocks. While the
+// lease of kvclient lasts, the lock must be the client's.
+func (p *program) hold(token, ttlMillis uint64, lease retry.Lease, done func()) {
 	s, ttl := p.s, time.Duration(ttlMillis)*time.Millisecond
 	pause := p.random.span(0, ttl/2)
 	if p.random.oneIn(6) {
 		pause += 2 * ttl // the process is stopped, and does not notice
 	}
 	s.after(min(pause, max(0, s.healAt-s.now())), func() {
+		if now := s.data.At(math.MaxUint64, lockKey); now.Version != token && s.now() < lease.EndsAt() && s.plan.clockSpeed == nil {
+			s.fail("lock", "client %d relies on its token %d until %v, but the lock holds %+v", p.index, token, lease.EndsAt(), now)
+		}
+		next := retry.NewLease(ttl, s.now())
 		renew := store.Command{Kind: store.KindRenew, Key: lockKey, IfVersion: &token, TTLMillis: ttlMillis}
 		check := store.Command{Kind: store.KindCheck, Key: lockKey, IfVersion: &token}
 		fenced := store.Command{Kind: store.KindAppend, Key: fencedKey, Value: fmt.Sprint(token, ";")}
@@ -177,7 +184,10 @@ func (p *program) hold(token, ttlMillis uint64, done func()) {
 				done()
 				return
 			}
-			p.hold(token, ttlMillis, done)
+			if command.Kind == store.KindRenew && r.Status == api.StatusOK {
+				lease = next
+			}
+			p.hold(token, ttlMillis, lease, done)
 		})
 	})
 }

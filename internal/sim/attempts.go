@@ -155,6 +155,9 @@ func (s *simulation) takeAnswer(r *request, call *clientCall, result store.Resul
 		return
 	}
 	call.result = result
+	if s.isRecorded(call, result) {
+		call.known.Recorded()
+	}
 	if a.watched != nil {
 		call.watch = a.watched
 	}
@@ -207,6 +210,14 @@ func (s *simulation) takeAnswer(r *request, call *clientCall, result store.Resul
 	default:
 		s.wrongAnswer(call, result)
 	}
+}
+
+// isRecorded reports whether a refusal settles all attempts of a write, as it does in kvclient.
+// That holds only while the store remembers a chosen id or a key. Profile Full does without it,
+// so that its seeds keep their runs.
+func (s *simulation) isRecorded(call *clientCall, result store.Result) bool {
+	identified := call.command.RequestID > 0 && (store.IsIssued(call.command.ClientID) || !s.plan.sessionsEnd())
+	return s.profile.Coordination && identified && (result.Status == api.StatusConditionFailed || result.Failed > 0)
 }
 
 // wrongAnswer fails the run for an answer that no correct store gives.
