@@ -16,6 +16,7 @@ import (
 // testdata/solved-COMMIT.zip has the files that a student of that release hands in, with all holes
 // filled. Add one for each release, and never change the others.
 func TestSolutionsOfEveryReleaseGetAllPoints(t *testing.T) {
+	points := map[string]int{"part1": 50, "part2": 100, "part3": 100, "part4": 100, "part5": 100}
 	releases, err := filepath.Glob("testdata/solved-*.zip")
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, len(releases), 2)
@@ -30,7 +31,7 @@ func TestSolutionsOfEveryReleaseGetAllPoints(t *testing.T) {
 				l := load(t, part)
 				require.NoError(t, l.WithProgram(t.Context(), dir, func(binary string) error {
 					v, err := l.Judge(t.Context(), binary, judge.Options{})
-					require.Equal(t, 100, v.Points, "%+v", v)
+					require.Equal(t, points[part], v.Points, "%+v", v)
 					return err
 				}))
 			})

@@ -53,7 +53,7 @@ func ask(t *testing.T, method, addr, path, body string) (status int, text string
 
 // routes returns the methods and paths that a server knows. No body is valid, so nothing changes.
 func routes(t *testing.T, addr string) (lines []string) {
-	for _, path := range append(api.Paths(), "/metrics", "/livez", "/readyz") {
+	for _, path := range literals(t, pathLiteral, "api", "kvservice") {
 		for method, body := range map[string]string{"GET": "", "POST": "{"} {
 			if status, _ := ask(t, method, addr, path, body); status != http.StatusNotFound && status != http.StatusMethodNotAllowed {
 				lines = append(lines, fmt.Sprintf("route %s %s", method, path))
@@ -63,22 +63,36 @@ func routes(t *testing.T, addr string) (lines []string) {
 	return lines
 }
 
-var metricName = regexp.MustCompile(`"((?:raftkv|raft|dedup)_[a-z_]+)"`)
+var (
+	pathLiteral = regexp.MustCompile(`"((?:/[a-z]+)+)"`)
+	metricName  = regexp.MustCompile(`"((?:raftkv|raft|dedup)_[a-z_]+)"`)
+)
 
 // metricsInSources also finds the metrics that only some servers have, such as those with certificates.
 func metricsInSources(t *testing.T) (lines []string) {
-	files, err := filepath.Glob("../../kvservice/*.go")
-	require.NoError(t, err)
-	for _, file := range files {
-		text, err := os.ReadFile(file)
+	for _, name := range literals(t, metricName, "kvservice") {
+		lines = append(lines, "metric "+name)
+	}
+	return lines
+}
+
+// literals returns the texts that a pattern finds in the code of some packages.
+func literals(t *testing.T, pattern *regexp.Regexp, folders ...string) (found []string) {
+	for _, folder := range folders {
+		files, err := filepath.Glob(filepath.Join("../..", folder, "*.go"))
 		require.NoError(t, err)
-		for _, m := range metricName.FindAllStringSubmatch(string(text), -1) {
-			if !strings.HasSuffix(file, "_test.go") {
-				lines = append(lines, "metric "+m[1])
+		for _, file := range files {
+			if strings.HasSuffix(file, "_test.go") {
+				continue
+			}
+			text, err := os.ReadFile(file)
+			require.NoError(t, err)
+			for _, m := range pattern.FindAllStringSubmatch(string(text), -1) {
+				found = append(found, m[1])
 			}
 		}
 	}
-	return lines
+	return found
 }
 
 // servedMetrics returns the type and the labels of our own metrics.

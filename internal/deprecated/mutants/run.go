@@ -197,7 +197,7 @@ func (r *runner) build(ctx context.Context, dir, binary string, t Target) error 
 	replace := map[string]string{}
 	place := func(name string) string { return filepath.Join(r.o.Root, r.p.dir, name) }
 	add := func(path, text string) error {
-		copied := filepath.Join(dir, fmt.Sprintf("%d.go", len(replace)))
+		copied := filepath.Join(dir, filepath.Base(filepath.Dir(path))+"+"+filepath.Base(path))
 		replace[path] = copied
 		return os.WriteFile(copied, []byte(text), 0o644)
 	}
