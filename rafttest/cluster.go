@@ -298,11 +298,16 @@ func (sub *Submission) WaitCommitted() {
 
 // Commit submits the commands and waits until each is committed before the next. It
 // asks any server that believes it leads, as a client would. If a command is not
-// committed soon, Commit submits it again, so it can be in the log twice.
+// committed soon, Commit submits it again, so it can be in the log twice. After a minute,
+// the test fails.
 func (c *Cluster) Commit(commands ...string) {
 	c.t.Helper()
 	for _, command := range commands {
+		end := c.Now() + time.Minute
 		for done := false; !done; {
+			if c.Now() > end {
+				c.fail("Liveness: %s was submitted again and again, and not committed within a minute of virtual time", command)
+			}
 			c.runUntil(func() bool { return len(c.leaders()) > 0 }, func() string { return "no leader" })
 			leaders := c.leaders()
 			sub := leaders[c.rng.IntN(len(leaders))].Submit(command)

@@ -52,6 +52,11 @@ func TestWhatFailuresSay(t *testing.T) {
 			c.WaitApplied(c.Server(2), "x=2")
 		}, "server 2 has applied [x=1], not [x=2] within 20s of virtual time",
 	}, {
+		"a leader that never commits", func(c *rafttest.Cluster) {
+			c.Isolate(c.Others(c.CheckSingleLeader())...)
+			c.Commit("x=1")
+		}, "not committed within a minute",
+	}, {
 		"a condition that never holds", func(c *rafttest.Cluster) {
 			c.RunUntil(func() bool { return false })
 		}, "the condition of RunUntil is still false within 20s of virtual time",
@@ -70,6 +75,23 @@ func TestWhatFailuresSay(t *testing.T) {
 			require.Contains(t, failure, "Seed 7. To see the same run again:\n  go test -run '^TestX$' -rafttest.seed=7\n")
 		})
 	}
+}
+
+// talker answers each message with the next one.
+type talker struct{ rafttest.NoTimers }
+
+func (talker) Status() rafttest.Status { return rafttest.Status{State: "follower"} }
+func (talker) Receive(from any) rafttest.Effects {
+	return rafttest.Effects{Send: []rafttest.Message{{To: from.(int), Body: 3 - from.(int)}}}
+}
+
+// It is legal to have a message on its way at all times.
+func TestWaitQuietEndsIfServersAlwaysTalk(t *testing.T) {
+	c := rafttest.New(t, 2, func(id uint64, peers []uint64, _ *struct{}) (talker, rafttest.Effects) {
+		return talker{}, talker{}.Receive(int(peers[0]))
+	})
+	c.WaitQuiet()
+	require.GreaterOrEqual(t, c.Now(), time.Second)
 }
 
 // The same seed gives the same run, and another seed gives another run.

@@ -19,7 +19,8 @@
 // # Your own Raft
 //
 // [Conformance] runs all tests that every Raft must pass. docs/own-raft.md shows how to
-// begin. If your Raft has goroutines, use package bubble.
+// begin. If your Raft has goroutines, use package bubble. If it is a solution of MIT's lab
+// or follows the posts, "raftlab test DIR" needs no adapter.
 //
 // For any other Raft, write an adapter. Copy rafttest/part1/part1.go, the adapter of
 // part 1, and change the types. Parts 2 and 3 add a log and a disk, parts 4 and 5 a

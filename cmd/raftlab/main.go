@@ -13,6 +13,9 @@
 //	raftlab check                 what is right in it and what is not yet
 //	raftlab hint replication/3    help, in three steps
 //	raftlab grade submissions     the marks of a class
+//	raftlab starter part2         a repository for GitHub Classroom
+//	raftlab autograder part2      a zip for Gradescope
+//	raftlab test ~/6.5840         test a Raft in the style of MIT's lab or of the posts
 //	raftlab test -- ./my-raft     test a Raft in any language
 //
 // docs/testing.md says what is simulated and how to read a run.
@@ -52,7 +55,7 @@ func newCommand() *cobra.Command {
 		Version:       version(),
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
-	root.AddCommand(newChaos(), newReplay(), newShrink(), newScenario(), newHash(), newPlay(), newExplore(), newZoo(), newSkeleton(), newCheck(), newHint(), newGrade(), newTest())
+	root.AddCommand(newChaos(), newReplay(), newShrink(), newScenario(), newHash(), newPlay(), newExplore(), newZoo(), newSkeleton(), newCheck(), newHint(), newGrade(), newAutograder(), newStarter(), newTest())
 	addDeprecated(root)
 	return root
 }

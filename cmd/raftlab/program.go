@@ -3,30 +3,56 @@ package main
 import (
 	"fmt"
 	"io"
+	"os"
+	"os/exec"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"raftkv/internal/anyraft"
 	"raftkv/internal/labs/judge"
 )
 
 func newTest() *cobra.Command {
 	c := &cobra.Command{
-		Use:   "test -- PROGRAM [ARGUMENT]…",
-		Short: "Test a Raft in any language",
-		Long: `Run clusters of your Raft in virtual time. Each server is a process of PROGRAM. It reads
-events from its standard input and writes answers to its standard output, as lines of
-JSON. docs/protocol describes them.`,
-		Example: "  raftlab test -- python3 docs/protocol/raft.py",
+		Use:   "test DIR | test -- PROGRAM [ARGUMENT]…",
+		Short: "Test your own Raft",
+		Long: `Run clusters of your Raft in virtual time.
+
+DIR has a Raft in Go, in the style of MIT's lab (6.824, 6.5840) or of Eli Bendersky's posts.
+It needs no adapter, and none of its files changes. docs/own-raft.md says more.
+
+For any other language, each server is a process of PROGRAM. It reads events from its standard
+input and writes answers to its standard output, as lines of JSON. docs/protocol describes them.`,
+		Example: "  raftlab test ~/6.5840\n  raftlab test -- python3 docs/protocol/raft.py",
 		Args:    cobra.MinimumNArgs(1),
 	}
 	only := c.Flags().String("only", "", "run this check and those that it needs")
 	seeds := c.Flags().Int("seeds", 0, "use the seeds 1 to this number (default: a few)")
 	seed := c.Flags().Uint64("seed", 0, "use this seed only")
 	trace := c.Flags().Bool("trace", false, "with --only: print every step of the run")
+	var folder folderTest
+	c.Flags().StringVar(&folder.Log, "log", "", "with DIR: the field that has the log, such as state.entries")
+	c.Flags().StringVar(&folder.Vote, "vote", "", "with DIR: the field that has the vote")
+	c.Flags().StringVar(&folder.traces, "out", "", "with DIR: write the runs that fail to this folder (default: a temporary one)")
 	c.RunE = func(c *cobra.Command, program []string) error {
 		out := c.OutOrStdout()
+		if *seeds < 0 {
+			return fmt.Errorf("--seeds is %d; use a number above 0", *seeds)
+		}
+		if len(program) == 1 && c.ArgsLenAtDash() < 0 {
+			if info, err := os.Stat(program[0]); err == nil && info.IsDir() {
+				folder.dir, folder.out, folder.Only, folder.Trace, folder.Seeds = program[0], out, *only, *trace, anyraft.Seeds(*seeds)
+				if *seed != 0 {
+					folder.Seeds = slices.Repeat([]uint64{*seed}, tries)
+				}
+				return folder.run(c.Context())
+			}
+			if _, err := exec.LookPath(program[0]); err != nil {
+				return fmt.Errorf("%s is no folder and no program; name the folder of your Raft", program[0])
+			}
+		}
 		i := slices.IndexFunc(judge.AnyChecks, func(c judge.Check) bool { return c.ID == *only })
 		switch {
 		case i < 0 && (*only != "" || *trace):

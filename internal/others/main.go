@@ -3,13 +3,11 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,7 +17,6 @@ import (
 
 var (
 	seeds = flag.Int("seeds", 100, "run each story with the seeds 1 to this number")
-	posts = flag.String("posts", "", "a clone of github.com/eliben/raft (default: leave the posts out)")
 	only  = flag.String("only", "", "test only what has this in its name, and do not write the page")
 )
 
@@ -54,23 +51,6 @@ func run() error {
 	for i, module := range []string{"go.etcd.io/raft/v3", "github.com/hashicorp/raft"} {
 		if all[i].version, err = output("go", "list", "-m", "-f", "{{.Version}}", module); err != nil {
 			return err
-		}
-	}
-	if *posts != "" {
-		overlay, err := os.CreateTemp("", "others-*.json")
-		if err != nil {
-			return err
-		}
-		defer os.Remove(overlay.Name())
-		if err := errors.Join(writeOverlay(overlay), overlay.Close()); err != nil {
-			return err
-		}
-		commit, err := output("git", "-C", *posts, "log", "-1", "--format=%h, %cs")
-		if err != nil {
-			return err
-		}
-		for _, part := range []string{"part1", "part2", "part3"} {
-			all = append(all, candidate{"the posts, " + part, commit, []string{"-tags", "posts", "-overlay", overlay.Name(), "./posts/" + part}})
 		}
 	}
 	var table, red strings.Builder
@@ -115,34 +95,6 @@ func output(name string, args ...string) (string, error) {
 		return "", fmt.Errorf("%s %s: %w", name, strings.Join(args, " "), err)
 	}
 	return strings.TrimSpace(string(out)), nil
-}
-
-// writeOverlay tells the go command to compile the files of the posts, and those that all
-// parts share, as if they were in the folders of the parts. Nothing is copied.
-func writeOverlay(file *os.File) error {
-	here, err := os.Getwd()
-	if err != nil {
-		return err
-	}
-	replace := map[string]string{}
-	for part, dir := range map[string]string{"part1": "part1", "part2": "part2", "part3": "part3/raft"} {
-		files, err := filepath.Glob(filepath.Join(*posts, dir, "*.go"))
-		if err != nil || len(files) == 0 {
-			return errors.Join(err, fmt.Errorf("%s is no clone of github.com/eliben/raft: it has no %s", *posts, dir))
-		}
-		files = slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
-		files = append(files, filepath.Join("posts", "adapter_test.go"))
-		if part != "part1" {
-			files = append(files, filepath.Join("posts", "log_test.go"))
-		}
-		for _, name := range files {
-			if name, err = filepath.Abs(name); err != nil {
-				return err
-			}
-			replace[filepath.Join(here, "posts", part, filepath.Base(name))] = name
-		}
-	}
-	return json.NewEncoder(file).Encode(map[string]any{"Replace": replace})
 }
 
 // result is what came out of the tests of a candidate.

@@ -4,7 +4,8 @@
 //
 // There are two types here:
 //
-//   - [Raft] is what you write around your code. With a log, it is a [LogRaft].
+//   - [Raft] is what you write around your code. With a log, it is a [LogRaft], and
+//     with snapshots a [SnapshotRaft].
 //   - [Server] is what your code gets: the network, and a place to tell what it has applied.
 //
 // A test then has one line:
@@ -13,15 +14,15 @@
 //
 // A crash stops all goroutines of a server where they are. It never comes in the middle of a
 // disk write. The same seed gives the same faults, but not the same run, because the order
-// of goroutines is left to chance. If your code panics, Go ends the whole test and prints the
-// stack.
+// of goroutines is left to chance. A hang, or a panic in a method of your Raft, fails the test
+// with the last steps and the stacks. If a goroutine of your own panics, Go ends the whole test.
 package bubble
 
 import (
 	"errors"
 	"sync"
+	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"raftkv/rafttest"
@@ -35,7 +36,8 @@ type Raft interface {
 
 	Status() rafttest.Status
 
-	// Stop ends the goroutines of the server. They have a minute to end.
+	// Stop ends the goroutines of the server. They have a minute to end, and can also
+	// go on waiting.
 	Stop()
 }
 
@@ -84,7 +86,7 @@ func (d *Disk[D]) Begin(t rafttest.TB) {
 	d.t = test
 	test.Cleanup(func() {
 		for _, s := range d.lives {
-			s.end()
+			s.end(test)
 		}
 	})
 }
@@ -106,14 +108,7 @@ func (d *Disk[D]) server(id uint64, peers []uint64) *Server {
 		calls: map[int]chan any{},
 	}
 	d.lives = append(d.lives, s)
-	go func() {
-		defer close(s.gone)
-		synctest.Test(d.t, func(*testing.T) {
-			for f := range s.do {
-				f()
-			}
-		})
-	}()
+	go s.live(d.t)
 	return s
 }
 
@@ -128,38 +123,24 @@ type Server struct {
 	do   chan func()   // from outside of the bubble: while the bubble waits for it, its clock stands still
 	gone chan struct{} // closed when the bubble has ended
 
-	mu      sync.Mutex // guards everything below
-	out     []rafttest.Message
-	applied []rafttest.Entry
-	calls   map[int]chan any // that wait for a reply
-	serial  int
+	bubble atomic.Value // its number in stacks
+	stuck  bool         // a step has failed, and nothing runs in the bubble again
+
+	mu       sync.Mutex // guards everything below
+	panicked string
+	out      []rafttest.Message
+	applied  []rafttest.Entry
+	calls    map[int]chan any // that wait for a reply
+	serial   int
 }
 
 // run runs f in the bubble, waits until all goroutines there wait, and returns what they did.
 func (s *Server) run(f func()) (e rafttest.Effects) {
-	done := make(chan struct{})
-	s.do <- func() {
-		f()
-		synctest.Wait()
-		close(done)
-	}
-	<-done
+	s.inside(f)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e.Send, e.Commit, s.out, s.applied = s.out, s.applied, nil, nil
 	return e
-}
-
-// end stops the server and its bubble.
-func (s *Server) end() {
-	s.do <- func() {
-		s.raft.Stop()
-		// Goroutines that wait for a timer must wake to see that the server has stopped. In the
-		// bubble, Sleep only moves the virtual clock.
-		time.Sleep(time.Minute)
-	}
-	close(s.do)
-	<-s.gone
 }
 
 // Apply says that the server has applied an entry.
@@ -219,6 +200,7 @@ type packet struct {
 func (s *Server) receive(p packet) {
 	if !p.Reply {
 		go func() {
+			defer s.catch()
 			if reply := s.raft.Answer(p.From, p.Body); reply != nil {
 				s.send(p.From, packet{From: s.ID, Reply: true, Life: p.Life, Serial: p.Serial, Body: clone(reply)})
 			}
@@ -247,7 +229,10 @@ func (n *Node) Receive(body any) rafttest.Effects {
 	return n.server.run(func() { n.server.receive(body.(packet)) })
 }
 
-func (n *Node) Status() rafttest.Status { return n.server.raft.Status() }
+func (n *Node) Status() (status rafttest.Status) {
+	n.server.inside(func() { status = n.server.raft.Status() })
+	return status
+}
 
 // LogNode is a Node with a log.
 type LogNode struct{ *Node }
@@ -259,4 +244,7 @@ func (n *LogNode) Submit(command []byte) rafttest.Effects {
 	return e
 }
 
-func (n *LogNode) Log() []rafttest.Entry { return n.server.raft.(LogRaft).Log() }
+func (n *LogNode) Log() (log []rafttest.Entry) {
+	n.server.inside(func() { log = n.server.raft.(LogRaft).Log() })
+	return log
+}

@@ -120,7 +120,11 @@ func timers(t *T) {
 	d := s.granted(2, s.term())
 	s.is("leader", "two of three have voted for it")
 	runs := map[bool]string{true: "its heartbeat timer runs", false: "its heartbeat timer does not run"}[d.HeartbeatTimer == restart]
-	t.Want(d.HeartbeatTimer == restart && len(d.SendAfter) == 2, "Heartbeats: a leader sends them at once (LEAD-1)",
+	reached := map[int]bool{}
+	for _, m := range d.SendAfter {
+		reached[m.To] = true
+	}
+	t.Want(d.HeartbeatTimer == restart && reached[2] && reached[3], "Heartbeats: a leader sends them at once (LEAD-1)",
 		"server 1 has become the leader of three servers, sends %d messages, and %s", len(d.SendAfter), runs)
 	d = s.receive(2, raft.AppendEntriesReply{Term: 9})
 	t.Want(d.ElectionTimer == restart && d.HeartbeatTimer == rafttest.StopTimer, "Timers: a deposed leader waits like a follower",

@@ -95,7 +95,7 @@ func Show(args []string, part string, c Check, seed uint64, w io.Writer) error {
 }
 
 func run(args []string, part, id string, seed uint64, trace io.Writer) *T {
-	t := &T{seed: seed, trace: trace, program: program.Program{Args: args}, forgets: part == "part1" || part == "part2"}
+	t := &T{seed: seed, trace: trace, program: program.Program{Args: args}, forgets: part == "part1" || part == "part2", logless: part == "part1"}
 	if part != Any {
 		t.program.Read = read
 	}

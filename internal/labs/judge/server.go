@@ -156,7 +156,11 @@ func (s *server) voteFor(candidate, term, lastIndex, lastTerm int, want bool) di
 		has = fmt.Sprintf(" and has entries of terms %v", s.log())
 	}
 	did := map[bool]string{true: "votes for it", false: "does not"}
-	s.t.Want(granted == want, "Votes: one in a term, for the first candidate whose log is up to date (RV-1, RV-2)",
+	property := "Votes: one in a term, for the first candidate whose log is up to date (RV-1, RV-2)"
+	if s.t.logless {
+		property = "Votes: one in a term, for the first candidate that asks (RV-1, RV-2)"
+	}
+	s.t.Want(granted == want, property,
 		"server 1, a %s in term %d that has voted for %s%s, is asked by server %d for its vote in term %d, and %s",
 		before.State, before.Term, who(before.VotedFor), has, candidate, term, did[granted])
 	return d

@@ -16,6 +16,7 @@ type T struct {
 	trace   io.Writer // nil if nothing is traced
 	program program.Program
 	forgets bool   // the program saves nothing
+	logless bool   // the program has no log
 	step    string // what a single server is doing
 
 	failed          bool

@@ -1,0 +1,136 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"raftkv/internal/anyraft"
+	"raftkv/internal/anyraft/drive"
+)
+
+// tries is how often --seed runs its seed. The order of goroutines is left to chance.
+const tries = 20
+
+// folderTest is raftlab test DIR.
+type folderTest struct {
+	anyraft.Options
+	dir, traces string
+	out         io.Writer
+	outcomes    map[anyraft.Status]int
+	clusters    int
+}
+
+func (f *folderTest) run(ctx context.Context) error {
+	if f.Only != "" && !slices.ContainsFunc(drive.Stories, func(s drive.Story) bool { return s.Name == f.Only }) {
+		return fmt.Errorf("there is no story %q; raftlab test without --only lists them", f.Only)
+	}
+	if f.Trace && f.Only == "" {
+		return errors.New("--trace needs --only STORY")
+	}
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	began := time.Now()
+	raft, err := anyraft.Find(f.dir)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(f.out, "A Raft in the style of %s: %s\n", raft.Style, raft.Start)
+	program, err := raft.Build(ctx)
+	if err != nil {
+		return err
+	}
+	f.outcomes = map[anyraft.Status]int{}
+	if err := errors.Join(program.Test(ctx, f.Options, f.print), program.Close()); err != nil {
+		return err
+	}
+	fmt.Fprintf(f.out, "\n%d clusters in %v: ", f.clusters, time.Since(began).Round(time.Second))
+	switch {
+	case f.outcomes[anyraft.Fail] > 0:
+		fmt.Fprintln(f.out, "a rule is broken.")
+	case f.outcomes[anyraft.Limit] > 0:
+		fmt.Fprintln(f.out, "no verdict, because of a limit of raftlab.")
+	default:
+		fmt.Fprintln(f.out, "no rule was broken.")
+		return nil
+	}
+	return errNotAll
+}
+
+func (f *folderTest) print(o anyraft.Outcome) {
+	if o.Story.Name == drive.Calm {
+		fmt.Fprintf(f.out, "%s\n\n", strings.Join(anyraft.Checked(o.Found, f.Options), "\n"))
+	}
+	f.outcomes[o.Status]++
+	f.clusters += o.Runs
+	title := o.Story.Title
+	switch {
+	case o.Status == anyraft.Skipped:
+		title = o.Text
+	case o.Status == anyraft.Remark:
+		title = "a cluster of one does not work, which neither style asks for"
+	case o.Status == anyraft.OK && o.Reached == 0:
+		title += " (this Raft never got into the situation)"
+	}
+	fmt.Fprintf(f.out, "  %-5s %-16s %s\n", o.Status, o.Story.Name, title)
+	failed := o.Status == anyraft.Fail || o.Status == anyraft.Limit
+	if f.Trace && o.Story.Name == f.Only {
+		f.indent(o.Steps(true)...)
+	}
+	if failed {
+		f.clusters++
+		f.explain(o)
+	}
+}
+
+func (f *folderTest) indent(lines ...string) {
+	for line := range strings.Lines(strings.Join(lines, "\n") + "\n") {
+		fmt.Fprintln(f.out, strings.TrimRight("        "+line, " \n"))
+	}
+}
+
+func (f *folderTest) explain(o anyraft.Outcome) {
+	f.indent(fmt.Sprintf("%s: %s", o.Rule, o.Text), fmt.Sprintf("at %.3f s of seed %d", o.Moment().Seconds(), o.Seed))
+	// One bug often fails several stories, so only the first failure shows its steps.
+	if steps := o.Steps(false); !f.Trace && f.outcomes[anyraft.Fail]+f.outcomes[anyraft.Limit] == 1 || !f.Trace && f.Only != "" {
+		f.indent(append([]string{"", "The last steps:"}, append(steps[max(0, len(steps)-20):], "")...)...)
+	}
+	if o.Goroutines != "" {
+		f.indent(o.Goroutines)
+	}
+	repeat := fmt.Sprintf("raftlab test %s --only %s --seed %d", anyraft.Quote(f.dir), o.Story.Name, o.Seed)
+	for _, flag := range [][2]string{{" --log ", f.Log}, {" --vote ", f.Vote}} {
+		if flag[1] != "" {
+			repeat += flag[0] + flag[1]
+		}
+	}
+	f.indent("again    " + repeat)
+	file, err := f.writeTrace(o, repeat)
+	if err != nil {
+		f.indent(fmt.Sprint("the run cannot be saved: ", err))
+		return
+	}
+	f.indent("look     raftlab explore " + anyraft.Quote(file))
+}
+
+// writeTrace writes outside of the user's folder, unless --out names it.
+func (f *folderTest) writeTrace(o anyraft.Outcome, repeat string) (file string, err error) {
+	if f.traces == "" {
+		f.traces, err = os.MkdirTemp("", "raftlab-runs-")
+	} else {
+		err = os.MkdirAll(f.traces, 0o750)
+	}
+	if err != nil {
+		return "", err
+	}
+	file = filepath.Join(f.traces, fmt.Sprintf("%s-%d.jsonl", o.Story.Name, o.Seed))
+	return file, o.WriteTrace(file, repeat)
+}

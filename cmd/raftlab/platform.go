@@ -1,0 +1,103 @@
+package main
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+
+	"github.com/spf13/cobra"
+
+	"raftkv"
+	"raftkv/internal/bugs"
+	"raftkv/internal/labs"
+	"raftkv/internal/labs/platform"
+)
+
+func newAutograder() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "autograder part1|part2|…",
+		Short: "Write an autograder for Gradescope",
+		Long: `Write the zip that Gradescope wants for a programming assignment. It has the solutions, so
+do not give it to students. docs/teaching.md says more.`,
+		Args:      cobra.ExactArgs(1),
+		ValidArgs: labs.Parts(),
+	}
+	out := c.Flags().StringP("out", "o", "autograder.zip", "the file to write")
+	seedsFile := c.Flags().String("seeds", "", "use the seeds in this file in place of the published ones")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		lab, err := labs.Load(args[0])
+		if err != nil {
+			return err
+		}
+		var seeds []uint64
+		if *seedsFile != "" {
+			if seeds, err = readSeeds(*seedsFile); err != nil {
+				return err
+			}
+		}
+		root, err := bugs.Root(".")
+		if err != nil {
+			return err
+		}
+		names, err := sourceNames(os.DirFS(root))
+		if err != nil {
+			return err
+		}
+		data, err := platform.Autograder(lab, os.DirFS(root), names, seeds)
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(*out, data, 0o600); err != nil {
+			return err
+		}
+		fmt.Fprintf(c.OutOrStdout(), "wrote %s; upload it as the autograder of an assignment with %d points\n", *out, lab.Points())
+		return nil
+	}
+	return c
+}
+
+// sourceNames returns the files of a clone that raftlab is built from. It leaves out what a teacher
+// keeps beside them, such as submissions and marks.
+func sourceNames(clone fs.FS) (names []string, err error) {
+	err = fs.WalkDir(clone, ".", func(name string, e fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		_, unknown := fs.Stat(raftkv.Sources, name)
+		switch {
+		case e.IsDir() && unknown != nil && path.Dir(name) == ".":
+			return fs.SkipDir
+		case e.Type().IsRegular() && (unknown == nil || path.Dir(name) != "."):
+			names = append(names, name)
+		}
+		return nil
+	})
+	return names, err
+}
+
+func newStarter() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "starter part1|part2|… --out DIR --from OWNER/NAME[@VERSION]",
+		Short: "Write a starter repository for GitHub Classroom",
+		Long: `Write a part with holes, and a workflow that marks each push. The folder has no solution
+of the part. The workflow takes raftlab from the public repository that --from names.
+docs/teaching.md says more.`,
+		Args:      cobra.ExactArgs(1),
+		ValidArgs: labs.Parts(),
+	}
+	out := c.Flags().StringP("out", "o", "starter", "a new folder")
+	from := c.Flags().String("from", "", "raftkv on GitHub, such as your fork: OWNER/NAME or OWNER/NAME@VERSION")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		lab, err := labs.Load(args[0])
+		if err != nil {
+			return err
+		}
+		if err := platform.Starter(lab, *out, *from); err != nil {
+			return err
+		}
+		fmt.Fprintf(c.OutOrStdout(), "wrote %s; push it to GitHub, and make it the template of an assignment\n", *out)
+		return nil
+	}
+	return c
+}

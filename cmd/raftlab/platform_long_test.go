@@ -1,0 +1,73 @@
+//go:build long && linux
+
+package main
+
+import (
+	"archive/zip"
+	"encoding/base64"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func bash(t *testing.T, dir, script string, env ...string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "bash", "-ec", script)
+	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), env...)
+	out, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+}
+
+func textOf(t *testing.T, path ...string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(path...))
+	require.NoError(t, err)
+	return string(text)
+}
+
+// The scripts run in the folders that Gradescope documents. Marking has no network and no
+// environment.
+func TestAutograder(t *testing.T) {
+	dir := t.TempDir()
+	_, err := lab(t, "autograder", "part1", "--out", filepath.Join(dir, "a.zip"))
+	require.NoError(t, err)
+	z, err := zip.OpenReader(filepath.Join(dir, "a.zip"))
+	require.NoError(t, err)
+	defer z.Close()
+	require.NoError(t, os.CopyFS(filepath.Join(dir, "source"), z))
+	bash(t, dir, "source/setup.sh; cp source/run_autograder .; mkdir submission", "AUTOGRADER="+dir)
+
+	const mark = `env -i PATH=/usr/bin:/bin AUTOGRADER="$PWD" GOPROXY=off ./run_autograder`
+	bash(t, dir, mark)
+	require.Regexp(t, `^{\s+"score": 0,\s+"output": "election.go is missing`, textOf(t, dir, "results", "results.json"))
+	solve(t, filepath.Join(dir, "submission"), "part1-election", "election.go", counted, late)
+	bash(t, dir, mark)
+	require.Regexp(t, `^{\s+"score": 36,`, textOf(t, dir, "results", "results.json"))
+}
+
+// The step of the workflow that marks gives the reporter of GitHub Classroom its points.
+func TestStarter(t *testing.T) {
+	dir := t.TempDir()
+	student := filepath.Join(dir, "class", "student")
+	_, err := lab(t, "starter", "part1", "--out", student)
+	require.ErrorContains(t, err, "OWNER/NAME")
+	_, err = lab(t, "starter", "part1", "--out", student, "--from", "school/raftkv@v1")
+	require.NoError(t, err)
+	require.Contains(t, textOf(t, student, "part1-election", "election.go"), "write me")
+	workflow := textOf(t, student, ".github", "workflows", "classroom.yml")
+	require.Regexp(t, `repository: "school/raftkv"\s+ref: "v1"`, workflow)
+
+	solve(t, student, "part1-election", "election.go", counted, late)
+	step := regexp.MustCompile(`(?s)run: \|\n(.*?)\n      - `).FindStringSubmatch(workflow)[1]
+	output := filepath.Join(dir, "output")
+	bash(t, filepath.Join("..", ".."), strings.ReplaceAll(step, "../", dir+"/"), "GITHUB_OUTPUT="+output)
+	result, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(textOf(t, output), "result="))
+	require.NoError(t, err)
+	require.Contains(t, string(result), `"status":"fail","max_score":50,"tests":[{"name":"alone/1 one server elects itself","score":2,"line_no":0,"status":"pass"}`)
+}

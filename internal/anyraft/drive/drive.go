@@ -1,0 +1,160 @@
+// Package drive is the program that package anyraft compiles with someone's Raft. It runs clusters
+// of that Raft in virtual time. It imports only the standard library, so it compiles without a
+// network, and beside any version of any module.
+//
+// There are three types for the caller: a [Job] names a [Story] and its seeds, and a [Result]
+// says how they went. Each [Event] goes to a file before the Raft sees it, so a panic loses none.
+//
+//	drive.go    Main, Job, Result
+//	styles.go   how each style of Raft is started and asked
+//	server.go   one server, with a clock of its own
+//	network.go  calls, and what the network does to them
+//	cluster.go  virtual time, and the verbs of the stories
+//	rules.go    what must hold after each step
+//	inside.go   the search for the log and the vote, and the story that tries them out
+//	stories.go  the other stories
+//	journal.go  Event
+package drive
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// The files of a job, in the working directory of the program.
+const (
+	JobFile     = "job.json"
+	ResultFile  = "result.json"
+	JournalFile = "journal.jsonl" // has the events of the latest seed
+)
+
+// Job is what one process does. It stops at the first seed that fails.
+type Job struct {
+	Story string
+	Seeds []uint64
+	Found Found // by the story Calm. For that story, Log and Vote are the user's names, or empty.
+}
+
+// Found is what the story Calm has seen of a Raft. It decides which rules and stories apply.
+type Found struct {
+	Leader, Commands, Disk, Snapshots bool // work
+	NoCommands                        bool // there is no method that takes one
+
+	Log, Vote string // paths of fields; empty if no field behaves like one
+	Dummies   int    // the length of a new log
+	LastEntry bool   // a request for a vote names the last entry as Start does
+}
+
+// Result is how a job went. The process writes it before each seed and at its end.
+type Result struct {
+	Done    bool // false if the process has died
+	Seed    uint64
+	Runs    int // that have passed
+	Reached int // runs in which the story got the Raft into the situation that it is about
+	Found   Found
+
+	Rule, Text string // what failed; empty if nothing did
+	Limit      bool   // virtual time cannot run the Raft; no rule is broken
+	Goroutines string // of the server, if it hangs
+}
+
+// process is the state of Main.
+type process struct {
+	t       *testing.T
+	parts   Parts
+	journal *journal
+	result  Result
+
+	steps   atomic.Int64
+	running atomic.Pointer[life]
+}
+
+// Main runs the job in the working directory, and ends the process.
+func Main(parts Parts) {
+	runtime.GOMAXPROCS(1) // one server runs at a time, and runs differ less
+	var job Job
+	text, err := os.ReadFile(JobFile)
+	must(err)
+	must(json.Unmarshal(text, &job))
+	story := Stories[slices.IndexFunc(Stories, func(s Story) bool { return s.Name == job.Story })]
+	run := func(t *testing.T) { // package synctest needs a test
+		p := &process{t: t, parts: parts, journal: newJournal(), result: Result{Found: job.Found}}
+		go p.watch()
+		for _, seed := range job.Seeds {
+			p.result.Seed = seed
+			p.save()
+			if story.play(newCluster(p, seed, story)) {
+				p.result.Reached++
+			}
+			p.result.Runs++
+		}
+		p.exit()
+	}
+	testing.Main(func(string, string) (bool, error) { return true, nil }, []testing.InternalTest{{Name: job.Story, F: run}}, nil, nil)
+}
+
+func must(err error) {
+	if err != nil {
+		fmt.Fprintln(os.Stderr, Trouble, err)
+		os.Exit(1)
+	}
+}
+
+// Trouble begins the last line of a process that could not read or write its files.
+const Trouble = "raftlab has trouble with its files:"
+
+func (p *process) save() {
+	text, err := json.Marshal(p.result)
+	must(err)
+	must(os.WriteFile(ResultFile, text, 0o600))
+}
+
+func (p *process) exit() {
+	p.journal.flush()
+	p.result.Done = true
+	p.save()
+	os.Exit(0)
+}
+
+// watch ends the process if a step does not end. It counts its own wake-ups and not the time,
+// so a busy machine does not trigger it.
+func (p *process) watch() {
+	const every, patience = 50 * time.Millisecond, 60
+	for last, same := int64(0), 0; same < patience; same++ {
+		time.Sleep(every)
+		if now := p.steps.Load(); now != last || p.running.Load() == nil {
+			last, same = now, 0
+		}
+	}
+	l := p.running.Load()
+	p.result.Rule, p.result.Limit, p.result.Goroutines = "Virtual time stands still", true, l.goroutines()
+	p.result.Text = fmt.Sprintf("a goroutine of %v never waits, or waits for something outside of its server. "+
+		"If it is a loop without an end, that is a bug. If it polls, let it sleep for a millisecond", l.server)
+	p.exit()
+}
+
+// goroutines returns the stacks of the goroutines of one life of a server.
+func (l *life) goroutines() string {
+	all := make([]byte, 64<<20)
+	var stacks []string
+	for stack := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
+		if bubbleOf(stack) == l.bubble {
+			stacks = append(stacks, stack)
+		}
+	}
+	return strings.Join(stacks, "\n\n")
+}
+
+// bubbleOf returns the number in "goroutine 7 [running, synctest bubble 3]:".
+func bubbleOf(stack string) string {
+	head, _, _ := strings.Cut(stack, "]")
+	_, number, _ := strings.Cut(head, "synctest bubble ")
+	return number
+}

@@ -1,0 +1,115 @@
+// Package locks stands in for package sync in the copy of a Raft that is tested.
+//
+// Virtual time passes only while all goroutines wait, and package synctest does not count
+// the wait for a sync.Mutex. So a sleep or a call under a lock would stop the clock for ever.
+// These locks wait on a channel, which counts.
+package locks
+
+import "sync"
+
+// The types of package sync that need no change.
+type (
+	Cond      = sync.Cond
+	Locker    = sync.Locker
+	Map       = sync.Map
+	Once      = sync.Once
+	Pool      = sync.Pool
+	WaitGroup = sync.WaitGroup
+)
+
+// NewCond is [sync.NewCond].
+func NewCond(l Locker) *Cond { return sync.NewCond(l) }
+
+// OnceFunc is [sync.OnceFunc].
+func OnceFunc(f func()) func() { return sync.OnceFunc(f) }
+
+// OnceValue is [sync.OnceValue].
+func OnceValue[T any](f func() T) func() T { return sync.OnceValue(f) }
+
+// OnceValues is [sync.OnceValues].
+func OnceValues[A, B any](f func() (A, B)) func() (A, B) { return sync.OnceValues(f) }
+
+// Mutex is [sync.Mutex].
+type Mutex struct{ rw RWMutex }
+
+// Lock waits until the lock is free, and takes it.
+func (m *Mutex) Lock() { m.rw.Lock() }
+
+// TryLock takes the lock if it is free.
+func (m *Mutex) TryLock() bool { return m.rw.TryLock() }
+
+// Unlock frees the lock.
+func (m *Mutex) Unlock() { m.rw.Unlock() }
+
+// RWMutex is [sync.RWMutex]. Goroutines get the lock in the order in which they ask.
+type RWMutex struct {
+	guard   sync.Mutex
+	holders int // readers, or writer
+	queue   []waiter
+}
+
+const writer = -1
+
+type waiter struct {
+	kind  int // writer, or 1
+	ready chan struct{}
+}
+
+func (m *RWMutex) fits(kind int) bool { return m.holders == 0 || kind > 0 && m.holders > 0 }
+
+func (m *RWMutex) take(kind int, wait bool) bool {
+	m.guard.Lock()
+	free := len(m.queue) == 0 && m.fits(kind)
+	if free {
+		m.holders += kind
+	}
+	if free || !wait {
+		m.guard.Unlock()
+		return free
+	}
+	ready := make(chan struct{})
+	m.queue = append(m.queue, waiter{kind, ready})
+	m.guard.Unlock()
+	<-ready
+	return true
+}
+
+func (m *RWMutex) free(kind int) {
+	m.guard.Lock()
+	defer m.guard.Unlock()
+	if m.holders*kind <= 0 {
+		panic("sync: unlock of unlocked mutex")
+	}
+	m.holders -= kind
+	for len(m.queue) > 0 && m.fits(m.queue[0].kind) {
+		m.holders += m.queue[0].kind
+		close(m.queue[0].ready)
+		m.queue = m.queue[1:]
+	}
+}
+
+// Lock takes the lock for writing.
+func (m *RWMutex) Lock() { m.take(writer, true) }
+
+// TryLock takes the lock for writing if it is free.
+func (m *RWMutex) TryLock() bool { return m.take(writer, false) }
+
+// Unlock undoes Lock.
+func (m *RWMutex) Unlock() { m.free(writer) }
+
+// RLock takes the lock for reading.
+func (m *RWMutex) RLock() { m.take(1, true) }
+
+// TryRLock takes the lock for reading if no writer has it or waits for it.
+func (m *RWMutex) TryRLock() bool { return m.take(1, false) }
+
+// RUnlock undoes RLock.
+func (m *RWMutex) RUnlock() { m.free(1) }
+
+// RLocker returns a Locker that calls RLock and RUnlock.
+func (m *RWMutex) RLocker() Locker { return reader{m} }
+
+type reader struct{ m *RWMutex }
+
+func (r reader) Lock()   { r.m.RLock() }
+func (r reader) Unlock() { r.m.RUnlock() }

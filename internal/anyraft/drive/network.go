@@ -1,0 +1,205 @@
+package drive
+
+import (
+	"bytes"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// endpoints maps each ClientEnd or Server of a Raft to its endpoint.
+var endpoints sync.Map
+
+type endpoint struct {
+	life *life
+	to   int
+}
+
+// ErrNoReply is the error of a call whose request or reply is lost.
+var ErrNoReply = errors.New("no reply")
+
+// CallEnd is the method Call of a ClientEnd of MIT's lab.
+func CallEnd(end any, method string, args, reply any) bool {
+	return CallPeer(end, endpointOf(end).to, method, args, reply) == nil
+}
+
+// CallPeer is the method Call of a Server of the posts.
+func CallPeer(server any, to int, method string, args, reply any) error {
+	l := endpointOf(server).life
+	if to < 0 || to >= len(l.server.c.servers) {
+		return ErrNoReply
+	}
+	m := &message{from: l.server, to: l.server.c.servers[to], method: method, body: clone(args), caller: l, result: make(chan reflect.Value, 1)}
+	l.tell(func() { l.server.c.send(m) })
+	body := <-m.result
+	if !body.IsValid() {
+		return ErrNoReply
+	}
+	transfer(body.Interface(), reflect.ValueOf(reply))
+	return nil
+}
+
+func endpointOf(key any) endpoint {
+	value, _ := endpoints.Load(key)
+	e, ok := value.(endpoint)
+	if !ok {
+		panic(fmt.Sprintf("Call on a %T that the Raft did not get at its start", key))
+	}
+	return e
+}
+
+// message is a request or a reply.
+type message struct {
+	number   int
+	from, to *server
+	method   string
+	body     reflect.Value // a pointer
+	text     string
+	request  *message // nil in a request
+
+	caller *life
+	result chan reflect.Value // belongs to the caller's bubble
+}
+
+func (m *message) isRequest() bool { return m.request == nil }
+
+// fate is what the network does with a message.
+type fate int
+
+const (
+	pass fate = iota
+	drop
+	hold // until the story releases it
+)
+
+func (c *cluster) send(m *message) {
+	c.sent++
+	var text strings.Builder
+	text.WriteString(m.method[strings.LastIndex(m.method, ".")+1:])
+	if !m.isRequest() {
+		text.WriteString(" reply")
+	}
+	describe(&text, m.body, 0)
+	m.number, m.text = c.sent, text.String()
+	c.record(Event{Kind: Sent, Server: m.from.id, To: m.to.id, Message: m.number, Text: m.text})
+	c.spoken = append(c.spoken, m)
+
+	wait := time.Millisecond + c.upTo(9*time.Millisecond)
+	if c.rng.Float64() < c.late {
+		wait += c.upTo(c.upTo(2*time.Second) + tick)
+	}
+	lost := !c.connected(m.from, m.to) || c.rng.Float64() < c.loss
+	c.after(wait, func() {
+		switch fate := c.rule(m); {
+		case lost || fate == drop || !c.connected(m.from, m.to):
+			c.lose(m)
+		case fate == hold:
+			c.held = append(c.held, m)
+		default:
+			c.deliver(m)
+		}
+	})
+}
+
+// release delivers the held messages that match, whatever the network is like now.
+func (c *cluster) release(match func(*message) bool) (some bool) {
+	for _, m := range slices.Clone(c.held) {
+		if match(m) {
+			c.held = slices.DeleteFunc(c.held, func(other *message) bool { return other == m })
+			c.deliver(m)
+			some = true
+		}
+	}
+	return some
+}
+
+func (c *cluster) lose(m *message) {
+	c.record(Event{Kind: Lost, Server: m.from.id, To: m.to.id, Message: m.number, Text: m.text})
+	c.giveUp(m)
+}
+
+// giveUp lets the call fail after a while. In both styles, each call returns.
+func (c *cluster) giveUp(m *message) {
+	c.after(c.upTo(100*time.Millisecond)+tick, func() {
+		if s := m.caller.server; s.life == m.caller {
+			s.step(Event{}, func() { m.result <- reflect.Value{} })
+		}
+	})
+}
+
+func (c *cluster) deliver(m *message) {
+	l := m.to.life
+	if l == nil || l.raft == nil || !m.isRequest() && l != m.caller {
+		c.lose(m)
+		return
+	}
+	heard := Event{Message: m.number, Text: "from " + m.from.String() + " " + m.text}
+	if !m.isRequest() {
+		m.to.step(heard, func() { m.result <- m.body })
+		return
+	}
+	handler := l.raft.value.MethodByName(m.method[strings.LastIndex(m.method, ".")+1:])
+	if !handler.IsValid() || handler.Type().NumIn() != 2 || handler.Type().In(1).Kind() != reflect.Pointer {
+		c.failf("Each call has a handler", "%v calls %q, but %v has no such method with arguments and a reply", m.from, m.method, l.raft.value.Type())
+	}
+	l.serving = append(l.serving, m)
+	m.to.step(heard, func() { go l.answer(m, handler) })
+}
+
+func (l *life) answer(m *message, handler reflect.Value) {
+	args, reply := reflect.New(handler.Type().In(0)), reflect.New(handler.Type().In(1).Elem())
+	transfer(m.body.Interface(), args)
+	out := handler.Call([]reflect.Value{args.Elem(), reply})
+	failed := len(out) == 1 && out[0].Kind() == reflect.Interface && !out[0].IsNil()
+	body := clone(reply.Interface())
+	l.tell(func() {
+		l.serving = slices.DeleteFunc(l.serving, func(other *message) bool { return other == m })
+		if failed {
+			l.server.c.giveUp(m)
+			return
+		}
+		l.server.c.send(&message{from: m.to, to: m.from, method: m.method, body: body, request: m, caller: m.caller, result: m.result})
+	})
+}
+
+// clone returns a pointer to a copy of a value, or of what it points to.
+func clone(value any) reflect.Value {
+	t := reflect.TypeOf(value)
+	for t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	to := reflect.New(t)
+	transfer(value, to)
+	return to
+}
+
+// wire is one stream of package gob for all messages. A stream for each would describe the
+// types again and again, which takes most of the time.
+var wire struct {
+	sync.Mutex
+	buffer  bytes.Buffer
+	encoder *gob.Encoder
+	decoder *gob.Decoder
+}
+
+// transfer copies a value as both styles do, with package gob. So fields in lower case get lost,
+// and a field that is zero does not overwrite one that is not.
+func transfer(value any, to reflect.Value) {
+	wire.Lock()
+	defer wire.Unlock()
+	if wire.encoder == nil {
+		wire.encoder, wire.decoder = gob.NewEncoder(&wire.buffer), gob.NewDecoder(&wire.buffer)
+	}
+	err := wire.encoder.Encode(value)
+	if err == nil {
+		err = wire.decoder.DecodeValue(to)
+	}
+	if err != nil {
+		panic(fmt.Sprintf("a %T cannot be sent: %v", value, err))
+	}
+}

@@ -1,0 +1,229 @@
+package drive
+
+import (
+	"fmt"
+	"slices"
+)
+
+// rules remembers what the servers have said and done. Each command is submitted once, so it
+// names one entry. So no rule needs to know how a Raft counts in its log.
+type rules struct {
+	commands int
+	places   map[int]place // by command: what Start has returned
+
+	maxTerm  int
+	leaderOf map[int]*server
+	votes    map[ballot]int
+
+	committed []commit    // by index - 1
+	indexOf   map[int]int // by command, once it is applied
+	before    map[int]sighting
+	compacted int  // the highest index of a snapshot
+	unchecked bool // a command was applied after the last look at the logs
+}
+
+type ballot struct{ server, term int }
+
+type commit struct {
+	command command
+	by      *server
+	term    int // the highest of the cluster at that time
+}
+
+// sighting is the command before another one, in the first log that had both.
+type sighting struct {
+	command int
+	in      *server
+}
+
+func newRules() rules {
+	return rules{places: map[int]place{}, leaderOf: map[int]*server{}, votes: map[ballot]int{}, indexOf: map[int]int{}, before: map[int]sighting{}}
+}
+
+// says checks the state that a server reports.
+func (s *server) says(term int, leads bool) {
+	c, was := s.c, s.term
+	s.term, s.leads, c.maxTerm = term, leads, max(c.maxTerm, term)
+	if term < was {
+		c.failf("Terms never fall", "%v has gone back from term %d to term %d", s, was, term)
+	}
+	if !leads {
+		return
+	}
+	if first := c.leaderOf[term]; first != nil && first != s {
+		c.failf("Election safety", "term %d has two leaders: %v and %v", term, first, s)
+	}
+	c.leaderOf[term] = s
+}
+
+// applies checks an entry that comes out of a server. If covered is true, the service has it
+// already, from a snapshot.
+func (s *server) applies(index int, what command, covered bool) {
+	c := s.c
+	s.news = append(s.news, fmt.Sprint("applies ", what))
+	if !covered {
+		if index != s.applied+1 {
+			c.failf("Entries are applied in order", "%v applies %v with index %d, but the next index is %d", s, what, index, s.applied+1)
+		}
+		s.applied = index
+	}
+	if index <= len(c.committed) {
+		if first := c.committed[index-1]; first.command != what {
+			c.failf("State machine safety", "%v applies %v as its entry number %d, but %v had applied %v there", s, what, index, first.by, first.command)
+		}
+		return
+	}
+	c.committed, c.unchecked = append(c.committed, commit{what, s, max(c.maxTerm, s.term)}), true
+	if what.number == 0 {
+		return
+	}
+	if at := c.indexOf[what.number]; at > 0 {
+		c.failf("State machine safety", "%v was submitted once, and %v applies it as its entries number %d and %d", what, s, at, index)
+	}
+	c.indexOf[what.number] = index
+	if at := c.places[what.number]; at.term > 0 && at.index != index {
+		c.failf("Start names the index", "Start has returned index %d for %v, but %v applies it with index %d", at.index, what, s, index)
+	}
+}
+
+// loads checks a snapshot that comes out of a server.
+func (s *server) loads(index int, data string) {
+	s.news = append(s.news, fmt.Sprint("loads the snapshot up to ", index))
+	if data != fmt.Sprintf(snapshotFormat, index) {
+		s.c.failf("A snapshot keeps its index", "%v gives its service the snapshot %.40q with index %d", s, data, index)
+	}
+	s.applied = index
+}
+
+// look reads the log and the vote, and checks the rules that need them.
+func (s *server) look(settled, busy bool) {
+	c, found := s.c, &s.c.result.Found
+	spoken, wasRead := c.spoken, s.read
+	c.spoken, s.read = nil, settled
+	if !settled {
+		return
+	}
+	if found.Vote != "" {
+		s.vote = s.number(found.Vote)
+	}
+	for _, m := range spoken {
+		s.checkVote(m)
+		s.checkLastEntry(m)
+	}
+	if found.Log == "" {
+		return
+	}
+	if busy || !wasRead {
+		if log := s.entries(found.Log, found.Dummies); !slices.Equal(log, s.log) || !wasRead {
+			s.log, c.unchecked = log, true
+			s.checkMatching()
+		}
+	}
+	if s.leads && (!s.shown.Leads || s.shown.Term != s.term) {
+		s.checkComplete()
+	}
+	if c.unchecked {
+		c.unchecked = false
+		c.checkMajority(s)
+	}
+}
+
+// checkVote counts a vote when a message tells of it and the field agrees. The message alone
+// could belong to a pre-vote. The field alone can hold the leader.
+func (s *server) checkVote(m *message) {
+	candidate, request := s, m
+	if !m.isRequest() {
+		candidate, request = m.to, m.request
+	}
+	term, ok := request.voteTerm()
+	if !ok || term != s.term || s.c.result.Found.Vote == "" || s.vote != candidate.id || !m.isRequest() && !m.grants() {
+		return
+	}
+	key := ballot{s.id, term}
+	if first, voted := s.c.votes[key]; voted && first != candidate.id {
+		s.c.failf("One vote a term", "in term %d, %v has voted for server %d and for %v", term, s, first, candidate)
+	}
+	s.c.votes[key] = candidate.id
+}
+
+// checkLastEntry checks what a candidate says of a log that ends with its snapshot.
+func (s *server) checkLastEntry(m *message) {
+	c := s.c
+	if !c.result.Found.LastEntry || s.snapshot == 0 || s.snapshot > len(c.committed) {
+		return
+	}
+	term, _ := m.voteTerm()
+	last, ok := m.lastEntry()
+	if want := c.places[c.committed[s.snapshot-1].command.number]; ok && term > s.snapTerm && last.index == s.snapshot && want.index == last.index && want != last {
+		c.failf("A snapshot keeps its term", "%v asks for votes with a last entry %d of term %d, but that entry, the last of its snapshot, has term %d",
+			s, last.index, last.term, want.term)
+	}
+}
+
+// checkMatching checks that a command follows the same command in all logs.
+func (s *server) checkMatching() {
+	c := s.c
+	previous, known := 0, c.compacted == 0
+	for _, e := range s.log {
+		index := c.places[e.Command].index
+		switch {
+		case e.Command == 0:
+			continue
+		case c.compacted > 0 && index <= s.snapshot: // what stays here of a snapshot is the Raft's own matter
+			known = false
+			continue
+		case !known && index == s.snapshot+1 && s.snapshot > 0 && s.snapshot <= len(c.committed):
+			previous = c.committed[s.snapshot-1].command.number
+			known = previous != 0
+		}
+		if first, seen := c.before[e.Command]; known && !seen {
+			c.before[e.Command] = sighting{previous, s}
+		} else if known && first.command != previous {
+			if c.compacted > 0 && index == s.snapshot+1 {
+				c.failf("Log matching", "%v keeps command %d, which followed %[4]s, after a snapshot that ends with %[3]s. "+
+					"If the log differs at the end of a snapshot, discard all of it (Figure 13, steps 6 and 7)", s, e.Command, commandText(previous), commandText(first.command))
+			}
+			c.failf("Log matching", "in the log of %v, command %d follows %s, but in the log of %v it followed %s",
+				s, e.Command, commandText(previous), first.in, commandText(first.command))
+		}
+		previous, known = e.Command, true
+	}
+}
+
+func commandText(number int) string {
+	if number == 0 {
+		return "no command"
+	}
+	return fmt.Sprint("command ", number)
+}
+
+// needed returns the committed entries that no snapshot can cover.
+func (c *cluster) needed() []commit {
+	return slices.DeleteFunc(slices.Clone(c.committed[min(c.compacted, len(c.committed)):]), func(e commit) bool { return e.command.number == 0 })
+}
+
+func holds(log []Entry, number int) bool {
+	return slices.ContainsFunc(log, func(e Entry) bool { return e.Command == number })
+}
+
+func (s *server) checkComplete() {
+	for _, e := range s.c.needed() {
+		if e.term < s.term && !holds(s.log, e.command.number) {
+			s.c.failf("Leader completeness", "%v leads term %d without %v, which %v has applied", s, s.term, e.command, e.by)
+		}
+	}
+}
+
+// checkMajority checks that each applied command is in the logs of a majority, and stays there.
+func (c *cluster) checkMajority(stepped *server) {
+	for _, e := range c.needed() {
+		have := slices.DeleteFunc(slices.Clone(c.servers), func(s *server) bool { return s.read && !holds(s.log, e.command.number) })
+		switch {
+		case len(have) > len(c.servers)/2:
+		case holds(stepped.shown.Log, e.command.number) && !holds(stepped.log, e.command.number):
+			c.failf("Committed stays committed", "%v has lost %v, which %v has applied; only servers %v still have it", stepped, e.command, e.by, ids(have))
+		default:
+			c.failf("Commit needs a majority", "%v has applied %v, but only servers %v have it in their logs", e.by, e.command, ids(have))
+		}
+	}
+}

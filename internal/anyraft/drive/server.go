@@ -1,0 +1,239 @@
+package drive
+
+import (
+	"fmt"
+	"reflect"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// tick is how far the clock of a server moves at a time.
+const tick = 10 * time.Millisecond
+
+// hangLimit is how long a server can take to say its state. A call under a lock takes less.
+const hangLimit = 15 * time.Second
+
+// server is what lasts through the crashes of a server.
+type server struct {
+	c    *cluster
+	id   int
+	disk reflect.Value
+	life *life // nil while it is down
+	pace int   // its clock moves at every pace-th tick; 0 stops it
+
+	term     int
+	leads    bool
+	applied  int // the index of the last entry
+	snapshot int // the index of the snapshot on the disk
+	snapTerm int // its term when that snapshot came
+
+	// Fields are read only when the Raft has just said its state, so that no update is half done.
+	read bool
+	vote int
+	log  []Entry
+
+	news  []string // what this step has changed
+	shown State
+}
+
+func (s *server) String() string { return fmt.Sprint("server ", s.id) }
+
+func (s *server) others() []*server { return without(s.c.servers, s) }
+
+func without(all []*server, some ...*server) []*server {
+	return slices.DeleteFunc(slices.Clone(all), func(s *server) bool { return slices.Contains(some, s) })
+}
+
+// life is a server from a start to a crash. It has a bubble of package synctest, whose clock
+// stands still while the bubble waits for do. A crash never sends to do again, so all goroutines
+// stop where they are, as in a real crash. Nothing calls Kill or Stop.
+type life struct {
+	server *server
+	bubble string
+	do     chan func()
+	done   chan struct{}
+
+	made chan struct{} // closed when raft is set
+	raft *raft
+
+	clock   time.Duration
+	asking  bool // a goroutine waits for the state, or for the start
+	asked   time.Duration
+	serving []*message // requests without a reply
+
+	mu  sync.Mutex
+	did []func()
+}
+
+// tell lets f run outside of the bubble, at the end of the step.
+func (l *life) tell(f func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.did = append(l.did, f)
+}
+
+// run runs f in the bubble, until all goroutines wait. It reports whether they did anything.
+func (l *life) run(f func()) bool {
+	p := l.server.c.process
+	p.journal.flush()
+	p.running.Store(l)
+	l.do <- f
+	<-l.done
+	p.running.Store(nil)
+	p.steps.Add(1)
+	did := l.did
+	l.did = nil
+	for _, f := range did {
+		f()
+	}
+	return len(did) > 0
+}
+
+func (s *server) start() {
+	c := s.c
+	l := &life{server: s, do: make(chan func()), done: make(chan struct{}), asking: true}
+	go synctest.Test(c.t, func(*testing.T) {
+		head := make([]byte, 100)
+		l.bubble = bubbleOf(string(head[:runtime.Stack(head, false)]))
+		for f := range l.do {
+			f()
+			synctest.Wait()
+			l.done <- struct{}{}
+		}
+	})
+	s.life, s.term, s.leads, s.read = l, 0, false, false
+	s.applied = s.snapshot
+	// All bubbles begin at the same time, and many Rafts seed their timeouts with it.
+	offset := time.Duration(c.rng.Int64N(int64(time.Hour)))
+	s.step(Event{Text: "starts"}, func() {
+		time.Sleep(offset)
+		l.made = make(chan struct{})
+		go func() {
+			l.raft = c.parts.start(l)
+			close(l.made)
+			l.tell(func() { l.asking = false })
+		}()
+	})
+	c.after(c.upTo(tick), func() { s.tick(l, 0) })
+}
+
+func (s *server) tick(l *life, n int) {
+	if s.life != l {
+		return
+	}
+	if s.pace > 0 && n%s.pace == 0 {
+		l.clock += tick
+		s.step(Event{}, func() { time.Sleep(tick) })
+	}
+	s.c.after(tick, func() { s.tick(l, n+1) })
+}
+
+func (s *server) crash() {
+	l := s.life
+	if l == nil {
+		return
+	}
+	s.life, s.leads = nil, false
+	s.news = append(s.news, "crashes")
+	s.show(true)
+	for _, m := range l.serving {
+		s.c.giveUp(m)
+	}
+}
+
+func (s *server) restart() {
+	s.crash()
+	s.start()
+}
+
+// step runs f in the server, and checks the rules. An event without a text is not recorded.
+func (s *server) step(e Event, f func()) {
+	c, l := s.c, s.life
+	if e.Kind, e.Server = Step, s.id; e.Text != "" {
+		c.record(e)
+	}
+	c.stepping, c.timer = s, e.Text == ""
+	busy := l.run(f) || e.Text != ""
+	if !l.asking {
+		l.asking, l.asked = true, l.clock
+		l.run(func() {
+			go func() {
+				term, leads := l.raft.state()
+				l.tell(func() { l.asking = false; s.says(term, leads) })
+			}()
+		})
+	}
+	if l.asking && l.clock-l.asked > hangLimit {
+		s.hangs()
+	}
+	if busy && s.savedSnapshot() != s.snapshot {
+		s.snapshot, s.snapTerm = s.savedSnapshot(), max(s.term, c.maxTerm)
+		s.news = append(s.news, fmt.Sprint("saves the snapshot up to ", s.snapshot))
+	}
+	s.look(!l.asking, busy)
+	s.show(c.timer)
+	c.stepping = nil
+}
+
+func (s *server) hangs() {
+	what := "GetState"
+	switch {
+	case s.life.raft == nil:
+		what = "the function that starts it"
+	case s.c.parts.Make == nil:
+		what = "Report"
+	}
+	s.c.result.Goroutines = s.life.goroutines()
+	s.c.failf("No deadlock", "%v hangs: %s has not returned for %v", s, what, s.life.clock-s.life.asked)
+}
+
+// show records what has changed.
+func (s *server) show(timer bool) {
+	was := s.shown
+	now := State{Down: s.life == nil, Leads: s.leads, Term: s.term, Vote: s.vote, Applied: s.applied, Snapshot: s.snapshot, Log: s.log}
+	var news []string
+	switch {
+	case now.Down:
+	case now.Leads && (!was.Leads || now.Term != was.Term):
+		news = append(news, fmt.Sprint("leads term ", now.Term))
+	case now.Term != was.Term || was.Down:
+		news = append(news, fmt.Sprint("in term ", now.Term))
+	case was.Leads && !now.Leads:
+		news = append(news, "no longer leads")
+	}
+	if !now.Down && now.Term > 0 && now.Vote >= 0 && (now.Vote != was.Vote || now.Term != was.Term) {
+		news = append(news, fmt.Sprint("vote ", now.Vote))
+	} else if !now.Down && now.Vote < 0 && was.Vote >= 0 && now.Term == was.Term && now.Term > 0 {
+		news = append(news, "forgets its vote")
+	}
+	if !slices.Equal(now.Log, was.Log) {
+		news = append(news, "log "+logText(now.Log))
+	}
+	if news = append(news, s.news...); len(news) > 0 {
+		s.shown, s.news = now, nil
+		state := now
+		s.c.record(Event{Kind: Changed, Server: s.id, Text: strings.Join(news, ", "), Timer: timer, State: &state})
+	}
+}
+
+// logText returns the commands at the end of a log.
+func logText(log []Entry) string {
+	const most = 8
+	var words []string
+	if len(log) > most {
+		words, log = []string{"…"}, log[len(log)-most:]
+	}
+	for _, e := range log {
+		if e.Command == 0 {
+			words = append(words, "-")
+		} else {
+			words = append(words, fmt.Sprint(e.Command))
+		}
+	}
+	return "[" + strings.Join(words, " ") + "]"
+}

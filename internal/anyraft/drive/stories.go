@@ -1,0 +1,364 @@
+package drive
+
+import (
+	"slices"
+	"time"
+)
+
+// Need is what a Raft must have for a story.
+type Need int
+
+// The needs of stories.
+const (
+	NeedsNothing Need = iota
+	NeedsLeader
+	NeedsCommands
+	NeedsDisk // and commands
+	NeedsSnapshots
+)
+
+// Story is a run that each right Raft passes. It cannot set the state of a Raft. It steers with
+// the network and the clocks, and the rules decide.
+type Story struct {
+	Name, Title string
+	Needs       Need
+	Seeds       int
+	Remark      bool // a failure is only a remark
+
+	sizes []int // of the cluster, by seed
+
+	// play reports whether the Raft got into the situation that the story is about.
+	play func(*cluster) bool
+}
+
+// Calm is the name of the first story, which fills [Found].
+const Calm = "calm"
+
+// Stories are all stories, in the order in which they run.
+var Stories = []Story{
+	{Calm, "a leader is elected, and commands reach all servers", NeedsNothing, 1, false, []int{3}, playCalm},
+	{"elections", "only a majority elects a leader", NeedsLeader, 4, false, []int{3, 5, 4}, playElections},
+	{"votes", "one vote in a term, also after a heartbeat or a crash", NeedsLeader, 8, false, []int{3}, playVotes},
+	{"late-votes", "a vote and a term of an old election do not count", NeedsLeader, 4, false, []int{3}, playLateVotes},
+	{"minority", "a leader without a majority commits nothing", NeedsCommands, 4, false, []int{5, 4, 3}, playMinority},
+	{"old-log", "a candidate with an old log loses, however long it is", NeedsCommands, 4, false, []int{3}, playOldLog},
+	{"old-leader", "the entries of a deposed leader are refused and replaced", NeedsCommands, 4, false, []int{3}, playOldLeader},
+	{"late-entries", "a late request or reply changes nothing", NeedsCommands, 6, false, []int{3}, playLateEntries},
+	{"figure8", "an entry of an old term is not committed by counting", NeedsCommands, 4, false, []int{3}, playFigure8},
+	{"crashes", "what a server has confirmed survives its crash", NeedsDisk, 4, false, []int{3}, playCrashes},
+	{"chaos", "all rules hold, whatever fails", NeedsLeader, 16, false, []int{5, 3}, playChaos},
+	{"snapshots", "a snapshot replaces a log that is behind or differs", NeedsSnapshots, 12, false, []int{3}, playSnapshots},
+	{"chaos-snapshots", "all rules hold with snapshots, whatever fails", NeedsSnapshots, 16, false, []int{3, 5}, playChaos},
+	{"alone", "a cluster of one elects itself and commits", NeedsLeader, 1, true, []int{1}, playAlone},
+}
+
+// begin returns a leader and its followers, which all have the same log.
+func (c *cluster) begin() (*server, []*server) {
+	l := c.waitLeader(c.servers...)
+	if c.result.Found.Commands {
+		l = c.commit(c.servers...)
+	}
+	c.pass(moment)
+	followers := l.others()
+	c.rng.Shuffle(len(followers), func(i, j int) { followers[i], followers[j] = followers[j], followers[i] })
+	return l, followers
+}
+
+// holding holds the messages that match.
+func (c *cluster) holding(what string, match func(*message) bool) {
+	c.notef("the network holds back %s", what)
+	c.rule = func(m *message) fate {
+		if match(m) {
+			return hold
+		}
+		return pass
+	}
+}
+
+func anyMessage(*message) bool { return true }
+
+func from(s *server) func(*message) bool { return func(m *message) bool { return m.from == s } }
+
+func between(a, b *server) func(*message) bool {
+	return func(m *message) bool { return m.from == a && m.to == b || m.from == b && m.to == a }
+}
+
+// exchange lets two servers talk, while the network holds all other messages.
+func (c *cluster) exchange(a, b *server, span time.Duration) {
+	c.holding("all but the messages between "+a.String()+" and "+b.String(), func(m *message) bool { return !between(a, b)(m) })
+	c.release(between(a, b))
+	c.pass(span)
+}
+
+// witness shows a loss from outside: if s can win with these voters, it commits a command.
+func (c *cluster) witness(s *server, voters ...*server) {
+	if c.elect(s, voters...) {
+		c.tryCommit(3*time.Second, append(voters, s)...)
+	}
+}
+
+func playAlone(c *cluster) bool {
+	c.begin()
+	return true
+}
+
+func playElections(c *cluster) bool {
+	half := c.servers[:len(c.servers)/2]
+	c.only(half...)
+	if c.until(3*time.Second, func() bool { return len(c.leaderOf) > 0 }) {
+		c.failf("A leader needs a majority", "a server leads, although no more than %d of %d servers ever reached each other", len(half), len(c.servers))
+	}
+	c.heal()
+	old := c.waitLeader(c.servers...)
+	c.only(old.others()...)
+	c.waitLeader(old.others()...)
+	c.heal()
+	if !c.until(patience, func() bool { return leader(c.servers) != nil && (!old.leads || leader(c.servers) == old) }) {
+		c.stuckf("all servers reach each other, and do not agree on one leader")
+	}
+	return true
+}
+
+// playVotes makes two candidates of one term. The third server hears one after the other.
+func playVotes(c *cluster) bool {
+	voter, rest := c.begin()
+	a, b := rest[0], rest[1]
+	c.holding("all messages", anyMessage)
+	reached := c.campaign(a) && c.campaign(b) && a.term == b.term
+	if c.seed%4 == 0 && c.result.Found.Disk { // a candidate must remember its own vote
+		b.restart()
+		c.focus(a)
+		c.exchange(a, b, moment)
+	}
+	c.focus(a)
+	c.exchange(a, voter, 6*moment)
+	if c.seed%2 == 1 && c.result.Found.Disk {
+		voter.restart()
+	}
+	c.focus(b)
+	c.exchange(b, voter, moment)
+	slices.Reverse(c.held) // the loser hears a heartbeat of the winner before its request for a vote
+	c.settle()
+	return reached
+}
+
+// playLateVotes gives a candidate the votes of its last election, when another server leads.
+func playLateVotes(c *cluster) bool {
+	voter, rest := c.begin()
+	a, b := rest[0], rest[1]
+	c.holding("all messages to "+a.String(), func(m *message) bool { return m.to == a })
+	reached := c.campaign(a)
+	if c.seed%2 == 0 {
+		c.only(b, voter)
+		reached = c.campaign(a) && c.campaign(b) && reached
+		c.release(func(m *message) bool { return !m.isRequest() })
+	} else { // the reply has a term that is newer than the request, and older than the candidate
+		c.only(b, voter)
+		c.campaign(b)
+		c.campaign(b)
+		c.only(a, voter)
+		c.campaign(a)
+		c.only()
+		for range 3 {
+			c.campaign(a)
+		}
+		c.release(func(m *message) bool { return !m.isRequest() })
+	}
+	c.pass(moment)
+	c.settle()
+	return reached
+}
+
+func playMinority(c *cluster) bool {
+	old, rest := c.begin()
+	with := len(c.servers)/2 - 1
+	c.only(append(slices.Clone(rest[:with]), old)...)
+	number := c.submit(old)
+	if c.until(2*time.Second, func() bool { return c.indexOf[number] > 0 }) {
+		c.failf("Commit needs a majority", "command %d is applied, although only %d of %d servers can have it", number, with+1, len(c.servers))
+	}
+	c.only(rest...)
+	c.commit(rest...)
+	c.settle()
+	return true
+}
+
+func playOldLog(c *cluster) bool {
+	old, rest := c.begin()
+	c.only(rest...)
+	for range c.seed % 2 * 5 {
+		c.submit(old)
+	}
+	l := c.commit(rest...)
+	c.only()
+	c.witness(old, without(rest, l)...)
+	c.settle()
+	return true
+}
+
+// playOldLeader lets a deposed leader reach a follower. Then a third leader must find out where
+// the log of the first one differs from its own.
+func playOldLeader(c *cluster) bool {
+	old, rest := c.begin()
+	c.only(rest...)
+	old.pace = 0
+	for range 4 {
+		c.submit(old)
+	}
+	c.commit(rest...)
+	second := c.commit(rest...)
+	follower := without(rest, second)[0]
+	reached := old.leads
+	c.only(old, follower)
+	c.holding("all messages to "+old.String(), func(m *message) bool { return m.to == old })
+	c.focus(old)
+	c.pass(10 * moment)
+	c.witness(follower, old)
+	c.settle()
+	return reached
+}
+
+// playLateEntries delivers a request after a newer one, or a reply after the log has grown.
+func playLateEntries(c *cluster) bool {
+	l, rest := c.begin()
+	follower, behind := rest[0], rest[1]
+	c.only(l, follower)
+	c.focus(l)
+	if c.seed%2 == 0 {
+		c.holding("the messages of "+l.String(), from(l))
+		c.submit(l)
+		c.pass(5 * moment)
+		c.calm()
+		c.focus(l)
+		c.tryCommit(time.Second, l, follower)
+	} else {
+		c.holding("the messages of "+follower.String(), from(follower))
+		c.submit(l)
+		c.pass(5 * moment)
+	}
+	c.only()
+	c.submit(l)
+	reached := c.release(anyMessage)
+	c.pass(5 * moment)
+	c.witness(follower, behind)
+	c.settle()
+	return reached
+}
+
+// playFigure8 is Figure 8 of the paper with three servers.
+func playFigure8(c *cluster) bool {
+	first, rest := c.begin()
+	second, voter := rest[0], rest[1]
+	c.only()
+	c.submit(first) // (a) only the leader has the entry
+	reached := c.elect(second, voter)
+	c.only()
+	c.submit(second) // (b) another leader has another entry at this index
+	if reached = reached && c.elect(first, voter); reached {
+		c.focus(first)
+		c.pass(time.Second)      // (c) the first entry is on a majority now, but is not committed
+		c.witness(second, voter) // (d) it is overwritten
+	}
+	c.settle()
+	return reached
+}
+
+func playCrashes(c *cluster) bool {
+	l, rest := c.begin()
+	follower, behind := rest[0], rest[1]
+	c.only(l, follower)
+	c.focus(l)
+	number := c.submit(l)
+	reached := c.until(2*time.Second, func() bool { return c.indexOf[number] > 0 })
+	c.only()
+	victim := []*server{l, follower}[c.seed%2]
+	victim.restart()
+	c.witness(behind, victim)
+	c.settle()
+	for _, s := range c.servers {
+		s.crash()
+	}
+	c.settle()
+	return reached
+}
+
+// playSnapshots sends a snapshot to a deposed leader, whose log is short, or long and wrong.
+// Then that server crashes or becomes a candidate.
+func playSnapshots(c *cluster) bool {
+	old, rest := c.begin()
+	c.only(rest...)
+	for range c.seed % 2 * 12 {
+		c.submit(old)
+	}
+	l := c.commit(rest...)
+	for len(c.committed) < 4 || len(c.committed)%c.snapshotEvery != 0 {
+		l = c.commit(rest...)
+	}
+	c.pass(moment)
+	next := without(rest, l)[0]
+	if c.elect(next, l) { // so the term of the snapshot is not the term of its sender
+		c.only(next, old)
+		c.focus(next)
+		old.pace = 4
+	} else {
+		c.heal()
+	}
+	reached := c.until(5*time.Second, func() bool { return old.snapshot >= 4 || old.applied >= 4 })
+	if c.seed%4 < 2 {
+		c.pass(5 * moment)
+	} else if c.result.Found.Disk {
+		old.restart()
+	}
+	c.only()
+	c.campaign(old)
+	c.only(rest...)
+	c.calm()
+	c.commit(rest...)
+	c.witness(old, l)
+	c.settle()
+	return reached
+}
+
+// playChaos submits commands to each server that believes it leads, while faults come and go.
+func playChaos(c *cluster) bool {
+	c.slowService = c.seed%4 >= 2
+	c.begin()
+	for range 24 {
+		c.strike()
+		for range 1 + c.rng.IntN(4) {
+			for _, s := range c.servers {
+				if s.leads && c.result.Found.Commands && c.rng.IntN(3) > 0 {
+					c.submit(s)
+				}
+			}
+			c.pass(c.upTo([]time.Duration{2 * tick, 4 * moment, 12 * moment}[c.rng.IntN(3)]))
+		}
+	}
+	c.settle()
+	return true
+}
+
+// strike makes one fault, or ends some.
+func (c *cluster) strike() {
+	victim := leader(c.servers)
+	if victim == nil || c.rng.IntN(3) == 0 {
+		victim = c.servers[c.rng.IntN(len(c.servers))]
+	}
+	switch n := c.rng.IntN(10); {
+	case n < 2 && c.result.Found.Disk:
+		victim.restart()
+	case n < 3 && c.result.Found.Disk:
+		victim.crash()
+	case n < 5:
+		c.only(victim.others()...)
+	case n < 6:
+		minority := []*server{victim, victim.others()[c.rng.IntN(len(c.servers)-1)]}
+		c.notef("servers %v are cut off from the others", ids(minority))
+		c.side = map[*server]int{minority[0]: 1, minority[1]: 1}
+	case n < 8:
+		c.notef("some messages are lost, and some are late")
+		c.loss, c.late = 0.1, 0.3
+	default:
+		c.heal()
+	}
+}

@@ -1,0 +1,216 @@
+package drive
+
+import (
+	"fmt"
+	"reflect"
+	"time"
+)
+
+// Parts are the functions of a Raft that the generated code names. All else is found by
+// reflection on them.
+type Parts struct {
+	Make any // of MIT's lab, or nil
+
+	NewConsensusModule any // of the posts, or nil
+	NewStorage         any // nil if NewConsensusModule takes no storage
+}
+
+// raft is one running server of either style.
+type raft struct {
+	value  reflect.Value // a pointer to its struct
+	state  func() (term int, leads bool)
+	submit func(command int) (place place, ok bool) // nil if it takes no commands
+}
+
+// place is where a command is in the log. It is zero if the style does not tell.
+type place struct{ index, term int }
+
+// labRaft is a Raft of MIT's lab.
+type labRaft interface {
+	GetState() (int, bool)
+	Start(command any) (int, int, bool)
+}
+
+func (p Parts) newDisk() reflect.Value {
+	switch {
+	case p.Make != nil:
+		return reflect.New(reflect.TypeOf(p.Make).In(2).Elem())
+	case p.NewStorage != nil:
+		return reflect.ValueOf(p.NewStorage).Call(nil)[0]
+	}
+	return reflect.Value{}
+}
+
+// start runs in the bubble.
+func (p Parts) start(l *life) *raft {
+	if p.Make != nil {
+		return startLab(l, reflect.ValueOf(p.Make))
+	}
+	return startPosts(l, reflect.ValueOf(p.NewConsensusModule))
+}
+
+func startLab(l *life, mk reflect.Value) *raft {
+	s, t := l.server, mk.Type()
+	ends := reflect.MakeSlice(t.In(0), len(s.c.servers), len(s.c.servers))
+	for to := range ends.Len() {
+		ends.Index(to).Set(reflect.New(t.In(0).Elem().Elem()))
+		endpoints.Store(ends.Index(to).Interface(), endpoint{l, to})
+	}
+	applyCh := makeChan(t.In(3))
+	go l.serveLab(applyCh, s.snapshot)
+	value := mk.Call([]reflect.Value{ends, reflect.ValueOf(s.id), s.disk, applyCh})[0].Interface()
+	rf, ok := value.(labRaft)
+	if !ok {
+		panic(fmt.Sprintf("Make returns a %T, which lacks GetState or Start", value))
+	}
+	return &raft{value: reflect.ValueOf(value), state: rf.GetState, submit: func(command int) (place, bool) {
+		index, term, ok := rf.Start(command)
+		return place{index, term}, ok
+	}}
+}
+
+func makeChan(t reflect.Type) reflect.Value {
+	return reflect.MakeChan(reflect.ChanOf(reflect.BothDir, t.Elem()), 0)
+}
+
+// snapshotFormat is all that a snapshot holds, because the rules know the entries.
+const snapshotFormat = "up to %d"
+
+// serveLab is the service above a Raft of the lab. As in the course's tests, it has read the
+// snapshot on the disk, and calls Snapshot before it takes the next message.
+func (l *life) serveLab(applyCh reflect.Value, applied int) {
+	s := l.server
+	for m, open := applyCh.Recv(); open; m, open = applyCh.Recv() {
+		<-l.made
+		rf := l.raft.value.Interface()
+		asks, _ := rf.(interface{ CondInstallSnapshot(int, int, []byte) bool }) // of 2021 and 2022
+		switch valid := m.FieldByName("SnapshotValid"); {
+		case valid.IsValid() && valid.Bool():
+			data, index := m.FieldByName("Snapshot").Bytes(), int(m.FieldByName("SnapshotIndex").Int())
+			if index <= 0 && len(data) == 0 || asks != nil && !asks.CondInstallSnapshot(int(m.FieldByName("SnapshotTerm").Int()), index, data) {
+				continue
+			}
+			applied = index
+			text := string(data)
+			l.tell(func() { s.loads(index, text) })
+		case m.FieldByName("CommandValid").Bool():
+			index, command := int(m.FieldByName("CommandIndex").Int()), m.FieldByName("Command").Interface()
+			covered := asks != nil && s.c.snapshotEvery > 0 && index >= 1 && index <= applied // the tests of 2021 allow that
+			l.tell(func() { s.applies(index, commandOf(command), covered) })
+			if covered {
+				continue
+			}
+			applied = index
+			if rf, ok := rf.(interface{ Snapshot(int, []byte) }); ok && s.c.snapshotEvery > 0 && index%s.c.snapshotEvery == 0 {
+				l.tell(func() { s.c.compacted = max(s.c.compacted, index) })
+				rf.Snapshot(index, fmt.Appendf(nil, snapshotFormat, index))
+			}
+		}
+		if s.c.slowService {
+			time.Sleep(time.Duration(applied%3) * tick)
+		}
+	}
+}
+
+// command is what a Raft has applied: one of ours, or one of its own as text.
+type command struct {
+	number int
+	other  string
+}
+
+func commandOf(value any) command {
+	if n, ok := value.(int); ok && n >= firstCommand {
+		return command{number: n}
+	}
+	return command{other: fmt.Sprint(value)}
+}
+
+func (c command) String() string {
+	if c.number == 0 {
+		return "the entry " + c.other
+	}
+	return fmt.Sprint("command ", c.number)
+}
+
+// savedSnapshot returns the index of the snapshot on the disk, or 0.
+func (s *server) savedSnapshot() (index int) {
+	if s.c.snapshotEvery == 0 {
+		return 0
+	}
+	if disk, ok := s.disk.Interface().(interface{ ReadSnapshot() []byte }); ok {
+		if _, err := fmt.Sscanf(string(disk.ReadSnapshot()), snapshotFormat, &index); err == nil {
+			return index
+		}
+	}
+	return 0
+}
+
+// hasSaved reports whether the Raft has written to its disk.
+func (s *server) hasSaved() bool {
+	if !s.disk.IsValid() {
+		return false
+	}
+	switch disk := s.disk.Interface().(type) {
+	case interface{ RaftStateSize() int }:
+		return disk.RaftStateSize() > 0
+	case interface{ HasData() bool }:
+		return disk.HasData()
+	}
+	return true
+}
+
+// startPosts gives each parameter what its type asks for, because the three parts differ.
+func startPosts(l *life, mk reflect.Value) *raft {
+	s := l.server
+	var args []reflect.Value
+	for i := range mk.Type().NumIn() {
+		arg := reflect.New(mk.Type().In(i)).Elem()
+		switch t := arg.Type(); {
+		case arg.CanInt():
+			arg.SetInt(int64(s.id))
+		case t.Kind() == reflect.Slice:
+			for _, peer := range s.others() {
+				arg = reflect.Append(arg, reflect.ValueOf(peer.id).Convert(t.Elem()))
+			}
+		case t.Kind() == reflect.Chan && t.Elem().Kind() == reflect.Struct && t.Elem().NumField() > 0:
+			arg = makeChan(t)
+			go l.servePosts(arg)
+		case t.Kind() == reflect.Chan: // ready
+			arg = makeChan(t)
+			arg.Close()
+		case s.disk.IsValid() && s.disk.Type().AssignableTo(t):
+			arg = s.disk
+		default: // the server
+			arg = reflect.New(t.Elem())
+			endpoints.Store(arg.Interface(), endpoint{life: l})
+		}
+		args = append(args, arg)
+	}
+	value := reflect.ValueOf(mk.Call(args)[0].Interface())
+	cm, ok := value.Interface().(interface{ Report() (int, int, bool) })
+	if !ok {
+		panic(fmt.Sprintf("%v lacks the method Report() (id, term int, isLeader bool)", value.Type()))
+	}
+	r := &raft{value: value, state: func() (int, bool) {
+		_, term, leads := cm.Report()
+		return term, leads
+	}}
+	if submit := value.MethodByName("Submit"); submit.IsValid() {
+		r.submit = func(command int) (place, bool) {
+			for _, out := range submit.Call([]reflect.Value{reflect.ValueOf(command)}) {
+				if out.Kind() == reflect.Bool && !out.Bool() || out.CanInt() && out.Int() < 0 {
+					return place{}, false
+				}
+			}
+			return place{}, true
+		}
+	}
+	return r
+}
+
+func (l *life) servePosts(commits reflect.Value) {
+	for m, open := commits.Recv(); open; m, open = commits.Recv() {
+		command := commandOf(m.FieldByName("Command").Interface())
+		l.tell(func() { l.server.applies(l.server.applied+1, command, false) })
+	}
+}

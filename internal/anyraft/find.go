@@ -1,0 +1,199 @@
+// Package anyraft tests a Raft in the style of MIT's lab or of Eli Bendersky's posts, without an
+// adapter. It copies the Raft to a temporary folder, and compiles it there with package drive.
+//
+// There are three types here: [Find] returns a [Raft], [Raft.Build] a [Program], and
+// [Program.Test] an [Outcome] for each story.
+//
+//	find.go     which package is the Raft, and its style
+//	sources.go  which files are copied, and what changes in the copy
+//	build.go    the workspace around the copy
+//	run.go      the processes
+//	report.go   a failure as text
+//	explore.go  a failure as a file for raftlab explore
+package anyraft
+
+import (
+	"errors"
+	"fmt"
+	"go/ast"
+	"go/types"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Style is the interface that a Raft has.
+type Style string
+
+// The styles.
+const (
+	Lab   Style = "MIT's lab"
+	Posts Style = "the posts"
+)
+
+// Raft is a package that [Find] has recognised.
+type Raft struct {
+	Dir   string // as the user would type it
+	Style Style
+	Start string // the function that starts a server: where it is, and its name
+
+	root, module string // the folder and the path of its module
+	goMod        string // the text
+	pkg          *pkg
+	start        *ast.FuncDecl
+	startFile    *file
+}
+
+// Find returns the Raft in dir or below it. If there are several, and none in dir itself, the
+// error lists them.
+func Find(dir string) (*Raft, error) {
+	var found []*Raft
+	var broken error
+	top, err := filepath.EvalSymlinks(dir)
+	if err != nil {
+		return nil, err
+	}
+	err = filepath.WalkDir(top, func(at string, e fs.DirEntry, err error) error {
+		switch {
+		case err != nil || !e.IsDir():
+			return err
+		case at != top && (strings.ContainsAny(e.Name()[:1], "._") || slices.Contains([]string{"vendor", "testdata", "node_modules"}, e.Name())):
+			return fs.SkipDir
+		}
+		p, err := readPackage(at)
+		if err != nil {
+			return err
+		}
+		below, _ := filepath.Rel(top, at)
+		if r := recognise(p, filepath.Join(dir, below)); r != nil {
+			found = append(found, r)
+		} else if i := slices.IndexFunc(p.files, func(f *file) bool { return f.err != nil }); i >= 0 && broken == nil {
+			broken = p.files[i].err
+		}
+		if at == top && len(found) == 1 {
+			return fs.SkipAll
+		}
+		return nil
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case len(found) == 0:
+		return nil, errors.Join(fmt.Errorf("%s has no Raft in a known style: no func Make(peers []*ClientEnd, me, persister, applyCh), "+
+			"and no func NewConsensusModule with a server that has a method Call.\n"+
+			"For a lab of raftlab skeleton, use raftlab check. For other Rafts, see docs/own-raft.md", dir), broken)
+	case len(found) > 1:
+		lines := fmt.Sprintf("%s has %d Rafts; name one:", dir, len(found))
+		for _, r := range found {
+			lines += "\n  raftlab test " + Quote(r.Dir)
+		}
+		return nil, errors.New(lines)
+	}
+	return found[0], found[0].findModule()
+}
+
+// Quote returns a word as a shell needs it.
+func Quote(word string) string {
+	if strings.ContainsAny(word, " '()&;") {
+		return `"` + word + `"`
+	}
+	return word
+}
+
+func recognise(p *pkg, dir string) *Raft {
+	for _, f := range p.files {
+		for _, fn := range f.functions() {
+			r := &Raft{Dir: dir, pkg: p, start: fn, startFile: f}
+			switch params := parameters(fn); {
+			case fn.Recv != nil:
+				continue
+			case fn.Name.Name == "Make" && len(params) == 4 && clientEnds.MatchString(params[0]) && params[2][0] == '*':
+				r.Style = Lab
+			case fn.Name.Name == "NewConsensusModule" && r.network() != "":
+				r.Style = Posts
+			default:
+				continue
+			}
+			r.Start = fmt.Sprintf("%s in %s", fn.Name.Name, filepath.Join(dir, f.name))
+			return r
+		}
+	}
+	return nil
+}
+
+var clientEnds = regexp.MustCompile(`^\[\]\*(\w+\.)?ClientEnd$`)
+
+// parameters returns the type of each parameter.
+func parameters(fn *ast.FuncDecl) (list []string) {
+	for _, field := range fn.Type.Params.List {
+		for range max(1, len(field.Names)) {
+			list = append(list, types.ExprString(field.Type))
+		}
+	}
+	return list
+}
+
+// network returns the type whose method Call sends a request, such as "labrpc.ClientEnd".
+func (r *Raft) network() string {
+	for _, param := range parameters(r.start) {
+		if clientEnds.MatchString(param) {
+			return strings.TrimLeft(param, "[]*")
+		}
+		if name, ok := strings.CutPrefix(param, "*"); ok {
+			if _, call := r.pkg.method(name, "Call"); call != nil && len(parameters(call)) == 4 {
+				return name
+			}
+		}
+	}
+	return ""
+}
+
+// storage returns the function that makes the storage of a Raft of the posts, or "" if the Raft
+// takes none.
+func (r *Raft) storage() (string, error) {
+	if !slices.ContainsFunc(parameters(r.start), func(param string) bool { return strings.HasSuffix(param, "Storage") }) {
+		return "", nil
+	}
+	if _, fn := r.pkg.method("", "NewMapStorage"); fn == nil || len(parameters(fn)) > 0 {
+		return "", fmt.Errorf("%s takes a storage; add func NewMapStorage(), which returns one in memory", r.Start)
+	}
+	return "NewMapStorage", nil
+}
+
+var moduleLine = regexp.MustCompile(`(?m)^\s*module\s+"?([^\s"]+)`)
+
+// findModule looks for go.mod above the Raft. Without one, the package is a module of its own.
+func (r *Raft) findModule() error {
+	dir, err := filepath.Abs(r.pkg.dir)
+	if err != nil {
+		return err
+	}
+	r.pkg.dir, r.root, r.module = dir, dir, "student"
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		text, err := os.ReadFile(filepath.Join(dir, "go.mod"))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		r.goMod = strings.TrimPrefix(string(text), "\ufeff")
+		m := moduleLine.FindStringSubmatch(r.goMod)
+		if m == nil {
+			return fmt.Errorf("%s names no module", filepath.Join(dir, "go.mod"))
+		}
+		r.root, r.module = dir, m[1]
+		break
+	}
+	return nil
+}
+
+// below returns the folder of a package in its module, with slashes.
+func (r *Raft) below(p *pkg) string {
+	rel, _ := filepath.Rel(r.root, p.dir)
+	return path.Clean(filepath.ToSlash(rel))
+}

@@ -1,0 +1,132 @@
+package anyraft
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"raftkv/internal/anyraft/drive"
+)
+
+// Moment returns the virtual time of the last event.
+func (o Outcome) Moment() time.Duration {
+	if len(o.Events) == 0 {
+		return 0
+	}
+	return o.Events[len(o.Events)-1].At
+}
+
+// Steps returns the run as lines. If all is false, it leaves out lost messages, and the steps
+// before the last one that have changed nothing, such as most heartbeats.
+func (o Outcome) Steps(all bool) []string {
+	type line struct {
+		text string
+		dull bool
+	}
+	var lines []line
+	step := -1 // the line of the latest step
+	for _, e := range o.Events {
+		at := fmt.Sprintf("%7.3f s  ", e.At.Seconds())
+		switch {
+		case e.Kind == drive.Step:
+			step = len(lines)
+			lines = append(lines, line{fmt.Sprintf("%sserver %d: %s", at, e.Server, e.Text), true})
+		case e.Kind == drive.Changed && !e.Timer && step >= 0:
+			lines[step] = line{text: lines[step].text + " => " + e.Text}
+		case e.Kind == drive.Changed:
+			lines = append(lines, line{text: fmt.Sprintf("%sserver %d => %s", at, e.Server, e.Text)})
+		case e.Kind == drive.Note:
+			lines = append(lines, line{text: at + e.Text})
+		case e.Kind == drive.Lost:
+			lines = append(lines, line{fmt.Sprintf("%slost from server %d to server %d: %s", at, e.Server, e.To, e.Text), true})
+		}
+	}
+	var texts []string
+	for i, l := range lines {
+		if all || !l.dull || i == step || o.Rule == "Liveness" && i >= len(lines)-8 {
+			texts = append(texts, l.text)
+		}
+	}
+	return texts
+}
+
+var (
+	goroutineState = regexp.MustCompile(`^goroutine \d+ [^\[]*\[([^,(\]]+)`)
+	frame          = regexp.MustCompile(`(?m)^(?:created by )?(\S+?)(?:\([^()]*\)| in goroutine \d+)?\n\t(.+:\d+)`)
+)
+
+// ownFrames reduces stacks to the lines of the Raft, with the paths of the user's files.
+// Goroutines with the same lines are counted. Those that wait for a lock come after the others,
+// one of which holds it.
+func (p *Program) ownFrames(stacks string) string {
+	copied, root := filepath.ToSlash(p.dir)+"/copy/", p.raft.root
+	if here, err := os.Getwd(); err == nil {
+		if rel, err := filepath.Rel(here, root); err == nil && len(rel) < len(root) {
+			root = rel
+		}
+	}
+	var first, locked []string
+	count := map[string]int{}
+	for stack := range strings.SplitSeq(stacks, "\n\n") {
+		var lines []string
+		for _, m := range frame.FindAllStringSubmatch(stack, -1) {
+			if file, ok := strings.CutPrefix(m[2], copied); ok && !strings.Contains(file, "raftlab_") && len(lines) < 4 {
+				lines = append(lines, fmt.Sprintf("  %s  %s", filepath.Join(root, file), m[1][strings.LastIndex(m[1], "/")+1:]))
+			}
+		}
+		state := goroutineState.FindStringSubmatch(stack)
+		if state == nil || len(lines) == 0 {
+			continue
+		}
+		list, what := &first, strings.TrimSpace(state[1])
+		if strings.Contains(stack, drivePath+"/locks.(*RWMutex).take") {
+			list, what = &locked, "waits for a lock"
+		}
+		text := what + "\n" + strings.Join(lines, "\n")
+		if count[text]++; count[text] == 1 {
+			*list = append(*list, text)
+		}
+	}
+	// A goroutine that holds the lock and waits for it again has the deepest stack.
+	slices.SortStableFunc(locked, func(a, b string) int { return strings.Count(b, "\n") - strings.Count(a, "\n") })
+	var out []string
+	for _, text := range slices.Concat(first[:min(len(first), 8)], locked[:min(len(locked), 8)]) {
+		if count[text] == 1 {
+			out = append(out, "a goroutine: "+text)
+		} else {
+			out = append(out, fmt.Sprintf("%d goroutines: %s", count[text], text))
+		}
+	}
+	return strings.Join(out, "\n")
+}
+
+// Checked says in lines what the first story has found, and which rules follow from that.
+func Checked(found drive.Found, o Options) []string {
+	if !found.Leader {
+		return nil
+	}
+	rules := "one leader in a term; terms never fall; no deadlock or panic"
+	if found.Commands {
+		rules += "; all apply the same commands in order"
+	}
+	lines := []string{"From outside: " + rules + "."}
+	say := func(what, path, named, flag, rules string) {
+		switch {
+		case path != "":
+			lines = append(lines, fmt.Sprintf("The field %s behaves like the %s, so also: %s.", path, what, rules))
+		case named != "":
+			lines = append(lines, fmt.Sprintf("No field %s has behaved like the %s, so this is not checked: %s.", named, what, rules))
+		default:
+			lines = append(lines, fmt.Sprintf("The %s was not found, so this is not checked: %s. Name it with %s FIELD.", what, rules, flag))
+		}
+	}
+	say("vote", found.Vote, o.Vote, "--vote", "one vote in a term")
+	if found.Commands {
+		say("log", found.Log, o.Log, "--log", "logs match; a majority and each new leader have what is applied")
+	}
+	return lines
+}

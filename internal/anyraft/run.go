@@ -1,0 +1,239 @@
+package anyraft
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"raftkv/internal/anyraft/drive"
+	"raftkv/rafttest/program"
+)
+
+// Status is how a story went.
+type Status string
+
+// The values of Status.
+const (
+	OK      Status = "ok"
+	Fail    Status = "FAIL"
+	Limit   Status = "limit" // virtual time cannot run the Raft
+	Remark  Status = "note"  // a story has failed that does not count
+	Skipped Status = "skip"
+)
+
+// Outcome is how a story went with all of its seeds.
+type Outcome struct {
+	drive.Result
+	Story  drive.Story
+	Status Status
+	Events []drive.Event // of the run that failed, or of the last one if Options.Trace is set
+}
+
+// Options are the settings of [Program.Test].
+type Options struct {
+	Only      string   // the name of a story; "" runs all
+	Seeds     []uint64 // nil means those of each story
+	Log, Vote string   // the names of these fields; "" searches them
+	Trace     bool
+}
+
+// Test runs the first story and then, side by side, those that the Raft can play. It calls
+// report in the order of the stories. An error is never the fault of the Raft.
+func (p *Program) Test(ctx context.Context, o Options, report func(Outcome)) error {
+	job := drive.Job{Story: drive.Calm, Seeds: []uint64{1}, Found: drive.Found{Log: o.Log, Vote: o.Vote}}
+	if o.Only == drive.Calm && o.Seeds != nil {
+		job.Seeds = o.Seeds
+	}
+	calm, err := p.run(ctx, drive.Stories[0], job, o.Trace && o.Only == drive.Calm)
+	if err != nil {
+		return err
+	}
+	if !calm.Found.Leader {
+		calm.Found = drive.Found{} // it can still have the user's names
+	}
+	report(calm)
+
+	stories := slices.DeleteFunc(slices.Clone(drive.Stories[1:]), func(s drive.Story) bool { return o.Only != "" && s.Name != o.Only })
+	outcomes := make([]func() (Outcome, error), len(stories))
+	next := make(chan int, len(stories))
+	for i, story := range stories {
+		next <- i
+		outcomes[i] = sync.OnceValues(func() (Outcome, error) { return p.play(ctx, story, calm, o) })
+	}
+	close(next)
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	for range runtime.NumCPU() - 1 { // the loop below is one more
+		workers.Go(func() {
+			for i := range next {
+				_, _ = outcomes[i]()
+			}
+		})
+	}
+	for _, outcome := range outcomes {
+		out, err := outcome()
+		if err != nil {
+			return err
+		}
+		report(out)
+	}
+	return nil
+}
+
+// lacks returns why a Raft cannot play a story, or "".
+func lacks(story drive.Story, calm Outcome) string {
+	found := calm.Found
+	has := []bool{true, found.Leader, found.Commands, found.Commands && found.Disk, found.Snapshots}[story.Needs]
+	switch {
+	case has && calm.Status != Limit:
+		return ""
+	case calm.Status != OK:
+		return "needs " + drive.Calm
+	case found.NoCommands:
+		return "it takes no commands"
+	case story.Needs == drive.NeedsDisk:
+		return "it saves nothing"
+	}
+	return "it saves no snapshots"
+}
+
+// seedsInAProcess limits the memory: the goroutines of a server never end.
+const seedsInAProcess = 20
+
+func (p *Program) play(ctx context.Context, story drive.Story, calm Outcome, o Options) (Outcome, error) {
+	out := Outcome{Story: story, Status: Skipped}
+	if out.Text = lacks(story, calm); out.Text != "" {
+		return out, nil
+	}
+	seeds := o.Seeds
+	if seeds == nil {
+		seeds = Seeds(story.Seeds)
+	}
+	for some := range slices.Chunk(seeds, seedsInAProcess) {
+		before := out
+		var err error
+		out, err = p.run(ctx, story, drive.Job{Story: story.Name, Seeds: some, Found: calm.Found}, o.Trace)
+		out.Runs, out.Reached = out.Runs+before.Runs, out.Reached+before.Reached
+		if err != nil || out.Status != OK {
+			return out, err
+		}
+	}
+	return out, nil
+}
+
+// Seeds returns the seeds 1 to n.
+func Seeds(n int) (seeds []uint64) {
+	for seed := uint64(1); len(seeds) < n; seed++ {
+		seeds = append(seeds, seed)
+	}
+	return seeds
+}
+
+var limits = program.Limits{CPU: 5 * time.Minute, Memory: 4 << 30, FileSize: 1 << 30}
+
+func (p *Program) run(ctx context.Context, story drive.Story, job drive.Job, trace bool) (Outcome, error) {
+	out := Outcome{Story: story, Status: OK}
+	dir, err := os.MkdirTemp(p.dir, "run-") // files that the Raft writes go here, too
+	if err != nil {
+		return out, err
+	}
+	defer os.RemoveAll(dir)
+	text, err := json.Marshal(job)
+	if err != nil {
+		return out, err
+	}
+	if err := os.WriteFile(filepath.Join(dir, drive.JobFile), text, 0o600); err != nil {
+		return out, err
+	}
+	printed, err := os.Create(filepath.Join(dir, "stderr")) // a pipe would cost a wake-up for each line
+	if err != nil {
+		return out, err
+	}
+	defer printed.Close()
+	cmd := exec.CommandContext(ctx, p.binary())
+	cmd.Dir, cmd.Stderr = dir, printed
+	cmd.Env = append(cmd.Environ(), "GOTRACEBACK=single")
+	if err := limits.Start(cmd); err != nil {
+		return out, err
+	}
+	ended := cmd.Wait()
+	if ctx.Err() != nil {
+		return out, ctx.Err()
+	}
+	text, _ = os.ReadFile(filepath.Join(dir, drive.ResultFile)) // it is missing if the Raft dies in an init function
+	if json.Unmarshal(text, &out.Result) != nil || !out.Done {
+		if err := out.died(tail(printed), ended); err != nil {
+			return out, err
+		}
+	}
+	switch {
+	case out.Rule == "":
+	case story.Remark:
+		out.Status = Remark
+	case out.Limit:
+		out.Status = Limit
+	default:
+		out.Status = Fail
+	}
+	if out.Status != OK || trace {
+		out.Events = readEvents(filepath.Join(dir, drive.JournalFile))
+		out.Goroutines = p.ownFrames(out.Goroutines)
+	}
+	return out, nil
+}
+
+// tail returns the end of a file.
+func tail(f *os.File) string {
+	data := make([]byte, 256<<10)
+	info, err := f.Stat()
+	if err != nil {
+		return err.Error()
+	}
+	n, _ := f.ReadAt(data, max(0, info.Size()-int64(len(data)))) // a short file ends with io.EOF
+	return string(data[:n])
+}
+
+var lastWords = regexp.MustCompile(`(?s)\b(?:panic|fatal error): (.*?)\n(?:.*?\n)??(goroutine \d+ .*?)(?:\n\n|$)`)
+
+// died fills in why a process has ended without a result.
+func (o *Outcome) died(printed string, ended error) error {
+	if _, why, ok := strings.Cut(printed, drive.Trouble); ok {
+		return fmt.Errorf("%s%s", drive.Trouble, why)
+	}
+	if m := lastWords.FindStringSubmatch(printed); m != nil {
+		o.Rule, o.Text, o.Goroutines = "No panic", m[1], m[2]
+		if strings.Contains(m[1], "synctest") {
+			o.Rule, o.Limit = "Servers share a channel or a timer", true
+			o.Text += "; move it from a global variable into the server"
+		}
+		return nil
+	}
+	lines := strings.Split(strings.TrimSpace(printed), "\n")
+	o.Rule, o.Text = "No exit", fmt.Sprintf("the process has ended (%v); the last that it printed: %.300s", ended, lines[len(lines)-1])
+	if exit, ok := ended.(*exec.ExitError); ok && !exit.Exited() { //nolint:errorlint // Wait does not wrap it
+		o.Rule, o.Limit = "Too much time or memory", true
+	}
+	return nil
+}
+
+// readEvents reads a journal, as far as it is whole.
+func readEvents(name string) (events []drive.Event) {
+	text, _ := os.ReadFile(name)
+	for line := range bytes.Lines(text) {
+		var e drive.Event
+		if json.Unmarshal(line, &e) == nil {
+			events = append(events, e)
+		}
+	}
+	return events
+}

@@ -1,0 +1,302 @@
+package anyraft
+
+import (
+	"cmp"
+	"fmt"
+	"go/ast"
+	"go/build"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// pkg is the files of a folder, without tests.
+type pkg struct {
+	dir   string
+	files []*file
+}
+
+type file struct {
+	name   string
+	text   []byte
+	syntax *ast.File
+	err    error // of the parser
+	edits  []edit
+}
+
+// edit replaces a part of a line, so all lines keep their numbers.
+type edit struct {
+	from, to token.Pos
+	text     string
+}
+
+func readPackage(dir string) (*pkg, error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	p := &pkg{dir: dir}
+	for _, e := range entries {
+		if e.IsDir() || !strings.HasSuffix(e.Name(), ".go") || strings.HasSuffix(e.Name(), "_test.go") {
+			continue
+		}
+		if fits, err := build.Default.MatchFile(dir, e.Name()); err == nil && !fits {
+			continue
+		}
+		f := &file{name: e.Name()}
+		if f.text, err = os.ReadFile(filepath.Join(dir, f.name)); err != nil {
+			return nil, err
+		}
+		f.syntax, f.err = parser.ParseFile(token.NewFileSet(), filepath.Join(dir, f.name), string(f.text), parser.SkipObjectResolution)
+		p.files = append(p.files, f)
+	}
+	return p, nil
+}
+
+func (f *file) functions() (list []*ast.FuncDecl) {
+	for _, decl := range f.syntax.Decls {
+		if fn, ok := decl.(*ast.FuncDecl); ok {
+			list = append(list, fn)
+		}
+	}
+	return list
+}
+
+func receiver(fn *ast.FuncDecl) string {
+	if fn.Recv == nil || len(fn.Recv.List) == 0 {
+		return ""
+	}
+	name, _, _ := strings.Cut(strings.TrimPrefix(types.ExprString(fn.Recv.List[0].Type), "*"), "[")
+	return name
+}
+
+// method returns a method of a type, or a function if the type is "".
+func (p *pkg) method(of, name string) (*file, *ast.FuncDecl) {
+	for _, f := range p.files {
+		for _, fn := range f.functions() {
+			if fn.Name.Name == name && receiver(fn) == of {
+				return f, fn
+			}
+		}
+	}
+	return nil, nil
+}
+
+// provides reports whether code that uses these names can need the file.
+func (f *file) provides(used map[string]bool) bool {
+	for _, fn := range f.functions() {
+		if used[cmp.Or(receiver(fn), fn.Name.Name)] {
+			return true
+		}
+	}
+	found := false
+	for _, decl := range f.syntax.Decls {
+		if group, ok := decl.(*ast.GenDecl); ok {
+			for _, spec := range group.Specs {
+				switch spec := spec.(type) {
+				case *ast.TypeSpec:
+					found = found || used[spec.Name.Name]
+				case *ast.ValueSpec:
+					found = found || slices.ContainsFunc(spec.Names, func(id *ast.Ident) bool { return id.Name != "_" && used[id.Name] })
+				}
+			}
+		}
+	}
+	return found
+}
+
+// uses calls use with each name in the file. of is the name before the dot, or "".
+func (f *file) uses(use func(of, name string)) {
+	var visit func(n ast.Node) bool
+	visit = func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.SelectorExpr:
+			if x, ok := n.X.(*ast.Ident); ok {
+				use(x.Name, n.Sel.Name)
+			}
+			ast.Inspect(n.X, visit)
+			return false
+		case *ast.Field: // its names are new ones
+			ast.Inspect(n.Type, visit)
+			return false
+		case *ast.Ident:
+			use("", n.Name)
+		}
+		return true
+	}
+	for _, decl := range f.syntax.Decls {
+		ast.Inspect(decl, visit)
+	}
+}
+
+func (f *file) replace(n ast.Node, text string) {
+	f.edits = append(f.edits, edit{n.Pos(), n.End(), text})
+}
+
+func (f *file) edited() string {
+	text := string(f.text)
+	slices.SortFunc(f.edits, func(a, b edit) int { return cmp.Compare(b.from, a.from) })
+	for _, e := range f.edits {
+		text = text[:e.from-f.syntax.FileStart] + e.text + text[e.to-f.syntax.FileStart:]
+	}
+	return text
+}
+
+// copier takes the files that a Raft needs. The course keeps its tester in the Raft's package,
+// and that imports other modules, so a copy of everything would need a network.
+type copier struct {
+	r       *Raft
+	pkgs    map[string]*pkg            // by folder in the module
+	used    map[string]map[string]bool // the names that are needed of each
+	taken   map[*file]bool
+	outside bool // a file imports another module
+}
+
+// sources returns the copy of the Raft, by path in its module, and whether it needs other modules.
+func (r *Raft) sources() (files map[string]string, outside bool, err error) {
+	storage, err := r.storage()
+	if err != nil {
+		return nil, false, err
+	}
+	home := r.below(r.pkg)
+	c := &copier{r: r, pkgs: map[string]*pkg{home: r.pkg}, taken: map[*file]bool{}}
+	c.used = map[string]map[string]bool{home: {r.start.Name.Name: true, storage: true, "init": true}}
+	for more := true; more; {
+		more = false
+		for _, dir := range slices.Sorted(maps.Keys(c.pkgs)) {
+			for _, f := range c.pkgs[dir].files {
+				if !c.taken[f] && f.provides(c.used[dir]) {
+					more = true
+					if err := c.take(dir, f); err != nil {
+						return nil, false, err
+					}
+				}
+			}
+		}
+	}
+	if files, err = c.generate(storage); err != nil {
+		return nil, false, err
+	}
+	for dir, p := range c.pkgs {
+		for _, f := range p.files {
+			if c.taken[f] {
+				files[path.Join(dir, f.name)] = f.edited()
+			}
+		}
+	}
+	return files, c.outside, nil
+}
+
+// annotation reports whether a name is one of the functions with which the lab of 2025 draws
+// its timelines. They do nothing in the copy.
+func annotation(pkg, name string) bool {
+	return pkg == "tester" && (strings.HasPrefix(name, "Annotate") || name == "GetAnnotateTimestamp")
+}
+
+func (c *copier) take(dir string, f *file) error {
+	if c.taken[f] = true; f.err != nil {
+		return f.err
+	}
+	if f.syntax.Name.Name == "main" { // which cannot be imported
+		f.replace(f.syntax.Name, "raft")
+	}
+	local := map[string]string{"": dir}
+	for _, spec := range f.syntax.Imports {
+		imported, _ := strconv.Unquote(spec.Path.Value)
+		first, _, _ := strings.Cut(imported, "/")
+		rest, inside := strings.CutPrefix(imported+"/", c.r.module+"/")
+		switch {
+		case imported == "sync" && spec.Name == nil:
+			f.replace(spec.Path, "sync "+strconv.Quote(drivePath+"/locks"))
+		case imported == "sync":
+			f.replace(spec.Path, strconv.Quote(drivePath+"/locks"))
+		case inside:
+			name, err := c.open(path.Clean(rest))
+			if err != nil {
+				return err
+			}
+			if spec.Name != nil {
+				name = spec.Name.Name
+			}
+			local[name] = path.Clean(rest)
+		case first == ".." || first == ".":
+			return fmt.Errorf("%s imports %s; run go mod init in the folder above, and import it by the name of that module", filepath.Join(c.r.root, dir, f.name), imported)
+		case strings.Contains(first, "."):
+			c.outside = true
+		}
+	}
+	f.uses(func(of, name string) {
+		if dir, ok := local[of]; ok && !annotation(c.name(dir), name) {
+			c.used[dir][name] = true
+		} else if ok {
+			c.used[dir]["stub "+name] = true
+		}
+		if dir, ok := local["."]; ok && of == "" {
+			c.used[dir][name] = true
+		}
+	})
+	return nil
+}
+
+func (c *copier) name(dir string) string { return c.pkgs[dir].files[0].syntax.Name.Name }
+
+// open reads a package of the module, and returns its name.
+func (c *copier) open(dir string) (string, error) {
+	if c.pkgs[dir] == nil {
+		p, err := readPackage(filepath.Join(c.r.root, filepath.FromSlash(dir)))
+		if err != nil {
+			return "", fmt.Errorf("the Raft imports %s: %w", path.Join(c.r.module, dir), err)
+		}
+		if len(p.files) == 0 {
+			return "", fmt.Errorf("the Raft imports %s, but %s has no Go files", path.Join(c.r.module, dir), p.dir)
+		}
+		c.pkgs[dir] = p
+		c.used[dir] = map[string]bool{"init": c.name(dir) != "tester"}
+	}
+	return c.name(dir), nil
+}
+
+// generate returns the files that connect the copy with package drive, and renames the method
+// Call that one of them replaces.
+func (c *copier) generate(storage string) (map[string]string, error) {
+	files := map[string]string{}
+	add := func(dir, name, format string, args ...any) {
+		files[path.Join(dir, "raftlab_"+name+".go")] = "package " + strings.Replace(c.name(dir)+"\n", "main\n", "raft\n", 1) + fmt.Sprintf(format, args...) + "\n"
+	}
+	const uses = "import raftlab " + `"` + drivePath + `"` + "\n"
+	home, start := c.r.below(c.r.pkg), c.r.start.Name.Name
+	add(home, "parts", uses+"var RaftlabParts = raftlab.Parts{%s: %[1]s, NewStorage: %s}", start, cmp.Or(storage, "nil"))
+
+	network, connected := c.r.network(), false
+	network = network[strings.Index(network, ".")+1:]
+	for dir, p := range c.pkgs {
+		f, call := p.method(network, "Call")
+		switch {
+		case call == nil || !c.taken[f]:
+		case c.r.Style == Lab:
+			add(dir, "call", uses+"func (e *%s) Call(method string, args, reply interface{}) bool { return raftlab.CallEnd(e, method, args, reply) }", network)
+			f.replace(call.Name, "replacedCall")
+			connected = true
+		case dir == home:
+			add(dir, "call", uses+"func (s *%s) Call(to %s, method string, args, reply interface{}) error { return raftlab.CallPeer(s, int(to), method, args, reply) }", network, parameters(call)[0])
+			f.replace(call.Name, "replacedCall")
+			connected = true
+		}
+		for name := range c.used[dir] {
+			if name, ok := strings.CutPrefix(name, "stub "); ok && !slices.ContainsFunc(p.files, func(f *file) bool { return c.taken[f] && f.provides(map[string]bool{name: true}) }) {
+				add(dir, name, "func %s(...interface{}) int64 { return 0 }", name)
+			}
+		}
+	}
+	if !connected {
+		return nil, fmt.Errorf("%s uses %s, but module %s has no method Call for it", c.r.Start, c.r.network(), c.r.module)
+	}
+	return files, nil
+}

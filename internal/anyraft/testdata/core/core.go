@@ -1,0 +1,169 @@
+// Package core is a small Raft with goroutines, for the tests of package anyraft. Packages lab and
+// posts give it the two interfaces. The variable PLANTED names a bug or a habit that it then has.
+//
+// It is no solution of a lab: its commands are numbers, its log ends at 500 entries, and it steps
+// back one entry at a time.
+package core
+
+import (
+	"math/rand"
+	"os"
+	"sync"
+	"time"
+)
+
+var planted = os.Getenv("PLANTED")
+
+// World is all that is outside of a server.
+type World struct {
+	Me    int
+	Peers []int
+	Call  func(to int, method string, args, reply any) bool
+	Save  func(state, snapshot []byte)
+	Apply func(index int, command any, snapshot []byte)
+}
+
+type entry struct {
+	Term    int
+	Command any
+}
+
+// Node is one server.
+type Node struct {
+	mu    sync.Mutex
+	world World
+
+	term, votedFor int
+	log            []entry // log[0] stands for the snapshot
+	base           int     // the index of log[0]
+	snapshot       []byte
+
+	leads           bool
+	votes           int // 0 if it is no candidate
+	deadline        time.Time
+	commit, applied int
+	next, match     map[int]int
+	committed       *sync.Cond
+}
+
+// New starts a server with what is on its disk.
+func New(world World, state, snapshot []byte) *Node {
+	n := &Node{world: world, votedFor: -1, log: []entry{{}}}
+	n.committed = sync.NewCond(&n.mu)
+	n.load(state, snapshot)
+	n.wait()
+	go n.tick()
+	go n.apply()
+	return n
+}
+
+func (n *Node) wait() {
+	n.deadline = time.Now().Add(time.Duration(250+rand.Intn(250)) * time.Millisecond)
+}
+
+func (n *Node) tick() {
+	for count := 0; ; count++ {
+		time.Sleep(20 * time.Millisecond)
+		n.mu.Lock()
+		switch {
+		case n.leads && count%4 == 0:
+			n.sendAll()
+		case !n.leads && time.Now().After(n.deadline):
+			n.campaign()
+		}
+		if planted == "sleeps-under-lock" {
+			time.Sleep(time.Millisecond)
+		}
+		n.mu.Unlock()
+		for until := time.Now().Add(time.Millisecond); planted == "polls" && time.Now().Before(until); {
+		}
+	}
+}
+
+// State returns the term, and whether the server leads it.
+func (n *Node) State() (int, bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.term, n.leads
+}
+
+func (n *Node) majority(count int) bool { return count > (len(n.world.Peers)+1)/2 }
+
+func (n *Node) last() int { return n.base + len(n.log) - 1 }
+
+func (n *Node) termAt(index int) int { return n.log[index-n.base].Term }
+
+// hear steps down for a newer term.
+func (n *Node) hear(term int) {
+	if term > n.term {
+		n.term, n.votedFor, n.leads, n.votes = term, -1, false, 0
+		n.save()
+	}
+}
+
+// VoteArgs asks for a vote.
+type VoteArgs struct{ Term, From, LastIndex, LastTerm int }
+
+// VoteReply answers VoteArgs.
+type VoteReply struct {
+	Term    int
+	Granted bool
+}
+
+func (n *Node) campaign() {
+	n.term, n.votedFor, n.votes = n.term+1, n.world.Me, 0
+	n.save()
+	n.wait()
+	args := VoteArgs{n.term, n.world.Me, n.last(), n.termAt(n.last())}
+	n.count()
+	for _, peer := range n.world.Peers {
+		go func() {
+			var reply VoteReply
+			if !n.world.Call(peer, "RequestVote", args, &reply) {
+				return
+			}
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			n.hear(reply.Term)
+			if reply.Granted && n.votes > 0 && (n.term == args.Term || planted == "late-vote-counts") {
+				n.count()
+			}
+		}()
+	}
+}
+
+func (n *Node) count() {
+	if n.votes++; !n.majority(n.votes) {
+		return
+	}
+	n.leads, n.votes, n.next, n.match = true, 0, map[int]int{}, map[int]int{}
+	for _, peer := range n.world.Peers {
+		n.next[peer] = n.last() + 1
+	}
+	n.sendAll()
+}
+
+// Vote answers a candidate.
+func (n *Node) Vote(args VoteArgs) VoteReply {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.hear(args.Term)
+	mine := n.termAt(n.last())
+	newer := args.LastTerm > mine || args.LastTerm == mine && args.LastIndex >= n.last()
+	switch planted {
+	case "vote-ignores-log":
+		newer = true
+	case "longer-log-wins":
+		newer = args.LastIndex >= n.last()
+	}
+	free := n.votedFor < 0 || n.votedFor == args.From || planted == "double-vote"
+	if args.Term < n.term || !free || !newer {
+		return VoteReply{Term: n.term}
+	}
+	n.votedFor = args.From
+	if planted != "vote-not-saved" {
+		n.save()
+	}
+	n.wait()
+	return VoteReply{n.term, true}
+}

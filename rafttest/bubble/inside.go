@@ -1,0 +1,111 @@
+package bubble
+
+import (
+	"fmt"
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"raftkv/rafttest"
+)
+
+// patience is how much real time a step can take. A step usually takes microseconds.
+var patience = time.Minute
+
+// live runs the bubble of a server.
+func (s *Server) live(t *testing.T) {
+	defer close(s.gone)
+	defer func() {
+		// Package synctest panics if goroutines still wait when the bubble ends, which is legal.
+		// It also panics if a step waits for ever; inside reports that.
+		if broken := recover(); broken != nil && !strings.HasPrefix(fmt.Sprint(broken), "deadlock: ") {
+			panic(broken)
+		}
+	}()
+	synctest.Test(t, func(*testing.T) {
+		head := make([]byte, 100)
+		s.bubble.Store(bubbleOf(string(head[:runtime.Stack(head, false)])))
+		for f := range s.do {
+			f()
+		}
+	})
+}
+
+// inside runs f in the bubble, and waits until all goroutines there wait. If they never do, or
+// if the Raft has panicked, it panics with a [rafttest.Failure].
+func (s *Server) inside(f func()) {
+	done := make(chan struct{})
+	s.do <- func() {
+		defer close(done)
+		defer s.catch()
+		f()
+		synctest.Wait()
+	}
+	limit := time.NewTimer(patience)
+	defer limit.Stop()
+	select {
+	case <-done:
+	case <-s.gone:
+		s.fail("hangs: all its goroutines wait for each other")
+	case <-limit.C:
+		s.fail("does not come to rest, so virtual time stands still. That is a limit of package bubble if a goroutine " +
+			"polls, or waits for a lock whose holder sleeps or calls. It is a bug if it is a deadlock or a loop without an end")
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.panicked != "" {
+		s.stuck = true
+		panic(rafttest.Failure(s.panicked))
+	}
+}
+
+// catch turns a panic into a failure of the present step.
+func (s *Server) catch() {
+	if broken := recover(); broken != nil {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.panicked = fmt.Sprintf("has panicked: %v\n\n%s", broken, debug.Stack())
+	}
+}
+
+// fail gives up the server, and shows its goroutines.
+func (s *Server) fail(why string) {
+	s.stuck = true
+	all := make([]byte, 16<<20)
+	for stack := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
+		if bubbleOf(stack) == s.bubble.Load() {
+			why += "\n\n" + stack
+		}
+	}
+	panic(rafttest.Failure(why))
+}
+
+// bubbleOf returns the number in "goroutine 7 [running, synctest bubble 3]:".
+func bubbleOf(stack string) string {
+	head, _, _ := strings.Cut(stack, "]")
+	_, number, _ := strings.Cut(head, "synctest bubble ")
+	return number
+}
+
+// end stops the server and its bubble.
+func (s *Server) end(t *testing.T) {
+	if s.stuck {
+		return
+	}
+	defer func() {
+		if broken := recover(); broken != nil {
+			t.Errorf("in Stop, server %d %v", s.ID, broken)
+		}
+	}()
+	s.inside(func() {
+		go s.raft.Stop() // it can wait for goroutines that never end
+		// Goroutines that wait for a timer must wake to see that the server has stopped. In the
+		// bubble, Sleep only moves the virtual clock.
+		time.Sleep(time.Minute)
+	})
+	close(s.do)
+	<-s.gone
+}

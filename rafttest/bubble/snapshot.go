@@ -1,0 +1,37 @@
+package bubble
+
+import "raftkv/rafttest"
+
+// A SnapshotRaft is a LogRaft that replaces the beginning of its log with a snapshot. Log then
+// returns the entries after the snapshot.
+type SnapshotRaft interface {
+	LogRaft
+
+	// Snapshot returns index and term of the last entry that the snapshot covers, 0 and 0
+	// without a snapshot.
+	Snapshot() (index, term int)
+}
+
+// StartSnapshots is [Start] for a Raft with snapshots.
+func StartSnapshots[D any, R SnapshotRaft](start func(s *Server, disk *D) R) rafttest.Start[uint64, Disk[D], *SnapshotNode] {
+	return func(id uint64, peers []uint64, disk *Disk[D]) (*SnapshotNode, rafttest.Effects) {
+		var raft R
+		n, effects := Start(func(s *Server, disk *D) R {
+			raft = start(s, disk)
+			return raft
+		})(id, peers, disk)
+		return &SnapshotNode{n, raft}, effects
+	}
+}
+
+// SnapshotNode is a LogNode with snapshots.
+type SnapshotNode struct {
+	*LogNode
+	raft SnapshotRaft
+}
+
+// Snapshot is for rafttest.
+func (n *SnapshotNode) Snapshot() (index, term int) {
+	n.server.inside(func() { index, term = n.raft.Snapshot() })
+	return index, term
+}
