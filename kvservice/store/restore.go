@@ -158,20 +158,33 @@ func (in *snapshotReader) fill(b []byte) {
 	}
 }
 
-// text allocates memory piece by piece, as the bytes come. Otherwise a damaged length
-// could use up all memory.
-func (in *snapshotReader) text() string {
+func (in *snapshotReader) text() string { return string(in.bytes()) }
+
+// word reads a text that most results have, too, and shares its memory with them.
+func (in *snapshotReader) word() string {
+	b := in.bytes()
+	for _, common := range [...]string{string(api.StatusOK), string(api.OutcomeApplied)} {
+		if string(b) == common {
+			return common
+		}
+	}
+	return string(b)
+}
+
+// bytes reads a text, which is valid until the next one. It allocates memory piece by piece, as
+// the bytes come. Otherwise a damaged length could use up all memory.
+func (in *snapshotReader) bytes() []byte {
 	in.buf = in.buf[:0]
 	for left := in.number(); left > 0; {
 		from := len(in.buf)
 		piece := min(left, snapshotPiece)
 		in.buf = slices.Grow(in.buf, int(piece))[:from+int(piece)]
 		if in.fill(in.buf[from:]); in.err != nil {
-			return ""
+			return nil
 		}
 		left -= piece
 	}
-	return string(in.buf)
+	return in.buf
 }
 
 func (in *snapshotReader) data(s *DataStore) {
@@ -195,6 +208,7 @@ func (in *snapshotReader) data(s *DataStore) {
 }
 
 func (in *snapshotReader) sessions(t *once.Table[Result]) {
+	var fingerprint Fingerprint // on the heap, so there is one for all records
 	for n, count := uint64(0), in.number(); n < count && in.err == nil; n++ {
 		id, acked, lastUse := in.text(), in.number(), LogTime(in.number())
 		requests := in.number()
@@ -204,7 +218,6 @@ func (in *snapshotReader) sessions(t *once.Table[Result]) {
 		s, err := t.Load(id, acked, lastUse)
 		for n := uint64(0); n < requests && err == nil; n++ {
 			number := in.number()
-			var fingerprint Fingerprint
 			in.fill(fingerprint[:])
 			result := in.result()
 			if in.err != nil {
@@ -222,7 +235,7 @@ func (in *snapshotReader) result() Result {
 	flags := in.byte()
 	dropped := flags&flagDropped != 0
 	r := Result{
-		Outcome:  api.Outcome(in.text()),
+		Outcome:  api.Outcome(in.word()),
 		KeyFound: flags&flagKeyFound != 0,
 		Swapped:  flags&flagSwapped != 0,
 	}
@@ -233,7 +246,7 @@ func (in *snapshotReader) result() Result {
 	if dropped {
 		return r
 	}
-	r.Status = api.Status(in.text())
+	r.Status = api.Status(in.word())
 	r.Value = in.text()
 	r.Version = in.number()
 	r.Error = in.text()
