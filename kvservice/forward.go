@@ -77,7 +77,7 @@ func (s *KVService) forward(ctx context.Context, leader raft.ServerID, r *reques
 	case !r.tryReserveAnswer(len(body)):
 		return encode(s.unknown(api.StatusFailedCommit, "the answers that wait to be sent are too large"))
 	}
-	return answerBytes{Status: api.Status(status), Body: body, Replayed: replayed}
+	return answerBytes{Status: statusOf(status, body), Body: body, Replayed: replayed}
 }
 
 // call sends a line and a body to the leader, and returns those of the reply. The error is
@@ -130,7 +130,23 @@ func (s *KVService) HandleForwarded(ctx context.Context, from raft.ServerID, pay
 	return replyOf(s.dispatch(ctx, r))
 }
 
+// A server of the first format takes a status that it does not know for a lost answer. So in the
+// line of a reply, NotUpgraded is written as a status with the same HTTP code. The body has the true
+// status, and only the body reaches the client.
+const notUpgradedInLine = api.StatusConditionFailed
+
+// statusOf returns the status of a reply.
+func statusOf(line string, body []byte) api.Status {
+	if api.Status(line) == notUpgradedInLine && bytes.HasPrefix(body, []byte(`{"RespStatus":"`+api.StatusNotUpgraded+`"`)) {
+		return api.StatusNotUpgraded
+	}
+	return api.Status(line)
+}
+
 func replyOf(a answerBytes) []byte {
+	if a.Status == api.StatusNotUpgraded {
+		a.Status = notUpgradedInLine
+	}
 	if a.Replayed {
 		return joinLine(string(a.Status)+replayedSuffix, a.Body)
 	}

@@ -74,6 +74,20 @@ func TestFollowerOfAnOlderLeader(t *testing.T) {
 	})
 }
 
+// An older follower does not know the status NotUpgraded, and would tell its client "unknown".
+func TestOlderFollowerPassesOnNotUpgraded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader, _ := newInstant(t, nil)
+		const put = `{"Key":"x","Value":"1","TTLMillis":100}`
+		reply := leader.HandleForwarded(t.Context(), 2, []byte("/put r\n"+put))
+		require.Regexp(t, `^ConditionFailed\n{"RespStatus":"NotUpgraded"`, string(reply))
+
+		s, _ := followerOf(t, leader)
+		requireStatus(t, s, api.StatusNotUpgraded, api.PathPut, put)
+		require.Contains(t, scrape(t, s), `{path="/put",status="NotUpgraded"} 1`)
+	})
+}
+
 func TestLimitsOnlyRise(t *testing.T) {
 	s, _ := newUpgraded(t, Config{ID: 1})
 	require.Contains(t, requireStatus(t, s, api.StatusOK, api.PathAdminLimits, `{"Places":1000000}`), `"Places":1000000,"RetentionMillis":86400000`)
