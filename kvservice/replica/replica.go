@@ -155,6 +155,9 @@ func (r *Replica) submit(now time.Duration, q *Request) {
 	}
 	q.command.Stamp = r.clock.Stamp(now.Milliseconds())
 	command := r.store.Encode(q.command)
+	if q.command.Kind == store.KindTick {
+		command[0] = store.NewestFormat // this is the upgrade; the leader's own ticks keep the format
+	}
 	r.waiters.add(q, q.command.Identity())
 	done := func(where raft.Submitted) { r.submitted(q, where) }
 	if err := q.host.Submit(command, done); err != nil {

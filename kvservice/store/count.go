@@ -11,7 +11,7 @@ import (
 // [Store.Clients] of its state would. Its memory does not grow with the state. The errors are
 // those of ReadSnapshot, but it checks only the form, not the invariants of the state.
 func CountSnapshot(r io.Reader) (keys, clients int, err error) {
-	in, st, err := readHead(r)
+	in, _, err := readHead(r)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -34,7 +34,7 @@ func CountSnapshot(r io.Reader) (keys, clients int, err error) {
 			in.result()
 		})
 	})
-	if st.upgraded {
+	if in.version >= txnFormat {
 		in.each(func() {
 			in.skipText()
 			in.number()

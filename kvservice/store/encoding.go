@@ -75,7 +75,7 @@ func CheckCommandVersion(b []byte) error {
 func (st *Store) Encode(c *Command) []byte {
 	b := c.Encode()
 	if st.origin.older {
-		b[0] = NewestFormat
+		b[0] = max(b[0], txnFormat)
 	}
 	return b
 }

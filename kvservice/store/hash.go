@@ -34,7 +34,8 @@ func (st *Store) Hash() [sha256.Size]byte {
 		d.session(s)
 		return true
 	})
-	if st.Format() > firstFormat {
+	if st.Format() >= txnFormat {
+		d.number(uint64(st.Format()))
 		d.flag(st.origin.older)
 		d.number(st.origin.maxSessions)
 		d.number(st.origin.maxKeys)

@@ -35,6 +35,7 @@ const (
 // releases would skip the command, and their states would differ in silence.
 const (
 	firstFormat = 1 // 2 and 3 are taken, see older.go
+	txnFormat   = 4 // transactions, lifetimes, and the origin in snapshots
 
 	// NewestFormat is the highest format of commands and stores that this program reads.
 	NewestFormat = 4
@@ -114,7 +115,7 @@ func (c *Command) Format() int {
 	format := int(c.Kind.row().format)
 	if c.hasKey() && len(c.ClientID) > len(NewKeyID(""))+api.MaxIdempotencyKeyBytes {
 		// An older server would refuse the retry of an applied request as too long.
-		format = max(format, 4)
+		format = max(format, txnFormat)
 	}
 	for i := range c.Operations {
 		format = max(format, c.Operations[i].Format())
@@ -133,12 +134,12 @@ func (c *Command) Grows() bool {
 	return c.Kind.row().grows
 }
 
-// Format returns the format of the store: 1, or NewestFormat once it has applied a command
-// of that format. In format 1 its snapshot and its hash are those of the programs that know
-// only that format, so they can run beside this one.
+// Format returns the format of the store: the highest of all commands that it has applied. Its
+// snapshot and its hash are those of that format, so programs that know no higher one can run
+// beside this one.
 func (st *Store) Format() int {
-	if st.upgraded || st.origin.older {
-		return NewestFormat
+	if st.origin.older {
+		return int(max(st.format, txnFormat))
 	}
-	return firstFormat
+	return int(max(st.format, firstFormat))
 }

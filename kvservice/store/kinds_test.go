@@ -85,7 +85,7 @@ func TestNewKindsDoNotExistInVersionOne(t *testing.T) {
 	}
 }
 
-// Until a command of the newest format, a store writes what the release d8cf94f reads.
+// Until a command of a later format, a store writes what the release d8cf94f reads.
 func TestFormatOfAStore(t *testing.T) {
 	l := newLog(t)
 	l.set("x", "1")
@@ -93,8 +93,8 @@ func TestFormatOfAStore(t *testing.T) {
 	require.Equal(t, firstFormat, restored(t, l.a).Format())
 
 	require.Equal(t, EventTick, l.applyRaw(Command{Kind: KindTick}.Encode()).Event)
-	require.EqualValues(t, NewestFormat, snapshotOf(t, l.a)[0])
-	require.Equal(t, NewestFormat, restored(t, l.a).Format())
+	require.EqualValues(t, txnFormat, snapshotOf(t, l.a)[0])
+	require.Equal(t, txnFormat, restored(t, l.a).Format())
 	require.EqualValues(t, firstFormat, l.a.Encode(&Command{Kind: KindPut, Key: "x"})[0], "today's commands keep their bytes")
 }
 

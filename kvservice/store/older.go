@@ -17,7 +17,7 @@ import (
 // That release wrote commands of the versions 1 to 3, and snapshots of the versions 2 and 3. Its
 // version 1 is not today's: today's put has the number of its get. So a store remembers its
 // origin. In a store of that release, version 1 always has the older meaning, and leaders write
-// only NewestFormat.
+// only txnFormat or later ones.
 
 // origin says with which release a store began. Its first settings tell, which were never of
 // version 1 in 88035eb, or its snapshot.

@@ -25,8 +25,8 @@ func readHead(r io.Reader) (*snapshotReader, *Store, error) {
 		in.refuse("its version is 0")
 	}
 	st := New()
-	if st.upgraded = in.version == NewestFormat; st.upgraded {
-		st.origin = in.origin()
+	if in.version >= txnFormat {
+		st.format, st.origin = in.version, in.origin()
 	}
 	st.appliedIndex = raft.Index(in.number())
 	st.sessions.Advance(LogTime(in.number()))
@@ -240,7 +240,7 @@ func (in *snapshotReader) result() Result {
 		Swapped:  flags&flagSwapped != 0,
 	}
 	failed := flags&flagFailed != 0
-	if flags > allFlags || dropped && flags != flagDropped || failed && in.version != NewestFormat {
+	if flags > allFlags || dropped && flags != flagDropped || failed && in.version < txnFormat {
 		in.refuse("a result has the flags %#x", flags)
 	}
 	if dropped {

@@ -46,7 +46,7 @@ func (st *Store) HandOver(w io.Writer) error { return st.write(w, st.data.items.
 func (st *Store) write(w io.Writer, items func(func(entry) bool)) error {
 	out := snapshotWriter{bufio.NewWriterSize(w, snapshotPiece)}
 	out.WriteByte(byte(st.Format()))
-	if st.Format() > firstFormat {
+	if st.Format() >= txnFormat {
 		out.origin(st.origin)
 	}
 	out.number(uint64(st.appliedIndex))
@@ -62,7 +62,7 @@ func (st *Store) write(w io.Writer, items func(func(entry) bool)) error {
 		out.session(s)
 		return true
 	})
-	if st.Format() > firstFormat {
+	if st.Format() >= txnFormat {
 		out.deadlines(&st.deadlines)
 	}
 	return out.Flush()
@@ -82,7 +82,7 @@ func ReadSnapshot(r io.Reader) (*Store, error) {
 	}
 	in.data(&st.data)
 	in.sessions(&st.sessions)
-	if st.upgraded {
+	if in.version >= txnFormat {
 		in.deadlines(st)
 	}
 	if !st.settings.complete() && (st.data.writes > 0 || st.data.items.Len() > 0 || st.sessions.Len() > 0) {

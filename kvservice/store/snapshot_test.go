@@ -305,7 +305,7 @@ func TestEveryFieldIsInTheSnapshot(t *testing.T) {
 	result("swapped", func(_ *[32]byte, r *Result) { r.Swapped = false })
 	result("error", func(_ *[32]byte, r *Result) { r.Error = "why" })
 
-	changed("format", func(m *Store) { m.upgraded = true })
+	changed("format", func(m *Store) { m.format = txnFormat })
 	seen := map[[32]byte]string{}
 	for name, change := range map[string]func(m *Store){
 		"nothing":          func(*Store) {},
@@ -325,7 +325,7 @@ func TestEveryFieldIsInTheSnapshot(t *testing.T) {
 		},
 	} {
 		m := goldenStore(t)
-		m.upgraded = true
+		m.format = txnFormat
 		change(m)
 		require.Empty(t, seen[m.Hash()], name)
 		seen[m.Hash()] = name

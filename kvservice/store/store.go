@@ -19,7 +19,7 @@ type Store struct {
 	appliedIndex raft.Index
 
 	deadlines deadlines
-	upgraded  bool // the store has applied a command of NewestFormat
+	format    byte // see Format; 0 for the first
 	origin    origin
 
 	changed *[]string // by the last entry; no part of the state. The pointer keeps Store comparable
@@ -92,7 +92,9 @@ func (st *Store) Apply(e raft.CommitEntry) (Applied, error) {
 	// A new leader's stamps can begin a little before the last leader's ended. Log time
 	// never goes back.
 	st.sessions.Advance(c.Stamp)
-	st.upgraded = st.upgraded || err == nil && e.Command[0] == NewestFormat
+	if err == nil && e.Command[0] >= txnFormat {
+		st.format = max(st.format, e.Command[0])
+	}
 	applied := Applied{ExpiredKeys: st.expireKeys()}
 	switch {
 	case err != nil:
