@@ -1,0 +1,235 @@
+package kvclient_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"raftkv/api"
+	"raftkv/kvclient"
+	"raftkv/kvservice/kvtest"
+)
+
+// The simulator only imitates queue.go, batch.go, session.go and servers.go. Here real servers judge
+// them.
+
+func valueOf(t *testing.T, kv *kvclient.KVClient, key string) string {
+	t.Helper()
+	got, err := kv.Get(t.Context(), key)
+	require.NoError(t, err)
+	return got.Value
+}
+
+// network disturbs every third write of a client, and keeps the copies that it has held back.
+type network struct {
+	mu     sync.Mutex
+	random *rand.Rand
+	copies []func()
+}
+
+func (n *network) choose(path string) kvclient.Fault {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if fault := kvclient.Fault(n.random.IntN(9)); path != api.PathGet && fault <= kvclient.BusyPart {
+		return fault
+	}
+	return kvclient.NoFault
+}
+
+func (n *network) hold(send func()) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.copies = append(n.copies, send)
+}
+
+func (n *network) deliverCopies() {
+	n.mu.Lock()
+	copies := n.copies
+	n.copies = nil
+	n.mu.Unlock()
+	for _, send := range copies {
+		send()
+	}
+}
+
+// Callers share a client, alone and with Batch. Answers are lost, copies come late, single writes of
+// a batch must be repeated, and the leader crashes. If the client acknowledges a number too early,
+// its write ends as stale. If it repeats a write under another number, the write is doubled.
+func TestSystemEachWriteOnceUnderFaults(t *testing.T) {
+	t.Parallel()
+	cluster := kvtest.Start(t)
+	kv, faults := cluster.Client(), &network{random: rand.New(rand.NewPCG(1, 2))}
+	kv.Disturb(faults.choose, faults.hold)
+	const callers, rounds = 12, 10
+	var done sync.WaitGroup
+	halfway := make(chan struct{})
+	for caller := range callers {
+		done.Go(func() {
+			write := kvclient.Write{Op: kvclient.OpAppend, Key: fmt.Sprint(caller), Value: "."}
+			for round := range rounds {
+				var results []kvclient.BatchResult
+				if caller%4 == 0 {
+					results = kv.Batch(t.Context(), []kvclient.Write{write, write, write})
+				} else {
+					result, err := kv.Append(t.Context(), write.Key, write.Value)
+					results = append(results, kvclient.BatchResult{WriteResult: result, Err: err})
+				}
+				for i, result := range results {
+					assert.NoError(t, result.Err)
+					assert.Len(t, result.PrevValue, round*len(results)+i, "caller %d", caller)
+				}
+				if faults.deliverCopies(); caller == 1 && round == rounds/2 {
+					close(halfway)
+				}
+			}
+		})
+	}
+	<-halfway
+	cluster.CrashLeader()
+	done.Wait()
+	faults.deliverCopies()
+	require.Equal(t, strings.Repeat(".", 3*rounds), valueOf(t, kv, "0"))
+	require.Equal(t, strings.Repeat(".", rounds), valueOf(t, kv, "1"))
+}
+
+// giveUp makes a write whose attempts are held back, and whose caller then gives up.
+func giveUp(t *testing.T, kv *kvclient.KVClient, value string) (unknown *kvclient.UnknownError, late func()) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	held := make(chan func(), 1)
+	var returned atomic.Bool
+	defer returned.Store(true)
+	kv.Disturb(func(path string) kvclient.Fault {
+		if path != api.PathAppend || returned.Load() {
+			return kvclient.NoFault
+		}
+		return kvclient.HoldBack
+	}, func(send func()) {
+		select {
+		case held <- send:
+		default:
+		}
+		cancel()
+	})
+	_, err := kv.Append(ctx, "k", value)
+	require.ErrorAs(t, err, &unknown)
+	return unknown, <-held
+}
+
+func TestSystemAbandonedWriteCannotOvertake(t *testing.T) {
+	t.Parallel()
+	kv := kvtest.Start(t).Client()
+	_, late := giveUp(t, kv, "abandoned")
+	_, err := kv.Append(t.Context(), "k", "later")
+	require.NoError(t, err)
+	late()
+	require.Equal(t, "later", valueOf(t, kv, "k"))
+}
+
+func TestSystemSessionIsOpenedReplacedAndClosed(t *testing.T) {
+	t.Parallel()
+	cluster := kvtest.Start(t)
+	operator := cluster.Client()
+	sessions := func() []api.SessionInfo {
+		valueOf(t, operator, "k") // so the server that answers is up to date
+		r, err := operator.Sessions(t.Context(), "issued", 10)
+		require.NoError(t, err)
+		return r.Sessions
+	}
+	closeSession := func() {
+		open := sessions()
+		require.Len(t, open, 1)
+		require.NoError(t, operator.CloseSession(t.Context(), open[0].ClientID))
+	}
+
+	// A session that has ended between two writes is replaced, for a Batch too.
+	kv := cluster.Client()
+	_, err := kv.Append(t.Context(), "k", "a")
+	require.NoError(t, err)
+	closeSession()
+	_, err = kv.Append(t.Context(), "k", "b")
+	require.NoError(t, err)
+	closeSession()
+	for _, result := range kv.Batch(t.Context(), []kvclient.Write{{Op: kvclient.OpAppend, Key: "k", Value: "c"}, {Op: kvclient.OpAppend, Key: "k", Value: "d"}}) {
+		require.NoError(t, result.Err)
+	}
+	require.Len(t, sessions(), 1)
+	require.NoError(t, kv.Close())
+	require.Empty(t, sessions())
+
+	// If it ends between two attempts, the write is not sent as a new one.
+	kv = cluster.Client()
+	attempts := 0
+	kv.Disturb(func(path string) kvclient.Fault {
+		if path != api.PathAppend {
+			return kvclient.NoFault
+		}
+		if attempts++; attempts == 1 {
+			return kvclient.LoseAnswer
+		}
+		if open, err := operator.Sessions(t.Context(), "issued", 1); assert.NoError(t, err) && len(open.Sessions) > 0 {
+			assert.NoError(t, operator.CloseSession(t.Context(), open.Sessions[0].ClientID))
+		}
+		return kvclient.NoFault
+	}, nil)
+	_, err = kv.Append(t.Context(), "k", "e")
+	_, unknown := errors.AsType[*kvclient.UnknownError](err)
+	require.True(t, unknown, err)
+
+	// With an unknown write the session outlives its client, so that another one can resume it.
+	kv = cluster.Client()
+	pending, _ := giveUp(t, kv, "f")
+	require.NoError(t, kv.Close())
+	_, err = operator.Resume(t.Context(), pending.Identity(), pending.Write)
+	require.NoError(t, err)
+	require.Equal(t, "abcdef", valueOf(t, operator, "k"))
+}
+
+func TestSystemClientOutlivesItsOnlyAddress(t *testing.T) {
+	t.Parallel()
+	cluster := kvtest.Start(t)
+	given := cluster.Leader()
+	kv := kvclient.New([]string{cluster.Addrs()[given-1]}, kvclient.WithDefaultTimeout(20*time.Second))
+	t.Cleanup(func() { require.NoError(t, kv.Close()) })
+	require.Eventually(t, func() bool {
+		_, err := kv.Put(t.Context(), "k", "v")
+		return err == nil && len(kv.Endpoints()) == 3
+	}, 20*time.Second, 10*time.Millisecond)
+	cluster.Crash(given)
+	require.Equal(t, "v", valueOf(t, kv, "k"))
+}
+
+func TestSystemUpgradeAndLimits(t *testing.T) {
+	t.Parallel()
+	kv := kvtest.Start(t).Client()
+	format, err := kv.Upgrade(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, api.FormatTxn, format)
+	limits, err := kv.RaiseLimits(t.Context(), api.LimitsRequest{Places: 1_000_000})
+	require.NoError(t, err)
+	require.EqualValues(t, 1_000_000, limits.Places)
+	_, err = kv.RaiseLimits(t.Context(), api.LimitsRequest{Places: 10})
+	require.ErrorContains(t, err, "BadRequest")
+
+	long := kvclient.RequireIdempotencyKey(strings.Repeat("k", api.MaxLongIdempotencyKeyBytes))
+	for range 2 {
+		sum, err := kv.Add(t.Context(), "n", 5, long)
+		require.NoError(t, err)
+		require.EqualValues(t, 5, sum)
+	}
+	_, err = kv.Txn(t.Context(), []kvclient.Write{{Op: kvclient.OpPut, Key: "m"}, {Op: kvclient.OpCheck, Key: "n", IfVersion: new(uint64(0))}})
+	refused, _ := errors.AsType[*kvclient.TxnError](err)
+	require.Equal(t, 1, refused.Failed)
+	present, _ := errors.AsType[*kvclient.VersionError](err)
+	require.EqualValues(t, 1, present.Version)
+}
