@@ -183,7 +183,7 @@ func ExampleKVClient_Resume() {
 	soon, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	_, err := kv.Append(soon, "cart", "pen;")
-	if unknown, ok := errors.AsType[*kvclient.UnknownError](err); ok {
+	if unknown := new(kvclient.UnknownError); errors.As(err, &unknown) {
 		_, err = kv.Resume(ctx, unknown.Identity(), unknown.Write)
 	}
 	fmt.Println(must(kv.Get(ctx, "cart")).Value, err)

@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
+	"raftkv/kvclient"
 	"raftkv/kvservice/kvtest"
 	"raftkv/raft"
 )
@@ -35,18 +36,20 @@ var kills = flag.Int("kills", 4, "how often TestEachChargeIsOneDebit kills the s
 
 // shop is the service, its store, and an account with money.
 type shop struct {
-	*kvtest.Cluster
 	t       *testing.T
+	store   []string
+	kv      *kvclient.KVClient
 	process *exec.Cmd
 	url     atomic.Pointer[string]
 }
 
 const deposit = 1_000_000
 
-func newShop(t *testing.T) *shop {
+func newShop(t *testing.T, store []string) *shop {
 	t.Helper()
-	s := &shop{Cluster: kvtest.Start(t), t: t}
-	_, err := s.Client().Add(t.Context(), "balance/demo", deposit)
+	s := &shop{t: t, store: store, kv: kvclient.New(store, kvclient.WithDefaultTimeout(time.Minute))}
+	t.Cleanup(func() { require.NoError(t, s.kv.Close()) })
+	_, err := s.kv.Add(t.Context(), "balance/demo", deposit)
 	require.NoError(t, err)
 	s.startService()
 	t.Cleanup(s.killService)
@@ -54,7 +57,7 @@ func newShop(t *testing.T) *shop {
 }
 
 func (s *shop) startService() {
-	s.process = exec.CommandContext(s.t.Context(), os.Args[0], "--http", "127.0.0.1:0", "--endpoints", strings.Join(s.Addrs(), ","))
+	s.process = exec.CommandContext(s.t.Context(), os.Args[0], "--http", "127.0.0.1:0", "--endpoints", strings.Join(s.store, ","))
 	out, err := s.process.StdoutPipe()
 	require.NoError(s.t, err)
 	require.NoError(s.t, s.process.Start())
@@ -69,7 +72,7 @@ func (s *shop) killService() {
 }
 
 func (s *shop) debited() int {
-	got, err := s.Client().Get(s.t.Context(), "balance/demo")
+	got, err := s.kv.Get(s.t.Context(), "balance/demo")
 	require.NoError(s.t, err)
 	balance, err := strconv.Atoi(got.Value)
 	require.NoError(s.t, err)
@@ -116,7 +119,8 @@ func (s *shop) charge(key, body string) response {
 // Customers pay while the service and the leader are killed. Then all servers restart from a
 // snapshot, and each customer asks again.
 func TestEachChargeIsOneDebit(t *testing.T) {
-	s := newShop(t)
+	cluster := kvtest.Start(t)
+	s := newShop(t, cluster.Addrs())
 	var responses sync.Map
 	var charges, replays atomic.Int64
 	paying, stop := context.WithCancel(t.Context())
@@ -142,7 +146,7 @@ func TestEachChargeIsOneDebit(t *testing.T) {
 		before := charges.Load()
 		require.Eventually(t, func() bool { return charges.Load() > before+12 }, time.Minute, time.Millisecond)
 		if killed%6 == 3 {
-			s.Restart(s.CrashLeader())
+			cluster.Restart(cluster.CrashLeader())
 			leaders++
 		}
 		s.killService()
@@ -151,8 +155,8 @@ func TestEachChargeIsOneDebit(t *testing.T) {
 	stop()
 	customers.Wait()
 
-	s.Snapshot()
-	for _, step := range []func(raft.ServerID){s.Crash, s.Restart} {
+	cluster.Snapshot()
+	for _, step := range []func(raft.ServerID){cluster.Crash, cluster.Restart} {
 		for id := range raft.ServerID(3) {
 			step(id + 1)
 		}
@@ -165,8 +169,13 @@ func TestEachChargeIsOneDebit(t *testing.T) {
 	require.EqualValues(t, charges.Load(), s.debited())
 }
 
+// The tests of the other engines set EXAMPLE_ENDPOINTS.
 func TestRefusals(t *testing.T) {
-	s := newShop(t)
+	store := strings.Split(os.Getenv("EXAMPLE_ENDPOINTS"), ",")
+	if store[0] == "" {
+		store = kvtest.Start(t).Addrs()
+	}
+	s := newShop(t, store)
 	for key, body := range map[string]string{
 		"": `{"amount": 1}`, "a, b": `{"amount": 1}`, "negative": `{"amount": -1}`, "text": "1 euro", "typo": `{"name": "ann", "amount": 1}`,
 	} {
@@ -179,7 +188,7 @@ func TestRefusals(t *testing.T) {
 	const poor = `{"account": "ann", "amount": 5}`
 	declined := s.charge("K2", poor)
 	require.Equal(t, http.StatusPaymentRequired, declined.status)
-	_, err := s.Client().Add(t.Context(), "balance/ann", 5)
+	_, err := s.kv.Add(t.Context(), "balance/ann", 5)
 	require.NoError(t, err)
 	require.Equal(t, response{declined.status, declined.body, true}, s.charge("K2", poor))
 	require.Equal(t, http.StatusOK, s.charge("K3", poor).status)
