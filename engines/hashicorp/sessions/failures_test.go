@@ -208,6 +208,8 @@ func TestAnswers(t *testing.T) {
 		require.Equal(t, judged{first.result, once.Repeated}, again, name)
 		if answer == 5 {
 			require.ErrorContains(t, unpack(again.result).(error), "FSM.Apply returned a int")
+		} else if err, ok := answer.(error); ok {
+			require.EqualError(t, unpack(again.result).(error), err.Error())
 		} else {
 			require.Equal(t, answer, unpack(again.result), name)
 		}

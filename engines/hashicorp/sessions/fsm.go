@@ -26,12 +26,14 @@ package sessions
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/hashicorp/raft"
 
@@ -43,12 +45,37 @@ import (
 type FSM struct {
 	inner    raft.FSM
 	requests *once.Table[once.Bytes] // nil before the first entry of a Proposer
+
+	// since is the index from which on this FSM has seen all entries, or their snapshot. It is 0
+	// before the first call of hashicorp/raft. No other node has the same, so it must not change
+	// the state.
+	since uint64
 }
 
 // Wrap returns an FSM for raft.NewRaft. If a Proposer is used, inner.Apply must return
 // []byte, an error or nil, because the answers are a part of the snapshots. A
-// raft.BatchingFSM gets one entry at a time.
+// raft.BatchingFSM gets each request of a Proposer as a batch of its own.
+//
+// If the program sets raft.Config.NoSnapshotRestoreOnStart, it must use [WrapDurable].
 func Wrap(inner raft.FSM) *FSM { return &FSM{inner: inner} }
+
+// WrapDurable is [Wrap] for an FSM that keeps its state in its own files, so that the program sets
+// raft.Config.NoSnapshotRestoreOnStart. It reads the executed requests from the newest snapshot, and
+// leaves inner as it is. After a start, inner gets the entries since that snapshot again. If it
+// skips them, it must still return their answers.
+func WrapDurable(inner raft.FSM, snapshots raft.SnapshotStore) (*FSM, error) {
+	f := &FSM{inner: inner, since: 1}
+	all, err := snapshots.List()
+	if err != nil || len(all) == 0 {
+		return f, err
+	}
+	_, from, err := snapshots.Open(all[0].ID) // hashicorp/raft goes on after this one
+	if err != nil {
+		return nil, err
+	}
+	f.requests, err = readRequests(bufio.NewReader(from))
+	return f, errors.Join(err, from.Close())
+}
 
 // magic begins the Extensions of a Proposer's entry, and a snapshot with a table.
 const magic = "\xffonce\x01"
@@ -92,8 +119,9 @@ func decode(extensions []byte) (h header, rest []byte, ok bool) {
 
 // began answers a kindLimits.
 type began struct {
-	term uint64
-	now  once.Time
+	term  uint64
+	now   once.Time
+	since uint64 // see FSM
 }
 
 // judged answers all other entries of a Proposer.
@@ -104,9 +132,10 @@ type judged struct {
 
 // Apply implements raft.FSM.
 func (f *FSM) Apply(l *raft.Log) any {
+	f.since = cmp.Or(f.since, l.Index)
 	h, rest, ok := decode(l.Extensions)
 	if !ok {
-		return f.inner.Apply(l)
+		return f.execute(l)
 	}
 	if f.requests == nil {
 		limits := once.DefaultLimits()
@@ -119,7 +148,7 @@ func (f *FSM) Apply(l *raft.Log) any {
 	f.requests.Advance(h.Time)
 	switch h.Kind {
 	case kindLimits:
-		return began{l.Term, f.requests.Now()}
+		return began{l.Term, f.requests.Now(), f.since}
 	case kindOpen:
 		f.requests.Register(string(rest))
 		return judged{}
@@ -129,8 +158,45 @@ func (f *FSM) Apply(l *raft.Log) any {
 	}
 	result, verdict := f.requests.Do(&once.Request{
 		ID: string(rest), Number: h.Number, AckedThrough: h.AckedThrough, Fingerprint: sha256.Sum256(l.Data),
-	}, func() once.Bytes { return pack(f.inner.Apply(l)) })
+	}, func() once.Bytes {
+		plain := *l
+		plain.Extensions = nil // they are this package's layer
+		return pack(f.execute(&plain))
+	})
 	return judged{result, verdict}
+}
+
+// ApplyBatch implements raft.BatchingFSM. Entries that are not from a Proposer stay together.
+func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
+	answers := make([]any, 0, len(logs))
+	batching, batches := f.inner.(raft.BatchingFSM)
+	for len(logs) > 0 {
+		f.since = cmp.Or(f.since, logs[0].Index)
+		n := 0
+		for batches && n < len(logs) && !bytes.HasPrefix(logs[n].Extensions, []byte(magic)) {
+			n++
+		}
+		switch l := logs[0]; {
+		case n > 0:
+			answers = append(answers, batching.ApplyBatch(logs[:n])...)
+		case l.Type == raft.LogConfiguration:
+			f.StoreConfiguration(l.Index, raft.DecodeConfiguration(l.Data))
+			answers = append(answers, nil)
+		default:
+			answers = append(answers, f.Apply(l))
+		}
+		logs = logs[max(n, 1):]
+	}
+	return answers
+}
+
+// execute gives a command to the program. hashicorp/raft never calls Apply of a raft.BatchingFSM, so
+// that method can be a stub.
+func (f *FSM) execute(l *raft.Log) any {
+	if batching, ok := f.inner.(raft.BatchingFSM); ok {
+		return batching.ApplyBatch([]*raft.Log{l})[0]
+	}
+	return f.inner.Apply(l)
 }
 
 // The first byte of a packed answer. An answer that was dropped has none.
@@ -160,9 +226,20 @@ func unpack(packed once.Bytes) any {
 	case packedBytes:
 		return append([]byte{}, packed[1:]...)
 	case packedError:
-		return errors.New(string(packed[1:]))
+		return answerError(packed[1:])
 	}
 	return nil
+}
+
+// answerError is an error that the program's FSM has returned. A snapshot can only keep its text.
+// The first answer has this form too, so that a program treats each copy in the same way.
+type answerError string
+
+func (e answerError) Error() string { return string(e) }
+
+// Is finds an error whose text is the whole text, or a part of it between colons.
+func (e answerError) Is(target error) bool {
+	return strings.Contains(": "+string(e)+": ", ": "+target.Error()+": ")
 }
 
 // StoreConfiguration implements raft.ConfigurationStore, if the program's FSM does.
@@ -175,6 +252,7 @@ func (f *FSM) StoreConfiguration(index uint64, c raft.Configuration) {
 // Snapshot implements raft.FSM. Before the first entry of a Proposer, the snapshot is that
 // of the program. So nodes without Wrap can read it.
 func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
+	f.since = cmp.Or(f.since, 1) // a snapshot without entries before it
 	inner, err := f.inner.Snapshot()
 	if err != nil || f.requests == nil {
 		return inner, err
@@ -199,20 +277,34 @@ func (s snapshot) Persist(sink raft.SnapshotSink) error {
 	return s.FSMSnapshot.Persist(sink)
 }
 
-// Restore implements raft.FSM. It also takes a snapshot from before the first Proposer.
+// Restore implements raft.FSM. It also takes a snapshot from before the first Proposer. After an
+// error the table is unchanged, because hashicorp/raft then goes on with the old log.
 func (f *FSM) Restore(from io.ReadCloser) error {
 	in := bufio.NewReader(from)
-	f.requests = nil
-	if head, _ := in.Peek(len(magic)); string(head) == magic {
-		in.Discard(len(magic))
-		table, err := once.Read(in)
-		if err != nil {
-			return errors.Join(err, from.Close())
-		}
-		f.requests = &table
+	requests, err := readRequests(in)
+	if err != nil {
+		return errors.Join(err, from.Close())
 	}
-	return f.inner.Restore(struct {
+	err = f.inner.Restore(struct {
 		io.Reader
 		io.Closer
 	}{in, from})
+	if err == nil {
+		f.requests, f.since = requests, 1
+	}
+	return err
+}
+
+// readRequests reads the table at the beginning of a snapshot. It is nil if there is none.
+func readRequests(in *bufio.Reader) (*once.Table[once.Bytes], error) {
+	head, err := in.Peek(len(magic))
+	if errors.Is(err, io.EOF) {
+		err = nil // the program's snapshot can be shorter
+	}
+	if string(head) != magic {
+		return nil, err
+	}
+	in.Discard(len(magic))
+	table, err := once.Read(in)
+	return &table, err
 }

@@ -1,11 +1,13 @@
 package sessions
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -37,22 +39,34 @@ type Proposer struct {
 	limits once.Limits
 	start  time.Time // of the monotonic clock
 
-	turn  chan struct{} // holds a token while no goroutine uses the fields below
-	term  uint64        // the leadership that clock belongs to
-	clock once.Clock
+	firstSnapshot uint64 // the node's snapshot when the Proposer was made
+
+	turn     chan struct{} // holds a token while no goroutine uses the fields below
+	term     uint64        // the leadership that clock belongs to
+	snapshot uint64        // the node's snapshot when clock was started
+	clock    once.Clock
 }
 
 // NewProposer returns the proposer of a node whose FSM is the result of [Wrap]. The limits
 // of the first leader that proposes a request count for all nodes, and for good.
 func NewProposer(r *raft.Raft, limits once.Limits) *Proposer {
-	p := &Proposer{raft: r, limits: limits, start: time.Now(), turn: make(chan struct{}, 1)}
+	p := &Proposer{raft: r, limits: limits, start: time.Now(), turn: make(chan struct{}, 1), firstSnapshot: snapshotIndex(r)}
 	p.turn <- struct{}{}
 	return p
+}
+
+// snapshotIndex returns the index of a node's newest snapshot, or 0.
+func snapshotIndex(r *raft.Raft) uint64 {
+	index, _ := strconv.ParseUint(r.Stats()["last_snapshot_index"], 10, 64)
+	return index
 }
 
 // Apply returns what the FSM has answered to the command: []byte, an error or nil. If an
 // earlier copy of the request was executed, that is the answer to the earlier copy. The
 // Proposer sets q.Fingerprint itself.
+//
+// Of an error in the answer only the text is kept. errors.Is compares the texts, and errors.As finds
+// nothing.
 func (p *Proposer) Apply(ctx context.Context, q once.Request, command []byte) (answer any, err error) {
 	j, err := p.propose(ctx, header{Kind: kindRequest, Number: q.Number, AckedThrough: q.AckedThrough}, q.ID, command)
 	switch {
@@ -89,7 +103,8 @@ func (p *Proposer) propose(ctx context.Context, h header, id string, command []b
 	if h.Time, err = p.stamp(ctx); err != nil {
 		return judged{}, fmt.Errorf("%w: %w", ErrNotDone, err)
 	}
-	answer, err := p.apply(ctx, raft.Log{Data: command, Extensions: encode(h, []byte(id))})
+	// hashicorp/raft keeps the command after the call, and the caller can reuse its memory.
+	answer, err := p.apply(ctx, raft.Log{Data: bytes.Clone(command), Extensions: encode(h, []byte(id))})
 	switch {
 	case err == nil:
 		return answer.(judged), nil
@@ -123,7 +138,8 @@ func (p *Proposer) apply(ctx context.Context, l raft.Log) (answer any, err error
 }
 
 // stamp returns the time for the next entry. In each new term it first puts an entry into
-// the log. When that one is applied, all entries of earlier leaders are, too.
+// the log. When that one is applied, all entries of earlier leaders are, too. It does the same
+// after each snapshot, which can be from raft.Restore, with another time and without limits.
 func (p *Proposer) stamp(ctx context.Context) (once.Time, error) {
 	select {
 	case <-p.turn:
@@ -132,7 +148,7 @@ func (p *Proposer) stamp(ctx context.Context) (once.Time, error) {
 		return 0, ctx.Err()
 	}
 	now := func() int64 { return time.Since(p.start).Milliseconds() }
-	if p.term == 0 || p.term != p.raft.CurrentTerm() {
+	if snapshot := snapshotIndex(p.raft); p.term == 0 || p.term != p.raft.CurrentTerm() || p.snapshot != snapshot {
 		l := p.limits
 		if min(l.Window, l.Places, l.SessionBytes, l.ResultBytes, uint64(l.Retention)) == 0 {
 			return 0, fmt.Errorf("a limit of the Proposer is 0: %+v; use once.DefaultLimits()", l)
@@ -149,7 +165,11 @@ func (p *Proposer) stamp(ctx context.Context) (once.Time, error) {
 		if !ok {
 			return 0, errors.New(missing)
 		}
-		p.term = b.term
+		if p.firstSnapshot > 0 && b.since > p.firstSnapshot {
+			return 0, errors.New("this node has not read its snapshot, so it has forgotten requests; " +
+				"with NoSnapshotRestoreOnStart, use sessions.WrapDurable on all nodes")
+		}
+		p.term, p.snapshot = b.term, snapshot
 		p.clock.Start(b.now, now())
 	}
 	return p.clock.Stamp(now()), nil

@@ -1,0 +1,162 @@
+package sessions
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/require"
+
+	"raftkv/once"
+)
+
+// The tests in this file hold the rules that hashicorp/raft states for an FSM and for its callers.
+
+// machine is what a cluster of one node keeps over restarts.
+type machine struct {
+	log       *raft.InmemStore
+	snapshots *raft.InmemSnapshotStore
+	durable   bool // sets NoSnapshotRestoreOnStart
+}
+
+func newMachine() *machine {
+	return &machine{log: raft.NewInmemStore(), snapshots: raft.NewInmemSnapshotStore()}
+}
+
+func (m *machine) boot(t *testing.T, fsm raft.FSM) *raft.Raft {
+	t.Helper()
+	const timeout = 20 * time.Millisecond
+	config := raft.DefaultConfig()
+	config.LocalID, config.Logger, config.NoSnapshotRestoreOnStart = "only", hclog.NewNullLogger(), m.durable
+	config.HeartbeatTimeout, config.ElectionTimeout, config.LeaderLeaseTimeout = timeout, timeout, timeout
+	address, network := raft.NewInmemTransport("only")
+	r, err := raft.NewRaft(config, fsm, m.log, m.log, m.snapshots, network)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, r.Shutdown().Error()) })
+	r.BootstrapCluster(raft.Configuration{Servers: []raft.Server{{ID: "only", Address: address}}}) // refused after a restart
+	require.True(t, <-r.LeaderCh())
+	return r
+}
+
+func keyed(key string) once.Request { return once.Request{ID: once.NewKeyID(key), Number: 1} }
+
+func TestLogDoesNotShareTheCallersMemory(t *testing.T) {
+	m := newMachine()
+	r := m.boot(t, Wrap(new(tokens)))
+	command := []byte("pay 5")
+	_, err := NewProposer(r, once.DefaultLimits()).Apply(t.Context(), keyed("a"), command)
+	require.NoError(t, err)
+	copy(command, "pay 9")
+	var entry raft.Log
+	require.NoError(t, m.log.GetLog(r.LastIndex(), &entry))
+	require.Equal(t, "pay 5", string(entry.Data), "a follower that is behind gets this entry")
+}
+
+func TestStartWithoutRestore(t *testing.T) {
+	m, state := newMachine(), new(tokens)
+	m.durable = true
+	pay := func(fsm raft.FSM) error {
+		r := m.boot(t, fsm)
+		_, err := NewProposer(r, once.DefaultLimits()).Apply(t.Context(), keyed("a"), []byte("pay"))
+		if err == nil {
+			require.NoError(t, r.Snapshot().Error())
+		}
+		require.NoError(t, r.Shutdown().Error())
+		return err
+	}
+	for range 3 {
+		fsm, err := WrapDurable(state, m.snapshots)
+		require.NoError(t, err)
+		require.NoError(t, pay(fsm))
+	}
+	err := pay(Wrap(state))
+	require.ErrorIs(t, err, ErrNotDone)
+	require.ErrorContains(t, err, "use sessions.WrapDurable")
+	require.Equal(t, []string{"pay"}, state.list())
+	require.Zero(t, state.restores())
+}
+
+func TestLimitsOutliveAnOlderBackup(t *testing.T) {
+	r := newMachine().boot(t, Wrap(new(tokens)))
+	limits := once.DefaultLimits()
+	limits.Places = 1
+	p := NewProposer(r, limits)
+	for range 2 {
+		_, err := p.Apply(t.Context(), keyed("a"), nil)
+		require.NoError(t, err)
+		_, err = p.Apply(t.Context(), keyed("b"), nil)
+		require.ErrorIs(t, err, once.Full)
+		require.NoError(t, r.Restore(&raft.SnapshotMeta{Version: 1, Size: 2}, strings.NewReader("[]"), 0))
+	}
+}
+
+// batcher notes the batches that it gets.
+type batcher struct {
+	raft.FSM // nil: hashicorp/raft would call nothing but ApplyBatch
+	batches  []string
+}
+
+func (b *batcher) ApplyBatch(logs []*raft.Log) []any {
+	answers, text := make([]any, len(logs)), ""
+	for i, l := range logs {
+		answers[i], text = l.Data, text+string(l.Data)+string(l.Extensions)
+	}
+	b.batches = append(b.batches, text)
+	return answers
+}
+
+func TestBatchingFSMGetsEverything(t *testing.T) {
+	inner := new(batcher)
+	answers := Wrap(inner).ApplyBatch([]*raft.Log{
+		{Data: []byte("a")}, {Type: raft.LogConfiguration, Data: []byte("+members")},
+		request(1, 1, "b"), request(1, 2, "b"), {Data: []byte("c"), Extensions: []byte("+own")},
+	})
+	require.Equal(t, []string{"a+members", "b", "c+own"}, inner.batches)
+	require.Len(t, answers, 5)
+	require.Equal(t, once.Repeated, answers[3].(judged).verdict)
+	require.Equal(t, []byte("c"), answers[4])
+}
+
+type memberList struct {
+	tokens
+	members chan int
+}
+
+func (m *memberList) StoreConfiguration(_ uint64, c raft.Configuration) { m.members <- len(c.Servers) }
+
+func TestConfigurationStoreGetsTheMembers(t *testing.T) {
+	inner := &memberList{members: make(chan int, 1)}
+	require.NoError(t, newMachine().boot(t, Wrap(inner)).Barrier(0).Error())
+	require.Len(t, inner.members, 1)
+	require.Equal(t, 1, <-inner.members)
+}
+
+type noRoom struct{ tokens }
+
+func (*noRoom) Restore(io.ReadCloser) error { return errors.New("no room") }
+
+func TestFailedRestoreKeepsTheTable(t *testing.T) {
+	for _, snapshot := range []string{"[]", magic + "damaged"} {
+		state := new(noRoom)
+		f := Wrap(state)
+		f.Apply(request(1, 1, "pay"))
+		require.Error(t, f.Restore(io.NopCloser(strings.NewReader(snapshot))))
+		f.Apply(request(1, 2, "pay"))
+		require.Equal(t, []string{"pay"}, state.list())
+	}
+}
+
+func TestErrorsOfTheProgramCanBeTold(t *testing.T) {
+	errNoMoney := errors.New("no money")
+	f := Wrap(answering{new(tokens), fmt.Errorf("account 7: %w", errNoMoney)})
+	for range 2 {
+		answer := unpack(f.Apply(request(1, 1, "pay")).(judged).result).(error)
+		require.ErrorIs(t, answer, errNoMoney)
+		require.NotErrorIs(t, answer, errors.New("money"))
+	}
+}
