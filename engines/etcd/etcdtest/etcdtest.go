@@ -38,7 +38,9 @@ type Cluster struct {
 	t         *testing.T
 	dir       string
 	flags     []string
-	peers     []string
+	peers     []string // where the members listen for each other
+	links     *links   // through which they reach each other
+	password  string   // of root; "" without authentication
 	processes []*exec.Cmd
 }
 
@@ -48,6 +50,7 @@ func New(t *testing.T, size int, flags ...string) *Cluster {
 	for range size {
 		c.Clients, c.peers = append(c.Clients, reserveAddress(t)), append(c.peers, reserveAddress(t))
 	}
+	c.links = newLinks(t, c.peers)
 	for i := range size {
 		c.Start(i)
 		t.Cleanup(func() { c.Kill(i) })
@@ -76,14 +79,15 @@ func (c *Cluster) Start(i int) {
 	require.NoError(c.t, err)
 	name := fmt.Sprint("n", i)
 	var members []string
-	for j, peer := range c.peers {
+	for j, peer := range c.links.addresses {
 		members = append(members, fmt.Sprintf("n%d=http://%s", j, peer))
 	}
 	p := exec.Command(etcd, append([]string{
 		"--name", name, "--data-dir", filepath.Join(c.dir, name), "--initial-cluster", strings.Join(members, ","),
 		"--listen-client-urls", "http://" + c.Clients[i], "--advertise-client-urls", "http://" + c.Clients[i],
-		"--listen-peer-urls", "http://" + c.peers[i], "--initial-advertise-peer-urls", "http://" + c.peers[i],
+		"--listen-peer-urls", "http://" + c.peers[i], "--initial-advertise-peer-urls", "http://" + c.links.addresses[i],
 		"--heartbeat-interval", "30", "--election-timeout", "300", "--log-level", "fatal",
+		"--bcrypt-cost", "4",
 		"--unsafe-no-fsync", // a killed process loses nothing that the operating system has
 	}, c.flags...)...)
 	p.Stdout, p.Stderr = os.Stderr, os.Stderr
@@ -104,11 +108,17 @@ func (c *Cluster) Dial(more ...func(*clientv3.Config)) *clientv3.Client {
 			Backoff: backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1, MaxDelay: time.Second}, MinConnectTimeout: time.Minute,
 		}),
 	}}
+	if c.password != "" {
+		config.Username, config.Password = "root", c.password
+	}
 	for _, f := range more {
 		f(&config)
 	}
-	client, err := clientv3.New(config)
-	require.NoError(c.t, err)
+	var client *clientv3.Client
+	Eventually("no client", func(context.Context) (err error) { // to log in, it needs a leader
+		client, err = clientv3.New(config)
+		return err
+	})
 	c.t.Cleanup(func() { client.Close() })
 	return client
 }
@@ -122,7 +132,7 @@ func (c *Cluster) Leader() (leader int) {
 			ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
 			s, err := client.Status(ctx, address)
 			cancel()
-			if err == nil && s.Leader == s.Header.MemberId {
+			if err == nil && s.Leader == s.Header.MemberId && !c.links.isCut(i) {
 				leader = i
 				return nil
 			}

@@ -37,10 +37,7 @@ func main() {
 	}
 
 	// For requests of others: each has an idempotency key.
-	day, err := client.Grant(ctx, 24*60*60)
-	if err != nil {
-		log.Fatal(err)
-	}
+	leases := sessions.NewLeases(client, 24*time.Hour)
 	sell := func(stm concurrency.STM) (answer string, err error) {
 		pens, err := strconv.Atoi(stm.Get("pens"))
 		stm.Put("pens", strconv.Itoa(pens-1))
@@ -48,7 +45,11 @@ func main() {
 	}
 	key := "order " + time.Now().String()
 	for range 2 {
-		answer, err := sessions.Once(ctx, client, key, day.ID, sell)
+		day, err := leases.Next(ctx)
+		if err != nil {
+			log.Fatal(err)
+		}
+		answer, err := sessions.Once(ctx, client, key, day, sell)
 		if err != nil {
 			log.Fatal(err)
 		}

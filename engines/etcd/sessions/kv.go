@@ -17,6 +17,7 @@
 package sessions
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -24,6 +25,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -45,6 +47,10 @@ var (
 	// ended. etcd has not heard from this process for longer than the session's ttl. Open a
 	// new session, and write again.
 	ErrExpired = errors.New("sessions: the write was not carried out, because the session has ended")
+
+	// ErrDeletesSession: the write was not carried out, because it would delete the keys of its own
+	// session. Delete the keys before and after [Prefix] separately.
+	ErrDeletesSession = errors.New("sessions: the write was not carried out, because it would delete its own session below " + Prefix)
 )
 
 // DoneError says that a write was carried out, but its answer got lost and cannot be found
@@ -73,6 +79,7 @@ type KV struct {
 	root        string // the key of the session
 	lease       clientv3.LeaseID
 	end         context.CancelFunc
+	ended       atomic.Bool // the lease is gone, or no longer renewed
 
 	mu       sync.Mutex
 	free     []*lane
@@ -89,11 +96,14 @@ type lane struct {
 // Open begins a session. The ttl is how long etcd remembers the session after it has last
 // heard from this process.
 func Open(ctx context.Context, client *clientv3.Client, ttl time.Duration) (*KV, error) {
-	granted, err := client.Grant(ctx, int64(ttl.Seconds()))
+	lease, err := grant(ctx, client, ttl)
 	if err != nil {
 		return nil, err
 	}
-	s := &KV{KV: client.KV, client: client, root: Prefix + rand.Text(), lease: granted.ID}
+	s := &KV{KV: client.KV, client: client, root: Prefix + rand.Text(), lease: lease}
+	if replaced, ok := client.KV.(*KV); ok {
+		s.KV = replaced.KV // the new session must not depend on the old one
+	}
 	r, _, err := repeat(ctx, s.KV, clientv3.OpPut(s.root, "", clientv3.WithLease(s.lease)))
 	if errors.Is(err, rpctypes.ErrPermissionDenied) {
 		return nil, fmt.Errorf("sessions: the user's role needs to read and write %s*: %w", Prefix, err)
@@ -112,6 +122,7 @@ func Open(ctx context.Context, client *clientv3.Client, ttl time.Duration) (*KV,
 	go func() {
 		for range alive { // the client logs a warning if nobody reads
 		}
+		s.ended.Store(true)
 	}()
 	return s, nil
 }
@@ -175,6 +186,12 @@ func branches(op clientv3.Op) (ifs []clientv3.Cmp, then, otherwise []clientv3.Op
 
 // write carries out a write, once.
 func (s *KV) write(ctx context.Context, op clientv3.Op) (*pb.TxnResponse, error) {
+	switch {
+	case s.ended.Load():
+		return nil, ErrExpired
+	case s.deletesSession(op):
+		return nil, ErrDeletesSession
+	}
 	l, before := s.take()
 	defer s.give(l)
 	l.number++
@@ -206,33 +223,63 @@ func (s *KV) write(ctx context.Context, op clientv3.Op) (*pb.TxnResponse, error)
 	}
 }
 
+// deletesSession reports whether a write, or a part of it, deletes keys of the session.
+func (s *KV) deletesSession(op clientv3.Op) bool {
+	if !op.IsTxn() {
+		return op.IsDelete() && overlap(op, clientv3.OpGet(s.root, clientv3.WithPrefix()))
+	}
+	_, then, otherwise := op.Txn()
+	return slices.ContainsFunc(slices.Concat(then, otherwise), s.deletesSession)
+}
+
 // look returns what the lane holds or, if the session has ended, what it held last.
 func (s *KV) look(ctx context.Context, l *lane, before int64) (last *mvccpb.KeyValue, ended bool, err error) {
-	r, _, err := repeat(ctx, s.KV, clientv3.OpTxn(nil, []clientv3.Op{clientv3.OpGet(s.root), clientv3.OpGet(l.key)}, nil))
-	if err != nil {
-		return nil, false, err
+	there, last, err := s.read(ctx, l, 0)
+	if err != nil || there {
+		return last, false, err
 	}
-	if session := r.Txn().Responses[0].GetResponseRange(); session.Count > 0 {
-		if kvs := r.Txn().Responses[1].GetResponseRange().Kvs; len(kvs) > 0 {
-			last = kvs[0]
-		}
-		return last, false, nil
-	}
-	// etcd tells what has happened since a revision, until that is compacted.
-	ctx, cancel := context.WithCancel(ctx)
+	s.ended.Store(true)
+	last, err = s.lastOf(ctx, l, before, nil)
+	return last, true, err
+}
+
+// lastOf returns what the lane held when the session ended. At the revision since, the session was
+// there, and the lane held last. etcd tells what has happened from then on, until that is compacted.
+func (s *KV) lastOf(ctx context.Context, l *lane, since int64, last *mvccpb.KeyValue) (*mvccpb.KeyValue, error) {
+	watching, cancel := context.WithCancel(clientv3.WithRequireLeader(ctx))
 	defer cancel()
-	for r := range s.client.Watch(ctx, s.root, clientv3.WithPrefix(), clientv3.WithRev(before)) {
-		if err := r.Err(); err != nil {
-			return nil, true, err
+	for r := range s.client.Watch(watching, s.root, clientv3.WithPrefix(), clientv3.WithRev(since)) {
+		switch err := r.Err(); {
+		case r.CompactRevision > since:
+			there, held, lost := s.read(ctx, l, r.CompactRevision)
+			if lost != nil || !there {
+				return nil, cmp.Or(lost, err)
+			}
+			return s.lastOf(ctx, l, r.CompactRevision, held)
+		case err != nil:
+			return nil, err
 		}
 		for _, e := range r.Events {
 			switch key := string(e.Kv.Key); {
 			case e.Type == clientv3.EventTypePut && key == l.key:
 				last = e.Kv
 			case e.Type == clientv3.EventTypeDelete && key == s.root:
-				return last, true, nil
+				return last, nil
 			}
 		}
 	}
-	return nil, true, ctx.Err()
+	return nil, cmp.Or(ctx.Err(), errors.New("the client is closed"))
+}
+
+// read reports whether the session is there at a revision, and what the lane holds. 0 means now.
+func (s *KV) read(ctx context.Context, l *lane, revision int64) (there bool, held *mvccpb.KeyValue, err error) {
+	at := clientv3.WithRev(revision)
+	r, _, err := repeat(ctx, s.KV, clientv3.OpTxn(nil, []clientv3.Op{clientv3.OpGet(s.root, at), clientv3.OpGet(l.key, at)}, nil))
+	if err != nil {
+		return false, nil, err
+	}
+	if kvs := r.Txn().Responses[1].GetResponseRange().Kvs; len(kvs) > 0 {
+		held = kvs[0]
+	}
+	return r.Txn().Responses[0].GetResponseRange().Count > 0, held, nil
 }

@@ -2,7 +2,9 @@ package sessions
 
 import (
 	"context"
+	"errors"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 )
@@ -12,7 +14,11 @@ import (
 //
 // do reads and writes through stm. It can run several times before etcd takes the result,
 // so it must do nothing else. If do returns an error, nothing is written, and Once returns
-// the error. The key is remembered as long as the lease lives; 0 is for ever.
+// the error. The key is remembered as long as the lease lives; 0 is for ever. Take the lease
+// from [Leases].
+//
+// etcd compares each key that do reads and each that it writes, up to 128 with the two of Once. So do
+// can read and write 63 keys.
 //
 // A program that stores the key first and writes then, or the other way round, can crash
 // between the two. Then the write is lost, or the next copy doubles it. Here the key, the
@@ -39,9 +45,13 @@ func Once(ctx context.Context, client *clientv3.Client, key string, lease client
 		return refusal
 	}
 	try(ctx, func(ctx context.Context) (final bool) {
-		_, err = concurrency.NewSTM(client, transaction, concurrency.WithAbortContext(ctx))
+		_, err = concurrency.NewSTM(&clientv3.Client{KV: anyMember{client.KV}}, transaction, concurrency.WithAbortContext(ctx))
 		switch {
-		case err == nil, refusal != nil, refused(err):
+		case err == nil, refusal != nil:
+			return true
+		case errors.Is(err, rpctypes.ErrFutureRev), errors.Is(err, rpctypes.ErrCompacted):
+			return false // a later read has gone to a member that is behind, or has met a compaction
+		case refused(err):
 			return true
 		case full(err):
 			noSpace = err // etcd can say so of a write that it has carried out: look at the record
@@ -51,7 +61,24 @@ func Once(ctx context.Context, client *clientv3.Client, key string, lease client
 		return false
 	})
 	if err != nil {
-		return "", describe(unknown, err)
+		unchecked := noSpace != nil && refusal == nil // the look at the record has failed
+		return "", describe(unknown || unchecked, err)
 	}
 	return answer, nil
+}
+
+// anyMember sends a transaction again if a member refuses it because it has no leader. The client
+// asks the members in turn. So each attempt of Once, with its several calls, would meet the member
+// that is cut off.
+type anyMember struct{ clientv3.KV }
+
+func (a anyMember) Txn(ctx context.Context) clientv3.Txn { return &txn{kv: a, ctx: ctx} }
+
+func (a anyMember) Do(ctx context.Context, op clientv3.Op) (r clientv3.OpResponse, err error) {
+	for range 5 { // enough for a minority of the members
+		if r, err = a.KV.Do(ctx, op); !errors.Is(err, rpctypes.ErrNoLeader) {
+			break
+		}
+	}
+	return r, err
 }

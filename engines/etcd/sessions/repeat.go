@@ -12,7 +12,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// attemptTime limits one attempt. A server that hangs must not hold a client for longer.
+// attemptTime limits the first attempt. A server that hangs must not hold a client for longer. After
+// each timeout the limit doubles, because the work itself can be slow.
 var attemptTime = 2 * time.Second
 
 // repeat sends an operation until etcd answers or refuses it, or ctx ends. The operation
@@ -30,9 +31,14 @@ func repeat(ctx context.Context, kv clientv3.KV, op clientv3.Op) (r clientv3.OpR
 
 // try calls attempt until it returns true, or ctx ends.
 func try(ctx context.Context, attempt func(ctx context.Context) (final bool)) {
+	limit := attemptTime
 	for pause := time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
-		limited, cancel := context.WithTimeout(ctx, attemptTime)
+		// A member that is cut off refuses at once, and the next attempt goes to another one.
+		limited, cancel := context.WithTimeout(clientv3.WithRequireLeader(ctx), limit)
 		final := attempt(limited)
+		if limited.Err() != nil {
+			limit *= 2
+		}
 		cancel()
 		if final {
 			return
@@ -52,7 +58,7 @@ func refused(err error) bool {
 	case codes.InvalidArgument, codes.NotFound, codes.OutOfRange, codes.PermissionDenied, codes.FailedPrecondition, codes.Unauthenticated:
 		return true
 	}
-	return errors.Is(err, ErrExpired) // of a session that is the client's KV
+	return errors.Is(err, ErrExpired) || errors.Is(err, ErrDeletesSession) // of a session that is the client's KV
 }
 
 // full reports whether etcd, or the connection, had no room for the operation or for its

@@ -1,0 +1,63 @@
+package sessions
+
+import (
+	"context"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// A lease takes keysPerLease keys, because for a user who is not root, etcd checks all keys of a
+// lease at each put. It takes them for leaseUse, and lives so much longer.
+const (
+	keysPerLease = 256
+	leaseUse     = time.Minute
+)
+
+// Leases hands out leases for [Once]. Any goroutine can use it.
+type Leases struct {
+	client *clientv3.Client
+	keep   time.Duration
+
+	turn  chan struct{} // holds a token while a goroutine uses the fields below
+	lease clientv3.LeaseID
+	left  int
+	until time.Time
+}
+
+// NewLeases returns leases with which each key is remembered for at least keep, and for about a
+// minute longer.
+func NewLeases(client *clientv3.Client, keep time.Duration) *Leases {
+	return &Leases{client: client, keep: keep, turn: make(chan struct{}, 1)}
+}
+
+// Next returns the lease for one request. It asks etcd for a new one now and then.
+func (l *Leases) Next(ctx context.Context) (clientv3.LeaseID, error) {
+	select {
+	case l.turn <- struct{}{}:
+		defer func() { <-l.turn }()
+	case <-ctx.Done():
+		return 0, ctx.Err()
+	}
+	if now := time.Now(); l.left == 0 || now.After(l.until) {
+		lease, err := grant(ctx, l.client, l.keep+leaseUse+time.Second)
+		if err != nil {
+			return 0, err
+		}
+		l.lease, l.left, l.until = lease, keysPerLease, now.Add(leaseUse)
+	}
+	l.left--
+	return l.lease, nil
+}
+
+// grant asks for a lease until etcd answers. A lease whose answer is lost has no keys, and expires.
+func grant(ctx context.Context, client *clientv3.Client, ttl time.Duration) (lease clientv3.LeaseID, err error) {
+	try(ctx, func(ctx context.Context) (final bool) {
+		var granted *clientv3.LeaseGrantResponse
+		if granted, err = client.Grant(ctx, int64(ttl.Seconds())); err == nil {
+			lease = granted.ID
+		}
+		return err == nil || refused(err) || full(err)
+	})
+	return lease, err
+}
