@@ -13,6 +13,7 @@ import (
 
 	"raftkv/api"
 	"raftkv/engines/store/engine"
+	"raftkv/kvservice"
 	"raftkv/kvservice/store"
 	"raftkv/once"
 	"raftkv/raft"
@@ -33,12 +34,17 @@ type gateway struct {
 	addr     string
 	reaches  atomic.Bool
 	snapshot atomic.Uint64 // index of the last one that this gateway has stored or loaded
+	millis   func() int64
+
+	// What a new gateway would read: the last snapshot, and the log since then.
+	snapshotBytes, logBytes atomic.Int64
 
 	// Only Append uses these.
 	next     raft.Index // the next batch to read has this index
 	revision int64      // of the last batch that was read, and so of head
 	page     int64      // so many batches are read at once
 	clock    once.Clock
+	refusal  string // why the last write has failed; "" after a success
 }
 
 // Each gateway calls itself server 1 in term 1.
@@ -47,12 +53,15 @@ const self, term = 1, 1
 const (
 	headKey = "head"
 
-	pollEvery = 100 * time.Millisecond // so often an idle gateway reads what others have written
 	maxPage   = 4096
+	pageBytes = 16 << 20        // a page does not grow beyond about so much
 	maxSkew   = once.Time(1000) // see read
 )
 
-var callTimeout = 2 * time.Second
+var (
+	callTimeout = 2 * time.Second
+	pollEvery   = 100 * time.Millisecond // so often an idle gateway reads what others have written
+)
 
 // logKey is the key of the batch that ends with this index.
 func logKey(last raft.Index) string { return fmt.Sprintf("log/%020d", last) }
@@ -71,17 +80,27 @@ var started = time.Now()
 // millis reads the monotonic clock.
 var millis = func() int64 { return time.Since(started).Milliseconds() }
 
-func open(c server.NodeConfig, client *clientv3.Client, prefix string) *gateway {
-	g := &gateway{kv: namespace.NewKV(client.KV, prefix), addr: strings.Join(client.Endpoints(), ";"), next: 1, page: maxPage}
+func open(c server.NodeConfig, service *kvservice.KVService, client *clientv3.Client, prefix string) *gateway {
+	g := &gateway{kv: namespace.NewKV(client.KV, prefix), addr: strings.Join(client.Endpoints(), ";"), millis: millis, next: 1, page: 16}
 	g.Base = engine.New(c, g)
 	g.clock.Start(0, millis())
 	go g.Run()
-	go func() {
-		for poll := time.Tick(pollEvery); g.Life.Err() == nil; <-poll {
-			g.AskReadIndex(func(raft.Answer) {})
-		}
-	}()
+	g.AskReadIndex(func(raft.Answer) {})
+	go g.every(pollEvery, func() { g.AskReadIndex(func(raft.Answer) {}) })
+	go g.every(upkeepEvery, (&upkeep{gateway: g, service: service, client: client}).run)
 	return g
+}
+
+// every calls f again and again, until the gateway stops.
+func (g *gateway) every(d time.Duration, f func()) {
+	for tick := time.Tick(d); ; {
+		select {
+		case <-tick:
+			f()
+		case <-g.Life.Done():
+			return
+		}
+	}
 }
 
 // Append returns no error of package raft, so each failed write has the outcome "unknown". etcd
@@ -91,6 +110,9 @@ func (g *gateway) Append(ctx context.Context, commands [][]byte) (err error) {
 	for done := false; !done && err == nil; {
 		done, err = g.try(ctx, mine)
 	}
+	if len(commands) > 0 && ctx.Err() == nil {
+		g.noteWrite(err)
+	}
 	if err == nil {
 		g.reaches.Store(true)
 	} else if len(commands) == 0 && g.reaches.Swap(false) && ctx.Err() == nil {
@@ -99,26 +121,40 @@ func (g *gateway) Append(ctx context.Context, commands [][]byte) (err error) {
 	return err
 }
 
+// noteWrite logs why writes fail, once for each reason. No client sees the error of the gateway's own
+// first write, which a role without the right to write gets.
+func (g *gateway) noteWrite(err error) {
+	refusal := ""
+	if err != nil {
+		refusal = err.Error()
+	}
+	if refusal != "" && refusal != g.refusal {
+		g.Config.Logger.Warn("cannot write to etcd", "err", err)
+	}
+	g.refusal = refusal
+}
+
 // try runs the transaction once. If other gateways were faster, done is false.
 func (g *gateway) try(ctx context.Context, mine *batch) (done bool, err error) {
 	var puts []clientv3.Op
+	var encoded []byte
 	writes := len(mine.Commands) > 0
 	if writes {
 		g.stamp(mine)
-		puts = []clientv3.Op{clientv3.OpPut(logKey(mine.last()), string(engine.Encode(nil, mine))), clientv3.OpPut(headKey, "")}
+		encoded = engine.Encode(nil, mine)
+		puts = []clientv3.Op{clientv3.OpPut(logKey(mine.last()), string(encoded)), clientv3.OpPut(headKey, "")}
 	}
-	call, cancel := context.WithTimeout(clientv3.WithRequireLeader(ctx), callTimeout)
+	call, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	r, err := g.kv.Txn(call).If(clientv3.Compare(clientv3.ModRevision(headKey), "=", g.revision)).Then(puts...).
 		Else(clientv3.OpGet(logKey(g.next), clientv3.WithRange("log0"), clientv3.WithLimit(g.page))).Commit()
-	g.page = min(2*g.page, maxPage)
 	if err != nil {
 		g.page = 1 // the answer was perhaps too large for the timeout
 		return false, fmt.Errorf("etcd: %w", err)
 	}
 	if r.Succeeded {
 		if writes {
-			g.read(mine, r.Header.Revision)
+			g.read(mine, r.Header.Revision, len(encoded))
 		}
 		return true, nil
 	}
@@ -126,7 +162,9 @@ func (g *gateway) try(ctx context.Context, mine *batch) (done bool, err error) {
 	if len(missed.Kvs) == 0 {
 		return false, g.damaged()
 	}
+	g.page = min(2*g.page, maxPage)
 	for _, kv := range missed.Kvs {
+		g.page = min(g.page, 1+pageBytes/int64(1+len(kv.Value)))
 		var b batch
 		if engine.Decode(kv.Value, &b) != nil {
 			return false, g.damaged()
@@ -138,7 +176,7 @@ func (g *gateway) try(ctx context.Context, mine *batch) (done bool, err error) {
 			}
 			return false, err
 		}
-		g.read(&b, kv.ModRevision)
+		g.read(&b, kv.ModRevision, len(kv.Value))
 		done = done || b.ID == mine.ID // the etcd client has sent the transaction twice
 	}
 	return done || !writes && !missed.More, nil
@@ -147,23 +185,25 @@ func (g *gateway) try(ctx context.Context, mine *batch) (done bool, err error) {
 // stamp gives a batch its place and its log time. The service's own stamp is of no use, because
 // the service assumes that no other server writes.
 func (g *gateway) stamp(b *batch) {
-	b.First, b.Stamp = g.Delivered()+1, g.clock.Stamp(millis())
+	b.First, b.Stamp = g.Delivered()+1, g.clock.Stamp(g.millis())
 	for i, encoded := range b.Commands {
 		if c, err := store.Decode(encoded); err == nil { // an empty command has no stamp
 			c.Stamp = b.Stamp
 			b.Commands[i] = c.Encode()
+			b.Commands[i][0] = encoded[0] // the version, which the store has chosen
 		}
 	}
 }
 
 // read delivers a batch. A snapshot can already have some of its commands.
-func (g *gateway) read(b *batch, revision int64) {
+func (g *gateway) read(b *batch, revision int64, bytes int) {
+	g.logBytes.Add(int64(bytes))
 	g.Deliver(term, b.Commands[g.Delivered()+1-b.First:])
 	g.next, g.revision = b.last()+1, revision
 	// If this clock stayed hours ahead of another gateway's, its next stamp would end that
 	// gateway's fresh sessions. If every batch set the clock, log time would nearly stand still.
-	if now := g.clock.Stamp(millis()); now+maxSkew < b.Stamp || now > b.Stamp+maxSkew {
-		g.clock.Start(b.Stamp, millis())
+	if now := g.clock.Stamp(g.millis()); now+maxSkew < b.Stamp || now > b.Stamp+maxSkew {
+		g.clock.Start(b.Stamp, g.millis())
 	}
 }
 

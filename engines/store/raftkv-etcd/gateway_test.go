@@ -7,6 +7,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"os"
 	"strings"
@@ -42,7 +43,8 @@ func TestMain(m *testing.M) {
 
 var kills = flag.Int("kills", 6, "of gateways in TestSystemChaos; one turn of all faults has 5")
 
-// etcdKiller is the log of the chaos. With every third line it kills the leader of etcd.
+// etcdKiller is the log of the chaos. With every third line it kills the leader of etcd, compacts,
+// and cuts another member off until the next time.
 type etcdKiller struct {
 	*etcdtest.Cluster
 	t     *testing.T
@@ -51,15 +53,20 @@ type etcdKiller struct {
 
 func (k *etcdKiller) Write(line []byte) (int, error) {
 	if k.lines++; k.lines%3 == 0 {
+		k.Heal()
 		leader := k.Leader()
 		k.Kill(leader)
 		k.Start(leader)
+		k.Compact()
+		k.Cut((leader + 1) % 3)
 	}
 	return k.t.Output().Write(line)
 }
 
 func TestSystemChaos(t *testing.T) {
 	etcd := &etcdKiller{Cluster: etcdtest.New(t, 3), t: t}
+	etcd.RequireUsers("chaos-")
+	t.Setenv("ETCDCTL_USER", "writer:"+etcdtest.Password)
 	report, err := chaos.Run(t.Context(), chaos.Config{
 		Binary: os.Args[0], Etcd: strings.Join(etcd.Clients, ","), Dir: t.TempDir(), Log: etcd, Seed: 1,
 		Faults: chaos.GatewayFaults, Kills: *kills,
@@ -74,10 +81,18 @@ type served struct {
 	*kvclient.KVClient
 	t     *testing.T
 	node  *kvservice.Node
+	log   lines
 	fault atomic.Pointer[func(send func() error) error] // replaces the next write to etcd
 }
 
+// serve starts a gateway and waits until it takes writes.
 func serve(t *testing.T, etcd *etcdtest.Cluster) *served {
+	s := start(t, etcd)
+	s.add("started", ".")
+	return s
+}
+
+func start(t *testing.T, etcd *etcdtest.Cluster) *served {
 	s := &served{t: t}
 	intercept := func(ctx context.Context, method string, q, r any, c *grpc.ClientConn, call grpc.UnaryInvoker, o ...grpc.CallOption) error {
 		send := func() error { return call(ctx, method, q, r, c, o...) }
@@ -86,17 +101,15 @@ func serve(t *testing.T, etcd *etcdtest.Cluster) *served {
 		}
 		return send()
 	}
-	client := etcd.Dial(func(c *clientv3.Config) {
-		c.DialOptions = append(c.DialOptions, grpc.WithChainUnaryInterceptor(intercept))
-	})
-	config := kvservice.NodeConfig{ID: self, HTTPAddr: "127.0.0.1:0"}
+	client, err := dial(etcd.Clients, grpc.WithChainUnaryInterceptor(intercept))
+	require.NoError(t, err)
+	t.Cleanup(func() { client.Close() })
+	config := kvservice.NodeConfig{ID: self, HTTPAddr: "127.0.0.1:0", Logger: slog.New(slog.NewTextHandler(&s.log, nil))}
 	require.NoError(t, configure(t.Context(), &config, client, "test/"))
-	var err error
 	s.node, err = kvservice.Start(config)
 	require.NoError(t, err)
-	s.KVClient = kvclient.New([]string{s.node.HTTPAddr()})
+	s.KVClient = kvclient.New([]string{s.node.HTTPAddr()}, kvclient.WithDefaultTimeout(time.Minute))
 	t.Cleanup(func() { s.Close(); s.node.StopNow(); s.node.Stop() })
-	s.add("started", ".")
 	return s
 }
 
@@ -122,7 +135,11 @@ func (s *served) cutLog() {
 
 // post appends a dot with one request that has no session.
 func (s *served) post(key string) (answer struct{ Outcome, Error string }) {
-	r, err := http.Post("http://"+s.node.HTTPAddr()+api.PathAppend, "application/json", strings.NewReader(`{"Key":"`+key+`","Value":"."}`))
+	return s.postTo(api.PathAppend, `{"Key":"`+key+`","Value":"."}`)
+}
+
+func (s *served) postTo(path, body string) (answer struct{ Outcome, Error string }) {
+	r, err := http.Post("http://"+s.node.HTTPAddr()+path, "application/json", strings.NewReader(body))
 	require.NoError(s.t, err)
 	defer r.Body.Close()
 	require.NoError(s.t, json.NewDecoder(r.Body).Decode(&answer))

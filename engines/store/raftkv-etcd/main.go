@@ -5,12 +5,11 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"os"
-	"strings"
+	"math"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
+	"google.golang.org/grpc"
 
 	"raftkv/engines/store/engine"
 	"raftkv/kvservice"
@@ -18,39 +17,23 @@ import (
 	"raftkv/raft/server"
 )
 
-const startTimeout = 15 * time.Second
+var startTimeout = 15 * time.Second
 
 func main() {
 	config := kvservice.NodeConfig{ID: self, RaftAddr: "127.0.0.1:0"} // nothing listens there
-	endpoints := flag.String("etcd", "127.0.0.1:2379", "addresses of etcd, with commas; ETCDCTL_CACERT, _CERT, _KEY and _USER are read, too")
+	endpoints := flag.String("etcd", "127.0.0.1:2379", "addresses of etcd, with commas; ETCDCTL_CACERT, _CERT, _KEY, _USER and _PASSWORD are read, too")
 	prefix := flag.String("prefix", "raftkv/", "how the keys of this store begin in etcd")
 	engine.Main(&config, func(ctx context.Context) error {
-		client, err := dial(strings.Split(*endpoints, ","))
+		var trouble trouble
+		client, err := dial(addresses(*endpoints), grpc.WithChainUnaryInterceptor(trouble.note))
 		if err == nil {
 			err = configure(ctx, &config, client, *prefix)
 		}
 		if err != nil {
-			return fmt.Errorf("cannot read %s* in the etcd at %s: %w", *prefix, *endpoints, err)
+			return fmt.Errorf("cannot read %s* in the etcd at %s: %w", *prefix, *endpoints, trouble.explain(err))
 		}
 		return nil
 	})
-}
-
-func dial(endpoints []string) (*clientv3.Client, error) {
-	user, password, _ := strings.Cut(os.Getenv("ETCDCTL_USER"), ":")
-	config, err := clientv3.NewClientConfig(&clientv3.ConfigSpec{
-		Endpoints: endpoints, DialTimeout: startTimeout, KeepAliveTime: 10 * time.Second, KeepAliveTimeout: callTimeout,
-		Auth: &clientv3.AuthConfig{Username: user, Password: password},
-		Secure: &clientv3.SecureConfig{
-			Cacert: os.Getenv("ETCDCTL_CACERT"), Cert: os.Getenv("ETCDCTL_CERT"), Key: os.Getenv("ETCDCTL_KEY"),
-			InsecureTransport: true, // only if these three are empty
-		},
-	}, zap.NewNop())
-	if err != nil {
-		return nil, err
-	}
-	config.Logger = zap.NewNop()
-	return clientv3.New(*config)
 }
 
 // configure makes config that of a gateway. Gateways with the same etcd and prefix get the same
@@ -64,8 +47,9 @@ func configure(ctx context.Context, config *kvservice.NodeConfig, client *client
 	}
 	config.ClusterName = prefix
 	config.Members = map[raft.ServerID]string{self: fmt.Sprintf("etcd-%x", r.Header.ClusterId)}
-	config.Open = func(c server.NodeConfig, _ *kvservice.KVService) (kvservice.Engine, error) {
-		return open(c, client, prefix), nil
+	config.SnapshotBytes = math.MaxInt // the gateway decides; see upkeep
+	config.Open = func(c server.NodeConfig, service *kvservice.KVService) (kvservice.Engine, error) {
+		return open(c, service, client, prefix), nil
 	}
 	return nil
 }

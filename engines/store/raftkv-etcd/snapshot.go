@@ -26,9 +26,11 @@ const (
 // gateway's previous snapshot, so a gateway that is a little behind can go on reading.
 func (g *gateway) TakeSnapshot(at raft.Snapshot, write func(io.Writer) error) error {
 	var state bytes.Buffer
+	replaced := g.logBytes.Load()
 	if err := write(&state); err != nil {
 		return err
 	}
+	size := state.Len()
 	ctx, cancel := context.WithTimeout(g.Life, snapshotTimeout)
 	defer cancel()
 	index := fmt.Sprintf(snapshotKeys, at.Index)
@@ -48,21 +50,36 @@ func (g *gateway) TakeSnapshot(at raft.Snapshot, write func(io.Writer) error) er
 			break // etcd has a snapshot that is at least as new
 		}
 	}
-	g.snapshot.Store(uint64(at.Index))
+	g.noteSnapshot(at.Index, int64(size), replaced)
 	return nil
+}
+
+// noteSnapshot notes that etcd has a snapshot, which stands for so many bytes of the log.
+func (g *gateway) noteSnapshot(index raft.Index, size, replaced int64) {
+	g.snapshot.Store(uint64(index))
+	g.snapshotBytes.Store(size)
+	g.logBytes.Add(-replaced)
+}
+
+// newest returns the index of the newest snapshot in etcd, and the answer with its name. The index is
+// 0 if there is none.
+func (g *gateway) newest(ctx context.Context) (index raft.Index, r *clientv3.GetResponse, err error) {
+	if r, err = g.kv.Get(ctx, newestKey); err != nil {
+		return 0, nil, fmt.Errorf("etcd: %w", err)
+	}
+	if len(r.Kvs) > 0 {
+		fmt.Sscanf(string(r.Kvs[0].Value), snapshotKeys, &index)
+	}
+	return index, r, nil
 }
 
 // loadSnapshot gives the newest snapshot to the service.
 func (g *gateway) loadSnapshot(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
-	newest, err := g.kv.Get(ctx, newestKey)
+	index, newest, err := g.newest(ctx)
 	if err != nil {
-		return fmt.Errorf("etcd: %w", err)
-	}
-	var index raft.Index
-	if len(newest.Kvs) > 0 {
-		fmt.Sscanf(string(newest.Kvs[0].Value), snapshotKeys, &index)
+		return err
 	}
 	if index <= g.Delivered() {
 		return g.damaged()
@@ -76,7 +93,7 @@ func (g *gateway) loadSnapshot(ctx context.Context) error {
 		state = append(state, kv.Value...)
 	}
 	g.Restore(raft.LogPosition{Index: index, Term: term}, state)
-	g.snapshot.Store(uint64(index))
+	g.noteSnapshot(index, int64(len(state)), g.logBytes.Load())
 	g.next = index // its batch is still there, and tells the revision and the time
 	return nil
 }

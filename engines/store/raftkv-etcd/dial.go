@@ -1,0 +1,88 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"sync/atomic"
+	"time"
+	"unicode"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+)
+
+// addresses reads a list with commas, spaces or line ends.
+func addresses(list string) []string {
+	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+}
+
+// dial returns a client with the certificates and the user that etcdctl would take.
+func dial(endpoints []string, more ...grpc.DialOption) (*clientv3.Client, error) {
+	user, password := os.Getenv("ETCDCTL_USER"), os.Getenv("ETCDCTL_PASSWORD")
+	if password == "" {
+		user, password, _ = strings.Cut(user, ":")
+	}
+	if (user == "") != (password == "") { // the client would go on without a user
+		return nil, errors.New("a user needs a password; set ETCDCTL_USER=NAME and ETCDCTL_PASSWORD, or ETCDCTL_USER=NAME:PASSWORD")
+	}
+	config, err := clientv3.NewClientConfig(&clientv3.ConfigSpec{
+		Endpoints: endpoints, DialTimeout: startTimeout, KeepAliveTime: 10 * time.Second, KeepAliveTimeout: callTimeout,
+		Auth: &clientv3.AuthConfig{Username: user, Password: password},
+		Secure: &clientv3.SecureConfig{
+			Cacert: os.Getenv("ETCDCTL_CACERT"), Cert: os.Getenv("ETCDCTL_CERT"), Key: os.Getenv("ETCDCTL_KEY"),
+			InsecureTransport: true, // only if these three are empty
+		},
+	}, zap.NewNop())
+	if err != nil {
+		return nil, err
+	}
+	pauses := backoff.DefaultConfig
+	pauses.MaxDelay = time.Second // gRPC's own pause between two connections grows to two minutes
+	config.Logger = zap.NewNop()
+	config.DialOptions = append([]grpc.DialOption{
+		grpc.WithConnectParams(grpc.ConnectParams{Backoff: pauses, MinConnectTimeout: startTimeout}),
+		grpc.WithChainUnaryInterceptor(skipLeaderless(4 * len(endpoints))),
+	}, more...)
+	return clientv3.New(*config)
+}
+
+// skipLeaderless makes a member without a leader refuse each call, and then sends the call again. The
+// client asks the members in turn, but keeps such a member among them, and repeats no transaction by
+// itself. All transactions of a gateway can be sent twice.
+func skipLeaderless(attempts int) grpc.UnaryClientInterceptor {
+	return func(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, call grpc.UnaryInvoker, options ...grpc.CallOption) (err error) {
+		ctx = clientv3.WithRequireLeader(ctx)
+		for range attempts {
+			if err = call(ctx, method, request, reply, conn, options...); !errors.Is(rpctypes.Error(err), rpctypes.ErrNoLeader) {
+				break
+			}
+		}
+		return err
+	}
+}
+
+// trouble keeps the last error of gRPC. At a deadline the client drops it, although only that error
+// tells a wrong certificate from a server that is down.
+type trouble struct{ last atomic.Pointer[error] }
+
+func (t *trouble) note(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, call grpc.UnaryInvoker, options ...grpc.CallOption) error {
+	err := call(ctx, method, request, reply, conn, options...)
+	if err != nil {
+		t.last.Store(&err)
+	}
+	return err
+}
+
+// explain adds the cause to a timeout.
+func (t *trouble) explain(err error) error {
+	if last := t.last.Load(); last != nil && errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("%w: %w", err, *last)
+	}
+	return err
+}

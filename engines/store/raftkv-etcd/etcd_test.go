@@ -1,0 +1,109 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
+
+	"raftkv/api"
+	"raftkv/engines/etcd/etcdtest"
+	"raftkv/kvservice"
+)
+
+// lines is a log that a test can read.
+type lines struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *lines) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(b)
+}
+
+func (l *lines) count(text string) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return strings.Count(l.text.String(), text)
+}
+
+func (s *served) awaitLog(text string) {
+	s.t.Helper()
+	require.Eventually(s.t, func() bool { return s.log.count(text) > 0 }, time.Minute, 10*time.Millisecond, text)
+}
+
+// No request is repeated here, so each one must succeed at once.
+func TestSystemOneMemberCutOff(t *testing.T) {
+	// Elections that a busy machine causes would fail requests, too.
+	etcd := etcdtest.New(t, 3, "--election-timeout", "1500")
+	etcd.RequireUsers("test/")
+	t.Setenv("ETCDCTL_USER", "writer")
+	t.Setenv("ETCDCTL_PASSWORD", etcdtest.Password)
+	s := serve(t, etcd)
+	etcd.Cut((etcd.Leader() + 1) % 3)
+	for n := range 90 {
+		require.Equal(t, struct{ Outcome, Error string }{"applied", ""}, s.post("x"), "write %d", n)
+		require.Equal(t, struct{ Outcome, Error string }{"applied", ""}, s.postTo(api.PathGet, `{"Key":"x"}`), "read %d", n)
+	}
+	s.cutLog()
+	etcd.Compact()
+	require.Len(t, serve(t, etcd).value("x"), 90)
+}
+
+func TestSystemCausesAreNamed(t *testing.T) {
+	etcd := etcdtest.New(t, 1)
+	etcd.RequireUsers("test/")
+	t.Setenv("ETCDCTL_USER", "reader")
+	_, err := dial(etcd.Clients)
+	require.ErrorContains(t, err, "a user needs a password")
+
+	t.Setenv("ETCDCTL_USER", "reader:"+etcdtest.Password)
+	start(t, etcd).awaitLog("permission denied")
+
+	t.Setenv("ETCDCTL_USER", "")
+	stranger := httptest.NewUnstartedServer(nil) // no CA of this machine has signed its certificate
+	stranger.EnableHTTP2 = true
+	stranger.StartTLS()
+	defer stranger.Close()
+	set(t, &startTimeout, 2*time.Second)
+	var trouble trouble
+	client, err := dial(addresses(" "+stranger.URL+",\n"), grpc.WithChainUnaryInterceptor(trouble.note))
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, client.Close()) })
+	err = trouble.explain(configure(t.Context(), new(kvservice.NodeConfig), client, "test/"))
+	require.ErrorIs(t, err, context.DeadlineExceeded)
+	require.ErrorContains(t, err, "certificate")
+}
+
+// fill writes keys of the size, named by their numbers.
+func (s *served) fill(keys, size int) {
+	s.t.Helper()
+	for n := range keys {
+		_, err := s.Put(s.t.Context(), fmt.Sprint(n), strings.Repeat("x", size))
+		require.NoError(s.t, err, "key %d", n)
+	}
+}
+
+// New data needs no snapshot, because the log is no larger. Data that is rewritten does.
+func TestSystemSnapshotOnlyIfItSavesRoom(t *testing.T) {
+	set(t, &leastLogBytes, 1<<20)
+	s := serve(t, etcdtest.New(t, 1, "--quota-backend-bytes", fmt.Sprint(40<<20)))
+	s.fill(52, 500_000)
+	s.awaitLog("--quota-backend-bytes")
+	require.Zero(t, s.log.count("snapshot taken"))
+
+	s = serve(t, etcdtest.New(t, 1))
+	for range 6 {
+		s.fill(1, 500_000)
+	}
+	s.awaitLog("snapshot taken")
+	require.Zero(t, s.log.count("filling up"))
+}

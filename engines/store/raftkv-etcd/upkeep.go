@@ -1,0 +1,93 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"raftkv/kvservice"
+	"raftkv/raft"
+)
+
+const (
+	upkeepEvery  = 500 * time.Millisecond
+	defaultQuota = 2 << 30 // of etcd; versions before 3.6 do not tell theirs
+	warnTenths   = 6       // of the quota
+)
+
+// leastLogBytes is the shortest log that a snapshot replaces.
+var leastLogBytes int64 = 16 << 20
+
+// upkeep keeps the store small in etcd, and warns before etcd is full.
+type upkeep struct {
+	*gateway
+	service *kvservice.KVService
+	client  *clientv3.Client
+
+	seen   raft.Index // what was delivered at the last run
+	tenths int64      // of the quota that were used then
+}
+
+func (u *upkeep) run() {
+	if delivered := u.Delivered(); delivered != u.seen {
+		u.seen = delivered
+		u.checkQuota()
+		if err := u.snapshotIfSmaller(); err != nil && u.Life.Err() == nil {
+			u.Config.Logger.Warn("no snapshot was taken; the log grows until one is", "err", err)
+		}
+	}
+}
+
+// snapshotIfSmaller takes a snapshot if that halves what a new gateway must read. The service's own
+// rule is for a disk. etcd keeps each deleted snapshot until it compacts, so that rule would fill it
+// with copies of a growing store.
+func (u *upkeep) snapshotIfSmaller() error {
+	logged := u.logBytes.Load()
+	if logged < leastLogBytes {
+		return nil
+	}
+	now, err := u.service.StateAfter(u.seen)
+	if err != nil {
+		return err
+	}
+	size := int64(now.State.Bytes()) // more than the snapshot takes
+	if u.snapshotBytes.Load()+logged < 2*size {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(u.Life, snapshotTimeout)
+	defer cancel()
+	newest, _, err := u.newest(ctx)
+	switch {
+	case err != nil:
+	case uint64(newest) > u.snapshot.Load(): // another gateway was faster
+		u.noteSnapshot(newest, size, logged)
+	default:
+		_, _, err = u.service.TakeSnapshot(ctx)
+	}
+	return err
+}
+
+// checkQuota warns at each further tenth of the quota. If the user must not ask etcd for its status,
+// it counts only the store's own bytes.
+func (u *upkeep) checkQuota() {
+	used, quota := u.snapshotBytes.Load()+u.logBytes.Load(), int64(defaultQuota)
+	ctx, cancel := context.WithTimeout(u.Life, callTimeout)
+	defer cancel()
+	if status, err := pb.NewMaintenanceClient(u.client.ActiveConnection()).Status(ctx, &pb.StatusRequest{}); err == nil {
+		used, quota = status.GetDbSizeInUse(), cmp.Or(status.GetDbSizeQuota(), quota)
+	} else if !errors.Is(rpctypes.Error(err), rpctypes.ErrPermissionDenied) {
+		return
+	}
+	tenths := 10 * used / quota
+	if quota > 0 && tenths >= warnTenths && tenths > u.tenths {
+		u.Config.Logger.Warn(
+			"etcd is filling up; compact it, shorten its --auto-compaction-retention, or raise its --quota-backend-bytes",
+			"used", used, "quota", quota)
+	}
+	u.tenths = tenths
+}
