@@ -37,7 +37,6 @@ func (b *Book) contents() []group {
 	overview, err := fs.ReadFile(b.repository, "docs/README.md")
 	b.note(err)
 	groups = append(groups, group{Title: "The manual"})
-	list("docs/README.md")
 	for _, m := range headingOrLink.FindAllStringSubmatch(string(overview), -1) {
 		if m[1] != "" {
 			groups = append(groups, group{Title: strings.TrimSpace(m[1])})

@@ -122,13 +122,13 @@ func (b *browser) run(format string, args ...any) any {
 	return answer.Result.Value
 }
 
-// await waits until an expression is true, and returns how many milliseconds that took.
+// await waits until an expression is true, which can need the compiler on a busy machine. It returns how many milliseconds that took.
 func (b *browser) await(expression string) float64 {
 	return b.run(`new Promise((done, fail) => {
 		const began = performance.now()
 		const look = () => {
 			const took = performance.now() - began
-			if (%s) done(took); else if (took < 60000) setTimeout(look, 10); else fail(document.querySelector('h1').textContent)
+			if (%s) done(took); else if (took < 180000) setTimeout(look, 10); else fail(document.querySelector('h1').textContent)
 		}
 		look()
 	})`, expression).(float64)

@@ -52,7 +52,8 @@ function score (section, words) {
 function excerpt (text, words) {
   const pattern = new RegExp(`(${words.map(w => w.replace(/\W/g, '\\$&')).join('|')})`, 'i')
   const from = text.lastIndexOf(' ', Math.max(0, text.search(pattern) - 50)) + 1
-  const cut = (from ? '… ' : '') + text.slice(from, from + 170) + (text.length > from + 170 ? ' …' : '')
+  const to = text.indexOf(' ', from + 160)
+  const cut = (from ? '… ' : '') + (to < 0 ? text.slice(from) : text.slice(from, to) + ' …')
   return cut.split(pattern).map((piece, i) => i % 2 ? make('mark', {}, piece) : piece)
 }
 

@@ -40,8 +40,8 @@ function draw () {
   const { World: world } = mine.frames[n]
   drawNames($('names'), world, mine.about ? () => [] : ordersFor)
   drawLogs($('logs'), world)
-  const { Line: line } = mine.frames.findLast((f, i) => i <= n && f.Line)
-  say(line.Text, line.Turn === 'broken')
+  const { Line: line, World: then } = mine.frames.findLast((f, i) => i <= n && f.Line)
+  say(!way && world.Now - then.Now > 40 ? calm(world) : line.Text, line.Turn === 'broken')
   $('heal').hidden = !world.Cut
   $('position').max = mine.frames.length - 1; $('position').value = n
   $('back').disabled = n === 0
@@ -50,6 +50,12 @@ function draw () {
   if (mine.about) return drawEvents(n)
   drawTalk()
   drawFutures()
+}
+
+// calm tells of a moment at which the last sentence is old.
+function calm (world) {
+  const leaders = world.Servers.filter(s => s.State === 'leader').map(s => `Server ${s.ID} leads term ${s.Term}, and sends heartbeats.`)
+  return leaders.join(' ') || 'No server leads.'
 }
 
 // drawVerdict says that the lesson is solved, or what has gone another way, or that the run is over.

@@ -126,7 +126,7 @@ function drawLanes (svg, frames, { t0, t1, now, zero, clockless }) {
   const cuts = world.Cut ?? []; const room = x(now) + 16 * cuts.length + 6 < width
   cuts.forEach(([a, b], i) => {
     const cx = (room ? x(now) : 0) + 14 + 16 * i; const gap = y(a) + serverHeight / 2
-    above.push(`<g class="cut" stroke="var(--bad)" stroke-width="2" fill="var(--bad)"><title>${serverName(a)} and ${serverName(b)} cannot reach each other</title>` +
+    out.push(`<g class="cut" stroke="var(--bad)" stroke-width="2" fill="var(--bad)"><title>${serverName(a)} and ${serverName(b)} cannot reach each other</title>` +
       `<path d="M${cx} ${y(a)}V${gap - 6}m-6 3l12 -6m0 6l-12 6m6 -3V${y(b)}"/><circle cx="${cx}" cy="${y(a)}" r="2.5"/><circle cx="${cx}" cy="${y(b)}" r="2.5"/></g>`)
   })
   out.push(`<path class="now" d="M${x(now)} 0V${height}"/>`, ...above)
