@@ -102,7 +102,8 @@ func roomOf(folder string) (found string) {
 }
 
 var (
-	link   = regexp.MustCompile(`\]\(([^):\s]+)\)`) // not https://…
+	link   = regexp.MustCompile(`\]\(([^):\s]+)\)`)      // not https://…
+	fenced = regexp.MustCompile("(?ms)^ *```.*?^ *```$") // f[T](x) in code is no link
 	symbol = regexp.MustCompile("`([a-z0-9/-]+/[a-z0-9_]+\\.go)(?:#([\\w.]+))?`")
 	quote  = regexp.MustCompile("(?s)<!-- code (\\S+?\\.go)[^\\n]* -->\\s*```go\\n(.*?)```")
 )
@@ -115,7 +116,7 @@ func TestPages(t *testing.T) {
 			return err
 		}
 		text := read(t, page)
-		for _, m := range link.FindAllStringSubmatch(text, -1) {
+		for _, m := range link.FindAllStringSubmatch(fenced.ReplaceAllString(text, ""), -1) {
 			file, anchor, _ := strings.Cut(m[1], "#")
 			target := filepath.Join(filepath.Dir(page), file)
 			if file == "" {

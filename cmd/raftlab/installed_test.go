@@ -50,3 +50,8 @@ func TestZooTryWithoutGo(t *testing.T) {
 	c.SetArgs([]string{"zoo", "try", "double-vote"})
 	require.ErrorContains(t, withAdvice(c.Execute()), "install Go")
 }
+
+func TestZooTrySaysThatABugDoesNotFitAPart(t *testing.T) {
+	_, err := runOld("zoo", "try", "half-a-transaction", "part1-election", "TestLeaderDies")
+	require.ErrorContains(t, err, "changes no file of part1-election")
+}

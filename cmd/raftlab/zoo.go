@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -133,7 +134,12 @@ func tryBug(ctx context.Context, w io.Writer, root string, b bugs.Bug, test bugs
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "%s\n\n", diffFor(b, testedFolder(b, test)))
+	folder := testedFolder(b, test)
+	diff := diffFor(b, folder)
+	if diff == "" && strings.HasPrefix(folder, "part") && !slices.Contains(b.Probes, test) && !changesPart3For(b, folder) {
+		return fmt.Errorf("the bug %s changes no file of %s; %s names its files", b.Name, folder, b.Page())
+	}
+	fmt.Fprintf(w, "%s\n\n", diff)
 	out, err := changed.Go(ctx, root, "test", "-count=1", "-vet=off", "-run", test.Pattern(), "./"+test.Package)
 	fmt.Fprint(w, testTime.ReplaceAllString(out, "…s"))
 	if err == nil {
@@ -143,6 +149,11 @@ func tryBug(ctx context.Context, w io.Writer, root string, b bugs.Bug, test bugs
 		return fmt.Errorf("the test has not run: %w", err)
 	}
 	return nil
+}
+
+// changesPart3For reports whether a bug changes part 3, and the part in folder runs on part 3.
+func changesPart3For(b bugs.Bug, folder string) bool {
+	return (strings.HasPrefix(folder, "part4") || strings.HasPrefix(folder, "part5")) && diffFor(b, "part3-persistence") != ""
 }
 
 // testedFolder returns the top-level folder with the code that a test of a bug is about.
