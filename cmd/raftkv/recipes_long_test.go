@@ -43,6 +43,9 @@ func (f *fleet) play(steps []pageStep) {
 		if args[0] == "serve" {
 			id, err := strconv.Atoi(args[2])
 			require.NoError(f.t, err)
+			if f.running[id] != nil { // the page says to stop the old servers
+				f.kill(1, 2, 3)
+			}
 			f.serve(id, append(args, "--election-timeout", f.electionTimeout))
 			got = withoutLog(f.running[id].output.String())
 		} else {
@@ -74,6 +77,11 @@ func TestSystemRecipes(t *testing.T) {
 			f.kill(2)
 			f.awaitLeader()
 		},
+		"Move a server": func(f *fleet) {
+			f.kill(3)
+			f.awaitLeader()
+		},
+		"Move a cluster": func(*fleet) {},
 		"Most servers have lost their disks": func(f *fleet) {
 			f.kill(1, 2, 3)
 			f.wipe(2)

@@ -137,7 +137,7 @@ func showCommand(c store.Command) string {
 	case store.KindSettings, store.KindRaiseLimits:
 		return "⚙"
 	case store.KindTick:
-		return "⏱"
+		return "tick"
 	case store.KindPut:
 		return c.Key + "=" + c.Value
 	case store.KindPutTTL:

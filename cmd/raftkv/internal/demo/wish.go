@@ -112,7 +112,7 @@ func (r request) outcome(server int, got answer) (short, sentence string) {
 	case r.Path == wishTransfer:
 		return short, fmt.Sprintf("Done. One entry of the log has changed both %s and %s, so no crash can leave half a transfer.", r.Key, r.To)
 	case r.Path == wishExpire:
-		return short, fmt.Sprintf("Done. The leader now writes ticks (⏱) with its time. After %s, all servers delete %s at the same tick.", lifetimeShown, r.Key)
+		return short, fmt.Sprintf("Done. The leader now writes ticks with its time. After %s, all servers delete %s at the same tick.", lifetimeShown, r.Key)
 	case r.Path == wishLock:
 		return fmt.Sprint("token ", got.Version), fmt.Sprintf("You hold the lock for %s, with token %d. Put under the lock now, and again when it has expired.",
 			lifetimeShown, got.Version)
