@@ -18,16 +18,47 @@
 // decisions of clients (kvclient/retry) are the code that users run. The clock, the links and
 // the checker of histories are those of package rafttest.
 //
-// The simulator imitates the code around them, so it cannot find bugs there:
+// The simulator imitates the code around them or leaves it out, so it cannot find bugs there.
+// For each such decision, these tests run real servers under faults:
 //
-//   - HTTP and TCP: how JSON becomes a command, whether a lost call was sent, the handshake.
-//   - The choice between reading, forwarding and writing.
-//   - The goroutines that write and read snapshots, report applied entries, and stop a server.
-//   - How kvclient opens, renews and closes a session, finds the members, and repeats one
-//     write of a batch.
-//
-// It leaves out limits, scans, hash marks, the check of the disk space, and founding. Tests
-// with real servers cover all this, also under faults (internal/chaos).
+//	How JSON becomes a command; the choice between reading, forwarding and writing
+//	    kvservice       TestEveryPath
+//	    internal/chaos  TestSystemAllKindsOfHarm (visitors.go asks each server)
+//	Whether a forwarded call was sent before it was lost
+//	    raft/transport  TestCallTellsWhetherTheRequestMayHaveBeenExecuted
+//	    internal/chaos  TestSystemAllKindsOfHarm
+//	The handshake
+//	    kvservice       TestSystemWipedDirectoryOfAKnownMemberIsRefused TestSystemTwoServersWithOneID
+//	    kvservice       TestSystemAttacksOnTheRaftPort
+//	How a read or a page of a scan gets its read index
+//	    kvservice       TestSystemReadsAtADeposedLeaderAndItsFollower
+//	    kvservice       TestSystemReadsAtAFollowerThatIsCutOff TestSystemScanOverALeaderChange
+//	What a server forgets when it loses its leadership
+//	    kvservice       TestSystemDeposedLeaderForgets
+//	The goroutines that report applied entries, and each error from the storage
+//	    raft/server     TestStorageErrorStopsTheServer TestStorageErrorThatLosesNothing
+//	    raft/server     TestStorageErrorAtTheStart TestSlowConsumerDelaysNobody
+//	The goroutines that write and read snapshots, and stop a server
+//	    kvservice       TestSystemRetryAfterSnapshotRestartJoinAndTransfer
+//	    kvservice       TestSystemStopEndsASnapshotUnderWay TestSystemStopAnswersEveryRequest
+//	The goroutines of ticks and watches, and the locks of kvclient
+//	    internal/chaos  TestSystemApplicationsSurviveKills
+//	Asking the members before an upgrade
+//	    kvservice       TestSystemUpgradeAsksEveryMember
+//	The order in which kvclient acknowledges and repeats, also one write of a batch
+//	    kvclient        TestSystemEachWriteOnceUnderFaults TestSystemAbandonedWriteCannotOvertake
+//	How kvclient opens, replaces and closes a session, and finds the members
+//	    kvclient        TestSystemSessionIsOpenedReplacedAndClosed TestSystemClientOutlivesItsOnlyAddress
+//	Limits
+//	    kvservice       TestSystemOverloadOfACluster TestSystemSlowClientsAreCutOff
+//	Hash marks
+//	    kvservice       TestSystemStatesAreCompared
+//	    internal/chaos  TestSystemAllKindsOfHarm
+//	The check of the disk space
+//	    kvservice       TestSystemNearlyFullDiskOfTheLeader
+//	Founding
+//	    raft/server     TestSystemFoundingGoesOnAfterACrash
+//	    cmd/raftkv      TestSystemEmptyDirectoriesFoundNoSecondCluster
 //
 // Read sim.go first, then what interests you:
 //
