@@ -32,7 +32,15 @@ func benchCommand() *cobra.Command {
 				if w.Options, err = f.options(io.Discard); err != nil {
 					return run, err
 				}
-				if run.report, run.lost = w.Run(ctx); run.lost != nil && run.report.Calls == nil {
+				// After a signal the workload waits for the calls that have begun.
+				run, err = untilSignal(ctx, 2*time.Second, func() (run benchRun, _ error) {
+					run.report, run.lost = w.Run(ctx)
+					return run, nil
+				})
+				if err != nil {
+					return run, unknown("interrupted while calls had no answer; they can still be applied")
+				}
+				if run.lost != nil && run.report.Calls == nil {
 					return run, refused("%v", run.lost)
 				}
 				return run, nil
@@ -88,6 +96,8 @@ func (f *clientFlags) endBench(cmd *cobra.Command, run benchRun, html string) er
 		}
 	}
 	switch {
+	case errors.Is(run.lost, context.Canceled):
+		return unknown("interrupted before the check was complete")
 	case run.lost != nil:
 		return unknown("the store does not hold what it acknowledged: %v", run.lost)
 	case run.report.Calls[load.Applied] == 0:

@@ -26,7 +26,7 @@ func plainFile(path string) (string, error) {
 	for range maxLinks {
 		target, err := os.Readlink(path)
 		if err != nil {
-			return path, nil //nolint:nilerr // it is no link; whatever else is wrong shows at its use
+			return path, nil // it is no link; whatever else is wrong shows at its use
 		}
 		if !filepath.IsAbs(target) {
 			dir, err := filepath.EvalSymlinks(filepath.Dir(path))

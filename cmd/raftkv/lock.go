@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	tokenEnv       = "RAFTKV_TOKEN" //nolint:gosec // the name of a variable
+	tokenEnv       = "RAFTKV_TOKEN"
 	defaultLockTTL = 10 * time.Second
 )
 
@@ -99,7 +99,7 @@ func (f *clientFlags) runLocked(cmd *cobra.Command, lock *kvclient.Lock, o lockO
 	// Linux kills a child when the thread that started it ends.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	child := exec.Command(o.command[0], o.command[1:]...) //nolint:gosec,noctx // it is the user's command, and supervise ends it
+	child := exec.Command(o.command[0], o.command[1:]...)
 	child.Env = append(os.Environ(), tokenEnv+"="+strconv.FormatUint(lock.Token(), 10))
 	child.Stdin, child.Stdout, child.Stderr = cmd.InOrStdin(), rawStream(cmd.OutOrStdout()), rawStream(cmd.ErrOrStderr())
 	err := supervise(cmd.Context(), child, lock.Context(), f.timeout, o.ttl)
@@ -131,7 +131,7 @@ func (f *clientFlags) runLocked(cmd *cobra.Command, lock *kvclient.Lock, o lockO
 
 // supervise runs child until it has ended. When signal or held ends, it asks child to stop. It kills
 // child after patience, or in time before another program can get the lock.
-func supervise(signal context.Context, child *exec.Cmd, held context.Context, patience, ttl time.Duration) error { //nolint:revive // two contexts
+func supervise(signal context.Context, child *exec.Cmd, held context.Context, patience, ttl time.Duration) error {
 	stop := ownProcesses(child)
 	child.WaitDelay = time.Second
 	if err := child.Start(); err != nil {

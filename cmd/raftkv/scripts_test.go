@@ -67,7 +67,7 @@ func TestSignalEndsEveryWait(t *testing.T) {
 		require.NoError(t, reader.Close())
 		require.NoError(t, output.Close())
 	})
-	for _, args := range [][]string{{"put", "k", "-"}, {"txn"}, {"get", "k"}} {
+	for _, args := range [][]string{{"put", "k", "-"}, {"txn"}, {"get", "k"}, {"bench", "--endpoints", "127.0.0.1:1", "--timeout", "1h"}} {
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 		ended := make(chan int, 1)
 		go func() { ended <- run(ctx, s.withFlags(args), input, output, io.Discard) }()

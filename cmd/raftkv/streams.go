@@ -56,7 +56,7 @@ func canBlock(w io.Writer) bool {
 // stream is standard output or standard error. A terminal gets no control characters, and a signal
 // ends a write that waits for its reader.
 type stream struct {
-	ctx context.Context //nolint:containedctx // Write has no argument for it
+	ctx context.Context // Write has no argument for it
 	raw io.Writer       // for the command of raftkv lock
 	to  io.Writer
 }

@@ -143,7 +143,7 @@ func showCommand(c store.Command) string {
 	case store.KindPutTTL:
 		return fmt.Sprintf("%s=%s for %gs", c.Key, c.Value, float64(c.TTLMillis)/1000)
 	case store.KindAppend:
-		return c.Key + "+" + c.Value
+		return c.Key + "+=" + c.Value
 	case store.KindAdd:
 		return fmt.Sprintf("%s%+d", c.Key, c.Amount)
 	case store.KindCAS:

@@ -25,9 +25,9 @@ func (v *visitor) serveWatch(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, "send a Key and a Tag", http.StatusBadRequest)
 		return
 	}
-	server := rand.IntN(len(v.endpoints)) //nolint:gosec // any server will do
+	server := rand.IntN(len(v.endpoints))
 	a := attempt{Server: server + 1, URL: v.endpoints[server] + api.PathWatch, Request: string(body)}
 	a.send(req.Context(), watchTimeout)
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(a) //nolint:errchkjson // the page has gone
+	_ = json.NewEncoder(w).Encode(a) // the page has gone
 }
