@@ -1,0 +1,36 @@
+package server
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/raft"
+	"raftkv/raft/loop"
+)
+
+// A full inbox holds up its senders until the loop's next round, and no longer. A sender that
+// went on waiting would make its connection deaf for ever.
+func TestSendersGoOnWhenTheInboxHasRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		in, quit := newInbox(), make(chan struct{})
+		defer close(quit)
+		const senders = 2
+		for range 2 { // the inbox can be full again
+			in.addMessages(make([]raft.Message, loop.MaxWaiting), quit)
+			delivered := make(chan struct{}, senders)
+			for range senders {
+				go func() {
+					in.addMessages(make([]raft.Message, 1), quit)
+					delivered <- struct{}{}
+				}()
+			}
+			synctest.Wait()
+			require.Empty(t, delivered)
+			in.take()
+			synctest.Wait()
+			require.Len(t, delivered, senders)
+		}
+	})
+}
