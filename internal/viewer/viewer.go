@@ -124,14 +124,18 @@ func (v Viewer) Follow(ctx context.Context, link string) (explore.Run, error) {
 	return run, err
 }
 
-// compileAndFollow compiles raftlab with other files, and lets that program follow the link.
+// compileAndFollow compiles a program with other files, and lets it follow the link.
 func (v Viewer) compileAndFollow(ctx context.Context, fields url.Values) (run explore.Run, err error) {
 	files, err := v.changedFiles(fields.Get("bug"))
 	if err != nil {
 		return run, err
 	}
 	fields.Del("bug")
-	out, err := files.Go(ctx, v.Root, "run", "./cmd/raftlab", "explore", "--json", fields.Encode())
+	program := []string{"./cmd/raftlab", "explore", "--json", fields.Encode()}
+	if !fields.Has("story") && !fields.Has("replay") { // this one is small, so the visitor waits less for the compiler
+		program = []string{"./internal/explore/wasm", fields.Encode()}
+	}
+	out, err := files.Go(ctx, v.Root, "run", program...)
 	out = strings.TrimSpace(out)
 	if err != nil {
 		out = strings.TrimSuffix(strings.TrimPrefix(out, "raftlab: "), "\nexit status 1")
@@ -139,6 +143,9 @@ func (v Viewer) compileAndFollow(ctx context.Context, fields url.Values) (run ex
 	}
 	// A student's code can have printed something before the last line.
 	err = json.Unmarshal([]byte(out[strings.LastIndex(out, "\n")+1:]), &run)
+	if run.Error != "" {
+		err = errors.New(run.Error)
+	}
 	return run, err
 }
 

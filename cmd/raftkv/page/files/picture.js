@@ -110,7 +110,7 @@ function drawLanes (svg, frames, { t0, t1, now, zero, clockless }) {
   }
 
   for (const s of world.Servers.filter(s => s.Timeout)) {
-    out.push(`<text class="waits" x="${width - 6}" y="${y(s.ID) + 17}">election timer<tspan x="${width - 6}" dy="13">${Math.max(0, s.Timeout - now).toFixed(0)} ms left</tspan></text>`)
+    out.push(`<text class="waits" x="${width - 6}" y="${y(s.ID) + 17}">${width < 400 ? '' : 'election '}timer<tspan x="${width - 6}" dy="13">${Math.max(0, s.Timeout - now).toFixed(0)} ms${width < 400 ? '' : ' left'}</tspan></text>`)
   }
 
   for (const c of clients) {
@@ -165,7 +165,7 @@ function drawLogs (box, world) {
   const first = Math.min(...world.Servers.map(s => s.First || 1))
   const ends = world.Servers.map(s => (s.First || 1) + (s.Log?.length ?? 0) - 1)
   const indexes = Array.from({ length: Math.max(...ends) - first + 1 }, (_, i) => first + i).filter(i => ends.some(end => i <= end && i > end - 12))
-  const rows = ['<caption><span>Each server’s log: what it must do, in order</span></caption>', `<thead><tr><th class="who"></th>${indexes.map(i => `<th scope="col">${i}</th>`).join('')}<th class="rest"></th></tr></thead>`]
+  const rows = ['<caption><span>Each server’s log<span class="more">: what it must do, in order</span></span></caption>', `<thead><tr><th class="who"></th>${indexes.map(i => `<th scope="col">${i}</th>`).join('')}<th class="rest"></th></tr></thead>`]
   for (const c of world.Clients ?? []) {
     const call = c.Calls?.at(-1)
     const text = !call
