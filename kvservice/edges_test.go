@@ -112,17 +112,3 @@ func TestDiskKeepsRoomForASnapshot(t *testing.T) {
 		write(api.StatusOK, 1)
 	})
 }
-
-// Stop does not wait for watches. If it did, this watch would get its usual answer before the drain ends.
-func TestSystemStopDoesNotDrainWatches(t *testing.T) {
-	t.Parallel()
-	patient := defaultTimeouts
-	patient.drain = time.Hour
-	l := newLone(t, patient)
-	first := watchAnswer(t, l.insist(1, api.PathWatch, `{"Key":"a"}`))
-	answer := l.goPost(api.PathWatch, `{"Key":"a","Tag":"`+first.Tag+`"}`)
-	service := l.nodes[1].service
-	l.eventually("it waits", func() bool { return strings.Contains(scrape(t, service), "raftkv_watches 1\n") })
-	l.stop(1)
-	require.Contains(t, <-answer, "this server is stopping")
-}

@@ -58,7 +58,7 @@ func splitKey(line string) (rest, key string) {
 // forward passes a request to the leader.
 func (s *KVService) forward(ctx context.Context, leader raft.ServerID, r *request) answerBytes {
 	if len(r.key) > api.MaxIdempotencyKeyBytes { // an older leader would not check the length
-		if refusal := s.awaitFormat(ctx); refusal != nil {
+		if refusal := s.awaitFormat(ctx, api.FormatTxn); refusal != nil {
 			return encode(refusal)
 		}
 	}

@@ -28,7 +28,7 @@ func (s *KVService) propose(
 	write := func(h replica.Host) *replica.Request { return s.replica.Write(h, s.now(), &command) }
 	a, refusal := s.await(ctx, write)
 	if refusal != nil && refusal.Head().RespStatus == api.StatusNotUpgraded { // nothing was submitted
-		if refusal = s.awaitFormat(ctx); refusal == nil {
+		if refusal = s.awaitFormat(ctx, command.Format()); refusal == nil {
 			a, refusal = s.await(ctx, write)
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
+	"raftkv/kvservice/store"
 	"raftkv/raft"
 	"raftkv/raft/server"
 )
@@ -113,7 +114,7 @@ func newSteadySystemWith(t *testing.T, prepare func(s *system)) *system {
 func (s *system) awaitUpgrade() {
 	s.t.Helper()
 	for id := range s.nodes {
-		s.eventually("the upgrade", func() bool { return s.status(id).Format == api.FormatTxn })
+		s.eventually("the upgrade", func() bool { return s.status(id).Format == store.NewestFormat })
 	}
 }
 

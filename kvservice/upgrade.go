@@ -53,7 +53,7 @@ func (s *KVService) upgrade(ctx context.Context, id string) (refusal api.Respons
 		return refusal
 	}
 	configuration, index := s.raft.Configuration()
-	switch older, silent := s.askFormats(ctx, configuration.Members()); {
+	switch older, silent := s.askFormats(ctx, configuration.Members(), store.NewestFormat); {
 	case len(older) > 0:
 		s.founding.end()
 		return s.refuse(api.StatusNotUpgraded, fmt.Sprintf(
@@ -71,9 +71,9 @@ func (s *KVService) upgrade(ctx context.Context, id string) (refusal api.Respons
 	})
 }
 
-// askFormats asks other servers, all at once. It returns those that cannot read the newest format,
+// askFormats asks other servers, all at once. It returns those that cannot read a format,
 // and those that have not answered. A gateway has no members, so it asks none.
-func (s *KVService) askFormats(ctx context.Context, ids []raft.ServerID) (older, silent []raft.ServerID) {
+func (s *KVService) askFormats(ctx context.Context, ids []raft.ServerID, format int) (older, silent []raft.ServerID) {
 	ctx, cancel := context.WithTimeout(ctx, askFormatTime)
 	defer cancel()
 	formats := make([]int, len(ids)) // 0 without an answer
@@ -85,7 +85,7 @@ func (s *KVService) askFormats(ctx context.Context, ids []raft.ServerID) (older,
 	for i, id := range ids {
 		if formats[i] == 0 {
 			silent = append(silent, id)
-		} else if formats[i] < store.NewestFormat {
+		} else if formats[i] < format {
 			older = append(older, id)
 		}
 	}
@@ -110,24 +110,25 @@ func (s *KVService) askFormat(ctx context.Context, id raft.ServerID) int {
 // refuseOlderVoters refuses to give a vote to a server that will stop at the store's format. It can
 // have the log before it has tried to apply it.
 func (s *KVService) refuseOlderVoters(ctx context.Context, promote []uint64) api.Response {
-	if len(promote) == 0 || s.format() < store.NewestFormat {
+	format := s.format()
+	if len(promote) == 0 || format == api.FormatFirst {
 		return nil
 	}
 	ids := make([]raft.ServerID, len(promote))
 	for i, id := range promote {
 		ids[i] = raft.ServerID(id)
 	}
-	if older, _ := s.askFormats(ctx, ids); len(older) > 0 { // Raft refuses those that are silent
+	if older, _ := s.askFormats(ctx, ids, format); len(older) > 0 { // Raft refuses those that are silent
 		return s.refuse(api.StatusNotUpgraded, fmt.Sprintf(
 			"server %d runs an older program, which cannot read this store; nothing was done; replace it", older[0]))
 	}
 	return nil
 }
 
-// awaitFormat returns nil if the store has the newest format. This server's state can lag, so
+// awaitFormat returns nil if the store has at least this format. This server's state can lag, so
 // only a linearizable read can show that the store does not.
-func (s *KVService) awaitFormat(ctx context.Context) (refusal api.Response) {
-	if s.format() == store.NewestFormat {
+func (s *KVService) awaitFormat(ctx context.Context, format int) (refusal api.Response) {
+	if s.format() >= format {
 		return nil
 	}
 	s.awaitFoundingUpgrade(ctx)
@@ -137,7 +138,7 @@ func (s *KVService) awaitFormat(ctx context.Context) (refusal api.Response) {
 		}
 		return refusal
 	}
-	if s.format() == store.NewestFormat {
+	if s.format() >= format {
 		return nil
 	}
 	return s.refuse(api.StatusNotUpgraded,

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
+	"raftkv/kvservice/store"
 	"raftkv/raft"
 )
 
@@ -138,7 +139,9 @@ func TestWatchesLeaveRoomForOtherRequests(t *testing.T) {
 
 func TestSystemStopEndsWatchesAtOnce(t *testing.T) {
 	t.Parallel()
-	l := newLone(t, defaultTimeouts)
+	patient := defaultTimeouts
+	patient.drain = time.Hour // the end of the drain would end the watch, too
+	l := newLone(t, patient)
 	first := watchAnswer(t, l.insist(1, api.PathWatch, `{"Key":"a"}`))
 	answer := l.goPost(api.PathWatch, `{"Key":"a","Tag":"`+first.Tag+`"}`)
 	service := l.nodes[1].service
@@ -152,7 +155,7 @@ func TestSystemStopEndsWatchesAtOnce(t *testing.T) {
 func TestKeyExpiresOnAnIdleCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, r := serve(t)
-		r.call = func([]byte) ([]byte, error) { return []byte("OK\n4"), nil }
+		r.call = func([]byte) ([]byte, error) { return fmt.Append(nil, "OK\n", store.NewestFormat), nil }
 		post2(s, r, api.PathAdminUpgrade, `{}`)
 		began := time.Now()
 		post2(s, r, api.PathPut, `{"Key":"lock","Value":"ann","TTLMillis":2500}`)
