@@ -105,6 +105,18 @@ func (s *shell) runWith(stdin string, args ...string) output {
 	return o
 }
 
+// runUntilSent runs a write that gets no answer, with a short timeout. On a busy machine the time can
+// be over before the write is sent. Then nothing was done, and it runs again with more time.
+func (s *shell) runUntilSent(stdin string, args ...string) (o output) {
+	s.t.Helper()
+	for timeout := 300 * time.Millisecond; timeout < 10*time.Second; timeout *= 3 {
+		if o = s.runWith(stdin, append(args, "--timeout", timeout.String())...); o.code != api.ExitUnavailable {
+			break
+		}
+	}
+	return o
+}
+
 // inThisProcess reports whether a command can run in this process, whose folder is not that of
 // the shell. It is false for commands with other files than the session file.
 func inThisProcess(args []string) bool {

@@ -47,7 +47,7 @@ func TestUnknownWriteIsResumed(t *testing.T) {
 			s := newShell(t, g.URL)
 			require.Equal(t, 0, s.run("put", "k", "a").code)
 			g.set(fault)
-			got := s.run("append", "k", "x", "--timeout", "300ms")
+			got := s.runUntilSent("", "append", "k", "x")
 			require.Equal(t, 5, got.code)
 			require.Contains(t, got.stderr, "raftkv session resume")
 			require.Equal(t, kvclient.Write{Op: kvclient.OpAppend, Key: "k", Value: "x"}, *s.section().Pending)
@@ -83,7 +83,7 @@ func TestResumedCASTellsWhatItDid(t *testing.T) {
 	s := newShell(t, g.URL)
 	require.Equal(t, 0, s.run("put", "k", "a").code)
 	g.set(loseAnswers)
-	require.Equal(t, 5, s.run("cas", "k", "wrong", "b", "--timeout", "300ms").code)
+	require.Equal(t, 5, s.runUntilSent("", "cas", "k", "wrong", "b").code)
 	g.set(nil)
 	require.Equal(t, 0, s.run("put", "k", "wrong", "--session", "none").code) // someone else
 	require.Equal(t, 3, s.run("session", "resume").code)
@@ -106,7 +106,7 @@ func TestLaterWriteGivesUpTheUnknownOne(t *testing.T) {
 		}
 		pass(w, forward)
 	})
-	require.Equal(t, 5, s.run("append", "k", "old", "--timeout", "300ms").code)
+	require.Equal(t, 5, s.runUntilSent("", "append", "k", "old").code)
 	// The first gate can still get the last attempt of that command.
 	g = newGate(t, g.target)
 	s.endpoints = g.URL

@@ -125,8 +125,7 @@ func TestSessionFileHasFormat2OnlyForNewWrites(t *testing.T) {
 				forward()
 				cut(w)
 			})
-			write.args, write.code = write.args+" --timeout 2s", api.ExitUnknown
-			s.expect(write)
+			require.Equal(t, api.ExitUnknown, s.runUntilSent(write.stdin, strings.Fields(write.args)...).code)
 			hasFormat(2)
 			g.set(nil)
 			require.Contains(t, s.run("session", "resume", "-w", "json").stdout, `"Duplicate":true`)
