@@ -75,6 +75,15 @@ func TestRightRafts(t *testing.T) {
 	}
 }
 
+// A candidate that has lost can note the winner as its vote, and then grants a late request of it.
+func TestVoteForTheWinnerIsLegal(t *testing.T) {
+	p := built(t, ours(t), "lab")
+	for _, story := range []string{"votes", "chaos"} {
+		bad := firstBad(outcomes(t, p, "votes-for-its-leader", Options{Only: story, Seeds: Seeds(8)}))
+		require.Equal(t, OK, bad.Status, bad.Text)
+	}
+}
+
 func TestPollingIsALimit(t *testing.T) {
 	bad := firstBad(outcomes(t, built(t, ours(t), "posts"), "polls", Options{}))
 	require.Equal(t, Limit, bad.Status)

@@ -87,7 +87,7 @@ func TestFailureLeadsToTheLine(t *testing.T) {
 	figure8 := Options{Only: "figure8", Seeds: Seeds(2)}
 
 	right := outcomes(t, p, "", figure8)
-	require.Equal(t, drive.Found{Leader: true, Commands: true, Disk: true, Snapshots: true, LastEntry: true, Log: "node.log", Vote: "node.votedFor", Dummies: 1}, right[0].Found)
+	require.Equal(t, drive.Found{Leader: true, Commands: true, Disk: true, Snapshots: true, LastEntry: true, LogAfterSnapshot: true, Log: "node.log", Vote: "node.votedFor", Dummies: 1}, right[0].Found)
 	require.Equal(t, OK, firstBad(right).Status)
 	require.Positive(t, right[1].Reached)
 

@@ -128,5 +128,8 @@ func Checked(found drive.Found, o Options) []string {
 	if found.Commands {
 		say("log", found.Log, o.Log, "--log", "logs match; a majority and each new leader have what is applied")
 	}
+	if found.Log != "" && found.Snapshots && !found.LogAfterSnapshot {
+		lines = append(lines, "After a snapshot that field lacks entries, so stories with snapshots are checked from outside.")
+	}
 	return lines
 }

@@ -161,7 +161,7 @@ func (kvs *KVService) execute(ctx context.Context, cmd Command) (Result, error) 
 // outcome returns what a client hears. known is false if the wait has ended without a result.
 func outcome(result Result, known bool) (Result, error) {
 	if !known {
-		return Result{}, errFailedCommit // another leader can still commit the entry
+		return Result{}, errFailedCommit // another copy of the command can still be committed
 	}
 	if result.IsDuplicate {
 		return Result{}, errDuplicateRequest

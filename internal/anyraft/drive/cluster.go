@@ -53,6 +53,9 @@ func newCluster(p *process, seed uint64, story Story) *cluster {
 	c := &cluster{process: p, rules: newRules(), seed: seed, rng: rand.New(rand.NewPCG(seed, 0)), rule: passAll}
 	if story.Needs == NeedsSnapshots {
 		c.snapshotEvery = 2 + int(seed%3)
+		if !p.result.Found.LogAfterSnapshot {
+			p.result.Found.Log = ""
+		}
 	}
 	for id := range story.sizes[int(seed)%len(story.sizes)] {
 		c.servers = append(c.servers, &server{c: c, id: id, disk: p.parts.newDisk(), pace: 1, vote: -1})

@@ -47,9 +47,10 @@ type Found struct {
 	Leader, Commands, Disk, Snapshots bool // work
 	NoCommands                        bool // there is no method that takes one
 
-	Log, Vote string // paths of fields; empty if no field behaves like one
-	Dummies   int    // the length of a new log
-	LastEntry bool   // a request for a vote names the last entry as Start does
+	Log, Vote        string // paths of fields; empty if no field behaves like one
+	Dummies          int    // the length of a new log
+	LogAfterSnapshot bool   // the field Log also has the entries after a snapshot
+	LastEntry        bool   // a request for a vote names the last entry as Start does
 }
 
 // Result is how a job went. The process writes it before each seed and at its end.

@@ -73,14 +73,15 @@ func numberOf(v reflect.Value) int {
 	return -1
 }
 
-// entries reads a log, without the entries that a new log has.
+// entries reads a log. It leaves out the entries that a new log begins with, unless they have a
+// command: some logs have no such entry after a snapshot.
 func (s *server) entries(path string, dummies int) (log []Entry) {
 	v := s.field(path)
 	if !v.IsValid() {
 		return nil
 	}
 	term := fieldsLike(pointee(v.Type().Elem()), termName, isNumber)
-	for i := dummies; i < v.Len(); i++ {
+	for i := range v.Len() {
 		var e Entry
 		if entry := reflect.Indirect(v.Index(i)); entry.IsValid() {
 			if len(term) == 1 {
@@ -92,7 +93,9 @@ func (s *server) entries(path string, dummies int) (log []Entry) {
 				}
 			}
 		}
-		log = append(log, e)
+		if i >= dummies || e.Command != 0 {
+			log = append(log, e)
+		}
 	}
 	return log
 }
@@ -189,23 +192,31 @@ func playCalm(c *cluster) bool {
 	c.save()
 	log := c.findLog(logs)
 	found.Log, found.Dummies = log, dummies[log]
-	for _, s := range c.servers {
-		s.read = false
-	}
-	if c.parts.Make != nil {
-		c.save()
-		c.snapshotEvery = 2
-		for range 3 {
-			c.commit(c.servers...)
-		}
-		c.pass(time.Second)
-		found.Snapshots = slices.ContainsFunc(c.servers, func(s *server) bool { return s.savedSnapshot() > 0 })
+	if c.save(); c.parts.Make != nil {
+		c.trySnapshots()
 	}
 	return true
 }
 
-// findVote returns the field that names the candidate in two elections, on the candidate and on
-// the server that grants the vote.
+// trySnapshots finds out whether the Raft saves snapshots, and whether the field of its log then
+// still has the entries after the snapshot.
+func (c *cluster) trySnapshots() {
+	found := &c.result.Found
+	log := found.Log
+	found.Log, c.snapshotEvery = "", 3
+	for n := 0; n < 12 && (c.compacted == 0 || len(c.needed()) == 0); n++ {
+		c.commit(c.servers...)
+	}
+	c.pass(time.Second)
+	found.Snapshots = slices.ContainsFunc(c.servers, func(s *server) bool { return s.savedSnapshot() > 0 })
+	found.LogAfterSnapshot = log != "" && !slices.ContainsFunc(c.servers, func(s *server) bool {
+		return slices.ContainsFunc(c.needed(), func(e commit) bool { return !holds(s.entries(log, 0), e.command.number) })
+	})
+	found.Log = log
+}
+
+// findVote returns the field that names the candidate on the server that grants the
+// vote, for two candidates.
 func (c *cluster) findVote(named string) string {
 	votes := slices.DeleteFunc(suspects(c.servers[0], named, isNumber), func(path string) bool { return named == "" && !voteName.MatchString(path) })
 	tried := map[*server]bool{}
@@ -213,11 +224,9 @@ func (c *cluster) findVote(named string) string {
 		candidate, voter := c.servers[n%3], c.servers[(n+1)%3]
 		c.heal()
 		c.pass(time.Second)
-		if !candidate.leads && c.elect(candidate, voter) && c.until(moment, func() bool { return voter.read && candidate.read }) {
+		if !candidate.leads && c.elect(candidate, voter) && c.until(moment, func() bool { return voter.read }) {
 			tried[candidate] = true
-			votes = slices.DeleteFunc(votes, func(path string) bool {
-				return voter.number(path) != candidate.id || candidate.number(path) != candidate.id
-			})
+			votes = slices.DeleteFunc(votes, func(path string) bool { return voter.number(path) != candidate.id })
 		}
 	}
 	if len(tried) < 2 {

@@ -139,6 +139,9 @@ func (s *server) checkVote(m *message) {
 	if !ok || term != s.term || s.c.result.Found.Vote == "" || s.vote != candidate.id || !m.isRequest() && !m.grants() {
 		return
 	}
+	if s.c.leaderOf[term] == candidate {
+		return // a vote for the winner changes nothing, and many Rafts give it after a heartbeat
+	}
 	key := ballot{s.id, term}
 	if first, voted := s.c.votes[key]; voted && first != candidate.id {
 		s.c.failf("One vote a term", "in term %d, %v has voted for server %d and for %v", term, s, first, candidate)

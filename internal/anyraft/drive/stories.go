@@ -38,7 +38,7 @@ const Calm = "calm"
 var Stories = []Story{
 	{Calm, "a leader is elected, and commands reach all servers", NeedsNothing, 1, false, []int{3}, playCalm},
 	{"elections", "only a majority elects a leader", NeedsLeader, 4, false, []int{3, 5, 4}, playElections},
-	{"votes", "one vote in a term, also after a heartbeat or a crash", NeedsLeader, 8, false, []int{3}, playVotes},
+	{"votes", "one vote in a term, also after a heartbeat or a crash", NeedsLeader, 8, false, []int{3, 3, 3, 3, 3, 3, 5, 5}, playVotes},
 	{"late-votes", "a vote and a term of an old election do not count", NeedsLeader, 4, false, []int{3}, playLateVotes},
 	{"minority", "a leader without a majority commits nothing", NeedsCommands, 4, false, []int{5, 4, 3}, playMinority},
 	{"old-log", "a candidate with an old log loses, however long it is", NeedsCommands, 4, false, []int{3}, playOldLog},
@@ -125,6 +125,14 @@ func playVotes(c *cluster) bool {
 	a, b := rest[0], rest[1]
 	c.holding("all messages", anyMessage)
 	reached := c.campaign(a) && c.campaign(b) && a.term == b.term
+	if len(rest) > 2 { // a third candidate loses, and then hears the winner and the other loser
+		loser := rest[2]
+		reached = c.campaign(loser) && loser.term == a.term && reached
+		c.focus(a)
+		c.exchange(a, rest[3], moment)
+		c.exchange(a, voter, moment)
+		voter = loser
+	}
 	if c.seed%4 == 0 && c.result.Found.Disk { // a candidate must remember its own vote
 		b.restart()
 		c.focus(a)
@@ -137,7 +145,7 @@ func playVotes(c *cluster) bool {
 	}
 	c.focus(b)
 	c.exchange(b, voter, moment)
-	slices.Reverse(c.held) // the loser hears a heartbeat of the winner before its request for a vote
+	slices.Reverse(c.held) // a loser hears a heartbeat of the winner before its request for a vote
 	c.settle()
 	return reached
 }

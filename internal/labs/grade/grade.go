@@ -93,7 +93,7 @@ func Run(ctx context.Context, o Options, submissions []Submission) (Class, error
 	defer cancel(nil)
 
 	class := Class{Part: o.Part, Seeds: o.Seeds, Max: lab.Points()}
-	g := grader{o: o, lab: lab, known: map[string]Mark{}, forms: map[string]map[string]string{}}
+	g := grader{o: o, lab: lab, known: map[string]Mark{}, marked: map[string]Mark{}, forms: map[string]map[string]string{}}
 	if g.taker, err = newTaker(lab); err != nil {
 		return Class{}, err
 	}
@@ -155,8 +155,9 @@ type grader struct {
 	taker   *taker
 	healthy func() error // compiles the published solution
 
-	mu    sync.Mutex                   // is held while Report runs
-	forms map[string]map[string]string // of each student's functions
+	mu     sync.Mutex                   // is held while Report runs
+	forms  map[string]map[string]string // of each student's functions
+	marked map[string]Mark              // by key, so that the same files are marked once
 }
 
 // grade marks one submission. It writes the program to binary.
@@ -167,10 +168,15 @@ func (g *grader) grade(ctx context.Context, binary string, s Submission) (Mark, 
 		mark.Key, mark.Remarks = g.key(files), w.remarks
 		g.mu.Lock()
 		g.forms[s.Login] = form(g.lab, files)
+		twin, same := g.marked[mark.Key]
 		g.mu.Unlock()
 		if known, ok := g.known[s.Login+" "+mark.Key]; ok {
 			known.Remarks = w.remarks
 			return known, g.tell(known, false)
+		}
+		if same {
+			twin.Login, twin.Remarks = s.Login, w.remarks
+			return twin, g.tell(twin, true)
 		}
 		err = g.lab.Build(ctx, files, binary)
 		if err != nil && !errors.As(err, new(labs.ProblemError)) && ctx.Err() == nil && g.healthy() == nil {
@@ -195,6 +201,9 @@ func (g *grader) grade(ctx context.Context, binary string, s Submission) (Mark, 
 		}
 		mark.Status, mark.Points, mark.Checks = Graded, v.Points, v.Checks
 	}
+	g.mu.Lock()
+	g.marked[mark.Key] = mark
+	g.mu.Unlock()
 	return mark, g.tell(mark, true)
 }
 

@@ -7,9 +7,9 @@ import (
 
 // AppendArgs carries entries, or a snapshot that ends with the entry Before.
 type AppendArgs struct {
-	Term, Before, BeforeTerm, Commit int
-	Entries                          []entry
-	Snapshot                         []byte
+	Term, From, Before, BeforeTerm, Commit int
+	Entries                                []entry
+	Snapshot                               []byte
 }
 
 // AppendReply answers AppendArgs.
@@ -40,7 +40,7 @@ func (n *Node) sendAll() {
 
 func (n *Node) send(peer int, chain bool) {
 	before := max(n.next[peer]-1, n.base)
-	args := AppendArgs{Term: n.term, Before: before, BeforeTerm: n.termAt(before), Commit: n.commit}
+	args := AppendArgs{Term: n.term, From: n.world.Me, Before: before, BeforeTerm: n.termAt(before), Commit: n.commit}
 	if n.next[peer] <= n.base {
 		args.Snapshot = n.snapshot
 	} else {
@@ -110,6 +110,9 @@ func (n *Node) Append(args AppendArgs) AppendReply {
 	}
 	if n.votes = 0; planted == "heartbeat-clears-vote" {
 		n.votedFor = -1
+	}
+	if planted == "votes-for-its-leader" {
+		n.votedFor = args.From
 	}
 	n.wait()
 	fits := args.Before < n.base || args.Before <= n.last() && (n.termAt(args.Before) == args.BeforeTerm || planted == "no-look-before")

@@ -1,0 +1,20 @@
+package drive
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// A new log can begin with an empty entry, and yet have none after a snapshot.
+func TestFirstEntryCountsIfItHasACommand(t *testing.T) {
+	type entry struct {
+		Term    int
+		Command any
+	}
+	for _, log := range [][]entry{{{}, {2, 112}}, {{2, 112}}} {
+		s := &server{life: &life{raft: &raft{value: reflect.ValueOf(&struct{ log []entry }{log})}}}
+		require.Equal(t, []Entry{{2, 112}}, s.entries("log", 1))
+	}
+}
