@@ -5,6 +5,7 @@
 //	main.go      the command line
 //	harness.go   programs, clusters and what is left of them
 //	rates.go     requests per second, latency, CPU, all systems in turn
+//	watches.go   the time from a write to many watchers
 //	failover.go  the time without a write after the leader is killed
 //	recovery.go  memory, and all nodes killed at once
 //	syncs.go     whether a sync stands behind every answer
@@ -26,9 +27,11 @@ import (
 
 const usage = `usage: bench MEASURE [flags]
 
-  all        disk, rates, failover, syncs and recovery
+  all        disk, rates, watches, failover, syncs and recovery
   quick      disk and rates, with fewer contenders, in about four minutes
   rates      requests per second, latency, CPU of servers and client
+  coordination  transfers and watches on etcd and raftkv
+  watches    the time from a write to many waiting watchers
   failover   the longest time without a put when the leader is killed
   syncs      whether a sync stands behind every answer, by strace
   recovery   memory, and kill -9 of all nodes until the first read
@@ -46,6 +49,8 @@ type options struct {
 	seconds    time.Duration
 	valueBytes int
 	keys       int
+
+	watchers int
 
 	failover string
 	kills    int
@@ -66,12 +71,13 @@ func main() {
 	var o options
 	flags := flag.NewFlagSet("bench", flag.ExitOnError)
 	flags.StringVar(&o.contenders, "contenders", "", "whom to measure in rates, comma between; empty for the usual ones")
-	flags.StringVar(&o.requests, "requests", "put@1/64/256,get@64,batch@16,shared@256", "kinds of requests in rates, each with its numbers of clients; shared is puts through one client of the system's own")
+	flags.StringVar(&o.requests, "requests", "", "kinds of requests in rates, each with its numbers of clients, as in put@1/64,get@64; empty for the usual ones; shared is puts through one client of the system's own")
 	flags.IntVar(&o.rounds, "rounds", 3, "how often rates goes round all contenders; medians are printed")
 	flags.DurationVar(&o.warm, "warm", time.Second, "how long a run of rates goes before it counts")
 	flags.DurationVar(&o.seconds, "seconds", 3*time.Second, "how long it counts")
 	flags.IntVar(&o.valueBytes, "value-bytes", 100, "size of the values")
 	flags.IntVar(&o.keys, "keys", 100_000, "how many keys, of 16 bytes")
+	flags.IntVar(&o.watchers, "watchers", 200, "how many wait for one key in watches")
 	flags.StringVar(&o.failover, "failover", "etcd-tuned,hashi-wal-tuned,raftkv-tuned", "whose leaders to kill")
 	flags.IntVar(&o.kills, "kills", 5, "how often each")
 	flags.DurationVar(&o.after, "after", 3*time.Second, "how long to watch after a kill")
@@ -102,6 +108,7 @@ func main() {
 // run does one of the measures, or several.
 func run(ctx context.Context, measure string, o options) error {
 	usual := "etcd,hashi-wal,hashi-wal-tuned,dragon,raftkv"
+	usualRequests := "put@1/64/256,get@64,batch@16,shared@256"
 	var steps []func(context.Context) error
 	h, err := newHarness(&o)
 	if err != nil {
@@ -110,12 +117,17 @@ func run(ctx context.Context, measure string, o options) error {
 	defer h.close()
 	switch measure {
 	case "all":
-		steps = append(steps, h.disk, h.rates, h.failover, h.syncs, h.recovery)
+		steps = append(steps, h.disk, h.rates, h.watches, h.failover, h.syncs, h.recovery)
 	case "quick":
 		usual = "etcd,hashi-wal,raftkv"
 		steps = append(steps, h.disk, h.rates)
 	case "rates":
 		steps = append(steps, h.rates)
+	case "coordination":
+		usual, usualRequests = "etcd,raftkv", "put@64,transfer@64,hot@64"
+		steps = append(steps, h.rates, h.watches)
+	case "watches":
+		steps = append(steps, h.watches)
 	case "failover":
 		steps = append(steps, h.failover)
 	case "syncs":
@@ -129,6 +141,9 @@ func run(ctx context.Context, measure string, o options) error {
 	}
 	if o.contenders == "" {
 		o.contenders = usual
+	}
+	if o.requests == "" {
+		o.requests = usualRequests
 	}
 	if err := h.build(ctx); err != nil {
 		return err

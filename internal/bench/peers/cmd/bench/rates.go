@@ -42,8 +42,8 @@ func parseKinds(requests string) ([]kind, error) {
 	var kinds []kind
 	for _, item := range list(requests) {
 		name, counts, ok := strings.Cut(item, "@")
-		if !ok || !slices.Contains([]string{"put", "get", "batch", shared}, name) {
-			return nil, fmt.Errorf("%q is no request; give put, get, batch or shared, and clients: put@1/64", item)
+		if !ok || !slices.Contains([]string{"put", "get", "batch", "transfer", "hot", shared}, name) {
+			return nil, fmt.Errorf("%q is no request; give put, get, batch, transfer, hot or shared, and clients: put@1/64", item)
 		}
 		for count := range strings.SplitSeq(counts, "/") {
 			clients, err := strconv.Atoi(count)

@@ -19,6 +19,7 @@ type results struct {
 	Client     string // which one stands behind the rates
 	Disk       []disk
 	Rates      []rate
+	Watches    []watches
 	Failovers  []failover
 	Syncs      []syncs
 	Recoveries []recovery

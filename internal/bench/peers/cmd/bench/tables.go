@@ -16,6 +16,14 @@ func (r results) text() string {
 	if len(r.Rates) > 0 {
 		r.rateTables(&b)
 	}
+	if len(r.Watches) > 0 {
+		fmt.Fprintf(&b, "\nFrom the beginning of a put until watchers of its key have the value, ms.\n\n")
+		table(&b, []string{"contender", "watchers", "puts", "a watcher, median", "the last one, median", "the last one, 99 of 100"}, func(row func(...any)) {
+			for _, w := range r.Watches {
+				row(w.Contender, w.Watchers, w.Puts, hundredths(w.P50Millis), hundredths(w.LastP50Millis), hundredths(w.LastP99Millis))
+			}
+		})
+	}
 	if len(r.Failovers) > 0 {
 		fmt.Fprintf(&b, "\nLongest time without a put after kill -9 of the leader, ms; %d clients.\n\n", failoverClients)
 		table(&b, []string{"contender", "client", "median", "all", "errors"}, func(row func(...any)) {
@@ -81,7 +89,7 @@ func (r results) rateTables(b *strings.Builder) {
 	}
 	perSecond := func(x rate) float64 { return x.PerSecond }
 	serverCPU := func(x rate) float64 { return x.ServerCPU }
-	write("Puts or gets in a second", perSecond, whole)
+	write("Puts, gets or transfers in a second", perSecond, whole)
 	for _, own := range []string{"raftkv", "raftkv-tuned"} {
 		if !slices.Contains(contenders, own) {
 			continue

@@ -3,6 +3,7 @@
 //
 //	contender.go  Contender, and all systems by name
 //	etcd.go       etcd
+//	coordination.go  transfers on etcd, and watches
 //	front.go      the libraries, which share the HTTP server of package front
 //	raftkv.go     raftkv
 package contender
@@ -54,6 +55,10 @@ type Contender struct {
 	// Shared returns a session in which all clients use one client of the system's
 	// own kind; nil if it has none. timeout is that of a call with all its tries.
 	Shared func(p Place, timeout time.Duration) (requests.Session, error)
+
+	// Watch connects one client of the system's own kind to the leader; nil if the system has no
+	// watches.
+	Watch func(p Place, leader int) (Watcher, error)
 
 	// Journal is part of the path of the files whose syncs make a write durable; ""
 	// means all files.

@@ -18,11 +18,12 @@ func init() {
 	} {
 		register(&Contender{
 			Name:    name,
-			Ops:     []requests.Op{requests.Put, requests.Get, requests.Batch},
+			Ops:     []requests.Op{requests.Put, requests.Get, requests.Batch, requests.Transfer, requests.Hot},
 			Command: program("etcdnode", flags...),
 			Leads:   etcdLeads,
 			Dial:    dialEtcd,
 			Shared:  shareEtcd,
+			Watch:   watchEtcd,
 			Journal: "/wal/",
 		})
 	}
@@ -106,6 +107,8 @@ func etcdCall(ctx context.Context, c *clientv3.Client, r requests.Request) error
 	case requests.Put:
 		_, err := c.Put(ctx, requests.Key(r.Key), r.Value)
 		return err
+	case requests.Transfer, requests.Hot:
+		return etcdTransfer(ctx, c, r)
 	case requests.Batch:
 		ops := make([]clientv3.Op, requests.BatchSize)
 		for i := range ops {

@@ -23,11 +23,12 @@ func init() {
 	} {
 		register(&Contender{
 			Name:    name,
-			Ops:     []requests.Op{requests.Put, requests.Get, requests.Batch},
+			Ops:     []requests.Op{requests.Put, requests.Get, requests.Batch, requests.Transfer, requests.Hot},
 			Command: command,
 			Leads:   raftkvLeads,
 			Dial:    dialRaftkv,
 			Shared:  shareRaftkv,
+			Watch:   watchRaftkv,
 			Journal: "/log",
 		})
 	}

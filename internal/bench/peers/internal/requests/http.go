@@ -73,7 +73,7 @@ func (s *httpSession) Do(client int, r Request) error {
 }
 
 func (s *httpSession) ask(c *httpClient, node int, r Request) (err error) {
-	if !c.opened && (r.Op == Put || r.Op == Batch) {
+	if !c.opened && r.Op != Get && r.Op != Find {
 		if c.id, err = s.dialect.Open(c.connections[node]); err != nil {
 			return err
 		}

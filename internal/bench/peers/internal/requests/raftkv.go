@@ -29,6 +29,11 @@ func writeRaftkv(b []byte, id Identity, r Request) (path string, _ []byte) {
 	switch r.Op {
 	case Put:
 		return api.PathPut, appendRaftkvPut(b, id, r.Number, r.Key, r.Value)
+	case Transfer, Hot:
+		from, to := r.Accounts()
+		return api.PathTxn, fmt.Appendf(b,
+			`{"Operations":[{"Add":{"Key":"%s","Amount":-1}},{"Add":{"Key":"%s","Amount":1}}],"ClientID":"%s","RequestID":%d}`,
+			from, to, id.Name, r.Number)
 	case Batch:
 		b = append(b, `{"Operations":[`...)
 		for i := range BatchSize {

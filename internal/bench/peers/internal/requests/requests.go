@@ -27,7 +27,19 @@ const (
 	Get   Op = "get"   // a linearizable read
 	Find  Op = "find"  // a Get that fails if the key is absent
 	Batch Op = "batch" // BatchSize puts in one request: the key and those after it
+
+	Transfer Op = "transfer" // moves 1 from the key to the next one, all or nothing
+	Hot      Op = "hot"      // a Transfer that always takes from key 0
 )
+
+// Accounts returns the keys of a Transfer or Hot. No other kind of request writes them.
+func (r Request) Accounts() (from, to string) {
+	first := r.Key
+	if r.Op == Hot {
+		first = 0
+	}
+	return "$" + Key(first), "$" + Key(r.Key+1)
+}
 
 // BatchSize is how many puts a Batch has. The results count them one by one.
 const BatchSize = 100

@@ -1,0 +1,97 @@
+package contender
+
+import (
+	"context"
+	"strconv"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"raftkv/internal/bench/peers/internal/requests"
+	"raftkv/kvclient"
+)
+
+// etcdTransfer reads both accounts, and writes them if they are unchanged. A refusal brings the new
+// values, so each further try takes one request.
+func etcdTransfer(ctx context.Context, c *clientv3.Client, r requests.Request) error {
+	from, to := r.Accounts()
+	read := []clientv3.Op{clientv3.OpGet(from), clientv3.OpGet(to)}
+	answer, err := c.Txn(ctx).Then(read...).Commit()
+	for err == nil {
+		fromUnchanged, debit := etcdAdd(from, answer.Responses[0].GetResponseRange(), -1)
+		toUnchanged, credit := etcdAdd(to, answer.Responses[1].GetResponseRange(), 1)
+		answer, err = c.Txn(ctx).If(fromUnchanged, toUnchanged).Then(debit, credit).Else(read...).Commit()
+		if err == nil && answer.Succeeded {
+			break
+		}
+	}
+	return err
+}
+
+// etcdAdd returns the condition and the write that add to a key which was read.
+func etcdAdd(key string, read *pb.RangeResponse, amount int64) (clientv3.Cmp, clientv3.Op) {
+	var balance, revision int64
+	for _, kv := range read.GetKvs() {
+		balance, _ = strconv.ParseInt(string(kv.GetValue()), 10, 64) // only this function writes it
+		revision = kv.GetModRevision()
+	}
+	return clientv3.Compare(clientv3.ModRevision(key), "=", revision), clientv3.OpPut(key, strconv.FormatInt(balance+amount, 10))
+}
+
+// Watcher writes and watches one key. Any goroutine can call its methods.
+type Watcher interface {
+	Put(ctx context.Context, value string) error
+
+	// Watch calls seen with the values of the key, until ctx ends or the watch fails.
+	Watch(ctx context.Context, seen func(value string)) error
+
+	Close() error
+}
+
+const watchedKey = "watched"
+
+type etcdWatcher struct{ *clientv3.Client }
+
+func watchEtcd(p Place, leader int) (Watcher, error) {
+	c, err := etcdClient(p.Clients[leader])
+	return etcdWatcher{c}, err
+}
+
+func (w etcdWatcher) Put(ctx context.Context, value string) error {
+	_, err := w.Client.Put(ctx, watchedKey, value)
+	return err
+}
+
+func (w etcdWatcher) Watch(ctx context.Context, seen func(string)) error {
+	for r := range w.Client.Watch(ctx, watchedKey, clientv3.WithRev(1)) { // from 1, so that it misses no put
+		if err := r.Err(); err != nil {
+			return err
+		}
+		for _, event := range r.Events {
+			seen(string(event.Kv.GetValue()))
+		}
+	}
+	return ctx.Err()
+}
+
+type raftkvWatcher struct{ *kvclient.KVClient }
+
+// watchRaftkv needs no leader, because kvclient finds it.
+func watchRaftkv(p Place, _ int) (Watcher, error) { return raftkvWatcher{newKVClient(p)}, nil }
+
+func (w raftkvWatcher) Put(ctx context.Context, value string) error {
+	_, err := w.KVClient.Put(ctx, watchedKey, value)
+	return err
+}
+
+func (w raftkvWatcher) Watch(ctx context.Context, seen func(string)) error {
+	for items, err := range w.KVClient.Watch(ctx, kvclient.Watch{Key: watchedKey}) {
+		if err != nil {
+			return err
+		}
+		for _, item := range items {
+			seen(item.Value)
+		}
+	}
+	return nil
+}
