@@ -171,6 +171,8 @@ func TestShortLockSurvivesAServerThatHangs(t *testing.T) {
 			s.then = func(ctx context.Context, endpoint, _ string, a attempt) attempt {
 				if endpoint == "http://a" {
 					<-ctx.Done()
+				}
+				if !sleep(ctx, 100*time.Millisecond) {
 					return lost()
 				}
 				return a

@@ -142,7 +142,7 @@ func TestEachChargeIsOneDebit(t *testing.T) {
 	// Go on until a kill has come between a debit and its response.
 	killed, leaders := 0, 0
 	for ; killed < *kills || replays.Load() == 0; killed++ {
-		require.Less(t, killed, *kills+200, "no response was ever replayed")
+		require.Less(t, killed, *kills+50, "no response was ever replayed")
 		before := charges.Load()
 		require.Eventually(t, func() bool { return charges.Load() > before+12 }, time.Minute, time.Millisecond)
 		if killed%6 == 3 {

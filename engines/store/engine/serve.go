@@ -9,7 +9,9 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"syscall"
+	"unicode"
 
 	"raftkv/kvservice"
 	"raftkv/raft/certs"
@@ -24,9 +26,18 @@ func Main(config *kvservice.NodeConfig, prepare func(context.Context) error) {
 	}
 }
 
+// List reads the value of a flag whose items are separated by commas, spaces or line ends.
+func List(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == '\uFEFF' || unicode.IsSpace(r) })
+}
+
 func serve(config *kvservice.NodeConfig, prepare func(context.Context) error) (err error) {
 	flag.StringVar(&config.HTTPAddr, "http", "127.0.0.1:8080", "address for clients, host:port")
 	flag.StringVar(&config.AdvertiseHTTP, "advertise-http", "", "address that clients are told, if it is not --http")
+	flag.Func("hosts", "further names by which clients reach this server, with commas and without ports", func(names string) error {
+		config.Hosts = append(config.Hosts, List(names)...)
+		return nil
+	})
 	dir := flag.String("certs", "", "directory with the files of raftkv cert")
 	insecure := flag.Bool("insecure", false, "serve other machines without certificates")
 	if len(os.Args) < 2 || os.Args[1] != "serve" {

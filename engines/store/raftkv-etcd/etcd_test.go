@@ -14,6 +14,7 @@ import (
 
 	"raftkv/api"
 	"raftkv/engines/etcd/etcdtest"
+	"raftkv/engines/store/engine"
 	"raftkv/kvservice"
 )
 
@@ -75,7 +76,7 @@ func TestSystemCausesAreNamed(t *testing.T) {
 	defer stranger.Close()
 	set(t, &startTimeout, 2*time.Second)
 	var trouble trouble
-	client, err := dial(addresses(" "+stranger.URL+",\n"), grpc.WithChainUnaryInterceptor(trouble.note))
+	client, err := dial(engine.List(" "+stranger.URL+",\n"), grpc.WithChainUnaryInterceptor(trouble.note))
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, client.Close()) })
 	err = trouble.explain(configure(t.Context(), new(kvservice.NodeConfig), client, "test/"))

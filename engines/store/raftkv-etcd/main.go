@@ -25,7 +25,7 @@ func main() {
 	prefix := flag.String("prefix", "raftkv/", "how the keys of this store begin in etcd")
 	engine.Main(&config, func(ctx context.Context) error {
 		var trouble trouble
-		client, err := dial(addresses(*endpoints), grpc.WithChainUnaryInterceptor(trouble.note))
+		client, err := dial(engine.List(*endpoints), grpc.WithChainUnaryInterceptor(trouble.note))
 		if err == nil {
 			err = configure(ctx, &config, client, *prefix)
 		}

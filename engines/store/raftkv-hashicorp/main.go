@@ -33,7 +33,7 @@ func main() {
 		if *join != "" {
 			return errors.New("the members cannot change on this engine; use --cluster, not --join")
 		}
-		for item := range strings.SplitSeq(*cluster, ",") {
+		for _, item := range engine.List(*cluster) {
 			number, address, _ := strings.Cut(item, "=")
 			id, err := strconv.ParseUint(number, 10, 64)
 			if err != nil || api.CheckAddress(address) != nil || config.Members[raft.ServerID(id)] != "" {
