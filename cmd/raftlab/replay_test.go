@@ -53,6 +53,11 @@ func TestZooOverlay(t *testing.T) {
 	out, err := lab(t, "zoo", "overlay", "double-vote", "--out", dir)
 	require.NoError(t, err)
 	file := filepath.Join(dir, "overlay.json")
+	assert.Contains(t, out, " -overlay "+file+" -o "+filepath.Join(dir, "raftlab.exe")+" ./cmd/raftlab\n")
+	assert.Contains(t, out, filepath.Join(dir, "raftlab.exe")+" shrink")
+	t.Chdir("../..") // only in the root of a clone does ./cmd/raftlab exist
+	out, err = lab(t, "zoo", "overlay", "double-vote", "--out", dir)
+	require.NoError(t, err)
 	assert.Contains(t, out, "go run -overlay "+file+" ./cmd/raftlab shrink")
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
