@@ -30,7 +30,7 @@ func TestDecodeRefuses(t *testing.T) {
 		{"requestId 0", `{"key":"k","value":"v","requestId":0}`, "RequestID must be 1 or more"},
 		{"ttlmillis 0", `{"key":"k","value":"v","ttlmillis":0}`, "must be from 100"},
 		{"UTF-16", "\xff\xfe{\x00}\x00", "UTF-16"},
-		{"a number for text", `{"Key":1,"Value":"v"}`, "Key has a wrong type"},
+		{"a number for text", `{"Key":1,"Value":"v"}`, "Key has a wrong type or is out of range; use a string in quotes"},
 		{"invalid UTF-8", "{\"Key\":\"\xff\",\"Value\":\"v\"}", "invalid UTF-8"},
 		{"a lone surrogate", `{"Key":"\ud800","Value":"v"}`, "surrogate"},
 		{"ClientID of a wrong type", `{"Key":"k","Value":"v","ClientID":true,"RequestID":1}`, "string or an integer"},
@@ -41,7 +41,7 @@ func TestDecodeRefuses(t *testing.T) {
 		{"RequestID 0", `{"Key":"k","Value":"v","RequestID":0}`, "RequestID must be 1 or more"},
 		{"a negative RequestID", `{"Key":"k","Value":"v","ClientID":"c","RequestID":-1}`, "RequestID has a wrong type or is out of range"},
 		{"a RequestID beyond 64 bits", `{"Key":"k","Value":"v","ClientID":"c","RequestID":18446744073709551616}`, "RequestID has a wrong type or is out of range"},
-		{"RequestID as text", `{"Key":"k","Value":"v","ClientID":"c","RequestID":"1"}`, "RequestID has a wrong type or is out of range"},
+		{"RequestID as text", `{"Key":"k","Value":"v","ClientID":"c","RequestID":"1"}`, "not negative, without quotes"},
 		{"RequestID with a fraction", `{"Key":"k","Value":"v","ClientID":"c","RequestID":1.5}`, "RequestID has a wrong type or is out of range"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -211,7 +211,7 @@ func TestValidateRefusesChanges(t *testing.T) {
 		{`{"Expected":1,"Add":[{"ID":4,"Raft":"h:0"}]}`, "not a number from 1 to 65535"},
 		{`{"Expected":1,"Add":[{"ID":4,"Raft":"h:99999"}]}`, "not a number from 1 to 65535"},
 		{`{"Expected":1,"Add":[{"ID":4,"Raft":"a,b:1"}]}`, "characters that an address cannot have"},
-		{`{"Expected":1,"Remove":2}`, "Remove has a wrong type"},
+		{`{"Expected":1,"Remove":2}`, "Remove has a wrong type or is out of range; use a list"},
 		{`{"Expected":-1,"Remove":[2]}`, "Expected has a wrong type"},
 	} {
 		refused := refusal(t, tc.body, new(MembersRequest))

@@ -119,7 +119,7 @@ func explain(err error) string {
 		case errors.Is(err, errClientIDType):
 			text = errClientIDType.Error()
 		default:
-			text = fmt.Sprintf("%s has a wrong type or is out of range", field)
+			text = fmt.Sprintf("%s has a wrong type or is out of range%s", field, wantedType(semantic.GoType))
 		}
 	}
 	const most = 200
@@ -127,6 +127,29 @@ func explain(err error) string {
 		text = text[:most] + "…"
 	}
 	return strings.ToValidUTF8(text, "")
+}
+
+// wantedType says how JSON writes a value of type t, as the end of an error text.
+func wantedType(t reflect.Type) string {
+	if t == nil {
+		return ""
+	}
+	switch t.Kind() {
+	case reflect.String:
+		return "; use a string in quotes"
+	case reflect.Bool:
+		return "; use true or false, without quotes"
+	case reflect.Int, reflect.Int64:
+		return "; use an integer of 64 bits, without quotes"
+	case reflect.Uint64:
+		return "; use an integer of 64 bits that is not negative, without quotes"
+	case reflect.Slice:
+		return "; use a list in [ ]"
+	case reflect.Struct:
+		return "; use an object in { }"
+	default:
+		return ""
+	}
 }
 
 // checkGivenIdentity refuses a ClientID "" and a RequestID 0. In the structs they look as

@@ -38,7 +38,7 @@ func TestCoordinationRefuses(t *testing.T) {
 		{PathAppend, `{"Key":"k","Value":"v","TTLMillis":100}`, "keeps the lifetime"},
 		{PathAppend, `{"Key":"k","Value":"v","TTLMillis":0}`, "keeps the lifetime"},
 		{PathAdd, `{"Key":"k"}`, "Amount is missing"},
-		{PathAdd, `{"Key":"k","Amount":1.5}`, "Amount has a wrong type"},
+		{PathAdd, `{"Key":"k","Amount":1.5}`, "Amount has a wrong type or is out of range; use an integer"},
 		{PathAdd, `{"Key":"k","Amount":1,"TTLMillis":100}`, "unknown field"},
 		{PathRenew, `{"Key":"k","IfVersion":0,"TTLMillis":100}`, "IfVersion must be 1 or more"},
 		{PathRenew, `{"Key":"k","IfVersion":1,"TTLMillis":0}`, "must be from 100"},

@@ -133,8 +133,8 @@ ca.key: with it, any machine can join the cluster.`,
 	return cmd
 }
 
-// maxDays is well below the 292 years that a time.Duration can hold.
-const maxDays = 100_000
+// maxDays are the 292 years that a time.Duration can hold.
+const maxDays = 106_751
 
 func makeCertCommand(use, short string, args cobra.PositionalArgs, days int, make func(dir string, args []string, valid time.Duration) (string, error)) *cobra.Command {
 	var dir string

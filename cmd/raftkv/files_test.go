@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"testing"
 	"time"
 
@@ -76,5 +77,8 @@ func TestMemoryFlag(t *testing.T) {
 		_, err := (&serveFlags{memoryLimit: text}).memory()
 		require.ErrorContains(t, err, "invalid --memory")
 	}
-	require.Greater(t, machineMemory(), uint64(minMemory))
+	machine := machineMemory()
+	require.Greater(t, machine, uint64(minMemory))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(int64(machine / 2))) // as GOMEMLIMIT does
+	require.Equal(t, machine, machineMemory())
 }

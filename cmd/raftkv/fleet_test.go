@@ -311,7 +311,7 @@ func TestSystemMemberRefusals(t *testing.T) {
 		{1, "requires at least 1 arg", []string{"add"}},
 		{1, "unknown command", []string{"destroy", "1"}},
 		{1, "unknown flag: --voter", []string{"add", "--voter", "4=" + f.raft(4)}},
-		{4, "no progress for 1s: server 4 has no entries; check whether raftkv serve --join runs there", []string{"add", "--timeout", "1s", "4=" + f.raft(4)}},
+		{5, "no progress for 1s: server 4 has no entries; check whether raftkv serve --join runs there", []string{"add", "--timeout", "1s", "4=" + f.raft(4)}},
 	} {
 		f.refuses(tc.code, tc.text, append([]string{"member"}, tc.args...)...)
 	}

@@ -199,8 +199,9 @@ type gate struct {
 
 // request is a request that the gate has seen.
 type request struct {
-	path string
-	body api.CASRequest // has the fields of every write
+	method string
+	path   string
+	body   api.CASRequest // has the fields of every write
 }
 
 // hook handles a request instead of the gate. forward sends it to the node and returns the
@@ -219,7 +220,7 @@ func (g *gate) serve(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		return
 	}
-	seen := request{path: r.URL.Path}
+	seen := request{method: r.Method, path: r.URL.Path}
 	if len(body) > 0 {
 		json.Unmarshal(body, &seen.body)
 	}

@@ -207,13 +207,28 @@ type memberCall struct {
 	client *kvclient.KVClient
 	flags  *clientFlags
 	notes  io.Writer // progress messages
+
+	changed *api.MembersResponse // the result of this command's last change; nil before the first
 }
 
 // runMember runs a command and prints the resulting configuration.
 func runMember(f *clientFlags, cmd *cobra.Command, steps func(context.Context, *memberCall) (*api.MembersResponse, error)) error {
 	return call(f, cmd, memberAction, func(ctx context.Context, client *kvclient.KVClient) (*api.MembersResponse, error) {
-		return steps(ctx, &memberCall{client, f, cmd.ErrOrStderr()})
+		m := &memberCall{client: client, flags: f, notes: cmd.ErrOrStderr()}
+		now, err := steps(ctx, m)
+		if err != nil && m.changed != nil {
+			return nil, incomplete(m.changed.Configuration, err)
+		}
+		return now, err
 	}, f.printChange)
+}
+
+// incomplete is the failure of a step after an earlier one has changed the members to c. Its exit
+// code is 5, because 1, 3 and 4 promise that nothing was done.
+func incomplete(c api.Configuration, err error) *failure {
+	step := strings.TrimPrefix(memberAction.failure(err).text, memberAction.failed)
+	return unknown("only the first step is done (%s), and the second has stopped: %s",
+		describeConfiguration(c), strings.TrimLeft(step, ": "))
 }
 
 var memberAction = action{
@@ -258,6 +273,7 @@ func (m *memberCall) change(ctx context.Context, now *api.MembersResponse, r api
 	r.Expected = now.Index
 	next, err := m.client.ChangeMembers(ctx, r)
 	if err == nil {
+		m.changed = next
 		m.note("configuration %d: %s", next.Index, describeConfiguration(next.Configuration))
 	}
 	return next, err

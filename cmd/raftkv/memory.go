@@ -29,18 +29,16 @@ func (f *serveFlags) memory() (uint64, error) {
 	return bytes, nil
 }
 
-// machineMemory returns the lowest limit that the machine, a container, the shell or GOMEMLIMIT
-// sets, or 0 if none is known.
+// machineMemory returns the lowest limit that the machine, a container or the shell sets, or 0 if
+// none is known. GOMEMLIMIT is no such limit: a process that needs more goes on.
 func machineMemory() (lowest uint64) {
-	for _, source := range []memlimit.Provider{memlimit.FromSystem, memlimit.FromCgroup, processMemoryLimit, goMemoryLimit} {
+	for _, source := range []memlimit.Provider{memlimit.FromSystem, memlimit.FromCgroup, processMemoryLimit} {
 		if bytes, err := source(); err == nil && bytes > 0 && bytes < math.MaxInt64 && (lowest == 0 || bytes < lowest) {
 			lowest = bytes
 		}
 	}
 	return lowest
 }
-
-func goMemoryLimit() (uint64, error) { return uint64(max(debug.SetMemoryLimit(-1), 0)), nil }
 
 // stateLimit returns how many bytes of keys, values and sessions fit into so much memory. The log
 // since the last snapshot and the garbage need one and a half times as much again.

@@ -41,7 +41,6 @@ func TestValuesGoThroughPipes(t *testing.T) {
 	s.expect(
 		step{args: "put a -", stdin: strings.Repeat("x", limits.ValueBytes+1), code: 1, stderr: "nothing was sent"},
 		step{args: "put " + strings.Repeat("k", limits.KeyBytes+1) + " v", code: 1, stderr: "nothing was sent"},
-		step{args: "put a - --base64", stdin: "aGVsbG8=\n", code: 1, stderr: "--stdin base64"},
 		step{args: "put a - --stdin base64", stdin: "!", code: 1},
 	)
 	require.Zero(t, g.count(""))
@@ -52,6 +51,8 @@ func TestValuesGoThroughPipes(t *testing.T) {
 		step{args: "scan", stdout: "a\t\x00\xff\n\n\n", stderr: "not one line for each key"},
 		step{args: "put a LQ== --base64", stdin: "not this", stdout: "OK\n"},
 		step{args: "get a --raw", stdout: "-"},
+		step{args: "put a - --base64", stdin: "test\n", stdout: "OK\n", stderr: "--stdin base64"},
+		step{args: "get a --raw", stdout: "test\n"},
 	)
 }
 
@@ -169,6 +170,8 @@ func TestInputAsPeopleTypeIt(t *testing.T) {
 	members, err := parseMembers("\uFEFF1 = a:1, 2=b:2,\r\n3=c:3,\r\n")
 	require.NoError(t, err)
 	require.Equal(t, map[raft.ServerID]string{1: "a:1", 2: "b:2", 3: "c:3"}, members)
+	_, err = parseMembers(",")
+	require.ErrorContains(t, err, "no server")
 	hosts, err := parseHosts([]string{"kv, https://kv.example.com:443/", "lb:80"})
 	require.NoError(t, err)
 	require.Equal(t, []string{"kv", "kv.example.com", "lb"}, hosts)

@@ -282,6 +282,9 @@ func parseMembers(list string) (map[raft.ServerID]string, error) {
 		}
 		members[id], taken[address] = address, id
 	}
+	if len(members) == 0 {
+		return nil, refused("no server is in --cluster; use 1=host:port,2=host:port,…")
+	}
 	return members, nil
 }
 

@@ -52,12 +52,9 @@ func (o *writeOptions) readValue(cmd *cobra.Command) (string, error) {
 		return "", refused("nothing was sent: standard input is not base64 with padding")
 	case o.stdin == stdinBase64:
 		return decoded, nil
-	case err != nil || decoded == "": // only the bytes themselves can be meant
-	case strings.HasSuffix(value, "\n"): // as raftkv get --base64 and other programs print it
-		return "", refused("nothing was sent: standard input looks like base64, but --base64 is only for arguments " +
-			"and output; add --stdin base64 to decode it, or --stdin raw to store it as it is")
-	default:
-		warn(cmd.ErrOrStderr(), "standard input is stored as it is; to decode it, use --stdin base64")
+	case err == nil && decoded != "": // it is no error, because "test\n" is text and base64
+		warn(cmd.ErrOrStderr(), "standard input looks like base64, but is stored as it is: --base64 is only for arguments "+
+			"and output; add --stdin base64 to decode it, or --stdin raw to keep it")
 	}
 	return value, nil
 }

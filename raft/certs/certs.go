@@ -80,9 +80,9 @@ func MakeServer(dir string, id raft.ServerID, hosts []string, valid time.Duratio
 	for _, host := range hosts {
 		name := strings.ToLower(host)
 		switch ip := net.ParseIP(host); {
-		case ip != nil && !ip.IsUnspecified():
+		case ip != nil:
 			c.IPAddresses = append(c.IPAddresses, ip)
-		case ip != nil || !hostName.MatchString(name):
+		case !hostName.MatchString(name):
 			return "", fmt.Errorf("invalid host %q; use a name or an IP address that clients use, without a port", host)
 		case name != ServerName(id) && serverNames.MatchString(name):
 			return "", fmt.Errorf("invalid host %q: with this name the server could speak for another one", host)

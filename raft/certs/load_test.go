@@ -95,11 +95,11 @@ func TestExpiryIsThatOfTheChain(t *testing.T) {
 
 func TestHostsThatNoClientUsesAreRefused(t *testing.T) {
 	dir := authority(t, day, day)
-	for _, host := range []string{"", "db3:8080", "https://db3", "db3,db4", " db3", "0.0.0.0", "server-1.raftkv", "*.raftkv"} {
+	for _, host := range []string{"", "db3:8080", "https://db3", "db3,db4", " db3", "server-1.raftkv", "*.raftkv"} {
 		_, err := certs.MakeServer(dir, 3, []string{host}, day)
 		require.ErrorContains(t, err, "invalid host", "%q", host)
 	}
-	_, err := certs.MakeServer(dir, 3, []string{"::1", "*.example.com", "DB_3.example.com.", "server-3.raftkv"}, day)
+	_, err := certs.MakeServer(dir, 3, []string{"::1", "0.0.0.0", "*.example.com", "DB_3.example.com.", "server-3.raftkv"}, day)
 	require.NoError(t, err)
 }
 
