@@ -156,6 +156,17 @@ func TestSessionCommandsWithoutACluster(t *testing.T) {
 	}
 }
 
+func TestSessionCloseThatStopsHalfway(t *testing.T) {
+	t.Parallel()
+	g := newGate(t, startNode(t).HTTPAddr())
+	s := newShell(t, g.URL)
+	const invalid = "\xff" // not UTF-8
+	s.expect(step{args: "session close --keys " + invalid + " a", code: api.ExitRefused, stderr: "closed 0 of 2"},
+		step{args: "session close --keys a " + invalid, code: api.ExitUnknown, stderr: "closed 1 of 2"})
+	g.set(func(w http.ResponseWriter, _ request, _ func() (int, []byte)) { cut(w) })
+	require.Equal(t, api.ExitUnknown, s.runUntilSent("", "session", "close", "--keys", "a").code)
+}
+
 func TestInputAsPeopleTypeIt(t *testing.T) {
 	t.Parallel()
 	address := startNode(t).HTTPAddr()

@@ -93,7 +93,12 @@ func (f *clientFlags) closeSessions(ctx context.Context, client *kvclient.KVClie
 		}
 		cancel()
 		if err != nil {
-			return action{failed: fmt.Sprintf("closed %d of %s, but not %q", i, counted(len(ids), "session"), id)}.failure(err)
+			done := fmt.Sprintf("closed %d of %s", i, counted(len(ids), "session"))
+			failed := repeatable(fmt.Sprintf("%s, but not %q", done, id), fmt.Sprintf("whether %q was closed; %s before it", id, done)).failure(err)
+			if i > 0 {
+				failed.code = api.ExitUnknown // the other codes promise that nothing was done
+			}
+			return failed
 		}
 	}
 	return nil
