@@ -250,23 +250,30 @@ func TestSystemConnectionsLeaveFilesForTheLog(t *testing.T) {
 	f.knows(1)
 	f.eventually("it serves", func() bool { return f.run("put", "k", "v").code == 0 })
 
-	var open []net.Conn
-	for range 500 {
+	dial := func() net.Conn {
 		conn, err := net.Dial("tcp", f.http(1))
 		require.NoError(t, err)
-		defer conn.Close()
-		open = append(open, conn)
+		t.Cleanup(func() { conn.Close() })
+		return conn
 	}
-	in := bufio.NewReader(open[0])
-	for range 30 {
+	first := dial()
+	in := bufio.NewReader(first)
+	putAndSnapshot := func() {
 		for _, request := range []string{"POST /put HTTP/1.1\r\nContent-Length: 23\r\n%s{\"Key\":\"k\",\"Value\":\"v\"}", "POST /admin/snapshot HTTP/1.1\r\nContent-Length: 2\r\n%s{}"} {
-			fmt.Fprintf(open[0], request, "Host: localhost\r\nContent-Type: application/json\r\n\r\n")
+			fmt.Fprintf(first, request, "Host: localhost\r\nContent-Type: application/json\r\n\r\n")
 			resp, err := http.ReadResponse(in, nil)
-			require.NoError(t, err)
+			require.NoError(t, err, p.output)
 			body, err := io.ReadAll(resp.Body)
 			require.NoError(t, err)
 			require.Equal(t, 200, resp.StatusCode, "no file was left: %s", body)
 		}
+	}
+	putAndSnapshot() // a silent connection would be cut off while a busy machine opens the others
+	for range 500 {
+		dial()
+	}
+	for range 30 {
+		putAndSnapshot()
 	}
 	// Those that say nothing are cut off, and then it is the turn of others.
 	f.eventually("it takes others in", func() bool { return f.run("put", "k", "v2").code == 0 })
