@@ -1,10 +1,6 @@
 package store
 
-import (
-	"strings"
-
-	"github.com/tidwall/btree"
-)
+import "encoding/binary"
 
 // A key with a lifetime has a deadline in log time. The store removes the key when it applies
 // the first command with a later stamp. So all servers remove it at the same entry, and a read
@@ -22,29 +18,21 @@ type deadline struct {
 	key string
 }
 
-// before is the order in which keys expire. It must be the same on all servers, also for two
-// keys with one deadline.
-func (d deadline) before(e deadline) bool {
-	if d.at != e.at {
-		return d.at < e.at
-	}
-	return d.key < e.key
+// sortable returns a text whose order is that in which keys expire: by time, and then by key. It
+// must be the same on all servers, also for two keys with one deadline.
+func (d deadline) sortable() string {
+	return string(append(binary.BigEndian.AppendUint64(nil, uint64(d.at)), d.key...))
 }
 
-// deadlines stand beside the items, so a key without one costs nothing more. Invariant: both
-// trees have the same deadlines, and each key in them exists.
+// deadlines stand beside the keys, so a key without one costs nothing more. Invariant: both maps
+// have the same deadlines, and each key in them exists.
 type deadlines struct {
-	byKey    *btree.Map[string, LogTime]
-	byTime   *btree.BTreeG[deadline]
+	byKey    *items // the deadline is the item's version
+	byTime   *items // the keys are results of sortable, and the items are empty
 	keyBytes uint64 // the length of all keys
 }
 
-func newDeadlines() deadlines {
-	return deadlines{
-		byKey:  new(btree.Map[string, LogTime]),
-		byTime: btree.NewBTreeGOptions(deadline.before, btree.Options{NoLocks: true}),
-	}
-}
+func newDeadlines() deadlines { return deadlines{byKey: newItems(), byTime: newItems()} }
 
 func (d *deadlines) clone() deadlines {
 	return deadlines{d.byKey.IsoCopy(), d.byTime.IsoCopy(), d.keyBytes}
@@ -52,17 +40,40 @@ func (d *deadlines) clone() deadlines {
 
 func (d *deadlines) set(key string, at LogTime) {
 	d.clear(key)
-	key = strings.Clone(key) // it shares memory with its command
-	d.byKey.Set(key, at)
-	d.byTime.Set(deadline{at, key})
+	d.byKey.Set(key, item{version: uint64(at)})
+	d.byTime.Set(deadline{at, key}.sortable(), item{})
 	d.keyBytes += uint64(len(key))
 }
 
 func (d *deadlines) clear(key string) {
-	if at, ok := d.byKey.Delete(key); ok {
-		d.byTime.Delete(deadline{at, key})
+	if d.byKey.Len() == 0 {
+		return
+	}
+	if i, ok := d.byKey.Get(key); ok {
+		d.byKey.Delete(key)
+		d.byTime.Delete(deadline{LogTime(i.version), key}.sortable())
 		d.keyBytes -= uint64(len(key))
 	}
+}
+
+// first returns the earliest deadline. ok is false if there is none.
+func (d *deadlines) first() (first deadline, ok bool) {
+	if d.byTime.Len() == 0 {
+		return deadline{}, false
+	}
+	d.byTime.Scan(func(e entry) bool {
+		first = deadline{LogTime(binary.BigEndian.Uint64(e.key)), string(e.key[8:])}
+		return false
+	})
+	return first, true
+}
+
+// each calls f for each deadline, in the order of the keys.
+func (d *deadlines) each(f func(key string, at LogTime)) {
+	d.byKey.Scan(func(e entry) bool {
+		f(string(e.key), LogTime(e.version))
+		return true
+	})
 }
 
 // expireKeys removes the keys whose deadline has passed, the earliest first, and counts them.
@@ -70,7 +81,7 @@ func (d *deadlines) clear(key string) {
 func (st *Store) expireKeys() (expired int) {
 	for ; expired < keyExpiriesPerEntry; expired++ {
 		// Not at the deadline itself: stamps are rounded down, so that could be too early.
-		first, ok := st.deadlines.byTime.Min()
+		first, ok := st.deadlines.first()
 		if !ok || first.at >= st.Now() {
 			break
 		}
@@ -86,7 +97,7 @@ func (st *Store) Deadlines() int { return st.deadlines.byKey.Len() }
 // UntilExpiry returns how much log time must pass before a command makes a key expire. It is 0
 // if a key is overdue. ok is false if no key has a deadline.
 func (st *Store) UntilExpiry() (left LogTime, ok bool) {
-	first, ok := st.deadlines.byTime.Min()
+	first, ok := st.deadlines.first()
 	if !ok || first.at < st.Now() {
 		return 0, ok
 	}

@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -76,6 +77,20 @@ func TestWhatBecomesOfADeadline(t *testing.T) {
 	}
 }
 
+// A key can be longer than a block of the maps that hold its deadline.
+func TestLongKeysExpire(t *testing.T) {
+	l := newLog(t)
+	for i, length := range []int{3000, 1, 2040, 5000, 0} {
+		l.apply(expiring(strings.Repeat("k", length), uint64(100+i)))
+	}
+	l.a = restored(t, l.a)
+	for i, length := range []int{3000, 1, 2040, 5000, 0} {
+		l.tick(LogTime(101 + i))
+		require.Equal(t, []string{strings.Repeat("k", length)}, l.a.Changed())
+	}
+	require.Zero(t, l.a.Keys()+l.a.Deadlines())
+}
+
 func TestRenewKeepsTheVersionAndWakesNoWatch(t *testing.T) {
 	l := newLog(t)
 	l.apply(expiring("x", 100))
@@ -123,8 +138,8 @@ func TestBytes(t *testing.T) {
 		{Command{Kind: KindPut, Key: "key", Value: "12345"}, 8 + 3 + 5},
 		{Command{Kind: KindPut, Key: "key", Value: "12"}, -3},
 		{adding("key", 100), 1},
-		{renewing("key", 3, 100), 96 + 3},
-		{Command{Kind: KindTick, Stamp: 101}, -(96 + 3) - (8 + 3 + 3)},
+		{renewing("key", 3, 100), 24 + 2*3},
+		{Command{Kind: KindTick, Stamp: 101}, -(24 + 2*3) - (8 + 3 + 3)},
 		{identified(Command{Kind: KindDelete, Key: "key"}, 1), 256 + 128},
 	} {
 		before := l.a.Bytes()

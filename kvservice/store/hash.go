@@ -40,10 +40,9 @@ func (st *Store) Hash() [sha256.Size]byte {
 		d.number(st.origin.maxSessions)
 		d.number(st.origin.maxKeys)
 		d.number(uint64(st.Deadlines()))
-		st.deadlines.byKey.Scan(func(key string, at LogTime) bool {
+		st.deadlines.each(func(key string, at LogTime) {
 			d.text(key)
 			d.number(uint64(at))
-			return true
 		})
 	}
 	return [sha256.Size]byte(d.h.Sum(nil))

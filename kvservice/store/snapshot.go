@@ -125,10 +125,9 @@ func (out snapshotWriter) origin(o origin) {
 
 func (out snapshotWriter) deadlines(d *deadlines) {
 	out.number(uint64(d.byKey.Len()))
-	d.byKey.Scan(func(key string, at LogTime) bool {
+	d.each(func(key string, at LogTime) {
 		out.text(key)
 		out.number(uint64(at))
-		return true
 	})
 }
 

@@ -42,8 +42,8 @@ func (st *Store) Keys() int { return st.data.items.Len() }
 // Bytes returns about how much memory the state takes. It is counted, not measured, so it is
 // the same on all servers.
 func (st *Store) Bytes() uint64 {
-	const perKey, perDeadline, perSession, perRecord = 8, 96, 256, 128
-	n := st.data.bytes + perKey*uint64(st.Keys()) + st.deadlines.keyBytes + perDeadline*uint64(st.Deadlines())
+	const perKey, perDeadline, perSession, perRecord = 8, 24, 256, 128
+	n := st.data.bytes + perKey*uint64(st.Keys()) + 2*st.deadlines.keyBytes + perDeadline*uint64(st.Deadlines())
 	for k := range once.Kinds {
 		used := st.sessions.Usage(k)
 		n += perSession*uint64(used.Sessions) + perRecord*uint64(used.Places)
