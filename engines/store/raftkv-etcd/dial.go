@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 	"sync/atomic"
@@ -14,6 +15,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/codes"
 )
 
 // dial returns a client with the certificates and the user that etcdctl would take.
@@ -58,6 +60,26 @@ func skipLeaderless(attempts int) grpc.UnaryClientInterceptor {
 			}
 		}
 		return err
+	}
+}
+
+// untilEtcdLeads calls try again while etcd answers that it cannot serve now, as it does during an
+// election. A gateway that starts at that moment must wait, not end. It says so once, in log.
+func untilEtcdLeads(ctx context.Context, log io.Writer, try func() error) error {
+	for first := true; ; first = false {
+		err := try()
+		refusal, ok := errors.AsType[rpctypes.EtcdError](rpctypes.Error(err))
+		if !ok || refusal.Code() != codes.Unavailable {
+			return err
+		}
+		if first {
+			_, _ = fmt.Fprintf(log, "waiting for etcd: %v\n", err)
+		}
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-ctx.Done():
+			return err
+		}
 	}
 }
 

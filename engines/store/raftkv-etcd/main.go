@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math"
+	"os"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -25,10 +26,16 @@ func main() {
 	prefix := flag.String("prefix", "raftkv/", "how the keys of this store begin in etcd")
 	engine.Main(&config, func(ctx context.Context) error {
 		var trouble trouble
-		client, err := dial(engine.List(*endpoints), grpc.WithChainUnaryInterceptor(trouble.note))
-		if err == nil {
-			err = configure(ctx, &config, client, *prefix)
-		}
+		err := untilEtcdLeads(ctx, os.Stderr, func() error {
+			client, err := dial(engine.List(*endpoints), grpc.WithChainUnaryInterceptor(trouble.note))
+			if err != nil {
+				return err
+			}
+			if err = configure(ctx, &config, client, *prefix); err != nil {
+				client.Close()
+			}
+			return err
+		})
 		if err != nil {
 			return fmt.Errorf("cannot read %s* in the etcd at %s: %w", *prefix, *endpoints, trouble.explain(err))
 		}
