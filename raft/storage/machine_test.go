@@ -62,8 +62,9 @@ func TestSaveFailsAfterTheDirectoryHasVanished(t *testing.T) {
 		t.Skip("Windows does not remove open files")
 	}
 	for name, harm := range map[string]func(dir string) error{
-		"removed": os.RemoveAll,
-		"moved":   func(dir string) error { return os.Rename(dir, dir+".old") },
+		"removed":     os.RemoveAll,
+		"log removed": func(dir string) error { return os.Remove(filepath.Join(dir, "log-0000000001")) },
+		"moved":       func(dir string) error { return os.Rename(dir, dir+".old") },
 		"replaced by a copy": func(dir string) error {
 			return errors.Join(os.Rename(dir, dir+".old"), os.CopyFS(dir, os.DirFS(dir+".old")))
 		},
