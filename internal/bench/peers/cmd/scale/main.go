@@ -14,6 +14,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"strconv"
+	"syscall"
 	"time"
 
 	"raftkv/api"
@@ -26,7 +27,7 @@ func main() {
 	expiring := flag.Int("expiring", 100_000, "how many keys expire at once")
 	remembered := flag.Int("remembered", 1_000_000, "how many Idempotency-Keys the store remembers")
 	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	measures := map[string]func(*cluster) error{
 		"expiry":      func(c *cluster) error { return c.expiry(ctx, *expiring) },

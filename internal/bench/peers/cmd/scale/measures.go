@@ -55,7 +55,7 @@ func (c *cluster) idempotency(ctx context.Context, n int) error {
 	if _, err := c.kv.RaiseLimits(ctx, api.LimitsRequest{Places: uint64(max(n, 100_000))}); err != nil {
 		return err
 	}
-	const senders = 32
+	const senders = 128
 	web := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: senders}}
 	err := c.report(ctx, fmt.Sprintf("put with %d Idempotency-Keys", n), func() error {
 		failures := make([]error, senders)
