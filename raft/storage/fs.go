@@ -99,7 +99,7 @@ func (OSFS) Open(name string) (File, error) { return openOS(name, os.O_RDONLY) }
 
 // OpenWrite opens an existing file for reading and writing.
 //
-// The Sync of such a file fails if the file or its directory has gone from its place. The system would
+// The Sync of such a file fails if the name no longer leads to the file. The system would
 // sync a removed file without an error, but the next start would not find its bytes.
 func (OSFS) OpenWrite(name string) (File, error) {
 	path, err := filepath.Abs(name)
@@ -110,11 +110,11 @@ func (OSFS) OpenWrite(name string) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	dir, err := os.Stat(filepath.Dir(path))
+	opened, err := f.Stat()
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return osFile{f, dir, path}, nil
+	return osFile{f, opened, path}, nil
 }
 
 // Create is os.Create.
@@ -144,10 +144,9 @@ func (OSFS) Lock(name string) (io.Closer, error) {
 type osFile struct {
 	*os.File
 
-	// The directory in which the file was opened, and the file's absolute path. Only OpenWrite
-	// sets them.
-	dir  fs.FileInfo
-	path string
+	// The file as it was opened, and its absolute path. Only OpenWrite sets them.
+	opened fs.FileInfo
+	path   string
 }
 
 func openOS(name string, flag int) (File, error) {
@@ -167,10 +166,10 @@ func (f osFile) Size() (int64, error) {
 }
 
 func (f osFile) Sync() error {
-	if err := syncData(f.File); err != nil || f.dir == nil {
+	if err := syncData(f.File); err != nil || f.opened == nil {
 		return err
 	}
-	return checkName(f.path, f.dir)
+	return checkName(f.path, f.opened)
 }
 
 // systemNames are what file systems and file managers put at the top of an empty volume.

@@ -6,27 +6,20 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"path/filepath"
 	"syscall"
 )
 
-// checkName returns an error if path does not exist, or if its directory is not the one in which
-// the file was opened.
-//
-// It runs at each Save. It does not stat the file itself: once a file's times were asked for,
-// Linux gives the next write a new time, and so writes the inode at every Save.
-func checkName(path string, dir fs.FileInfo) error {
-	was, known := dir.Sys().(*syscall.Stat_t)
-	if !known {
+// checkName returns an error if path does not lead to the file that was opened there. It runs
+// at each Save, so it avoids the allocation of os.Stat.
+func checkName(path string, opened fs.FileInfo) error {
+	was, known := opened.Sys().(*syscall.Stat_t)
+	if !known || isStillThere(path, was) {
 		return nil
 	}
 	var now syscall.Stat_t
-	var err error = syscall.EINTR
+	err := syscall.Stat(path, &now)
 	for errors.Is(err, syscall.EINTR) {
-		const exists = 0 // F_OK
-		if err = syscall.Access(path, exists); err == nil {
-			err = syscall.Stat(filepath.Dir(path), &now)
-		}
+		err = syscall.Stat(path, &now)
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist), err == nil && (now.Dev != was.Dev || now.Ino != was.Ino):
