@@ -22,9 +22,9 @@ type Table[R Result[R]] struct {
 	expired, evicted int // since the last call of Ended
 }
 
-// Result is what the table needs to know of a request's result. The table keeps a result as it
-// gets it, and does not copy what it points to. So a result must not share memory with
-// anything that changes later, such as the state: a repetition would get the changed answer.
+// Result is what the table needs to know of a request's result. The table copies a [Bytes]. A
+// result of another type must not point to memory that changes later, such as the state: a
+// repetition would get the changed answer.
 type Result[R any] interface {
 	// Size returns how many bytes Short would save.
 	Size() int
@@ -196,6 +196,9 @@ func (t *Table[R]) Begin(r *Request) (*Session[R], Verdict) {
 func (t *Table[R]) Record(s *Session[R], number uint64, fingerprint [32]byte, result R) {
 	if t.limits.ShortResults || uint64(result.Size()) > t.limits.SessionBytes {
 		result = result.Short() // a long one would take the room of all others
+	}
+	if b, ok := any(&result).(*Bytes); ok {
+		*b = append((*b)[:0:0], *b...) // the caller can use its memory again
 	}
 	t.keep(s, number, fingerprint, result)
 }
