@@ -165,8 +165,8 @@ func (s *simulation) attemptEnds(e *exchange, r *request, a answer) {
 		call.wasUnknown = call.wasUnknown || a.result.Outcome == api.OutcomeUnknown
 	}
 	switch c := e.client; {
-	case c.silent == e.asked && a.result.Status != "", c.silent != "" && c.silentAt == s.now():
-		c.silent = "" // it has answered, or two servers were silent equally long
+	case c.silent == e.asked && a.result.Status != "", c.silentAt == s.now():
+		c.silent = "" // it has answered, or several servers were silent equally long
 	case a.result.Status == "" && e.servers == &c.servers:
 		c.silent, c.silentAt = e.asked, s.now()
 	}
