@@ -85,7 +85,7 @@ func (c *KVClient) administer(ctx context.Context, op operation, what string) (a
 
 // TakeSnapshot makes one server take a snapshot of its store, so that it can shorten its log.
 // serviceAddr is an address as in [New]. It makes one attempt, which takes long if the store is
-// large. Repeating it does no harm.
+// large. After an [UnknownError] the server can still take the snapshot. Repeating it does no harm.
 func (c *KVClient) TakeSnapshot(ctx context.Context, serviceAddr string) (*api.SnapshotResponse, error) {
 	answer, err := c.askOne(ctx, serviceAddr, operation{
 		method: http.MethodPost,

@@ -343,6 +343,9 @@ func (c *KVClient) askOne(ctx context.Context, serviceAddr string, op operation,
 	}
 	defer done()
 	a := c.send(ctx, normalEndpoint(c.scheme, serviceAddr), op)
+	if a.err != nil && a.outcome == api.OutcomeUnknown && op.method != http.MethodGet {
+		return nil, &UnknownError{Err: fmt.Errorf("%s: %w", what, a.err)}
+	}
 	if a.err != nil {
 		return nil, fmt.Errorf("kvclient: %s: %w", what, a.err)
 	}

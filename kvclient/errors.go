@@ -53,7 +53,7 @@ func (e *TxnError) Unwrap() error { return e.Err }
 // context.DeadlineExceeded or context.Canceled if the context ended the call.
 type UnknownError struct {
 	// ClientID and RequestID are the write's identity. They are "" and 0 for a write without
-	// identity, for [KVClient.ChangeMembers] and for [KVClient.TransferLeadership].
+	// identity, and for changes that are no writes, such as [KVClient.ChangeMembers].
 	ClientID  api.ClientID
 	RequestID uint64
 

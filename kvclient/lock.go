@@ -71,6 +71,7 @@ func (l *Lock) take(ctx context.Context, value string) (_ retry.Lease, taken boo
 	lease := retry.NewLease(l.ttl, c.now())
 	result, err := c.Put(ctx, l.key, value, IfVersion(0), TTL(l.ttl))
 	l.token = result.Version
+	set := err == nil || errors.Is(err, ErrDuplicate)
 	if errors.Is(err, ErrDuplicate) {
 		// The answer with the token is lost. While the lease lasts, the key is still the one
 		// that this put has set. Later it can be that of another holder with the same value.
@@ -88,6 +89,9 @@ func (l *Lock) take(ctx context.Context, value string) (_ retry.Lease, taken boo
 	}
 	if isRefusedByTheKey(err) {
 		return lease, false, nil
+	}
+	if set && err != nil {
+		err = &UnknownError{Err: fmt.Errorf("the key was set, but may have expired: %w", err)}
 	}
 	return lease, err == nil, err
 }

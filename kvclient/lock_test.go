@@ -254,3 +254,20 @@ func TestRenewalsPassTheQueue(t *testing.T) {
 		writers.Wait()
 	})
 }
+
+// The put has set the key, but the renewal that its slow answer needs gets no answer.
+func TestLockThatFailsAfterItsPutIsUnknown(t *testing.T) {
+	withLockCluster(t, func(t *testing.T, s *lockCluster, c *KVClient) {
+		slow := slowPut(lockTTL/2, func(a attempt) attempt { return a })
+		s.then = func(ctx context.Context, endpoint, path string, a attempt) attempt {
+			if path == api.PathRenew {
+				return lost()
+			}
+			return slow(ctx, endpoint, path, a)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), lockTTL-time.Second)
+		defer cancel()
+		_, err := c.Lock(ctx, "lock", "ann", lockTTL)
+		require.ErrorAs(t, err, new(*UnknownError))
+	})
+}

@@ -177,5 +177,11 @@ func (c *KVClient) endSession(ctx context.Context, id api.ClientID) error {
 		body:   body,
 		answer: func() api.Response { return new(api.SessionResponse) },
 	}, &known)
-	return err
+	if err != nil && known.Outcome() == api.OutcomeUnknown {
+		return &UnknownError{Err: fmt.Errorf("closing a session: %w", err)}
+	}
+	if err != nil {
+		return fmt.Errorf("kvclient: session not closed: %w", err)
+	}
+	return nil
 }

@@ -120,17 +120,15 @@ func (c *KVClient) Register(ctx context.Context) (api.ClientID, error) {
 
 // CloseSession closes the session of a ClientID from Register and frees its place in the
 // cluster. None of its writes can be in progress, and none can be resumed afterwards. It is
-// retried until ctx ends. A session that is closed already is not an error.
+// retried until ctx ends. A session that is closed already is not an error. After an
+// [UnknownError] the session may be closed: repeat the call.
 func (c *KVClient) CloseSession(ctx context.Context, id api.ClientID) error {
 	ctx, done, err := c.begin(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	if err := c.endSession(ctx, id); err != nil {
-		return fmt.Errorf("kvclient: session not closed: %w", err)
-	}
-	return nil
+	return c.endSession(ctx, id)
 }
 
 // Send carries out a write under an identity that the caller keeps. The identity must be

@@ -100,6 +100,8 @@ func (f *clientFlags) endBench(cmd *cobra.Command, run benchRun, html string) er
 		return unknown("interrupted before the check was complete")
 	case run.lost != nil:
 		return unknown("the store does not hold what it acknowledged: %v", run.lost)
+	case run.report.Calls[load.Applied] == 0 && run.report.Calls[load.Unknown] > 0:
+		return unknown("no call succeeded at %s, but some may have been applied: %s", f.endpoints, firstError(run.report))
 	case run.report.Calls[load.Applied] == 0:
 		return unavailable("no call succeeded at %s: %s", f.endpoints, firstError(run.report))
 	}

@@ -57,6 +57,10 @@ The exit code is that of COMMAND. If the lock may be lost, raftkv stops COMMAND 
 			}
 			surviveBrokenPipes()
 			a := action{failed: fmt.Sprintf("the lock %q was not taken", o.key), inSteps: true}
+			a.unknown = func(open *kvclient.UnknownError) *failure {
+				return unknown("unknown whether the lock %q was taken (%s); the command has not run, and the key expires by itself",
+					o.key, reason(open.Err))
+			}
 			return call(&f, cmd, a, func(ctx context.Context, client *kvclient.KVClient) (*kvclient.Lock, error) {
 				return f.takeLock(ctx, cmd.ErrOrStderr(), client, o)
 			}, func(_ io.Writer, lock *kvclient.Lock) error { return f.runLocked(cmd, lock, o) })
@@ -88,10 +92,28 @@ func (f *clientFlags) takeLock(ctx context.Context, stderr io.Writer, client *kv
 		defer cancel()
 	}
 	lock, err := client.Lock(waitCtx, o.key, o.value, o.ttl)
-	if errors.Is(err, context.DeadlineExceeded) {
-		return nil, &failure{code: api.ExitNotSwapped, text: fmt.Sprintf("the lock %q was not free within %v; the command has not run", o.key, o.wait)}
+	if !errors.Is(err, context.DeadlineExceeded) {
+		return lock, err
 	}
-	return lock, err
+	if open, ok := errors.AsType[*kvclient.UnknownError](err); ok && !f.takeBack(ctx, client, open) {
+		return nil, err
+	}
+	return nil, &failure{code: api.ExitNotSwapped, text: fmt.Sprintf("the lock %q was not taken within %v; the command has not run", o.key, o.wait)}
+}
+
+// takeBack finishes the put of a lock that had no answer when --wait ended, and deletes the key if
+// the put has set it. It reports whether the put has certainly left nothing.
+func (f *clientFlags) takeBack(ctx context.Context, client *kvclient.KVClient, open *kvclient.UnknownError) bool {
+	if open.ClientID == "" {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, f.timeout)
+	defer cancel()
+	set, err := client.Resume(ctx, open.Identity(), open.Write)
+	if err == nil {
+		_, err = client.Delete(ctx, open.Write.Key, kvclient.IfVersion(set.Version))
+	}
+	return err == nil || errors.Is(err, kvclient.ErrConditionFailed)
 }
 
 // runLocked runs the command, and frees the lock when the command has ended.

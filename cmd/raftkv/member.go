@@ -209,6 +209,7 @@ type memberCall struct {
 	notes  io.Writer // progress messages
 
 	changed *api.MembersResponse // the result of this command's last change; nil before the first
+	open    error                // of the first change whose outcome is unknown; later refusals do not settle it
 }
 
 // runMember runs a command and prints the resulting configuration.
@@ -216,6 +217,9 @@ func runMember(f *clientFlags, cmd *cobra.Command, steps func(context.Context, *
 	return call(f, cmd, memberAction, func(ctx context.Context, client *kvclient.KVClient) (*api.MembersResponse, error) {
 		m := &memberCall{client: client, flags: f, notes: cmd.ErrOrStderr()}
 		now, err := steps(ctx, m)
+		if err != nil && m.open != nil {
+			err = m.open
+		}
 		if err != nil && m.changed != nil {
 			return nil, incomplete(m.changed.Configuration, err)
 		}
@@ -275,6 +279,9 @@ func (m *memberCall) change(ctx context.Context, now *api.MembersResponse, r api
 	if err == nil {
 		m.changed = next
 		m.note("configuration %d: %s", next.Index, describeConfiguration(next.Configuration))
+	}
+	if m.open == nil && errors.As(err, new(*kvclient.UnknownError)) {
+		m.open = err
 	}
 	return next, err
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -9,6 +10,7 @@ import (
 	"hash/crc32"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -88,21 +90,25 @@ func (r *restoreFlags) restore(ctx context.Context, path string) (*content, stri
 	}
 	existed := err == nil
 	// Read the whole file first, so that a damaged file leaves no directory.
-	b, err := untilSignal(ctx, 0, func() (backup, error) { return readBackup(path) })
+	b, err := untilSignal(ctx, 0, func() (*backup, error) { return openBackup(path) })
 	if err != nil {
 		return nil, "", refused("cannot use %s: %v", path, err)
 	}
-	if err := b.store.SkipVersions(r.skipVersions); err != nil {
+	defer b.close()
+	c, err := inspectBytes(b.read(ctx))
+	if err != nil {
+		return nil, "", refused("cannot use %s: %v", path, err)
+	}
+	if _, err := r.body(ctx, b); err != nil && ctx.Err() == nil { // the file is good, so it is the number
 		return nil, "", refused("invalid --skip-versions %d: %v", r.skipVersions, err)
 	}
-	c := &content{b.header, b.store.Keys(), b.store.Clients()}
 	identity := storage.Identity{
 		Cluster:     newClusterID(),
 		ClusterName: cmp.Or(r.clusterName, c.ClusterName),
 		Server:      raft.ServerID(r.id),
 		Members:     []storage.Member{{ID: raft.ServerID(r.id), Addr: r.raft}},
 	}
-	switch err := r.fill(b, identity); {
+	switch err := r.fill(ctx, b, c.SnapshotHeader, identity); {
 	case errors.Is(err, storage.ErrInUse), errors.Is(err, storage.ErrLocked): // the files are not ours
 		return nil, "", refused("nothing was restored: %s is not empty; use a new directory", r.data)
 	case err != nil:
@@ -141,43 +147,69 @@ func newClusterID() (id raft.ClusterID) {
 	return id
 }
 
-// backup is the content of a snapshot file.
+// backup is a snapshot file that can be read several times. It stays open, so a save that replaces
+// the file meanwhile does no harm.
 type backup struct {
-	header kvservice.SnapshotHeader
-	store  *store.Store
+	data  io.ReaderAt
+	close func() error
 }
 
-func readBackup(path string) (b backup, err error) {
+// openBackup keeps in memory only what cannot be read twice, such as a pipe.
+func openBackup(path string) (*backup, error) {
 	file, err := os.Open(path)
 	if err != nil {
-		return b, err
+		return nil, err
 	}
-	defer file.Close()
-	header, body, err := kvservice.ReadSnapshotFile(file)
+	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
+		return &backup{file, file.Close}, nil
+	}
+	var data bytes.Buffer
+	if _, err := inspectBytes(io.TeeReader(file, &data)); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return &backup{bytes.NewReader(data.Bytes()), file.Close}, nil
+}
+
+// read returns the file from its beginning. Reading fails when ctx has ended.
+func (b *backup) read(ctx context.Context) io.Reader {
+	all := io.NewSectionReader(b.data, 0, math.MaxInt64)
+	return readerFunc(func(p []byte) (int, error) {
+		if ctx.Err() != nil {
+			return 0, errInterrupted
+		}
+		return all.Read(p)
+	})
+}
+
+type readerFunc func([]byte) (int, error)
+
+func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
+
+// body returns the snapshot with which the new cluster begins.
+func (r *restoreFlags) body(ctx context.Context, b *backup) (io.Reader, error) {
+	_, body, err := kvservice.ReadSnapshotFile(b.read(ctx))
 	if err != nil {
-		return b, err
+		return nil, err
 	}
-	b.header = header
-	b.store, err = store.ReadSnapshot(body)
-	return b, err
+	return store.SkipVersionsIn(body, r.skipVersions)
 }
 
 // fill creates a data directory with the backup as its snapshot and an empty log. This server is
-// the only member.
-func (r *restoreFlags) fill(b backup, identity storage.Identity) error {
-	snapshot := raft.Snapshot{Index: raft.Index(b.header.Index), Term: raft.Term(b.header.Term)}
-	sum := crc32.New(crc32.MakeTable(crc32.Castagnoli))
-	err := b.store.WriteSnapshot(writerFunc(func(p []byte) (int, error) {
-		snapshot.Size += uint64(len(p))
-		return sum.Write(p)
-	}))
+// the only member. It reads the backup twice, first for the size and the checksum.
+func (r *restoreFlags) fill(ctx context.Context, b *backup, h kvservice.SnapshotHeader, identity storage.Identity) error {
+	body, err := r.body(ctx, b)
 	if err != nil {
 		return err
 	}
-	snapshot.Checksum = sum.Sum32()
-	body, w := io.Pipe()
-	defer body.Close()
-	go func() { w.CloseWithError(b.store.WriteSnapshot(w)) }()
+	sum := crc32.New(crc32.MakeTable(crc32.Castagnoli))
+	size, err := io.Copy(sum, body)
+	if err != nil {
+		return err
+	}
+	if body, err = r.body(ctx, b); err != nil {
+		return err
+	}
+	snapshot := raft.Snapshot{Index: raft.Index(h.Index), Term: raft.Term(h.Term), Size: uint64(size), Checksum: sum.Sum32()}
 	return storage.Restore(r.data, storage.Options{Identity: identity}, snapshot, body)
 }
 

@@ -36,6 +36,8 @@ type taken struct {
 	Endpoint string
 	Snapshot *api.SnapshotResponse `json:",omitzero"` // nil if none was taken
 	Error    string                `json:",omitzero"`
+
+	open bool // the request was sent, but its answer is missing
 }
 
 func snapshotTakeCommand() *cobra.Command {
@@ -48,12 +50,16 @@ func snapshotTakeCommand() *cobra.Command {
 			return call(&f, cmd, action{eachServer: true}, func(ctx context.Context, client *kvclient.KVClient) ([]taken, error) {
 				return atOnce(f.list(), func(endpoint string) taken {
 					answer, err := client.TakeSnapshot(ctx, endpoint)
-					return taken{endpoint, answer, shortly(err)}
+					return taken{endpoint, answer, shortly(err), errors.As(err, new(*kvclient.UnknownError))}
 				}), nil
 			}, func(out io.Writer, results []taken) error {
 				err := f.printTaken(out, results)
 				if err != nil || slices.ContainsFunc(results, func(t taken) bool { return t.Snapshot != nil }) {
 					return err
+				}
+				if slices.ContainsFunc(results, func(t taken) bool { return t.open }) {
+					return unknown("unknown whether a server has taken a snapshot; see `raftkv status -w table`, " +
+						"or repeat the command with a longer --timeout")
 				}
 				return unavailable("no server has taken a snapshot; `raftkv status` shows the servers")
 			})
@@ -254,6 +260,10 @@ func inspect(path string) (*content, error) {
 		return nil, err
 	}
 	defer file.Close()
+	return inspectBytes(file)
+}
+
+func inspectBytes(file io.Reader) (*content, error) {
 	header, body, err := kvservice.ReadSnapshotFile(file)
 	if err != nil {
 		return nil, err
