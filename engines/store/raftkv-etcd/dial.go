@@ -18,18 +18,18 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// dial returns a client with the certificates and the user that etcdctl would take.
+// dial returns a client with the certificates and the user that etcdctl would take. It logs in with its
+// first call.
 func dial(endpoints []string, more ...grpc.DialOption) (*clientv3.Client, error) {
 	user, password := os.Getenv("ETCDCTL_USER"), os.Getenv("ETCDCTL_PASSWORD")
 	if password == "" {
 		user, password, _ = strings.Cut(user, ":")
 	}
-	if (user == "") != (password == "") { // the client would go on without a user
+	if (user == "") != (password == "") {
 		return nil, errors.New("a user needs a password; set ETCDCTL_USER=NAME and ETCDCTL_PASSWORD, or ETCDCTL_USER=NAME:PASSWORD")
 	}
 	config, err := clientv3.NewClientConfig(&clientv3.ConfigSpec{
 		Endpoints: endpoints, DialTimeout: startTimeout, KeepAliveTime: 10 * time.Second, KeepAliveTimeout: callTimeout,
-		Auth: &clientv3.AuthConfig{Username: user, Password: password},
 		Secure: &clientv3.SecureConfig{
 			Cacert: os.Getenv("ETCDCTL_CACERT"), Cert: os.Getenv("ETCDCTL_CERT"), Key: os.Getenv("ETCDCTL_KEY"),
 			InsecureTransport: true, // only if these three are empty
@@ -43,7 +43,7 @@ func dial(endpoints []string, more ...grpc.DialOption) (*clientv3.Client, error)
 	config.Logger = zap.NewNop()
 	config.DialOptions = append([]grpc.DialOption{
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: pauses, MinConnectTimeout: startTimeout}),
-		grpc.WithChainUnaryInterceptor(skipLeaderless(4 * len(endpoints))),
+		grpc.WithChainUnaryInterceptor(skipLeaderless(4*len(endpoints)), (&login{user: user, password: password}).intercept),
 	}, more...)
 	return clientv3.New(*config)
 }

@@ -108,3 +108,23 @@ func TestSystemSnapshotOnlyIfItSavesRoom(t *testing.T) {
 	s.awaitLog("snapshot taken")
 	require.Zero(t, s.log.count("filling up"))
 }
+
+// gRPC limits an answer to 2 GiB, and etcd can hold more. Here the limit is smaller.
+func TestSystemSnapshotLargerThanAnAnswer(t *testing.T) {
+	set(t, &piecesAtOnce, 2)
+	etcd := etcdtest.New(t, 1)
+	s := serve(t, etcd)
+	s.fill(9, pieceBytes/2)
+	s.cutLog()
+	limit := func(ctx context.Context, method string, q, r any, c *grpc.ClientConn, call grpc.UnaryInvoker, o ...grpc.CallOption) error {
+		return call(ctx, method, q, r, c, append(o, grpc.MaxCallRecvMsgSize(3*pieceBytes))...)
+	}
+	late := start(t, etcd, grpc.WithChainUnaryInterceptor(limit))
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+	for n := range 9 {
+		r, err := late.Get(ctx, fmt.Sprint(n))
+		require.NoError(t, err)
+		require.Len(t, r.Value, pieceBytes/2)
+	}
+}

@@ -92,7 +92,7 @@ func serve(t *testing.T, etcd *etcdtest.Cluster) *served {
 	return s
 }
 
-func start(t *testing.T, etcd *etcdtest.Cluster) *served {
+func start(t *testing.T, etcd *etcdtest.Cluster, more ...grpc.DialOption) *served {
 	s := &served{t: t}
 	intercept := func(ctx context.Context, method string, q, r any, c *grpc.ClientConn, call grpc.UnaryInvoker, o ...grpc.CallOption) error {
 		send := func() error { return call(ctx, method, q, r, c, o...) }
@@ -101,7 +101,7 @@ func start(t *testing.T, etcd *etcdtest.Cluster) *served {
 		}
 		return send()
 	}
-	client, err := dial(etcd.Clients, grpc.WithChainUnaryInterceptor(intercept))
+	client, err := dial(etcd.Clients, append(more, grpc.WithChainUnaryInterceptor(intercept))...)
 	require.NoError(t, err)
 	t.Cleanup(func() { client.Close() })
 	config := kvservice.NodeConfig{ID: self, HTTPAddr: "127.0.0.1:0", Logger: slog.New(slog.NewTextHandler(&s.log, nil))}

@@ -22,6 +22,9 @@ const (
 	snapshotTimeout = time.Minute
 )
 
+// piecesAtOnce limits an answer of etcd. gRPC refuses one above 2 GiB, and etcd builds it in its memory.
+var piecesAtOnce int64 = 64
+
 // TakeSnapshot stores the state and deletes older snapshots. It deletes the log only before this
 // gateway's previous snapshot, so a gateway that is a little behind can go on reading.
 func (g *gateway) TakeSnapshot(at raft.Snapshot, write func(io.Writer) error) error {
@@ -84,13 +87,18 @@ func (g *gateway) loadSnapshot(ctx context.Context) error {
 	if index <= g.Delivered() {
 		return g.damaged()
 	}
-	pieces, err := g.kv.Get(ctx, string(newest.Kvs[0].Value), clientv3.WithPrefix(), clientv3.WithRev(newest.Header.Revision))
-	if err != nil {
-		return fmt.Errorf("etcd: %w", err)
-	}
 	var state []byte
-	for _, kv := range pieces.Kvs {
-		state = append(state, kv.Value...)
+	name := string(newest.Kvs[0].Value)
+	for from, more := name, true; more; {
+		pieces, err := g.kv.Get(ctx, from, clientv3.WithRange(clientv3.GetPrefixRangeEnd(name)),
+			clientv3.WithRev(newest.Header.Revision), clientv3.WithLimit(piecesAtOnce))
+		if err != nil {
+			return fmt.Errorf("etcd: %w", err)
+		}
+		for _, kv := range pieces.Kvs {
+			state, from = append(state, kv.Value...), string(kv.Key)+"\x00"
+		}
+		more = pieces.More
 	}
 	g.Restore(raft.LogPosition{Index: index, Term: term}, state)
 	g.noteSnapshot(index, int64(len(state)), g.logBytes.Load())
