@@ -13,7 +13,8 @@ func (s *KV) Put(ctx context.Context, key, value string, opts ...clientv3.OpOpti
 	return r.Put(), err
 }
 
-// Delete implements clientv3.KV.
+// Delete implements clientv3.KV. A range that begins before [Prefix] and ends after it leaves the keys
+// below Prefix, also in a transaction. There it counts as two operations.
 func (s *KV) Delete(ctx context.Context, key string, opts ...clientv3.OpOption) (*clientv3.DeleteResponse, error) {
 	r, err := s.Do(ctx, clientv3.OpDelete(key, opts...))
 	return r.Del(), err
@@ -24,10 +25,12 @@ func (s *KV) Do(ctx context.Context, op clientv3.Op) (clientv3.OpResponse, error
 	if readOnly(op) {
 		return s.KV.Do(ctx, op)
 	}
-	t, err := s.write(ctx, op)
-	switch {
-	case err != nil:
+	t, err := s.write(ctx, spare(op))
+	if err != nil {
 		return clientv3.OpResponse{}, err
+	}
+	rejoin(t, op)
+	switch {
 	case op.IsPut():
 		put := t.Responses[0].GetResponsePut()
 		put.Header = t.Header

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -61,9 +62,9 @@ func TestSystemEndOfASession(t *testing.T) {
 			require.ErrorAs(t, err, new(*DoneError))
 		},
 		"a delete cannot end it": func(t *testing.T, s *KV) {
-			_, err := s.Delete(t.Context(), "m", clientv3.WithFromKey())
+			_, err := s.Delete(t.Context(), Prefix, clientv3.WithPrefix())
 			require.ErrorIs(t, err, ErrDeletesSession)
-			_, err = s.Txn(t.Context()).Then(clientv3.OpDelete("a", clientv3.WithRange("z"))).Commit()
+			_, err = s.Txn(t.Context()).Then(clientv3.OpDelete("a", clientv3.WithRange(Prefix+"z"))).Commit()
 			require.ErrorIs(t, err, ErrDeletesSession)
 			_, err = s.Delete(t.Context(), Prefix+"key/", clientv3.WithPrefix())
 			require.NoError(t, err)
@@ -165,4 +166,91 @@ func TestSystemOneMemberCutOff(t *testing.T) {
 		_, err = Once(ctx, client, fmt.Sprint(n), 0, addDot("y"))
 		require.NoError(t, err)
 	}
+}
+
+// addDots reads and writes so many keys.
+func addDots(keys int) func(concurrency.STM) (string, error) {
+	return func(stm concurrency.STM) (string, error) {
+		for n := range keys {
+			stm.Put(fmt.Sprint("k", n), stm.Get(fmt.Sprint("k", n))+".")
+		}
+		return "done", nil
+	}
+}
+
+func TestSystemOnceWithManyKeys(t *testing.T) {
+	noTimeouts(t)
+	client := newCluster(t, 1).Dial()
+	for _, c := range []struct {
+		kv   clientv3.KV
+		most int
+	}{{client.KV, 127}, {session(t, client, time.Minute), 124}} {
+		client.KV = c.kv
+		_, err := Once(t.Context(), client, fmt.Sprint("fits", c.most), 0, addDots(c.most))
+		require.NoError(t, err)
+		_, err = Once(t.Context(), client, "too many", 0, addDots(c.most+1))
+		require.ErrorIs(t, err, rpctypes.ErrTooManyOps)
+		require.NotErrorIs(t, err, ErrUnknown)
+	}
+	text, _ := value(t, client, "k0")
+	require.Equal(t, "..", text)
+}
+
+// Another client writes between the read and the commit, so do must run again.
+func TestSystemOnceSeesAConflict(t *testing.T) {
+	noTimeouts(t)
+	c := newCluster(t, 1)
+	client, other := c.Dial(), c.Dial()
+	f := &faulty{KV: client.KV}
+	f.before = func(clientv3.Op) error {
+		f.before = nil
+		_, err := other.Put(t.Context(), "x", "other")
+		return err
+	}
+	client.KV = f
+	_, err := Once(t.Context(), client, "order", 0, addDot("x"))
+	require.NoError(t, err)
+	text, _ := value(t, other, "x")
+	require.Equal(t, "other.", text)
+}
+
+// Without a deadline, only the end of the client can end these calls.
+func TestSystemClosedClient(t *testing.T) {
+	c := newCluster(t, 1)
+	for name, call := range map[string]func(ctx context.Context, client *clientv3.Client) error{
+		"Once": func(ctx context.Context, client *clientv3.Client) error {
+			_ = client.Close()
+			_, err := Once(ctx, client, "order", 0, addDot("x"))
+			return err
+		},
+		"Open": func(ctx context.Context, client *clientv3.Client) error {
+			client.KV = &faulty{KV: client.KV, before: func(clientv3.Op) error { _ = client.Close(); return nil }}
+			_, err := Open(ctx, client, time.Minute)
+			return err
+		},
+		"Next": func(ctx context.Context, client *clientv3.Client) error {
+			_ = client.Close()
+			_, err := NewLeases(client, time.Hour).Next(ctx)
+			return err
+		},
+		"Put": func(ctx context.Context, client *clientv3.Client) error {
+			s := session(t, client, time.Minute)
+			s.KV = &faulty{KV: s.KV, after: func(clientv3.Op) error { _ = client.Close(); return errLost }}
+			_, err := s.Put(ctx, "x", "1")
+			require.ErrorIs(t, err, ErrUnknown)
+			return err
+		},
+	} {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		assert.Error(t, call(ctx, c.Dial()), name)
+		assert.NoError(t, ctx.Err(), name)
+		cancel()
+	}
+}
+
+func TestSystemSessionLivesForItsWholeTime(t *testing.T) {
+	client := newCluster(t, 1).Dial()
+	r, err := client.TimeToLive(t.Context(), session(t, client, 9900*time.Millisecond).lease)
+	require.NoError(t, err)
+	require.EqualValues(t, 10, r.GrantedTTL)
 }

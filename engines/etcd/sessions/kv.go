@@ -49,7 +49,7 @@ var (
 	ErrExpired = errors.New("sessions: the write was not carried out, because the session has ended")
 
 	// ErrDeletesSession: the write was not carried out, because it would delete the keys of its own
-	// session. Delete the keys before and after [Prefix] separately.
+	// session. Its range begins or ends at the keys below [Prefix]. See [KV.Delete] for a wider one.
 	ErrDeletesSession = errors.New("sessions: the write was not carried out, because it would delete its own session below " + Prefix)
 )
 
@@ -94,8 +94,10 @@ type lane struct {
 }
 
 // Open begins a session. The ttl is how long etcd remembers the session after it has last
-// heard from this process.
+// heard from this process. It is rounded up to whole seconds.
 func Open(ctx context.Context, client *clientv3.Client, ttl time.Duration) (*KV, error) {
+	ctx, cancel := whileOpen(ctx, client)
+	defer cancel()
 	lease, err := grant(ctx, client, ttl)
 	if err != nil {
 		return nil, err
@@ -192,6 +194,8 @@ func (s *KV) write(ctx context.Context, op clientv3.Op) (*pb.TxnResponse, error)
 	case s.deletesSession(op):
 		return nil, ErrDeletesSession
 	}
+	ctx, cancel := whileOpen(ctx, s.client)
+	defer cancel()
 	l, before := s.take()
 	defer s.give(l)
 	l.number++

@@ -2,6 +2,7 @@ package sessions
 
 import (
 	"context"
+	"math"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -52,9 +53,11 @@ func (l *Leases) Next(ctx context.Context) (clientv3.LeaseID, error) {
 
 // grant asks for a lease until etcd answers. A lease whose answer is lost has no keys, and expires.
 func grant(ctx context.Context, client *clientv3.Client, ttl time.Duration) (lease clientv3.LeaseID, err error) {
+	ctx, cancel := whileOpen(ctx, client)
+	defer cancel()
 	try(ctx, func(ctx context.Context) (final bool) {
 		var granted *clientv3.LeaseGrantResponse
-		if granted, err = client.Grant(ctx, int64(ttl.Seconds())); err == nil {
+		if granted, err = client.Grant(ctx, int64(math.Ceil(ttl.Seconds()))); err == nil {
 			lease = granted.ID
 		}
 		return err == nil || refused(err) || full(err)

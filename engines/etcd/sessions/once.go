@@ -13,17 +13,20 @@ import (
 // answer. If the key was used before, it returns the first answer and changes nothing.
 //
 // do reads and writes through stm. It can run several times before etcd takes the result,
-// so it must do nothing else. If do returns an error, nothing is written, and Once returns
-// the error. The key is remembered as long as the lease lives; 0 is for ever. Take the lease
-// from [Leases].
+// so it must do nothing else, and decide only by what it has read. If do returns an error,
+// nothing is written, and Once returns the error. The key is remembered as long as the lease
+// lives; 0 is for ever. Take the lease from [Leases]: for a user who is not root, etcd checks
+// all keys of a lease at each put, so one lease for all requests makes them slow.
 //
-// etcd compares each key that do reads and each that it writes, up to 128 with the two of Once. So do
-// can read and write 63 keys.
+// do can read 127 keys and write 127, because etcd's limit is 128 and Once needs one. If the client's
+// KV is a session, the limit is 124. Beyond it the error is rpctypes.ErrTooManyOps.
 //
 // A program that stores the key first and writes then, or the other way round, can crash
 // between the two. Then the write is lost, or the next copy doubles it. Here the key, the
 // writes and the answer are one transaction.
 func Once(ctx context.Context, client *clientv3.Client, key string, lease clientv3.LeaseID, do func(stm concurrency.STM) (answer string, err error)) (answer string, err error) {
+	ctx, cancel := whileOpen(ctx, client)
+	defer cancel()
 	record := Prefix + "key/" + key
 	unknown := false           // an earlier attempt may have been carried out
 	var refusal, noSpace error // of do, and of etcd
@@ -45,7 +48,10 @@ func Once(ctx context.Context, client *clientv3.Client, key string, lease client
 		return refusal
 	}
 	try(ctx, func(ctx context.Context) (final bool) {
-		_, err = concurrency.NewSTM(&clientv3.Client{KV: anyMember{client.KV}}, transaction, concurrency.WithAbortContext(ctx))
+		// The default isolation also compares each key that is written. That halves the number of keys,
+		// and only makes do run again with the same reads.
+		_, err = concurrency.NewSTM(&clientv3.Client{KV: anyMember{client.KV}}, transaction,
+			concurrency.WithAbortContext(ctx), concurrency.WithIsolation(concurrency.Serializable))
 		switch {
 		case err == nil, refusal != nil:
 			return true

@@ -29,6 +29,17 @@ func repeat(ctx context.Context, kv clientv3.KV, op clientv3.Op) (r clientv3.OpR
 	return r, maybe, err
 }
 
+// whileOpen returns a context that also ends when the client is closed. The errors of a closed client
+// look like those of a broken connection, so try would go on for ever.
+func whileOpen(ctx context.Context, client *clientv3.Client) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	if client.Ctx() == nil { // the program has put the client together itself
+		return ctx, cancel
+	}
+	stop := context.AfterFunc(client.Ctx(), cancel)
+	return ctx, func() { stop(); cancel() }
+}
+
 // try calls attempt until it returns true, or ctx ends.
 func try(ctx context.Context, attempt func(ctx context.Context) (final bool)) {
 	limit := attemptTime
