@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -22,10 +23,11 @@ type machine struct {
 	log       *raft.InmemStore
 	snapshots *raft.InmemSnapshotStore
 	durable   bool // sets NoSnapshotRestoreOnStart
+	protocol  raft.ProtocolVersion
 }
 
 func newMachine() *machine {
-	return &machine{log: raft.NewInmemStore(), snapshots: raft.NewInmemSnapshotStore()}
+	return &machine{log: raft.NewInmemStore(), snapshots: raft.NewInmemSnapshotStore(), protocol: raft.ProtocolVersionMax}
 }
 
 func (m *machine) boot(t *testing.T, fsm raft.FSM) *raft.Raft {
@@ -34,6 +36,7 @@ func (m *machine) boot(t *testing.T, fsm raft.FSM) *raft.Raft {
 	config := raft.DefaultConfig()
 	config.LocalID, config.Logger, config.NoSnapshotRestoreOnStart = "only", hclog.NewNullLogger(), m.durable
 	config.HeartbeatTimeout, config.ElectionTimeout, config.LeaderLeaseTimeout = timeout, timeout, timeout
+	config.ProtocolVersion = m.protocol
 	address, network := raft.NewInmemTransport("only")
 	r, err := raft.NewRaft(config, fsm, m.log, m.log, m.snapshots, network)
 	require.NoError(t, err)
@@ -159,4 +162,78 @@ func TestErrorsOfTheProgramCanBeTold(t *testing.T) {
 		require.ErrorIs(t, answer, errNoMoney)
 		require.NotErrorIs(t, answer, errors.New("money"))
 	}
+}
+
+// stopping notes a panic of the FSM, which would end the process.
+type stopping struct {
+	*FSM
+	stopped chan string
+}
+
+func (s stopping) ApplyBatch(logs []*raft.Log) (answers []any) {
+	defer func() {
+		if reason := recover(); reason != nil {
+			s.stopped <- fmt.Sprint(reason)
+			runtime.Goexit()
+		}
+	}()
+	return s.FSM.ApplyBatch(logs)
+}
+
+// A node starts with Wrap and NoSnapshotRestoreOnStart. Then a leader that still knows the request
+// puts a copy of it into the log, with or without a first entry of its own.
+func TestForgetfulFollowerStops(t *testing.T) {
+	for name, begins := range map[string]bool{"the same term": false, "a new term": true} {
+		t.Run(name, func(t *testing.T) {
+			m, state := newMachine(), new(tokens)
+			m.durable = true
+			r := m.boot(t, Wrap(state))
+			_, err := NewProposer(r, once.DefaultLimits()).Apply(t.Context(), keyed("a"), []byte("pay"))
+			require.NoError(t, err)
+			var begin, pay raft.Log
+			require.NoError(t, m.log.GetLog(r.LastIndex()-1, &begin))
+			require.NoError(t, m.log.GetLog(r.LastIndex(), &pay))
+			require.NoError(t, r.Snapshot().Error())
+			require.NoError(t, r.Shutdown().Error())
+
+			fsm := stopping{Wrap(state), make(chan string, 1)}
+			r = m.boot(t, fsm)
+			if begins {
+				require.NoError(t, r.ApplyLog(begin, 0).Error())
+				require.ErrorContains(t, r.Snapshot().Error(), "use sessions.WrapDurable")
+			}
+			r.ApplyLog(pay, 0)
+			require.Eventually(t, func() bool { return len(fsm.stopped) > 0 || len(state.list()) > 1 }, time.Minute, time.Millisecond)
+			require.Equal(t, []string{"pay"}, state.list())
+			require.Contains(t, <-fsm.stopped, "use sessions.WrapDurable")
+		})
+	}
+}
+
+// The node takes another snapshot before the program makes its proposer.
+func TestForgetfulLeaderRefusesAfterASnapshot(t *testing.T) {
+	m, state := newMachine(), new(tokens)
+	m.durable = true
+	for _, want := range []error{nil, ErrNotDone} {
+		r := m.boot(t, Wrap(state))
+		require.NoError(t, r.Barrier(0).Error())
+		require.NoError(t, r.Snapshot().Error())
+		_, err := NewProposer(r, once.DefaultLimits()).Apply(t.Context(), keyed("a"), []byte("pay"))
+		require.ErrorIs(t, err, want)
+		if err == nil {
+			require.NoError(t, r.Snapshot().Error())
+		}
+		require.NoError(t, r.Shutdown().Error())
+	}
+	require.Equal(t, []string{"pay"}, state.list())
+}
+
+// With protocol 2 an FSM does not get the first entry, although the node has skipped nothing.
+func TestOldProtocolIsNotForgetful(t *testing.T) {
+	m := newMachine()
+	m.protocol = 2
+	r := m.boot(t, Wrap(new(tokens)))
+	_, err := NewProposer(r, once.DefaultLimits()).Apply(t.Context(), keyed("a"), []byte("pay"))
+	require.NoError(t, err)
+	require.NoError(t, r.Snapshot().Error())
 }

@@ -50,13 +50,31 @@ type FSM struct {
 	// before the first call of hashicorp/raft. No other node has the same, so it must not change
 	// the state.
 	since uint64
+
+	start start // like since, it belongs to this node alone
 }
+
+// start says how a node has come to its state. hashicorp/raft does not tell an FSM that it has
+// skipped a snapshot. But a node that has skipped none gets the first entry of the log, or a Restore.
+type start uint8
+
+const (
+	startUnknown   start = iota // before the first batch
+	startWhole                  // with the first entry, or with a snapshot
+	startLate                   // with a later entry; the first entry of a Proposer will tell why
+	startForgetful              // after a snapshot that it has not read
+)
+
+// errForgetful is why a node with Wrap and NoSnapshotRestoreOnStart cannot go on.
+var errForgetful = errors.New("this node has not read its snapshot, so it has forgotten requests; " +
+	"with NoSnapshotRestoreOnStart, use sessions.WrapDurable on all nodes")
 
 // Wrap returns an FSM for raft.NewRaft. If a Proposer is used, inner.Apply must return
 // []byte, an error or nil, because the answers are a part of the snapshots. A
 // raft.BatchingFSM gets each request of a Proposer as a batch of its own.
 //
-// If the program sets raft.Config.NoSnapshotRestoreOnStart, it must use [WrapDurable].
+// If the program sets raft.Config.NoSnapshotRestoreOnStart, it must use [WrapDurable]. Otherwise a
+// node that has started from a snapshot panics before it executes a request, perhaps for the second time.
 func Wrap(inner raft.FSM) *FSM { return &FSM{inner: inner} }
 
 // WrapDurable is [Wrap] for an FSM that keeps its state in its own files, so that the program sets
@@ -64,7 +82,7 @@ func Wrap(inner raft.FSM) *FSM { return &FSM{inner: inner} }
 // leaves inner as it is. After a start, inner gets the entries since that snapshot again. If it
 // skips them, it must still return their answers.
 func WrapDurable(inner raft.FSM, snapshots raft.SnapshotStore) (*FSM, error) {
-	f := &FSM{inner: inner, since: 1}
+	f := &FSM{inner: inner, since: 1, start: startWhole}
 	all, err := snapshots.List()
 	if err != nil || len(all) == 0 {
 		return f, err
@@ -81,7 +99,7 @@ func WrapDurable(inner raft.FSM, snapshots raft.SnapshotStore) (*FSM, error) {
 const magic = "\xffonce\x01"
 
 // header follows magic in an entry. Then comes the id of the client or, in a kindLimits,
-// the limits as JSON.
+// the limits as JSON. The Number of a kindLimits is the leader's raft.ProtocolVersion, or 0.
 type header struct {
 	Kind         kind
 	Time         once.Time
@@ -122,6 +140,7 @@ type began struct {
 	term  uint64
 	now   once.Time
 	since uint64 // see FSM
+	start start
 }
 
 // judged answers all other entries of a Proposer.
@@ -138,6 +157,10 @@ func (f *FSM) Apply(l *raft.Log) any {
 		return f.execute(l)
 	}
 	if f.requests == nil {
+		// Before protocol 3, no FSM gets the first entry of the log.
+		if f.start == startLate && (h.Kind != kindLimits || h.Number >= 3) {
+			f.start = startForgetful
+		}
 		limits := once.DefaultLimits()
 		if h.Kind == kindLimits {
 			json.Unmarshal(rest, &limits) // what cannot be read stays as it is, on every node
@@ -148,13 +171,16 @@ func (f *FSM) Apply(l *raft.Log) any {
 	f.requests.Advance(h.Time)
 	switch h.Kind {
 	case kindLimits:
-		return began{l.Term, f.requests.Now(), f.since}
+		return began{l.Term, f.requests.Now(), f.since, f.start}
 	case kindOpen:
 		f.requests.Register(string(rest))
 		return judged{}
 	case kindClose:
 		f.requests.Close(string(rest))
 		return judged{}
+	}
+	if f.start == startForgetful {
+		panic(errForgetful) // this node would differ from the others, and an FSM has no other way to stop
 	}
 	result, verdict := f.requests.Do(&once.Request{
 		ID: string(rest), Number: h.Number, AckedThrough: h.AckedThrough, Fingerprint: sha256.Sum256(l.Data),
@@ -172,6 +198,12 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 	batching, batches := f.inner.(raft.BatchingFSM)
 	for len(logs) > 0 {
 		f.since = cmp.Or(f.since, logs[0].Index)
+		if f.start == startUnknown {
+			f.start = startWhole
+			if logs[0].Index > 1 {
+				f.start = startLate
+			}
+		}
 		n := 0
 		for batches && n < len(logs) && !bytes.HasPrefix(logs[n].Extensions, []byte(magic)) {
 			n++
@@ -252,6 +284,9 @@ func (f *FSM) StoreConfiguration(index uint64, c raft.Configuration) {
 // Snapshot implements raft.FSM. Before the first entry of a Proposer, the snapshot is that
 // of the program. So nodes without Wrap can read it.
 func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
+	if f.start == startForgetful {
+		return nil, errForgetful // the older snapshot has the requests, so it must stay the newest
+	}
 	f.since = cmp.Or(f.since, 1) // a snapshot without entries before it
 	inner, err := f.inner.Snapshot()
 	if err != nil || f.requests == nil {
@@ -290,7 +325,7 @@ func (f *FSM) Restore(from io.ReadCloser) error {
 		io.Closer
 	}{in, from})
 	if err == nil {
-		f.requests, f.since = requests, 1
+		f.requests, f.since, f.start = requests, 1, startWhole
 	}
 	return err
 }

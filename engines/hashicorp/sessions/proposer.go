@@ -56,9 +56,11 @@ func NewProposer(r *raft.Raft, limits once.Limits) *Proposer {
 }
 
 // snapshotIndex returns the index of a node's newest snapshot, or 0.
-func snapshotIndex(r *raft.Raft) uint64 {
-	index, _ := strconv.ParseUint(r.Stats()["last_snapshot_index"], 10, 64)
-	return index
+func snapshotIndex(r *raft.Raft) uint64 { return statistic(r, "last_snapshot_index") }
+
+func statistic(r *raft.Raft, name string) uint64 {
+	n, _ := strconv.ParseUint(r.Stats()[name], 10, 64)
+	return n
 }
 
 // Apply returns what the FSM has answered to the command: []byte, an error or nil. If an
@@ -157,7 +159,8 @@ func (p *Proposer) stamp(ctx context.Context) (once.Time, error) {
 		if err != nil {
 			return 0, err
 		}
-		answer, err := p.apply(ctx, raft.Log{Data: []byte(missing), Extensions: encode(header{Kind: kindLimits}, limits)})
+		h := header{Kind: kindLimits, Number: statistic(p.raft, "protocol_version")}
+		answer, err := p.apply(ctx, raft.Log{Data: []byte(missing), Extensions: encode(h, limits)})
 		if err != nil {
 			return 0, err
 		}
@@ -165,9 +168,8 @@ func (p *Proposer) stamp(ctx context.Context) (once.Time, error) {
 		if !ok {
 			return 0, errors.New(missing)
 		}
-		if p.firstSnapshot > 0 && b.since > p.firstSnapshot {
-			return 0, errors.New("this node has not read its snapshot, so it has forgotten requests; " +
-				"with NoSnapshotRestoreOnStart, use sessions.WrapDurable on all nodes")
+		if b.start == startForgetful || p.firstSnapshot > 0 && b.since > p.firstSnapshot {
+			return 0, errForgetful
 		}
 		p.term, p.snapshot = b.term, snapshot
 		p.clock.Start(b.now, now())
