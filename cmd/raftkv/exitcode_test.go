@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -31,11 +32,20 @@ func loseChanges(w http.ResponseWriter, r request, forward func() (int, []byte))
 	cut(w)
 }
 
+// silentServer returns the Raft address of a server that never answers.
+func silentServer(t *testing.T) string {
+	t.Helper()
+	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, listener.Close()) })
+	return listener.Addr().String()
+}
+
 // changes has a command line for each command that changes a cluster.
 var changes = []string{
 	"put k v", "append k v", "cas k a b", "delete k", "add n 1", "txn", "renew k --if-version 1 --ttl 1s", "session resume",
 	"session close s-1", "session close --keys a", "session limits --places 1000000", "upgrade", "snapshot take",
-	"member add 3=127.0.0.1:3", "member replace 1=3@127.0.0.1:3", "member promote 2", "member demote 1", "member remove 2",
+	"member add 3=NEW", "member replace 1=3@NEW", "member promote 2", "member demote 1", "member remove 2",
 	"leader transfer 1", "bench --calls 1 --clients 1",
 }
 
@@ -47,12 +57,12 @@ func TestLostAnswerIsExitCode5(t *testing.T) {
 			t.Parallel()
 			g := newGate(t, startNode(t).HTTPAddr())
 			s := newShell(t, g.URL)
-			require.Zero(t, s.run("member", "add", "--learner", "2=127.0.0.1:2").code)
+			require.Zero(t, s.run("member", "add", "--learner", "2="+silentServer(t)).code)
 			g.set(loseChanges)
 			if args == "session resume" {
 				s.runUntilSent("", "put", "k", "v")
 			}
-			got := s.runUntilSent(transfer, strings.Fields(args)...)
+			got := s.runUntilSent(transfer, strings.Fields(strings.Replace(args, "NEW", silentServer(t), 1))...)
 			require.Equal(t, api.ExitUnknown, got.code, got.stderr)
 		})
 	}
@@ -77,7 +87,7 @@ func TestPromotionStaysUnknown(t *testing.T) {
 	t.Parallel()
 	g := newGate(t, startNode(t).HTTPAddr())
 	s := newShell(t, g.URL)
-	require.Zero(t, s.run("member", "add", "--learner", "2=127.0.0.1:2").code)
+	require.Zero(t, s.run("member", "add", "--learner", "2="+silentServer(t)).code)
 	var lost atomic.Bool
 	g.set(func(w http.ResponseWriter, r request, forward func() (int, []byte)) {
 		switch {

@@ -20,6 +20,9 @@ const maxLinks = 40
 // name replaces the content and keeps the links. For a directory, a pipe or a device the error is
 // errNotPlain.
 func plainFile(path string) (string, error) {
+	if path == "" { // as from a variable that is not set
+		return "", errors.New("the name of the file is empty")
+	}
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return "", fmt.Errorf("%s %w", path, errNotPlain)
 	}

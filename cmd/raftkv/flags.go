@@ -66,7 +66,8 @@ func (f *clientFlags) addSession(cmd *cobra.Command) {
 func (f *clientFlags) check() error {
 	for _, e := range f.list() {
 		u, err := parseEndpoint(e)
-		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.Path != "" && u.Path != "/" {
+		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.Path != "" && u.Path != "/" ||
+			strings.ContainsAny(e, "?#") {
 			return refused("invalid endpoint %q; use HTTP addresses such as http://127.0.0.1:8080, "+
 				"separated by commas", e)
 		}

@@ -240,7 +240,7 @@ func (o *writeOptions) decode(values []string) error {
 		if !o.base64 || text == "-" {
 			continue
 		}
-		value, err := api.EncodingBase64.Decode(text)
+		value, err := decodeBase64(text)
 		if err != nil {
 			return refused("--base64: %q is not base64 with padding", text)
 		}

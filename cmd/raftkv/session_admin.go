@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"raftkv/api"
 	"raftkv/kvclient"
+	"raftkv/kvservice/store"
 )
 
 func sessionListCommand() *cobra.Command {
@@ -68,9 +70,15 @@ If the client has chosen its ClientID, or used an Idempotency-Key, a late copy o
 write would be applied again. So close such a session only if its program has ended.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			for i, id := range args {
+				args[i] = sessionAsTyped(cmd.ErrOrStderr(), id, keys)
+			}
 			return call(&f, cmd, action{inSteps: true}, func(ctx context.Context, client *kvclient.KVClient) (struct{}, error) {
 				return struct{}{}, f.closeSessions(ctx, client, args, keys)
 			}, func(out io.Writer, _ struct{}) error {
+				if f.format == formatJSON {
+					return printJSON(out, struct{ Outcome api.Outcome }{api.OutcomeApplied})
+				}
 				_, err := fmt.Fprintln(out, "OK")
 				return err
 			})
@@ -79,6 +87,22 @@ write would be applied again. So close such a session only if its program has en
 	f.addTo(cmd)
 	cmd.Flags().BoolVar(&keys, "keys", false, "the IDs are Idempotency-Keys")
 	return changing(cmd)
+}
+
+// sessionAsTyped removes from an id what a list in a file leaves around it. Otherwise the command
+// would report success for a session that nobody has. An id that a client has chosen can have any
+// character, so it only gets a warning.
+func sessionAsTyped(stderr io.Writer, id string, isKey bool) string {
+	switch {
+	case isKey: // it is printable ASCII
+		id = strings.Trim(id, "\t\r\n"+string(byteOrderMark))
+	case store.IsIssued(api.ClientID(trimmed(id))):
+		id = trimmed(id)
+	}
+	if id != trimmed(id) {
+		warn(stderr, "the spaces or line ends around %q count as part of the id", id)
+	}
+	return id
 }
 
 // closeSessions closes one session after the other. The timeout is for each.

@@ -114,6 +114,9 @@ have last entries that were never committed.`,
 			if l := api.Consistency(level); l != api.ConsistencyLinearizable && l != api.ConsistencyStale {
 				return refused("unknown --consistency %q for a snapshot; use linearizable or stale", level)
 			}
+			if args[0] == "-" {
+				warn(cmd.ErrOrStderr(), "the backup goes to a file with the name -, not to standard output")
+			}
 			if data != "" {
 				if err := f.checkFormat(); err != nil {
 					return err

@@ -46,7 +46,7 @@ func (o *writeOptions) readValue(cmd *cobra.Command) (string, error) {
 	if o.stdin == stdinRaw || o.stdin == "" && !o.base64 {
 		return value, nil
 	}
-	decoded, err := api.EncodingBase64.Decode(strings.Join(strings.FieldsFunc(value, isFiller), ""))
+	decoded, err := decodeBase64(value)
 	switch {
 	case o.stdin == stdinBase64 && err != nil:
 		return "", refused("nothing was sent: standard input is not base64 with padding")
@@ -57,4 +57,9 @@ func (o *writeOptions) readValue(cmd *cobra.Command) (string, error) {
 			"and output; add --stdin base64 to decode it, or --stdin raw to keep it")
 	}
 	return value, nil
+}
+
+// decodeBase64 ignores spaces and line ends, because the program base64 wraps its lines.
+func decodeBase64(text string) (string, error) {
+	return api.EncodingBase64.Decode(strings.Join(strings.FieldsFunc(text, isFiller), ""))
 }

@@ -122,7 +122,7 @@ func newKey() (*ecdsa.PrivateKey, error) { return ecdsa.GenerateKey(elliptic.P25
 func sign(dir string, c *x509.Certificate) (file string, err error) {
 	ca, err := readPair(filepath.Join(dir, "ca.crt"), filepath.Join(dir, "ca.key"))
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("ca.crt and ca.key in %s: %w", dir, err)
 	}
 	if time.Now().After(ca.Leaf.NotAfter) {
 		return "", fmt.Errorf("the CA in %s has expired at %s; make a new one", dir, ca.Leaf.NotAfter.Format(time.RFC3339))
