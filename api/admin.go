@@ -31,6 +31,8 @@ type StatusResponse struct {
 	Duplicates Duplicates `json:",omitzero"` // "" before the first leader has written it
 	Format     int        `json:",omitzero"` // of the store: FormatFirst or FormatTxn; 0 from an older program
 
+	Limits Limits `json:",omitzero"` // of the answering server; zero from an older program
+
 	LogBytes      uint64 // on the disk
 	SnapshotBytes uint64
 

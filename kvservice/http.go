@@ -283,6 +283,7 @@ func (s *KVService) status() *api.StatusResponse {
 		Keys:          keys,
 		Duplicates:    duplicates,
 		Format:        format,
+		Limits:        s.limits,
 		LogBytes:      log,
 		SnapshotBytes: snapshots,
 		TransferTo:    uint64(now.TransferTo),

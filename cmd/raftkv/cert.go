@@ -3,13 +3,16 @@ package main
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -84,6 +87,24 @@ func (f *certFlags) watch(ctx context.Context, holder string, logger *slog.Logge
 	}()
 }
 
+// checkAdvertised logs if clients would refuse a server's certificate at the address that they are told.
+func checkAdvertised(config *tls.Config, address string, logger *slog.Logger) {
+	host, _, err := net.SplitHostPort(address)
+	if leaf := leafOf(config); err == nil && leaf != nil && leaf.VerifyHostname(host) != nil {
+		logger.Warn("the certificate of this server does not have the address that clients are told; "+
+			"make one that has it, or set --advertise-http", "host", host)
+	}
+}
+
+// leafOf returns the certificate of a configuration from certs.Load, or nil for nil.
+func leafOf(config *tls.Config) *x509.Certificate {
+	if config == nil {
+		return nil
+	}
+	own, _ := config.GetCertificate(nil) // it has no error
+	return own.Leaf
+}
+
 // onThisMachine reports whether no other machine is behind an address host:port.
 func onThisMachine(address string) bool {
 	host, _, err := net.SplitHostPort(address)
@@ -123,7 +144,8 @@ ca.key: with it, any machine can join the cluster.`,
 					return "", errors.New("no host is given; name the addresses that clients use")
 				}
 				for i, host := range hosts {
-					hosts[i] = strings.Trim(host, "[]") // as an IPv6 address stands in a URL
+					// A URL has an IPv6 address in brackets. Clients compare a name without its last dot.
+					hosts[i] = strings.TrimSuffix(strings.Trim(host, "[]"), ".")
 				}
 				return certs.MakeServer(dir, raft.ServerID(id), hosts, valid)
 			}),
@@ -131,6 +153,36 @@ ca.key: with it, any machine can join the cluster.`,
 			func(dir string, _ []string, valid time.Duration) (string, error) { return certs.MakeClient(dir, valid) }),
 	)
 	return cmd
+}
+
+// warnOfNewCertificate names what keeps a certificate from working. leaf is nil if it cannot be loaded.
+func warnOfNewCertificate(stderr io.Writer, dir, holder string, leaf *x509.Certificate) {
+	if err := certs.Check(dir, holder); err != nil || leaf == nil {
+		warn(stderr, "the certificate cannot work: %v", err)
+		return
+	}
+	for _, host := range uselessHosts(leaf) {
+		warn(stderr, "%s is not the address of a machine; if clients use an address that you have not named, "+
+			"remove %s.pem and make it again", host, filepath.Join(dir, holder))
+	}
+}
+
+// onlyNumbers matches a mistyped IP address, or the id of another server.
+var onlyNumbers = regexp.MustCompile(`^[\d.]+$`)
+
+// uselessHosts returns the hosts in a certificate by which no other machine can reach a server.
+func uselessHosts(leaf *x509.Certificate) (hosts []string) {
+	for _, ip := range leaf.IPAddresses {
+		if ip.IsUnspecified() || ip.IsMulticast() || ip.Equal(net.IPv4bcast) {
+			hosts = append(hosts, ip.String())
+		}
+	}
+	for _, name := range leaf.DNSNames {
+		if onlyNumbers.MatchString(name) {
+			hosts = append(hosts, name)
+		}
+	}
+	return hosts
 }
 
 // maxDays are the 292 years that a time.Duration can hold.
@@ -158,9 +210,11 @@ func makeCertCommand(use, short string, args cobra.PositionalArgs, days int, mak
 			}
 			end, note := time.Now().Add(valid), ""
 			if holder, ok := strings.CutSuffix(filepath.Base(file), ".pem"); ok {
-				if config, err := certs.Load(dir, holder); err == nil && end.Sub(certs.Expiry(config)) > time.Hour {
+				config, err := certs.Load(dir, holder)
+				if err == nil && end.Sub(certs.Expiry(config)) > time.Hour {
 					end, note = certs.Expiry(config), ", when its CA ends"
 				}
+				warnOfNewCertificate(cmd.ErrOrStderr(), dir, holder, leafOf(config))
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%s: valid until %s%s\n", file, end.Local().Format(time.DateOnly), note)
 			return nil

@@ -14,6 +14,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
 
+	"raftkv/api"
 	"raftkv/kvclient"
 	"raftkv/raft/certs"
 )
@@ -37,6 +38,8 @@ type clientFlags struct {
 	certs       certFlags
 	keepPending bool   // see deprecated.go
 	holder      string // of the certificate; "" means certs.Client
+
+	limits api.Limits // of the servers; zero until the command has asked
 }
 
 // addTo adds the flags that every such command has.

@@ -141,9 +141,9 @@ func writeCommand(use, short string, nArgs int, write func(args []string) kvclie
 				return err
 			}
 			if fromInput {
-				value, err := options.readValue(cmd)
+				value, err := options.readValue(&f, cmd)
 				if err != nil {
-					return err
+					return f.explain(cmd, err)
 				}
 				args[nArgs-1] = value
 			}

@@ -49,7 +49,7 @@ The exit code is that of COMMAND. If the lock may be lost, raftkv stops COMMAND 
 				return refused("invalid --wait %v; use more than 0, or 0 for no limit", o.wait)
 			}
 			o.key, o.command = args[0], args[1:]
-			if err := checkWrite(kvclient.Write{Op: kvclient.OpPut, Key: o.key, Value: o.value}); err != nil {
+			if err := f.checkWrite(cmd, kvclient.Write{Op: kvclient.OpPut, Key: o.key, Value: o.value}); err != nil {
 				return err
 			}
 			if _, err := exec.LookPath(o.command[0]); err != nil {

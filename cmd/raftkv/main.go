@@ -12,6 +12,7 @@
 //
 //	keys.go         get, put, append, cas, delete; stdin.go: values from standard input
 //	txn.go          txn, add, renew
+//	limits.go       what is too large to be sent
 //	write.go        how a write uses the session file
 //	sessionfile.go  the session file
 //	session.go      session show, resume
@@ -121,6 +122,7 @@ type failure struct {
 	text string
 
 	operation *int // the position of the operation that a transaction failed at
+	tooLarge  bool // a server with higher limits could accept the write
 }
 
 func (f *failure) Error() string { return f.text }

@@ -39,11 +39,11 @@ func TestValuesGoThroughPipes(t *testing.T) {
 	g := newGate(t, startNode(t).HTTPAddr())
 	s := newShell(t, g.URL)
 	s.expect(
-		step{args: "put a -", stdin: strings.Repeat("x", limits.ValueBytes+1), code: 1, stderr: "nothing was sent"},
-		step{args: "put " + strings.Repeat("k", limits.KeyBytes+1) + " v", code: 1, stderr: "nothing was sent"},
+		step{args: "put a -", stdin: strings.Repeat("x", defaultLimits.ValueBytes+1), code: 1, stderr: "nothing was sent"},
+		step{args: "put " + strings.Repeat("k", defaultLimits.KeyBytes+1) + " v", code: 1, stderr: "nothing was sent"},
 		step{args: "put a - --stdin base64", stdin: "!", code: 1},
 	)
-	require.Zero(t, g.count(""))
+	require.Equal(t, g.count(api.PathStatus), g.count(""), "the command only asks for the limits")
 	require.NoFileExists(t, s.path(sessionName))
 	s.expect(
 		step{args: "put a - --stdin base64", stdin: "AP8K\r\nCg==\r\n", stdout: "OK\n"},
@@ -59,7 +59,7 @@ func TestValuesGoThroughPipes(t *testing.T) {
 func TestSignalEndsEveryWait(t *testing.T) {
 	t.Parallel()
 	s := newShell(t, startNode(t).HTTPAddr())
-	s.expect(step{args: "put k -", stdin: strings.Repeat("x", limits.ValueBytes), stdout: "OK\n"})
+	s.expect(step{args: "put k -", stdin: strings.Repeat("x", defaultLimits.ValueBytes), stdout: "OK\n"})
 	input, _ := io.Pipe()
 	reader, output, err := os.Pipe() // it holds less than the value
 	require.NoError(t, err)

@@ -320,6 +320,7 @@ func serve(cmd *cobra.Command, config kvservice.NodeConfig, control bool) error 
 		return refused("server %d cannot start: %v", config.ID, err)
 	}
 	started <- node
+	checkAdvertised(config.TLS, node.HTTPAddr(), config.Logger)
 	scheme := "http"
 	if config.TLS != nil {
 		scheme = "https"

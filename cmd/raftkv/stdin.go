@@ -9,22 +9,22 @@ import (
 	"raftkv/api"
 )
 
-// limits are those of every server. What is larger is refused before it is sent or remembered.
-var limits = api.Limits{}.WithDefaults()
-
 // readInput returns standard input, up to the size of a request. what names it in errors.
-func readInput(cmd *cobra.Command, what string) ([]byte, error) {
-	input, err := untilSignal(cmd.Context(), 0, func() ([]byte, error) {
-		return io.ReadAll(io.LimitReader(cmd.InOrStdin(), int64(limits.BodyBytes)+1))
+func (f *clientFlags) readInput(cmd *cobra.Command, what string) (input []byte, _ error) {
+	err := f.withinLimits(cmd, func(l api.Limits) error {
+		left := int64(l.BodyBytes-len(input)) + 1
+		more, err := untilSignal(cmd.Context(), 0, func() ([]byte, error) {
+			return io.ReadAll(io.LimitReader(cmd.InOrStdin(), left))
+		})
+		if err != nil {
+			return refused("nothing was sent: cannot read %s from standard input: %v", what, err)
+		}
+		if input = append(input, more...); len(input) > l.BodyBytes {
+			return tooLarge("%s on standard input has more than %d bytes, and a value can have %d; split it", what, l.BodyBytes, l.ValueBytes)
+		}
+		return nil
 	})
-	if err != nil {
-		return nil, refused("nothing was sent: cannot read %s from standard input: %v", what, err)
-	}
-	if len(input) > limits.BodyBytes {
-		return nil, refused("nothing was sent: %s on standard input is larger than %d MiB, and a value can have %d MiB; split it",
-			what, limits.BodyBytes>>20, limits.ValueBytes>>20)
-	}
-	return input, nil
+	return input, err
 }
 
 // The values of --stdin.
@@ -34,11 +34,11 @@ const (
 )
 
 // readValue returns the value on standard input.
-func (o *writeOptions) readValue(cmd *cobra.Command) (string, error) {
+func (o *writeOptions) readValue(f *clientFlags, cmd *cobra.Command) (string, error) {
 	if o.stdin != "" && o.stdin != stdinRaw && o.stdin != stdinBase64 {
 		return "", refused("unknown --stdin %q; use raw or base64", o.stdin)
 	}
-	input, err := readInput(cmd, "the value")
+	input, err := f.readInput(cmd, "the value")
 	if err != nil {
 		return "", err
 	}

@@ -30,13 +30,9 @@ list of operations. It applies all operations or none. If a condition fails, the
 The operations are Put, Append, Delete, Add, Renew and Check, each on another key.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			input, err := readInput(cmd, "the transaction")
+			w, err := f.readTxn(cmd)
 			if err != nil {
 				return f.explain(cmd, err)
-			}
-			w, err := parseTxn(input)
-			if err != nil {
-				return f.explain(cmd, refused("nothing was sent: standard input is no transaction: %v; see `raftkv txn --help`", err))
 			}
 			if err := options.applyTo(cmd, &w); err != nil {
 				return err
@@ -57,8 +53,30 @@ var opsByPath = map[string]kvclient.Op{
 	api.PathAdd: kvclient.OpAdd, api.PathRenew: kvclient.OpRenew, api.PathCheck: kvclient.OpCheck,
 }
 
+// readTxn returns the transaction on standard input.
+func (f *clientFlags) readTxn(cmd *cobra.Command) (w kvclient.Write, _ error) {
+	input, err := f.readInput(cmd, "the transaction")
+	if err != nil {
+		return w, err
+	}
+	err = f.withinLimits(cmd, func(l api.Limits) (err error) {
+		w, err = parseTxn(input, l)
+		if invalid, ok := errors.AsType[*api.RequestError](err); ok {
+			if invalid.Status == api.StatusTooLarge {
+				return tooLarge("%s", invalid.Text)
+			}
+			err = errors.New(invalid.Text)
+		}
+		if err != nil {
+			return refused("nothing was sent: standard input is no transaction: %v; see `raftkv txn --help`", err)
+		}
+		return nil
+	})
+	return w, err
+}
+
 // parseTxn reads a transaction by the rules of the servers.
-func parseTxn(input []byte) (w kvclient.Write, err error) {
+func parseTxn(input []byte, limits api.Limits) (w kvclient.Write, err error) {
 	if input, err = withoutMark(input); err != nil {
 		return w, err
 	}
@@ -71,9 +89,6 @@ func parseTxn(input []byte) (w kvclient.Write, err error) {
 	var request api.TxnRequest
 	if err = api.Decode(input, &request); err == nil {
 		err = request.Validate(limits)
-	}
-	if invalid, ok := errors.AsType[*api.RequestError](err); ok {
-		return w, errors.New(invalid.Text)
 	}
 	if err != nil {
 		return w, err

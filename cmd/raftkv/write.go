@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -37,7 +36,7 @@ func writtenOrNot(w kvclient.Write, result kvclient.WriteResult, err error) (wri
 // write executes one write and prints its result. Its Idempotency-Key protects it against doubling,
 // or else the session file.
 func (f *clientFlags) write(cmd *cobra.Command, w kvclient.Write, e api.Encoding) error {
-	if err := checkWrite(w); err != nil {
+	if err := f.checkWrite(cmd, w); err != nil {
 		return f.explain(cmd, err)
 	}
 	f.useLocalSessionFile(cmd)
@@ -97,23 +96,6 @@ func (f *clientFlags) writeProtected(ctx context.Context, stderr io.Writer, clie
 		result, err = file.send(ctx, stderr, client, cluster, &section{ClientID: id}, w)
 	}
 	return result, err
-}
-
-// checkWrite refuses a write that the session file cannot store, or that no server accepts.
-func checkWrite(w kvclient.Write) error {
-	switch {
-	case w.Op == kvclient.OpTxn: // parseTxn has checked it
-	case w.Key == "":
-		return refused("the key is empty; use at least one character")
-	case !utf8.ValidString(w.Key):
-		return refused("the key %q is not valid UTF-8; encode it, for example as base64", w.Key)
-	case len(w.Key) > limits.KeyBytes:
-		return refused("nothing was sent: the key has %d bytes, and the limit is %d", len(w.Key), limits.KeyBytes)
-	case max(len(w.Value), len(w.CompareValue)) > limits.ValueBytes:
-		return refused("nothing was sent: the value has %d bytes, and the limit is %d; split it",
-			max(len(w.Value), len(w.CompareValue)), limits.ValueBytes)
-	}
-	return nil
 }
 
 // send saves the write with the next number in the session file, sends it, and removes it from
