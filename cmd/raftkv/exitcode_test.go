@@ -110,12 +110,12 @@ func TestLockWithALostAnswer(t *testing.T) {
 	g := newGate(t, startNode(t).HTTPAddr())
 	s := newShell(t, g.URL)
 	// lock loses the answers from the first put on, for so many times --wait.
-	lock := func(key, timeout string, times time.Duration) (o output) {
+	lock := func(key, timeout string, times float64) (o output) {
 		var sent atomic.Bool
 		for wait := 300 * time.Millisecond; !sent.Load(); wait *= 3 { // see runUntilSent
 			first := sync.OnceValue(time.Now)
 			g.set(func(w http.ResponseWriter, r request, forward func() (int, []byte)) {
-				if isChange(r) && time.Since(first()) < times*wait {
+				if isChange(r) && time.Since(first()).Seconds() < times*wait.Seconds() {
 					sent.Store(true)
 					loseChanges(w, r, forward)
 					return
