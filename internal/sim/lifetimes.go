@@ -26,6 +26,9 @@ const (
 	// lateByChange is what a change of the leader can add: the second since the old leader's last
 	// tick, and one commit.
 	lateByChange = time.Second + replica.TickInterval + 2*lookEvery
+
+	// lateByRefusal is what a tick can add that Raft has refused: the time until the next.
+	lateByRefusal = 100*time.Millisecond + replica.TickInterval
 )
 
 // lifetime is the latest TTL of a key.
@@ -37,8 +40,9 @@ type lifetime struct {
 
 // steadiness says how well the cluster has worked since the run began.
 type steadiness struct {
-	steady  time.Duration // how long there was a leader without a backlog
-	changes int           // of that leader; also the ticks that it could not append
+	steady   time.Duration // how long there was a leader without a backlog
+	changes  int           // of that leader
+	refusals int           // of its ticks
 }
 
 // firstSend is when a client first sent a write, and what it asked for.
@@ -58,10 +62,10 @@ func (s *simulation) scheduleTick(n *node) {
 }
 
 // ownSubmitted hears whether Raft has taken a command of the server itself. A tick that is
-// refused, for example during a transfer, delays expiry like a change of the leader.
+// refused, for example during a transfer, delays expiry.
 func (s *simulation) ownSubmitted(err error) {
 	if err != nil {
-		s.steadiness.changes++
+		s.steadiness.refusals++
 	}
 }
 
@@ -137,7 +141,8 @@ func (s *simulation) checkLifetimes() {
 	for _, key := range slices.Sorted(maps.Keys(s.lifetimes)) {
 		l := s.lifetimes[key]
 		lived, changes := s.steadiness.steady-l.from.steady, s.steadiness.changes-l.from.changes
-		if lived > l.ttl+lateByTicks+time.Duration(changes)*lateByChange {
+		refusals := s.steadiness.refusals - l.from.refusals
+		if lived > l.ttl+lateByTicks+time.Duration(changes)*lateByChange+time.Duration(refusals)*lateByRefusal {
 			s.fail("late expiry", "key %s with a TTL of %v has lived for %v under steady leaders, with %d changes of the leader",
 				key, l.ttl, lived, changes)
 		}

@@ -22,13 +22,16 @@ const (
 	maxQuiet = time.Second
 )
 
+// tickPatience is how long the leader waits for a tick before it writes another. Raft can have
+// refused the first, for example during a transfer. It is no longer than the shortest lifetime, so
+// a refusal delays no key that is written later.
+const tickPatience = 100 * time.Millisecond
+
 // ticks says when the next tick is due. All times are those of this server's monotonic clock.
 type ticks struct {
-	leadingSince time.Duration
-	quietSince   time.Duration // when the last command was applied
-
-	// underWayUntil is when to give up waiting for the last tick, which Raft can have refused.
-	underWayUntil time.Duration
+	leadingSince  time.Duration
+	quietSince    time.Duration // when the last command was applied
+	underWayUntil time.Duration // when to give up waiting for the last tick
 }
 
 func (t *ticks) applied(now time.Duration, event store.Event) {
@@ -54,6 +57,6 @@ func (r *Replica) Tick(now time.Duration) {
 	if !tooQuiet && store.LogTime(quiet.Milliseconds()) < left {
 		return
 	}
-	t.underWayUntil = now + maxQuiet
+	t.underWayUntil = now + tickPatience
 	r.config.Submit(r.store.Encode(&store.Command{Kind: store.KindTick, Stamp: r.clock.Stamp(now.Milliseconds())}))
 }

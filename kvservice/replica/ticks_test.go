@@ -114,14 +114,27 @@ func TestKeyExpiresAlthoughLeadersChangeEverySecond(t *testing.T) {
 func TestOneTickIsUnderWay(t *testing.T) {
 	r := newTicking(t)
 	r.put("x", time.Minute)
-	for range 10 {
-		r.now += 100 * time.Millisecond
+	r.now += minQuiet
+	for range 100 {
 		r.Tick(r.now)
+		r.now += time.Millisecond
 	}
 	require.Len(t, r.submitted, 1)
-	r.now += 100 * time.Millisecond
 	r.Tick(r.now)
 	require.Len(t, r.submitted, 2, "Raft may have refused the first")
+}
+
+// Raft refuses commands while the leader tries to hand over. If that fails, the same leader goes on.
+func TestRefusedTickDelaysNoLaterKey(t *testing.T) {
+	r := newTicking(t)
+	r.put("x", time.Minute)
+	r.now += minQuiet
+	r.Tick(r.now)
+	require.Len(t, r.submitted, 1)
+	r.submitted = nil
+	r.put("y", 100*time.Millisecond)
+	r.pass(100*time.Millisecond + TickInterval)
+	require.False(t, r.Store().Get("y").KeyFound)
 }
 
 // The next tick does not wait for TickInterval.
