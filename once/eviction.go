@@ -6,10 +6,13 @@ package once
 
 // share is the room of one Kind.
 type share struct {
-	// byUse orders the sessions by last use. To move a session at each use would cost
-	// more than the rest of the request. So each stands where it was put last, and
-	// leastUsed moves those that have come to the front.
-	byUse byUse
+	// Each session stands in one of two lines, in the order of last use. holders has every
+	// session with results that take bytes. It can also have sessions that have lost such
+	// results: they go to the others when they come to the front.
+	//
+	// To move a session at each use would cost more than the rest of the request. So each
+	// stands where it was put last, and leastUsed moves those that have come to the front.
+	holders, others byUse
 
 	// places is how many places the sessions take. Invariant: places <= Limits.Places.
 	places int
@@ -43,16 +46,40 @@ func (t *Table[R]) touch(s *Session[R]) {
 	}
 }
 
-// move puts a session where its last use belongs.
-func (t *Table[R]) move(s *Session[R]) {
-	from, to := use{s.place, s.id}, use{s.lastUse, s.id}
-	s.place = s.lastUse
-	t.shares[s.kind].byUse.Delete(from)
-	t.shares[s.kind].byUse.Set(to)
+// line returns the line in which a session stands.
+func (t *Table[R]) line(s *Session[R]) byUse {
 	if s.holder {
-		t.holders.Delete(from)
-		t.holders.Set(to)
+		return t.shares[s.kind].holders
 	}
+	return t.shares[s.kind].others
+}
+
+// move puts a session where its last use and its results belong.
+func (t *Table[R]) move(s *Session[R]) {
+	t.line(s).Delete(use{s.place, s.id})
+	s.place, s.holder = s.lastUse, s.resultBytes > 0
+	t.enter(s)
+}
+
+// enter puts a session into its line. Restore does that for all sessions at once.
+func (t *Table[R]) enter(s *Session[R]) {
+	if !t.restoring {
+		t.line(s).Set(use{s.place, s.id})
+	}
+}
+
+// earliest returns the first use in these lines, but none of the client with the id skip.
+func earliest(skip string, lines ...byUse) (first use, found bool) {
+	for _, line := range lines {
+		u, ok := line.GetAt(0)
+		if ok && u.id == skip {
+			u, ok = line.GetAt(1)
+		}
+		if ok && (!found || u.before(first)) {
+			first, found = u, true
+		}
+	}
+	return first, found
 }
 
 // expiriesPerEntry limits the work of one Advance. If no request came for a day, a
@@ -131,7 +158,7 @@ func (t *Table[R]) makeRoom(k Kind, n int, asks *Session[R]) bool {
 // in its right place, it is the least recently used.
 func (t *Table[R]) leastUsed(k Kind, until Time) *Session[R] {
 	for {
-		first, ok := t.shares[k].byUse.Min()
+		first, ok := earliest("", t.shares[k].holders, t.shares[k].others)
 		if !ok || first.at > until {
 			return nil
 		}
@@ -145,17 +172,12 @@ func (t *Table[R]) leastUsed(k Kind, until Time) *Session[R] {
 
 // next returns the session that ends after the least recently used one, or nil. It is for a
 // session that is used now: if no other was used earlier, all stand in their right place.
-func (t *Table[R]) next(first *Session[R]) (s *Session[R]) {
+func (t *Table[R]) next(first *Session[R]) *Session[R] {
 	if first == nil {
 		return nil
 	}
-	t.shares[first.kind].byUse.Ascend(use{first.place, first.id}, func(u use) bool {
-		if u.id != first.id {
-			s = t.session(u.id)
-		}
-		return s == nil
-	})
-	return s
+	second, _ := earliest(first.id, t.shares[first.kind].holders, t.shares[first.kind].others)
+	return t.session(second.id)
 }
 
 // dropResults makes room for the results of a session that has just got one. If the
@@ -167,19 +189,15 @@ func (t *Table[R]) dropResults(s *Session[R]) {
 		t.shorten(s, t.limits.SessionBytes)
 	}
 	if !s.holder {
-		s.holder = true
-		t.holders.Set(use{s.place, s.id})
+		t.move(s)
 	}
 	for t.resultBytes > t.limits.ResultBytes {
-		first, _ := t.holders.Min()
+		first, _ := earliest("", t.shares[Chosen].holders, t.shares[Issued].holders, t.shares[Key].holders)
 		s := t.session(first.id)
-		if s.resultBytes > 0 && s.place != s.lastUse {
-			t.move(s)
-			continue
+		if s.place == s.lastUse {
+			t.shorten(s, 0)
 		}
-		t.holders.Delete(first)
-		s.holder = false
-		t.shorten(s, 0)
+		t.move(s)
 	}
 }
 

@@ -15,8 +15,8 @@ type text string
 func (r text) Size() int { return len(r) }
 func (text) Short() text { return "" }
 
-// records gives the same results as a map, and a lent copy never changes the rows that it
-// shares.
+// records gives the same results as a map, and a clone never changes the rows of its
+// original.
 func TestRecordsBesideAMap(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var rows records[text]
@@ -30,7 +30,7 @@ func TestRecordsBesideAMap(t *testing.T) {
 		requireSame := func(rows *records[text], twin map[uint64]record[text]) {
 			require.Equal(t, len(twin), rows.Len())
 			numbers := slices.Sorted(maps.Keys(twin))
-			for i, r := range rows.rows[rows.gone:] {
+			for i, r := range rows.rows {
 				require.Equal(t, numbers[i], r.number)
 				require.Equal(t, twin[r.number], r.record)
 			}
@@ -74,10 +74,10 @@ func TestRecordsBesideAMap(t *testing.T) {
 				}
 				require.EqualValues(t, want, rows.shorten(uint64(size), uint64(limit)))
 			},
-			"lend": func(*rapid.T) {
+			"clone": func(*rapid.T) {
 				old := rows
 				before = append(before, lent{&old, maps.Clone(twin)})
-				rows = old.lend()
+				rows = old.clone()
 			},
 			"": func(*rapid.T) {
 				requireSame(&rows, twin)
@@ -95,8 +95,9 @@ func TestRecordsForgetWhatIsAcknowledged(t *testing.T) {
 	var rows records[text]
 	for n := range uint64(10_000) {
 		rows.Set(n+1, record[text]{result: "v"})
+		before := rows.rows
 		rows.acknowledge(max(n, 100) - 100)
-		require.False(t, slices.ContainsFunc(rows.rows[:rows.gone], func(r row[text]) bool { return r != row[text]{} }))
+		require.False(t, slices.ContainsFunc(before[:len(before)-rows.Len()], func(r row[text]) bool { return r != row[text]{} }))
 	}
 	require.LessOrEqual(t, cap(rows.rows), 512)
 }

@@ -1,10 +1,36 @@
 package once
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
 
 // A snapshot has the time, what Scan returns of each session, and what Session.Scan
 // returns of each request. To restore the table, call SetLimits, Advance, and then Load
 // and LoadRequest in the same order.
+
+// Restore calls load, which must call only Load and LoadRequest of t. They also work by
+// themselves. But a large table is restored faster this way, because Restore sorts all
+// sessions by their last use at once.
+func (t *Table[R]) Restore(load func()) {
+	t.restoring = true
+	load()
+	t.restoring = false
+	type waiting struct {
+		use  use
+		line byUse
+	}
+	all := make([]waiting, 0, t.Len())
+	t.Scan(func(s *Session[R]) bool {
+		all = append(all, waiting{use{s.place, s.id}, t.line(s)})
+		return true
+	})
+	slices.SortFunc(all, func(a, b waiting) int { return cmp.Compare(a.use.at, b.use.at) })
+	for _, w := range all {
+		w.line.Load(w.use)
+	}
+}
 
 // Load adds a session from a snapshot. The error says why the table cannot hold it.
 func (t *Table[R]) Load(id string, acked uint64, lastUse Time) (*Session[R], error) {
@@ -45,7 +71,7 @@ func (t *Table[R]) checkPlaces(k Kind) error {
 
 // Scan calls f for each session, in the order of the ids, until f returns false.
 func (t *Table[R]) Scan(f func(s *Session[R]) bool) {
-	t.byID.Scan(func(_ string, h held) bool { return f(h.session.(*Session[R])) })
+	t.byID.Scan(func(_ string, h held) bool { return f(h.(*Session[R])) })
 }
 
 // Now returns the time: the latest that Advance was called with.
@@ -58,7 +84,10 @@ type Usage struct {
 }
 
 // Usage returns how much of a kind's share is taken.
-func (t *Table[R]) Usage(k Kind) Usage { return Usage{t.shares[k].byUse.Len(), t.shares[k].places} }
+func (t *Table[R]) Usage(k Kind) Usage {
+	h := &t.shares[k]
+	return Usage{h.holders.Len() + h.others.Len(), h.places}
+}
 
 // Len returns the number of sessions of all kinds.
 func (t *Table[R]) Len() int { return t.byID.Len() }

@@ -20,13 +20,16 @@ type Session[R Result[R]] struct {
 	// request it is the time when the session was opened.
 	lastUse Time
 
-	// place is the time under which the session stands in its share's byUse and, if
-	// holder is true, in the table's holders. Invariant: place <= lastUse < place +
+	// place is the time under which the session stands in its share: among the holders if
+	// holder is true, otherwise among the others. Invariant: place <= lastUse < place +
 	// placeMillis.
 	place  Time
 	holder bool
 
 	kind Kind
+
+	// generation is that of the table when it made this copy of the session.
+	generation uint32
 }
 
 // record is an executed request.
@@ -60,8 +63,8 @@ func (s *Session[R]) Result(number uint64) R {
 // Scan calls f for each request that the table remembers, in the order of the numbers,
 // until f returns false.
 func (s *Session[R]) Scan(f func(number uint64, fingerprint *[32]byte, result *R) bool) {
-	for i := range s.records.rows[s.records.gone:] {
-		r := &s.records.rows[s.records.gone+i]
+	for i := range s.records.rows {
+		r := &s.records.rows[i]
 		if !f(r.number, &r.record.fingerprint, &r.record.result) {
 			return
 		}
@@ -70,10 +73,10 @@ func (s *Session[R]) Scan(f func(number uint64, fingerprint *[32]byte, result *R
 
 // clone returns a copy that can be changed. s stays as it is: another goroutine can be
 // reading it.
-func (s *Session[R]) clone() held {
+func (s *Session[R]) clone(generation uint32) *Session[R] {
 	c := *s
-	c.records = s.records.lend()
-	return held{&c}
+	c.records, c.generation = s.records.clone(), generation
+	return &c
 }
 
 // places returns how many places the session takes, see Limits.Places.

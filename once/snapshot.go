@@ -66,9 +66,11 @@ func Read(r *bufio.Reader) (Table[Bytes], error) {
 	err := in.Decode(&saved)
 	t := New[Bytes](saved.Limits)
 	t.Advance(saved.Now)
-	for n := 0; n < saved.Sessions && err == nil; n++ {
-		err = readSession(in, &t)
-	}
+	t.Restore(func() {
+		for n := 0; n < saved.Sessions && err == nil; n++ {
+			err = readSession(in, &t)
+		}
+	})
 	if err != nil {
 		return Table[Bytes]{}, fmt.Errorf("once: reading a table: %w", err)
 	}

@@ -15,9 +15,11 @@ type Table[R Result[R]] struct {
 	// Limits.ResultBytes.
 	resultBytes uint64
 
-	// holders has every session with results that take bytes, by last use. It can also
-	// have sessions that have lost such results. They leave when they come to the front.
-	holders byUse
+	// generation counts the calls of Clone. A session of an earlier generation can be in
+	// another table, too. So this table copies it before it changes it.
+	generation uint32
+
+	restoring bool // Restore is running
 
 	expired, evicted int // since the last call of Ended
 }
@@ -115,9 +117,9 @@ func (v Verdict) Error() string {
 
 // New returns an empty table.
 func New[R Result[R]](l Limits) Table[R] {
-	t := Table[R]{limits: l, byID: newByID(), holders: newByUse()}
+	t := Table[R]{limits: l, byID: newByID()}
 	for k := range t.shares {
-		t.shares[k].byUse = newByUse()
+		t.shares[k] = share{holders: newByUse(), others: newByUse()}
 	}
 	return t
 }
@@ -129,11 +131,11 @@ func (t *Table[R]) SetLimits(l Limits) { t.limits = l }
 // Clone returns an independent copy, in constant time. Another goroutine can read the
 // copy while t goes on.
 func (t *Table[R]) Clone() Table[R] {
+	t.generation++
 	c := *t
 	c.byID = t.byID.clone()
-	c.holders = t.holders.clone()
-	for k := range c.shares {
-		c.shares[k].byUse = t.shares[k].byUse.clone()
+	for k, h := range t.shares {
+		c.shares[k].holders, c.shares[k].others = h.holders.clone(), h.others.clone()
 	}
 	return c
 }
@@ -228,7 +230,7 @@ func (t *Table[R]) Register(id string) {
 // still arrive: with a chosen id, a late copy of request 1 would be executed again.
 func (t *Table[R]) Close(id string) {
 	if h, known := t.byID.Delete(id); known {
-		t.remove(h.session.(*Session[R]))
+		t.remove(h.(*Session[R]))
 	}
 }
 
@@ -240,29 +242,30 @@ func (t *Table[R]) Has(id string) bool {
 
 // session returns the session of a client, which the caller can change; nil if there is none.
 func (t *Table[R]) session(id string) *Session[R] {
-	h, _ := t.byID.GetMut(id)
-	s, _ := h.session.(*Session[R])
+	h, _ := t.byID.Get(id)
+	s, _ := h.(*Session[R])
+	if s != nil && s.generation != t.generation {
+		s = s.clone(t.generation)
+		t.byID.Set(s.id, s)
+	}
 	return s
 }
 
 // open makes a session for a client that has none.
 func (t *Table[R]) open(id string, kind Kind, lastUse Time) *Session[R] {
 	id = strings.Clone(id) // it can be a part of a long text
-	s := &Session[R]{id: id, kind: kind, lastUse: lastUse, place: lastUse}
-	t.byID.Set(id, held{s})
-	t.shares[kind].byUse.Set(use{lastUse, id})
+	s := &Session[R]{id: id, kind: kind, lastUse: lastUse, place: lastUse, generation: t.generation}
+	t.byID.Set(id, s)
+	t.enter(s)
 	t.shares[kind].places++
 	return s
 }
 
 // remove removes what the table knows of a session beside byID.
 func (t *Table[R]) remove(s *Session[R]) {
-	t.shares[s.kind].byUse.Delete(use{s.place, s.id})
+	t.line(s).Delete(use{s.place, s.id})
 	t.shares[s.kind].places -= s.places()
 	t.resultBytes -= s.resultBytes
-	if s.holder {
-		t.holders.Delete(use{s.place, s.id})
-	}
 }
 
 // acknowledge forgets the records that the client no longer needs.

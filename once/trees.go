@@ -11,7 +11,6 @@ import "github.com/tidwall/btree"
 // byID has sessions in the order of their ids.
 type byID interface {
 	Get(id string) (held, bool)
-	GetMut(id string) (held, bool) // for a caller that changes the session
 	Set(id string, s held) (held, bool)
 	Delete(id string) (held, bool)
 	Max() (string, held, bool)
@@ -21,10 +20,7 @@ type byID interface {
 }
 
 // held is a *Session without its type parameter, so that byID need not be generic.
-type held struct{ session interface{ clone() held } }
-
-// IsoCopy is called by a cloned tree before it gives a shared session to a writer.
-func (h held) IsoCopy() held { return h.session.clone() }
+type held interface{ places() int }
 
 type idTree struct{ *btree.Map[string, held] }
 
@@ -36,9 +32,9 @@ func (t idTree) clone() byID { return idTree{t.IsoCopy()} }
 // byUse has the ids of sessions in the order of their last use, to within placeMillis.
 type byUse interface {
 	Set(use) (use, bool)
+	Load(use) (use, bool) // Set, and fast if the use is the last
 	Delete(use) (use, bool)
-	Min() (use, bool)
-	Ascend(from use, f func(use) bool)
+	GetAt(position int) (use, bool)
 	Len() int
 	clone() byUse
 }

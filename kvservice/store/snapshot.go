@@ -81,7 +81,7 @@ func ReadSnapshot(r io.Reader) (*Store, error) {
 		return nil, err
 	}
 	in.data(&st.data)
-	in.sessions(&st.sessions)
+	st.sessions.Restore(func() { in.sessions(&st.sessions) })
 	if in.version >= txnFormat {
 		in.deadlines(st)
 	}
