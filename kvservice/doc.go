@@ -19,6 +19,7 @@
 //
 // Beside it:
 //
+//	deadline.go    when a request has taken too long
 //	reads.go       reads, which need no place in the log; scans over several pages
 //	watch.go       reads that wait for a change
 //	snapshots.go   snapshots of the state, in the data directory and as files

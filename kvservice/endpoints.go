@@ -138,8 +138,6 @@ func (s *KVService) dispatch(ctx context.Context, r *request) (a answerBytes) {
 			a = encode(s.unknown(api.StatusFailedCommit, "the server has a bug"))
 		}
 	}()
-	ctx, cancel := context.WithTimeout(ctx, s.config.RequestTimeout)
-	defer cancel()
 	if r.endpoint.who == theLeader {
 		if leader, elsewhere := s.leaderElsewhere(r); elsewhere {
 			return s.forward(ctx, leader, r)

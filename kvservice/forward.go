@@ -127,6 +127,8 @@ func (s *KVService) HandleForwarded(ctx context.Context, from raft.ServerID, pay
 	if r.endpoint.path != "" { // a client's request, not a server's own
 		s.metrics.forwarded.WithLabelValues(forwardedIn).Inc()
 	}
+	ctx, cancel := context.WithTimeout(ctx, s.config.RequestTimeout)
+	defer cancel()
 	return replyOf(s.dispatch(ctx, r))
 }
 

@@ -120,7 +120,7 @@ func (s *KVService) route(out *fasthttp.RequestCtx, path string, r *request) ans
 	if a, redirected := s.redirect(out, r); redirected {
 		return a
 	}
-	return s.dispatch(s.requests, r)
+	return s.dispatch(s.requestContext(), r)
 }
 
 // isAmbiguous reports whether a proxy in front of this server could see another end of this

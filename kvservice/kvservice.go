@@ -60,7 +60,7 @@ type Config struct {
 	RequestTimeout time.Duration
 
 	// SnapshotBytes is how many bytes of commands are applied between two snapshots. With
-	// a large store it is more. Zero means 16 MiB.
+	// a large store it is more. Zero means 32 MiB, or half of that if MemoryBytes is less than 64 MiB.
 	SnapshotBytes int
 
 	// Duplicates is how the cluster answers repeated requests. The first leader writes it
@@ -97,7 +97,8 @@ type KVService struct {
 
 	requests       context.Context // of all requests of clients
 	cancelRequests context.CancelFunc
-	watching       context.Context // ends when watches must not wait
+	deadline       atomic.Pointer[deadline] // of the latest requests
+	watching       context.Context          // ends when watches must not wait
 	endWatches     context.CancelFunc
 
 	capacity      *capacity
@@ -130,7 +131,10 @@ func New(config Config) *KVService {
 		config.RequestTimeout = 10 * time.Second
 	}
 	if config.SnapshotBytes == 0 {
-		config.SnapshotBytes = 16 << 20
+		config.SnapshotBytes = 32 << 20
+		if 0 < config.MemoryBytes && config.MemoryBytes < 64<<20 { // the log is in memory, too
+			config.SnapshotBytes /= 2
+		}
 	}
 	if config.HTTPAddrOf == nil {
 		config.HTTPAddrOf = func(raft.ServerID) string { return "" }

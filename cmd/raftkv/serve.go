@@ -83,6 +83,7 @@ data directory stores all this at the first start, so you can omit these flags l
 			}
 			config.MemoryBytes = stateLimit(memory)
 			collectBefore(memory)
+			keepHeadroom()
 			if f.report {
 				config.ObserveMessage = demo.Reporter(cmd.OutOrStdout())
 			}

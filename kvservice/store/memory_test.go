@@ -81,3 +81,24 @@ func TestMemoryIsFlatOverShortSessions(t *testing.T) {
 	requireInvariants(t, m)
 	runtime.KeepAlive(m)
 }
+
+// longestWrite notes the most bytes that one call has brought.
+type longestWrite int
+
+func (l *longestWrite) Write(b []byte) (int, error) { return l.WriteString(string(b)) }
+
+func (l *longestWrite) WriteString(s string) (int, error) {
+	*l = max(*l, longestWrite(len(s)))
+	return len(s), nil
+}
+
+// io.MultiWriter copies a string that it gets. With whole values, each snapshot would make as much
+// garbage as the store has data.
+func TestSnapshotWritesLargeValuesInPieces(t *testing.T) {
+	st := New()
+	applyTo(st, Command{Kind: KindSettings, Settings: DefaultSettings()})
+	applyTo(st, Command{Kind: KindPut, Key: "x", Value: string(make([]byte, 1<<20))})
+	var longest longestWrite
+	require.NoError(t, st.WriteSnapshot(&longest))
+	require.EqualValues(t, snapshotPiece, longest)
+}

@@ -44,7 +44,8 @@ func (st *Store) HandOver(w io.Writer) error { return st.write(w, st.data.items.
 
 // write writes the state. items calls its argument for each item.
 func (st *Store) write(w io.Writer, items func(func(entry) bool)) error {
-	out := snapshotWriter{bufio.NewWriterSize(w, snapshotPiece)}
+	// Hide all other methods of w. A WriteString would get each large value whole, and can copy it.
+	out := snapshotWriter{bufio.NewWriterSize(struct{ io.Writer }{w}, snapshotPiece)}
 	out.WriteByte(byte(st.Format()))
 	if st.Format() >= txnFormat {
 		out.origin(st.origin)
