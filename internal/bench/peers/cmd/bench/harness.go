@@ -88,6 +88,11 @@ type cluster struct {
 
 // up starts a contender with nothing in it and waits until it has a leader.
 func (h *harness) up(ctx context.Context, name string) (*cluster, error) {
+	return h.upWithSnapshots(ctx, name, 0)
+}
+
+// upWithSnapshots is up. A library takes a snapshot after so many entries; 0 is its usual setting.
+func (h *harness) upWithSnapshots(ctx context.Context, name string, entries int) (*cluster, error) {
 	c, err := contender.Named(name)
 	if err != nil {
 		return nil, err
@@ -102,6 +107,7 @@ func (h *harness) up(ctx context.Context, name string) (*cluster, error) {
 	}
 	up := &cluster{Contender: c, dir: dir, place: contender.Place{
 		Programs: h.programs, Other: h.options.other, Peers: addresses[:nodes], Clients: addresses[nodes:],
+		SnapshotEntries: entries,
 	}}
 	var commands [][]string
 	for i := range nodes {

@@ -5,6 +5,9 @@
 //	main.go      the command line
 //	harness.go   programs, clusters and what is left of them
 //	rates.go     requests per second, latency, CPU, all systems in turn
+//	pairs.go     two contenders in quick turns, for small differences
+//	long.go      rates while all systems take snapshots
+//	scale.go     runs cmd/scale
 //	watches.go   the time from a write to many watchers
 //	failover.go  the time without a write after the leader is killed
 //	recovery.go  memory, and all nodes killed at once
@@ -28,8 +31,11 @@ import (
 const usage = `usage: bench MEASURE [flags]
 
   all        disk, rates, watches, failover, syncs and recovery
+  page       every figure of docs/performance.md, in about 35 minutes
   quick      disk and rates, with fewer contenders, in about four minutes
   rates      requests per second, latency, CPU of servers and client
+  pairs      the first contender divided by each other one, in quick turns
+  long       rates while all systems take snapshots
   coordination  transfers and watches on etcd and raftkv
   watches    the time from a write to many waiting watchers
   failover   the longest time without a put when the leader is killed
@@ -49,6 +55,9 @@ type options struct {
 	seconds    time.Duration
 	valueBytes int
 	keys       int
+
+	long        string
+	longSeconds time.Duration
 
 	watchers int
 
@@ -77,6 +86,8 @@ func main() {
 	flags.DurationVar(&o.seconds, "seconds", 3*time.Second, "how long it counts")
 	flags.IntVar(&o.valueBytes, "value-bytes", 100, "size of the values")
 	flags.IntVar(&o.keys, "keys", 100_000, "how many keys, of 16 bytes")
+	flags.StringVar(&o.long, "long", "etcd,hashi-wal-tuned,dragon,raftkv", "whom to measure in long")
+	flags.DurationVar(&o.longSeconds, "long-seconds", 40*time.Second, "for how long each")
 	flags.IntVar(&o.watchers, "watchers", 200, "how many wait for one key in watches")
 	flags.StringVar(&o.failover, "failover", "etcd-tuned,hashi-wal-tuned,raftkv-tuned", "whose leaders to kill")
 	flags.IntVar(&o.kills, "kills", 5, "how often each")
@@ -118,6 +129,15 @@ func run(ctx context.Context, measure string, o options) error {
 	switch measure {
 	case "all":
 		steps = append(steps, h.disk, h.rates, h.watches, h.failover, h.syncs, h.recovery)
+	case "page":
+		usual = "etcd,hashi-wal-tuned,dragon,raftkv,raftkv-tls,no-raft,hashi-nethttp,dragon-nethttp"
+		usualRequests += ",transfer@64,hot@64"
+		steps = append(steps, h.disk, h.rates, h.long, h.watches, h.failover, h.scale)
+	case "pairs":
+		usual = "raftkv,raftkv-other"
+		steps = append(steps, h.pairs)
+	case "long":
+		steps = append(steps, h.long)
 	case "quick":
 		usual = "etcd,hashi-wal,raftkv"
 		steps = append(steps, h.disk, h.rates)

@@ -56,21 +56,32 @@ func parseKinds(requests string) ([]kind, error) {
 	return kinds, nil
 }
 
-// rates goes round the contenders, each with a fresh cluster, and again. What the
-// machine does meanwhile falls on all of them alike.
+// rates goes round the contenders, each with a fresh cluster, and again. Each round
+// begins with another one. So what the machine does meanwhile falls on all of them alike.
 func (h *harness) rates(ctx context.Context) error {
 	kinds, err := parseKinds(h.options.requests)
 	if err != nil {
 		return err
 	}
 	for round := range h.options.rounds {
-		for _, name := range list(h.options.contenders) {
+		for _, name := range rotated(list(h.options.contenders), round) {
 			if err := h.round(ctx, round+1, name, kinds); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// rotated returns the names with the first n at the end.
+func rotated(names []string, n int) []string {
+	n %= len(names)
+	return slices.Concat(names[n:], names[:n])
+}
+
+// takes reports whether a contender knows a kind of requests.
+func (c *cluster) takes(k kind) bool {
+	return (k.name != shared || c.Shared != nil) && slices.Contains(c.Ops, k.op())
 }
 
 func (h *harness) round(ctx context.Context, number int, name string, kinds []kind) error {
@@ -80,10 +91,10 @@ func (h *harness) round(ctx context.Context, number int, name string, kinds []ki
 	}
 	defer c.down()
 	for _, k := range kinds {
-		if k.name == shared && c.Shared == nil || !slices.Contains(c.Ops, k.op()) {
+		if !c.takes(k) {
 			continue
 		}
-		r, err := h.rate(ctx, c, k)
+		r, err := h.rate(ctx, c, k, h.options.seconds)
 		if err != nil {
 			return err
 		}
@@ -98,7 +109,7 @@ func (h *harness) round(ctx context.Context, number int, name string, kinds []ki
 }
 
 // rate is one run against a cluster.
-func (h *harness) rate(ctx context.Context, c *cluster, k kind) (rate, error) {
+func (h *harness) rate(ctx context.Context, c *cluster, k kind, duration time.Duration) (rate, error) {
 	leader, err := c.leader(ctx)
 	if err != nil {
 		return rate{}, err
@@ -108,16 +119,18 @@ func (h *harness) rate(ctx context.Context, c *cluster, k kind) (rate, error) {
 		return rate{}, err
 	}
 	defer s.Close()
-	var servers, client, machine [2]time.Duration
-	at := func(i int) { servers[i], client[i], machine[i] = c.fleet.CPU(), fleet.OwnCPU(), fleet.MachineCPU() }
+	var servers, leaders, client, machine [2]time.Duration
+	at := func(i int) {
+		servers[i], leaders[i], client[i], machine[i] = c.fleet.CPU(), c.fleet.CPUOf(leader), fleet.OwnCPU(), fleet.MachineCPU()
+	}
 	requested := requests.New(s, k.op(), k.clients, h.options.keys, h.options.valueBytes)
 	requested.Run(ctx, h.options.warm)
 	at(0)
-	result := requested.Run(ctx, h.options.seconds)
+	result := requested.Run(ctx, duration)
 	at(1)
 	if len(result.Latencies) == 0 {
 		_, last := requested.Errors()
-		return rate{}, fmt.Errorf("%s answered no %s of %d clients in %v: %w", c.Name, k.name, k.clients, h.options.seconds,
+		return rate{}, fmt.Errorf("%s answered no %s of %d clients in %v: %w", c.Name, k.name, k.clients, duration,
 			cmp.Or(last, ctx.Err(), errLate))
 	}
 	thousands := float64(len(result.Latencies)) / 1000
@@ -126,6 +139,7 @@ func (h *harness) rate(ctx context.Context, c *cluster, k kind) (rate, error) {
 		PerSecond: result.Throughput(),
 		P50Millis: millis(load.Percentile(result.Latencies, 50)), P99Millis: millis(load.Percentile(result.Latencies, 99)),
 		ServerCPU: (servers[1] - servers[0]).Seconds() / thousands,
+		LeaderCPU: (leaders[1] - leaders[0]).Seconds() / thousands,
 		ClientCPU: (client[1] - client[0]).Seconds() / thousands,
 		Others:    (machine[1] - machine[0] - (servers[1] - servers[0]) - (client[1] - client[0])).Seconds() / result.Elapsed.Seconds(),
 	}

@@ -123,12 +123,13 @@ func (h *harness) firstRead(ctx context.Context, c *cluster) error {
 func (c *cluster) heap() []int {
 	var all []int
 	for _, addr := range c.place.Clients {
-		all = append(all, heapOf(addr))
+		all = append(all, int(metricOf(addr, "go_memstats_heap_inuse_bytes"))>>20)
 	}
 	return all
 }
 
-func heapOf(addr string) int {
+// metricOf returns a metric of a node; 0 if it does not say.
+func metricOf(addr, name string) float64 {
 	answer, err := http.Get("http://" + addr + "/metrics")
 	if err != nil {
 		return 0
@@ -136,9 +137,9 @@ func heapOf(addr string) int {
 	defer answer.Body.Close()
 	lines := bufio.NewScanner(answer.Body)
 	for lines.Scan() {
-		if value, ok := strings.CutPrefix(lines.Text(), "go_memstats_heap_inuse_bytes "); ok {
-			bytes, _ := strconv.ParseFloat(value, 64)
-			return int(bytes) >> 20
+		if value, ok := strings.CutPrefix(lines.Text(), name+" "); ok {
+			number, _ := strconv.ParseFloat(value, 64)
+			return number
 		}
 	}
 	return 0

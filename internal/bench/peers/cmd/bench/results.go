@@ -19,10 +19,13 @@ type results struct {
 	Client     string // which one stands behind the rates
 	Disk       []disk
 	Rates      []rate
+	Pairs      []pair
+	Long       []longRun
 	Watches    []watches
 	Failovers  []failover
 	Syncs      []syncs
 	Recoveries []recovery
+	Scale      string // what cmd/scale has printed
 }
 
 // client is said with every table: on a small machine it is part of the figure.
@@ -46,6 +49,7 @@ type rate struct {
 	P50Millis float64
 	P99Millis float64
 	ServerCPU float64 // seconds for a thousand, all three nodes together
+	LeaderCPU float64 // of them, the leader
 	ClientCPU float64 // seconds for a thousand
 	Others    float64 // cores that were taken by what is not part of this
 	Errors    int

@@ -16,6 +16,22 @@ func (r results) text() string {
 	if len(r.Rates) > 0 {
 		r.rateTables(&b)
 	}
+	if len(r.Pairs) > 0 {
+		fmt.Fprintf(&b, "\nIn turns of %v, the first divided by the second, with a confidence of 95 %%.\n\n", turn)
+		table(&b, []string{"first", "second", "request", "clients", "turns of each", "rate", "server CPU for a request"}, func(row func(...any)) {
+			for _, p := range r.Pairs {
+				row(p.First, p.Second, p.Request, p.Clients, p.Turns, p.Rate, p.CPU)
+			}
+		})
+	}
+	if len(r.Long) > 0 {
+		fmt.Fprintf(&b, "\nLong runs, with snapshots.\n\n")
+		table(&b, []string{"contender", "request", "clients", "in a second", "99 of 100, ms", "server CPU, s for a thousand", "snapshots"}, func(row func(...any)) {
+			for _, l := range r.Long {
+				row(l.Contender, l.Request, l.Clients, whole(l.PerSecond), hundredths(l.P99Millis), thousandths(l.ServerCPU), l.Snapshots)
+			}
+		})
+	}
 	if len(r.Watches) > 0 {
 		fmt.Fprintf(&b, "\nFrom the beginning of a put until watchers of its key have the value, ms.\n\n")
 		table(&b, []string{"contender", "watchers", "puts", "a watcher, median", "the last one, median", "the last one, 99 of 100"}, func(row func(...any)) {
@@ -48,11 +64,14 @@ func (r results) text() string {
 			}
 		})
 	}
+	if r.Scale != "" {
+		fmt.Fprintf(&b, "\nraftkv with much data.\n\n%s", r.Scale)
+	}
 	return b.String()
 }
 
 // rivals are whom the rates of raftkv are divided by.
-var rivals = []string{"etcd", "hashi-bolt", "hashi-wal", "hashi-wal-tuned", "dragon", "raftkv-tls", "raftkv-other"}
+var rivals = []string{"etcd", "hashi-bolt", "hashi-wal", "hashi-wal-tuned", "dragon", "hashi-nethttp", "dragon-nethttp", "no-raft", "raftkv-tls", "raftkv-other"}
 
 // rateTables writes the medians over the rounds, one row for each kind of request.
 func (r results) rateTables(b *strings.Builder) {
@@ -114,6 +133,7 @@ func (r results) rateTables(b *strings.Builder) {
 		}
 	}
 	write("CPU of all three servers together, seconds for a thousand", serverCPU, thousandths)
+	write("CPU of the leader, seconds for a thousand", func(x rate) float64 { return x.LeaderCPU }, thousandths)
 	write("CPU of the client, seconds for a thousand", func(x rate) float64 { return x.ClientCPU }, thousandths)
 	write("Latency, median, ms", func(x rate) float64 { return x.P50Millis }, hundredths)
 	write("Latency, 99 of 100, ms", func(x rate) float64 { return x.P99Millis }, hundredths)

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -15,7 +16,6 @@ import (
 	"github.com/lni/dragonboat/v4/logger"
 	"github.com/lni/dragonboat/v4/statemachine"
 
-	"raftkv/internal/bench/peers/internal/front"
 	"raftkv/internal/bench/peers/internal/kv"
 	"raftkv/internal/bench/peers/internal/node"
 )
@@ -42,9 +42,9 @@ func main() {
 	node.Check(host.StartReplica(members, false, func(_, _ uint64) statemachine.IStateMachine { return m }, config.Config{
 		ReplicaID: self, ShardID: shard,
 		ElectionRTT: 10, HeartbeatRTT: 1, CheckQuorum: true,
-		SnapshotEntries: 100_000, CompactionOverhead: 10_000,
+		SnapshotEntries: uint64(cmp.Or(c.SnapshotEntries, 100_000)), CompactionOverhead: 10_000,
 	}))
-	log.Fatal(front.Serve(c.Clients[c.ID], store{host, self}))
+	log.Fatal(c.Serve(store{host, self}))
 }
 
 // store is what the front needs.

@@ -48,6 +48,9 @@ func main() {
 	if *batch {
 		config.BatchApplyCh, config.MaxAppendEntries = true, 512
 	}
+	if c.SnapshotEntries > 0 { // by default it looks only every two to four minutes
+		config.SnapshotThreshold, config.SnapshotInterval = uint64(c.SnapshotEntries), 100*time.Millisecond
+	}
 	started, err := raft.HasExistingState(cache, stable, snapshots)
 	node.Check(err)
 	m := machine{kv.New()}
@@ -62,7 +65,7 @@ func main() {
 			log.Fatal(err)
 		}
 	}
-	log.Fatal(front.Serve(c.Clients[c.ID], store{r, m.Machine}))
+	log.Fatal(c.Serve(store{r, m.Machine}))
 }
 
 func openLog(kind, dir string) (raft.LogStore, raft.StableStore, error) {

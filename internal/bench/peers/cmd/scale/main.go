@@ -2,7 +2,7 @@
 // and the longest time in which one more client gets no write through. It needs Linux.
 //
 //	go build -o out/raftkv ./cmd/raftkv
-//	go run -C internal/bench/peers ./cmd/scale --raftkv "$PWD/out/raftkv" expiry idempotency
+//	go run -C internal/bench/peers ./cmd/scale --raftkv "$PWD/out/raftkv" growth large expiry idempotency
 package main
 
 import (
@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -26,28 +27,40 @@ func main() {
 	program := flag.String("raftkv", "raftkv", "the program to measure")
 	expiring := flag.Int("expiring", 100_000, "how many keys expire at once")
 	remembered := flag.Int("remembered", 1_000_000, "how many Idempotency-Keys the store remembers")
+	large := flag.Int("large", 500, "how many values of 1 MiB the store holds")
+	most := flag.Int("keys", 10_000_000, "growth has 100,000 keys, then ten times as many, up to so many")
+	data := flag.String("data", os.TempDir(), "a folder on the disk that is to be measured")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	measures := map[string]func(*cluster) error{
-		"expiry":      func(c *cluster) error { return c.expiry(ctx, *expiring) },
-		"idempotency": func(c *cluster) error { return c.idempotency(ctx, *remembered) },
+	measures := map[string][]func(*cluster) error{ // each function gets a new cluster
+		"large":       {func(c *cluster) error { return c.large(ctx, *large) }},
+		"expiry":      {func(c *cluster) error { return c.expiry(ctx, *expiring) }},
+		"idempotency": {func(c *cluster) error { return c.idempotency(ctx, *remembered) }},
 	}
-	err := errors.New("name a measure: expiry or idempotency")
-	for _, name := range flag.Args() {
-		if measures[name] == nil {
-			err = fmt.Errorf("unknown measure %q; use expiry or idempotency", name)
-		} else {
-			err = withCluster(ctx, *program, measures[name])
-		}
-		if err != nil {
-			break
-		}
+	for n := min(100_000, max(*most, 1)); n <= *most; n *= 10 {
+		measures["growth"] = append(measures["growth"], func(c *cluster) error { return c.growth(ctx, n) })
 	}
-	if err != nil {
+	if err := run(ctx, *program, *data, measures); err != nil {
 		fmt.Fprintln(os.Stderr, "scale:", err)
 		os.Exit(1)
 	}
+}
+
+// run takes the measures that the command line names.
+func run(ctx context.Context, program, data string, measures map[string][]func(*cluster) error) error {
+	if flag.NArg() == 0 || slices.ContainsFunc(flag.Args(), func(name string) bool { return measures[name] == nil }) {
+		return errors.New("name some of these measures: growth, large, expiry, idempotency")
+	}
+	for _, name := range flag.Args() {
+		for _, measure := range measures[name] {
+			if err := withCluster(ctx, program, data, measure); err != nil {
+				return err
+			}
+			fmt.Println()
+		}
+	}
+	return nil
 }
 
 // cluster is three processes, and a client of theirs.
@@ -58,8 +71,8 @@ type cluster struct {
 	kv     *kvclient.KVClient
 }
 
-func withCluster(ctx context.Context, program string, measure func(*cluster) error) error {
-	dir, err := os.MkdirTemp("", "raftkv-scale-")
+func withCluster(ctx context.Context, program, data string, measure func(*cluster) error) error {
+	dir, err := os.MkdirTemp(data, "raftkv-scale-")
 	if err != nil {
 		return err
 	}
@@ -111,9 +124,30 @@ func (c *cluster) report(ctx context.Context, what string, work func() error) er
 	if err := <-done; err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}
-	fmt.Printf("%-44s %7.2f s   longest gap %4d ms   resident MiB %v\n",
-		what, time.Since(began).Seconds(), longest.Milliseconds(), c.RSS())
+	fmt.Printf("%-44s %7.2f s   longest gap %4d ms   resident MiB %v, at most %v\n",
+		what, time.Since(began).Seconds(), longest.Milliseconds(), c.RSS(), c.PeakRSS())
 	return nil
+}
+
+// snapshots lets one server after the other take a snapshot.
+func (c *cluster) snapshots(ctx context.Context) error {
+	return c.report(ctx, "a snapshot on each server", func() error {
+		for _, addr := range c.addrs {
+			if _, err := c.kv.TakeSnapshot(ctx, addr); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// restart kills all servers, starts them, and reports how long it takes until check has passed.
+func (c *cluster) restart(ctx context.Context, what string, check func() error) error {
+	c.KillAll()
+	if err := c.StartAll(); err != nil {
+		return err
+	}
+	return c.report(ctx, "after kill -9 of all, "+what, check)
 }
 
 func (c *cluster) status(ctx context.Context) (*api.StatusResponse, error) {

@@ -1,16 +1,17 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"sync"
 	"time"
 
 	"raftkv/api"
+	"raftkv/internal/bench/peers/internal/requests"
 	"raftkv/kvclient"
 )
 
@@ -56,14 +57,15 @@ func (c *cluster) idempotency(ctx context.Context, n int) error {
 		return err
 	}
 	const senders = 128
-	web := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: senders}}
 	err := c.report(ctx, fmt.Sprintf("put with %d Idempotency-Keys", n), func() error {
 		failures := make([]error, senders)
 		var all sync.WaitGroup
 		for s := range senders {
 			all.Go(func() {
-				for i := s; i < n && failures[s] == nil; i += senders {
-					_, failures[s] = c.putWithKey(ctx, web, i)
+				conn := requests.Dial(c.leader, time.Minute)
+				defer conn.Close()
+				for i := s; i < n && failures[s] == nil && ctx.Err() == nil; i += senders {
+					_, failures[s] = putWithKey(conn, i)
 				}
 			})
 		}
@@ -73,26 +75,16 @@ func (c *cluster) idempotency(ctx context.Context, n int) error {
 	if err != nil {
 		return err
 	}
-	err = c.report(ctx, "a snapshot on each server", func() error {
-		for _, addr := range c.addrs {
-			if _, err := c.kv.TakeSnapshot(ctx, addr); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	if err != nil {
+	if err := c.snapshots(ctx); err != nil {
 		return err
 	}
-	c.KillAll()
-	if err := c.StartAll(); err != nil {
-		return err
-	}
-	return c.report(ctx, "after kill -9 of all, repeat the first key", func() error {
+	return c.restart(ctx, "repeat the first key", func() error {
 		if _, err := c.kv.Get(ctx, "probe"); err != nil {
 			return err
 		}
-		repeated, err := c.putWithKey(ctx, web, 0)
+		conn := requests.Dial(c.leader, time.Minute)
+		defer conn.Close()
+		repeated, err := putWithKey(conn, 0)
 		if err == nil && !repeated {
 			return errors.New("the store has forgotten the key")
 		}
@@ -101,22 +93,11 @@ func (c *cluster) idempotency(ctx context.Context, n int) error {
 }
 
 // putWithKey sends request number i, and reports whether the store knew it.
-func (c *cluster) putWithKey(ctx context.Context, web *http.Client, i int) (repeated bool, err error) {
-	body := fmt.Sprintf(`{"Key":"key/%d","Value":%q}`, i%1000, value)
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+c.leader+api.PathPut, strings.NewReader(body))
-	if err != nil {
-		return false, err
-	}
-	request.Header.Set("Content-Type", "application/json")
-	request.Header.Set(api.HeaderIdempotencyKey, fmt.Sprintf("%036x", uint64(i)*0x9e3779b97f4a7c15)) // in no order
-	response, err := web.Do(request)
-	if err != nil {
-		return false, err
-	}
-	defer response.Body.Close()
-	answer, err := io.ReadAll(response.Body)
-	repeated = strings.Contains(string(answer), "Duplicate") // with its result, or without
-	if err == nil && !repeated && response.StatusCode != http.StatusOK {
+func putWithKey(conn *requests.Conn, i int) (repeated bool, err error) {
+	conn.Header = fmt.Sprintf("%s: %036x\r\n", api.HeaderIdempotencyKey, uint64(i)*0x9e3779b97f4a7c15) // in no order
+	status, answer, err := conn.Post(api.PathPut, fmt.Appendf(nil, `{"Key":"key/%d","Value":"%s"}`, i%1000, value))
+	repeated = bytes.Contains(answer, []byte("Duplicate")) // with its result, or without
+	if err == nil && !repeated && status != http.StatusOK {
 		err = fmt.Errorf("request %d: %s", i, answer)
 	}
 	return repeated, err

@@ -30,6 +30,8 @@ type Place struct {
 	Peers    []string // the addresses of the nodes for each other
 	Clients  []string // and those for clients
 
+	SnapshotEntries int // how often a library takes a snapshot; 0 for its usual setting
+
 	tls *tls.Config // of the clients; nil for plain HTTP
 }
 
@@ -63,6 +65,9 @@ type Contender struct {
 	// Journal is part of the path of the files whose syncs make a write durable; ""
 	// means all files.
 	Journal string
+
+	// SnapshotMetric is the name under which /metrics counts the snapshots of a node.
+	SnapshotMetric string
 }
 
 var all = map[string]*Contender{}
@@ -84,6 +89,7 @@ func program(name string, flags ...string) func(p Place, i int) []string {
 		return append([]string{
 			filepath.Join(p.Programs, name), "--id", strconv.Itoa(i), "--dir", p.Dirs[i],
 			"--peers", strings.Join(p.Peers, ","), "--clients", strings.Join(p.Clients, ","),
+			"--snapshot-entries", strconv.Itoa(p.SnapshotEntries),
 		}, flags...)
 	}
 }

@@ -25,6 +25,8 @@ func init() {
 			Shared:  shareEtcd,
 			Watch:   watchEtcd,
 			Journal: "/wal/",
+
+			SnapshotMetric: "etcd_debugging_snap_save_total_duration_seconds_count",
 		})
 	}
 }

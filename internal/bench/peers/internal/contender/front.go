@@ -16,6 +16,9 @@ func init() {
 	registerFront("hashi-wal", "/log.wal", program("hashinode", "--log", "wal"))
 	registerFront("hashi-wal-tuned", "/log.wal", program("hashinode", append(tuned, "--log", "wal")...))
 	registerFront("dragon", "", program("dragonnode"))
+	registerFront("hashi-nethttp", "/log.wal", program("hashinode", append(tuned, "--log", "wal", "--nethttp")...))
+	registerFront("dragon-nethttp", "", program("dragonnode", "--nethttp"))
+	registerFront("no-raft", "", program("plainnode"))
 	registerFront("hashi-nosync", "/log.bolt", program("hashinode", "--log", "bolt-nosync"))
 }
 
@@ -36,7 +39,8 @@ func registerFront(name, journal string, command func(p Place, i int) []string) 
 		Dial: func(p Place, clients, first int, timeout time.Duration) (requests.Session, error) {
 			return requests.NewSession(p.Clients, requests.Dialect{Open: openFront, Write: writeFront, Good: goodFront}, clients, first, timeout), nil
 		},
-		Journal: journal,
+		Journal:        journal,
+		SnapshotMetric: "snapshots_total",
 	})
 }
 

@@ -30,6 +30,8 @@ func init() {
 			Shared:  shareRaftkv,
 			Watch:   watchRaftkv,
 			Journal: "/log",
+
+			SnapshotMetric: "raftkv_snapshot_duration_seconds_count",
 		})
 	}
 	all["raftkv-tls"].Prepare = makeCerts

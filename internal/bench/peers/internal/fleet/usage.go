@@ -15,28 +15,40 @@ const tick = 10 * time.Millisecond
 // CPU returns the user and system time that the running processes have used.
 func (f *Fleet) CPU() time.Duration {
 	var sum time.Duration
-	for _, pid := range f.Pids() {
-		b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-		if err != nil {
-			continue // it has ended
-		}
-		// The second field, the name in brackets, may hold anything; behind it utime
-		// and stime are the 12th and 13th.
-		_, rest, _ := strings.Cut(string(b), ") ")
-		if fields := strings.Fields(rest); len(fields) > 12 {
-			sum += ticks(fields[11]) + ticks(fields[12])
-		}
+	for i := range f.nodes {
+		sum += f.CPUOf(i)
 	}
 	return sum
 }
 
+// CPUOf returns that of process i; 0 if it does not run.
+func (f *Fleet) CPUOf(i int) time.Duration {
+	process := f.nodes[i].process
+	if process == nil {
+		return 0
+	}
+	b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", process.Process.Pid))
+	// The second field, the name in brackets, may hold anything; behind it utime
+	// and stime are the 12th and 13th.
+	_, rest, _ := strings.Cut(string(b), ") ")
+	if fields := strings.Fields(rest); len(fields) > 12 {
+		return ticks(fields[11]) + ticks(fields[12])
+	}
+	return 0
+}
+
 // RSS returns the resident memory of each running process, in MiB.
-func (f *Fleet) RSS() []int {
+func (f *Fleet) RSS() []int { return f.memory("VmRSS:") }
+
+// PeakRSS returns the most that each has had.
+func (f *Fleet) PeakRSS() []int { return f.memory("VmHWM:") }
+
+func (f *Fleet) memory(name string) []int {
 	var all []int
 	for _, pid := range f.Pids() {
 		b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 		for line := range strings.Lines(string(b)) {
-			if fields := strings.Fields(line); len(fields) > 1 && fields[0] == "VmRSS:" {
+			if fields := strings.Fields(line); len(fields) > 1 && fields[0] == name {
 				kib, _ := strconv.Atoi(fields[1])
 				all = append(all, kib/1024)
 			}

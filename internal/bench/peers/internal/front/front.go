@@ -1,11 +1,11 @@
-// Package front is the HTTP server of the systems that are libraries. It uses net/http and
-// encoding/json, as most programs do.
+// Package front is the HTTP server of the systems that are libraries. [Serve] uses net/http
+// and encoding/json, as most programs do. [ServeFast] uses the same libraries as raftkv.
 //
 //	POST /put     a Put                    Answer
 //	POST /batch   a list of Puts           Answer, when all of them are carried out
 //	POST /get     {"key"}                  Answer with value
 //	GET  /leader                           200 if this node leads, else 421
-//	GET  /metrics                          go_memstats_heap_inuse_bytes, as Prometheus writes it
+//	GET  /metrics                          go_memstats_heap_inuse_bytes and snapshots_total, for Prometheus
 //
 // A node that does not lead answers 421, and one that fails 503.
 package front
@@ -15,7 +15,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"runtime"
 
 	"raftkv/internal/bench/peers/internal/kv"
 )
@@ -37,7 +36,7 @@ type Get struct {
 type Answer struct {
 	OK        bool   `json:"ok"`
 	Found     bool   `json:"found"` // the key was there
-	Duplicate bool   `json:"duplicate,omitempty"`
+	Duplicate bool   `json:"duplicate,omitzero"`
 	Value     string `json:"value,omitempty"`
 }
 
@@ -93,9 +92,7 @@ func Serve(addr string, s Store) error {
 		}
 	})
 	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {
-		var m runtime.MemStats
-		runtime.ReadMemStats(&m)
-		fmt.Fprintln(w, "go_memstats_heap_inuse_bytes", m.HeapInuse)
+		fmt.Fprint(w, metrics())
 	})
 	return http.ListenAndServe(addr, mux)
 }

@@ -5,7 +5,11 @@ import (
 	"encoding/binary"
 	"io"
 	"maps"
+	"sync/atomic"
 )
+
+// Snapshots counts the calls of Save in this process.
+var Snapshots atomic.Int64
 
 // Copy returns the state as it is now. It takes time and memory for every key, as
 // in most programs on these libraries: a map cannot be copied otherwise.
@@ -21,6 +25,7 @@ func (m *Machine) Copy() *Machine {
 func (m *Machine) Save(to io.Writer) error {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
+	Snapshots.Add(1)
 	w := bufio.NewWriterSize(to, 1<<16)
 	var b []byte
 	w.Write(binary.AppendUvarint(nil, uint64(len(m.data))))

@@ -6,6 +6,8 @@ import (
 	"flag"
 	"log"
 	"strings"
+
+	"raftkv/internal/bench/peers/internal/front"
 )
 
 // Config is which node of which cluster a process is.
@@ -14,6 +16,18 @@ type Config struct {
 	Dir     string   // the node's own, and it exists
 	Peers   []string // where the nodes listen for each other
 	Clients []string // where they listen for clients
+
+	// For the libraries:
+	NetHTTP         bool // serve with net/http, not with fasthttp
+	SnapshotEntries int  // take a snapshot after so many entries; 0 for the usual setting
+}
+
+// Serve answers clients until that fails.
+func (c Config) Serve(s front.Store) error {
+	if c.NetHTTP {
+		return front.Serve(c.Clients[c.ID], s)
+	}
+	return front.ServeFast(c.Clients[c.ID], s)
 }
 
 // Parse reads the command line: these flags, and those that the program has defined.
@@ -22,8 +36,11 @@ func Parse() Config {
 	dir := flag.String("dir", "", "the data directory of this node")
 	peers := flag.String("peers", "", "the addresses of all nodes for each other, comma between")
 	clients := flag.String("clients", "", "their addresses for clients")
+	netHTTP := flag.Bool("nethttp", false, "of a library: serve with net/http and encoding/json")
+	snapshotEntries := flag.Int("snapshot-entries", 0, "of a library: take a snapshot after so many entries")
 	flag.Parse()
 	c := Config{ID: *id, Dir: *dir, Peers: strings.Split(*peers, ","), Clients: strings.Split(*clients, ",")}
+	c.NetHTTP, c.SnapshotEntries = *netHTTP, *snapshotEntries
 	if *dir == "" || *id < 0 || *id >= len(c.Peers) || len(c.Peers) != len(c.Clients) {
 		log.Fatal("give --id, --dir, and as many --peers as --clients")
 	}

@@ -16,6 +16,8 @@ import (
 // understands only answers that state their length. Only one goroutine can use it at
 // a time.
 type Conn struct {
+	Header string // further lines of each request, each with its "\r\n"
+
 	addr    string
 	timeout time.Duration // of one request
 	tls     *tls.Config   // nil for plain HTTP
@@ -58,7 +60,9 @@ func (c *Conn) Post(path string, body []byte) (status int, answer []byte, err er
 	c.out = append(c.out, c.addr...)
 	c.out = append(c.out, "\r\nContent-Type: application/json\r\nContent-Length: "...)
 	c.out = strconv.AppendInt(c.out, int64(len(body)), 10)
-	c.out = append(c.out, "\r\n\r\n"...)
+	c.out = append(c.out, "\r\n"...)
+	c.out = append(c.out, c.Header...)
+	c.out = append(c.out, "\r\n"...)
 	c.out = append(c.out, body...)
 	c.conn.SetDeadline(time.Now().Add(c.timeout))
 	if _, err = c.conn.Write(c.out); err == nil {

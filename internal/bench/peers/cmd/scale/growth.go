@@ -1,0 +1,70 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"raftkv/internal/bench/peers/internal/requests"
+	"raftkv/kvclient/load"
+)
+
+// growth fills the store with n keys. Then clients overwrite random ones, all servers take a
+// snapshot, and all are killed.
+func (c *cluster) growth(ctx context.Context, n int) error {
+	err := c.load(ctx, fmt.Sprintf("fill in %d keys, in batches", n), requests.Batch, 16, n, len(value),
+		func(l *requests.Load) load.Report { return l.Fill(ctx) })
+	if err != nil {
+		return err
+	}
+	for _, op := range []requests.Op{requests.Put, requests.Get} {
+		err := c.load(ctx, fmt.Sprintf("%s random ones, 64 clients", op), op, 64, n, len(value),
+			func(l *requests.Load) load.Report { return l.Run(ctx, 8*time.Second) })
+		if err != nil {
+			return err
+		}
+	}
+	if err := c.snapshots(ctx); err != nil {
+		return err
+	}
+	return c.restart(ctx, "read the last key", func() error { return c.find(ctx, n-1) })
+}
+
+// large writes n values of 1 MiB, and then each of them again.
+func (c *cluster) large(ctx context.Context, n int) error {
+	for _, what := range []string{fmt.Sprintf("put %d values of 1 MiB", n), "overwrite them"} {
+		if err := c.load(ctx, what, requests.Put, 4, n, 1<<20, func(l *requests.Load) load.Report { return l.Fill(ctx) }); err != nil {
+			return err
+		}
+	}
+	return c.restart(ctx, "read the last key", func() error { return c.find(ctx, n-1) })
+}
+
+// load reports a load of the cheap clients, with its rate.
+func (c *cluster) load(
+	ctx context.Context, what string, op requests.Op, clients, keys, valueBytes int, run func(*requests.Load) load.Report,
+) error {
+	session := requests.NewSession(c.addrs, requests.Raftkv, clients, max(0, slices.Index(c.addrs, c.leader)), time.Minute)
+	defer session.Close()
+	l := requests.New(session, op, clients, keys, valueBytes)
+	var result load.Report
+	err := c.report(ctx, what, func() error {
+		result = run(l)
+		return ctx.Err()
+	})
+	if failed, last := l.Errors(); failed > 0 {
+		fmt.Printf("  %d tries failed, the last: %v\n", failed, last)
+	}
+	fmt.Printf("  %.0f a second\n", result.Throughput())
+	return err
+}
+
+func (c *cluster) find(ctx context.Context, key int) error {
+	answer, err := c.kv.Get(ctx, requests.Key(key))
+	if err == nil && !answer.KeyFound {
+		return errors.New("the store has lost the key")
+	}
+	return err
+}
