@@ -60,7 +60,7 @@ type Config struct {
 	RequestTimeout time.Duration
 
 	// SnapshotBytes is how many bytes of commands are applied between two snapshots. With
-	// a large store it is more. Zero means 32 MiB, or half of that if MemoryBytes is less than 64 MiB.
+	// a large store it is more. Zero means 16 MiB.
 	SnapshotBytes int
 
 	// Duplicates is how the cluster answers repeated requests. The first leader writes it
@@ -131,10 +131,7 @@ func New(config Config) *KVService {
 		config.RequestTimeout = 10 * time.Second
 	}
 	if config.SnapshotBytes == 0 {
-		config.SnapshotBytes = 32 << 20
-		if 0 < config.MemoryBytes && config.MemoryBytes < 64<<20 { // the log is in memory, too
-			config.SnapshotBytes /= 2
-		}
+		config.SnapshotBytes = 16 << 20
 	}
 	if config.HTTPAddrOf == nil {
 		config.HTTPAddrOf = func(raft.ServerID) string { return "" }

@@ -9,7 +9,7 @@ import (
 )
 
 // snapshotPuts is about how many puts of 100 bytes raftkv applies between two snapshots.
-const snapshotPuts = 170_000
+const snapshotPuts = 85_000
 
 // longRun is a rate that includes the cost of snapshots.
 type longRun struct {
