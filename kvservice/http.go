@@ -172,7 +172,7 @@ func (s *KVService) isKnownAs(name string) bool {
 
 // isDomain reports whether a host is a name that a website can have.
 func isDomain(host string) bool {
-	if host == "" || host == "localhost" {
+	if host == "" || strings.EqualFold(host, "localhost") {
 		return false
 	}
 	_, err := netip.ParseAddr(strings.Trim(host, "[]"))

@@ -73,6 +73,7 @@ func TestPagesOfOtherSitesAreRefused(t *testing.T) {
 		{"127.0.0.1:8080", "", true},
 		{"[::1]:8080", "", true},
 		{"localhost:8080", "http://localhost:8080", true},
+		{"LOCALHOST:8080", "", true},
 		{"[::1]", "", true},
 		{"kv.example.com:8080", "", true}, // the server's own address
 		{"kv.example.com", "", true},

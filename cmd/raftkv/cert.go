@@ -112,7 +112,7 @@ func onThisMachine(address string) bool {
 		host = address
 	}
 	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
+	return strings.EqualFold(host, "localhost") || ip != nil && ip.IsLoopback()
 }
 
 func certCommand() *cobra.Command {

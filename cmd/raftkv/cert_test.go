@@ -64,7 +64,7 @@ func TestForgottenCertificatesAreNamed(t *testing.T) {
 // Without certificates nothing listens or talks beyond this machine by accident.
 func TestOtherMachinesNeedCertificates(t *testing.T) {
 	for address, here := range map[string]bool{
-		"127.0.0.1:80": true, "[::1]:80": true, "localhost:80": true, "localhost": true,
+		"127.0.0.1:80": true, "[::1]:80": true, "localhost:80": true, "LOCALHOST:80": true, "localhost": true,
 		":80": false, "0.0.0.0:80": false, "[::]:80": false, "192.0.2.1:80": false, "db1:80": false, "": false,
 	} {
 		_, err := (&certFlags{}).load(certs.Client, "127.0.0.1:1", address)

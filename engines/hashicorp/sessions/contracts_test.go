@@ -6,6 +6,7 @@ import (
 	"io"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -115,14 +116,31 @@ func (b *batcher) ApplyBatch(logs []*raft.Log) []any {
 
 func TestBatchingFSMGetsEverything(t *testing.T) {
 	inner := new(batcher)
-	answers := Wrap(inner).ApplyBatch([]*raft.Log{
-		{Data: []byte("a")}, {Type: raft.LogConfiguration, Data: []byte("+members")},
-		request(1, 1, "b"), request(1, 2, "b"), {Data: []byte("c"), Extensions: []byte("+own")},
-	})
-	require.Equal(t, []string{"a+members", "b", "c+own"}, inner.batches)
-	require.Len(t, answers, 5)
-	require.Equal(t, once.Repeated, answers[3].(judged).verdict)
-	require.Equal(t, []byte("c"), answers[4])
+	f := Wrap(inner)
+	members := raft.Configuration{Servers: []raft.Server{{ID: "only"}}}
+	f.Apply(&raft.Log{Data: []byte("a")})
+	f.StoreConfiguration(2, members)
+	f.Apply(request(1, 1, "b"))
+	require.Equal(t, once.Repeated, f.Apply(request(1, 2, "b")).(judged).verdict)
+	require.Equal(t, []byte("c"), f.Apply(&raft.Log{Data: []byte("c"), Extensions: []byte("+own")}))
+	require.Equal(t, []string{"a", string(raft.EncodeConfiguration(members)), "b", "c+own"}, inner.batches)
+}
+
+// counting is a program's own layer around Wrap.
+type counting struct {
+	*FSM
+	applied *atomic.Int64
+}
+
+func (c counting) Apply(l *raft.Log) any {
+	c.applied.Add(1)
+	return c.FSM.Apply(l)
+}
+
+func TestTypeThatEmbedsTheFSMKeepsItsApply(t *testing.T) {
+	fsm := counting{Wrap(new(tokens)), new(atomic.Int64)}
+	require.NoError(t, newMachine().boot(t, fsm).Apply([]byte("pay"), 0).Error())
+	require.EqualValues(t, 1, fsm.applied.Load())
 }
 
 type memberList struct {
@@ -170,14 +188,14 @@ type stopping struct {
 	stopped chan string
 }
 
-func (s stopping) ApplyBatch(logs []*raft.Log) (answers []any) {
+func (s stopping) Apply(l *raft.Log) any {
 	defer func() {
 		if reason := recover(); reason != nil {
 			s.stopped <- fmt.Sprint(reason)
 			runtime.Goexit()
 		}
 	}()
-	return s.FSM.ApplyBatch(logs)
+	return s.FSM.Apply(l)
 }
 
 // A node starts with Wrap and NoSnapshotRestoreOnStart. Then a leader that still knows the request
@@ -199,6 +217,9 @@ func TestForgetfulFollowerStops(t *testing.T) {
 			fsm := stopping{Wrap(state), make(chan string, 1)}
 			r = m.boot(t, fsm)
 			if begins {
+				first := r.ApplyLog(begin, 0)
+				require.NoError(t, first.Error())
+				begin.Extensions = encode(header{Kind: kindLimits, Number: first.Index()}, []byte("{}"))
 				require.NoError(t, r.ApplyLog(begin, 0).Error())
 				require.ErrorContains(t, r.Snapshot().Error(), "use sessions.WrapDurable")
 			}
@@ -210,22 +231,22 @@ func TestForgetfulFollowerStops(t *testing.T) {
 	}
 }
 
-// The node takes another snapshot before the program makes its proposer.
-func TestForgetfulLeaderRefusesAfterASnapshot(t *testing.T) {
-	m, state := newMachine(), new(tokens)
-	m.durable = true
-	for _, want := range []error{nil, ErrNotDone} {
-		r := m.boot(t, Wrap(state))
-		require.NoError(t, r.Barrier(0).Error())
-		require.NoError(t, r.Snapshot().Error())
+// Only a leader that had a table says so. Otherwise the followers of a new cluster would stop.
+func TestLeaderSaysThatItsTableIsOlder(t *testing.T) {
+	m := newMachine()
+	r := m.boot(t, Wrap(new(tokens)))
+	for _, older := range []bool{false, true} {
 		_, err := NewProposer(r, once.DefaultLimits()).Apply(t.Context(), keyed("a"), []byte("pay"))
-		require.ErrorIs(t, err, want)
-		if err == nil {
-			require.NoError(t, r.Snapshot().Error())
+		require.NoError(t, err)
+		var entry raft.Log
+		require.NoError(t, m.log.GetLog(r.LastIndex()-1, &entry))
+		h, _, _ := decode(entry.Extensions)
+		want := header{Kind: kindLimits}
+		if older {
+			want.Number = entry.Index - 1
 		}
-		require.NoError(t, r.Shutdown().Error())
+		require.Equal(t, want, h)
 	}
-	require.Equal(t, []string{"pay"}, state.list())
 }
 
 // With protocol 2 an FSM does not get the first entry, although the node has skipped nothing.

@@ -42,6 +42,8 @@ import (
 
 // FSM is a raft.FSM that executes each request of a [Proposer] once. Only hashicorp/raft
 // must call its methods.
+//
+// It is no raft.BatchingFSM. Otherwise hashicorp/raft would skip the Apply of a type that embeds it.
 type FSM struct {
 	inner    raft.FSM
 	requests *once.Table[once.Bytes] // nil before the first entry of a Proposer
@@ -51,19 +53,12 @@ type FSM struct {
 	// the state.
 	since uint64
 
-	start start // like since, it belongs to this node alone
+	// hashicorp/raft does not tell an FSM that it has skipped a snapshot. These fields find that out.
+	// Like since, they belong to this node alone.
+	restored  bool   // it has read a snapshot, or knows that there is none
+	begunAt   uint64 // the index of the entry that has made the table
+	forgetful bool   // the table was begun later than on other nodes
 }
-
-// start says how a node has come to its state. hashicorp/raft does not tell an FSM that it has
-// skipped a snapshot. But a node that has skipped none gets the first entry of the log, or a Restore.
-type start uint8
-
-const (
-	startUnknown   start = iota // before the first batch
-	startWhole                  // with the first entry, or with a snapshot
-	startLate                   // with a later entry; the first entry of a Proposer will tell why
-	startForgetful              // after a snapshot that it has not read
-)
 
 // errForgetful is why a node with Wrap and NoSnapshotRestoreOnStart cannot go on.
 var errForgetful = errors.New("this node has not read its snapshot, so it has forgotten requests; " +
@@ -71,7 +66,7 @@ var errForgetful = errors.New("this node has not read its snapshot, so it has fo
 
 // Wrap returns an FSM for raft.NewRaft. If a Proposer is used, inner.Apply must return
 // []byte, an error or nil, because the answers are a part of the snapshots. A
-// raft.BatchingFSM gets each request of a Proposer as a batch of its own.
+// raft.BatchingFSM gets each entry as a batch of its own.
 //
 // If the program sets raft.Config.NoSnapshotRestoreOnStart, it must use [WrapDurable]. Otherwise a
 // node that has started from a snapshot panics before it executes a request, perhaps for the second time.
@@ -82,7 +77,7 @@ func Wrap(inner raft.FSM) *FSM { return &FSM{inner: inner} }
 // leaves inner as it is. After a start, inner gets the entries since that snapshot again. If it
 // skips them, it must still return their answers.
 func WrapDurable(inner raft.FSM, snapshots raft.SnapshotStore) (*FSM, error) {
-	f := &FSM{inner: inner, since: 1, start: startWhole}
+	f := &FSM{inner: inner, since: 1, restored: true}
 	all, err := snapshots.List()
 	if err != nil || len(all) == 0 {
 		return f, err
@@ -99,7 +94,7 @@ func WrapDurable(inner raft.FSM, snapshots raft.SnapshotStore) (*FSM, error) {
 const magic = "\xffonce\x01"
 
 // header follows magic in an entry. Then comes the id of the client or, in a kindLimits,
-// the limits as JSON. The Number of a kindLimits is the leader's raft.ProtocolVersion, or 0.
+// the limits as JSON. If the Number of a kindLimits is not 0, the leader had a table before that index.
 type header struct {
 	Kind         kind
 	Time         once.Time
@@ -137,10 +132,11 @@ func decode(extensions []byte) (h header, rest []byte, ok bool) {
 
 // began answers a kindLimits.
 type began struct {
-	term  uint64
-	now   once.Time
-	since uint64 // see FSM
-	start start
+	term      uint64
+	now       once.Time
+	since     uint64 // see FSM
+	forgetful bool
+	olderThan uint64 // the index of this entry, if there was a table before it; otherwise 0
 }
 
 // judged answers all other entries of a Proposer.
@@ -157,10 +153,8 @@ func (f *FSM) Apply(l *raft.Log) any {
 		return f.execute(l)
 	}
 	if f.requests == nil {
-		// Before protocol 3, no FSM gets the first entry of the log.
-		if f.start == startLate && (h.Kind != kindLimits || h.Number >= 3) {
-			f.start = startForgetful
-		}
+		// A whole log has a kindLimits before all other entries of a Proposer.
+		f.begunAt, f.forgetful = l.Index, !f.restored && l.Index > 1 && h.Kind != kindLimits
 		limits := once.DefaultLimits()
 		if h.Kind == kindLimits {
 			json.Unmarshal(rest, &limits) // what cannot be read stays as it is, on every node
@@ -171,7 +165,7 @@ func (f *FSM) Apply(l *raft.Log) any {
 	f.requests.Advance(h.Time)
 	switch h.Kind {
 	case kindLimits:
-		return began{l.Term, f.requests.Now(), f.since, f.start}
+		return f.begin(l, h)
 	case kindOpen:
 		f.requests.Register(string(rest))
 		return judged{}
@@ -179,7 +173,7 @@ func (f *FSM) Apply(l *raft.Log) any {
 		f.requests.Close(string(rest))
 		return judged{}
 	}
-	if f.start == startForgetful {
+	if f.forgetful {
 		panic(errForgetful) // this node would differ from the others, and an FSM has no other way to stop
 	}
 	result, verdict := f.requests.Do(&once.Request{
@@ -192,34 +186,16 @@ func (f *FSM) Apply(l *raft.Log) any {
 	return judged{result, verdict}
 }
 
-// ApplyBatch implements raft.BatchingFSM. Entries that are not from a Proposer stay together.
-func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
-	answers := make([]any, 0, len(logs))
-	batching, batches := f.inner.(raft.BatchingFSM)
-	for len(logs) > 0 {
-		f.since = cmp.Or(f.since, logs[0].Index)
-		if f.start == startUnknown {
-			f.start = startWhole
-			if logs[0].Index > 1 {
-				f.start = startLate
-			}
-		}
-		n := 0
-		for batches && n < len(logs) && !bytes.HasPrefix(logs[n].Extensions, []byte(magic)) {
-			n++
-		}
-		switch l := logs[0]; {
-		case n > 0:
-			answers = append(answers, batching.ApplyBatch(logs[:n])...)
-		case l.Type == raft.LogConfiguration:
-			f.StoreConfiguration(l.Index, raft.DecodeConfiguration(l.Data))
-			answers = append(answers, nil)
-		default:
-			answers = append(answers, f.Apply(l))
-		}
-		logs = logs[max(n, 1):]
+// begin takes in a kindLimits.
+func (f *FSM) begin(l *raft.Log, h header) began {
+	if !f.restored && h.Number != 0 && f.begunAt >= h.Number {
+		f.forgetful = true
 	}
-	return answers
+	b := began{term: l.Term, now: f.requests.Now(), since: f.since, forgetful: f.forgetful}
+	if f.begunAt < l.Index {
+		b.olderThan = l.Index
+	}
+	return b
 }
 
 // execute gives a command to the program. hashicorp/raft never calls Apply of a raft.BatchingFSM, so
@@ -274,9 +250,14 @@ func (e answerError) Is(target error) bool {
 	return strings.Contains(": "+string(e)+": ", ": "+target.Error()+": ")
 }
 
-// StoreConfiguration implements raft.ConfigurationStore, if the program's FSM does.
+// StoreConfiguration implements raft.ConfigurationStore. A raft.BatchingFSM gets the configuration
+// as an entry, whose Term is 0 because hashicorp/raft does not pass it.
 func (f *FSM) StoreConfiguration(index uint64, c raft.Configuration) {
-	if inner, ok := f.inner.(raft.ConfigurationStore); ok {
+	f.since = cmp.Or(f.since, index)
+	switch inner := f.inner.(type) {
+	case raft.BatchingFSM:
+		inner.ApplyBatch([]*raft.Log{{Index: index, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(c)}})
+	case raft.ConfigurationStore:
 		inner.StoreConfiguration(index, c)
 	}
 }
@@ -284,7 +265,7 @@ func (f *FSM) StoreConfiguration(index uint64, c raft.Configuration) {
 // Snapshot implements raft.FSM. Before the first entry of a Proposer, the snapshot is that
 // of the program. So nodes without Wrap can read it.
 func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
-	if f.start == startForgetful {
+	if f.forgetful {
 		return nil, errForgetful // the older snapshot has the requests, so it must stay the newest
 	}
 	f.since = cmp.Or(f.since, 1) // a snapshot without entries before it
@@ -325,7 +306,7 @@ func (f *FSM) Restore(from io.ReadCloser) error {
 		io.Closer
 	}{in, from})
 	if err == nil {
-		f.requests, f.since, f.start = requests, 1, startWhole
+		f.requests, f.since, f.restored, f.forgetful = requests, 1, true, false
 	}
 	return err
 }

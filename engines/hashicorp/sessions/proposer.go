@@ -56,10 +56,8 @@ func NewProposer(r *raft.Raft, limits once.Limits) *Proposer {
 }
 
 // snapshotIndex returns the index of a node's newest snapshot, or 0.
-func snapshotIndex(r *raft.Raft) uint64 { return statistic(r, "last_snapshot_index") }
-
-func statistic(r *raft.Raft, name string) uint64 {
-	n, _ := strconv.ParseUint(r.Stats()[name], 10, 64)
+func snapshotIndex(r *raft.Raft) uint64 {
+	n, _ := strconv.ParseUint(r.Stats()["last_snapshot_index"], 10, 64)
 	return n
 }
 
@@ -159,20 +157,31 @@ func (p *Proposer) stamp(ctx context.Context) (once.Time, error) {
 		if err != nil {
 			return 0, err
 		}
-		h := header{Kind: kindLimits, Number: statistic(p.raft, "protocol_version")}
-		answer, err := p.apply(ctx, raft.Log{Data: []byte(missing), Extensions: encode(h, limits)})
+		b, err := p.begin(ctx, limits, 0)
+		if err == nil && b.olderThan != 0 {
+			b, err = p.begin(ctx, limits, b.olderThan) // a follower that has only now begun a table must know
+		}
 		if err != nil {
 			return 0, err
-		}
-		b, ok := answer.(began)
-		if !ok {
-			return 0, errors.New(missing)
-		}
-		if b.start == startForgetful || p.firstSnapshot > 0 && b.since > p.firstSnapshot {
-			return 0, errForgetful
 		}
 		p.term, p.snapshot = b.term, snapshot
 		p.clock.Start(b.now, now())
 	}
 	return p.clock.Stamp(now()), nil
+}
+
+// begin puts a kindLimits into the log.
+func (p *Proposer) begin(ctx context.Context, limits []byte, number uint64) (began, error) {
+	answer, err := p.apply(ctx, raft.Log{Data: []byte(missing), Extensions: encode(header{Kind: kindLimits, Number: number}, limits)})
+	if err != nil {
+		return began{}, err
+	}
+	b, ok := answer.(began)
+	if !ok {
+		return began{}, errors.New(missing)
+	}
+	if b.forgetful || p.firstSnapshot > 0 && b.since > p.firstSnapshot {
+		return began{}, errForgetful
+	}
+	return b, nil
 }
