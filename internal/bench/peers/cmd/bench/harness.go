@@ -91,7 +91,7 @@ func (h *harness) up(ctx context.Context, name string) (*cluster, error) {
 	return h.upWithSnapshots(ctx, name, 0)
 }
 
-// upWithSnapshots is up. A library takes a snapshot after so many entries; 0 is its usual setting.
+// upWithSnapshots is up. A peer takes a snapshot after so many entries; 0 is its usual setting.
 func (h *harness) upWithSnapshots(ctx context.Context, name string, entries int) (*cluster, error) {
 	c, err := contender.Named(name)
 	if err != nil {

@@ -17,8 +17,8 @@ type longRun struct {
 	Snapshots int // of the leader
 }
 
-// long measures each contender until its leader has taken some snapshots. The libraries are told to
-// take them as often as raftkv. etcd keeps its default.
+// long measures each contender while its leader takes some snapshots. The others are told to
+// take them as often as raftkv.
 func (h *harness) long(ctx context.Context) error {
 	for n, k := range []kind{{"put", 256}, {"batch", 16}} {
 		for _, name := range rotated(list(h.options.long), n) {

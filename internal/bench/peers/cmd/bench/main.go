@@ -31,7 +31,7 @@ import (
 const usage = `usage: bench MEASURE [flags]
 
   all        disk, rates, watches, failover, syncs and recovery
-  page       every figure of docs/performance.md, in about 35 minutes
+  page       every figure of docs/performance.md
   quick      disk and rates, with fewer contenders, in about four minutes
   rates      requests per second, latency, CPU of servers and client
   pairs      the first contender divided by each other one, in quick turns

@@ -39,6 +39,9 @@ func main() {
 	config.TickMs = uint(heartbeat.Milliseconds())
 	config.ElectionMs = uint(election.Milliseconds())
 	config.QuotaBackendBytes = 8 << 30
+	if c.SnapshotEntries > 0 {
+		config.SnapshotCount = uint64(c.SnapshotEntries)
+	}
 	config.LogLevel = "error"
 	server, err := embed.StartEtcd(config)
 	node.Check(err)

@@ -19,7 +19,7 @@ var value = strings.Repeat("v", 100)
 
 // expiry writes n keys with one deadline, and waits until they are gone.
 func (c *cluster) expiry(ctx context.Context, n int) error {
-	deadline := time.Now().Add(time.Second + time.Duration(n)*50*time.Microsecond)
+	deadline := time.Now().Add(time.Second + time.Duration(n)*100*time.Microsecond)
 	err := c.report(ctx, fmt.Sprintf("write %d keys with a lifetime", n), func() error {
 		for from := 0; from < n; from += 100 {
 			ttl := time.Until(deadline).Milliseconds()

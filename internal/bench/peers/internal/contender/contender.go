@@ -30,7 +30,7 @@ type Place struct {
 	Peers    []string // the addresses of the nodes for each other
 	Clients  []string // and those for clients
 
-	SnapshotEntries int // how often a library takes a snapshot; 0 for its usual setting
+	SnapshotEntries int // how often another system than raftkv takes a snapshot; 0 for its usual setting
 
 	tls *tls.Config // of the clients; nil for plain HTTP
 }

@@ -17,8 +17,7 @@ type Config struct {
 	Peers   []string // where the nodes listen for each other
 	Clients []string // where they listen for clients
 
-	// For the libraries:
-	NetHTTP         bool // serve with net/http, not with fasthttp
+	NetHTTP         bool // a library serves with net/http, not with fasthttp
 	SnapshotEntries int  // take a snapshot after so many entries; 0 for the usual setting
 }
 
@@ -37,7 +36,7 @@ func Parse() Config {
 	peers := flag.String("peers", "", "the addresses of all nodes for each other, comma between")
 	clients := flag.String("clients", "", "their addresses for clients")
 	netHTTP := flag.Bool("nethttp", false, "of a library: serve with net/http and encoding/json")
-	snapshotEntries := flag.Int("snapshot-entries", 0, "of a library: take a snapshot after so many entries")
+	snapshotEntries := flag.Int("snapshot-entries", 0, "take a snapshot after so many entries")
 	flag.Parse()
 	c := Config{ID: *id, Dir: *dir, Peers: strings.Split(*peers, ","), Clients: strings.Split(*clients, ",")}
 	c.NetHTTP, c.SnapshotEntries = *netHTTP, *snapshotEntries
