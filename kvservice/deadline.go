@@ -14,13 +14,12 @@ type deadline struct {
 }
 
 // requestContext returns the context of a client's request that begins now. It ends after the
-// request timeout, or up to a hundredth of it later.
+// request timeout, or up to a hundredth of it earlier.
 func (s *KVService) requestContext() context.Context {
 	now, d := s.now(), s.deadline.Load()
 	if d == nil || now >= d.until {
-		shared := s.config.RequestTimeout / 100
-		d = &deadline{until: now + shared}
-		d.ctx, d.cancel = context.WithTimeout(s.requests, max(s.config.RequestTimeout, s.config.RequestTimeout+shared))
+		d = &deadline{until: now + s.config.RequestTimeout/100}
+		d.ctx, d.cancel = context.WithTimeout(s.requests, s.config.RequestTimeout)
 		s.deadline.Store(d)
 	}
 	return d.ctx

@@ -19,7 +19,7 @@ func TestRequestsShareADeadline(t *testing.T) {
 			ctx := s.requestContext()
 			contexts[ctx] = true
 			end, _ := ctx.Deadline()
-			require.WithinRange(t, end, time.Now().Add(time.Second), time.Now().Add(1010*time.Millisecond))
+			require.WithinRange(t, end, time.Now().Add(990*time.Millisecond), time.Now().Add(time.Second))
 			time.Sleep(time.Millisecond)
 		}
 		require.Len(t, contexts, 10)

@@ -22,7 +22,8 @@ func randomRequest(table *Table[Bytes], seed uint64) {
 	id := []string{name, NewIssuedID(name), NewKeyID(name)}[random.IntN(3)]
 	table.Register(id)
 	acked := random.Uint64N(3)
-	table.Do(&Request{ID: id, Number: acked + 1 + random.Uint64N(2), AckedThrough: acked},
+	// Any verdict is right here.
+	_, _ = table.Do(&Request{ID: id, Number: acked + 1 + random.Uint64N(2), AckedThrough: acked},
 		func() Bytes { return make(Bytes, random.IntN(6)) })
 }
 
@@ -55,7 +56,8 @@ func TestClonesGoTheirOwnWays(t *testing.T) {
 func TestCloneCopiesOnlyTheSessionThatChanges(t *testing.T) {
 	table := New[Bytes](DefaultLimits())
 	do := func(client int) {
-		table.Do(&Request{ID: fmt.Sprint(client), Number: 1}, func() Bytes { return Bytes("result") })
+		_, verdict := table.Do(&Request{ID: fmt.Sprint(client), Number: 1}, func() Bytes { return Bytes("result") })
+		require.Contains(t, []Verdict{First, Repeated}, verdict)
 	}
 	for client := range 100 {
 		do(client)
