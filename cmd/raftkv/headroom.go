@@ -19,9 +19,10 @@ const (
 
 // headroomPercent returns the headroom as GOGC gives it, in per cent of the live heap. A collection
 // reads the objects that have pointers, so it costs more the more of them there are. Keys and
-// values have almost none. Remembered requests have many.
+// values have almost none. Remembered requests have many, and keep Go's default: with less headroom,
+// collections take so much of the processors that a busy leader can lose its leadership.
 func headroomPercent(live, withPointers uint64) int {
-	headroom := max(leastHeadroom, live/10, min(withPointers, live)/3)
+	headroom := max(leastHeadroom, live/10, min(2*withPointers, live))
 	return int(100 * headroom / max(live, leastHeap))
 }
 
