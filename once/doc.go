@@ -31,6 +31,7 @@
 //	clock.go     the time in the log
 //	snapshot.go  a table with results of bytes in a snapshot
 //	restore.go   a table from any other snapshot
+//	packed.go    a session in less memory
 //	records.go   a sorted list
 //	trees.go     a sorted map and a sorted set
 package once

@@ -46,13 +46,16 @@ func (t *Table[R]) touch(s *Session[R]) {
 	}
 }
 
-// line returns the line in which a session stands.
-func (t *Table[R]) line(s *Session[R]) byUse {
-	if s.holder {
-		return t.shares[s.kind].holders
+// line returns the line of the holders, or that of the others.
+func (h *share) line(holder bool) byUse {
+	if holder {
+		return h.holders
 	}
-	return t.shares[s.kind].others
+	return h.others
 }
+
+// line returns the line in which a session stands.
+func (t *Table[R]) line(s *Session[R]) byUse { return t.shares[s.kind].line(s.holder) }
 
 // move puts a session where its last use and its results belong.
 func (t *Table[R]) move(s *Session[R]) {
@@ -63,7 +66,7 @@ func (t *Table[R]) move(s *Session[R]) {
 
 // enter puts a session into its line. Restore does that for all sessions at once.
 func (t *Table[R]) enter(s *Session[R]) {
-	if !t.restoring {
+	if t.restoring == nil {
 		t.line(s).Set(use{s.place, s.id})
 	}
 }
@@ -94,6 +97,7 @@ const expiriesPerEntry = 32
 // there are many, the next calls continue. A session that is used before then stays.
 func (t *Table[R]) Advance(to Time) {
 	t.now = max(t.now, to)
+	t.pack()
 	for k := range Kinds {
 		for n := 0; n < expiriesPerEntry && t.expire(k); n++ {
 		}

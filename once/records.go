@@ -41,11 +41,14 @@ func (t *records[R]) Get(number uint64) (r record[R], found bool) {
 // Set stores the record of a number.
 func (t *records[R]) Set(number uint64, r record[R]) {
 	at, found := t.find(number)
-	if found {
+	switch {
+	case found:
 		t.rows[at].record = r
-		return
+	case at == len(t.rows): // quicker than Insert
+		t.rows = append(t.rows, row[R]{number, r})
+	default:
+		t.rows = slices.Insert(t.rows, at, row[R]{number, r})
 	}
-	t.rows = slices.Insert(t.rows, at, row[R]{number, r})
 }
 
 // acknowledge removes the records of all numbers up to through. It returns the size

@@ -10,30 +10,53 @@ import (
 // returns of each request. To restore the table, call SetLimits, Advance, and then Load
 // and LoadRequest in the same order.
 
-// Restore calls load, which must call only Load and LoadRequest of t. They also work by
-// themselves. But a large table is restored faster this way, because Restore sorts all
-// sessions by their last use at once.
+// Restore calls load, which must call only Load and LoadRequest of t, with all requests of a
+// session before the next Load. They also work by themselves. But a large table is restored faster
+// this way, because Restore puts each session into the trees only once, and always at the end.
 func (t *Table[R]) Restore(load func()) {
-	t.restoring = true
+	r := new(restoring[R])
+	t.restoring = r
 	load()
-	t.restoring = false
-	type waiting struct {
-		use  use
-		line byUse
-	}
-	all := make([]waiting, 0, t.Len())
-	t.Scan(func(s *Session[R]) bool {
-		all = append(all, waiting{use{s.place, s.id}, t.line(s)})
-		return true
+	t.endSession()
+	t.restoring = nil
+	slices.SortFunc(r.loaded, func(a, b loaded) int {
+		if a.use.at != b.use.at {
+			return cmp.Compare(a.use.at, b.use.at)
+		}
+		return cmp.Compare(a.number, b.number)
 	})
-	slices.SortFunc(all, func(a, b waiting) int { return cmp.Compare(a.use.at, b.use.at) })
-	for _, w := range all {
-		w.line.Load(w.use)
+	for _, l := range r.loaded {
+		t.shares[l.kind].line(l.holder).Load(l.use)
+	}
+}
+
+// restoring is what a running Restore has not put into the trees yet.
+type restoring[R Result[R]] struct {
+	last   *Session[R] // not in byID, because it can get more requests
+	loaded []loaded    // not in their lines
+}
+
+type loaded struct {
+	use    use
+	number int32 // in the order of the ids; quicker to compare than they are
+	kind   Kind
+	holder bool
+}
+
+// endSession is called when the session of the last Load has all its requests.
+func (t *Table[R]) endSession() {
+	t.pack()
+	if r := t.restoring; r != nil && r.last != nil {
+		s := r.last
+		id, h := t.smallest(s)
+		t.byID.Load(id, h)
+		r.loaded, r.last = append(r.loaded, loaded{use{s.place, id}, int32(len(r.loaded)), s.kind, s.holder}), nil
 	}
 }
 
 // Load adds a session from a snapshot. The error says why the table cannot hold it.
 func (t *Table[R]) Load(id string, acked uint64, lastUse Time) (*Session[R], error) {
+	t.endSession()
 	if last, _, _ := t.byID.Max(); id <= last { // no client has the empty id
 		return nil, fmt.Errorf("client %q follows client %q", id, last)
 	}
@@ -71,7 +94,7 @@ func (t *Table[R]) checkPlaces(k Kind) error {
 
 // Scan calls f for each session, in the order of the ids, until f returns false.
 func (t *Table[R]) Scan(f func(s *Session[R]) bool) {
-	t.byID.Scan(func(_ string, h held) bool { return f(h.(*Session[R])) })
+	t.byID.Scan(func(id string, h held) bool { return f(t.view(id, h, nil)) })
 }
 
 // Now returns the time: the latest that Advance was called with.

@@ -19,7 +19,8 @@ type Table[R Result[R]] struct {
 	// another table, too. So this table copies it before it changes it.
 	generation uint32
 
-	restoring bool // Restore is running
+	restoring *restoring[R] // nil unless Restore is running
+	packer    *packer[R]    // nil without SetPacking
 
 	expired, evicted int // since the last call of Ended
 }
@@ -131,8 +132,12 @@ func (t *Table[R]) SetLimits(l Limits) { t.limits = l }
 // Clone returns an independent copy, in constant time. Another goroutine can read the
 // copy while t goes on.
 func (t *Table[R]) Clone() Table[R] {
+	t.pack()
 	t.generation++
 	c := *t
+	if t.packer != nil {
+		c.SetPacking(t.packer.Packing)
+	}
 	c.byID = t.byID.clone()
 	for k, h := range t.shares {
 		c.shares[k].holders, c.shares[k].others = h.holders.clone(), h.others.clone()
@@ -230,7 +235,7 @@ func (t *Table[R]) Register(id string) {
 // still arrive: with a chosen id, a late copy of request 1 would be executed again.
 func (t *Table[R]) Close(id string) {
 	if h, known := t.byID.Delete(id); known {
-		t.remove(h.(*Session[R]))
+		t.remove(t.view(id, h, nil))
 	}
 }
 
@@ -243,10 +248,13 @@ func (t *Table[R]) Has(id string) bool {
 // session returns the session of a client, which the caller can change; nil if there is none.
 func (t *Table[R]) session(id string) *Session[R] {
 	h, _ := t.byID.Get(id)
-	s, _ := h.(*Session[R])
+	if h.packed != "" {
+		return t.unpack(id, h)
+	}
+	s, _ := h.session.(*Session[R])
 	if s != nil && s.generation != t.generation {
 		s = s.clone(t.generation)
-		t.byID.Set(s.id, s)
+		t.byID.Set(s.id, held{session: s})
 	}
 	return s
 }
@@ -255,9 +263,14 @@ func (t *Table[R]) session(id string) *Session[R] {
 func (t *Table[R]) open(id string, kind Kind, lastUse Time) *Session[R] {
 	id = strings.Clone(id) // it can be a part of a long text
 	s := &Session[R]{id: id, kind: kind, lastUse: lastUse, place: lastUse, generation: t.generation}
-	t.byID.Set(id, s)
-	t.enter(s)
 	t.shares[kind].places++
+	if t.restoring != nil {
+		t.restoring.last = s
+		return s
+	}
+	t.byID.Set(id, held{session: s})
+	t.enter(s)
+	t.packLater(s)
 	return s
 }
 

@@ -12,6 +12,7 @@ import "github.com/tidwall/btree"
 type byID interface {
 	Get(id string) (held, bool)
 	Set(id string, s held) (held, bool)
+	Load(id string, s held) (held, bool) // Set, and fast if the id is the last
 	Delete(id string) (held, bool)
 	Max() (string, held, bool)
 	Scan(func(id string, s held) bool)
@@ -19,8 +20,12 @@ type byID interface {
 	clone() byID
 }
 
-// held is a *Session without its type parameter, so that byID need not be generic.
-type held interface{ places() int }
+// held has one of its two fields. An interface for both would need another object for each packed
+// session, and a collection would take three times as long.
+type held struct {
+	session interface{ places() int } // a *Session without its type parameter, so that byID need not be generic
+	packed  packed
+}
 
 type idTree struct{ *btree.Map[string, held] }
 

@@ -78,7 +78,7 @@ func (st *Store) applyOperations(c *Command, entry *Applied) {
 	valueBytes := 0
 	for i := range c.Operations {
 		o, a := &c.Operations[i], &entry.Operations[i]
-		a.Identity = o.Identity()
+		a.Identity = o.identity()
 		if valueBytes >= batchValueBytes {
 			a.Result, a.Event = batchFull(o), EventRefused
 			continue

@@ -83,7 +83,9 @@ type Identity struct {
 }
 
 // Identity returns the request that c is a copy of.
-func (c Command) Identity() Identity {
+func (c Command) Identity() Identity { return c.identity() }
+
+func (c *Command) identity() Identity {
 	if c.RequestID == 0 {
 		return Identity{Nonce: c.Nonce}
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"raftkv/api"
 )
@@ -177,8 +178,11 @@ func appendText(b []byte, s string) []byte {
 // its texts share one string: to keep a text for long, clone it. The error is
 // ErrNewerVersion, or another one if the bytes are not a result of Encode. If only the
 // kind is unknown, the returned command has its stamp.
-func Decode(b []byte) (Command, error) {
-	r := reader{all: string(b)}
+func Decode(b []byte) (Command, error) { return decodeInto(b, new([]Command)) }
+
+// decodeInto is Decode. The operations go into room, which must be zero up to its capacity.
+func decodeInto(b []byte, room *[]Command) (Command, error) {
+	r := reader{all: string(b), room: room}
 	version := r.byte()
 	switch {
 	case r.bad || version == 0:
@@ -269,7 +273,8 @@ func (r *reader) operations(c *Command, version byte) {
 		r.bad = true
 		return
 	}
-	c.Operations = make([]Command, count)
+	*r.room = slices.Grow(*r.room, int(count))[:count]
+	c.Operations = *r.room
 	for i := range c.Operations {
 		o := &c.Operations[i]
 		r.request(o)
@@ -300,6 +305,8 @@ type reader struct {
 	all string // the texts are parts of it
 	at  int    // how many bytes have been read
 	bad bool
+
+	room *[]Command // see decodeInto
 }
 
 // left returns how many bytes have not been read.

@@ -130,10 +130,10 @@ func (st *Store) carryOut(p *place, to change, version uint64) (written bool) {
 	default:
 		return false
 	}
-	*st.changed = append(*st.changed, p.key)
+	st.scratch.changed = append(st.scratch.changed, p.key)
 	return true
 }
 
 // Changed returns the keys that the last entry has written or removed, expired ones included.
 // A key can be there twice. The slice is valid until the next Apply.
-func (st *Store) Changed() []string { return *st.changed }
+func (st *Store) Changed() []string { return st.scratch.changed }

@@ -88,7 +88,7 @@ func (t *items) setAt(p place, i item) {
 		t.count++
 	}
 	var room [headerBytes]byte
-	header := appendHeader(room[:0], p.key, i)
+	header := appendHeader(room[:0], len(p.key), len(i.value), i.version)
 	size := len(header) + len(p.key) + len(i.value)
 	switch {
 	case size > blockBytes:
@@ -112,7 +112,7 @@ func pack(b packed, header []byte, key, value string) packed {
 // largeBlock returns the block of an item that is longer than blockBytes. No tree has its
 // owner, so it is never changed, and readers share the value.
 func largeBlock(key string, i item) block {
-	header := appendHeader(nil, key, item{"", i.version})
+	header := appendHeader(nil, len(key), 0, i.version)
 	return block{pack(nil, header, key, ""), &owner{large: i.value}}
 }
 
@@ -231,10 +231,10 @@ func (b block) each(f func(entry) bool) bool {
 // headerBytes is the longest header of an item: what comes before the key.
 const headerBytes = 3 * binary.MaxVarintLen64
 
-func appendHeader(b []byte, key string, i item) []byte {
-	b = binary.AppendUvarint(b, uint64(len(key)))
-	b = binary.AppendUvarint(b, uint64(len(i.value)))
-	return binary.AppendUvarint(b, i.version)
+func appendHeader(b []byte, keyBytes, valueBytes int, version uint64) []byte {
+	b = binary.AppendUvarint(b, uint64(keyBytes))
+	b = binary.AppendUvarint(b, uint64(valueBytes))
+	return binary.AppendUvarint(b, version)
 }
 
 // entry is an item in its block. Copy key and value to keep them.
@@ -304,22 +304,23 @@ type itemLoader struct {
 
 func newItemLoader() *itemLoader { return &itemLoader{items: newItems()} }
 
-func (l *itemLoader) add(key string, i item) {
+// add copies an item. Its value is in e.value, however long it is.
+func (l *itemLoader) add(e entry) {
 	var room [headerBytes]byte
-	header := appendHeader(room[:0], key, i)
-	size := len(header) + len(key) + len(i.value)
+	header := appendHeader(room[:0], len(e.key), len(e.value), e.version)
+	size := len(header) + len(e.key) + len(e.value)
 	if len(l.block) > 0 && len(l.block)+size > blockBytes {
 		l.flush()
 	}
 	if len(l.block) == 0 && l.items.count > 0 {
-		l.from = key
+		l.from = string(e.key)
 	}
 	l.items.count++
 	if size > blockBytes {
-		l.items.blocks.set(l.from, largeBlock(key, i))
+		l.items.blocks.set(l.from, largeBlock(string(e.key), item{string(e.value), e.version}))
 		return
 	}
-	l.block = pack(l.block, header, key, i.value)
+	l.block = append(append(append(l.block, header...), e.key...), e.value...)
 }
 
 func (l *itemLoader) flush() {

@@ -80,7 +80,7 @@ func TestItemsAreAMap(t *testing.T) {
 			"load": func(t *rapid.T) {
 				loader := newItemLoader()
 				p.items.Scan(func(e entry) bool {
-					loader.add(string(e.key), item{e.text(), e.version})
+					loader.add(entry{key: e.key, value: []byte(e.text()), version: e.version})
 					return true
 				})
 				p.items = loader.done()

@@ -49,7 +49,7 @@ func (st *Store) decode(b []byte) (Command, error) {
 	if st.origin.older && len(b) > 0 && (b[0] == 1 || isOlderVersion(b[0])) {
 		return st.decodeOlder(b)
 	}
-	c, err := Decode(b)
+	c, err := decodeInto(b, &st.scratch.operations)
 	if err == nil && st.origin.hasOlderLimits() {
 		st.endOlderLimits()
 	}

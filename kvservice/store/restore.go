@@ -2,6 +2,7 @@ package store
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -171,38 +172,44 @@ func (in *snapshotReader) word() string {
 	return string(b)
 }
 
-// bytes reads a text, which is valid until the next one. It allocates memory piece by piece, as
-// the bytes come. Otherwise a damaged length could use up all memory.
+// bytes reads a text, which is valid until the next one.
 func (in *snapshotReader) bytes() []byte {
-	in.buf = in.buf[:0]
-	for left := in.number(); left > 0; {
-		from := len(in.buf)
-		piece := min(left, snapshotPiece)
-		in.buf = slices.Grow(in.buf, int(piece))[:from+int(piece)]
-		if in.fill(in.buf[from:]); in.err != nil {
-			return nil
-		}
-		left -= piece
-	}
+	in.buf = in.appendText(in.buf[:0])
 	return in.buf
 }
 
+// appendText reads a text and appends it to b. It allocates memory piece by piece, as the bytes
+// come. Otherwise a damaged length could use up all memory.
+func (in *snapshotReader) appendText(b []byte) []byte {
+	for left := in.number(); left > 0; {
+		from := len(b)
+		piece := min(left, snapshotPiece)
+		b = slices.Grow(b, int(piece))[:from+int(piece)]
+		if in.fill(b[from:]); in.err != nil {
+			return b[:0]
+		}
+		left -= piece
+	}
+	return b
+}
+
+// data makes no garbage for an item. Otherwise the collector would read the growing store again and
+// again, and a start would take longer for each key the more keys there are.
 func (in *snapshotReader) data(s *DataStore) {
 	s.writes = in.number()
 	loader := newItemLoader()
-	last := ""
+	var key, last []byte
 	for n, count := uint64(0), in.number(); n < count && in.err == nil; n++ {
-		key := in.text()
-		i := item{value: in.text(), version: in.number()}
-		if n > 0 && key <= last {
+		key, last = in.appendText(last[:0]), key
+		e := entry{key: key, value: in.bytes(), version: in.number()}
+		if n > 0 && bytes.Compare(key, last) <= 0 {
 			in.refuse("key %d of %d is not above the previous one", n+1, count)
 		}
-		if i.version == 0 || i.version > s.writes {
-			in.refuse("key %d of %d has version %d after %d writes", n+1, count, i.version, s.writes)
+		if e.version == 0 || e.version > s.writes {
+			in.refuse("key %d of %d has version %d after %d writes", n+1, count, e.version, s.writes)
 		}
-		loader.add(key, i)
-		s.bytes += uint64(len(key) + len(i.value))
-		last = key
+		loader.add(e)
+		s.bytes += uint64(len(key) + len(e.value))
 	}
 	s.items = loader.done()
 }

@@ -19,15 +19,6 @@ const snapshotVersion = NewestFormat
 // the reader allocates for bytes that have not come yet.
 const snapshotPiece = 64 << 10
 
-// The flags of a recorded result.
-const (
-	flagDropped  = 1 << iota // only the outcome is left
-	flagKeyFound             // Result.KeyFound
-	flagSwapped              // Result.Swapped
-	flagFailed               // Result.Failed follows; not in format 1
-	allFlags     = flagDropped | flagKeyFound | flagSwapped | flagFailed
-)
-
 // WriteSnapshot writes the state to w: keys, values, versions and deadlines, sessions with
 // all recorded results, settings, log time and applied index (§7, §8). Equal states write
 // equal bytes. The memory that it needs does not depend on the size of the state.
@@ -59,7 +50,7 @@ func (st *Store) write(w io.Writer, items func(func(entry) bool)) error {
 	out.number(uint64(st.data.items.Len()))
 	items(out.item)
 	out.number(uint64(st.sessions.Len()))
-	st.sessions.Scan(func(s *once.Session[Result]) bool {
+	st.sessions.Visit(func(s *once.Session[Result]) bool {
 		out.session(s)
 		return true
 	})
@@ -162,36 +153,7 @@ func (out snapshotWriter) session(s *once.Session[Result]) {
 	s.Scan(func(number uint64, fingerprint *[32]byte, r *Result) bool {
 		out.number(number)
 		out.Write(fingerprint[:])
-		out.result(r)
+		out.Write(packing{}.Pack(out.AvailableBuffer(), r))
 		return true
 	})
-}
-
-func (out snapshotWriter) result(r *Result) {
-	dropped := r.Status == ""
-	var flags byte
-	if dropped {
-		flags |= flagDropped
-	}
-	if r.KeyFound {
-		flags |= flagKeyFound
-	}
-	if r.Swapped {
-		flags |= flagSwapped
-	}
-	if r.Failed > 0 {
-		flags |= flagFailed
-	}
-	out.WriteByte(flags)
-	out.text(string(r.Outcome))
-	if dropped {
-		return
-	}
-	out.text(string(r.Status))
-	out.text(r.Value)
-	out.number(r.Version)
-	out.text(r.Error)
-	if r.Failed > 0 {
-		out.number(uint64(r.Failed))
-	}
 }

@@ -22,12 +22,27 @@ type Store struct {
 	format    byte // see Format; 0 for the first
 	origin    origin
 
-	changed *[]string // by the last entry; no part of the state. The pointer keeps Store comparable
+	scratch *scratch // no part of the state. The pointer keeps Store comparable
+}
+
+// scratch is memory that each entry uses again.
+type scratch struct {
+	changed    []string  // the keys that the entry has changed
+	operations []Command // of its batch or transaction
+}
+
+// reset forgets the last entry. All texts here share memory with its command.
+func (s *scratch) reset() {
+	clear(s.changed)
+	clear(s.operations)
+	s.changed, s.operations = s.changed[:0], s.operations[:0]
 }
 
 // New returns the state before the first entry.
 func New() *Store {
-	return &Store{data: newDataStore(), deadlines: newDeadlines(), sessions: once.New[Result](once.Limits{}), changed: new([]string)}
+	st := &Store{data: newDataStore(), deadlines: newDeadlines(), sessions: once.New[Result](once.Limits{}), scratch: new(scratch)}
+	st.sessions.SetPacking(packing{})
+	return st
 }
 
 // Now returns the log time: the greatest stamp of all entries so far.
@@ -64,7 +79,7 @@ func (st *Store) Clone() *Store {
 	c := *st
 	c.data = st.data.clone()
 	c.sessions = st.sessions.Clone()
-	c.deadlines, c.changed = st.deadlines.clone(), new([]string)
+	c.deadlines, c.scratch = st.deadlines.clone(), new(scratch)
 	return &c
 }
 
@@ -78,8 +93,7 @@ func (st *Store) Apply(e raft.CommitEntry) (Applied, error) {
 	if e.Index != st.appliedIndex+1 {
 		panic(fmt.Sprintf("store: entry %d applied after entry %d", e.Index, st.appliedIndex))
 	}
-	clear(*st.changed) // the keys share memory with their command
-	*st.changed = (*st.changed)[:0]
+	st.scratch.reset()
 	if e.Kind != raft.EntryCommand {
 		st.appliedIndex = e.Index // an entry of raft's own
 		return Applied{}, nil
@@ -100,10 +114,10 @@ func (st *Store) Apply(e raft.CommitEntry) (Applied, error) {
 	case err != nil:
 		applied.Result, applied.Event = refuse(api.StatusBadRequest, api.OutcomeNotApplied, err.Error()), EventRefused
 	case c.Kind == KindBatch:
-		applied.Identity = c.Identity()
+		applied.Identity = c.identity()
 		st.applyBatch(&c, &applied)
 	default:
-		applied.Identity = c.Identity()
+		applied.Identity = c.identity()
 		applied.Result, applied.Event = st.applyCommand(&c, &applied.Identity)
 	}
 	applied.Expired, applied.Evicted = st.sessions.Ended()
