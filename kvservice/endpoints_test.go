@@ -19,7 +19,7 @@ import (
 // newUpgraded returns a service that leads a store of the newest format.
 func newUpgraded(t *testing.T, config Config) (*KVService, *instantRaft) {
 	s, r := newInstantWith(t, config)
-	require.Nil(t, s.propose(t.Context(), "", store.Command{Kind: store.KindTick}, func(replica.Answer) api.Response { return nil }))
+	require.Nil(t, s.propose(t.Context(), "", &store.Command{Kind: store.KindTick}, func(*replica.Answer) api.Response { return nil }))
 	return s, r
 }
 

@@ -69,7 +69,7 @@ func (s *KVService) hashAt(index raft.Index) *stateHash {
 
 // mark puts a mark into the log and returns its index.
 func (s *KVService) mark(ctx context.Context, r *request, _ *api.HashRequest) answerBytes {
-	return encode(s.propose(ctx, r.id, store.Command{Kind: store.KindMark}, func(a replica.Answer) api.Response {
+	return encode(s.propose(ctx, r.id, &store.Command{Kind: store.KindMark}, func(a *replica.Answer) api.Response {
 		return &api.HashResponse{RespStatus: api.StatusOK, Outcome: api.OutcomeApplied, Index: uint64(a.At.Index)}
 	}))
 }

@@ -12,7 +12,7 @@ import (
 
 // await gives a request to the replica and waits for the answer. It calls begin with the lock
 // held. refusal is nil if a write has a result, or a read can look at the state.
-func (s *KVService) await(ctx context.Context, begin func(replica.Host) *replica.Request) (a replica.Answer, refusal api.Response) {
+func (s *KVService) await(ctx context.Context, begin func(replica.Host) *replica.Request) (a *replica.Answer, refusal api.Response) {
 	h := &host{s: s, ctx: ctx, answered: make(chan struct{})}
 	var q *replica.Request
 	s.locked(func() { q = begin(h) })
@@ -28,9 +28,9 @@ func (s *KVService) await(ctx context.Context, begin func(replica.Host) *replica
 		}
 	}
 	if h.answer.Refusal != "" {
-		return a, s.refuse(h.answer.Refusal, h.answer.Why)
+		return nil, s.refuse(h.answer.Refusal, h.answer.Why)
 	}
-	return h.answer, nil
+	return &h.answer, nil
 }
 
 func (s *KVService) locked(f func()) {

@@ -71,6 +71,7 @@ func (s *KVService) logApplied(entry raft.CommitEntry, applied store.Applied) {
 			"event", "evicted", "sessions", applied.Evicted,
 			"raft.commit_index", uint64(entry.Index), "raft.term", uint64(entry.Term))
 	}
+	debug := s.config.Logger.Enabled(context.Background(), slog.LevelDebug)
 	if len(applied.Operations) == 0 {
 		s.metrics.applied[applied.Event].Inc()
 		s.logOperation(entry, &applied)
@@ -81,6 +82,9 @@ func (s *KVService) logApplied(entry raft.CommitEntry, applied store.Applied) {
 		if next := i + 1; next == len(applied.Operations) || applied.Operations[next].Event != operation.Event {
 			s.metrics.applied[operation.Event].Add(float64(next - counted)) // equal events in one step
 			counted = next
+		}
+		if !debug && !operation.Premature() {
+			continue
 		}
 		if applied.Identity.RequestID != 0 {
 			keyed := *operation
@@ -104,7 +108,7 @@ func (s *KVService) logOperation(entry raft.CommitEntry, applied *store.Applied)
 }
 
 // logAnswered logs a command at the server that answers the client.
-func (s *KVService) logAnswered(id string, a replica.Answer) {
+func (s *KVService) logAnswered(id string, a *replica.Answer) {
 	ctx := context.Background()
 	if !s.config.Logger.Enabled(ctx, slog.LevelDebug) {
 		return

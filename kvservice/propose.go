@@ -16,16 +16,16 @@ import (
 // propose puts a command into the log and waits until it has been applied. Then respond
 // makes the answer for the client. id is that of the request.
 func (s *KVService) propose(
-	ctx context.Context, id string, command store.Command, respond func(replica.Answer) api.Response,
+	ctx context.Context, id string, command *store.Command, respond func(*replica.Answer) api.Response,
 ) api.Response {
-	if refusal := s.refuseForRoom(&command); refusal != nil {
+	if refusal := s.refuseForRoom(command); refusal != nil {
 		return refusal
 	}
 	if command.RequestID == 0 {
 		command.Nonce = newNonce()
 	}
 	began := time.Now()
-	write := func(h replica.Host) *replica.Request { return s.replica.Write(h, s.now(), &command) }
+	write := func(h replica.Host) *replica.Request { return s.replica.Write(h, s.now(), command) }
 	a, refusal := s.await(ctx, write)
 	if refusal != nil && refusal.Head().RespStatus == api.StatusNotUpgraded { // nothing was submitted
 		if refusal = s.awaitFormat(ctx, command.Format()); refusal == nil {

@@ -28,7 +28,7 @@ func (s *KVService) answerGet(ctx context.Context, r *request, q *api.GetRequest
 	if leader, elsewhere := s.leaderElsewhere(r); elsewhere {
 		return s.forward(ctx, leader, r)
 	}
-	return s.write(ctx, r, operationOf(q.Operation()), q.Encoding)
+	return s.write(ctx, r, new(operationOf(q.Operation())), q.Encoding)
 }
 
 // get reads one key from this server's state.

@@ -20,25 +20,25 @@ import (
 // writeKey answers a write of one key.
 func writeKey[Q api.KeyRequest](s *KVService, ctx context.Context, r *request, q Q) answerBytes {
 	o := q.Operation()
-	return s.write(ctx, r, operationOf(o), o.Encoding)
+	return s.write(ctx, r, new(operationOf(o)), o.Encoding)
 }
 
 // write answers with the result of a command that can have an identity.
-func (s *KVService) write(ctx context.Context, r *request, command store.Command, e api.Encoding) answerBytes {
-	if err := setKey(&command, r.key); err != nil {
+func (s *KVService) write(ctx context.Context, r *request, command *store.Command, e api.Encoding) answerBytes {
+	if err := setKey(command, r.key); err != nil {
 		return encode(refusalOf(err))
 	}
-	return s.execute(ctx, r, command, e, func(applied store.Applied) api.Response { return command.Response(applied.Result) })
+	return s.execute(ctx, r, command, e, func(applied *store.Applied) api.Response { return command.Response(applied.Result) })
 }
 
 // execute puts a command into the log. respond makes the answer when the command is applied.
 func (s *KVService) execute(
-	ctx context.Context, r *request, command store.Command, e api.Encoding, respond func(store.Applied) api.Response,
+	ctx context.Context, r *request, command *store.Command, e api.Encoding, respond func(*store.Applied) api.Response,
 ) answerBytes {
 	replayed := false
-	response := s.propose(ctx, r.id, command, func(a replica.Answer) api.Response {
+	response := s.propose(ctx, r.id, command, func(a *replica.Answer) api.Response {
 		replayed = r.key != "" && a.Applied.Result.Duplicate
-		return respond(a.Applied)
+		return respond(&a.Applied)
 	})
 	reply := s.encodeAs(ctx, r, response, e)
 	reply.Replayed = replayed
@@ -46,12 +46,12 @@ func (s *KVService) execute(
 }
 
 func (s *KVService) answerBatch(ctx context.Context, r *request, q *api.BatchRequest) answerBytes {
-	command := store.Command{Kind: store.KindBatch, Operations: operationsOf(q.Operations)}
+	command := &store.Command{Kind: store.KindBatch, Operations: operationsOf(q.Operations)}
 	acknowledgeBelow(command.Operations, q.Operations)
-	if err := setKey(&command, r.key); err != nil {
+	if err := setKey(command, r.key); err != nil {
 		return encode(refusalOf(err))
 	}
-	return s.execute(ctx, r, command, api.EncodingText, func(applied store.Applied) api.Response {
+	return s.execute(ctx, r, command, api.EncodingText, func(applied *store.Applied) api.Response {
 		if len(applied.Operations) == 0 { // it was refused as a whole
 			return command.Response(applied.Result)
 		}
@@ -60,7 +60,7 @@ func (s *KVService) answerBatch(ctx context.Context, r *request, q *api.BatchReq
 }
 
 func (s *KVService) answerTxn(ctx context.Context, r *request, q *api.TxnRequest) answerBytes {
-	return s.write(ctx, r, store.Command{
+	return s.write(ctx, r, &store.Command{
 		Kind: store.KindTxn, Operations: operationsOf(q.Operations),
 		ClientID: q.ClientID, RequestID: q.RequestID, AckedThrough: api.Acked(q.RequestID, q.AckedThrough),
 	}, api.EncodingText)
@@ -86,7 +86,7 @@ func (s *KVService) changeSession(ctx context.Context, r *request, kind store.Ki
 	if r.key != "" {
 		return encode(api.Refuse(api.StatusBadRequest, "only writes and /batch take an Idempotency-Key"))
 	}
-	return s.write(ctx, r, store.Command{Kind: kind, ClientID: id}, api.EncodingText)
+	return s.write(ctx, r, &store.Command{Kind: kind, ClientID: id}, api.EncodingText)
 }
 
 // operationOf makes the command for one key.
@@ -149,6 +149,9 @@ func lowestNumbers(commands []store.Command) map[api.ClientID]uint64 {
 	lowest := map[api.ClientID]uint64{}
 	for i := range commands {
 		c := &commands[i]
+		if i > 0 && c.ClientID == commands[i-1].ClientID && c.RequestID > commands[i-1].RequestID {
+			continue // the usual case needs no look at the map
+		}
 		if n, seen := lowest[c.ClientID]; !seen || c.RequestID < n {
 			lowest[c.ClientID] = c.RequestID
 		}
@@ -159,7 +162,7 @@ func lowestNumbers(commands []store.Command) map[api.ClientID]uint64 {
 // batchResponse returns the answer to a batch that was carried out. Each result is encoded
 // as it would be alone.
 func (s *KVService) batchResponse(
-	ctx context.Context, r *request, batch *api.BatchRequest, command store.Command, applied store.Applied,
+	ctx context.Context, r *request, batch *api.BatchRequest, command *store.Command, applied *store.Applied,
 ) api.Response {
 	response := &api.BatchResponse{
 		RespStatus: applied.Result.Status,

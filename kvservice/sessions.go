@@ -52,7 +52,7 @@ func sessionsResponse(state *store.Store, kind string, limit int) *api.SessionsR
 		*usage = api.SessionUsage(table.Usage(sessionKinds[i]))
 	}
 	var all []once.Info
-	table.Scan(func(s *once.Session[store.Result]) bool {
+	table.Visit(func(s *once.Session[store.Result]) bool {
 		if info := s.Info(); kind == "" || info.Kind.String() == kind {
 			all = append(all, info)
 		}
@@ -78,7 +78,7 @@ func sessionsResponse(state *store.Store, kind string, limit int) *api.SessionsR
 // raiseLimits raises limits of the session table.
 func (s *KVService) raiseLimits(ctx context.Context, r *request, q *api.LimitsRequest) answerBytes {
 	command := store.Command{Kind: store.KindRaiseLimits, Settings: store.Settings{Places: q.Places, RetentionMillis: q.RetentionMillis}}
-	return encode(s.propose(ctx, r.id, command, func(a replica.Answer) api.Response {
+	return encode(s.propose(ctx, r.id, &command, func(a *replica.Answer) api.Response {
 		if a.Applied.Result.Status != api.StatusOK {
 			return command.Response(a.Applied.Result)
 		}
