@@ -18,11 +18,11 @@ const (
 )
 
 // headroomPercent returns the headroom as GOGC gives it, in per cent of the live heap. A collection
-// reads the objects that have pointers, so it costs more the more of them there are. Keys and
-// values have almost none. Remembered requests have many, and keep Go's default: with less headroom,
-// collections take so much of the processors that a busy leader can lose its leadership.
+// reads the objects that have pointers, and skips keys and values. So the headroom is at least as
+// large as those objects. With less, collections take so much of the processors that a busy leader
+// can lose its leadership.
 func headroomPercent(live, withPointers uint64) int {
-	headroom := max(leastHeadroom, live/10, min(2*withPointers, live))
+	headroom := max(leastHeadroom, live/10, min(withPointers, live))
 	return int(100 * headroom / max(live, leastHeap))
 }
 

@@ -24,7 +24,8 @@ func TestHeadroom(t *testing.T) {
 		{"a small store", 32 * mib, 8 * mib, 200},
 		{"large values", 512 * mib, mib, 12},
 		{"very many keys", 100_000 * mib, 3000 * mib, 10},
-		{"remembered requests", 400 * mib, 300 * mib, 100},
+		{"Idempotency-Keys", 300 * mib, 120 * mib, 40},
+		{"sessions", 400 * mib, 300 * mib, 75},
 		{"garbage with pointers does not count", 300 * mib, 900 * mib, 100},
 	} {
 		require.Equal(t, c.percent, headroomPercent(c.live, c.withPointers), c.what)
