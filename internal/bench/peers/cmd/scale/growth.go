@@ -19,6 +19,9 @@ func (c *cluster) growth(ctx context.Context, n int) error {
 	if err != nil {
 		return err
 	}
+	if err := c.settle(ctx); err != nil {
+		return err
+	}
 	for _, op := range []requests.Op{requests.Put, requests.Get} {
 		err := c.load(ctx, fmt.Sprintf("%s random ones, 64 clients", op), op, 64, n, len(value),
 			func(l *requests.Load) load.Report { return l.Run(ctx, 8*time.Second) })

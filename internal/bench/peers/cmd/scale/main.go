@@ -129,16 +129,30 @@ func (c *cluster) report(ctx context.Context, what string, work func() error) er
 	return nil
 }
 
-// snapshots lets one server after the other take a snapshot.
+// snapshots reports how long one server after the other takes for a snapshot.
 func (c *cluster) snapshots(ctx context.Context) error {
-	return c.report(ctx, "a snapshot on each server", func() error {
-		for _, addr := range c.addrs {
-			if _, err := c.kv.TakeSnapshot(ctx, addr); err != nil {
-				return err
-			}
+	if err := c.settle(ctx); err != nil {
+		return err
+	}
+	return c.report(ctx, "a snapshot on each server", func() error { return c.takeSnapshots(ctx) })
+}
+
+// settle waits for the snapshots that the last measure has begun. They would slow the next one.
+func (c *cluster) settle(ctx context.Context) error {
+	if err := c.takeSnapshots(ctx); err != nil {
+		return err
+	}
+	_, err := c.kv.Put(ctx, "probe", "0") // so there is something new for the next snapshot
+	return err
+}
+
+func (c *cluster) takeSnapshots(ctx context.Context) error {
+	for _, addr := range c.addrs {
+		if _, err := c.kv.TakeSnapshot(ctx, addr); err != nil {
+			return err
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 // restart kills all servers, starts them, and reports how long it takes until check has passed.

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"raftkv/api"
@@ -56,22 +57,29 @@ func (c *cluster) idempotency(ctx context.Context, n int) error {
 	if _, err := c.kv.RaiseLimits(ctx, api.LimitsRequest{Places: uint64(max(n, 100_000))}); err != nil {
 		return err
 	}
-	const senders = 128
+	var failures atomic.Int64
 	err := c.report(ctx, fmt.Sprintf("put with %d Idempotency-Keys", n), func() error {
-		failures := make([]error, senders)
+		const senders = 128
+		ctx, fail := context.WithCancelCause(ctx)
+		defer fail(nil)
 		var all sync.WaitGroup
 		for s := range senders {
 			all.Go(func() {
-				conn := requests.Dial(c.leader, time.Minute)
+				conn := requests.Dial(c.leader, time.Minute) // if it loses the leadership, it forwards
 				defer conn.Close()
-				for i := s; i < n && failures[s] == nil && ctx.Err() == nil; i += senders {
-					_, failures[s] = putWithKey(conn, i)
+				for i := s; i < n && ctx.Err() == nil; i += senders {
+					if err := retry(&failures, func() error { _, err := putWithKey(conn, i); return err }); err != nil {
+						fail(err)
+					}
 				}
 			})
 		}
 		all.Wait()
-		return errors.Join(failures...)
+		return context.Cause(ctx)
 	})
+	if n := failures.Load(); n > 0 {
+		fmt.Printf("  %d tries failed\n", n)
+	}
 	if err != nil {
 		return err
 	}
@@ -90,6 +98,18 @@ func (c *cluster) idempotency(ctx context.Context, n int) error {
 		}
 		return err
 	})
+}
+
+// retry calls try until it succeeds, for about five seconds, and counts the failures.
+func retry(failures *atomic.Int64, try func() error) (err error) {
+	for range 100 {
+		if err = try(); err == nil {
+			return nil
+		}
+		failures.Add(1)
+		time.Sleep(50 * time.Millisecond)
+	}
+	return err
 }
 
 // putWithKey sends request number i, and reports whether the store knew it.

@@ -64,8 +64,10 @@ func appendRaftkvPut(b []byte, id Identity, number uint64, key int, value string
 }
 
 var (
-	raftkvOK    = []byte(`"RespStatus":"OK"`)
-	raftkvFound = []byte(`"KeyFound":true`)
+	raftkvOK = []byte(`"RespStatus":"OK"`)
+	// The answer to a repeated put whose previous value was too large to keep.
+	raftkvDuplicate = []byte(`"RespStatus":"DuplicateRequest","Outcome":"applied"`)
+	raftkvFound     = []byte(`"KeyFound":true`)
 )
 
 func goodRaftkv(op Op, answer []byte) bool {
@@ -74,6 +76,8 @@ func goodRaftkv(op Op, answer []byte) bool {
 		return bytes.Count(answer, raftkvOK) == 1+BatchSize // that of the batch, and one for each put
 	case Find:
 		return bytes.Contains(answer, raftkvFound)
+	case Put:
+		return bytes.Contains(answer, raftkvOK) || bytes.Contains(answer, raftkvDuplicate)
 	}
 	return bytes.Contains(answer, raftkvOK)
 }

@@ -41,6 +41,11 @@ func TestAnswersOfRaftkv(t *testing.T) {
 	ok, busy := `{"RespStatus":"OK"}`, `{"RespStatus":"Busy"}`
 	require.True(t, goodRaftkv(Put, []byte(ok)))
 	require.False(t, goodRaftkv(Put, []byte(busy)))
+	for outcome, good := range map[api.Outcome]bool{api.OutcomeApplied: true, api.OutcomeNotApplied: false} {
+		answer, err := api.Encode(&api.ErrorResponse{RespStatus: api.StatusDuplicateRequest, Outcome: outcome})
+		require.NoError(t, err)
+		require.Equal(t, good, goodRaftkv(Put, answer), "a client that repeated this put for ever would never end")
+	}
 	batch := func(results ...string) []byte {
 		return []byte(`{"RespStatus":"OK","Results":[` + strings.Join(results, ",") + `]}`)
 	}
