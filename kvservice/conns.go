@@ -102,11 +102,47 @@ func (l *clientListener) closeConns() {
 type clientConn struct {
 	net.Conn
 	inReserve bool
-	hasSent   bool // the client has sent a byte; only the goroutine that reads uses it
 	close     func() error
+
+	// Only the goroutine that serves the connection uses these.
+	hasSent     bool // the client has sent a byte
+	read, write connDeadline
+}
+
+// connDeadline is a deadline that is set only when it is needed. fasthttp sets four for each
+// request, and to move their timers takes a twentieth of the time of a get.
+type connDeadline struct {
+	wanted time.Time
+	set    time.Time // at most deadlineSlack after wanted
+}
+
+const deadlineSlack = 50 * time.Millisecond
+
+// update calls set if the present deadline is too early or too late.
+func (d *connDeadline) update(set func(time.Time) error) error {
+	if late := d.set.Sub(d.wanted); 0 <= late && late <= deadlineSlack {
+		return nil
+	}
+	if d.set = d.wanted; !d.wanted.IsZero() {
+		d.set = d.wanted.Add(deadlineSlack)
+	}
+	return set(d.set)
+}
+
+func (c *clientConn) SetReadDeadline(t time.Time) error {
+	c.read.wanted = t // there is usually another one before the next Read
+	return nil
+}
+
+func (c *clientConn) SetWriteDeadline(t time.Time) error {
+	c.write.wanted = t
+	return c.write.update(c.Conn.SetWriteDeadline)
 }
 
 func (c *clientConn) Read(b []byte) (int, error) {
+	if err := c.read.update(c.Conn.SetReadDeadline); err != nil {
+		return 0, err
+	}
 	n, err := c.Conn.Read(b)
 	c.hasSent = c.hasSent || n > 0
 	return n, err

@@ -3,6 +3,7 @@ package kvservice
 import (
 	"context"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"raftkv/api"
@@ -13,14 +14,15 @@ import (
 // await gives a request to the replica and waits for the answer. It calls begin with the lock
 // held. refusal is nil if a write has a result, or a read can look at the state.
 func (s *KVService) await(ctx context.Context, begin func(replica.Host) *replica.Request) (a *replica.Answer, refusal api.Response) {
-	h := &host{s: s, ctx: ctx, answered: make(chan struct{})}
+	h := &host{s: s, ctx: ctx, woken: make(chan struct{}, 1)}
 	var q *replica.Request
 	s.locked(func() { q = begin(h) })
-	for !isClosed(h.answered) {
+	for !h.answered.Load() {
 		select {
-		case <-h.answered:
-		case goOn := <-h.indexKnown:
-			s.locked(goOn)
+		case <-h.woken:
+			if !h.answered.Load() {
+				s.locked(func() { h.goOn(h.index) })
+			}
 		case <-ctx.Done():
 			s.locked(func() { s.replica.GiveUp(q, false) })
 		case <-s.stopped:
@@ -41,23 +43,39 @@ func (s *KVService) locked(f func()) {
 
 // host is the replica.Host of one request. The replica calls it with the lock held.
 type host struct {
-	s          *KVService
-	ctx        context.Context
-	answer     replica.Answer
-	answered   chan struct{}
-	indexKnown chan func() // of a read; see later
+	s     *KVService
+	ctx   context.Context
+	woken chan struct{} // gets a token when there is an answer, or a read index
+
+	answer   replica.Answer
+	answered atomic.Bool
+
+	// Of a read; see later.
+	index raft.Answer
+	goOn  func(raft.Answer)
 }
 
 // later returns a callback that leaves the call of done to await. So Raft's loop does not wait
 // for the lock when it confirms reads.
 func (h *host) later(done func(raft.Answer)) func(raft.Answer) {
-	h.indexKnown = make(chan func(), 1)
-	return func(a raft.Answer) { h.indexKnown <- func() { done(a) } }
+	h.goOn = done
+	return func(a raft.Answer) {
+		h.index = a
+		h.wake()
+	}
 }
 
 func (h *host) Answer(a replica.Answer) {
 	h.answer = a
-	close(h.answered)
+	h.answered.Store(true)
+	h.wake()
+}
+
+func (h *host) wake() {
+	select {
+	case h.woken <- struct{}{}:
+	default: // await has not taken the last token yet
+	}
 }
 
 func (h *host) Submit(command []byte, done func(raft.Submitted)) error {

@@ -155,6 +155,9 @@ func (s *KVService) foreignPage(h *fasthttp.RequestHeader) string {
 			return fmt.Sprintf("a web page of %q must not write here", origin)
 		}
 	}
+	if string(host) == s.config.HTTPAddrOf(s.config.ID) { // the usual case needs no parsing
+		return ""
+	}
 	name := hostOf(string(host))
 	if s.config.TLS != nil || !isDomain(name) || s.isKnownAs(name) {
 		return ""

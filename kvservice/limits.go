@@ -272,7 +272,10 @@ func (s *KVService) readPost(out *fasthttp.RequestCtx, r *request) (refusal api.
 	announced := max(header.ContentLength(), -1)
 	var body []byte
 	if in := out.RequestBodyStream(); in != nil && announced <= s.limits.BodyBytes {
-		body, err = r.readBody(io.LimitReader(in, int64(s.limits.BodyBytes)+1), announced)
+		if announced < 0 { // otherwise the stream ends by itself
+			in = io.LimitReader(in, int64(s.limits.BodyBytes)+1)
+		}
+		body, err = r.readBody(in, announced)
 	}
 	switch {
 	case max(announced, len(body)) > s.limits.BodyBytes:

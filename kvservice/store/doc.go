@@ -24,7 +24,7 @@
 //	settings.go   Settings
 //	result.go     Result and Applied
 //	datastore.go  DataStore: keys, values and versions
-//	snapshot.go   the whole state as bytes, and back (with restore.go and count.go)
+//	snapshot.go   the whole state as bytes, and back (with restore.go, count.go and packing.go)
 //	hash.go       one number for the whole state
 //
 // items.go and blocktree.go are an ordered map that takes little memory. You can
