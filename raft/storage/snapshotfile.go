@@ -32,7 +32,8 @@ const (
 	maxConfigurationBytes = 1 << 20 // so that a foreign file cannot fill the memory
 
 	// A file is synced each time that this many bytes were written. So the last
-	// sync is short, and so are those of Save, which share the disk.
+	// sync is short, and so are those of Save, which share the disk. With 4 MiB
+	// a snapshot ends sooner, but writes of large values pause twice as long.
 	unsyncedBytes = 1 << 20
 )
 
