@@ -17,13 +17,14 @@
 //
 // Reading order:
 //
-//	server.go    the goroutine of the loop
-//	host.go      how the loop carries out effects: disk, network, timers
-//	inbox.go     where events wait for the loop
-//	calls.go     what other goroutines ask of the loop
-//	status.go    what other goroutines see of the loop, and how fresh it is
-//	node.go      a server with its data directory and its port
-//	founding.go  waiting until a new cluster can begin
+//	server.go      the goroutine of the loop
+//	host.go        how the loop carries out effects: disk, network, timers
+//	compaction.go  removing old files beside the loop
+//	inbox.go       where events wait for the loop
+//	calls.go       what other goroutines ask of the loop
+//	status.go      what other goroutines see of the loop, and how fresh it is
+//	node.go        a server with its data directory and its port
+//	founding.go    waiting until a new cluster can begin
 //
 // Package raft/loop has the decisions of the loop. The simulator runs the same package.
 // The example shows a state machine of your own.

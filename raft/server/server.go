@@ -94,6 +94,8 @@ type Server struct {
 	loop    *loop.Loop // only run uses it
 	commits chan []raft.CommitEntry
 
+	compactions chan raft.Index // see compaction.go
+
 	rejected     atomic.Uint64 // see Rejected
 	lastRejected time.Time     // when the log got a line about a rejected message
 }
@@ -141,6 +143,8 @@ func New(config Config) (*Server, error) {
 		// The module hands out at most MaxUnapplied entries before it hears of
 		// Applied. So this channel is never full and the loop never waits here.
 		commits: make(chan []raft.CommitEntry, raft.MaxUnapplied),
+
+		compactions: make(chan raft.Index, 1),
 	}
 	s.loop = loop.New(loop.Config{
 		AddedAfter:           config.Raft.AddedAfter,
@@ -180,6 +184,7 @@ func (s *Server) Start(transport Transport) {
 	var running sync.WaitGroup
 	running.Go(s.run)
 	running.Go(s.deliverCommits)
+	running.Go(s.compact)
 	go func() {
 		running.Wait()
 		close(s.config.CommitChan)
@@ -232,6 +237,7 @@ func (s *Server) fail(err error) {
 func (s *Server) run() {
 	defer s.stop.Do(func() { close(s.quit) })
 	defer close(s.commits)
+	defer close(s.compactions)
 	clock := time.NewTimer(s.loop.Due() - s.now())
 	defer clock.Stop()
 	for {
