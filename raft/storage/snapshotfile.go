@@ -32,9 +32,10 @@ const (
 	maxConfigurationBytes = 1 << 20 // so that a foreign file cannot fill the memory
 
 	// A file is synced each time that this many bytes were written. So the last
-	// sync is short, and so are those of Save, which share the disk. With 4 MiB
-	// a snapshot ends sooner, but writes of large values pause twice as long.
-	unsyncedBytes = 1 << 20
+	// sync is short, and so are those of Save, which share the disk. A busy
+	// server saves as much with one sync. With less, a snapshot would be slower than
+	// the log, which stays in memory until the snapshot ends.
+	unsyncedBytes = 4 << 20
 )
 
 func snapshotName(index raft.Index) string { return fmt.Sprintf("snapshot-%020d", index) }
