@@ -87,7 +87,7 @@ func main() {
 	flags.IntVar(&o.valueBytes, "value-bytes", 100, "size of the values")
 	flags.IntVar(&o.keys, "keys", 100_000, "how many keys, of 16 bytes")
 	flags.StringVar(&o.long, "long", "etcd,hashi-wal-tuned,dragon,raftkv", "whom to measure in long")
-	flags.DurationVar(&o.longSeconds, "long-seconds", 40*time.Second, "for how long each")
+	flags.DurationVar(&o.longSeconds, "long-seconds", 40*time.Second, "for how long each, and each pair of page")
 	flags.IntVar(&o.watchers, "watchers", 200, "how many wait for one key in watches")
 	flags.StringVar(&o.failover, "failover", "etcd-tuned,hashi-wal-tuned,raftkv-tuned", "whose leaders to kill")
 	flags.IntVar(&o.kills, "kills", 5, "how often each")
@@ -130,9 +130,9 @@ func run(ctx context.Context, measure string, o options) error {
 	case "all":
 		steps = append(steps, h.disk, h.rates, h.watches, h.failover, h.syncs, h.recovery)
 	case "page":
-		usual = "etcd,hashi-wal-tuned,dragon,raftkv,raftkv-tls,no-raft,hashi-nethttp,dragon-nethttp"
+		usual = "etcd,hashi-wal-tuned,dragon,raftkv,raftkv-tls,no-raft"
 		usualRequests += ",transfer@64,hot@64"
-		steps = append(steps, h.disk, h.rates, h.long, h.watches, h.failover, h.scale)
+		steps = append(steps, h.disk, h.rates, h.libraries, h.long, h.watches, h.failover, h.scale)
 	case "pairs":
 		usual = "raftkv,raftkv-other"
 		steps = append(steps, h.pairs)

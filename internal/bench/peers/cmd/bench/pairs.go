@@ -46,23 +46,33 @@ func ratioOf(samples []float64) ratio {
 // turns. That shows a difference of a few per cent, which rates cannot. What a cluster still does
 // after its turn, such as a snapshot, slows the other. So look at the CPU, too.
 func (h *harness) pairs(ctx context.Context) error {
-	kinds, err := parseKinds(h.options.requests)
+	return h.pairsOf(ctx, list(h.options.contenders), h.options.requests, h.options.seconds)
+}
+
+// libraries is pairs of raftkv and the libraries, behind both HTTP servers.
+func (h *harness) libraries(ctx context.Context) error {
+	names := []string{"raftkv", "hashi-wal-tuned", "dragon", "hashi-nethttp", "dragon-nethttp"}
+	return h.pairsOf(ctx, names, "put@1/64/256,get@64,batch@16", h.options.longSeconds)
+}
+
+// pairsOf gives each pair each kind of requests for a time.
+func (h *harness) pairsOf(ctx context.Context, names []string, requested string, each time.Duration) error {
+	kinds, err := parseKinds(requested)
 	if err != nil {
 		return err
 	}
-	names := list(h.options.contenders)
 	if len(names) < 2 {
 		return errors.New("pairs needs two --contenders or more")
 	}
 	for _, other := range names[1:] {
-		if err := h.pairsWith(ctx, [2]string{names[0], other}, kinds); err != nil {
+		if err := h.pairsWith(ctx, [2]string{names[0], other}, kinds, each); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (h *harness) pairsWith(ctx context.Context, names [2]string, kinds []kind) (err error) {
+func (h *harness) pairsWith(ctx context.Context, names [2]string, kinds []kind, each time.Duration) (err error) {
 	var clusters [2]*cluster
 	for i, name := range names {
 		if clusters[i], err = h.up(ctx, name); err != nil {
@@ -74,7 +84,7 @@ func (h *harness) pairsWith(ctx context.Context, names [2]string, kinds []kind) 
 		if !clusters[0].takes(k) || !clusters[1].takes(k) {
 			continue
 		}
-		p, err := h.pair(ctx, clusters, k)
+		p, err := h.pair(ctx, clusters, k, each)
 		if err != nil {
 			return err
 		}
@@ -84,7 +94,7 @@ func (h *harness) pairsWith(ctx context.Context, names [2]string, kinds []kind) 
 	return nil
 }
 
-func (h *harness) pair(ctx context.Context, clusters [2]*cluster, k kind) (pair, error) {
+func (h *harness) pair(ctx context.Context, clusters [2]*cluster, k kind, duration time.Duration) (pair, error) {
 	var loads [2]*requests.Load
 	for i, c := range clusters {
 		leader, err := c.leader(ctx)
@@ -100,7 +110,7 @@ func (h *harness) pair(ctx context.Context, clusters [2]*cluster, k kind) (pair,
 		loads[i].Run(ctx, h.options.warm)
 	}
 	var rates, cpus []float64
-	for end := time.Now().Add(h.options.seconds); len(rates) == 0 || time.Now().Before(end); {
+	for end := time.Now().Add(duration); len(rates) == 0 || time.Now().Before(end); {
 		var answered, seconds [2]float64
 		before := [2]time.Duration{clusters[0].fleet.CPU(), clusters[1].fleet.CPU()}
 		for _, i := range [...]int{0, 1, 1, 0} {

@@ -52,6 +52,7 @@ func (c *cluster) load(
 	session := requests.NewSession(c.addrs, requests.Raftkv, clients, max(0, slices.Index(c.addrs, c.leader)), time.Minute)
 	defer session.Close()
 	l := requests.New(session, op, clients, keys, valueBytes)
+	l.WholeBatches = true // or the gaps would be those of this process
 	var result load.Report
 	err := c.report(ctx, what, func() error {
 		result = run(l)
@@ -60,7 +61,11 @@ func (c *cluster) load(
 	if failed, last := l.Errors(); failed > 0 {
 		fmt.Printf("  %d tries failed, the last: %v\n", failed, last)
 	}
-	fmt.Printf("  %.0f a second\n", result.Throughput())
+	rate := result.Throughput()
+	if op == requests.Batch {
+		rate *= requests.BatchSize
+	}
+	fmt.Printf("  %.0f a second\n", rate)
 	return err
 }
 

@@ -75,6 +75,10 @@ func AppendKey(b []byte, i int) []byte {
 // Load is requests of one kind from many clients. Each request is repeated until it is
 // answered.
 type Load struct {
+	// WholeBatches makes a Batch count once in a report. To count ten million puts one by one
+	// takes gigabytes, and stops the process for a second.
+	WholeBatches bool
+
 	session Session
 	op      Op
 	keys    int
@@ -156,7 +160,7 @@ func (l *Load) do(ctx context.Context, client, key int) []error {
 		}
 	}
 	c.times = append(c.times, Times{sent, time.Now()})
-	if l.op == Batch {
+	if l.op == Batch && !l.WholeBatches {
 		return answered[:]
 	}
 	return answered[:1]

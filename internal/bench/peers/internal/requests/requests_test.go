@@ -73,6 +73,12 @@ func TestBatchesCountTheirPuts(t *testing.T) {
 	require.Equal(t, []int{0, 100, 200, 300, 400}, s.keys)
 }
 
+func TestWholeBatchesCountOnce(t *testing.T) {
+	l := New(newRecorder(), Batch, 1, 5*BatchSize, 10)
+	l.WholeBatches = true
+	require.Equal(t, 5, l.Fill(t.Context()).Calls[load.Applied])
+}
+
 func TestRunEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
