@@ -2,6 +2,7 @@ package server
 
 import (
 	"math/rand/v2"
+	"runtime"
 	"time"
 
 	"raftkv/raft"
@@ -18,6 +19,9 @@ type host struct {
 func (h host) Send(messages []raft.Message) {
 	if filled := h.FillIn(messages); len(filled) > 0 {
 		h.s.transport.Send(filled)
+		// The transport writes in goroutines of its own. Let them run now, or the messages
+		// can wait for a processor while this one writes to the disk or applies entries.
+		runtime.Gosched()
 	}
 }
 
