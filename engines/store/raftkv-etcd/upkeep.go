@@ -79,7 +79,8 @@ func (u *upkeep) checkQuota() {
 	ctx, cancel := context.WithTimeout(u.Life, callTimeout)
 	defer cancel()
 	if status, err := pb.NewMaintenanceClient(u.client.ActiveConnection()).Status(ctx, &pb.StatusRequest{}); err == nil {
-		used, quota = status.GetDbSizeInUse(), cmp.Or(status.GetDbSizeQuota(), quota)
+		// etcd counts the last writes a little later, and no further run may come.
+		used, quota = max(used, status.GetDbSizeInUse()), cmp.Or(status.GetDbSizeQuota(), quota)
 	} else if !errors.Is(rpctypes.Error(err), rpctypes.ErrPermissionDenied) {
 		return
 	}
