@@ -4,10 +4,8 @@ package labs
 
 import (
 	"archive/zip"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -18,17 +16,23 @@ import (
 // testdata/solved-COMMIT.zip has the files that a student of that release hands in, with all holes
 // filled. Add one for each release, and never change the others.
 func TestSolutionsOfEveryReleaseGetAllPoints(t *testing.T) {
-	points := map[string]int{"part1": 50, "part2": 100, "part3": 100, "part4": 100, "part5": 100}
+	points := map[string]int{
+		"part1": 50, "part2": 100, "part3": 100, "part4": 100, "part5": 100, "part6": 100, "part7": 100, "part8": 100,
+	}
+	labs := map[string]int{ // how many labs each release had
+		"solved-88035eb.zip": 5, "solved-d8cf94f.zip": 5, "solved-99c9d3f.zip": 5, "solved-1b1ac4a.zip": 8,
+	}
 	releases, err := filepath.Glob("testdata/solved-*.zip")
 	require.NoError(t, err)
-	require.GreaterOrEqual(t, len(releases), 3)
+	require.Len(t, releases, len(labs))
 	for _, release := range releases {
 		archive, err := zip.OpenReader(release)
 		require.NoError(t, err)
 		dir := t.TempDir()
 		require.NoError(t, os.CopyFS(dir, archive))
 		require.NoError(t, archive.Close())
-		for _, part := range slices.Sorted(maps.Keys(points)) { // the labs that these releases had
+		require.Contains(t, labs, filepath.Base(release))
+		for _, part := range Parts()[:labs[filepath.Base(release)]] {
 			t.Run(filepath.Base(release)+"/"+part, func(t *testing.T) {
 				l := load(t, part)
 				require.NoError(t, l.WithProgram(t.Context(), dir, func(binary string) error {

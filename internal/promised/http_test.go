@@ -64,7 +64,7 @@ func routes(t *testing.T, addr string) (lines []string) {
 }
 
 var (
-	pathLiteral = regexp.MustCompile(`"((?:/[a-z]+)+)"`)
+	pathLiteral = regexp.MustCompile(`"((?:/[a-z][a-z.-]*)+)"`)
 	metricName  = regexp.MustCompile(`"((?:raftkv|raft|dedup)_[a-z_]+)"`)
 )
 
