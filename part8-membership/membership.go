@@ -7,8 +7,8 @@ import (
 
 // The errors of ChangeConfiguration. Nothing has changed.
 var (
-	// ErrChanging reports that an earlier change is not finished, or that the leader is too
-	// new to know that. Try again after a pause.
+	// ErrChanging reports that an earlier change is not finished, or that the leader has not
+	// yet committed an entry of its term. Try again after a pause.
 	ErrChanging = errors.New("raft: another change of the configuration can be under way; try again")
 
 	// ErrNoVoters reports a list of voters that is empty or has the id 0.
@@ -93,8 +93,8 @@ func (cm *ConsensusModule) handleChangeConfiguration(ev ChangeConfiguration) err
 	case cm.state != Leader:
 		return &NotLeaderError{Leader: cm.leaderID, Term: cm.currentTerm}
 	case !cm.committedOwn() || cm.configurationIndex > cm.commitIndex || cm.configuration.joint():
-		// CONF-4, one change at a time. Until a leader has committed an entry of its own,
-		// another server can have a configuration that this leader has never seen.
+		// CONF-4, one change at a time. Joint consensus is safe without committedOwn. It is a
+		// precaution here, and necessary if a change of one server skips the joint phase.
 		return ErrChanging
 	case slices.Equal(voters, cm.configuration.Voters):
 		cm.change = change{} // there is nothing to change

@@ -137,7 +137,7 @@ var functions = map[string]map[string]func(*T){
 		"joint/3":    jointQuorumCheck,
 		"joint/4":    jointCommit,
 		"joint/5":    jointReads,
-		"change/1":   all(catchesUpFirst, catchesUpUnderLoad),
+		"change/1":   all(changeInPartition, catchesUpFirst, catchesUpUnderLoad),
 		"change/2":   all(twoEntries, finishedByNextLeader),
 		"change/3":   oneChangeAtATime,
 		"leave/1":    leaderLeaves,

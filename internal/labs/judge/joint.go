@@ -1,6 +1,10 @@
 package judge
 
-import "fmt"
+import (
+	"fmt"
+
+	"raftkv/rafttest"
+)
 
 // The checks of part 8 for the five decisions that need a majority. The old voters are 1, 2 and 3,
 // and the new ones are 1, 4 and 5. Each side with server 1 is three of the five servers.
@@ -81,4 +85,28 @@ func jointReads(t *T) {
 		s.answerRounds(1, side[0], sides[1-i][0])
 		s.hasReadIndex(read, 1, "both majorities have answered")
 	}
+}
+
+// changeInPartition cuts off the leader with two new servers, and asks it to replace the other two
+// voters with them. Those two elect a leader and commit, so the other side must commit nothing.
+func changeInPartition(t *T) {
+	c := t.services(5, 1, 2, 3)
+	a, b := c.Client(), c.Client()
+	a.Put("x", "old")
+	old := c.WaitForLeader()
+	var left []*rafttest.Server
+	for _, s := range c.Servers()[:3] {
+		if s != old {
+			left = append(left, s)
+			c.Cut(s, old)
+			c.Cut(s, c.Server(4))
+			c.Cut(s, c.Server(5))
+		}
+	}
+	_ = old.ChangeConfiguration(old.ID(), 4, 5) // other checks see a refusal
+	c.RunUntil(func() bool { return left[0].Status().State == "leader" || left[1].Status().State == "leader" })
+	b.AskFirst(left[0])
+	b.Put("x", "new")
+	c.Heal()
+	c.Expect("x", "new")
 }

@@ -194,13 +194,25 @@ func getAfterSnapshot(t *T) {
 	t.wantValue(answer, fmt.Sprint(snapshot.Index), "a snapshot has taken the store past the read index")
 }
 
+// cutOffLeaderReads lets the others elect a leader before the old one has failed its quorum check.
 func cutOffLeaderReads(t *T) {
 	c := t.services(3)
 	a, b := c.Client(), c.Client()
-	a.Put("x", "old")
+	a.Put("x", "first")
 	a.Get("x")
-	c.Isolate(c.WaitForLeader())
+	old := c.WaitForLeader()
+	for _, w := range c.Waiting() {
+		if w.From == old.ID() && w.Text == "contact timer" {
+			c.RunFor(w.At - c.Now()) // with the replies to the next put, it passes one more check
+		}
+	}
+	a.Put("x", "old")
+	c.Isolate(old)
+	c.RunFor(rafttest.ElectionTimeout + rafttest.MaxDelay) // until the followers give votes again
+	c.TimeOut(c.Others(old)[0])
+	b.AskFirst(c.WaitForLeader())
 	b.Put("x", "new")
+	a.AskFirst(old)
 	got := a.Get("x")
 	t.Want(got == "new", "Linearizability: a leader that is cut off answers no get (READ-2)", "x=new was written; a client that knows the old leader, which is cut off, reads x=%s", got)
 	c.Heal()
