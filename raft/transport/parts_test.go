@@ -288,3 +288,40 @@ func TestQueueArithmetic(t *testing.T) {
 		require.Empty(t, p.nextParts)
 	})
 }
+
+// The reply to a question that overtakes parts would tell the leader that they are lost.
+func TestQuestionDoesNotOvertakeThePartsOfItsSnapshot(t *testing.T) {
+	question := func(change func(*raft.InstallSnapshotArgs)) raft.Message {
+		m := part(0)
+		args := m.Body.(raft.InstallSnapshotArgs)
+		args.Length, args.Data = 0, nil
+		change(&args)
+		m.Body = args
+		return m
+	}
+	same := question(func(*raft.InstallSnapshotArgs) {})
+	newer := question(func(a *raft.InstallSnapshotArgs) { a.Snapshot.Index++ })
+	later := question(func(a *raft.InstallSnapshotArgs) { a.Term++ })
+	first, second := part(0), part(partBytes)
+	for name, c := range map[string]struct{ sent, written []raft.Message }{
+		"no part waits":    {[]raft.Message{first, same}, []raft.Message{first, same}},
+		"a part waits":     {[]raft.Message{first, second, same}, []raft.Message{first, second}},
+		"another snapshot": {[]raft.Message{first, second, newer}, []raft.Message{first, newer}},
+		"another term":     {[]raft.Message{first, second, later}, []raft.Message{first, later}},
+	} {
+		p := &peer{maxFrame: 1 << 20, maxQueue: 1 << 20, wake: make(chan struct{}, 1)}
+		for _, m := range c.sent {
+			require.NoError(t, p.enqueue(outgoing{kind: messageFrame, message: m}))
+		}
+		var written []raft.Message
+		for p.queued > 0 {
+			batch := p.take(nil)
+			for _, o := range batch {
+				written = append(written, o.message)
+			}
+			p.written(batch)
+		}
+		require.Len(t, written, len(c.written), name)
+		require.Equal(t, c.written, written, name)
+	}
+}
