@@ -77,8 +77,8 @@ type TransferLeadership struct {
 // state machine, or one that was received up to its last [Chunk].
 type SnapshotStored struct{ Snapshot Snapshot }
 
-// SnapshotDamaged reports that a received snapshot had a wrong checksum. The
-// storage has dropped it.
+// SnapshotDamaged reports that the storage has dropped a snapshot: one that was received
+// with a wrong checksum, or one that a leader could not read for a follower.
 type SnapshotDamaged struct{ Snapshot Snapshot }
 
 // RequestID is a number that the server gives to a request, to find it again when

@@ -61,6 +61,9 @@ func (cm *ConsensusModule) deliverSnapshot(s Snapshot) {
 // log lacks.
 func (cm *ConsensusModule) handleSnapshotStored(ev SnapshotStored) {
 	s := ev.Snapshot
+	if s.Index == cm.snapshot.Index {
+		cm.snapshot = s // it replaces a damaged one, which another release may have encoded
+	}
 	if s.Index <= cm.snapshot.Index {
 		return // a newer one was faster
 	}
@@ -183,10 +186,21 @@ func (cm *ConsensusModule) receive(args InstallSnapshotArgs) (next uint64) {
 	return r.next
 }
 
-// handleSnapshotDamaged begins a snapshot again whose checksum was wrong.
+// handleSnapshotDamaged makes a follower begin the snapshot again. A leader sends its newest
+// snapshot instead. If the newest is the damaged one, the leader keeps trying it with each
+// heartbeat, so this event comes again until the state machine has stored a replacement.
 func (cm *ConsensusModule) handleSnapshotDamaged(ev SnapshotDamaged) {
 	if cm.receiving.snapshot.Same(ev.Snapshot) {
 		cm.receiving = receiving{}
+	}
+	if cm.snapshot.Same(ev.Snapshot) {
+		return
+	}
+	for _, id := range cm.peerIDs {
+		if w := cm.windows[id]; w != nil && w.sending && w.snapshot.Same(ev.Snapshot) {
+			w.received = 0 // the log has not outgrown its limit, so this does not count as a restart
+			cm.beginSnapshot(id)
+		}
 	}
 }
 

@@ -552,3 +552,28 @@ func TestSnapshotOverABadNetwork(t *testing.T) {
 		require.Equal(t, leader.log.entries, cm.log.entries)
 	}
 }
+
+func TestLeaderSendsTheReplacementOfADamagedSnapshot(t *testing.T) {
+	for name, replacement := range map[string]Snapshot{
+		"a later index":  snapshotAt(6, 1, 1000),
+		"the same index": snapshotAt(5, 1, 990),
+	} {
+		t.Run(name, func(t *testing.T) {
+			cm, damaged := sendingSnapshot(t, 0)
+			stepSaved(cm, wants(cm, 2, damaged, 500, 0))
+			cm.Step(SnapshotDamaged{damaged})
+			require.Equal(t, damaged, installs(heartbeat(cm), 2)[0].Snapshot, "there is no other yet")
+
+			stepSaved(cm, submit("x"))
+			stepSaved(cm, answered(cm, 3))
+			cm.Step(Applied{cm.commitIndex})
+			cm.Step(SnapshotStored{replacement})
+			cm.Step(SnapshotDamaged{snapshotAt(4, 1, 10)})
+			require.Equal(t, damaged, installs(heartbeat(cm), 2)[0].Snapshot, "damage of another snapshot ends no transfer")
+
+			cm.Step(SnapshotDamaged{damaged})
+			require.Equal(t, replacement, installs(heartbeat(cm), 2)[0].Snapshot)
+			require.Zero(t, cm.SnapshotProgress()[2].Restarts, "the log was not too long")
+		})
+	}
+}

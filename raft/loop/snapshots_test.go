@@ -37,3 +37,19 @@ func TestLogSaysWhyASnapshotBeginsAgain(t *testing.T) {
 	require.Contains(t, again, "more was written than the log can keep")
 	require.Contains(t, again, "restarts=1 log_limit_bytes=77")
 }
+
+func TestNeededSnapshots(t *testing.T) {
+	var needed NeededSnapshots
+	module := &sender{progress: raft.SnapshotProgress{Index: 3}}
+	l := &Loop{module: module, config: Config{ObserveSnapshots: func(n NeededSnapshots) { needed = n }}}
+	after := func(heartbeat bool, newest, applied raft.Index) NeededSnapshots {
+		l.last = raft.Status{SnapshotIndex: newest, LastApplied: applied}
+		l.updateSnapshots(heartbeat, l.last)
+		return needed
+	}
+	require.Equal(t, NeededSnapshots{From: 9, Sending: []raft.Index{3}}, after(false, 9, 12))
+	require.Equal(t, raft.Index(13), after(false, 30, 12).From, "the state machine can still need any snapshot after index 12")
+	require.Equal(t, raft.Index(30), after(false, 30, 30).From)
+	module.progress.Index = 30
+	require.Equal(t, []raft.Index{30}, after(true, 30, 30).Sending, "the follower has changed to the newest snapshot")
+}

@@ -83,3 +83,35 @@ func TestStopWaitsForARemoval(t *testing.T) {
 		require.Equal(t, []raft.Index{index}, disk.compacted())
 	})
 }
+
+// A follower gets one snapshot after the other while its state machine is busy. The state
+// machine must be able to open each of them later, and then only the two newest stay.
+func TestUnreadSnapshotsAreNotPruned(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, mapStores(3)...)
+		id := c.leader()
+		lead, slow := c.nodes[id], c.nodes[id%3+1]
+		pass(time.Second)
+		hold := make(chan struct{})
+		slow.mu.Lock()
+		slow.hold = hold
+		slow.mu.Unlock()
+		var sent []raft.Index
+		for range 5 {
+			c.cutBoth(id%3+1, 1, 2, 3)
+			writeAndSnapshot(t, lead)
+			writeAndSnapshot(t, lead)
+			c.heal()
+			pass(time.Second)
+			sent = append(sent, slow.Status().SnapshotIndex)
+		}
+		require.Len(t, slices.Compact(slices.Clone(sent)), 5)
+
+		close(hold)
+		pass(time.Second)
+		require.True(t, slow.running(), "%v", slow.Err())
+		require.Equal(t, lead.commands(), slow.commands())
+		_, err := slow.storage.OpenSnapshot(sent[2])
+		require.ErrorIs(t, err, storage.ErrNoSnapshot)
+	})
+}

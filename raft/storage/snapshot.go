@@ -3,7 +3,9 @@ package storage
 import (
 	"errors"
 	"io"
+	"io/fs"
 	"path/filepath"
+	"slices"
 	"sync"
 
 	"raftkv/raft"
@@ -234,6 +236,10 @@ func (w *snapshotWriter) end(drop bool) {
 }
 
 // ReadSnapshot reads from the file of a snapshot. Save does not wait for it.
+//
+// If the file is damaged, the error is a *CorruptError. From then on the storage ignores
+// the snapshot, as it would after a restart: Compact does not count it as a way to start,
+// and CreateSnapshot accepts a replacement with the same index.
 func (s *FileStorage) ReadSnapshot(snapshot raft.Snapshot, offset uint64, b []byte) error {
 	p := &s.snapshots
 	p.reading.Lock()
@@ -252,12 +258,35 @@ func (s *FileStorage) ReadSnapshot(snapshot raft.Snapshot, offset uint64, b []by
 	}
 	if p.open == nil || p.openPath != stored.file {
 		p.closeFile()
-		if p.open, err = s.fs.Open(stored.file); err != nil {
-			return err
+		p.open, err = s.fs.Open(stored.file)
+		if errors.Is(err, fs.ErrNotExist) {
+			return s.ignoreDamaged(stored, 0, "it is missing")
+		}
+		if err != nil {
+			return err // for example too many open files, which says nothing about this file
 		}
 		p.openPath = stored.file
 	}
-	return readFull(p.open, b, stored.dataAt+int64(offset))
+	at := stored.dataAt + int64(offset)
+	if err := readFull(p.open, b, at); err != nil {
+		return s.ignoreDamaged(stored, at, "it cannot be read: "+err.Error())
+	}
+	if !stored.checkPart(offset, b) {
+		return s.ignoreDamaged(stored, stored.dataAt, wrongSnapshotSum)
+	}
+	return nil
+}
+
+// ignoreDamaged takes a snapshot off the list and returns the error for its damage. The file
+// stays until there is a replacement. The caller holds snapshots.reading.
+func (s *FileStorage) ignoreDamaged(stored *storedSnapshot, at int64, reason string) error {
+	p := &s.snapshots
+	p.closeFile()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p.stored = slices.DeleteFunc(p.stored, func(other *storedSnapshot) bool { return other == stored })
+	s.countBytes()
+	return &CorruptError{stored.file, at, reason}
 }
 
 // OpenSnapshot opens the file of a snapshot. Compact does not remove the file

@@ -251,3 +251,66 @@ func FuzzSnapshotFile(f *testing.F) {
 		require.NoError(t, err, "what was accepted can be read")
 	})
 }
+
+// A running server finds the damage when it reads the snapshot for a follower. Then the
+// snapshot does not count as a way to start, and another with the same index can replace it.
+func TestDamageIsFoundWhileASnapshotIsSent(t *testing.T) {
+	data := stateAt(9, 1000)
+	snapshot := snapshotOf(9, 1, data)
+	send := func(s storage.Storage, offsets ...uint64) error {
+		for _, offset := range offsets {
+			if err := s.ReadSnapshot(snapshot, offset, make([]byte, min(400, snapshot.Size-offset))); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	flip := func(d *simdisk.Disk) { d.BitFlip(snapshotFile(9), int64(len(d.ReadFile(snapshotFile(9)))-500)) }
+	for name, c := range map[string]struct {
+		before []uint64 // the offsets of the parts that are read before the damage
+		damage func(*simdisk.Disk)
+		after  []uint64
+	}{
+		"one bit":                {nil, flip, []uint64{0, 400, 800}},
+		"after a whole transfer": {[]uint64{0, 400, 800}, flip, []uint64{0, 400, 800}},
+		"parts that overlap":     {nil, flip, []uint64{0, 300, 300, 700}},
+		"two followers":          {nil, flip, []uint64{0, 400, 0, 800}},
+		"a short file":           {nil, func(d *simdisk.Disk) { d.WriteFile(snapshotFile(9), data[:600]) }, []uint64{0, 400}},
+		"a missing file":         {nil, func(d *simdisk.Disk) { require.NoError(t, d.Remove(snapshotFile(9))) }, []uint64{0}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			disk := newDisk(1)
+			s := open(t, disk)
+			save(t, s, saveAt(1, 1, entries(1, 12, 10)...))
+			require.NoError(t, take(s, snapshotOf(4, 1, data), data))
+			require.NoError(t, take(s, snapshot, data))
+			require.NoError(t, send(s, c.before...))
+			c.damage(disk)
+			var damage *storage.CorruptError
+			require.ErrorAs(t, send(s, c.after...), &damage)
+			require.Equal(t, snapshotFile(9), damage.File)
+			require.ErrorIs(t, send(s, 0), storage.ErrNoSnapshot)
+
+			require.NoError(t, take(s, snapshot, data))
+			require.NoError(t, send(s, 0, 300, 0, 300, 700, 800, 0, 400, 800), "an intact snapshot, in any order")
+			disk.Crash()
+			require.Equal(t, snapshot, load(t, open(t, disk)).Snapshot)
+		})
+	}
+}
+
+func TestDamagedSnapshotIsNoWayToStart(t *testing.T) {
+	disk, data := newDisk(1), stateAt(1, 100)
+	s := open(t, disk)
+	save(t, s, saveAt(1, 1, entries(1, 12, 10)...))
+	require.NoError(t, take(s, snapshotOf(4, 1, data), data))
+	require.NoError(t, take(s, snapshotOf(9, 1, data), data))
+	disk.BitFlip(snapshotFile(9), int64(len(disk.ReadFile(snapshotFile(9)))-1))
+	require.Error(t, s.ReadSnapshot(snapshotOf(9, 1, data), 0, make([]byte, 100)))
+	require.NoError(t, take(s, snapshotOf(12, 1, data), data))
+	require.NoError(t, s.Compact(12))
+	files, err := disk.ReadDir(dir)
+	require.NoError(t, err)
+	require.Subset(t, files, []string{snapshotName(4), snapshotName(12)})
+	require.NotContains(t, files, snapshotName(9))
+}

@@ -81,6 +81,33 @@ type storedSnapshot struct {
 	file    string // its path
 	dataAt  int64  // the offset of its data
 	readers int    // how many readers it has; FileStorage.mu guards it
+
+	// sum is the checksum of the first summed bytes of the data; see checkPart.
+	// snapshots.reading guards both.
+	summed uint64
+	sum    checksum
+}
+
+const wrongSnapshotSum = "the checksum of the snapshot does not match"
+
+// checkPart adds a part that was read for a follower to the checksum. It returns false if
+// the part completes the data and the checksum is wrong. So the check needs no reads of its own.
+//
+// Parts can be read twice, and for several followers at once. Only the bytes that continue
+// the checksum count, and the checksum starts again only at the end of the data. So every
+// transfer from the first byte to the last completes a check, whatever the other transfers do.
+func (s *storedSnapshot) checkPart(offset uint64, part []byte) (ok bool) {
+	end := offset + uint64(len(part))
+	if s.summed < offset || s.summed >= end {
+		return true
+	}
+	s.sum, s.summed = checksum(s.sum.of(part[s.summed-offset:])), end
+	if end < s.Size {
+		return true
+	}
+	ok = uint32(s.sum) == s.Checksum
+	s.sum, s.summed = 0, 0
+	return ok
 }
 
 // readSnapshotHeader reads the header of a snapshot and compares it with the name
@@ -171,7 +198,7 @@ func (r *snapshotReader) Read(b []byte) (int, error) {
 	b = b[:min(uint64(len(b)), s.Size-r.at)]
 	if len(b) == 0 && r.at == s.Size {
 		if uint32(r.sum) != s.Checksum {
-			return 0, &CorruptError{s.file, s.dataAt, "the checksum of the snapshot does not match"}
+			return 0, &CorruptError{s.file, s.dataAt, wrongSnapshotSum}
 		}
 		return 0, io.EOF
 	}

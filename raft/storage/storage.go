@@ -46,7 +46,8 @@ type Storage interface {
 	CreateSnapshot(s raft.Snapshot) (SnapshotWriter, error)
 
 	// ReadSnapshot fills b with the bytes of a stored snapshot from an offset on.
-	// If this snapshot is not stored, the error is ErrNoSnapshot.
+	// If this snapshot is not stored, the error is ErrNoSnapshot. If the storage
+	// finds that the snapshot is damaged, the error is a *CorruptError.
 	ReadSnapshot(s raft.Snapshot, offset uint64, b []byte) error
 
 	// OpenSnapshot returns the bytes of the stored snapshot with this index, or
@@ -143,6 +144,9 @@ var (
 // written. The server must not start, because it may have lost votes or entries
 // that it promised to keep. Remove the server from the cluster and add it again
 // with an empty directory.
+//
+// An error of ReadSnapshot is the exception: the running server still has its state,
+// so it can replace the snapshot.
 type CorruptError struct {
 	File   string // path of the file
 	Offset int64  // of the first damage, in bytes
