@@ -2,9 +2,9 @@ package kvservice
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
-	"time"
 
 	"raftkv/api"
 	"raftkv/kvservice/replica"
@@ -17,26 +17,29 @@ const (
 	readIndexPath = "read-index"
 
 	// The body is the follower's id, term and commit index. The leader answers at once if it needs no
-	// round (raft.Status.ReadIndexFor). If it does, or does not know this path, it refuses, and the
-	// follower asks with the other one.
+	// round (raft.Status.ReadIndexFor). Otherwise it refuses, and the follower asks with
+	// the other path.
+	//
+	// NotLeader refuses only this request, for example because the leader is new or the members
+	// are changing. NotFound means that the leader runs an older release or another engine. Each
+	// refusal costs a round trip, so after NotFound the follower does not ask again in this term.
 	readIndexNowPath = "read-index-now"
 	readIndexNowBody = "%d %d %d"
 )
 
-// readIndexNowPause is how long a follower leaves readIndexNowPath alone after a refusal. A leader with an
-// older program or another engine always refuses, and each refusal costs a round trip.
-const readIndexNowPause = 10 * time.Second
-
 func (h *host) AskLeader(leader raft.ServerID, level api.Consistency, done func(raft.Answer)) error {
 	done = h.later(done)
 	go func() {
-		if own := h.s.raft.Status(); level != api.ConsistencyLease && h.s.canSpareRound(own) {
+		if own := h.s.raft.Status(); level != api.ConsistencyLease && own.LeaderID == leader && h.s.canSpareRound(own) {
 			body := fmt.Appendf(nil, readIndexNowBody, own.ID, own.Term, own.CommitIndex)
-			if a, refused := h.askFor(leader, readIndexNowPath, body); !refused {
+			a, status := h.askFor(leader, readIndexNowPath, body)
+			if !errors.Is(a.Err, replica.ErrRefused) {
 				done(a)
 				return
 			}
-			h.s.askNowAgainAt.Store(int64(h.s.now() + readIndexNowPause))
+			if status == api.StatusNotFound {
+				h.s.askNowAgainAt.Store(int64(own.Term + 1))
+			}
 		}
 		a, _ := h.askFor(leader, readIndexPath, []byte(level))
 		done(a)
@@ -47,23 +50,24 @@ func (h *host) AskLeader(leader raft.ServerID, level api.Consistency, done func(
 // canSpareRound guesses whether this follower and its leader are a quorum, and whether the leader has
 // committed something. The leader decides; a wrong guess only costs time.
 func (s *KVService) canSpareRound(own raft.Status) bool {
-	if s.now() < time.Duration(s.askNowAgainAt.Load()) {
+	if own.Term < raft.Term(s.askNowAgainAt.Load()) {
 		return false
 	}
 	c, _ := s.raft.Configuration()
 	return own.CommitIndex >= max(own.ConfigurationIndex, 1) && len(c.Voters) <= 3 && !c.Joint() && c.IsVoter(own.ID)
 }
 
-func (h *host) askFor(leader raft.ServerID, path string, question []byte) (a raft.Answer, refused bool) {
-	status, body, err := h.s.call(h.ctx, leader, path, question)
+func (h *host) askFor(leader raft.ServerID, path string, question []byte) (raft.Answer, api.Status) {
+	line, body, err := h.s.call(h.ctx, leader, path, question)
 	if err != nil {
-		return raft.Answer{Err: err}, false
+		return raft.Answer{Err: err}, ""
 	}
+	status := api.Status(line)
 	index, err := strconv.ParseUint(string(body), 10, 64)
-	if api.Status(status) != api.StatusOK || err != nil {
-		return raft.Answer{Err: replica.ErrRefused}, true
+	if status != api.StatusOK || err != nil {
+		return raft.Answer{Err: replica.ErrRefused}, status
 	}
-	return raft.Answer{Index: raft.Index(index)}, false
+	return raft.Answer{Index: raft.Index(index)}, status
 }
 
 // answerReadIndex is the leader's side of readIndexPath.
@@ -81,6 +85,9 @@ func (s *KVService) answerReadIndexNow(_ context.Context, r *request) answerByte
 	var follower raft.Status
 	_, err := fmt.Sscanf(string(r.body), readIndexNowBody, &follower.ID, &follower.Term, &follower.CommitIndex)
 	leader := s.raft.Status()
+	if leader.State == raft.Leader && leader.Round == 0 {
+		return answerBytes{Status: api.StatusNotFound} // another engine, which has no rounds
+	}
 	configuration, at := s.raft.Configuration() // it can have changed since the line before
 	index, ok := leader.ReadIndexFor(follower, configuration)
 	if !ok || err != nil || at != leader.ConfigurationIndex {

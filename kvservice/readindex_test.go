@@ -1,9 +1,9 @@
 package kvservice
 
 import (
+	"fmt"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -11,43 +11,99 @@ import (
 )
 
 func TestFollowerFirstAsksForAReadWithoutARound(t *testing.T) {
-	const now, withRound = "read-index-now\n1 7 3", "read-index\n"
-	for reply, want := range map[string][]string{
-		"OK\n1":        {now},
-		"NotLeader\n":  {now, withRound}, // the leader needs a round
-		"NotFound\n{}": {now, withRound}, // it runs an older program
+	const now, withRound = "read-index-now", "read-index"
+	for reply, want := range map[string]struct{ first, next []string }{
+		"OK\n1":        {[]string{now}, []string{now}},
+		"NotLeader\n":  {[]string{now, withRound}, []string{now, withRound}}, // the leader needs a round for now
+		"Busy\n{}":     {[]string{now, withRound}, []string{now, withRound}},
+		"NotFound\n{}": {[]string{now, withRound}, []string{withRound}}, // it runs an older release
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, r := serve(t)
-			s.follow(r, 7, 2)
-			r.status.CommitIndex = 3
-			var asked []string
-			r.call = func(payload []byte) ([]byte, error) {
-				if asked = append(asked, string(payload)); string(payload) == now {
-					return []byte(reply), nil
+			read := func(term raft.Term) (asked []string) {
+				s.follow(r, term, 2)
+				r.status.CommitIndex = 3
+				r.call = func(payload []byte) ([]byte, error) {
+					path, body, _ := splitLine(payload)
+					if asked = append(asked, path); path == now {
+						require.Equal(t, fmt.Sprintf("1 %d 3", term), string(body))
+						return []byte(reply), nil
+					}
+					require.Empty(t, body, "the default level of consistency")
+					return []byte("OK\n1"), nil
 				}
-				return []byte("OK\n1"), nil
+				code, _ := post(s, "/get", getX)
+				require.Equal(t, 200, code)
+				return asked
 			}
-			code, _ := post(s, "/get", getX)
-			require.Equal(t, 200, code)
-			require.Equal(t, want, asked)
-
-			asked = nil
-			post(s, "/get", getX)
-			require.Equal(t, want[len(want)-1:], asked, "the next read asks once")
-
-			asked = nil
-			time.Sleep(readIndexNowPause)
-			post(s, "/get", getX)
-			require.Equal(t, want, asked)
+			require.Equal(t, want.first, read(7), reply)
+			require.Equal(t, want.next, read(7), reply)
+			require.Equal(t, want.first, read(8), "a new leader can run another release")
 		})
 	}
+}
+
+// reconfigured is a server with the configuration that a test gives it.
+type reconfigured struct {
+	scriptedRaft
+	configuration raft.Configuration
+	index         raft.Index
+}
+
+func (r *reconfigured) Configuration() (raft.Configuration, raft.Index) {
+	return r.configuration, r.index
+}
+
+// Server 1 leads, and server 2 reads. The configuration has index 4.
+func TestFollowerReadsWhileTheMembersChange(t *testing.T) {
+	type ids = []raft.ServerID
+	three := raft.NewConfiguration(1, 2, 3)
+	for name, c := range map[string]struct {
+		configuration raft.Configuration
+		committed     raft.Index // at the follower
+		asks, gets    bool       // whether the follower tries without a round, and whether the leader would agree
+	}{
+		"three voters":                {three, 4, true, true},
+		"a learner is added":          {raft.Configuration{Voters: ids{1, 2, 3}, Learners: ids{4}}, 4, true, true},
+		"the change is not committed": {three, 3, false, false},
+		"from three to five":          {raft.Configuration{OldVoters: ids{1, 2, 3}, Voters: ids{1, 2, 3, 4, 5}}, 4, false, false},
+		"from five to three":          {raft.Configuration{OldVoters: ids{1, 2, 3, 4, 5}, Voters: ids{1, 2, 3}}, 4, false, false},
+		"four voters":                 {raft.NewConfiguration(1, 2, 3, 4), 4, false, false},
+		"the follower is demoted":     {raft.Configuration{Voters: ids{1, 3, 4}, Learners: ids{2}}, 4, false, false},
+		"the follower is removed":     {raft.NewConfiguration(1, 3), 4, false, false},
+		"the leader is removed":       {raft.NewConfiguration(2, 3, 4), 4, true, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := &reconfigured{configuration: c.configuration, index: 4}
+			r.status = raft.Status{ID: 1, State: raft.Leader, Term: 7, CommitIndex: 4, ConfigurationIndex: 4, Round: 1, ConfirmedRound: 1}
+			s := New(Config{ID: 1})
+			s.attach(r)
+			require.Equal(t, c.asks, s.canSpareRound(raft.Status{ID: 2, Term: 7, CommitIndex: c.committed, ConfigurationIndex: 4}))
+			gets := func() bool {
+				return string(s.HandleForwarded(t.Context(), 2, fmt.Appendf(nil, "read-index-now\n2 7 %d", c.committed))) == "OK\n4"
+			}
+			require.Equal(t, c.gets, gets())
+
+			r.index++ // the configuration changes between the leader's two calls
+			require.False(t, gets(), "the status belongs to an earlier configuration")
+		})
+	}
+}
+
+func TestLeaderOfAnotherEngineDoesNotHaveTheFastRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, r := serve(t)
+		ask := func() string { return string(s.HandleForwarded(t.Context(), 2, []byte("read-index-now\n2 1 3"))) }
+		require.Equal(t, "NotFound\n", ask())
+		r.status.Round = 1
+		require.Equal(t, "NotLeader\n", ask(), "a new leader of our Raft refuses only until it has committed an entry")
+	})
 }
 
 func TestLeaderNeedsNoRoundForAFollowerOfItsTerm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, r := serve(t)
-		r.status = raft.Status{ID: 1, State: raft.Leader, LeaderID: 1, Term: 7, CommitIndex: 4, ConfirmedRound: 1}
+		r.status = raft.Status{ID: 1, State: raft.Leader, LeaderID: 1, Term: 7, CommitIndex: 4, Round: 1, ConfirmedRound: 1}
 		for question, want := range map[string]string{
 			"2 7 3":  "OK\n4",
 			"2 8 3":  "NotLeader\n",
@@ -64,7 +120,7 @@ func TestLeaderNeedsNoRoundForAFollowerOfItsTerm(t *testing.T) {
 func TestLeaderTellsAFollowerThatAsksWhatIsCommitted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, r := serve(t)
-		r.status = raft.Status{ID: 1, State: raft.Leader, LeaderID: 1, Term: 7, CommitIndex: 4, ConfirmedRound: 1}
+		r.status = raft.Status{ID: 1, State: raft.Leader, LeaderID: 1, Term: 7, CommitIndex: 4, Round: 1, ConfirmedRound: 1}
 		var round func(raft.Answer)
 		r.confirm = &round
 		s.HandleForwarded(t.Context(), 2, []byte("read-index-now\n2 7 4"))
