@@ -101,6 +101,9 @@ func (s *KVService) readinessError() string {
 		return problem
 	}
 	now := s.raft.Status()
+	if problem, _ := s.membershipError(now); problem != "" {
+		return problem
+	}
 	if now.LeaderID == raft.None {
 		return "no leader: an election is under way, or too few servers can be reached"
 	}

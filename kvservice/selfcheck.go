@@ -1,0 +1,78 @@
+package kvservice
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"raftkv/raft"
+)
+
+// A server looks for two problems that no request would show in its log: it is not a member
+// of the cluster, or its newest snapshot is damaged.
+
+const (
+	selfCheckInterval = time.Second
+
+	// replacementPause is the wait after a failed replacement of a snapshot. The usual cause
+	// is a full disk, and each attempt fills the disk again.
+	replacementPause = 30 * time.Second
+)
+
+// ownRaft is a Raft of package raft/server. Other engines look after their members and
+// snapshots themselves.
+type ownRaft interface {
+	SnapshotDamaged() bool
+}
+
+// checkSelf logs the removal of this server and replaces damaged snapshots, until the service stops.
+func (s *KVService) checkSelf() {
+	own, ok := s.raft.(ownRaft)
+	if !ok {
+		return
+	}
+	ticker := time.NewTicker(selfCheckInterval)
+	defer ticker.Stop()
+	var wasRemoved bool
+	var replaceAt time.Duration
+	for {
+		select {
+		case <-ticker.C:
+		case <-s.stopped:
+			return
+		}
+		problem, removed := s.membershipError(s.raft.Status())
+		if removed && !wasRemoved {
+			s.config.Logger.Warn(problem, "event", "removed")
+		}
+		wasRemoved = removed
+		if !own.SnapshotDamaged() || s.now() < replaceAt {
+			continue
+		}
+		if _, _, err := s.TakeSnapshot(s.requests); err != nil && !errors.Is(err, errStopping) {
+			s.config.Logger.Error("cannot replace the damaged snapshot, so followers that need it cannot catch up: "+
+				"free disk space on this server, or transfer the leadership", "err", err)
+			replaceAt = s.now() + replacementPause
+		}
+	}
+}
+
+// membershipError says why this server is not a member of the cluster; "" if it is one.
+//
+// A server that is being added replays older configurations, which do not have it. A leader
+// keeps sending to such a server, but not to a removed one. So removed is true only if the
+// server also knows no leader.
+func (s *KVService) membershipError(now raft.Status) (problem string, removed bool) {
+	c, index := s.raft.Configuration()
+	if _, ok := s.raft.(ownRaft); !ok || c.Has(s.config.ID) {
+		return "", false
+	}
+	switch {
+	case now.LeaderID != raft.None:
+		return fmt.Sprintf("not a member: server %d is joining or leaving the cluster", s.config.ID), false
+	case len(c.Voters) == 0:
+		return fmt.Sprintf("not a member: server %d waits to be added with `raftkv member add`", s.config.ID), false
+	}
+	return fmt.Sprintf("removed: server %d is not a member in the configuration of index %d; "+
+		"if `raftkv member list` does not show the server, stop it", s.config.ID, index), true
+}
