@@ -404,7 +404,7 @@ func TestSystemSnapshotSaveAndRestore(t *testing.T) {
 	f.must("append", "log", "a")
 	f.must("put", "k", "v")
 	f.eventually("all servers take a snapshot", func() bool {
-		return strings.Count(f.must("snapshot", "take"), ": snapshot of index ") == 3
+		return strings.Count(f.run("snapshot", "take").stdout, ": snapshot of index ") == 3
 	})
 	f.must("append", "log", "b")
 	saved := f.must("snapshot", "save", "store.snap")

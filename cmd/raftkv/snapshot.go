@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -37,7 +38,8 @@ type taken struct {
 	Snapshot *api.SnapshotResponse `json:",omitzero"` // nil if none was taken
 	Error    string                `json:",omitzero"`
 
-	open bool // the request was sent, but its answer is missing
+	open    bool // the request was sent, but its answer is missing
+	refused bool // the server has answered that it took none
 }
 
 func snapshotTakeCommand() *cobra.Command {
@@ -50,23 +52,47 @@ func snapshotTakeCommand() *cobra.Command {
 			return call(&f, cmd, action{eachServer: true}, func(ctx context.Context, client *kvclient.KVClient) ([]taken, error) {
 				return atOnce(f.list(), func(endpoint string) taken {
 					answer, err := client.TakeSnapshot(ctx, endpoint)
-					return taken{endpoint, answer, shortly(err), errors.As(err, new(*kvclient.UnknownError))}
+					return taken{
+						Endpoint: endpoint, Snapshot: answer, Error: shortly(err),
+						open:    errors.As(err, new(*kvclient.UnknownError)),
+						refused: errors.As(err, new(*kvclient.StatusError)),
+					}
 				}), nil
 			}, func(out io.Writer, results []taken) error {
-				err := f.printTaken(out, results)
-				if err != nil || slices.ContainsFunc(results, func(t taken) bool { return t.Snapshot != nil }) {
+				if err := f.printTaken(out, results); err != nil {
 					return err
 				}
-				if slices.ContainsFunc(results, func(t taken) bool { return t.open }) {
-					return unknown("unknown whether a server has taken a snapshot; see `raftkv status -w table`, " +
-						"or repeat the command with a longer --timeout")
-				}
-				return unavailable("no server has taken a snapshot; `raftkv status` shows the servers")
+				return takeFailure(results)
 			})
 		},
 	}
 	f.addTo(cmd)
 	return cmd
+}
+
+// takeFailure returns nil if every server that could be reached has a snapshot, and there is
+// at least one such server. An endpoint without a server is not a failure, because the default
+// endpoints also serve smaller clusters.
+func takeFailure(results []taken) error {
+	var took, open bool
+	var missing []string
+	for _, t := range results {
+		took, open = took || t.Snapshot != nil, open || t.open
+		if t.open || t.refused {
+			missing = append(missing, t.Endpoint)
+		}
+	}
+	switch {
+	case took && len(missing) == 0:
+		return nil
+	case took:
+		return unknown("only some servers have taken a snapshot; correct what the output says about %s, "+
+			"and repeat the command", strings.Join(missing, ", "))
+	case open:
+		return unknown("unknown whether a server has taken a snapshot; see `raftkv status -w table`, " +
+			"or repeat the command with a longer --timeout")
+	}
+	return unavailable("no server has taken a snapshot; `raftkv status` shows the servers")
 }
 
 func (f *clientFlags) printTaken(out io.Writer, results []taken) error {
