@@ -7,6 +7,7 @@ import (
 
 	"raftkv/kvservice/store"
 	"raftkv/raft"
+	"raftkv/raft/loop"
 	"raftkv/raft/storage"
 )
 
@@ -233,5 +234,25 @@ func (s *simulation) askForSnapshot(n *node) {
 	if n.up && s.plan.clients > 0 {
 		s.note(n, "is asked for a snapshot")
 		s.takeSnapshot(n)
+	}
+}
+
+// SnapshotProgress is nil for a core that does not have it.
+func (w watched) SnapshotProgress() map[raft.ServerID]raft.SnapshotProgress {
+	if c, ok := w.Core.(interface {
+		SnapshotProgress() map[raft.ServerID]raft.SnapshotProgress
+	}); ok {
+		return c.SnapshotProgress()
+	}
+	return nil
+}
+
+// checkNeeded is called when the loop lets the storage prune snapshots. A snapshot that waits
+// for the state machine must stay.
+func (s *simulation) checkNeeded(n *node, needed loop.NeededSnapshots) {
+	for _, e := range n.commits {
+		if e.Kind == raft.EntrySnapshot && e.Index < needed.From {
+			s.fail("snapshot", "server %d lets its storage prune the snapshot up to index %d, which its state machine has not read", n.id, e.Index)
+		}
 	}
 }
