@@ -1,6 +1,7 @@
 package internal
 
 import (
+	"encoding/xml"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -55,4 +56,21 @@ func runsWith(t *testing.T, link, setting string) bool {
 	require.Equal(t, "story", kind, link)
 	header, _, _ := strings.Cut(read(t, "../docs/stories/"+name+".txt"), "\n\n")
 	return !strings.Contains(header, setting)
+}
+
+// A laptop's window has 768 pixels, and the site's bar takes some. The caption stands beside the figure.
+func TestFiguresFitOnALaptop(t *testing.T) {
+	figures, err := filepath.Glob("../docs/figures/*.svg")
+	require.NoError(t, err)
+	require.NotEmpty(t, figures)
+	for _, figure := range figures {
+		var svg struct {
+			Width  int `xml:"width,attr"`
+			Height int `xml:"height,attr"`
+		}
+		require.NoError(t, xml.Unmarshal([]byte(read(t, figure)), &svg), figure)
+		if svg.Height == 0 || svg.Width > 560 || svg.Height > 690 {
+			t.Errorf("%s has %d x %d pixels, and the limit is 560 x 690; docs/site.md says how to show less", figure, svg.Width, svg.Height)
+		}
+	}
 }

@@ -17,19 +17,7 @@ func render(t *testing.T, markdown string) string {
 	return string(b.documents["README.md"].Body)
 }
 
-func TestOnlyTheCodeAfterATaskIsFolded(t *testing.T) {
-	page := render(t, strings.Join([]string{
-		"> **Note.** No task.", "```\nopen1\n```",
-		"> **Try it first.** Write it.", "<!-- code a.go#A -->\n```\nfolded1\n```", "```\nfolded2\n```", "Why?", "```\nopen2\n```",
-		"> **Try it first.** Think.", "No code follows.",
-	}, "\n\n"))
-	folds := regexp.MustCompile(`(?s)<details class="solution">.*?</details>`).FindAllString(page, -1)
-	require.Len(t, folds, 1)
-	require.Equal(t, "Solutiona.go#Afolded1folded2", strings.ReplaceAll(plain(folds[0]), " ", ""))
-	require.Contains(t, plain(page), "Why? open2")
-}
-
-// If a chapter puts prose between a task and a part of its solution, that part would stand open.
+// Each task is followed by its solution, and no part of the solution stands open.
 func TestChaptersFoldEachSolution(t *testing.T) {
 	name := regexp.MustCompile(`<code>([\w.]+)</code>`)
 	fold := regexp.MustCompile(`(?s)<details.*?</details>`)
@@ -39,7 +27,7 @@ func TestChaptersFoldEachSolution(t *testing.T) {
 			for _, text := range strings.Split(section, "<blockquote>\n<p><strong>Try it first")[1:] {
 				tasks++
 				asked, after, _ := strings.Cut(text, "</blockquote>\n")
-				assert.True(t, strings.HasPrefix(after, `<details class="solution">`), "%s: no code follows the task %q", address, plain(asked))
+				assert.True(t, strings.HasPrefix(after, `<details class="solution">`), "%s: no folded solution follows the task %q", address, plain(asked))
 				for _, m := range name.FindAllStringSubmatch(asked, -1) {
 					assert.NotContains(t, fold.ReplaceAllString(after, ""), ".go#"+m[1]+"<", "%s: a solution stands open", address)
 				}

@@ -15,7 +15,7 @@ import (
 	goldmarkhtml "github.com/yuin/goldmark/renderer/html"
 )
 
-// The texts are our own, so their HTML passes: answers stand in <details>.
+// The texts are our own, so their HTML passes: solutions and answers stand in <details>.
 var converter = goldmark.New(
 	goldmark.WithExtensions(extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute))),
 	goldmark.WithRendererOptions(goldmarkhtml.WithUnsafe()),
@@ -48,7 +48,6 @@ func (b *Book) markdown(d *document, name string, source []byte) {
 	b.note(converter.Convert(source, &converted))
 	folder := path.Dir(name)
 	text := d.nameSections(onward.ReplaceAllString(converted.String(), ""))
-	text = foldSolutions(text)
 	text = replace(text, picture, func(m []string) string {
 		button := ""
 		if link := b.options.Runs[path.Join(folder, m[1])]; link != "" {
@@ -77,8 +76,8 @@ func (b *Book) markdown(d *document, name string, source []byte) {
 		}
 		return m[0]
 	})
-	text = strings.NewReplacer("<table>", `<div class="table"><table>`, "</table>", "</table></div>", playFrom, d.top()).Replace(text)
-	d.Body = template.HTML(text)
+	text = table.ReplaceAllStringFunc(text, layOutTable)
+	d.Body = template.HTML(strings.ReplaceAll(text, playFrom, d.top()))
 }
 
 // playFrom stands for the top of the site in the links of play, which must not be taken for links to

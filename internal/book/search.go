@@ -20,7 +20,7 @@ var (
 	codeBlock = regexp.MustCompile(`(?s)<pre>.*?</pre>`)
 	blockEnd  = regexp.MustCompile(`</(?:p|li|tr|summary)>`)
 	nextCell  = regexp.MustCompile(`</t[dh]>\s*<t[dh][^>]*>`)
-	summary   = regexp.MustCompile(`<summary>Answer</summary>`)
+	summary   = regexp.MustCompile(`<summary>(?:Answer|Solution)</summary>`)
 	bold      = regexp.MustCompile(`(?s)<strong>(.*?)</strong>`)
 )
 

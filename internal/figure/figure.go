@@ -48,7 +48,7 @@ type selection struct {
 	first, last int // the picture begins with the state before first
 
 	servers string       // their digits; "" means all
-	hidden  []string     // kinds of messages, "lost" or "logs"
+	hidden  []string     // kinds of messages, "lost", "logs" or "before"
 	skipped map[int]bool // frames
 }
 

@@ -103,7 +103,8 @@ func (s *selection) svg(rows []Row) []byte {
 	if _, width := entryWidths(slices.Concat(before, after)); withLogs {
 		d.width = max(d.width, width)
 	}
-	if withLogs && slices.ContainsFunc(before, func(o page.Server) bool { return !slices.Equal(o.Log, before[0].Log) }) {
+	differ := slices.ContainsFunc(before, func(o page.Server) bool { return !slices.Equal(o.Log, before[0].Log) })
+	if withLogs && differ && !slices.Contains(s.hidden, "before") {
 		d.logs("The logs before", before)
 		d.add(`<path class="rule" d="M0 %dH%d"/>`, d.y, d.width)
 	}

@@ -35,7 +35,7 @@ func Say(m raft.Message) Message {
 			said.Kind, said.Text = "append", fmt.Sprintf("Write these as entries %d to %d.", first, last)
 		}
 	case raft.AppendEntriesReply:
-		said.Kind, said.Text = "ack", fmt.Sprintf("I have up to entry %d.", b.MatchIndex)
+		said.Kind, said.Text = "ack", fmt.Sprintf("Stored up to entry %d.", b.MatchIndex)
 		if !b.Success {
 			said.Kind, said.Text = "refuse", "I lack what comes before."
 			if b.Term > b.AskedTerm {
@@ -52,7 +52,7 @@ func Say(m raft.Message) Message {
 	case raft.InstallSnapshotReply:
 		said.Kind, said.Text = "ack", fmt.Sprintf("Send the snapshot from byte %d.", b.NextOffset)
 		if b.MatchIndex != 0 {
-			said.Text = fmt.Sprintf("I have up to entry %d.", b.MatchIndex)
+			said.Text = fmt.Sprintf("Stored up to entry %d.", b.MatchIndex)
 		}
 	case raft.TimeoutNowArgs:
 		said.Kind, said.Text = "handover", "Take over from me."

@@ -1,0 +1,43 @@
+package book
+
+import (
+	"fmt"
+	"html"
+	"regexp"
+	"unicode/utf8"
+)
+
+// These patterns match what goldmark writes.
+var (
+	table      = regexp.MustCompile(`(?s)<table>.*?</table>`)
+	headerCell = regexp.MustCompile(`<th(?: [^>]*)?>(.*)</th>`)
+	dataCell   = regexp.MustCompile(`<td([^>]*)>(.*)</td>`)
+)
+
+// phoneRow is the length in letters of the longest row that a phone can show in columns. It takes
+// about two lines there.
+const phoneRow = 80
+
+// layOutTable prepares a table for narrow screens. If its rows are too long for a phone, it gets the
+// class "long". Then site.css puts the cells of a row below each other, each with its column's heading.
+func layOutTable(markup string) string {
+	headings := headerCell.FindAllStringSubmatch(markup, -1)
+	if len(headings) == 0 {
+		return markup // HTML that a page has written itself
+	}
+	widths, cells := make([]int, len(headings)), 0
+	markup = replace(markup, dataCell, func(m []string) string {
+		column := cells % len(headings)
+		cells++
+		widths[column] = max(widths[column], utf8.RuneCountInString(plain(m[2])))
+		return fmt.Sprintf(`<td%s data-heading="%s">%s</td>`, m[1], html.EscapeString(plain(headings[column][1])), m[2])
+	})
+	class, row := "table", 0
+	for _, width := range widths {
+		row += width
+	}
+	if row > phoneRow {
+		class += " long"
+	}
+	return fmt.Sprintf(`<div class="%s">%s</div>`, class, markup)
+}
