@@ -24,6 +24,7 @@ var madeByDefault = []string{
 	"certs/ca.key", "certs/ca.crt", "any/folder/ca.key", // raftkv cert
 	".raftkv-session",
 	"seed-1.json", "seed-1.txt", // raftlab shrink
+	"part3-server1.data", "part8-membership/serve/part8-server4.data.tmp", // the programs of the parts
 	"starter", "autograder.zip",
 	"dist/SHA256SUMS",
 	"raftkv", "raftkv.exe", "raftlab", // go build

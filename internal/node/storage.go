@@ -1,0 +1,152 @@
+package node
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"log"
+	"os"
+	"path/filepath"
+	"runtime"
+)
+
+// Storage is the interface raft.Storage of a part, with its PersistentState and its Save.
+type Storage[State, Save any] interface {
+	Load() (State, error)
+	Save(Save) error
+}
+
+// NewFileStorage returns a Storage that survives a crash of the process or of the machine. It
+// is a write-ahead log in the current folder: a text file with a header line, and then one
+// line for each Save. Load replays the saves into memory, which must be a new MapStorage.
+// Call Load once, before the first Save.
+//
+// hasSnapshot reports whether a Save has a snapshot; it is nil before part 6. Such a Save
+// holds the whole state, so it replaces the file.
+func NewFileStorage[ID ~uint64, State, Save any](n *Node[ID], memory Storage[State, Save], hasSnapshot func(Save) bool) Storage[State, Save] {
+	return &fileStorage[State, Save]{
+		name: fmt.Sprintf("part%d-server%d.data", n.part, n.ID),
+		// Only one process can listen on a port. So with the ports in the header, only one
+		// process can use the file.
+		header:      fmt.Appendf(nil, "part %d, server %d, ports %v\n", n.part, n.ID, n.ports),
+		memory:      memory,
+		hasSnapshot: hasSnapshot,
+	}
+}
+
+type fileStorage[State, Save any] struct {
+	name        string
+	header      []byte
+	memory      Storage[State, Save]
+	hasSnapshot func(Save) bool
+}
+
+// Load reads the file, or creates it at the first start.
+func (f *fileStorage[State, Save]) Load() (state State, err error) {
+	data, err := os.ReadFile(f.name)
+	if errors.Is(err, fs.ErrNotExist) {
+		data, err = f.header, f.replace(f.header)
+	}
+	if err != nil {
+		return state, err
+	}
+	// A crash during a Save can leave a last line without its newline. That Save has not
+	// returned, so the server has promised nothing about it, and can drop it.
+	complete := data[:bytes.LastIndexByte(data, '\n')+1]
+	if _, whole := recordOf(data[len(complete):]); whole {
+		complete = data // no crash does this: another byte has replaced the newline
+	}
+	if err := f.replay(complete); err != nil {
+		// A server that starts empty among the others could vote twice in a term.
+		return state, fmt.Errorf("%s: %w\nTo start a new cluster, stop all servers and delete their .data files", f.name, err)
+	}
+	if len(complete) < len(data) {
+		log.Printf("dropping an incomplete save at the end of %s", f.name)
+		if err := f.replace(complete); err != nil {
+			return state, err
+		}
+	}
+	log.Printf("the state is in %s", f.name)
+	return f.memory.Load()
+}
+
+func (f *fileStorage[State, Save]) replay(data []byte) error {
+	lines, ok := bytes.CutPrefix(data, f.header)
+	if !ok {
+		first, _, _ := bytes.Cut(data, []byte("\n"))
+		return fmt.Errorf("the file is damaged or belongs to another server: it begins with %.80q, not with %q", first, bytes.TrimSpace(f.header))
+	}
+	number := 1
+	for line := range bytes.Lines(lines) {
+		number++
+		var save Save
+		record, whole := recordOf(line)
+		if !whole || line[len(line)-1] != '\n' || json.Unmarshal(record, &save) != nil {
+			return fmt.Errorf("line %d is damaged", number)
+		}
+		if err := f.memory.Save(save); err != nil {
+			return fmt.Errorf("line %d: %w", number, err)
+		}
+	}
+	return nil
+}
+
+// Save returns when save is on the disk. If it fails, it ends the process, because a
+// raft.Server that cannot save stops without printing anything.
+func (f *fileStorage[State, Save]) Save(save Save) error {
+	record, err := json.Marshal(save)
+	Check(err)
+	if f.hasSnapshot != nil && f.hasSnapshot(save) {
+		err = f.replace(bytes.Join([][]byte{f.header, withChecksum(record)}, nil))
+	} else {
+		err = writeAndSync(f.name, os.O_APPEND, withChecksum(record))
+	}
+	if err != nil {
+		Check(fmt.Errorf("the server stops because it cannot save: %w", err))
+	}
+	return nil
+}
+
+// withChecksum returns the line of the file for a record.
+func withChecksum(record []byte) []byte {
+	return fmt.Appendf(nil, "%08x %s\n", crc32.ChecksumIEEE(record), record)
+}
+
+// recordOf returns the record in a line, and whether it has the right checksum. It ignores the
+// last byte of the line, which should be the newline.
+func recordOf(line []byte) (record []byte, whole bool) {
+	line = line[:max(len(line)-1, 0)]
+	_, record, _ = bytes.Cut(line, []byte(" "))
+	return record, string(line)+"\n" == string(withChecksum(record))
+}
+
+// replace gives the file new contents. After a crash the file has either all of the old
+// contents or all of the new contents.
+func (f *fileStorage[State, Save]) replace(data []byte) error {
+	if err := writeAndSync(f.name+".tmp", os.O_CREATE|os.O_TRUNC, data); err != nil {
+		return err
+	}
+	if err := os.Rename(f.name+".tmp", f.name); err != nil {
+		return err
+	}
+	if runtime.GOOS == "windows" {
+		return nil // Windows cannot sync a folder
+	}
+	folder, err := os.Open(filepath.Dir(f.name)) // the rename is durable only when the folder is
+	if err != nil {
+		return err
+	}
+	return errors.Join(folder.Sync(), folder.Close())
+}
+
+func writeAndSync(name string, flags int, data []byte) error {
+	file, err := os.OpenFile(name, os.O_WRONLY|flags, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(data)
+	return errors.Join(err, file.Sync(), file.Close())
+}

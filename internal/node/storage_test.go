@@ -1,0 +1,117 @@
+package node
+
+import (
+	"bytes"
+	"io"
+	"log"
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	raft "raftkv/part8-membership"
+)
+
+// open returns the storage of a server that has just started, and what Load returned.
+func open(t *testing.T, part int, args ...string) (raft.Storage, raft.PersistentState, error) {
+	n, err := parse[raft.ServerID](part, args)
+	require.NoError(t, err)
+	storage := NewFileStorage(n, raft.NewMapStorage(), func(s raft.Save) bool { return s.Snapshot.Index != 0 })
+	state, err := storage.Load()
+	return storage, state, err
+}
+
+const fileName = "part8-server1.data"
+
+// saved makes a new folder the current one, and returns the file that has these saves.
+func saved(t *testing.T, saves ...raft.Save) []byte {
+	t.Chdir(t.TempDir())
+	log.SetOutput(io.Discard)
+	t.Cleanup(func() { log.SetOutput(os.Stderr) })
+	storage, _, err := open(t, 8, "1")
+	require.NoError(t, err)
+	for _, save := range saves {
+		require.NoError(t, storage.Save(save))
+	}
+	data, err := os.ReadFile(fileName)
+	require.NoError(t, err)
+	return data
+}
+
+func entries(term raft.Term, commands ...string) (all []raft.LogEntry) {
+	for _, command := range commands {
+		all = append(all, raft.LogEntry{Term: term, Command: []byte(command)})
+	}
+	return all
+}
+
+var (
+	first  = raft.Save{CurrentTerm: 1, VotedFor: 2, FirstIndex: 1, Entries: entries(1, "a", "b\n\xff", "c")}
+	second = raft.Save{CurrentTerm: 2, VotedFor: 3, FirstIndex: 3, Entries: entries(2, "d")}
+)
+
+func TestRestartHasTermVoteAndLog(t *testing.T) {
+	saved(t, first, second, raft.Save{CurrentTerm: 3, VotedFor: 1})
+	_, state, err := open(t, 8, "1")
+	require.NoError(t, err)
+	want := slices.Concat(first.Entries[:2], second.Entries)
+	require.Equal(t, raft.PersistentState{CurrentTerm: 3, VotedFor: 1, Entries: want}, state)
+}
+
+func TestSnapshotReplacesTheFile(t *testing.T) {
+	snapshot := raft.Snapshot{Index: 2, Term: 1, Data: []byte("ab"), Configuration: raft.Configuration{Voters: []raft.ServerID{1, 4}}}
+	data := saved(t, first, raft.Save{CurrentTerm: 1, Snapshot: snapshot, FirstIndex: 3, Entries: first.Entries[2:]}, second)
+	require.Equal(t, 3, bytes.Count(data, []byte("\n")), "the header, the snapshot and one save")
+
+	// A crash during the next snapshot leaves this.
+	require.NoError(t, os.WriteFile(fileName+".tmp", data[:len(data)/2], 0o600))
+	_, state, err := open(t, 8, "1")
+	require.NoError(t, err)
+	require.Equal(t, raft.PersistentState{CurrentTerm: 2, VotedFor: 3, Snapshot: snapshot, Entries: second.Entries}, state)
+}
+
+func TestCrashDuringASaveLosesOnlyThatSave(t *testing.T) {
+	before, data := len(saved(t, first)), saved(t, first, second)
+	for _, end := range []int{before + 1, before + 9, before + 10, len(data) - 2, len(data) - 1} {
+		require.NoError(t, os.WriteFile(fileName, data[:end], 0o600))
+		storage, state, err := open(t, 8, "1")
+		require.NoError(t, err)
+		require.Equal(t, raft.PersistentState{CurrentTerm: 1, VotedFor: 2, Entries: first.Entries}, state)
+
+		require.NoError(t, storage.Save(second))
+		repaired, err := os.ReadFile(fileName)
+		require.NoError(t, err)
+		require.Equal(t, data, repaired, "the next save must not follow half a line")
+	}
+}
+
+func TestEachDamagedByteIsReported(t *testing.T) {
+	data := saved(t, raft.Save{CurrentTerm: 1}, raft.Save{CurrentTerm: 2})
+	for i := range data {
+		damaged := slices.Clone(data)
+		damaged[i] ^= 1
+		require.NoError(t, os.WriteFile(fileName, damaged, 0o600))
+		_, _, err := open(t, 8, "1")
+		require.ErrorContains(t, err, "damaged", "byte %d", i)
+		after, err := os.ReadFile(fileName)
+		require.NoError(t, err)
+		require.Equal(t, damaged, after, "Load must not change a damaged file")
+	}
+	require.NoError(t, os.WriteFile(fileName, nil, 0o600))
+	_, _, err := open(t, 8, "1")
+	require.ErrorContains(t, err, "damaged", "an empty file is not a first start")
+}
+
+func TestFileOfAnotherServerIsRefused(t *testing.T) {
+	data := saved(t, first)
+	require.NoError(t, os.WriteFile("part7-server1.data", data, 0o600))
+	require.NoError(t, os.WriteFile("part8-server2.data", data, 0o600))
+	const want = `belongs to another server: it begins with "part 8, server 1, ports [7811 `
+	_, _, err := open(t, 7, "1")
+	require.ErrorContains(t, err, want)
+	_, _, err = open(t, 8, "2")
+	require.ErrorContains(t, err, want)
+	_, _, err = open(t, 8, "1", "-ports", "1,2,3")
+	require.ErrorContains(t, err, want)
+}

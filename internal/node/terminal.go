@@ -1,0 +1,85 @@
+package node
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"strings"
+)
+
+// Changes prints a line only if it differs from the line before. The zero value is ready
+// for use by one goroutine.
+type Changes struct{ last string }
+
+// Printf is like log.Printf, but does not repeat the last line.
+func (c *Changes) Printf(format string, args ...any) {
+	if line := fmt.Sprintf(format, args...); line != c.last {
+		c.last = line
+		log.Print(line)
+	}
+}
+
+// ReadLines calls do with each line that the user types, except empty lines, and prints the
+// errors of do. It never returns, because a server must keep running after the end of its input.
+func ReadLines(do func(line string) error) {
+	input := bufio.NewReader(os.Stdin)
+	for {
+		line, readErr := input.ReadString('\n')
+		if line = strings.TrimSpace(line); line != "" {
+			if err := do(line); err != nil {
+				log.Print(err)
+			}
+		}
+		if readErr != nil {
+			select {}
+		}
+	}
+}
+
+// Requests lists the lines that [Node.Request] accepts.
+const Requests = "put KEY VALUE, append KEY VALUE, cas KEY OLD NEW or get KEY"
+
+// request has the fields of all requests in the package api of a part.
+type request struct {
+	Key                 string
+	CompareValue, Value string `json:",omitempty"`
+	ClientID, RequestID int64  `json:",omitempty"`
+}
+
+// Request sends a line such as "put x 1" to this server's HTTP port, as curl would, and
+// prints the response.
+func (n *Node[ID]) Request(line string) error {
+	var r request
+	words := strings.Fields(line)
+	switch {
+	case len(words) == 2 && words[0] == "get":
+		r = request{Key: words[1]}
+	case len(words) == 3 && (words[0] == "put" || words[0] == "append"):
+		r = request{Key: words[1], Value: words[2]}
+	case len(words) == 4 && words[0] == "cas":
+		r = request{Key: words[1], CompareValue: words[2], Value: words[3]}
+	default:
+		return fmt.Errorf("cannot understand %q; type %s", line, Requests)
+	}
+	if n.part >= firstWithIdentity {
+		r.ClientID, r.RequestID = 1+rand.Int64N(1<<62), 1 // each line is a new client, so it is never a duplicate
+	}
+	body, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	response, err := http.Post("http://"+address(n.httpPort)+"/"+words[0], "application/json", bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	body, err = io.ReadAll(response.Body)
+	log.Printf("%s", body)
+	return errors.Join(err, response.Body.Close())
+}

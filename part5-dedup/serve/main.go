@@ -1,0 +1,38 @@
+// Serve runs one server of part 5. It answers clients over HTTP, and its state is in a file.
+//
+// Start three servers, each in its own terminal:
+//
+//	go run ./part5-dedup/serve 1
+//	go run ./part5-dedup/serve 2
+//	go run ./part5-dedup/serve 3
+package main
+
+import (
+	"log"
+
+	"raftkv/internal/node"
+	raft "raftkv/part3-persistence"
+	"raftkv/part5-dedup/kvservice"
+)
+
+func main() {
+	n := node.Start[raft.ServerID](5)
+	storage := node.NewFileStorage(n, raft.NewMapStorage(), nil)
+	commitChan := make(chan raft.CommitEntry)
+	server, err := raft.NewServer(n.ID, n.Listener, n.Peers, storage, commitChan)
+	node.Check(err)
+	server.ElectionTimeout = n.ElectionTimeout
+
+	var role node.Changes
+	server.Trace = func(s raft.Status, _ raft.Event, _ raft.Effects) {
+		role.Printf("%v in term %d", s.State, s.Term)
+	}
+	server.Serve()
+
+	service := kvservice.New(n.ID, server, commitChan)
+	service.Log = log.Printf
+	service.ServeHTTP(n.HTTPListener)
+
+	log.Print("type ", node.Requests)
+	node.ReadLines(n.Request)
+}
