@@ -29,7 +29,7 @@
 //     quorum-check.txt and backlog.txt.
 //   - Until a follower answers, the leader sends it the same entries again with each
 //     command: window.txt.
-//   - The only Storage is in memory, and the log grows without a limit.
+//   - The log grows without a limit.
 //
 // Labels such as AE-1 name the rules of Figure 2, see docs/figure2.md. § means a section
 // of the extended Raft paper.

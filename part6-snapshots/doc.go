@@ -32,7 +32,6 @@
 //   - Until a follower answers, the leader sends it the same entries again with each
 //     command: window.txt.
 //   - A snapshot is one message, and the leader repeats it until the follower answers.
-//   - The only Storage is in memory.
 //
 // Labels such as AE-1 name the rules of Figure 2, see docs/figure2.md. § means a section
 // of the extended Raft paper.
