@@ -30,10 +30,10 @@ var partBefore = map[string]string{
 }
 
 // inBook reports whether a function belongs to the algorithm or the service. The others move
-// bytes over TCP, serve tests, make text for people, or only satisfy an interface.
+// bytes over TCP, serve tests, start a program, make text for people, or only satisfy an interface.
 func inBook(file, function string) bool {
 	switch path.Base(file) {
-	case "status.go", "virtual.go":
+	case "status.go", "virtual.go", "main.go":
 		return false
 	case "server.go":
 		return slices.Contains([]string{"run", "step", "send", "setTimer", "electionTimeout", "Submit", "Compact", "ReadIndex", "ChangeConfiguration"}, function)
