@@ -73,8 +73,13 @@ type Member struct {
 	// knows it; it is 0 otherwise.
 	Match uint64 `json:",omitzero"`
 
-	// Connected says that the answering server has a connection to this one.
+	// Connected says that the answering server has a connection to this one. A server that
+	// hangs stays connected.
 	Connected bool `json:",omitzero"`
+
+	// Silent says that the server has not responded to the leader for two election timeouts.
+	// Only the leader knows it; it is false otherwise, and from a release before 0.5.
+	Silent bool `json:",omitzero"`
 
 	// Snapshot is the snapshot that the server needs before it can take entries. Only the
 	// leader knows it; it is zero otherwise, and from an older program.
@@ -201,6 +206,10 @@ type MembersResponse struct {
 	Leader        uint64   `json:",omitzero"`
 	LeaderHTTP    string   `json:",omitzero"`
 	Error         string   `json:",omitzero"`
+
+	// Unconfirmed says that no majority has confirmed that the answering server still leads.
+	// Another leader may have changed the members.
+	Unconfirmed bool `json:",omitzero"`
 }
 
 // Head returns the fields that all answers share.
@@ -209,7 +218,7 @@ func (r *MembersResponse) Head() ErrorResponse {
 }
 
 // TransferRequest asks the leader to hand over leadership to the server To. 0 means the
-// voter that has most of the log.
+// voter that has most of the log, among those that have responded recently.
 type TransferRequest struct {
 	To uint64 `json:",omitzero"`
 }

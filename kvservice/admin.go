@@ -11,11 +11,15 @@ import (
 	"time"
 
 	"raftkv/api"
+	"raftkv/kvservice/replica"
 	"raftkv/raft"
 )
 
 // changePoll is how often a request for a change looks whether the change is complete.
 const changePoll = 10 * time.Millisecond
+
+// confirmTime is how long an operator's request waits for a majority to confirm the leader.
+const confirmTime = time.Second
 
 var errNoMemoryForCopy = errors.New("too much of the state was overwritten during the download")
 
@@ -111,11 +115,33 @@ func (s *KVService) leading() (raft.Term, api.Response) {
 	return status.Term, nil
 }
 
+// confirmLeadership reports whether a majority confirms within confirmTime that this server leads.
+func (s *KVService) confirmLeadership(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, confirmTime)
+	defer cancel()
+	_, refusal := s.await(ctx, func(h replica.Host) *replica.Request {
+		return s.replica.ReadIndex(h, api.ConsistencyLinearizable)
+	})
+	return refusal == nil
+}
+
+func (s *KVService) refuseUnconfirmed() api.Response {
+	return s.refuse(api.StatusBusy, "no majority has confirmed that this server still leads; this attempt did nothing; try again")
+}
+
 func (s *KVService) answerTransfer(ctx context.Context, _ *request, q *api.TransferRequest) answerBytes {
 	if _, refusal := s.leading(); refusal != nil {
 		return encode(refusal)
 	}
-	return encode(s.transfer(ctx, raft.ServerID(q.To)))
+	to := raft.ServerID(q.To)
+	if to == s.config.ID && !s.confirmLeadership(ctx) {
+		return encode(s.refuseUnconfirmed())
+	}
+	if c, _ := s.raft.Configuration(); c.IsVoter(to) && s.silent(to) { // the attempt would only hold up writes
+		return encode(s.refuse(api.StatusBusy, fmt.Sprintf(
+			"server %d has not responded to the leader recently; this attempt did nothing; check that server, or choose another", to)))
+	}
+	return encode(s.transfer(ctx, to))
 }
 
 // transfer hands leadership to another server and waits until a new leader is known.

@@ -12,12 +12,16 @@ import (
 	"raftkv/raft"
 )
 
-// listMembers answers with the members as the leader sees them.
-func (s *KVService) listMembers(context.Context, *request) answerBytes {
+// listMembers answers with the members as the leader sees them. It also answers without a
+// majority, because an operator needs the list most when servers are missing.
+func (s *KVService) listMembers(ctx context.Context, _ *request) answerBytes {
 	if _, refusal := s.leadingMembers(); refusal != nil {
 		return encode(refusal)
 	}
-	return encode(s.membersResponse())
+	confirmed := s.confirmLeadership(ctx)
+	members := s.membersResponse()
+	members.Unconfirmed = !confirmed
+	return encode(members)
 }
 
 func (s *KVService) answerMembers(ctx context.Context, _ *request, q *api.MembersRequest) answerBytes {
@@ -94,6 +98,7 @@ func (s *KVService) members(c raft.Configuration) []api.Member {
 			Match: uint64(match),
 
 			Connected: s.raft.Connected(id),
+			Silent:    s.silent(id),
 			Snapshot:  progressOf(snapshots[id]),
 		})
 	}
@@ -135,6 +140,8 @@ func (s *KVService) changeMembers(ctx context.Context, term raft.Term, r *api.Me
 		if _, err := s.raft.ChangeConfiguration(ctx, index, next); err != nil {
 			return s.changeRefused(err)
 		}
+	} else if index <= s.raft.Status().CommitIndex && !s.confirmLeadership(ctx) {
+		return s.refuseUnconfirmed() // another leader may have undone the change
 	}
 	poll := time.NewTicker(changePoll)
 	defer poll.Stop()

@@ -1,6 +1,9 @@
 package raft
 
-import "errors"
+import (
+	"errors"
+	"slices"
+)
 
 // ErrTransferAborted reports that the other server did not take over within an
 // election timeout. This server still leads. The caller can ask again.
@@ -43,13 +46,19 @@ func (cm *ConsensusModule) handleTransferLeadership(ev TransferLeadership) {
 }
 
 // transferTarget returns the next leader: the server that was asked for, or else
-// the voter with the longest log.
+// the voter with the longest log. Voters that have responded recently come first,
+// because in an idle cluster a dead voter's log is as long as any other.
 func (cm *ConsensusModule) transferTarget(asked ServerID) ServerID {
 	if asked != None {
 		return asked
 	}
+	voters := cm.configuration.Voters
+	alive := slices.DeleteFunc(slices.Clone(voters), func(id ServerID) bool { return id == cm.id || !cm.heardLately(id) })
+	if len(alive) > 0 {
+		voters = alive
+	}
 	best := None
-	for _, id := range cm.configuration.Voters {
+	for _, id := range voters {
 		if id != cm.id && (best == None || cm.matchIndex[id] > cm.matchIndex[best]) {
 			best = id
 		}

@@ -219,3 +219,13 @@ func TestTransferAfterALongLeadership(t *testing.T) {
 	stepSaved(cm, message(2, 3, TimeoutNowArgs{Term: 2, LeaderID: 2, Round: 1}))
 	assert.Equal(t, Term(3), cm.currentTerm, "it stands for election")
 }
+
+// In an idle cluster a dead voter's log is as long as any other.
+func TestTransferPassesOverAVoterThatDoesNotRespond(t *testing.T) {
+	cm := settled(t, 3)
+	for range 2 {
+		stepSaved(cm, QuorumCheckTimeout{cm.timers[QuorumCheckTimer]})
+		stepSaved(cm, answered(cm, 3))
+	}
+	assert.Equal(t, []ServerID{3}, timeoutsNow(stepSaved(cm, transferTo(None))))
+}

@@ -66,7 +66,7 @@ func findHashes(ctx context.Context, client *kvclient.KVClient, endpoints []stri
 	for range checkMarks {
 		var members *api.MembersResponse
 		markCtx, cancel := context.WithTimeout(ctx, timeout)
-		if members, err = client.Members(markCtx); err == nil {
+		if members, err = confirmedMembers(markCtx, client); err == nil {
 			c.Index, err = client.Mark(markCtx)
 		}
 		cancel()

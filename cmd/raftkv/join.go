@@ -112,7 +112,7 @@ func (f *serveFlags) askCluster(ctx context.Context, client *kvclient.KVClient, 
 	}
 	// Only the leader knows the members for certain. Another server can report an old
 	// configuration, with an earlier server of this id.
-	now, err := client.Members(ctx)
+	now, err := confirmedMembers(ctx, client)
 	if err != nil {
 		return nil, unreachable(err)
 	}

@@ -19,7 +19,7 @@ func leaderCommand() *cobra.Command {
 	var f clientFlags
 	transfer := &cobra.Command{
 		Use:   "transfer [ID]",
-		Short: "Make a server the leader; without ID, the voter with the longest log",
+		Short: "Make a server the leader; without ID, the responding voter with the longest log",
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var to uint64

@@ -44,22 +44,6 @@ func remove(ctx context.Context, m *memberCall, ids []uint64) (*api.MembersRespo
 	})
 }
 
-func memberListCommand() *cobra.Command {
-	var f clientFlags
-	cmd := &cobra.Command{
-		Use:   "list",
-		Short: "Show the members, as the leader sees them",
-		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return call(&f, cmd, memberAction, func(ctx context.Context, client *kvclient.KVClient) (*api.MembersResponse, error) {
-				return (&memberCall{client: client, flags: &f}).members(ctx)
-			}, f.printMembers)
-		},
-	}
-	f.addTo(cmd)
-	return cmd
-}
-
 func memberAddCommand() *cobra.Command {
 	var f clientFlags
 	var learner bool
@@ -266,18 +250,23 @@ func (m *memberCall) note(format string, args ...any) {
 func (m *memberCall) members(ctx context.Context) (*api.MembersResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, m.flags.timeout)
 	defer cancel()
-	now, err := m.client.Members(ctx)
+	now, err := confirmedMembers(ctx, m.client)
 	if err != nil {
-		return nil, unavailable("cannot read the members (%s); `raftkv status` shows the view of each server",
-			reason(err))
+		return nil, unreadableMembers(err)
 	}
 	return now, nil
 }
 
+func unreadableMembers(err error) error {
+	return unavailable("cannot read the members (%s); `raftkv status` shows the view of each server", reason(err))
+}
+
 // change changes the configuration once. now is the configuration that the caller has read.
 func (m *memberCall) change(ctx context.Context, now *api.MembersResponse, r api.MembersRequest) (*api.MembersResponse, error) {
-	if err := checkMajority(now, r); err != nil && !m.force {
-		return nil, err
+	if !m.force {
+		if err := m.awaitMajority(ctx, now, r); err != nil {
+			return nil, err
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, m.flags.timeout)
 	defer cancel()
@@ -410,41 +399,5 @@ func (f *clientFlags) printChange(out io.Writer, now *api.MembersResponse) error
 		return f.printMembers(out, now)
 	}
 	_, err := fmt.Fprintf(out, "OK: %s\n", describeConfiguration(now.Configuration))
-	return err
-}
-
-func (f *clientFlags) printMembers(out io.Writer, now *api.MembersResponse) error {
-	switch f.format {
-	case formatJSON:
-		return printJSON(out, struct {
-			api.Configuration
-			Leader  uint64
-			Members []api.Member
-		}{now.Configuration, now.Leader, now.Members})
-	case formatTable:
-		rows := [][]any{{"ID", "ROLE", "RAFT", "HTTP", "MATCH", "LEADER"}}
-		for _, m := range now.Members {
-			rows = append(rows, []any{m.ID, m.Role, m.Raft, m.HTTP, m.Match, m.ID == now.Leader})
-		}
-		return printTable(out, rows...)
-	}
-	for _, m := range now.Members {
-		line := fmt.Sprintf("server %d: %s, raft %s", m.ID, m.Role, m.Raft)
-		if m.HTTP != "" {
-			line += ", clients " + f.scheme() + "://" + m.HTTP
-		}
-		if m.ID == now.Leader {
-			line += ", leads"
-		} else {
-			line += fmt.Sprintf(", has %d entries", m.Match)
-		}
-		if m.Snapshot.Bytes > 0 {
-			line += " and " + describeSnapshot(m.Snapshot)
-		}
-		if _, err := fmt.Fprintln(out, line); err != nil {
-			return err
-		}
-	}
-	_, err := fmt.Fprintf(out, "configuration %d: %s\n", now.Index, describeConfiguration(now.Configuration))
 	return err
 }

@@ -1,17 +1,63 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"raftkv/api"
+	"raftkv/kvclient"
 )
 
 const forceFlag = "force"
 
+const (
+	majorityPoll     = 100 * time.Millisecond // between two questions for the members
+	majorityPatience = time.Second            // see awaitMajority
+)
+
+var errUnconfirmed = errors.New("no majority has confirmed the leader")
+
 func addForce(cmd *cobra.Command) {
 	cmd.Flags().Bool(forceFlag, false, "change the voters even if no majority of them is alive afterwards")
+}
+
+// responds reports whether the leader takes a follower to be alive. Of a leader that cannot report
+// Silent (an older release, another engine), only the connection is known.
+func responds(m api.Member) bool { return m.Connected && !m.Silent }
+
+// confirmedMembers returns the members as a leader sees them that a majority has just confirmed. A
+// leader that was deposed without noticing can have an old configuration.
+func confirmedMembers(ctx context.Context, client *kvclient.KVClient) (*api.MembersResponse, error) {
+	for {
+		now, err := client.Members(ctx)
+		if err != nil || !now.Unconfirmed {
+			return now, err
+		}
+		select {
+		case <-time.After(majorityPoll):
+		case <-ctx.Done():
+			return nil, errUnconfirmed
+		}
+	}
+}
+
+// awaitMajority is checkMajority with a little patience, because a new leader has not heard from
+// all its followers yet.
+func (m *memberCall) awaitMajority(ctx context.Context, now *api.MembersResponse, r api.MembersRequest) error {
+	refusal := checkMajority(now, r)
+	for end := time.Now().Add(majorityPatience); refusal != nil && time.Now().Before(end); {
+		time.Sleep(majorityPoll)
+		later, err := m.members(ctx)
+		if err != nil || later.Index != now.Index {
+			break
+		}
+		refusal = checkMajority(later, r)
+	}
+	return refusal
 }
 
 // checkMajority refuses a change after which the voters are known to lack a live majority. Such a
@@ -28,13 +74,13 @@ func checkMajority(now *api.MembersResponse, r api.MembersRequest) error {
 		}
 		voters = append(voters, m.ID)
 		starting := promoted && m.Match == 0 // the leader lets it vote only when it has answered
-		if m.ID != now.Leader && !m.Connected && !starting {
+		if m.ID != now.Leader && !responds(m) && !starting {
 			dead = append(dead, m.ID)
 		}
 	}
 	if len(dead) == 0 || 2*len(dead) < len(voters) {
 		return nil
 	}
-	return refused("the voters would be %s, but the leader has no connection to %s, so the cluster would stop; "+
+	return refused("the voters would be %s, but the leader gets no response from %s, so the cluster would stop; "+
 		"start or remove those servers first, or use --force", numberList(voters), numberList(dead))
 }

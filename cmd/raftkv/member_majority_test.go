@@ -3,9 +3,14 @@
 package main
 
 import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -22,6 +27,48 @@ func TestChangeNeedsALiveMajority(t *testing.T) {
 	}
 	for _, r := range []api.MembersRequest{{Remove: []uint64{3}}, {Remove: []uint64{2, 3}}, {Remove: []uint64{4}}, {Promote: []uint64{5}}} {
 		require.NoError(t, checkMajority(now, r), "%+v", r)
+	}
+}
+
+func TestHungVoterIsNotAlive(t *testing.T) {
+	t.Parallel()
+	now := &api.MembersResponse{Leader: 1, Members: []api.Member{{ID: 1}, {ID: 2, Connected: true}, {ID: 3, Connected: true, Silent: true}}}
+	now.Voters = []uint64{1, 2, 3}
+	require.ErrorContains(t, checkMajority(now, api.MembersRequest{Remove: []uint64{2}}), "no response from 3")
+	require.NoError(t, checkMajority(now, api.MembersRequest{Remove: []uint64{3}}))
+}
+
+// A deposed leader does not know that server 4 was added, and must not be believed.
+func TestUnconfirmedMembersAreShownButNotBelieved(t *testing.T) {
+	t.Parallel()
+	const members = `"Members":[{"ID":1,"Raft":"a:1","HTTP":"","Role":"voter"}]`
+	for name, list := range map[string]string{
+		"deposed leader": `{"RespStatus":"OK","Outcome":"applied","Index":0,"Voters":[1],"Leader":1,"Unconfirmed":true,` + members + `}`,
+		"no leader":      `{"RespStatus":"NotLeader","Outcome":"not_applied"}`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				w.Header().Set("Content-Type", "application/json")
+				if r.URL.Path == api.PathStatus {
+					fmt.Fprint(w, `{"RespStatus":"OK","Outcome":"applied","ID":1,"Configuration":{"Index":0,"Voters":[1]},`+members+`}`)
+					return
+				}
+				fmt.Fprint(w, list)
+			}))
+			defer server.Close()
+			f := &clientFlags{endpoints: server.URL, timeout: 2 * time.Second}
+			client := kvclient.New(f.list())
+			defer client.Close()
+			now, err := f.listMembers(t.Context(), client)
+			require.NoError(t, err)
+			require.True(t, now.Unconfirmed)
+			require.Equal(t, []uint64{1}, now.Voters)
+
+			f.timeout = 200 * time.Millisecond
+			_, err = remove(t.Context(), &memberCall{client: client, flags: f, notes: io.Discard}, []uint64{4})
+			require.ErrorContains(t, err, "cannot read the members")
+		})
 	}
 }
 

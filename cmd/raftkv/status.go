@@ -37,7 +37,7 @@ func statusCommand() *cobra.Command {
 		Short: "Show the cluster as each server sees it",
 		Long: `Status asks the servers at --endpoints, and then the other members that these servers
 know. Each server answers for itself, so a server without connection to the others can
-still call itself leader. With -w table, a second table shows which servers see each other.`,
+still call itself leader; a warning says so. With -w table, a second table shows which servers see each other.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return call(&f, cmd, action{silent: true, eachServer: true}, func(ctx context.Context, client *kvclient.KVClient) ([]nodeView, error) {
@@ -149,9 +149,10 @@ func (f *clientFlags) printStatus(cmd *cobra.Command, views []nodeView) error {
 	case formatJSON:
 		return printJSON(out, struct {
 			Leader        uint64
+			Unconfirmed   bool               `json:",omitzero"`
 			Configuration *configurationView `json:",omitzero"`
 			Nodes         []nodeView
-		}{leaderOf(views), now, views})
+		}{leaderOf(views), unconfirmedLeader(views), now, views})
 	case formatTable:
 		if err := printTable(out, clusterTable(views)...); err != nil {
 			return err

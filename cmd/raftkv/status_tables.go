@@ -91,9 +91,13 @@ func sight(s *api.StatusResponse, id uint64) string {
 	i := slices.IndexFunc(s.Members, func(m api.Member) bool { return m.ID == id })
 	text := "no member"
 	if i >= 0 {
-		text = "lost"
-		if s.Members[i].Connected {
+		switch m := s.Members[i]; {
+		case responds(m):
 			text = "connected"
+		case m.Connected:
+			text = "silent"
+		default:
+			text = "lost"
 		}
 	}
 	if s.Leader == id {
@@ -131,6 +135,61 @@ func warnings(views []nodeView) (lines []string) {
 	if leaderOf(views) == 0 && answers > 0 {
 		lines = append(lines, withoutLeader(views, term))
 	}
+	if leader := leaderStatus(views); leader != nil && leader.Term == term {
+		lines = append(lines, silenceWarnings(leader)...)
+	}
+	return lines
+}
+
+// leaderStatus returns the answer of the server that leaderOf names, or nil.
+func leaderStatus(views []nodeView) *api.StatusResponse {
+	leader := leaderOf(views)
+	for _, v := range views {
+		if v.answers() && v.Status.ID == leader {
+			return v.Status
+		}
+	}
+	return nil
+}
+
+// unconfirmedLeader reports whether the server that leaderOf names is known to be deposed, or gets no
+// responses from a majority.
+func unconfirmedLeader(views []nodeView) bool {
+	leader := leaderStatus(views)
+	return leader != nil && (!hasMajority(leader) ||
+		slices.ContainsFunc(views, func(v nodeView) bool { return v.answers() && v.Status.Term > leader.Term }))
+}
+
+// hasMajority reports whether a majority of the voters responds to a leader, and during a change
+// also a majority of the old voters. A gateway has no voters.
+func hasMajority(leader *api.StatusResponse) bool {
+	for _, voters := range [][]uint64{leader.Configuration.Voters, leader.Configuration.OldVoters} {
+		alive := 0
+		for _, m := range leader.Members {
+			if slices.Contains(voters, m.ID) && (m.ID == leader.ID || responds(m)) {
+				alive++
+			}
+		}
+		if len(voters) > 0 && alive <= len(voters)/2 {
+			return false
+		}
+	}
+	return true
+}
+
+// silenceWarnings says which servers do not respond to the leader. A server that hangs can still answer
+// this command, so nothing else shows it.
+func silenceWarnings(leader *api.StatusResponse) (lines []string) {
+	if !hasMajority(leader) {
+		return []string{fmt.Sprintf("warning: server %d calls itself leader, but no majority has responded to it recently: "+
+			"it cannot commit, and another server may lead", leader.ID)}
+	}
+	for _, m := range leader.Members {
+		if m.Connected && m.Silent {
+			lines = append(lines, fmt.Sprintf("warning: server %d is connected to the leader but does not respond; "+
+				"check whether its process or its disk hangs", m.ID))
+		}
+	}
 	return lines
 }
 
@@ -148,12 +207,11 @@ func withoutLeader(views []nodeView, term uint64) string {
 
 // snapshotLines has a line for each member that needs a snapshot from the leader.
 func snapshotLines(views []nodeView) (lines []string) {
-	leader := leaderOf(views)
-	i := slices.IndexFunc(views, func(v nodeView) bool { return v.answers() && v.Status.ID == leader })
-	if i < 0 {
+	leader := leaderStatus(views)
+	if leader == nil {
 		return nil
 	}
-	for _, m := range views[i].Status.Members {
+	for _, m := range leader.Members {
 		if m.Snapshot.Bytes > 0 {
 			lines = append(lines, fmt.Sprintf("catching up: server %d has %s", m.ID, describeSnapshot(m.Snapshot)))
 		}

@@ -76,3 +76,16 @@ func TestBytesText(t *testing.T) {
 		require.Equal(t, want, bytesText(n))
 	}
 }
+
+func TestStatusBelievesResponsesAndNotConnections(t *testing.T) {
+	views := []nodeView{sees(1, "leader", 3, 1, 57, 2, 3)}
+	leader := views[0].Status
+	leader.Members[2].Silent = true
+	require.Equal(t, []any{"server 1", uint64(3), "itself: leader", "connected", "silent"}, seenBy(views)[1])
+	require.Contains(t, warnings(views)[0], "server 3 is connected to the leader but does not respond")
+	require.False(t, unconfirmedLeader(views))
+
+	leader.Configuration.OldVoters = []uint64{1, 3}
+	require.Contains(t, warnings(views)[0], "no majority has responded")
+	require.True(t, unconfirmedLeader(views))
+}

@@ -17,6 +17,7 @@
 //	timers.go     when a timer is due
 //	commits.go    when a leader tells its followers of a commit
 //	freshness.go  how fresh the log is, and whether a leader has a lease
+//	responses.go  which followers have responded recently
 //	snapshots.go  which snapshots are being sent, and which are no longer needed
 //	slowdisk.go   when a leader hands over because its disk is too slow
 //	disks.go      how to tell the present disk of a server from an earlier one
@@ -77,6 +78,12 @@ type View struct {
 	// Snapshots has the followers that needed a snapshot at the last heartbeat. It is
 	// replaced, never changed.
 	Snapshots map[raft.ServerID]raft.SnapshotProgress
+
+	// Responded says when each follower last responded to this leader. A time can be up to a
+	// heartbeat interval too early. The map is replaced, never changed. See Silent.
+	Responded map[raft.ServerID]time.Duration
+
+	ElectionTimeout time.Duration // of this server
 }
 
 // Loop is the loop of one server. In each round, call Round, and then carry out the effects
@@ -98,6 +105,7 @@ type Loop struct {
 	freshness     freshness
 	slowDisk      slowDisk
 	progress      map[raft.ServerID]raft.Index
+	responded     map[raft.ServerID]time.Duration
 	lookedAt      time.Duration // see looksAtFollowers
 	snapshots     snapshots
 	since         raft.Index
@@ -115,7 +123,7 @@ func New(config Config, timing Timing, module Module) *Loop {
 }
 
 func (l *Loop) publish() {
-	l.config.Publish(View{l.module.Status(), l.configuration, l.freshness.known, l.progress, l.snapshots.progress})
+	l.config.Publish(View{l.module.Status(), l.configuration, l.freshness.known, l.progress, l.snapshots.progress, l.responded, l.Timing.ElectionTimeout})
 }
 
 // Round steps all events that wait and the timers that are due. It returns the merged
@@ -189,6 +197,7 @@ func (l *Loop) step(effects *raft.Effects, now time.Duration, event raft.Event) 
 	l.last = status
 	l.freshness.step(now, event, status, l.module)
 	l.noteCommit(now, before)
+	l.noteResponse(now, event)
 	looks := l.looksAtFollowers(now, event, before)
 	l.updateProgress(looks, before)
 	l.updateSnapshots(looks, before)

@@ -4,10 +4,15 @@ import (
 	"time"
 
 	"raftkv/raft"
+	"raftkv/raft/loop"
 )
 
 // Status returns the state after the last round of the loop.
 func (s *Server) Status() raft.Status { return s.view.Load().Status }
+
+// View returns all that the loop published after its last round, and the present time on the
+// clock that the view uses. The caller must not change the view.
+func (s *Server) View() (view *loop.View, now time.Duration) { return s.view.Load(), s.now() }
 
 // Configuration returns the configuration in force and its place in the log.
 func (s *Server) Configuration() (raft.Configuration, raft.Index) {
@@ -18,7 +23,9 @@ func (s *Server) Configuration() (raft.Configuration, raft.Index) {
 // LeaseIndex is like ReadIndex but asks no other server. The followers have
 // promised not to elect another leader for some time, and ok says that this time
 // is not over (thesis 6.4.1). It relies on clocks: each server's monotonic clock
-// must be right to within a tenth. If this server does not lead, ok is false.
+// must be right to within a tenth. It also relies on the configuration: no voter
+// can have a shorter ElectionTimeout than this server. (Package kvservice asks the
+// voters for theirs.) If this server does not lead, ok is false.
 func (s *Server) LeaseIndex() (index raft.Index, ok bool) {
 	known := s.view.Load().Known
 	return known.LeaseIndex, known.LeaseValid(s.now(), s.config.ElectionTimeout)
