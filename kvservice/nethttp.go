@@ -15,7 +15,7 @@ func (s *KVService) HTTPHandler() http.Handler { return http.HandlerFunc(s.serve
 
 func (s *KVService) serveNetHTTP(w http.ResponseWriter, req *http.Request) {
 	var out fasthttp.RequestCtx
-	out.Init2(responseConn{response: http.NewResponseController(w)}, nil, true)
+	out.Init2(responseConn{response: http.NewResponseController(w), gone: req.Context().Done()}, nil, true)
 	defer out.Request.Reset() // releases what the request holds, as fasthttp's server does
 	defer out.Response.Reset()
 	out.Request.SetRequestURI(req.URL.RequestURI())
@@ -47,6 +47,7 @@ func (s *KVService) serveNetHTTP(w http.ResponseWriter, req *http.Request) {
 type responseConn struct {
 	net.Conn
 	response *http.ResponseController
+	gone     <-chan struct{} // closed when the client has left
 }
 
 func (c responseConn) SetWriteDeadline(t time.Time) error { return c.response.SetWriteDeadline(t) }

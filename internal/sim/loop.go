@@ -16,12 +16,13 @@ import (
 // newLoop returns the loop of raft/server for a core that has just started.
 func (s *simulation) newLoop(n *node) *loop.Loop {
 	return loop.New(loop.Config{
-		CommitDelay: s.plan.commitDelay,
-		AddedAfter:  n.disk.addedAfter,
-		Storage:     n.disk.storage,
-		Logger:      slog.New(slog.DiscardHandler),
-		Publish:     func(v loop.View) { s.published(n, v) },
-		Observe:     func(now raft.Status) { n.service.replica.Observe(now) },
+		CommitDelay:      s.plan.commitDelay,
+		AddedAfter:       n.disk.addedAfter,
+		Storage:          n.disk.storage,
+		Logger:           slog.New(slog.DiscardHandler),
+		Publish:          func(v loop.View) { s.published(n, v) },
+		Observe:          func(now raft.Status) { n.service.replica.Observe(now) },
+		ObserveSnapshots: func(needed loop.NeededSnapshots) { s.checkNeeded(n, needed) },
 		ObserveConfiguration: func(before, now raft.Configuration) {
 			n.configuration = now
 			s.countChange(n, before)

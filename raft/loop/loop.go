@@ -270,7 +270,9 @@ func (l *Loop) FillIn(messages []raft.Message) []raft.Message {
 		if args, ok := m.Body.(raft.InstallSnapshotArgs); ok && args.Length > 0 {
 			args.Data = make([]byte, args.Length)
 			if err := l.config.Storage.ReadSnapshot(args.Snapshot, args.Offset, args.Data); err != nil {
-				l.config.Logger.Warn("cannot send a part of a snapshot", "to", uint64(m.To), "index", uint64(args.Snapshot.Index), "err", err)
+				if !errors.Is(err, storage.ErrNoSnapshot) { // a damaged snapshot is tried with each heartbeat until it is replaced
+					l.config.Logger.Warn("cannot send a part of a snapshot", "to", uint64(m.To), "index", uint64(args.Snapshot.Index), "err", err)
+				}
 				continue
 			}
 			m.Body = args

@@ -1,0 +1,101 @@
+package kvservice
+
+import (
+	"io"
+	"log/slog"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/raft"
+)
+
+// troubled is a scripted server that counts as one of raft/server.
+type troubled struct {
+	reconfigured
+	damaged, diskFull atomic.Bool
+	attempts          atomic.Int64 // to take a snapshot
+}
+
+func (r *troubled) SnapshotDamaged() bool { return r.damaged.Load() }
+
+func (r *troubled) TakeSnapshot(_ raft.Snapshot, write func(io.Writer) error) error {
+	r.attempts.Add(1)
+	if r.diskFull.Load() {
+		return syscall.ENOSPC
+	}
+	r.damaged.Store(false)
+	return write(io.Discard)
+}
+
+// runTroubled runs server 1, which has applied one entry, and returns its log.
+func runTroubled(t *testing.T, r *troubled) (*KVService, *logBuffer) {
+	log := &logBuffer{}
+	s := New(Config{ID: 1, Configuration: raft.NewConfiguration(1, 2, 3), Logger: slog.New(slog.NewTextHandler(log, nil))})
+	commits, ended := make(chan raft.CommitEntry), make(chan error)
+	go func() { ended <- s.Run(r, commits) }()
+	t.Cleanup(func() {
+		close(commits)
+		require.NoError(t, <-ended)
+	})
+	commits <- raft.CommitEntry{Index: 1, Term: 1, Kind: raft.EntryEmpty}
+	synctest.Wait()
+	return s, log
+}
+
+func TestServerSaysThatItIsNotAMember(t *testing.T) {
+	for name, c := range map[string]struct {
+		configuration raft.Configuration
+		leader        raft.ServerID
+		says          string
+		lines         int
+	}{
+		"removed":            {raft.NewConfiguration(2, 3), raft.None, "removed: server 1 ", 1},
+		"not added yet":      {raft.Configuration{}, raft.None, "waits to be added", 0},
+		"it replays the log": {raft.NewConfiguration(2, 3), 2, "joining or leaving", 0},
+		"a learner":          {raft.Configuration{Voters: []raft.ServerID{2}, Learners: []raft.ServerID{1}}, raft.None, "no leader", 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := &troubled{}
+				r.configuration, r.status.LeaderID = c.configuration, c.leader
+				s, log := runTroubled(t, r)
+				time.Sleep(5 * selfCheckInterval)
+				code, line := probe(s, http.MethodGet, pathReady)
+				require.Equal(t, 503, code)
+				require.Contains(t, line, c.says)
+				require.Equal(t, c.lines, strings.Count(log.String(), "event=removed"))
+				code, _ = probe(s, http.MethodGet, pathLive)
+				require.Equal(t, 200, code, "a restart does not help")
+			})
+		})
+	}
+}
+
+func TestServiceReplacesADamagedSnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &troubled{}
+		_, log := runTroubled(t, r)
+		attemptsAfter := func(d time.Duration) int64 {
+			time.Sleep(d)
+			synctest.Wait()
+			return r.attempts.Load()
+		}
+		require.Zero(t, attemptsAfter(2*selfCheckInterval))
+
+		r.diskFull.Store(true)
+		r.damaged.Store(true)
+		require.EqualValues(t, 1, attemptsAfter(replacementPause/2))
+		require.Contains(t, log.String(), "cannot replace the damaged snapshot")
+
+		r.diskFull.Store(false)
+		require.EqualValues(t, 2, attemptsAfter(2*replacementPause))
+		require.False(t, r.SnapshotDamaged())
+	})
+}
