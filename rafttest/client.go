@@ -103,6 +103,7 @@ func (a *Client) Start(r Request) *Call {
 	r.ClientID, r.RequestID = a.id, a.requests
 	a.call = &Call{client: a, request: r, began: a.kv.moment()}
 	a.kv.calls = append(a.kv.calls, a.call)
+	a.kv.emit(Event{Kind: "call", Client: a.id, Text: r.String()})
 	a.try(a.call)
 	return a.call
 }
@@ -146,13 +147,13 @@ func (call *Call) Wait() string {
 
 // LoseAnswersTo makes every answer to a client get lost, until HearAgain.
 func (kv *KV) LoseAnswersTo(a *Client) {
-	kv.note("answers to %v get lost", a)
+	kv.noteNetwork("answers to %v get lost", a)
 	a.deaf = true
 }
 
 // HearAgain ends LoseAnswersTo.
 func (kv *KV) HearAgain(a *Client) {
-	kv.note("answers to %v arrive again", a)
+	kv.noteNetwork("answers to %v arrive again", a)
 	a.deaf = false
 }
 
@@ -162,12 +163,13 @@ func (a *Client) try(call *Call) {
 	kv, s := a.kv, a.kv.Server(a.assumedLeader)
 	at := &attempt{call: call, server: s}
 	at.giveUpAfter(answerTimeout)
+	request := Waiting{Kind: "request", From: a.id, To: s.id, Body: call.request, Text: fmt.Sprintf("%v asks %v: %v", a, s, call.request)}
 	if kv.rng.Float64() < kv.loss {
-		kv.note("%v asks %v: %v; lost on the way", a, s, call.request)
+		kv.note("%s; lost on the way", request.Text)
+		kv.emit(Event{Kind: "send", Message: request, Text: lostByNetwork})
 		return
 	}
-	text := fmt.Sprintf("%v asks %v: %v", a, s, call.request)
-	kv.schedule(kv.delay(), Waiting{Kind: "request", From: a.id, To: s.id, Body: call.request, Text: text}, nil, func() {
+	kv.schedule(kv.delay(), request, nil, func() {
 		kv.t.Helper()
 		at.arrive()
 	})
@@ -180,6 +182,7 @@ func (at *attempt) giveUpAfter(wait time.Duration) {
 	a.kv.client(wait, text, func() bool { return !at.over && !call.Done() }, func() {
 		at.over = true
 		a.kv.note("%v has no answer from %v", a, s)
+		a.kv.emit(Event{Kind: "timeout", Client: a.id, Server: s})
 		a.askNext(call)
 	})
 }
@@ -198,10 +201,12 @@ func (at *attempt) arrive() {
 	kv.t.Helper()
 	if s.node == nil {
 		kv.note("%v asks %v, which is down", a, s)
+		kv.emitArrival(lostByCrash)
 		at.giveUpAfter(refusedPause)
 		return
 	}
 	at.life = s.life
+	kv.emitArrival("")
 	kv.step(s, fmt.Sprintf("%v asks: %v", a, call.request), nil, func() Effects {
 		var effects Effects
 		at.answer, effects = s.node.(Service).Call(call.request)
@@ -233,17 +238,19 @@ func (kv *KV) sendAnswers(s *Server) {
 func (at *attempt) send(answer Answer) {
 	a, s := at.call.client, at.server
 	kv := a.kv
+	message := Waiting{Kind: "answer", From: s.id, To: a.id, Text: fmt.Sprintf("%v hears from %v: %v", a, s, answer)}
 	if a.deaf || kv.rng.Float64() < kv.loss {
 		kv.note("%v answers %v: %v; lost on the way", s, a, answer)
+		kv.emit(Event{Kind: "send", Message: message, Text: lostByNetwork})
 		return
 	}
-	text := fmt.Sprintf("%v hears from %v: %v", a, s, answer)
-	kv.schedule(kv.delay(), Waiting{Kind: "answer", From: s.id, To: a.id, Text: text}, nil, func() { at.receive(answer) })
+	kv.schedule(kv.delay(), message, nil, func() { at.receive(answer) })
 }
 
 // receive gives the answer to the client.
 func (at *attempt) receive(answer Answer) {
 	call, a := at.call, at.call.client
+	a.kv.emitArrival("")
 	if at.over || call.Done() {
 		return // the client no longer waits for this server
 	}
@@ -255,6 +262,7 @@ func (at *attempt) receive(answer Answer) {
 		return
 	}
 	call.answer, call.ended = answer, a.kv.moment()
+	a.kv.emit(Event{Kind: "return", Client: a.id, Text: answer.String()})
 }
 
 // client schedules an event of a client.

@@ -36,6 +36,10 @@ type Cluster struct {
 	forgets  bool // the servers have no disk
 	chance   bool // a seed does not repeat the run, see Chance
 
+	observer   func(Event) // nil unless the test is an Observer
+	duringStep []Event     // see emit
+	due        Waiting     // the event that Step runs
+
 	// KV sets these callbacks. committed gets each entry that a server applies.
 	// stepped gets each server that has taken a step.
 	committed func(s *Server, e Entry)
@@ -102,6 +106,9 @@ func newCluster[ID ~uint64, D any, N Node](t TB, seed uint64, n int, start Start
 	}
 	for _, id := range all.Voters {
 		c.servers = append(c.servers, &Server{c: c, id: id, dropAfter: -1, configuration: all})
+	}
+	if o, ok := t.(Observer); ok {
+		c.observer = o.Observe(c)
 	}
 	c.forgets = !saves[D]()
 	for i := range disks {

@@ -16,6 +16,7 @@ func (c *Cluster) Crash(s *Server) {
 func (c *Cluster) crash(s *Server, how string) {
 	c.note("%v %s", s, how)
 	s.stop()
+	c.emit(Event{Kind: "crash", Server: s, Text: how})
 	s.life++
 	s.crashInSave, s.crashAfterVote = false, false
 }
@@ -90,8 +91,8 @@ func (c *Cluster) RestartAll() {
 
 // Cut cuts the connection of two servers. Messages on the way are lost too.
 func (c *Cluster) Cut(a, b *Server) {
-	c.note("the connection between %v and %v is cut", a, b)
 	c.setCuts(a, b, 1)
+	c.noteNetwork("the connection between %v and %v is cut", a, b)
 }
 
 // setCuts blocks both directions of a connection, or opens them if cuts is 0.
@@ -102,18 +103,18 @@ func (c *Cluster) setCuts(a, b *Server, cuts int) {
 
 // CutOneWay cuts one direction. Messages in the other direction arrive.
 func (c *Cluster) CutOneWay(from, to *Server) {
-	c.note("messages from %v to %v get lost", from, to)
 	c.network.Link(from.id, to.id).Cuts = 1
+	c.noteNetwork("messages from %v to %v get lost", from, to)
 }
 
 // Isolate cuts each of the given servers off from all others. They still run, and
 // clients reach them.
 func (c *Cluster) Isolate(servers ...*Server) {
 	for _, s := range servers {
-		c.note("%v is cut off", s)
 		for _, other := range c.Others(s) {
 			c.setCuts(s, other, 1)
 		}
+		c.noteNetwork("%v is cut off", s)
 	}
 }
 
@@ -130,7 +131,10 @@ func (c *Cluster) Delay(part float64) { c.late = part }
 // LoseMessage loses a message that is on its way. number is its Waiting.Number. If there
 // is no such message, LoseMessage returns false.
 func (c *Cluster) LoseMessage(number int) bool {
-	return c.tamper(number, func(m *event) { m.valid = func() bool { return false } })
+	return c.tamper(number, func(m *event) {
+		m.valid = func() bool { return false }
+		c.emit(Event{Kind: "arrive", Message: m.what, Text: lostByNetwork})
+	})
 }
 
 // DelayMessage is like LoseMessage, but the message only arrives later.
@@ -148,9 +152,7 @@ func (c *Cluster) DoubleMessage(number int) bool {
 }
 
 func (c *Cluster) tamper(number int, how func(m *event)) bool {
-	m := c.find(func(w Waiting) bool {
-		return w.Number == number && slices.Contains([]string{"message", "request", "answer"}, w.Kind)
-	})
+	m := c.find(func(w Waiting) bool { return w.Number == number && w.isMessage() })
 	if m != nil {
 		how(m)
 	}
@@ -174,19 +176,19 @@ func (c *Cluster) TimeOut(s *Server) bool {
 // whole network. Servers that are down stay down.
 func (c *Cluster) Heal(servers ...*Server) {
 	if len(servers) == 0 {
-		c.note("the network is healed")
 		c.network.Heal()
+		c.noteNetwork("the network is healed")
 		c.loss, c.late = 0, 0
 		for _, s := range c.servers {
 			s.dropAfter = -1
 		}
 	}
 	for _, s := range servers {
-		c.note("%v is connected again", s)
 		s.dropAfter = -1
 		for _, other := range c.servers {
 			c.setCuts(s, other, 0)
 		}
+		c.noteNetwork("%v is connected again", s)
 	}
 }
 
@@ -283,17 +285,17 @@ func (c *Cluster) strike(fault Fault, end time.Duration) {
 		}
 		c.fault(over, func() { c.Heal(s, other) })
 	case LoseMessages:
-		c.note("every fifth message gets lost")
+		c.noteNetwork("every fifth message gets lost")
 		c.Lose(0.2)
 		c.fault(over, func() {
-			c.note("all messages arrive again")
+			c.noteNetwork("all messages arrive again")
 			c.Lose(0)
 		})
 	case DelayMessages:
-		c.note("every fifth message is late")
+		c.noteNetwork("every fifth message is late")
 		c.Delay(0.2)
 		c.fault(over, func() {
-			c.note("no message is late any more")
+			c.noteNetwork("no message is late any more")
 			c.Delay(0)
 		})
 	}

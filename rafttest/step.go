@@ -10,6 +10,7 @@ func (c *Cluster) step(s *Server, what string, body any, event func() Effects) {
 	defer func() {
 		c.t.Helper()
 		c.stepping = false
+		c.emitStep(s, what)
 		if broken := recover(); broken != nil {
 			if c.failed {
 				panic(broken) // from Fatalf, not from the server
@@ -197,8 +198,13 @@ func (c *Cluster) send(from *Server, m Message) {
 	switch {
 	case from.dropAfter == 0, !c.network.Connected(from.id, m.To), c.rng.Float64() < c.loss:
 		c.trace.lost(c.Now(), from, m)
+		lost, why := Waiting{Kind: "message", At: c.Now(), From: from.id, To: m.To, Body: m.Body}, lostByNetwork
+		if !c.network.Connected(from.id, m.To) {
+			why = lostByCut
+		}
+		c.emit(Event{Kind: "send", Message: lost, Text: why})
 		if c.OnLost != nil {
-			c.OnLost(Waiting{Kind: "message", At: c.Now(), From: from.id, To: m.To, Body: m.Body})
+			c.OnLost(lost)
 		}
 		return
 	case from.dropAfter > 0:
@@ -212,8 +218,14 @@ func (c *Cluster) send(from *Server, m Message) {
 		c.t.Helper()
 		if to.node == nil || !c.Connected(from, to) {
 			c.trace.lost(c.Now(), from, m)
+			if to.node == nil {
+				c.emitArrival(lostByCrash)
+			} else {
+				c.emitArrival(lostByCut)
+			}
 			return
 		}
+		c.emitArrival("")
 		c.step(to, "hears from "+from.String(), m.Body, func() Effects { return to.node.Receive(m.Body) })
 	})
 }

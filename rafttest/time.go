@@ -33,12 +33,19 @@ type Waiting struct {
 	Text   string
 }
 
+func (w Waiting) isMessage() bool {
+	return w.Kind == "message" || w.Kind == "request" || w.Kind == "answer"
+}
+
 func (e *event) isValid() bool { return e.valid == nil || e.valid() }
 
 func (c *Cluster) schedule(wait time.Duration, what Waiting, valid func() bool, do func()) {
 	c.serial++
 	what.Number, what.At = c.serial, c.Now()+wait
 	c.clock.Schedule(what.At, &event{valid, do, what})
+	if what.isMessage() {
+		c.emit(Event{Kind: "send", Message: what})
+	}
 }
 
 // upTo returns a random whole number of milliseconds below limit.
@@ -72,6 +79,7 @@ func (c *Cluster) Step() bool {
 	}
 	for c.clock.Step() != h { // the events before it are not valid
 	}
+	c.due = h.what
 	h.do()
 	return true
 }

@@ -60,6 +60,14 @@ func (c *Cluster) note(format string, args ...any) {
 	}
 }
 
+// noteNetwork is note for a change of the network, after the change.
+func (c *Cluster) noteNetwork(format string, args ...any) {
+	c.t.Helper()
+	text := fmt.Sprintf(format, args...)
+	c.note("%s", text)
+	c.emit(Event{Kind: "network", Text: text})
+}
+
 func (t *trace) lost(at time.Duration, from *Server, m Message) {
 	t.add(at, nil, fmt.Sprintf("lost on the way from %v to server %d:", from, m.To), m.Body)
 }

@@ -25,9 +25,10 @@ var errNotAll = errors.New("some checks have not passed")
 
 // checkFlags are the flags of raftlab check.
 type checkFlags struct {
-	part, only, format string
-	seed               uint64
-	trace, watch       bool
+	part, only, format    string
+	seed                  uint64
+	trace, explore, watch bool
+	port                  int
 }
 
 func newCheck() *cobra.Command {
@@ -38,16 +39,20 @@ func newCheck() *cobra.Command {
 		Long: `Run the checks of a part on the code in DIR, or in the current folder. If a check fails,
 the checks that need it do not run. The same code has the same result on every machine.
 
-A failed check prints a command with --only, --seed and --trace. It shows the run that
-failed, step by step.`,
+A failed check prints two commands that repeat the run that failed. The one with --trace
+prints each step. The one with --explore opens the run in a browser, at the failure.`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	c.Flags().StringVar(&f.part, "part", "", "part1 to part8 (default: the part whose folder is there)")
 	c.Flags().StringVar(&f.only, "only", "", "run this check and those that it needs")
 	c.Flags().Uint64Var(&f.seed, "seed", 0, "with --only: use this seed")
 	c.Flags().BoolVar(&f.trace, "trace", false, "with --only: print every step of the run")
+	c.Flags().BoolVar(&f.explore, "explore", false, "with --only: show the run in a browser; reload the page after a change")
+	c.Flags().IntVar(&f.port, "port", explorePort, "with --explore: port of the page; 0 for any")
 	c.Flags().StringVarP(&f.format, "write-out", "w", "text", "text or json")
 	c.Flags().BoolVar(&f.watch, "watch", false, "check again each time you save a file")
+	c.MarkFlagsMutuallyExclusive("explore", "trace")
+	c.MarkFlagsMutuallyExclusive("explore", "watch")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		dir := "."
 		if len(args) > 0 {
@@ -73,6 +78,9 @@ func (f checkFlags) run(ctx context.Context, dir string, out io.Writer) error {
 	}
 	if f.trace && f.only == "" {
 		return errors.New("--trace needs --only CHECK")
+	}
+	if f.explore {
+		return f.serve(ctx, lab, dir, out)
 	}
 	if f.trace {
 		return lab.WithProgram(ctx, dir, func(binary string) error { return lab.Show(binary, f.only, max(f.seed, 1), out) })
@@ -105,6 +113,7 @@ func (f checkFlags) once(ctx context.Context, lab labs.Lab, dir string, out io.W
 		if err != nil {
 			return err
 		}
+		f.addCommands(v, dir)
 		if err := f.print(out, lab, v); err != nil {
 			return err
 		}
@@ -122,6 +131,24 @@ func (f checkFlags) once(ctx context.Context, lab labs.Lab, dir string, out io.W
 		return errNotAll
 	}
 	return err
+}
+
+// addCommands adds the command with --explore to each failed check. Both commands that repeat a
+// run must work in the current folder, so they get the folder and the part that this call has got.
+func (f checkFlags) addCommands(v labs.Verdict, dir string) {
+	command := "raftlab check"
+	if dir != "." {
+		command += " " + shellWord(dir)
+	}
+	if f.part != "" {
+		command += " --part " + f.part
+	}
+	for i, r := range v.Checks {
+		if r.Status == labs.Fail {
+			repeat := fmt.Sprintf("%s --only %s --seed %d", command, r.ID, r.Seed)
+			v.Checks[i].Replay, v.Checks[i].Explore = repeat+" --trace", repeat+" --explore"
+		}
+	}
 }
 
 // labOf returns the lab with the name part. If part is empty, it looks for the folder of a

@@ -1,19 +1,30 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
 	"path"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"raftkv/internal/bugs"
+	"raftkv/internal/labs"
+	"raftkv/internal/labs/judge"
+	"raftkv/internal/trace"
 	"raftkv/internal/viewer"
 )
+
+// explorePort is the default port of the page.
+const explorePort = 8001
 
 func newExplore() *cobra.Command {
 	c := &cobra.Command{
@@ -31,7 +42,7 @@ docs/explore.md lists its fields. FILE.jsonl is the trace of a run, as a failed 
   raftlab explore replay=17`,
 		Args: cobra.MaximumNArgs(1),
 	}
-	port := c.Flags().Int("port", 8001, "port of the page; 0 for any")
+	port := c.Flags().Int("port", explorePort, "port of the page; 0 for any")
 	folder := c.Flags().String("folder", "", "run the part that you have written in this folder")
 	part := c.Flags().String("part", "", "with --folder: part1 to part8 (default: the part whose folder is there)")
 	out := c.Flags().String("out", "", "write the docs and the page to this folder, for any web server")
@@ -70,7 +81,10 @@ docs/explore.md lists its fields. FILE.jsonl is the trace of a run, as a failed 
 		case *asJSON:
 			return printRun(c, v, link)
 		case *out == "":
-			return servePage(c, v, link, *port)
+			if v.Own != nil || strings.Contains(link, "bug=") {
+				fmt.Fprintln(c.ErrOrStderr(), "compiling …")
+			}
+			return servePage(c.Context(), v, link, *port, c.OutOrStdout())
 		}
 		if err = v.WriteSite(c.Context(), *out); err == nil {
 			fmt.Fprintf(c.OutOrStdout(), "wrote %s; copy it to a web server, or try: python3 -m http.server -d %[1]s\n", *out)
@@ -80,11 +94,41 @@ docs/explore.md lists its fields. FILE.jsonl is the trace of a run, as a failed 
 	return c
 }
 
-func servePage(c *cobra.Command, v viewer.Viewer, link string, port int) error {
-	if v.Own != nil || strings.Contains(link, "bug=") {
-		fmt.Fprintln(c.ErrOrStderr(), "compiling …")
+// serve is raftlab check --explore. If the student has saved a file, the next load of the page
+// compiles the code and runs the check again.
+func (f checkFlags) serve(ctx context.Context, lab labs.Lab, dir string, out io.Writer) (err error) {
+	i := slices.IndexFunc(lab.Checks, func(c labs.Check) bool { return c.ID == f.only })
+	if i < 0 {
+		return errors.New("--explore needs --only CHECK")
 	}
-	if _, err := v.Follow(c.Context(), link); err != nil {
+	var v viewer.Viewer
+	if v.Root, err = bugs.Root("."); err != nil {
+		return err
+	}
+	var (
+		mu      sync.Mutex
+		version string // of the files that made lines
+		lines   []trace.Line
+	)
+	v.Record = func(ctx context.Context) ([]trace.Line, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		now := saved(dir)
+		if now == version {
+			return lines, nil
+		}
+		err := lab.WithProgram(ctx, dir, func(binary string) error {
+			lines, version = judge.Record([]string{binary}, lab.Part, lab.Checks[i], max(f.seed, 1)), now
+			return nil
+		})
+		return lines, err
+	}
+	return servePage(ctx, v, "trace=yes", f.port, out)
+}
+
+// servePage serves the page until ctx ends.
+func servePage(ctx context.Context, v viewer.Viewer, link string, port int, out io.Writer) error {
+	if _, err := v.Follow(ctx, link); err != nil {
 		return err
 	}
 	handler, err := v.Handler()
@@ -95,8 +139,12 @@ func servePage(c *cobra.Command, v viewer.Viewer, link string, port int) error {
 	if err != nil {
 		return fmt.Errorf("%w; use another port with --port", err)
 	}
-	fmt.Fprintf(c.OutOrStdout(), "open http://%s/%s\n", listener.Addr(), strings.TrimSuffix("#"+link, "#"))
-	return http.Serve(listener, handler)
+	fmt.Fprintf(out, "open http://%s/%s\n", listener.Addr(), strings.TrimSuffix("#"+link, "#"))
+	defer context.AfterFunc(ctx, func() { listener.Close() })()
+	if err := http.Serve(listener, handler); ctx.Err() == nil {
+		return err
+	}
+	return nil
 }
 
 // printRun runs in the copy of raftlab that package viewer compiles with a bug or a student's files.

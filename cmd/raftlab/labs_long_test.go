@@ -115,9 +115,10 @@ func TestCheckReplays(t *testing.T) {
 	require.Contains(t, out, "36 / 50")
 	again, _ := raftlab(t, "check", mine)
 	require.Equal(t, out, again)
-	replay := "check --only votes/2 --seed 1"
+	replay := "check " + mine + " --only votes/2 --seed 1"
+	require.Contains(t, out, "raftlab "+replay+" --explore")
 	require.Contains(t, out, "raftlab "+replay+" --trace")
-	told, ok := raftlab(t, append(strings.Fields(replay), "--trace", mine)...)
+	told, ok := raftlab(t, append(strings.Fields(replay), "--trace")...)
 	require.True(t, ok)
 	require.Contains(t, told, "server 1: it receives from server 3 RequestVoteReply Term=1 VoteGranted=true AskedTerm=1")
 	require.Contains(t, told, "the votes that it has received were given in an earlier term")

@@ -97,8 +97,8 @@ func printResult(w io.Writer, r judge.Result) {
 	if r.Status != judge.Fail {
 		return
 	}
-	for _, line := range []string{r.Property, "first wrong event  " + r.Event, "replay  " + r.Replay, "hint    " + r.Hint} {
-		if !strings.HasSuffix(line, "  ") {
+	for _, line := range []string{r.Property, "first wrong event  " + r.Event, "replay  " + r.Replay, "explore " + r.Explore, "hint    " + r.Hint} {
+		if !strings.HasSuffix(line, " ") {
 			fmt.Fprintf(w, "        %s\n", line)
 		}
 	}

@@ -189,7 +189,7 @@ func (e *explorer) server(s *rafttest.Server, was page.Server) page.Server {
 	for i, logged := range s.Log() {
 		entry := page.Entry{Term: logged.Term, Text: page.EmptyEntry}
 		if logged.Command != nil {
-			entry.Text, entry.By = shortCommand(logged.Command)
+			entry.Text, entry.By = ShortCommand(logged.Command)
 		} else if c := e.configurationIn(s, logged); c != "" {
 			entry.Text = "voters " + c
 		}
@@ -251,14 +251,14 @@ func (e *explorer) message(w rafttest.Waiting) page.Message {
 		}[rafttest.Result(result)], said)
 		return page.Message{ID: w.Number, From: w.From, To: -w.To, Kind: w.Kind, Sent: now, Text: said}
 	}
-	m := page.Say(raft.Message{From: raft.ServerID(w.From), To: raft.ServerID(w.To), Body: paperBody(w.Body)})
+	m := page.Say(raft.Message{From: raft.ServerID(w.From), To: raft.ServerID(w.To), Body: PaperBody(w.Body)})
 	m.ID, m.Sent = w.Number, now
 	return m
 }
 
-// paperBody copies the fields of a part's message into the type of package raft with the same name.
+// PaperBody copies the fields of a part's message into the type of package raft with the same name.
 // Part 1 has no log and no field Success, so its replies count as successes.
-func paperBody(message any) raft.Body {
+func PaperBody(message any) raft.Body {
 	from := reflect.ValueOf(message).FieldByName("Body").Elem()
 	bodies := map[string]raft.Body{
 		"RequestVoteArgs": raft.RequestVoteArgs{}, "RequestVoteReply": raft.RequestVoteReply{},

@@ -26,7 +26,7 @@ type place struct{ index, term int }
 func (g *game) configurationIn(s *rafttest.Server, e rafttest.Entry) string {
 	if service, ok := s.Node().(part8.Service); ok {
 		if c, ok := service.ConfigurationAt(e.Index); ok {
-			g.configurations[place{e.Index, e.Term}] = configurationText(c.OldVoters, c.Voters)
+			g.configurations[place{e.Index, e.Term}] = ConfigurationText(c.OldVoters, c.Voters)
 		}
 	}
 	return g.configurations[place{e.Index, e.Term}]
@@ -65,8 +65,8 @@ func (g *game) changeVoters(args []string) error {
 // list writes ids as 1,2,3.
 func list(ids []int) string { return strings.Join(rafttest.Map(ids, strconv.Itoa), ",") }
 
-// configurationText writes a configuration as 1,2,3, and a joint one as 1,2,3 & 3,4,5.
-func configurationText(oldVoters, voters []int) string {
+// ConfigurationText writes a configuration as 1,2,3, and a joint one as 1,2,3 & 3,4,5.
+func ConfigurationText(oldVoters, voters []int) string {
 	if len(oldVoters) == 0 {
 		return list(voters)
 	}

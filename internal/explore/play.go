@@ -141,7 +141,7 @@ func (g *game) row(s *rafttest.Server) []string {
 		volatile(func() string { return fmt.Sprint(waitingReads(s)) })
 	}
 	if g.part.hasMembers {
-		cells = append(cells, configurationText(s.Configuration().OldVoters, s.Configuration().Voters))
+		cells = append(cells, ConfigurationText(s.Configuration().OldVoters, s.Configuration().Voters))
 	}
 	if g.part.hasLog {
 		cells = append(cells, g.log(s))
@@ -237,8 +237,8 @@ func command(data []byte) string {
 
 // kvCommand is a command of parts 4 and 5. Part 4 has no identity.
 type kvCommand struct {
-	Kind, Key, Value    string
-	ClientID, RequestID int64
+	Kind, Key, Value, CompareValue string
+	ClientID, RequestID            int64
 }
 
 // requestName returns the name of a client's request, such as A 1.
@@ -246,8 +246,8 @@ func requestName(client, request int64) string {
 	return fmt.Sprintf("%c %d", 'A'+rune(client-1), request)
 }
 
-// shortCommand is command for the page: x=1 or x+=1, and the client's request, such as A 1.
-func shortCommand(data []byte) (text, by string) {
+// ShortCommand is command for the page: x=1 or x+=1, and the client's request, such as A 1.
+func ShortCommand(data []byte) (text, by string) {
 	var kv kvCommand
 	if c, err := store.Decode(data); err == nil {
 		kv = kvCommand{Kind: storeKinds[c.Kind], Key: c.Key, Value: c.Value, RequestID: int64(c.RequestID)}
@@ -267,6 +267,8 @@ func shortCommand(data []byte) (text, by string) {
 		return kv.Key + "+=" + kv.Value, by
 	case "get":
 		return "read " + kv.Key, by
+	case "cas":
+		return fmt.Sprintf("%s=%s if %q", kv.Key, kv.Value, kv.CompareValue), by
 	}
 	return page.SettingsEntry, by
 }

@@ -27,6 +27,10 @@ type Run struct {
 
 	// FromZero says that the reader counts servers from 0. The numbers in the file still begin at 1.
 	FromZero bool `json:",omitempty"`
+
+	// Scripted says that only server 1 runs. The test plays the other servers, which take no steps.
+	// Each event is deliberate, so the picture leaves none out.
+	Scripted bool `json:",omitempty"`
 }
 
 // FormatVersion is the Format of the files that this package writes.
@@ -52,8 +56,13 @@ type Step struct {
 	First    raft.Index    `json:",omitempty"` // the first index in the log, if that is not 1
 	Snapshot raft.Index    `json:",omitempty"` // the last index of the newest snapshot
 
+	Data      map[string]string `json:",omitempty"` // the keys and values of its state machine
+	Voters    []int             `json:",omitempty"` // its configuration
+	OldVoters []int             `json:",omitempty"` // not empty while its configuration is joint
+
 	Message uint64 `json:",omitempty"` // the message that was stepped
 	What    string // the event
+	Drawn   bool   `json:",omitempty"` // What is important enough for a box in the picture
 	Changes string `json:",omitempty"`
 	Todo    string `json:",omitempty"`
 }
@@ -70,13 +79,16 @@ type Log struct {
 type Entry struct {
 	Term raft.Term
 	Text string // the command; "" is a new leader's empty entry
+	By   string `json:",omitempty"` // the client's request, such as "A 1"
 }
 
-// Send says that a server sent a message, and what the network will do with it.
+// Send says that a server sent a message, and what the network will do with it. In a client's
+// request From is 0, and in an answer to a client To is 0.
 type Send struct {
 	At       time.Duration
 	Message  uint64
 	From, To raft.ServerID
+	Client   int           `json:",omitempty"` // of a request or an answer
 	Type     string        // such as AppendEntriesArgs
 	Text     string        // as Message describes it
 	Body     any           `json:",omitempty"` // the message itself
@@ -90,8 +102,9 @@ type Send struct {
 type Arrive struct {
 	At      time.Duration
 	Message uint64
-	Server  raft.ServerID
-	Down    bool `json:",omitempty"` // the server is down or refuses the message
+	Server  raft.ServerID // 0 for an answer to a client
+	Down    bool          `json:",omitempty"` // the server is down or refuses the message
+	Lost    string        `json:",omitempty"` // why it is lost at the end of its way, if its Send could not know
 }
 
 // Call says that a client has begun an operation.
@@ -100,6 +113,10 @@ type Call struct {
 	Client int
 	Call   int
 	Text   string // such as: put k1 "4.7;"
+
+	// Name is the client's name, such as A. A client with a name has a column in the picture, and
+	// its requests and answers are lines of the kinds Send and Arrive.
+	Name string `json:",omitempty"`
 }
 
 // Attempt says that a client has sent the request to a server.
@@ -126,7 +143,7 @@ type Answer struct {
 	At      time.Duration
 	Client  int
 	Call    int
-	Outcome string // applied, not applied or unknown
+	Outcome string // applied, not applied or unknown; for a client with a name, the result in any words
 	Text    string // the operation with its result
 }
 
@@ -143,6 +160,21 @@ type Fault struct {
 type FaultEnd struct {
 	At    time.Duration
 	Fault int
+}
+
+// Network says that a test has changed the network.
+type Network struct {
+	At   time.Duration
+	Text string   // such as "server 2 is cut off"
+	Cut  [][2]int `json:",omitempty"` // all pairs of servers with a cut direction between them, the smaller id first
+}
+
+// Note is a remark in the column of a client, or else of a server.
+type Note struct {
+	At     time.Duration
+	Server raft.ServerID `json:",omitempty"`
+	Client int           `json:",omitempty"`
+	Text   string        // without the name: "has no answer from server 2"
 }
 
 // Statement is a line of a story, such as "crash 1". The simulator writes none.
@@ -173,6 +205,8 @@ func (Effect) kind() string    { return "effect" }
 func (Answer) kind() string    { return "answer" }
 func (Fault) kind() string     { return "fault" }
 func (FaultEnd) kind() string  { return "fault end" }
+func (Network) kind() string   { return "network" }
+func (Note) kind() string      { return "note" }
 func (Statement) kind() string { return "statement" }
 func (Verdict) kind() string   { return "verdict" }
 

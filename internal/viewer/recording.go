@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"raftkv/cmd/raftkv/page"
 	"raftkv/internal/explore"
@@ -23,25 +24,37 @@ import (
 type recording struct {
 	explore.Run
 	tellRounds bool // messages name their round
+	scripted   bool // see trace.Run
 
 	next      page.World                   // what the next frame will have
 	statement int                          // the line of the story that is played; 0 for a seed
 	steps     map[raft.ServerID]trace.Step // the latest of each server
 	messages  map[uint64]page.Message
 	calls     map[int]map[int]page.Call // the open ones, by client and number
+	names     map[int]string            // of the clients that have a column
 	faults    map[int]string
+
+	// Boxes for the picture that package figure cannot derive from the frames. In a frame, the causes
+	// stand before its rows and the effects after them.
+	causes, effects []figure.Row
 }
 
 func newRecording() *recording {
 	return &recording{
 		steps: map[raft.ServerID]trace.Step{}, messages: map[uint64]page.Message{},
-		calls: map[int]map[int]page.Call{}, faults: map[int]string{},
+		calls: map[int]map[int]page.Call{}, names: map[int]string{}, faults: map[int]string{},
 	}
 }
 
 // finish returns the run, after its last line.
 func (r *recording) finish() explore.Run {
-	r.Rows = figure.Rows(r.Frames, true)
+	r.Rows = slices.Concat(r.causes, figure.Rows(r.Frames, true), r.effects)
+	slices.SortStableFunc(r.Rows, func(a, b figure.Row) int { return a.Frame - b.Frame })
+	if r.scripted {
+		for i := range r.Rows {
+			r.Rows[i].Quiet = false
+		}
+	}
 	return r.Run
 }
 
@@ -49,6 +62,12 @@ func (r *recording) take(line trace.Line) {
 	switch l := line.(type) {
 	case trace.Run:
 		r.About, r.FromZero = cmp.Or(l.Title, "A recorded run"), l.FromZero
+		r.scripted = l.Scripted
+		for _, id := range l.Servers {
+			if r.scripted && id != 1 {
+				r.next.Servers = append(r.next.Servers, page.Server{ID: int(id), State: "scripted"})
+			}
+		}
 		r.frame(0, page.Line{Text: "The run begins.", Detail: l.Plan})
 	case trace.Statement:
 		r.statement = l.Line
@@ -59,33 +78,19 @@ func (r *recording) take(line trace.Line) {
 		s := &r.Frames[len(r.Frames)-1].World.Servers[0]
 		s.Kept = int(l.From) - 1
 		for _, e := range l.Entries {
-			s.Log = append(s.Log, page.Entry{Term: int(e.Term), Text: cmp.Or(e.Text, page.EmptyEntry)})
+			s.Log = append(s.Log, page.Entry{Term: int(e.Term), Text: cmp.Or(e.Text, page.EmptyEntry), By: e.By})
 		}
 	case trace.Send:
 		r.send(l)
 	case trace.Arrive:
-		m, sent := r.messages[l.Message]
-		if !sent { // a file can hold only the end of a run
-			return
-		}
-		if !l.Down {
-			m.Arrived = millis(l.At)
-		}
-		r.next.Messages = append(r.next.Messages, m)
-	case trace.Call:
-		r.call(l.At, l.Client, l.Call, page.Call{Text: l.Text, Began: millis(l.At)}, "wants: "+l.Text)
-	case trace.Attempt:
-		if c, open := r.calls[l.Client][l.Call]; open {
-			c.Server, c.Attempts = int(l.Server), c.Attempts+1
-			r.call(l.At, l.Client, l.Call, c, fmt.Sprintf("asks server %d: %s", r.label(c.Server), c.Text))
-		}
-	case trace.Effect:
-		r.frame(l.At, page.Line{Text: fmt.Sprintf("A call of client %d takes effect at entry %d.", l.Client, l.Index), Detail: r.calls[l.Client][l.Call].Text})
-	case trace.Answer:
-		c := r.calls[l.Client][l.Call]
-		c.Ended, c.Answer = millis(l.At), l.Outcome
-		r.call(l.At, l.Client, l.Call, c, fmt.Sprintf("is told “%s”: %s", l.Outcome, l.Text))
-		delete(r.calls[l.Client], l.Call)
+		r.arrive(l)
+	case trace.Call, trace.Attempt, trace.Effect, trace.Answer:
+		r.takeCall(line)
+	case trace.Note:
+		r.note(l)
+	case trace.Network:
+		r.next.Cut = append([][2]int{}, l.Cut...) // nil would mean "unchanged"
+		r.frame(l.At, page.Line{Text: capital(l.Text) + ".", Turn: "fault"})
 	case trace.Fault:
 		var links [][2]raft.ServerID
 		for _, link := range l.Links {
@@ -110,7 +115,7 @@ func (r *recording) take(line trace.Line) {
 
 func (r *recording) frame(at time.Duration, line page.Line) {
 	r.next.Now = max(millis(at), r.next.Now+0.001) // a time names one frame
-	line.Statement = r.statement
+	line.Statement, line.Dull = r.statement, line.Dull && !r.scripted
 	r.Frames = append(r.Frames, page.Frame{World: r.next, Line: &line})
 	r.next = page.World{Now: r.next.Now}
 }
@@ -131,6 +136,7 @@ func (r *recording) step(l trace.Step) {
 	s := page.Server{
 		ID: int(l.Server), State: l.State, Term: int(l.Term), VotedFor: int(l.VotedFor), Commit: int(l.Commit),
 		Kept: int(l.Last), Snapshot: max(int(l.First)-1, 0), Unsaved: int(l.Last) - int(l.Saved),
+		Data: l.Data, Voters: l.Voters, OldVoters: l.OldVoters,
 	}
 	if l.Down {
 		s.State = "down"
@@ -139,11 +145,13 @@ func (r *recording) step(l trace.Step) {
 
 	line := page.Line{Server: s.ID, Detail: l.Summary()}
 	if m, ok := r.messages[l.Message]; ok {
-		line.Text = fmt.Sprintf("Server %d to server %d: “%s”", r.label(m.From), r.label(m.To), m.Text)
+		line.Text = r.tell(m)
 		line.Dull = r.statement == 0 && (m.Kind == "beat" || m.Kind == "ack")
 		if m.Kind == "vote" && m.Term != 0 && (s.VotedFor != m.From || s.Term != m.Term) {
 			line.Text += fmt.Sprintf(" Server %d refuses.", s.ID)
 		}
+	} else if l.Drawn {
+		line.Text = fmt.Sprintf("Server %d: %s.", r.label(s.ID), l.What)
 	}
 	l.Server = raft.ServerID(r.label(s.ID))
 	if turn, text := tellChange(before, l); turn != "" {
@@ -153,6 +161,33 @@ func (r *recording) step(l trace.Step) {
 		line.Text, line.Dull = fmt.Sprintf("Server %d: %s.", l.Server, l.What), true
 	}
 	r.frame(l.At, line)
+	if l.Drawn {
+		r.causes = append(r.causes, r.box(s.ID, l.What))
+	}
+	for _, text := range r.otherChanges(before, l) {
+		r.effects = append(r.effects, r.box(s.ID, text))
+	}
+}
+
+// otherChanges returns the changes of a step for which package figure has no box: the voters, and
+// what a scripted server commits while it does not lead.
+func (r *recording) otherChanges(before, now trace.Step) (texts []string) {
+	voters := explore.ConfigurationText(now.OldVoters, now.Voters)
+	if before.Voters != nil && voters != explore.ConfigurationText(before.OldVoters, before.Voters) {
+		texts = append(texts, "voters "+voters)
+	}
+	if !r.scripted || now.State == "leader" {
+		return texts
+	}
+	if now.Commit > before.Commit && now.State != "service" {
+		texts = append(texts, fmt.Sprint("commits up to entry ", now.Commit))
+	}
+	for _, key := range slices.Sorted(maps.Keys(now.Data)) {
+		if now.Data[key] != before.Data[key] {
+			texts = append(texts, fmt.Sprintf("%s is “%s”", key, now.Data[key]))
+		}
+	}
+	return texts
 }
 
 // tellChange returns the most important change between two steps of a server, if there is one.
@@ -189,21 +224,81 @@ func (r *recording) send(l trace.Send) {
 		m = messageOfFile(l)
 	}
 	m.Sent = millis(l.At)
+	if r.scripted { // the test has chosen each field, so the reader needs them all
+		m.Text = shorten(cmp.Or(l.Text, m.Text))
+	}
+	if l.Client != 0 {
+		m = r.clientMessage(l)
+	}
 	r.messages[l.Message] = m
 	if l.Lost != "" {
-		r.next.Messages = append(r.next.Messages, m)
-		r.frame(l.At, page.Line{Text: fmt.Sprintf("A message from server %d to server %d is lost: %s.", r.label(m.From), r.label(m.To), l.Lost), Detail: l.Text, Dull: true})
+		r.lose(l.At, m, l.Lost, l.Text)
 	}
 }
 
-// call notes the new state of a call. A client can have several at once.
-func (r *recording) call(at time.Duration, client, number int, c page.Call, text string) {
-	if r.calls[client] == nil {
-		r.calls[client] = map[int]page.Call{}
+func (r *recording) arrive(l trace.Arrive) {
+	m, sent := r.messages[l.Message]
+	if !sent { // a file can hold only the end of a run
+		return
 	}
-	r.calls[client][number] = c
-	r.next.Clients = []page.Client{{ID: strconv.Itoa(client), Calls: inOrder(r.calls[client])}}
-	r.frame(at, page.Line{Text: fmt.Sprintf("Client %d %s", client, text)})
+	if l.Lost != "" {
+		r.lose(l.At, m, l.Lost, "")
+		return
+	}
+	if !l.Down {
+		m.Arrived = millis(l.At)
+	}
+	r.next.Messages = append(r.next.Messages, m)
+	if m.To < 0 || r.scripted && m.To != 1 { // no step follows
+		r.frame(l.At, page.Line{Text: r.tell(m)})
+	}
+}
+
+func (r *recording) lose(at time.Duration, m page.Message, why, detail string) {
+	r.next.Messages = append(r.next.Messages, m)
+	text := fmt.Sprintf("A message from %s to %s is lost: %s.", r.name(m.From), r.name(m.To), why)
+	r.frame(at, page.Line{Text: text, Detail: cmp.Or(detail, m.Text), Dull: m.From > 0 && m.To > 0})
+}
+
+// tell returns the sentence for a message that has arrived.
+func (r *recording) tell(m page.Message) string {
+	return fmt.Sprintf("%s to %s: “%s”", capital(r.name(m.From)), r.name(m.To), m.Text)
+}
+
+// name returns the name of a column, which is numbered as in page.Message.
+func (r *recording) name(column int) string {
+	if column < 0 {
+		return "client " + cmp.Or(r.names[-column], strconv.Itoa(-column))
+	}
+	return fmt.Sprint("server ", r.label(column))
+}
+
+func capital(text string) string {
+	_, size := utf8.DecodeRuneInString(text)
+	return strings.ToUpper(text[:size]) + text[size:]
+}
+
+// longWord matches a word that would be wider than a column, such as the data of a snapshot.
+var longWord = regexp.MustCompile(`(\S{28})\S{2,}`)
+
+// shorten returns a text that fits on an arrow or into a box.
+func shorten(text string) string {
+	text = longWord.ReplaceAllString(text, "$1…")
+	if letters := []rune(text); len(letters) > 160 {
+		return string(letters[:160]) + "…"
+	}
+	return text
+}
+
+func (r *recording) note(l trace.Note) {
+	column := cmp.Or(-l.Client, int(l.Server))
+	r.frame(l.At, page.Line{Text: fmt.Sprintf("%s: %s.", capital(r.name(column)), l.Text)})
+	r.causes = append(r.causes, r.box(column, l.Text))
+}
+
+// box returns a row with a note for the latest frame.
+func (r *recording) box(column int, text string) figure.Row {
+	return figure.Row{Frame: len(r.Frames) - 1, Column: column, Notes: []string{shorten(text)}}
 }
 
 func (r *recording) fault(at time.Duration, text string) {

@@ -3,6 +3,7 @@ package viewer
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -43,6 +44,19 @@ func (v Viewer) traceFile() (explore.Run, error) {
 	return r.finish(), nil
 }
 
+// recorded returns the run that v.Record makes.
+func (v Viewer) recorded(ctx context.Context) (explore.Run, error) {
+	lines, err := v.Record(ctx)
+	if err != nil {
+		return explore.Run{}, err
+	}
+	r := newRecording()
+	for _, line := range lines {
+		r.take(line)
+	}
+	return r.finish(), nil
+}
+
 // fits returns an error if a line of a file cannot follow the lines before it.
 func (r *recording) fits(line trace.Line) error {
 	if _, isRun := line.(trace.Run); isRun != (len(r.Frames) == 0) {
@@ -58,7 +72,7 @@ func (r *recording) fits(line trace.Line) error {
 			return errors.New("the step names no server")
 		}
 	case trace.Log:
-		if stepped := r.Frames[len(r.Frames)-1].World.Servers; l.From == 0 || len(stepped) == 0 || stepped[0].ID != int(l.Server) {
+		if stepped := r.Frames[len(r.Frames)-1].World.Servers; l.From == 0 || len(r.Frames) == 1 || len(stepped) == 0 || stepped[0].ID != int(l.Server) {
 			return errors.New("a log must come right after a step of its server, and begin at index 1 or later")
 		}
 	}

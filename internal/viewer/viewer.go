@@ -5,7 +5,8 @@
 //
 //	viewer.go     which code runs for a link, and the server of the page
 //	recording.go  a story, or a seed of the simulator, as frames
-//	tracefile.go  the same for a file that a test has written
+//	clients.go    the calls of clients in such a run
+//	tracefile.go  the same for the trace of a test or of a check
 //	figures.go    which run each picture of the chapters shows
 //	site.go       the docs and the page as a folder for any web server
 //	site_front.go the election and the address of the repository, for the first page of the site
@@ -31,6 +32,7 @@ import (
 	"raftkv/internal/scenario"
 	"raftkv/internal/shrink"
 	"raftkv/internal/sim"
+	"raftkv/internal/trace"
 )
 
 // Viewer runs links on the code of a repository.
@@ -43,6 +45,10 @@ type Viewer struct {
 
 	// Trace is the path of the file that the link trace=yes shows. It can be empty.
 	Trace string
+
+	// Record makes a run and returns its trace, which the link trace=yes shows in place of a file.
+	// It can be nil. The viewer calls it each time the page is loaded.
+	Record func(context.Context) ([]trace.Line, error)
 }
 
 // contents is what the page offers.
@@ -109,6 +115,8 @@ func (v Viewer) Follow(ctx context.Context, link string) (explore.Run, error) {
 		}
 	}
 	switch {
+	case fields.Has("trace") && v.Record != nil:
+		return v.recorded(ctx)
 	case fields.Has("trace"):
 		return v.traceFile()
 	case fields.Has("bug") || v.Own != nil:

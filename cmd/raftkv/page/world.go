@@ -26,7 +26,7 @@ type World struct {
 // Server is one server. What is not known is left out.
 type Server struct {
 	ID     int
-	State  string // follower, precandidate, candidate, leader; or starting, down, paused
+	State  string // follower, precandidate, candidate, leader; or starting, down, paused, scripted, service
 	Term   int
 	Leader int               `json:",omitzero"` // the server that it follows
 	First  int               `json:",omitzero"` // the index of the first entry in Log
@@ -77,8 +77,9 @@ type Message struct {
 
 // Client is a client and its latest calls.
 type Client struct {
-	ID    string
-	Calls []Call
+	ID     string
+	Calls  []Call
+	Column int `json:",omitzero"` // in a recorded run: its number as in Message; 0 if it has no column
 }
 
 // Call is a request of a client, with all attempts.

@@ -76,7 +76,7 @@ func (c Check) run(args []string, part string, seeds []uint64, memory uint64) (t
 		}
 	}
 	for _, seed := range seeds {
-		if t = run(args, part, c.ID, seed, memory, nil); t.failed {
+		if t = newT(args, part, seed, memory).run(part, c.ID); t.failed {
 			break
 		}
 	}
@@ -87,8 +87,9 @@ func (c Check) run(args []string, part string, seeds []uint64, memory uint64) (t
 func Show(args []string, part string, c Check, seed uint64, w io.Writer) error {
 	flag.Set("rafttest.trace", "true")
 	fmt.Fprintf(w, "%s  %s, seed %d\n\n", c.ID, c.Title, seed)
-	t := run(args, part, c.ID, seed, 0, w)
-	if !t.failed {
+	t := newT(args, part, seed, 0)
+	t.trace = w
+	if !t.run(part, c.ID).failed {
 		_, err := fmt.Fprintln(w, "\nThis run is ok.")
 		return err
 	}
@@ -96,8 +97,8 @@ func Show(args []string, part string, c Check, seed uint64, w io.Writer) error {
 	return err
 }
 
-func run(args []string, part, id string, seed, memory uint64, trace io.Writer) *T {
-	t := &T{args: args, seed: seed, trace: trace, program: program.Program{Args: args}, forgets: part == "part1" || part == "part2", logless: part == "part1"}
+func newT(args []string, part string, seed, memory uint64) *T {
+	t := &T{args: args, seed: seed, program: program.Program{Args: args}, forgets: part == "part1" || part == "part2", logless: part == "part1", hasMembers: part == "part8"}
 	if memory != 0 {
 		t.program.Limits = program.DefaultLimits()
 		t.program.Limits.Memory = memory
@@ -109,6 +110,11 @@ func run(args []string, part, id string, seed, memory uint64, trace io.Writer) *
 	default:
 		t.program.Read = reader(bodies)
 	}
+	return t
+}
+
+// run runs the check id, and returns t with the result.
+func (t *T) run(part, id string) *T {
 	done := make(chan struct{})
 	go func() { // because Fatalf ends the goroutine
 		defer close(done)

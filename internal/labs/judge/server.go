@@ -32,6 +32,8 @@ type server struct {
 	disk program.Disk
 
 	after func(did) // can be nil; gets what the server did after each event
+
+	script *script // nil unless the run is recorded
 }
 
 // did is what a server did after an event, also after the disk had written.
@@ -61,6 +63,7 @@ func (s *server) begin(n int) {
 	for peer := 2; peer <= n; peer++ {
 		peers = append(peers, uint64(peer))
 	}
+	s.script = s.t.newScript(n, s.state)
 	s.do(fmt.Sprintf("it starts, one of %d", n), func() (e rafttest.Effects) {
 		s.node, e = s.t.program.Start(1, peers, &s.disk)
 		return e
@@ -71,6 +74,17 @@ func (s *server) begin(n int) {
 func (s *server) do(what string, event func() rafttest.Effects) (all did) {
 	s.t.step = "server 1: " + what
 	s.t.Logf("%s", s.t.step)
+	all = s.carryOut(what, event)
+	if s.after != nil {
+		s.after(all)
+	}
+	return all
+}
+
+// carryOut is do without the callback. It records the step also if the server fails in it.
+func (s *server) carryOut(what string, event func() rafttest.Effects) (all did) {
+	s.script.catchUp()
+	defer func() { s.script.stepped(what, all.SendAfter) }()
 	e := event()
 	all.Effects, all.early, all.unsaved = e, e.Send, s.node.Status()
 	all.SendAfter = slices.Concat(e.Send, e.SendAfter)
@@ -81,9 +95,6 @@ func (s *server) do(what string, event func() rafttest.Effects) (all did) {
 		all.ElectionTimer = latest(all.ElectionTimer, e.ElectionTimer)
 		all.HeartbeatTimer = latest(all.HeartbeatTimer, e.HeartbeatTimer)
 		all.ContactTimer = latest(all.ContactTimer, e.ContactTimer)
-	}
-	if s.after != nil {
-		s.after(all)
 	}
 	return all
 }
@@ -112,8 +123,10 @@ func (s *server) receive(from int, body raft.Body) did { return s.deliver(from, 
 // deliver gives the server a message of any part.
 func (s *server) deliver(from int, body any) did {
 	data, _ := json.Marshal(program.EncodeBody(body)) // numbers and bytes
+	packet := program.Packet{From: from, Text: data, Body: body}
+	s.script.receive(packet)
 	return s.do(fmt.Sprintf("it receives from server %d %s", from, rafttest.Describe(body)), func() rafttest.Effects {
-		return s.node.Receive(program.Packet{From: from, Text: data, Body: body})
+		return s.node.Receive(packet)
 	})
 }
 

@@ -18,18 +18,27 @@ type T struct {
 	program     program.Program
 	forgets     bool   // the program saves nothing
 	logless     bool   // the program has no log
+	hasMembers  bool   // the program can change its voters
 	withService bool   // the program runs its key/value service
 	step        string // what a single server is doing
 
+	recorded bool   // the run is recorded, see Record
+	scene    *scene // the latest in which something has happened; nil unless the run is recorded
+
 	failed          bool
 	property, event string // what is broken, and the first wrong event
+	eventIsStep     bool   // event only repeats the last step of a cluster
 }
 
 func (t *T) Helper()      {}
 func (t *T) Name() string { return "check" }
 
-// Logf prints a line of the trace, if the trace is switched on.
+// Logf prints a line of the trace, if the trace is switched on. A remark about a single server
+// also goes into the recording.
 func (t *T) Logf(format string, args ...any) {
+	if t.scene != nil {
+		t.scene.remark(fmt.Sprintf(format, args...))
+	}
 	if t.trace != nil {
 		fmt.Fprintf(t.trace, format+"\n", args...)
 	}
@@ -42,6 +51,7 @@ func (t *T) Fatalf(format string, args ...any) {
 	property, rest, _ := strings.Cut(text, "\n\nThe last steps:\n")
 	steps, _, _ := strings.Cut(rest, "\n\n")
 	lines := strings.Split(strings.TrimRight(steps, "\n"), "\n")
+	t.eventIsStep = true
 	t.fail(named(property), strings.TrimSpace(lines[len(lines)-1]))
 }
 

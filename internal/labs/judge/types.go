@@ -57,8 +57,9 @@ type Result struct {
 	Property string `json:"property,omitempty"`
 	Event    string `json:"event,omitempty"`
 	Seed     uint64 `json:"seed,omitempty"`
-	Replay   string `json:"replay,omitempty"` // the command that shows the failing run
-	Hint     string `json:"hint,omitempty"`   // the command that shows a hint
+	Replay   string `json:"replay,omitempty"`  // the command that shows the failing run
+	Explore  string `json:"explore,omitempty"` // the command that opens it in a browser; only raftlab check sets it
+	Hint     string `json:"hint,omitempty"`    // the command that shows a hint
 }
 
 // ParseChecks reads a checks.txt: paragraphs of lines that begin with check,

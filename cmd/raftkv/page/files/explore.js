@@ -52,7 +52,8 @@ function drawFrame (n) {
   drawLogs($('logs'), world)
   const { Line: line, World: then } = mine.frames.findLast((f, i) => i <= n && f.Line)
   say(!way && world.Now - then.Now > 40 ? calm(world) : line.Text, line.Turn === 'broken' || line.Turn === 'stale')
-  $('heal').hidden = !world.Cut
+  $('detail').textContent = line.Detail ?? ''
+  $('heal').hidden = !world.Cut || !!mine.about
   $('position').max = mine.frames.length - 1; $('position').value = n
   $('back').disabled = n === 0
   $('next').disabled = $('play').disabled = n === mine.frames.length - 1
@@ -137,7 +138,7 @@ function drawEvents (n) {
   const { Faults: faults, Callers: clients } = mine.frames[n].World
   const calls = clients.flatMap(c => (c.Calls ?? []).map(call => `Client ${c.ID}: ${call.Text} → ${call.Answer ?? `waits since ${call.Began.toFixed(0)} ms`}`))
   list('talk', 'Faults and calls', [...faults ?? [], ...calls].map(text => `<span>${safe(text)}</span>`))
-  $('talk').hidden = fields.has('story')
+  $('talk').hidden = fields.has('story') || (fields.has('trace') && !clients.length && !faults)
 }
 
 // firstShown returns the frame at which a link opens. If the link names none, that is the failure,
@@ -239,6 +240,7 @@ async function follow (hash) {
     ? 'The real code runs here. Server 1 has won an election and committed a write. Lose its answer and see what the client does, or press Next.'
     : 'The real code runs here, step by step. Press Next.')
   $('about').hidden = !!lesson()
+  $('detail').hidden = !fields.has('trace')
   $('lessons').options[0].text = lesson() ? 'Leave the lessons' : 'Choose a lesson …'
   $('bug').hidden = !!lesson() || !contents.Bugs.length || (contents.Static && !!mine.about) || fields.has('trace')
   $('part').value = part(); $('bug').value = fields.get('bug') ?? ''; $('lessons').value = fields.get('lesson') ?? ''

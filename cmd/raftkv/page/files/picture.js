@@ -5,7 +5,8 @@
 const $ = id => document.getElementById(id)
 const safe = s => String(s).replace(/[&<>"]/g, c => ({ '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' }[c]))
 const color = term => term ? 't' + ((term - 1) % 6 + 1) : 't0'
-const stateName = state => state === 'down' ? 'not running' : state
+const stateName = state => ({ down: 'not running', scripted: 'played by the check', service: 'only the service' }[state] ?? state)
+const hasTerm = s => s.State !== 'scripted' && s.State !== 'service'
 const clientName = c => c.ID === 'you' ? 'You' : 'Client ' + safe(c.ID)
 let serverName = id => 'S' + id
 
@@ -35,11 +36,11 @@ function drawNames (list, world, orders) {
   for (const s of world.Servers) {
     const [first, ...more] = orders(s, world)
     const button = ([order, words]) => `<button data-order="${order}" aria-label="${words}: server ${s.ID}">${words}</button>`
-    const alone = world.Cut?.filter(pair => pair.includes(s.ID)).length === world.Servers.length - 1
+    const alone = world.Servers.length > 1 && world.Cut?.filter(pair => pair.includes(s.ID)).length === world.Servers.length - 1
     const outside = s.State === 'follower' && s.Voters && ![...s.Voters, ...s.OldVoters ?? []].includes(s.ID)
     rows.push({
       key: JSON.stringify([serverName(s.ID), alone, outside, s.State, s.Term, s.VotedFor, first, more]), kind: 'server ' + s.State,
-      html: `<b>${serverName(s.ID)} <span class="term ${color(s.Term)}">term ${s.Term}</span></b><span>${outside ? 'no voter' : stateName(s.State)}${alone ? ', cut off' : ''}</span>` +
+      html: `<b>${serverName(s.ID)} ${hasTerm(s) ? `<span class="term ${color(s.Term)}">term ${s.Term}</span>` : ''}</b><span>${outside ? 'no voter' : stateName(s.State)}${alone ? ', cut off' : ''}</span>` +
         (!first && s.VotedFor ? `<small>voted for ${serverName(s.VotedFor)}</small>` : '') +
         (first ? `<div role="group" aria-label="Server ${s.ID}">${button(first)}${more.length ? `<details><summary aria-label="More for server ${s.ID}">•••</summary><div>${more.map(button).join('')}</div></details>` : ''}</div>` : '')
     })
@@ -82,7 +83,7 @@ function drawLogs (box, world) {
       : `${safe(call.Text)} → ` + (call.Ended ? `<b>${safe(call.Answer)}</b>${call.Duplicate ? ' <mark>Duplicate</mark>' : ''}` : call.Server ? `waits for S${call.Server}, attempt ${call.Attempts}` : 'waits')
     rows.push(`<tbody class="client"><tr><td colspan="${indexes.length + 2}"><span><b class="who">${clientName(c)}</b>${text}</span></td></tr></tbody>`)
   }
-  for (const s of world.Servers) {
+  for (const s of world.Servers.filter(s => s.State !== 'scripted')) {
     const cells = indexes.map(i => {
       const e = logs.get(s).get(i) ?? (s.Log?.length > shownEntries ? s.Log[i - (s.First || 1)] : null)
       if (i <= s.Snapshot) return i > indexes[0] ? '' : `<td colspan="${indexes.filter(j => j <= s.Snapshot).length}"><div class="entry t0 gone"><small>in place of entries 1 to ${s.Snapshot}</small>snapshot</div></td>`

@@ -42,16 +42,25 @@ async function runHere (name, link) {
   return JSON.parse(printed)
 }
 
-// complete fills the frames of a recorded run, which have only what has changed.
+const clientColumns = 4
+
+// complete fills the frames of a recorded run, which have only what has changed. The picture shows the
+// clients that have done something last. The clients of a seed have no column, so the page lists them as Callers.
 function complete (frames) {
-  const ids = list => [...new Set(frames.flatMap(f => f.World[list] ?? []).map(o => o.ID))].sort((a, b) => a - b)
+  const ids = list => [...new Set(frames.flatMap(f => f.World[list] ?? []).filter(o => !o.Column).map(o => o.ID))].sort((a, b) => a - b)
+  let active = [] // the clients that have a column, the latest one last
   let before = { Servers: ids('Servers').map(ID => ({ ID, State: 'starting', Term: 0, Log: [] })), Callers: ids('Clients').map(ID => ({ ID })) }
   for (const { World: world } of frames) {
-    const server = world.Servers?.[0]; const client = world.Clients?.[0]
-    const log = old => !server.Log && server.Kept === old.length ? old : old.slice(0, server.Kept ?? 0).concat(server.Log ?? [])
-    world.Servers = before.Servers.map(s => s.ID === server?.ID ? { ...server, Log: log(s.Log) } : s)
+    const changed = world.Servers ?? []; const client = world.Clients?.[0]
+    const log = (server, old) => !server.Log && server.Kept === old.length ? old : old.slice(0, server.Kept ?? 0).concat(server.Log ?? [])
+    world.Servers = before.Servers.map(s => {
+      const server = changed.find(o => o.ID === s.ID)
+      return server ? { ...server, Log: log(server, s.Log) } : s
+    })
     world.Callers = before.Callers.map(c => c.ID === client?.ID ? client : c)
-    world.Clients = [] // a seed has too many for a row each, so the page lists them
+    if (client?.Column) active = [...active.filter(c => c.Column !== client.Column), client]
+    world.Clients = active.slice(-clientColumns).sort((a, b) => b.Column - a.Column)
+    world.Cut ??= before.Cut
     world.Faults ??= before.Faults
     before = world
   }

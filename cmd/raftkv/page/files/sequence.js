@@ -36,7 +36,7 @@ function rowsAround (frames, rows, n, moves) {
 // drawSequence draws a column for each client and server. Time runs down. rows are those of package figure.
 function drawSequence (svg, frames, rows, now, moves) {
   const n = frameAt(frames, now); const { World: world } = frames[n]
-  const columns = [...(world.Clients ?? []).map((_, i) => -1 - i), ...world.Servers.map(s => s.ID)]
+  const columns = [...(world.Clients ?? []).map((c, i) => c.Column ?? -1 - i), ...world.Servers.map(s => s.ID)]
   const width = svg.clientWidth
   const x = column => column ? Math.round((columns.indexOf(column) + 0.5) * width / columns.length) : width / 2
   const inside = (middle, wide) => Math.min(Math.max(middle, wide / 2 + 6), width - wide / 2 - 6)
@@ -65,6 +65,7 @@ function drawSequence (svg, frames, rows, now, moves) {
   }
 
   function note ({ Frame: frame, Column: column, Notes: notes }) {
+    if (column && !columns.includes(column)) return
     const server = serverIn(frame, column)
     const [lines, longest] = wrap(column ? 170 : width - 60, notes)
     const wide = longest + longest / 12 + 16 // the letters are bold

@@ -1,0 +1,235 @@
+package judge
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"raftkv/internal/explore"
+	"raftkv/internal/labs/kvwire"
+	"raftkv/internal/trace"
+	"raftkv/part5-dedup/kvservice"
+	raft "raftkv/part8-membership"
+	"raftkv/rafttest"
+	"raftkv/rafttest/program"
+)
+
+// script records a single server, for which the check plays the other servers and the clients.
+// The methods that the checks call do nothing if the script is nil.
+type script struct {
+	*scene
+	state   func() serverState
+	data    map[string]string // after the latest step
+	waiting []waitingCall
+}
+
+// waitingCall is a call that the server has not answered.
+type waitingCall struct {
+	client, number int
+	answer         func() (string, bool)
+}
+
+// newScript begins the recording of server 1 of n. If the run is not recorded, it returns nil.
+func (t *T) newScript(n int, state func() serverState) *script {
+	if !t.recorded {
+		return nil
+	}
+	s := &script{scene: t.newScene(n), state: state}
+	s.script = s
+	return s
+}
+
+// deliver records a message that is sent and arrives. A script has no clock, so each message takes
+// the same time.
+func (s *script) deliver(m trace.Send) uint64 {
+	s.servers = max(s.servers, int(min(max(m.From, m.To), 9)))
+	s.now += 2 * time.Millisecond
+	number := s.send(m)
+	s.now += 2 * time.Millisecond
+	s.add(trace.Arrive{At: s.now, Message: number, Server: m.To})
+	return number
+}
+
+// receive records a message that the next step handles.
+func (s *script) receive(p program.Packet) {
+	if s == nil {
+		return
+	}
+	s.catchUp()
+	if args, ok := p.Body.(raft.AppendEntriesArgs); ok {
+		for i, e := range args.Entries {
+			if c := e.Configuration; e.Kind == raft.EntryConfiguration {
+				numbers := func(ids []raft.ServerID) []int {
+					return rafttest.Map(ids, func(id raft.ServerID) int { return int(id) })
+				}
+				s.configurations[entryID{int(args.PrevLogIndex) + i + 1, int(e.Term)}] = explore.ConfigurationText(numbers(c.OldVoters), numbers(c.Voters))
+			}
+		}
+	}
+	m := s.between(p.From, 1, p)
+	m.Text = rafttest.Describe(p.Body)
+	s.arrived = s.deliver(m)
+}
+
+// ask records a client's request that the next step handles. answer reports the answer, once there is one.
+func (s *script) ask(client int, text string, answer func() (string, bool)) {
+	s.catchUp()
+	s.now += 2 * time.Millisecond
+	s.waiting = append(s.waiting, waitingCall{client, s.call(client, clientName(client), text), answer})
+	s.arrived = s.deliver(trace.Send{Client: client, To: 1, Text: text})
+}
+
+// stepped records a step, and the messages that the server has sent in it.
+func (s *script) stepped(what string, sent []rafttest.Message) {
+	if s == nil {
+		return
+	}
+	if s.arrived == 0 {
+		s.now += 2 * time.Millisecond
+	}
+	now := s.state()
+	s.data = now.data
+	s.step(1, trace.Step{What: what, Drawn: s.arrived == 0}, now)
+	for _, m := range sent {
+		s.deliver(s.between(1, m.To, m.Body))
+	}
+}
+
+// catchUp records what has happened since the latest step: the service has applied entries, or has
+// answered calls.
+func (s *script) catchUp() {
+	if s == nil || s.arrived != 0 {
+		return
+	}
+	if now := s.state(); !maps.Equal(now.data, s.data) {
+		s.data = now.data
+		s.step(1, trace.Step{What: "its data have changed"}, now)
+	}
+	s.waiting = slices.DeleteFunc(s.waiting, func(c waitingCall) bool {
+		answer, ok := c.answer()
+		if ok {
+			s.deliver(trace.Send{From: 1, Client: c.client, Text: answer})
+			s.add(trace.Answer{At: s.now, Client: c.client, Call: c.number, Outcome: answer})
+		}
+		return ok
+	})
+}
+
+// remark records a line that a check logs about its single server, unless the line names the step.
+func (s *scene) remark(line string) {
+	if text, ok := strings.CutPrefix(line, "server 1: "); ok && s.script != nil && line != s.t.step {
+		s.script.catchUp()
+		s.add(trace.Note{At: s.now, Server: 1, Text: text})
+	}
+}
+
+// maxCovered limits the entries that the picture assumes below a snapshot. Wrong code can report any index.
+const maxCovered = 10_000
+
+// state returns what the picture shows of a single server.
+func (s *server) state() serverState {
+	if s.node == nil { // it has failed in its start
+		return serverState{}
+	}
+	covered := min(max(s.covered(), 0), maxCovered)
+	return serverState{
+		Status: s.node.Status(), log: append(make([]rafttest.Entry, covered), s.node.Log()...), snapshot: covered,
+		configuration: s.node.Configuration(), data: s.node.Data(),
+	}
+}
+
+// recordCall records a request that the next step gives to the service. That step sets *answer.
+func (s *later) recordCall(r rafttest.Request, answer *func() (rafttest.Answer, bool)) {
+	if s.script == nil {
+		return
+	}
+	s.script.ask(max(r.ClientID, 1), r.String(), func() (string, bool) {
+		if *answer == nil {
+			return "", false
+		}
+		a, ok := (*answer)()
+		return a.String(), ok
+	})
+}
+
+// recordRead records a read that the next step begins.
+func (s *later) recordRead(read int) {
+	if s.script == nil {
+		return
+	}
+	s.script.ask(1, fmt.Sprint("read ", read), func() (string, bool) {
+		answer, ok := s.reads[read]
+		if answer.Refused {
+			return "refused", ok
+		}
+		return fmt.Sprint("read index ", answer.Index), ok
+	})
+}
+
+// serviceScript records a single service. The service has no log, so the picture shows the entries
+// that the check has placed and committed.
+type serviceScript struct {
+	*script
+	shown   serverState
+	answers map[int]string // by kvwire.Request.Call
+}
+
+// newServiceScript returns nil if the run is not recorded.
+func (t *T) newServiceScript() *serviceScript {
+	if !t.recorded {
+		return nil
+	}
+	s := &serviceScript{shown: serverState{Status: rafttest.Status{State: "service"}}, answers: map[int]string{}}
+	s.script = t.newScript(1, func() serverState { return s.shown })
+	s.step(1, trace.Step{What: "it starts"}, s.shown)
+	return s
+}
+
+// exchange records a request to the service's process, and the response. If the process has failed,
+// the response is empty.
+func (s *serviceScript) exchange(q kvwire.Request, w *kvwire.Response) {
+	if s == nil {
+		return
+	}
+	what := strings.TrimPrefix(s.t.step, "server 1: ")
+	var cmd kvservice.Command
+	if json.Unmarshal(q.Command, &cmd) == nil {
+		r := rafttest.Request{Op: string(cmd.Kind), Key: cmd.Key, Compare: cmd.CompareValue, Value: cmd.Value}
+		text := r.String()
+		if cmd.RequestID != 0 {
+			text += fmt.Sprintf(" (client %d, request %d)", cmd.ClientID, cmd.RequestID)
+		}
+		s.ask(int(max(cmd.ClientID, 1)), text, func() (string, bool) { return s.answers[q.Call], s.answers[q.Call] != "" })
+	}
+	if w.Submitted != nil && q.Place.Index != 0 {
+		s.put(rafttest.At(q.Place.Index, q.Place.Term, w.Submitted), q.Early)
+	}
+	if e := q.Commit; e != nil {
+		s.put(rafttest.At(e.Index, e.Term, e.Command), true)
+		what = fmt.Sprintf("entry %d of term %d is committed", e.Index, e.Term)
+	}
+	if w.Data != nil {
+		s.shown.data = maps.Clone(w.Data)
+	}
+	for _, a := range w.Answers {
+		var result kvservice.Result
+		json.Unmarshal(a.Result, &result) // remote.do reports a result that cannot be read
+		s.answers[a.Call] = rafttest.Answer{Result: rafttest.Result(a.Status), Value: result.ResultValue, Found: result.ResultFound}.String()
+	}
+	s.stepped(what, nil)
+	s.catchUp()
+}
+
+// put puts an entry into the log that the picture shows.
+func (s *serviceScript) put(e rafttest.Entry, committed bool) {
+	for len(s.shown.log) < e.Index {
+		s.shown.log = append(s.shown.log, rafttest.Entry{Command: []byte("…")}) // the check skips these
+	}
+	s.shown.log[e.Index-1] = e
+	if committed {
+		s.shown.CommitIndex = e.Index
+	}
+}

@@ -1,0 +1,62 @@
+package rafttest
+
+// An Observer is a [TB] that follows everything that happens in its clusters, for example to draw
+// a run. It must not change the cluster.
+type Observer interface {
+	TB
+
+	// Observe is called once for each cluster, before its servers start. It returns the function
+	// that gets the cluster's events, or nil.
+	Observe(c *Cluster) func(Event)
+}
+
+// Event is something that has just happened in a cluster. Kind says which fields are set:
+//
+//	"step"     Server has handled the event Text; the messages that it has sent follow
+//	"crash"    Server has crashed, as Text says
+//	"send"     Message has left; if it is lost at once, Text says why and its Number is 0
+//	"arrive"   Message has ended its way; if it is lost, Text says why
+//	"call"     Client has begun the call Text
+//	"timeout"  Client no longer waits for Server
+//	"return"   the call of Client has ended with the answer Text
+//	"network"  the network has changed, as Text says
+type Event struct {
+	Kind    string
+	Server  *Server
+	Client  int // from 1 on
+	Message Waiting
+	Text    string
+}
+
+// emit gives an event to the observer. During a step the event waits, because the observer must
+// first get the step, with the state after it.
+func (c *Cluster) emit(e Event) {
+	switch {
+	case c.observer == nil:
+	case c.stepping:
+		c.duringStep = append(c.duringStep, e)
+	default:
+		c.observer(e)
+	}
+}
+
+// emitStep gives the observer a step that has ended, and what has happened during it.
+func (c *Cluster) emitStep(s *Server, what string) {
+	c.emit(Event{Kind: "step", Server: s, Text: what})
+	for _, e := range c.duringStep {
+		c.emit(e)
+	}
+	c.duringStep = nil
+}
+
+// emitArrival reports the message that [Cluster.Step] delivers. lost says why it is lost, or is "".
+func (c *Cluster) emitArrival(lost string) {
+	c.emit(Event{Kind: "arrive", Message: c.due, Text: lost})
+}
+
+// The reasons why a message is lost.
+const (
+	lostByNetwork = "the network drops it"
+	lostByCut     = "the connection is cut"
+	lostByCrash   = "the receiver is down"
+)
