@@ -48,7 +48,7 @@ type fileStorage[State, Save any] struct {
 func (f *fileStorage[State, Save]) Load() (state State, err error) {
 	data, err := os.ReadFile(f.name)
 	if errors.Is(err, fs.ErrNotExist) {
-		data, err = f.header, f.replace(f.header)
+		data, err = f.header, nil
 	}
 	if err != nil {
 		return state, err
@@ -65,9 +65,11 @@ func (f *fileStorage[State, Save]) Load() (state State, err error) {
 	}
 	if len(complete) < len(data) {
 		log.Printf("dropping an incomplete save at the end of %s", f.name)
-		if err := f.replace(complete); err != nil {
-			return state, err
-		}
+	}
+	// Write the file even if it is complete. If the process was killed between a write and
+	// its sync, the last line is only in the cache, but the server will take it as durable.
+	if err := f.replace(complete); err != nil {
+		return state, err
 	}
 	log.Printf("the state is in %s", f.name)
 	return f.memory.Load()
