@@ -62,6 +62,10 @@ func TestSystemPart4AppendsARetryTwice(t *testing.T) {
 	c.typeUntil("get x", `"Value":"foofoo`) // on a busy machine, post itself can retry too
 }
 
+// notAppendedAgain matches the two correct responses to a retry. If the retry arrives before the
+// new leader has applied the first copy, it gets the result of that copy.
+const notAppendedAgain = `"DuplicateRequest"|"OK","KeyFound":false`
+
 func TestSystemRetryIsAppendedOnce(t *testing.T) {
 	for part := 5; part <= 8; part++ {
 		t.Run(fmt.Sprint("part", part), func(t *testing.T) {
@@ -71,7 +75,7 @@ func TestSystemRetryIsAppendedOnce(t *testing.T) {
 			c.post("/append", request)
 			old, _ := c.leader()
 			c.kill(old)
-			require.Contains(t, c.post("/append", request), "DuplicateRequest")
+			require.Regexp(t, notAppendedAgain, c.post("/append", request))
 
 			// From part 6 on, the old leader misses so many entries that it needs a snapshot.
 			for id := 1; id <= 10; id++ {
@@ -84,7 +88,7 @@ func TestSystemRetryIsAppendedOnce(t *testing.T) {
 
 			c.kill(1, 2, 3)
 			c.start(1, 2, 3)
-			require.Contains(t, c.post("/append", request), "DuplicateRequest")
+			require.Regexp(t, notAppendedAgain, c.post("/append", request))
 			c.typeUntil("get x", `"Value":"foo"`)
 			c.typeUntil("get y", `"Value":"1234567890"`)
 			c.typeUntil("put z old", `"PrevValue":"old"`) // typeUntil repeats the line
@@ -113,7 +117,7 @@ func TestSystemPart8AddsAndRemovesAServer(t *testing.T) {
 	// Servers 3 and 4 are a majority only of the new voters, which they must find in their files.
 	c.kill(1, 2, 3, 4)
 	c.start(3, 4)
-	require.Contains(t, c.post("/append", request), "DuplicateRequest")
+	require.Regexp(t, notAppendedAgain, c.post("/append", request))
 	c.typeUntil("get x", `"Value":"foo"`)
 }
 
