@@ -117,6 +117,9 @@ func (f checkFlags) once(ctx context.Context, lab labs.Lab, dir string, out io.W
 		if err := f.print(out, lab, v); err != nil {
 			return err
 		}
+		if f.format == "text" {
+			printTodos(out, lab.Todos(dir), v)
+		}
 		if slices.ContainsFunc(v.Checks, func(r labs.Result) bool { return r.Status != labs.OK }) {
 			return errNotAll
 		}

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"io"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -12,13 +15,20 @@ import (
 
 func newHint() *cobra.Command {
 	c := &cobra.Command{
-		Use:   "hint CHECK",
-		Short: "Print a hint for a check",
-		Args:  cobra.ExactArgs(1),
+		Use:   "hint CHECK | --take FUNCTION",
+		Short: "Print a hint for a check, or take our version of one function",
+		Args:  cobra.MaximumNArgs(1),
 	}
 	level := c.Flags().Int("level", 1, "1 asks a question, 2 says where to look, 3 says what to write")
 	part := c.Flags().String("part", "", "part1 to part8 (default: the part in the current folder, or the first that has the check)")
+	take := c.Flags().String("take", "", "put our version of this function into the lab in the current folder; yours stays as a comment")
 	c.RunE = func(c *cobra.Command, args []string) error {
+		if (*take == "") == (len(args) == 0) {
+			return errors.New("name either a check or a function: raftlab hint alone/1, or raftlab hint --take startElection")
+		}
+		if *take != "" {
+			return takeFunction(c.OutOrStdout(), *part, *take)
+		}
 		if *level < 1 || *level > 3 {
 			return fmt.Errorf("unknown level %d; use 1, 2 or 3", *level)
 		}
@@ -39,6 +49,12 @@ func newHint() *cobra.Command {
 			}
 			check := lab.Checks[i]
 			fmt.Fprintf(c.OutOrStdout(), "%s, %s: %s\n\n%s\n", name, check.ID, check.Title, wrap(check.Hints[*level-1], 78))
+			if changes := lab.ChangesFor(check.ID); len(changes) > 0 {
+				fmt.Fprintln(c.OutOrStdout(), "\nIf you have carried your code from the lab before, this check also needs changes in:")
+				for _, change := range changes {
+					fmt.Fprintf(c.OutOrStdout(), "- %s\n", strings.ReplaceAll(wrap(change.Function+": "+change.Question, 76), "\n", "\n  "))
+				}
+			}
 			if *level < 3 {
 				fmt.Fprintf(c.OutOrStdout(), "\nMore: raftlab hint %s --part %s --level %d\n", check.ID, name, *level+1)
 			}
@@ -47,6 +63,36 @@ func newHint() *cobra.Command {
 		return fmt.Errorf("unknown check %q in %v", args[0], parts)
 	}
 	return c
+}
+
+func takeFunction(out io.Writer, part, function string) error {
+	lab, err := labOf(".", part)
+	if err != nil {
+		return err
+	}
+	file, err := lab.Take(".", function)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "%s has our %s. If you had written one, it stands above ours as a comment.\n", filepath.ToSlash(file), function)
+	return nil
+}
+
+// printTodos lists the carried functions that still have their TODO comment. Those that a failed
+// check needs come with their question.
+func printTodos(out io.Writer, todos []labs.Todo, v labs.Verdict) {
+	var others []string
+	for _, todo := range todos {
+		i := slices.IndexFunc(v.Checks, func(r labs.Result) bool { return r.Status == labs.Fail && slices.Contains(todo.Checks, r.ID) })
+		if i < 0 {
+			others = append(others, todo.Function)
+			continue
+		}
+		fmt.Fprintf(out, "  TODO  %-14s needs a change in %s, %s\n        %s\n", v.Checks[i].ID, todo.Function, todo.Where, todo.Question)
+	}
+	if len(others) > 0 {
+		fmt.Fprintf(out, "  TODO  comments are left above: %s\n", strings.Join(others, ", "))
+	}
 }
 
 // wrap breaks a text into lines of at most width characters.

@@ -9,7 +9,7 @@
 //	raftlab explore               step through the code, a story or a seed in a browser
 //	raftlab play part3            play a part of the tutorial by hand
 //	raftlab zoo run               famous bugs, and whether the tests catch them
-//	raftlab skeleton part2        a part with holes, for a student to fill
+//	raftlab skeleton part2        a part with holes; --from carries your code into it
 //	raftlab check                 what is right in it and what is not yet
 //	raftlab hint replication/3    help, in three steps
 //	raftlab grade submissions     the marks of a class

@@ -34,9 +34,7 @@ var buildLimits = program.Limits{CPU: 20 * time.Second, Memory: 1 << 30, FileSiz
 // student has added. The keys are relative to l.Dir. If a file is missing, the error is a
 // [ProblemError].
 func (l Lab) Read(dir string) (map[string][]byte, error) {
-	if below := filepath.Join(dir, filepath.FromSlash(l.Dir)); isFolder(below) {
-		dir = below
-	}
+	dir = l.folderIn(dir)
 	names := slices.Clone(l.Files)
 	for _, folder := range l.Folders() {
 		entries, err := os.ReadDir(filepath.Join(dir, folder))
@@ -52,6 +50,9 @@ func (l Lab) Read(dir string) (map[string][]byte, error) {
 	files := map[string][]byte{}
 	for _, name := range names {
 		text, err := os.ReadFile(filepath.Join(dir, filepath.FromSlash(name)))
+		if errors.Is(err, fs.ErrNotExist) && slices.Contains(l.carried, name) {
+			continue
+		}
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil, ProblemError(name + " is missing")
 		}
@@ -61,6 +62,14 @@ func (l Lab) Read(dir string) (map[string][]byte, error) {
 		files[name] = text
 	}
 	return files, nil
+}
+
+// folderIn returns l.Dir below dir if it is there, and otherwise dir.
+func (l Lab) folderIn(dir string) string {
+	if below := filepath.Join(dir, filepath.FromSlash(l.Dir)); isFolder(below) {
+		return below
+	}
+	return dir
 }
 
 // Folders returns the folders of l.Files, relative to l.Dir. If there are two, the second is in
@@ -169,7 +178,7 @@ func (l Lab) build(ctx context.Context, files map[string][]byte, binary string) 
 	}
 	switch {
 	case len(lines) > 0:
-		return ProblemError(strings.Join(lines, "\n"))
+		return ProblemError(strings.Join(append(lines, l.explain(files, lines)...), "\n"))
 	case tooMuch.MatchString(printed):
 		return ProblemError("the compiler needs too much time or memory for it")
 	case otherPackage.MatchString(printed):

@@ -4,13 +4,20 @@
 // There are two types here:
 //
 //   - [Lab] is one part. [Lab.Skeleton] writes its copy with holes, [Lab.Build] makes a program
-//     of a student's files, and [Lab.Judge] checks the program.
+//     of a student's files, and [Lab.Judge] checks the program. [Lab.Carry] writes the copy with
+//     the student's own code from the lab before.
 //   - [Verdict] has the results.
 //
 // Each folder partN has all that belongs to one part: cut.txt lists the functions that a
 // student writes, in their order, checks.txt has points and hints, and program is the main function of the
 // student's program. wrong and variants have wrong and right submissions, which test the
 // checks. The checks themselves are in package judge.
+//
+// Three kinds of lines in cut.txt are for code that a student carries from the lab before:
+//
+//	carries FILE...                  files that have holes only in earlier labs
+//	change FUNCTION CHECKS QUESTION  a function that must change; CHECKS is "a/1,b/2", or "-" if none needs it
+//	breaks PATTERN REASON            why old code does not compile; PATTERN matches "FUNCTION: MESSAGE"
 package labs
 
 import (
@@ -20,6 +27,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -52,6 +60,11 @@ type Lab struct {
 	root  string   // of the repository
 	ships []string // patterns of other files of a student's module
 	drops []drop   // the functions that a student writes, in the order of the chapter
+
+	// For a student who carries code from the lab before.
+	carried   []string // those of Files that only earlier labs have holes in; if one is missing, ours counts
+	changes   []Change
+	breakages []breakage
 }
 
 // drop is a function that a student writes.
@@ -123,6 +136,21 @@ func (l *Lab) parseCut(text string) error {
 			l.Dir = strings.TrimSpace(value)
 		case "files":
 			l.Files = append(l.Files, words...)
+		case "carries":
+			l.Files, l.carried = append(l.Files, words...), append(l.carried, words...)
+		case "change":
+			if len(words) < 3 {
+				return fmt.Errorf("line %d: change needs a function, its checks or -, and a question", n+1)
+			}
+			checks := strings.FieldsFunc(words[1], func(r rune) bool { return r == ',' || r == '-' })
+			l.changes = append(l.changes, Change{words[0], checks, strings.Join(words[2:], " ")})
+		case "breaks":
+			pattern, why, _ := strings.Cut(strings.TrimSpace(value), " ")
+			errors, err := regexp.Compile(pattern)
+			if err != nil {
+				return fmt.Errorf("line %d: %w", n+1, err)
+			}
+			l.breakages = append(l.breakages, breakage{errors, why})
 		case "allow":
 			l.Allowed = append(l.Allowed, words...)
 		case "work":

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -16,15 +15,21 @@ import (
 // tests, and the packages that they need. The module compiles. names are the functions to
 // leave out. If there are none, it uses those in cut.txt. outDir must be empty or missing.
 func (l Lab) Skeleton(outDir string, names []string) error {
-	entries, err := os.ReadDir(outDir)
-	if err == nil && len(entries) > 0 {
-		return fmt.Errorf("%s is not empty; choose a new folder", outDir)
+	if err := mustBeEmpty(outDir); err != nil {
+		return err
 	}
 	m, _, err := l.skeleton(names)
 	if err != nil {
 		return err
 	}
 	return m.write(outDir)
+}
+
+func mustBeEmpty(dir string) error {
+	if entries, err := os.ReadDir(dir); err == nil && len(entries) > 0 {
+		return fmt.Errorf("%s is not empty; choose a new folder", dir)
+	}
+	return nil
 }
 
 // module has the files of a module by path, with slashes.
@@ -114,40 +119,4 @@ func (l Lab) skeleton(names []string) (module, []string, error) {
 	}
 	m["README.md"] = l.readme(found)
 	return m, solution, nil
-}
-
-// readme returns the README of a skeleton. files has the file of each function to write.
-func (l Lab) readme(files map[string]string) []byte {
-	var b strings.Builder
-	fmt.Fprintf(&b, "# Your %s: %s\n\nWrite these functions in `%s/`. Each says what it must do, and names its rule if the paper has one:\n\n", l.Part, l.Work, l.Dir)
-	usual := len(files) == len(l.drops) && !slices.ContainsFunc(l.drops, func(d drop) bool { return files[d.name] == "" })
-	if usual {
-		for _, d := range l.drops {
-			fmt.Fprintf(&b, "- `%s` in %s", d.name, files[d.name])
-			if d.points > 0 {
-				fmt.Fprintf(&b, ": up to here, %d points", d.points)
-			}
-			b.WriteString("\n")
-		}
-	} else {
-		for _, name := range slices.Sorted(maps.Keys(files)) {
-			fmt.Fprintf(&b, "- `%s` in %s\n", name, files[name])
-		}
-	}
-	posts := ""
-	if slices.Contains(l.ships, l.Dir+"/posts_test.go") {
-		posts = "; posts_test.go has those of the posts"
-	}
-	fmt.Fprintf(&b, `
-    raftlab check                   # what is right, and what is missing
-    raftlab check --watch           # check again each time you save
-    raftlab hint %-18[1]s # a hint; add --level 2 or --level 3 for more
-    go test ./%-20[2]s  # tests that you can read and change%[5]s
-
-You can change these files, and add functions and fields to them: %[3]s.
-You can add files beside them. All these files can import: %[4]s.
-Keep the names that are there: the other files use them. raftlab checks your files with its own copy
-of the others.
-`, l.Checks[0].ID, l.Dir+"/", strings.Join(l.Files, ", "), strings.Join(l.Allowed, ", "), posts)
-	return []byte(b.String())
 }

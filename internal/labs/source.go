@@ -5,6 +5,7 @@ import (
 	"go/format"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"path"
 	"regexp"
 	"slices"
@@ -86,17 +87,15 @@ func (l Lab) hole(f *ast.FuncDecl) (name string, ok bool) {
 
 // receiver returns the name of a method's type.
 func receiver(f *ast.FuncDecl) string {
-	if f.Recv == nil {
+	if f.Recv.NumFields() == 0 {
 		return ""
 	}
 	t := f.Recv.List[0].Type
 	if star, ok := t.(*ast.StarExpr); ok {
 		t = star.X
 	}
-	if id, ok := t.(*ast.Ident); ok {
-		return id.Name
-	}
-	return ""
+	name, _, _ := strings.Cut(types.ExprString(t), "[") // without type parameters
+	return name
 }
 
 // ruleOf returns the first sentence of a function's comment. It is used if cut.txt has no
@@ -119,28 +118,12 @@ func withoutUnusedImports(name, text string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	used := map[string]bool{}
-	ast.Inspect(file, func(n ast.Node) bool {
-		if s, ok := n.(*ast.SelectorExpr); ok {
-			if id, ok := s.X.(*ast.Ident); ok {
-				used[id.Name] = true
-			}
-		}
-		return true
-	})
+	used := qualifiers(file)
 	lines := strings.Split(text, "\n")
 	gone := map[int]bool{}
 	kept := 0
 	for _, spec := range file.Imports {
-		imported, _ := strconv.Unquote(spec.Path.Value)
-		local := path.Base(imported)
-		if spec.Name != nil {
-			local = spec.Name.Name
-		}
-		if local == "v2" {
-			local = path.Base(path.Dir(imported))
-		}
-		if used[local] || local == "_" || local == "." {
+		if local := importName(spec); used[local] || local == "_" || local == "." {
 			kept++
 			continue
 		}
@@ -160,3 +143,32 @@ func withoutUnusedImports(name, text string) ([]byte, error) {
 }
 
 var emptyImport = regexp.MustCompile(`import \(\s*\)\n+`)
+
+// qualifiers returns the names that stand before a dot in the file. The imports that it uses are among them.
+func qualifiers(file *ast.File) map[string]bool {
+	used := map[string]bool{}
+	ast.Inspect(file, func(n ast.Node) bool {
+		if s, ok := n.(*ast.SelectorExpr); ok {
+			if id, ok := s.X.(*ast.Ident); ok {
+				used[id.Name] = true
+			}
+		}
+		return true
+	})
+	return used
+}
+
+// importName returns the name that an import declares.
+func importName(spec *ast.ImportSpec) string {
+	imported, _ := strconv.Unquote(spec.Path.Value)
+	switch local := path.Base(imported); {
+	case spec.Name != nil:
+		return spec.Name.Name
+	case local == "v2":
+		return path.Base(path.Dir(imported))
+	case path.Dir(imported) == "raftkv" && strings.HasPrefix(local, "part"):
+		return "raft"
+	default:
+		return local
+	}
+}

@@ -46,6 +46,30 @@ func form(lab labs.Lab, files map[string][]byte) map[string]string {
 	return forms
 }
 
+// givenForms returns the forms that the lab's functions have in our earlier parts. A student who carries
+// code from lab to lab can have got them from us, so they are no sign of copying.
+func givenForms(lab labs.Lab) (map[string]bool, error) {
+	earlier, err := lab.Earlier()
+	given := map[string]bool{}
+	for _, l := range earlier {
+		files, err := l.Solution()
+		if err != nil {
+			return nil, err
+		}
+		for _, text := range form(lab, files) {
+			given[text] = true
+		}
+	}
+	return given, err
+}
+
+// ownForms is form without the functions that we have given.
+func ownForms(lab labs.Lab, files map[string][]byte, given map[string]bool) map[string]string {
+	forms := form(lab, files)
+	maps.DeleteFunc(forms, func(_, text string) bool { return given[text] })
+	return forms
+}
+
 // sameAs says whose functions a student's are like, if that is more than half of them. forms
 // has the functions of all students, by login. If they are the published ones, it names no
 // other student.

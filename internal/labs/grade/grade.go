@@ -101,6 +101,9 @@ func Run(ctx context.Context, o Options, submissions []Submission) (Class, error
 	if g.taker, err = newTaker(lab); err != nil {
 		return Class{}, err
 	}
+	if g.given, err = givenForms(lab); err != nil {
+		return Class{}, err
+	}
 	g.forms[published] = form(lab, g.taker.solution)
 	g.healthy = sync.OnceValue(func() error { return lab.Build(ctx, g.taker.solution, filepath.Join(dir, "solution.exe")) })
 	submissions = slices.DeleteFunc(slices.Clone(submissions), func(s Submission) bool {
@@ -108,7 +111,7 @@ func Run(ctx context.Context, o Options, submissions []Submission) (Class, error
 			return false
 		}
 		if w, err := g.taker.take(s); err == nil {
-			g.forms[s.Login] = form(lab, w.files)
+			g.forms[s.Login] = ownForms(lab, w.files, g.given)
 		}
 		return true
 	})
@@ -157,7 +160,8 @@ type grader struct {
 	version string
 	known   map[string]Mark // by login and key
 	taker   *taker
-	healthy func() error // compiles the published solution
+	given   map[string]bool // see givenForms
+	healthy func() error    // compiles the published solution
 
 	mu     sync.Mutex                   // is held while Report runs
 	forms  map[string]map[string]string // of each student's functions
@@ -175,7 +179,7 @@ func (g *grader) grade(ctx context.Context, binary string, s Submission) (Mark, 
 	if files := w.files; err == nil {
 		mark.Key = g.key(files)
 		g.mu.Lock()
-		g.forms[s.Login] = form(g.lab, files)
+		g.forms[s.Login] = ownForms(g.lab, files, g.given)
 		twin, same := g.marked[mark.Key]
 		g.mu.Unlock()
 		if known, ok := g.known[s.Login+" "+mark.Key]; ok {

@@ -33,6 +33,7 @@ type taker struct {
 	root            string // of the repository
 	given, solution map[string][]byte
 	functions       map[string][]string // of each of lab.Files
+	later           []laterLab
 }
 
 func newTaker(lab labs.Lab) (*taker, error) {
@@ -46,6 +47,9 @@ func newTaker(lab labs.Lab) (*taker, error) {
 	}
 	for name, text := range t.solution {
 		t.functions[name] = functions(text)
+	}
+	if t.later, err = laterLabs(lab, t.solution); err != nil {
+		return nil, err
 	}
 	t.given, err = lab.Given()
 	return t, err
@@ -69,13 +73,18 @@ func (t *taker) take(s Submission) (work, error) {
 	if len(all) == 0 {
 		return work{}, t.whyNothing(u)
 	}
+	several := len(all) > 1
+	all, err := t.withoutLater(all, u.sources)
+	if err != nil {
+		return work{}, err
+	}
 	candidates := t.candidates(all)
 	chosen, err := t.choose(candidates)
 	if err != nil {
 		return work{}, err
 	}
 	w := work{files: map[string][]byte{}, remarks: u.broken, told: map[string]bool{}}
-	if len(all) > 1 {
+	if several {
 		w.remarkf("the files in %v were marked", chosen)
 	}
 	for _, f := range candidates {

@@ -1,0 +1,331 @@
+package labs
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Carry is like [Lab.Skeleton], but the module has the student's own code from fromDir, the folder
+// of the lab before. fromDir does not change. The notes tell the student what was renamed, merged or
+// left behind; the README has them, too.
+func (l Lab) Carry(fromDir, outDir string) (notes []string, err error) {
+	earlier, err := l.Earlier()
+	if err != nil {
+		return nil, err
+	}
+	if len(earlier) == 0 {
+		return nil, fmt.Errorf("%s is the first lab, so there is no code to carry into it; leave out --from", l.Part)
+	}
+	c := &carrier{lab: l, earlier: earlier}
+	if fromDir, err = c.moduleRoot(fromDir, outDir); err != nil {
+		return nil, err
+	}
+	if err := mustBeEmpty(outDir); err != nil {
+		return nil, err
+	}
+	if err := c.read(fromDir); err != nil {
+		return nil, err
+	}
+	if err := c.carry(); err != nil {
+		return nil, fmt.Errorf("cannot carry the code in %s: %w", fromDir, err)
+	}
+	return c.notes, c.out.write(outDir)
+}
+
+// Earlier returns the labs before l, in their order.
+func (l Lab) Earlier() (earlier []Lab, err error) {
+	for _, part := range Parts()[:slices.Index(Parts(), l.Part)] {
+		lab, err := Load(part)
+		if err != nil {
+			return nil, err
+		}
+		earlier = append(earlier, lab)
+	}
+	return earlier, nil
+}
+
+// carrier is one call of Carry.
+type carrier struct {
+	lab     Lab
+	earlier []Lab
+
+	old   module // the student's folder
+	base  module // our solution of the old lab
+	out   module // the skeleton of the new lab, and at the end the result
+	moves []move
+	notes []string
+}
+
+// move says to which folder the code of an earlier lab goes. Labs 4 and 5 use the Raft of lab 3, so
+// that code stays in its folder until lab 6 takes it up again.
+type move struct {
+	from Lab
+	to   string
+}
+
+func (c *carrier) previous() Lab { return c.earlier[len(c.earlier)-1] }
+
+func (c *carrier) notef(format string, args ...any) {
+	c.notes = append(c.notes, fmt.Sprintf(format, args...))
+}
+
+// isStudents reports whether one of our declarations is a hole in the new lab or in an earlier one.
+func (c *carrier) isStudents(d *decl) bool {
+	return slices.ContainsFunc(append(slices.Clone(c.earlier), c.lab), func(l Lab) bool {
+		return slices.ContainsFunc(l.drops, func(hole drop) bool { return d.is(hole.name) })
+	})
+}
+
+// moduleRoot checks the two folders, and returns the root of the old module.
+func (c *carrier) moduleRoot(fromDir, outDir string) (string, error) {
+	from, errFrom := filepath.Abs(fromDir)
+	out, errOut := filepath.Abs(outDir)
+	if err := errors.Join(errFrom, errOut); err != nil {
+		return "", err
+	}
+	previous := c.previous()
+	if _, err := os.Stat(filepath.Join(from, "..", "go.mod")); err == nil && filepath.Base(from) == previous.Dir {
+		from, fromDir = filepath.Dir(from), filepath.Join(fromDir, "..")
+	}
+	switch below, err := filepath.Rel(from, out); {
+	case isFolder(filepath.Join(from, c.lab.Dir)):
+		return "", fmt.Errorf("%s already has %s; --from needs your folder of %s", fromDir, c.lab.Dir, previous.Part)
+	case !isFolder(filepath.Join(from, previous.Dir)):
+		return "", fmt.Errorf("%s has no folder %s; --from needs your folder of %s, the lab before %s", fromDir, previous.Dir, previous.Part, c.lab.Part)
+	case err == nil && filepath.IsLocal(below):
+		return "", fmt.Errorf("%s is inside %s; choose a new folder beside it", outDir, fromDir)
+	}
+	return fromDir, nil
+}
+
+// read reads the sources and notes in the student's folder. Other files, such as programs and the
+// data of servers, stay behind.
+func (c *carrier) read(dir string) error {
+	c.old = module{}
+	var others []string
+	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
+		switch hidden := strings.HasPrefix(path.Base(name), "."); {
+		case err != nil || name == "." || e.IsDir() && !hidden || slices.Contains([]string{"README.md", "go.mod", "go.sum"}, name):
+			return err
+		case hidden || !slices.Contains([]string{".go", ".md", ".txt"}, strings.ToLower(path.Ext(name))):
+			if others = append(others, name); e.IsDir() {
+				return fs.SkipDir
+			}
+			return nil
+		}
+		text, err := os.ReadFile(filepath.Join(dir, filepath.FromSlash(name)))
+		c.old[name] = unixLines(text)
+		return err
+	})
+	if len(others) > 0 {
+		c.notef("These are no Go files or notes, so they stay in the old folder: %s.", strings.Join(others, ", "))
+	}
+	return err
+}
+
+func unixLines(text []byte) []byte { return bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")) }
+
+func (c *carrier) carry() (err error) {
+	if c.out, _, err = c.lab.skeleton(nil); err != nil {
+		return err
+	}
+	if c.base, err = c.previous().published(); err != nil {
+		return err
+	}
+	for _, l := range c.earlier {
+		if first := path.Join(l.Dir, l.Files[0]); c.base[first] != nil {
+			c.moves = append(c.moves, move{from: l, to: c.lab.Dir})
+			if c.out[first] != nil {
+				c.moves[len(c.moves)-1].to = l.Dir
+			}
+		}
+	}
+	for _, m := range c.moves {
+		ours, err := m.from.published()
+		if err != nil {
+			return err
+		}
+		maps.Copy(c.base, ours)
+	}
+	for _, m := range []module{c.base, c.out} { // git can check out our files with the line ends of Windows
+		for name, text := range m {
+			m[name] = unixLines(text)
+		}
+	}
+	mine, base, err := c.sortFiles()
+	if err != nil {
+		return err
+	}
+	next := maps.Clone(c.out)
+	maps.Copy(c.out, mine)
+	for _, folder := range c.lab.Folders() {
+		dir := path.Join(c.lab.Dir, folder)
+		if len(mine.goFilesIn(dir)) == 0 {
+			continue
+		}
+		if err := c.carryPackage(base.goFilesIn(dir), mine.goFilesIn(dir), next.goFilesIn(dir)); err != nil {
+			return err
+		}
+	}
+	c.out["README.md"], err = c.readme()
+	return err
+}
+
+// sortFiles returns the student's files and our old ones, by their paths in the new module.
+func (c *carrier) sortFiles() (mine, base module, err error) {
+	mine, base = module{}, module{}
+	students := map[string]bool{} // the files of ours that a student can change
+	for _, m := range c.moves {
+		for _, file := range m.from.Files {
+			name := path.Join(m.from.Dir, file)
+			if students[name] = true; c.old[name] != nil {
+				continue
+			}
+			if m.from.Part == c.previous().Part && !slices.Contains(m.from.carried, file) {
+				return nil, nil, fmt.Errorf("%s is missing", name)
+			}
+			c.old[name] = c.base[name]
+			c.notef("%s is missing in the old folder, so you get ours.", name)
+		}
+		for _, folder := range m.from.Folders() {
+			for name, text := range c.base.goFilesIn(path.Join(m.from.Dir, folder)) {
+				base[c.newPath(name)] = c.withNewImports(text)
+			}
+		}
+	}
+	var changed []string
+	for _, name := range slices.Sorted(maps.Keys(c.old)) {
+		text, to := c.old[name], c.newPath(name)
+		ours, given := c.base[name]
+		switch {
+		case students[name]:
+		case given && to == name && c.out[name] == nil && strings.HasSuffix(name, "_test.go"):
+			// Labs 4 and 5 do not have the tests of lab 3, but the student's Raft keeps them.
+		case given:
+			if !bytes.Equal(text, ours) {
+				changed = append(changed, name)
+			}
+			continue
+		case strings.HasSuffix(name, ".go") && !c.fitsPackage(to, text):
+			c.notef("%s stays in the old folder, because this lab has no such package.", name)
+			continue
+		default:
+			wanted := to
+			for c.out.hasName(to) || mine.hasName(to) || to != wanted && c.old[path.Join(path.Dir(name), path.Base(to))] != nil {
+				to = path.Join(path.Dir(to), "my_"+path.Base(to))
+			}
+			if to != wanted {
+				c.notef("Your file %s is renamed to %s, because this lab uses the name.", name, to)
+			}
+		}
+		if strings.HasSuffix(name, ".go") {
+			if _, err := parseGoFile(name, string(text)); err != nil {
+				return nil, nil, err
+			}
+			text = c.withNewImports(text)
+		}
+		mine[to] = text
+	}
+	if len(changed) > 0 {
+		c.notef("These files differ from ours, but each lab brings its own. Your versions stay in the old folder: %s.", strings.Join(changed, ", "))
+	}
+	return mine, base, nil
+}
+
+// newPath returns where a file or package of the old module belongs in the new one.
+func (c *carrier) newPath(name string) string {
+	for _, m := range c.moves {
+		if m.to == m.from.Dir {
+			continue
+		}
+		for from, to := range map[string]string{m.from.Dir: m.to, "rafttest/" + m.from.Part: "rafttest/" + c.lab.Part} {
+			if name == from || strings.HasPrefix(name, from+"/") {
+				return to + name[len(from):]
+			}
+		}
+	}
+	return name
+}
+
+var ourImport = regexp.MustCompile(`"raftkv/[^"\n]+"`)
+
+// withNewImports makes a file import the packages of the new lab.
+func (c *carrier) withNewImports(text []byte) []byte {
+	return ourImport.ReplaceAllFunc(text, func(quoted []byte) []byte {
+		old := strings.TrimPrefix(strings.Trim(string(quoted), `"`), "raftkv/")
+		addedByStudent := len(c.base.goFilesIn(old)) == 0
+		if dir := c.newPath(old); addedByStudent || len(c.out.goFilesIn(dir)) > 0 {
+			return []byte(`"raftkv/` + dir + `"`)
+		}
+		return quoted
+	})
+}
+
+// fitsPackage reports whether a file of the student can join our files in its new folder.
+func (c *carrier) fitsPackage(name string, text []byte) bool {
+	packageOf := func(text []byte) string {
+		file, _ := parser.ParseFile(token.NewFileSet(), "", text, parser.PackageClauseOnly)
+		return strings.TrimSuffix(file.Name.Name, "_test")
+	}
+	for _, ours := range c.out.goFilesIn(path.Dir(name)) {
+		return packageOf(ours) == packageOf(text) || packageOf(text) == ""
+	}
+	return true
+}
+
+// carryPackage merges the Go files of one folder into c.out.
+func (c *carrier) carryPackage(base, mine, next module) error {
+	notes, err := renameCollisions(base, mine, next)
+	if err != nil {
+		return err
+	}
+	c.notes = append(c.notes, notes...)
+	maps.Copy(c.out, mine)
+
+	fixed := maps.Clone(next)
+	maps.DeleteFunc(base, func(name string, _ []byte) bool { return mine[name] == nil })
+	maps.DeleteFunc(mine, func(name string, _ []byte) bool { return strings.HasSuffix(name, "_test.go") })
+	maps.DeleteFunc(next, func(name string, _ []byte) bool {
+		return !slices.Contains(c.lab.Files, strings.TrimPrefix(name, c.lab.Dir+"/"))
+	})
+	maps.DeleteFunc(fixed, func(name string, _ []byte) bool { return next[name] != nil || strings.HasSuffix(name, "_test.go") })
+	u := upgrade{carrier: c}
+	for p, files := range map[*goPackage]module{&u.base: base, &u.mine: mine, &u.next: next} {
+		if *p, err = parsePackage(files); err != nil {
+			return err
+		}
+	}
+	u.run(fixed)
+	for name, f := range u.mine {
+		if f.String() == string(mine[name]) {
+			continue
+		}
+		if c.out[name], err = f.render(name, u.next); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// goFilesIn returns the Go files of one folder.
+func (m module) goFilesIn(dir string) module {
+	files := maps.Clone(m)
+	maps.DeleteFunc(files, func(name string, _ []byte) bool { return path.Dir(name) != dir || path.Ext(name) != ".go" })
+	return files
+}
+
+// hasName reports whether m has a file of this name, on a file system that ignores case.
+func (m module) hasName(name string) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(m)), func(other string) bool { return strings.EqualFold(name, other) })
+}

@@ -1,0 +1,76 @@
+//go:build long
+
+package labs
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// One code base goes through all labs, in a style unlike ours. After each carry the lab is not solved:
+// either the compiler's messages come with a reason, or a check fails. With our version of the functions
+// that the README lists, it gets all points.
+func TestOneCodeBaseThroughAllLabs(t *testing.T) {
+	dir := solved(t, "part1")
+	for i, part := range Parts()[1:] {
+		l := load(t, part)
+		restyle(t, load(t, Parts()[i]), dir)
+		dir, _ = carry(t, part, dir)
+		v, err := l.check(dir)
+		if len(l.breakages) > 0 {
+			require.ErrorContains(t, err, "New in "+part+": ")
+		} else {
+			require.NoError(t, err, part)
+			require.Less(t, v.Points, l.Points()/2, part)
+		}
+		finish(t, l, dir, "")
+		v, err = l.check(dir)
+		require.NoError(t, err, part)
+		require.Equal(t, l.Points(), v.Points, "%+v", v)
+		require.Empty(t, l.Todos(dir), part)
+		vet := exec.CommandContext(t.Context(), "go", "vet", "./...")
+		vet.Dir, vet.Env = dir, append(os.Environ(), "GOWORK=off", "GOPROXY=off", "GOTOOLCHAIN=local")
+		out, err := vet.CombinedOutput()
+		require.NoError(t, err, "%s: %s", part, out)
+	}
+}
+
+// If a student makes all changes but one, the code does not compile and the message says why, or a check
+// that fails leads to that function. If cut.txt names no check, none fails.
+func TestAMissingChangeFailsItsCheck(t *testing.T) {
+	for i, part := range Parts()[1:] {
+		l := load(t, part)
+		for _, change := range l.changes {
+			t.Run(part+"/"+change.Function, func(t *testing.T) {
+				dir, _ := carry(t, part, solved(t, Parts()[i]))
+				finish(t, l, dir, change.Function)
+				v, err := l.check(dir)
+				if errors.As(err, new(ProblemError)) {
+					require.ErrorContains(t, err, "New in "+part+": ")
+					t.Log("does not compile")
+					return
+				}
+				require.NoError(t, err)
+				var failed []string
+				for _, r := range v.Checks {
+					if r.Status == Fail {
+						failed = append(failed, r.ID)
+					}
+				}
+				t.Log(v.Points, failed)
+				if len(failed) == 0 {
+					assert.Empty(t, change.Checks, "no check fails")
+				} else {
+					named := func(id string) bool { return slices.Contains(change.Checks, id) }
+					assert.True(t, slices.ContainsFunc(failed, named), "%v fail, but cut.txt names %v", failed, change.Checks)
+				}
+			})
+		}
+	}
+}

@@ -1,0 +1,64 @@
+package grade
+
+import (
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// signed returns our solution of a lab, with a comment at the end of each file.
+func signed(tk *taker, comment string) tree {
+	files := tree{}
+	for name, text := range tk.solution {
+		files[name] = slices.Concat(text, []byte("// "+comment+"\n"))
+	}
+	return files
+}
+
+// The next lab has all functions of this one. It is not this lab's work, whatever its folder is called.
+func TestNextLabIsNotThisLabsWork(t *testing.T) {
+	for part, nextPart := range map[string]string{"part1": "part2", "part3": "part6", "part4": "part5", "part5": "part6", "part7": "part8"} {
+		tk := takerOf(t, part)
+		mine, next := signed(tk, "mine"), signed(takerOf(t, nextPart), "next")
+		w, err := takeOnly(t, tk, mine.in("ada/old/a/").and(next.in("ada/")))
+		require.NoError(t, err, part)
+		require.Equal(t, map[string][]byte(mine), w.files, part)
+		_, err = takeOnly(t, tk, next.in("ada/"))
+		require.ErrorContains(t, err, "has the code of "+nextPart+"; hand in your folder of "+part)
+	}
+}
+
+// Lab 4 has a copy of the student's Raft. It counts for lab 3 only if lab 3 itself is not there.
+func TestRaftInLab4(t *testing.T) {
+	tk := takerOf(t, "part3")
+	mine, copied := signed(tk, "mine"), signed(tk, "copied")
+	lab4 := copied.in("part3-persistence/").and(signed(takerOf(t, "part4"), "").in("part4-kvservice/")).in("ada/")
+	w, err := takeOnly(t, tk, lab4.and(mine.in("ada/mine3/part3-persistence/")))
+	require.NoError(t, err)
+	require.Equal(t, map[string][]byte(mine), w.files)
+	w, err = takeOnly(t, tk, lab4)
+	require.NoError(t, err)
+	require.Equal(t, map[string][]byte(copied), w.files)
+}
+
+// A student carries a solved lab 2 into lab 3 and hands it in untouched. Step and other holes of lab 3
+// then have the bodies that we gave them.
+func TestCarriedCodeIsNoCopy(t *testing.T) {
+	two, three := takerOf(t, "part2").lab, takerOf(t, "part3").lab
+	dir := t.TempDir()
+	handInFiles(t, two, dir, filepath.Join("mine2", two.Dir), nil)
+	class := filepath.Join(dir, "class")
+	_, err := three.Carry(filepath.Join(dir, "mine2"), filepath.Join(class, "ada"))
+	require.NoError(t, err)
+	files, err := three.Read(filepath.Join(class, "ada"))
+	require.NoError(t, err)
+	given, err := givenForms(three)
+	require.NoError(t, err)
+	require.Contains(t, form(three, files), "Step")
+	require.Empty(t, ownForms(three, files, given))
+	solution, err := three.Solution()
+	require.NoError(t, err)
+	require.Equal(t, form(three, solution), ownForms(three, solution, given), "a copy of this lab is still found")
+}

@@ -1,0 +1,234 @@
+package labs
+
+import (
+	"cmp"
+	"go/ast"
+	"go/types"
+	"slices"
+	"strings"
+)
+
+// The functions of this file merge three versions of one declaration: base is ours in the old lab,
+// next is ours in the new lab, and mine is the student's in the old lab.
+
+// mergeCode applies our change from base to next to the student's version. ok is false if the
+// student has changed the same lines.
+func mergeCode(base, mine, next string) (merged string, ok bool) {
+	base, next = withNamesOf(mine, base, base), withNamesOf(mine, base, next)
+	if merged, ok = mergeLines(base, mine, next); ok {
+		if _, err := parseSnippet(merged); err == nil {
+			return merged, true
+		}
+	}
+	if slices.Equal(words(base), words(next)) {
+		return mine, true // we have changed only comments
+	}
+	return withNewFields(base, mine, next)
+}
+
+// mergeDoc is mergeCode for a doc comment. If both sides have changed the same lines, it keeps both.
+func mergeDoc(base, mine, next string) string {
+	if merged, ok := mergeLines(base, mine, next); ok {
+		return merged
+	}
+	return paragraphs(next, mine)
+}
+
+// paragraphs joins two comments.
+func paragraphs(first, second string) string {
+	if first == "" || second == "" {
+		return first + second
+	}
+	return first + "//\n" + second
+}
+
+// hunk replaces the lines [from, to) of base.
+type hunk struct {
+	from, to int
+	lines    []string
+}
+
+// mergeLines is a three-way merge. If both sides insert at the same line, it keeps both insertions.
+func mergeLines(base, mine, next string) (merged string, ok bool) {
+	lines := strings.Split(base, "\n")
+	hunks := slices.Concat(diff(lines, strings.Split(mine, "\n")), diff(lines, strings.Split(next, "\n")))
+	slices.SortStableFunc(hunks, func(a, b hunk) int { return cmp.Or(a.from-b.from, a.to-b.to) })
+	hunks = slices.CompactFunc(hunks, func(a, b hunk) bool {
+		return a.from == b.from && a.to == b.to && slices.EqualFunc(a.lines, b.lines, sameLine)
+	})
+	var out []string
+	done := 0
+	for _, h := range hunks {
+		if h.from < done {
+			return "", false
+		}
+		out, done = slices.Concat(out, lines[done:h.from], h.lines), h.to
+	}
+	return strings.Join(append(out, lines[done:]...), "\n"), true
+}
+
+// sameLine ignores spaces, because gofmt aligns a line with its neighbours.
+func sameLine(a, b string) bool { return slices.Equal(strings.Fields(a), strings.Fields(b)) }
+
+// diff returns the hunks that turn a into b.
+func diff(a, b []string) (hunks []hunk) {
+	// common[i][j] is the length of the longest common subsequence of a[i:] and b[j:].
+	common := make([][]int, len(a)+1)
+	for i := len(a); i >= 0; i-- {
+		common[i] = make([]int, len(b)+1)
+		for j := len(b) - 1; j >= 0 && i < len(a); j-- {
+			if common[i][j] = max(common[i+1][j], common[i][j+1]); sameLine(a[i], b[j]) {
+				common[i][j] = common[i+1][j+1] + 1
+			}
+		}
+	}
+	for i, j := 0, 0; i < len(a) || j < len(b); {
+		if i < len(a) && j < len(b) && sameLine(a[i], b[j]) {
+			i, j = i+1, j+1
+			continue
+		}
+		if len(hunks) == 0 || hunks[len(hunks)-1].to != i {
+			hunks = append(hunks, hunk{from: i, to: i})
+		}
+		h := &hunks[len(hunks)-1]
+		if j == len(b) || i < len(a) && common[i+1][j] >= common[i][j+1] {
+			i++
+			h.to = i
+		} else {
+			h.lines = append(h.lines, b[j])
+			j++
+		}
+	}
+	return hunks
+}
+
+// structOf returns the fields of a struct type, or nil if the code declares something else.
+func structOf(code string) (snippet, *ast.FieldList) {
+	s, _ := parseSnippet(code)
+	if d, ok := s.node.(*ast.GenDecl); ok && len(d.Specs) == 1 {
+		if spec, ok := d.Specs[0].(*ast.TypeSpec); ok {
+			if t, ok := spec.Type.(*ast.StructType); ok {
+				return s, t.Fields
+			}
+		}
+	}
+	return s, nil
+}
+
+// withNewFields adds our new fields at the end of the student's struct. ok is false for other declarations.
+func withNewFields(base, mine, next string) (merged string, ok bool) {
+	_, old := structOf(base)
+	m, theirs := structOf(mine)
+	n, ours := structOf(next)
+	if old == nil || theirs == nil || ours == nil {
+		return mine, false
+	}
+	added := "\n"
+	for _, field := range ours.List {
+		if slices.ContainsFunc(variables(old), func(v variable) bool { return v.name == variablesOf(field)[0].name }) {
+			continue
+		}
+		from, to := field.Pos(), field.End()
+		if field.Doc != nil {
+			from = field.Doc.Pos()
+		}
+		if field.Comment != nil {
+			to = field.Comment.End()
+		}
+		added += n.text(from, to) + "\n"
+	}
+	at := m.offset(theirs.Closing)
+	return mine[:at] + added + mine[at:], true
+}
+
+// variable is a receiver, a parameter or a field.
+type variable struct{ name, typ string }
+
+func variables(list *ast.FieldList) (all []variable) {
+	if list != nil {
+		for _, field := range list.List {
+			all = append(all, variablesOf(field)...)
+		}
+	}
+	return all
+}
+
+func variablesOf(field *ast.Field) (all []variable) {
+	typ := types.ExprString(field.Type)
+	for _, name := range field.Names {
+		all = append(all, variable{name.Name, typ})
+	}
+	if all == nil {
+		return []variable{{"_", typ}}
+	}
+	return all
+}
+
+// funcOf returns a parsed function, or nil if the code declares something else.
+func funcOf(code string) (snippet, *ast.FuncDecl) {
+	s, _ := parseSnippet(code)
+	f, _ := s.node.(*ast.FuncDecl)
+	return s, f
+}
+
+// withNamesOf gives the receiver and the parameters in our code the names that the student has
+// chosen for those of base. Otherwise a renamed receiver would conflict with every change of ours.
+func withNamesOf(mine, base, code string) string {
+	_, m := funcOf(mine)
+	_, b := funcOf(base)
+	s, f := funcOf(code)
+	if m == nil || b == nil || f == nil {
+		return code
+	}
+	var uses []*ast.Ident
+	members := map[ast.Node]bool{f.Name: true} // these can have the name of a parameter
+	ast.Inspect(f, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.SelectorExpr:
+			members[n.Sel] = true
+		case *ast.KeyValueExpr:
+			members[n.Key] = true
+		case *ast.Ident:
+			if !members[n] {
+				uses = append(uses, n)
+			}
+		}
+		return true
+	})
+	theirs, ours := append(variables(m.Recv), variables(m.Type.Params)...), append(variables(b.Recv), variables(b.Type.Params)...)
+	names := map[string]string{}
+	for i, v := range theirs[:min(len(theirs), len(ours))] {
+		if v.name != "_" && v.typ == ours[i].typ && !slices.ContainsFunc(uses, func(id *ast.Ident) bool { return id.Name == v.name }) {
+			names[ours[i].name] = v.name
+		}
+	}
+	for _, id := range slices.Backward(uses) {
+		if name := names[id.Name]; name != "" {
+			code = code[:s.offset(id.Pos())] + name + code[s.offset(id.End()):]
+		}
+	}
+	return code
+}
+
+// withNewParameters gives the student's function the parameters that our new code passes to it. A
+// parameter that the old lab also had keeps the student's name.
+func withNewParameters(base, mine, next string) string {
+	_, b := funcOf(base)
+	s, m := funcOf(mine)
+	_, n := funcOf(next)
+	if b == nil || m == nil || n == nil {
+		return mine
+	}
+	old, theirs, ours := variables(b.Type.Params), variables(m.Type.Params), variables(n.Type.Params)
+	if slices.Equal(old, ours) || len(theirs) != len(old) || strings.Contains(s.text(m.Type.Params.Pos(), m.Type.Params.End()), "/") {
+		return mine // if the student has other parameters or comments there, the compiler names the difference
+	}
+	var list []string
+	for _, v := range ours {
+		if i := slices.Index(old, v); i >= 0 {
+			v = theirs[i]
+		}
+		list = append(list, v.name+" "+v.typ)
+	}
+	return mine[:s.offset(m.Type.Params.Opening)+1] + strings.Join(list, ", ") + mine[s.offset(m.Type.Params.Closing):]
+}

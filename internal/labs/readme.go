@@ -1,0 +1,119 @@
+package labs
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+)
+
+// readme returns the README of a skeleton. files has the file of each function to write.
+func (l Lab) readme(files map[string]string) []byte {
+	var b strings.Builder
+	fmt.Fprintf(&b, "# Your %s: %s\n\nWrite these functions in `%s/`. Each says what it must do, and names its rule if the paper has one:\n\n", l.Part, l.Work, l.Dir)
+	usual := len(files) == len(l.drops) && !slices.ContainsFunc(l.drops, func(d drop) bool { return files[d.name] == "" })
+	if usual {
+		for _, d := range l.drops {
+			fmt.Fprintf(&b, "- `%s` in %s", d.name, files[d.name])
+			if d.points > 0 {
+				fmt.Fprintf(&b, ": up to here, %d points", d.points)
+			}
+			b.WriteString("\n")
+		}
+	} else {
+		for _, name := range slices.Sorted(maps.Keys(files)) {
+			fmt.Fprintf(&b, "- `%s` in %s\n", name, files[name])
+		}
+	}
+	return []byte(b.String() + l.instructions())
+}
+
+// readme returns the README of a lab with carried code.
+func (c *carrier) readme() ([]byte, error) {
+	l := c.lab
+	solution, err := l.Solution()
+	if err != nil {
+		return nil, err
+	}
+	// find returns the student's version of one of our functions, and its file.
+	find := func(function string) (mine *decl, file string) {
+		eachDecl(solution, func(home string, _ int, ours *decl) {
+			if ours.is(function) {
+				p, _ := parsePackage(c.out.goFilesIn(path.Join(l.Dir, path.Dir(home)))) // Carry has parsed them before
+				mine, file = p.find(ours.names...)
+			}
+		})
+		return mine, strings.TrimPrefix(file, l.Dir+"/")
+	}
+	var holes, changes, breakages []string
+	for _, d := range l.drops {
+		if mine, file := find(d.name); mine != nil && mine.isHole() {
+			holes = append(holes, fmt.Sprintf("`%s` in %s", d.name, file))
+		}
+	}
+	for _, change := range l.changes {
+		switch mine, file := find(change.Function); {
+		case mine == nil:
+			changes = append(changes, fmt.Sprintf("your code that replaces `%s`: %s", change.Function, change.Question))
+		case !mine.isHole():
+			changes = append(changes, fmt.Sprintf("`%s` in %s: %s", change.Function, file, change.Question))
+		}
+	}
+	for _, b := range l.breakages {
+		breakages = append(breakages, b.why)
+	}
+
+	var b strings.Builder
+	fmt.Fprintf(&b, "# Your %s: %s\n\nThis folder has your own code from %s. You work in `%s/`.\n", l.Part, l.Work, c.previous().Part, l.Dir)
+	for _, m := range c.moves {
+		if m.to != l.Dir {
+			fmt.Fprintf(&b, "\nYour Raft is in `%s/`. The tests and the program use it, and `raftlab check --part %s` checks it.\n"+
+				"The marks of this lab are for your service on our Raft.\n", m.to, m.from.Part)
+		}
+	}
+	section := func(title, intro string, items []string) {
+		if len(items) > 0 {
+			fmt.Fprintf(&b, "\n## %s\n\n%s- %s\n", title, intro, strings.Join(items, "\n- "))
+		}
+	}
+	section("First make it compile", "", breakages)
+	section("New holes", "Each says what it must do, and names its rule if the paper has one.\n\n", holes)
+	section("Your functions that must change", "The question also stands above each function, as `TODO("+l.Part+")`. Delete it when you are done.\n"+
+		"If you have moved the work into helpers of your own, the question is about those.\n\n", changes)
+	section("What happened to your code", "", c.notes)
+	return []byte(b.String() + "\n## Commands\n" + l.instructions()), nil
+}
+
+// instructions returns the end of a README: the commands and the rules.
+func (l Lab) instructions() string {
+	posts := ""
+	if slices.Contains(l.ships, l.Dir+"/posts_test.go") {
+		posts = "; posts_test.go has those of the posts"
+	}
+	next := ""
+	if i := slices.Index(Parts(), l.Part) + 1; i < len(Parts()) {
+		next = fmt.Sprintf("\nWhen you are done, take your code into the next lab:\n\n    raftlab skeleton %s --from . --out ../mine%d\n", Parts()[i], i+1)
+	}
+	return fmt.Sprintf(`
+    raftlab check                   # what is right, and what is missing
+    raftlab check --watch           # check again each time you save
+    raftlab hint %-18[1]s # a hint; add --level 2 or --level 3 for more
+    raftlab hint --take FUNCTION    # if you are stuck: our version of one function
+    go test ./%-20[2]s  # tests that you can read and change%[5]s
+
+You can change these files, and add functions and fields to them: %[3]s.
+You can add files beside them. All these files can import: %[4]s.
+Keep the names that are there: the other files use them. raftlab checks your files with its own copy
+of the others.
+
+Start three servers of your code, each in its own terminal:
+
+    go run ./%[2]sserve 1
+    go run ./%[2]sserve 2
+    go run ./%[2]sserve 3
+
+Each server prints what you can type, and its process id for kill -9. If it reaches a function that
+you have not written yet, it panics with "write me".
+%[6]s`, l.Checks[0].ID, l.Dir+"/", strings.Join(l.Files, ", "), strings.Join(l.Allowed, ", "), posts, next)
+}

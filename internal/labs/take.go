@@ -1,0 +1,72 @@
+package labs
+
+import (
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+)
+
+// Take puts our version of one function into the student's folder. The student's version stays above
+// it as a comment. Take returns the file that it has changed.
+func (l Lab) Take(dir, function string) (file string, err error) {
+	solution, err := l.Solution()
+	if err != nil {
+		return "", err
+	}
+	var wanted *decl
+	var names []string
+	var home string
+	eachDecl(solution, func(file string, _ int, d *decl) {
+		if d.is(function) {
+			wanted, home, names = d, file, append(names, d.names[0])
+		}
+	})
+	switch {
+	case len(names) == 0:
+		return "", fmt.Errorf("%s has no function %q in the files that you can change; README.md lists the functions", l.Part, function)
+	case len(names) > 1:
+		return "", fmt.Errorf("%q can mean %s; name one of them", function, strings.Join(names, " or "))
+	}
+	files, err := l.Read(dir)
+	if err != nil {
+		return "", err
+	}
+	for name, text := range files {
+		files[name] = unixLines(text)
+	}
+	mine, err := parsePackage(module(files).goFilesIn(path.Dir(home)))
+	if err != nil {
+		return "", fmt.Errorf("correct this syntax error first: %w", err)
+	}
+	ours, err := parsePackage(module(solution).goFilesIn(path.Dir(home)))
+	if err != nil {
+		return "", err
+	}
+	d, file := mine.find(wanted.names...)
+	if d == nil {
+		d, file = &decl{lead: "\n\n", doc: wanted.doc}, home
+		if mine[file] == nil {
+			return "", fmt.Errorf("%s is missing", file)
+		}
+		mine[file].decls = append(mine[file].decls, d)
+	}
+	if d.code != "" && d.code != wanted.code && !d.isHole() {
+		d.lead += commentOut("Your "+wanted.shortName()+", before you took the published one:", d.code) + "\n"
+	}
+	for _, c := range l.changes {
+		d.doc = strings.Replace(d.doc, comment(l.todo()+c.Question), "", 1)
+	}
+	d.code = wanted.code
+	text, err := mine[file].render(file, ours)
+	if err != nil {
+		return "", err
+	}
+	file = filepath.Join(l.folderIn(dir), filepath.FromSlash(file))
+	// The rename leaves the old file whole if the write fails.
+	if err := os.WriteFile(file+".new", text, 0o600); err != nil {
+		return "", err
+	}
+	return file, os.Rename(file+".new", file)
+}

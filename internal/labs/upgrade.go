@@ -1,0 +1,124 @@
+package labs
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// upgrade brings one package of a student from the old lab to the new one. It starts from the
+// student's files, and changes them one declaration at a time:
+//
+//   - A declaration that is new in our code is inserted. If it is a hole, it is inserted as a hole.
+//   - A function that is or was a hole belongs to the student. It keeps its body. If it must
+//     change, it gets the question from cut.txt.
+//   - Any other declaration gets our changes, merged with those of the student.
+//   - A declaration that we have removed goes. If the student has worked on it, it stays as a comment.
+//
+// All three packages have only the files that a student can change, by their paths in the new module.
+type upgrade struct {
+	*carrier
+	base, mine, next goPackage
+}
+
+// run changes u.mine. fixed are our other files of the package.
+func (u upgrade) run(fixed module) {
+	for _, file := range slices.Sorted(maps.Keys(u.base)) {
+		for _, base := range u.base[file].decls {
+			if next, _ := u.next.find(base.names...); next == nil {
+				u.remove(base)
+			}
+		}
+	}
+	for _, file := range slices.Sorted(maps.Keys(u.next)) {
+		if ours := u.next[file]; u.mine[file] == nil {
+			u.mine[file] = &goFile{head: ours.head, tail: ours.tail, imports: ours.imports}
+		}
+		for _, next := range u.next[file].decls {
+			base, _ := u.base.find(next.names...)
+			mine, _ := u.mine.find(next.names...)
+			switch {
+			case mine != nil && base != nil:
+				u.update(base, mine, next)
+			case base == nil || next.isHole():
+				u.insert(file, next)
+			}
+		}
+	}
+	for u.restoreOne(fixed) {
+	}
+}
+
+// insert adds one of our declarations, after the nearest one that stands before it in our file.
+func (u upgrade) insert(file string, next *decl) {
+	f, at := u.mine[file], 0
+	for _, ours := range u.next[file].decls {
+		if ours == next {
+			break
+		}
+		if mine, in := u.mine.find(ours.names...); in == file {
+			at = slices.Index(f.decls, mine) + 1
+		}
+	}
+	f.decls = slices.Insert(f.decls, at, new(*next))
+}
+
+// restoreOne inserts a declaration that the student has deleted, if the new code refers to it.
+// It reports whether there was one.
+func (u upgrade) restoreOne(fixed module) bool {
+	var used []string
+	for _, f := range u.mine {
+		used = append(used, words(f.String())...)
+	}
+	for _, text := range fixed {
+		used = append(used, words(string(text))...)
+	}
+	for _, file := range slices.Sorted(maps.Keys(u.next)) {
+		for _, next := range u.next[file].decls {
+			if mine, _ := u.mine.find(next.names...); mine == nil && len(next.names) > 0 && slices.Contains(used, next.shortName()) {
+				u.insert(file, next)
+				u.notef("Your code has no `%s`, but this lab uses the name, so you get ours.", next.names[0])
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (u upgrade) update(base, mine, next *decl) {
+	mine.doc = mergeDoc(base.doc, mine.doc, next.doc)
+	switch {
+	case mine.isHole() && next.isHole():
+		mine.code = next.code
+	case u.isStudents(next):
+		mine.code = withNewParameters(base.code, mine.code, next.code)
+		if mine.isHole() {
+			u.notef("`%s` is still a hole of an earlier lab.", next.shortName())
+		}
+		if i := slices.IndexFunc(u.lab.changes, func(c Change) bool { return next.is(c.Function) }); i >= 0 {
+			mine.doc = paragraphs(mine.doc, comment(u.lab.todo()+u.lab.changes[i].Question))
+		}
+	case mine.code == base.code:
+		mine.code = next.code
+	case base.code != next.code:
+		merged, ok := mergeCode(base.code, mine.code, next.code)
+		if mine.code = merged; !ok {
+			mine.doc = paragraphs(mine.doc, commentOut(u.lab.todo()+"This lab changes lines that you have changed, too. Merge its version into yours:", next.code))
+			u.notef("You must merge `%s` by hand: this lab changes lines that you have changed, too. Its version is in a TODO comment above yours.", next.names[0])
+		} else if next.isFunc {
+			u.notef("`%s` has both your changes and those of this lab. Read it once.", next.names[0])
+		}
+	}
+}
+
+func (u upgrade) remove(base *decl) {
+	mine, _ := u.mine.find(base.names...)
+	if mine == nil || len(mine.names) > len(base.names) { // the student has put more into this group
+		return
+	}
+	if u.isStudents(base) || mine.doc+mine.code != base.doc+base.code {
+		mine.lead += commentOut(u.lab.Part+" has no "+base.shortName()+"; README.md says why. This was yours:", mine.doc+mine.code)
+		u.notef("This lab has no `%s`. Yours stays as a comment.", base.names[0])
+	}
+	*mine = decl{lead: strings.TrimRight(mine.lead, "\n")}
+}
