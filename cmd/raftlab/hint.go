@@ -50,7 +50,7 @@ func newHint() *cobra.Command {
 			check := lab.Checks[i]
 			fmt.Fprintf(c.OutOrStdout(), "%s, %s: %s\n\n%s\n", name, check.ID, check.Title, wrap(check.Hints[*level-1], 78))
 			if changes := lab.ChangesFor(check.ID); len(changes) > 0 {
-				fmt.Fprintln(c.OutOrStdout(), "\nIf you have carried your code from the lab before, this check also needs changes in:")
+				fmt.Fprintln(c.OutOrStdout(), "\nIf you have carried your code from the lab before, also look at:")
 				for _, change := range changes {
 					fmt.Fprintf(c.OutOrStdout(), "- %s\n", strings.ReplaceAll(wrap(change.Function+": "+change.Question, 76), "\n", "\n  "))
 				}
@@ -79,7 +79,7 @@ func takeFunction(out io.Writer, part, function string) error {
 }
 
 // printTodos lists the carried functions that still have their TODO comment. Those that a failed
-// check needs come with their question.
+// check can need come with their question.
 func printTodos(out io.Writer, todos []labs.Todo, v labs.Verdict) {
 	var others []string
 	for _, todo := range todos {
@@ -88,7 +88,7 @@ func printTodos(out io.Writer, todos []labs.Todo, v labs.Verdict) {
 			others = append(others, todo.Function)
 			continue
 		}
-		fmt.Fprintf(out, "  TODO  %-14s needs a change in %s, %s\n        %s\n", v.Checks[i].ID, todo.Function, todo.Where, todo.Question)
+		fmt.Fprintf(out, "  TODO  %-14s look at %s, %s\n        %s\n", v.Checks[i].ID, todo.Function, todo.Where, todo.Question)
 	}
 	if len(others) > 0 {
 		fmt.Fprintf(out, "  TODO  comments are left above: %s\n", strings.Join(others, ", "))

@@ -3,9 +3,12 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/labs"
 )
 
 // Each check has three hints.
@@ -26,4 +29,27 @@ func TestOnlyWithAWrongName(t *testing.T) {
 	require.NoError(t, os.Mkdir(filepath.Join(class, "ada"), 0o755))
 	_, err = lab(t, "grade", "--part", "part1", "--only", "eda", class)
 	require.ErrorContains(t, err, `no submission of "eda"`)
+}
+
+// A failed check and its hint lead to the carried function that must change.
+func TestCarriedCodeIsPointedAt(t *testing.T) {
+	old, next := filepath.Join(t.TempDir(), "old"), filepath.Join(t.TempDir(), "next")
+	_, err := lab(t, "skeleton", "part2", "--out", old)
+	require.NoError(t, err)
+	out, err := lab(t, "skeleton", "part3", "--from", old, "--out", next)
+	require.NoError(t, err)
+	require.Contains(t, out, "`startElection` is still a hole of an earlier lab.")
+	l, err := labOf(next, "")
+	require.NoError(t, err)
+
+	var todos strings.Builder
+	printTodos(&todos, l.Todos(next), labs.Verdict{Checks: []labs.Result{{ID: "restart/1", Status: labs.Fail}, {ID: "save/1", Status: labs.OK}}})
+	require.Regexp(t, `restart/1 +look at NewConsensusModule, raft.go:\d+\n +What does a restarted server remember`, todos.String())
+	require.Regexp(t, `comments are left above: .*Step`, todos.String())
+	out, err = lab(t, "hint", "restart/1", "--part", "part3")
+	require.NoError(t, err)
+	require.Contains(t, out, "- NewConsensusModule: What does a restarted server remember")
+
+	_, err = lab(t, "skeleton", "part3", "--from", old, "--drop", "save", "--out", t.TempDir())
+	require.ErrorContains(t, err, "[from drop]")
 }

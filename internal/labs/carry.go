@@ -116,9 +116,9 @@ func (c *carrier) read(dir string) error {
 	var others []string
 	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
 		switch hidden := strings.HasPrefix(path.Base(name), "."); {
-		case err != nil || name == "." || e.IsDir() && !hidden || slices.Contains([]string{"README.md", "go.mod", "go.sum"}, name):
+		case err != nil || name == "." || e.IsDir() && !hidden || name == "README.md" || name == "go.sum":
 			return err
-		case hidden || !slices.Contains([]string{".go", ".md", ".txt"}, strings.ToLower(path.Ext(name))):
+		case hidden || !slices.Contains([]string{".go", ".md", ".txt", ".mod"}, strings.ToLower(path.Ext(name))):
 			if others = append(others, name); e.IsDir() {
 				return fs.SkipDir
 			}

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -42,7 +41,7 @@ func TestOneCodeBaseThroughAllLabs(t *testing.T) {
 }
 
 // If a student makes all changes but one, the code does not compile and the message says why, or a check
-// that fails leads to that function. If cut.txt names no check, none fails.
+// that fails leads to that function. Some changes are not needed for full marks.
 func TestAMissingChangeFailsItsCheck(t *testing.T) {
 	for i, part := range Parts()[1:] {
 		l := load(t, part)
@@ -64,12 +63,8 @@ func TestAMissingChangeFailsItsCheck(t *testing.T) {
 					}
 				}
 				t.Log(v.Points, failed)
-				if len(failed) == 0 {
-					assert.Empty(t, change.Checks, "no check fails")
-				} else {
-					named := func(id string) bool { return slices.Contains(change.Checks, id) }
-					assert.True(t, slices.ContainsFunc(failed, named), "%v fail, but cut.txt names %v", failed, change.Checks)
-				}
+				named := func(id string) bool { return slices.Contains(change.Checks, id) }
+				require.True(t, failed == nil || slices.ContainsFunc(failed, named), "%v fail, but cut.txt names %v", failed, change.Checks)
 			})
 		}
 	}

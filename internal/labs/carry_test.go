@@ -217,6 +217,9 @@ func TestCarryKeepsTheStudentsWork(t *testing.T) {
 	for _, told := range []string{"1.data", "server.go", "my_read.go", "`readsMine`", "merge `CMState.String` by hand", "`ConsensusModule.handleMessage` has both"} {
 		require.Contains(t, strings.Join(notes, "\n"), told)
 	}
+	_, err := load(t, "part7").Take(next, "CMState.String")
+	require.NoError(t, err)
+	require.NotContains(t, readFile(t, next, "part7-reads/raft.go"), mergeByHand)
 }
 
 // The student's Raft goes unchanged through labs 4 and 5, and joins the student's service in lab 6.
@@ -280,6 +283,7 @@ func TestMerge(t *testing.T) {
 		{base, "type t struct {\n\ta int // old\n\tb int\n\tmine int\n}", "type t struct {\n\tb int\n\tours int\n}", "type t struct {\n\tb int\n\tmine int\n\tours int\n}"},
 		{base, "type t struct{ b, a int }", "type t struct {\n\ta int // new\n\tb int\n\tc int // ours\n}", "type t struct{ b, a int \nc int // ours\n}"},
 		{"func f(a int) {\n\tg(a)\n}", "func f(n int) {\n\tg(n)\n}", "func f(a int) {\n\th(T{a: a}.a)\n}", "func f(n int) {\n\th(T{a: n}.a)\n}"},
+		{"func f() {\n\tg()\n}", "func f() {\n\tg() // mine\n}", "func f() {\n\tours()\n}", "func f() {\n// mine\n\tours()\n}"},
 		{"func f() {\n\tg()\n}", "func f() {\n\tmine()\n}", "func f() {\n\tours()\n}", ""},
 	} {
 		merged, ok := mergeCode(c.base, c.mine, c.next)

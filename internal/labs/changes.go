@@ -12,7 +12,7 @@ import (
 // Change is a function that a student has from an earlier lab, and must change in this one.
 type Change struct {
 	Function string
-	Checks   []string // those that fail if only this change is missing
+	Checks   []string // those that can fail while this change is missing
 	Question string   // leads to the change, but does not give it away
 }
 
@@ -25,7 +25,7 @@ type breakage struct {
 // todo begins the comment above a function that must change.
 func (l Lab) todo() string { return "TODO(" + l.Part + "): " }
 
-// ChangesFor returns the changes that a check needs.
+// ChangesFor returns the changes that a check can need.
 func (l Lab) ChangesFor(check string) []Change {
 	return slices.DeleteFunc(slices.Clone(l.changes), func(c Change) bool { return !slices.Contains(c.Checks, check) })
 }

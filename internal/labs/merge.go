@@ -15,7 +15,14 @@ import (
 // student has changed the same lines.
 func mergeCode(base, mine, next string) (merged string, ok bool) {
 	base, next = withNamesOf(mine, base, base), withNamesOf(mine, base, next)
-	if merged, ok = mergeLines(base, mine, next); ok {
+	lines := strings.Split(base, "\n")
+	theirs, ours := diff(lines, strings.Split(mine, "\n")), diff(lines, strings.Split(next, "\n"))
+	for i, h := range theirs {
+		if slices.ContainsFunc(ours, func(o hunk) bool { return o.from < h.to && h.from < o.to }) {
+			theirs[i] = asComments(lines, h)
+		}
+	}
+	if merged, ok = applyBoth(lines, theirs, ours); ok {
 		if _, err := parseSnippet(merged); err == nil {
 			return merged, true
 		}
@@ -28,7 +35,8 @@ func mergeCode(base, mine, next string) (merged string, ok bool) {
 
 // mergeDoc is mergeCode for a doc comment. If both sides have changed the same lines, it keeps both.
 func mergeDoc(base, mine, next string) string {
-	if merged, ok := mergeLines(base, mine, next); ok {
+	lines := strings.Split(base, "\n")
+	if merged, ok := applyBoth(lines, diff(lines, strings.Split(mine, "\n")), diff(lines, strings.Split(next, "\n"))); ok {
 		return merged
 	}
 	return paragraphs(next, mine)
@@ -48,10 +56,26 @@ type hunk struct {
 	lines    []string
 }
 
-// mergeLines is a three-way merge. If both sides insert at the same line, it keeps both insertions.
-func mergeLines(base, mine, next string) (merged string, ok bool) {
-	lines := strings.Split(base, "\n")
-	hunks := slices.Concat(diff(lines, strings.Split(mine, "\n")), diff(lines, strings.Split(next, "\n")))
+// asComments turns a hunk that changes only comments into an insertion of these comments, so that it
+// does not conflict with a change of the code. It returns any other hunk as it is.
+func asComments(lines []string, h hunk) hunk {
+	if !slices.Equal(words(strings.Join(lines[h.from:h.to], "\n")), words(strings.Join(h.lines, "\n"))) ||
+		strings.Contains(strings.Join(h.lines, ""), "/*") {
+		return h
+	}
+	comments := hunk{from: h.from, to: h.from}
+	for _, line := range h.lines {
+		if _, text, found := strings.Cut(line, "//"); found {
+			comments.lines = append(comments.lines, "//"+text)
+		}
+	}
+	return comments
+}
+
+// applyBoth applies the hunks of both sides; ok is false if they overlap. If both sides insert at the
+// same line, it keeps both insertions.
+func applyBoth(lines []string, theirs, ours []hunk) (merged string, ok bool) {
+	hunks := slices.Concat(theirs, ours)
 	slices.SortStableFunc(hunks, func(a, b hunk) int { return cmp.Or(a.from-b.from, a.to-b.to) })
 	hunks = slices.CompactFunc(hunks, func(a, b hunk) bool {
 		return a.from == b.from && a.to == b.to && slices.EqualFunc(a.lines, b.lines, sameLine)

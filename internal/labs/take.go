@@ -5,6 +5,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"strings"
 )
 
@@ -25,7 +26,7 @@ func (l Lab) Take(dir, function string) (file string, err error) {
 	})
 	switch {
 	case len(names) == 0:
-		return "", fmt.Errorf("%s has no function %q in the files that you can change; README.md lists the functions", l.Part, function)
+		return "", fmt.Errorf("%s has no function %q in the files that you can change; for a function of your Raft in lab 4 or 5, add --part part3", l.Part, function)
 	case len(names) > 1:
 		return "", fmt.Errorf("%q can mean %s; name one of them", function, strings.Join(names, " or "))
 	}
@@ -58,15 +59,24 @@ func (l Lab) Take(dir, function string) (file string, err error) {
 	for _, c := range l.changes {
 		d.doc = strings.Replace(d.doc, comment(l.todo()+c.Question), "", 1)
 	}
+	d.doc = regexp.MustCompile(`// `+regexp.QuoteMeta(l.todo()+mergeByHand)+`\n(//(\t.*)?\n)*`).ReplaceAllString(d.doc, "")
 	d.code = wanted.code
 	text, err := mine[file].render(file, ours)
 	if err != nil {
 		return "", err
 	}
 	file = filepath.Join(l.folderIn(dir), filepath.FromSlash(file))
-	// The rename leaves the old file whole if the write fails.
-	if err := os.WriteFile(file+".new", text, 0o600); err != nil {
-		return "", err
+	return file, replaceFile(file, text)
+}
+
+// replaceFile leaves the old file whole if the write fails.
+func replaceFile(name string, text []byte) error {
+	info, err := os.Stat(name)
+	if err != nil {
+		return err
 	}
-	return file, os.Rename(file+".new", file)
+	if err := os.WriteFile(name+".new", text, info.Mode().Perm()); err != nil {
+		return err
+	}
+	return os.Rename(name+".new", name)
 }

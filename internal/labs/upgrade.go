@@ -21,6 +21,9 @@ type upgrade struct {
 	base, mine, next goPackage
 }
 
+// mergeByHand stands above our version of a declaration that could not be merged. It fits on one line.
+const mergeByHand = "This lab changes the same lines as you. Merge its version into yours:"
+
 // run changes u.mine. fixed are our other files of the package.
 func (u upgrade) run(fixed module) {
 	for _, file := range slices.Sorted(maps.Keys(u.base)) {
@@ -103,7 +106,7 @@ func (u upgrade) update(base, mine, next *decl) {
 	case base.code != next.code:
 		merged, ok := mergeCode(base.code, mine.code, next.code)
 		if mine.code = merged; !ok {
-			mine.doc = paragraphs(mine.doc, commentOut(u.lab.todo()+"This lab changes lines that you have changed, too. Merge its version into yours:", next.code))
+			mine.doc = paragraphs(mine.doc, commentOut(u.lab.todo()+mergeByHand, next.code))
 			u.notef("You must merge `%s` by hand: this lab changes lines that you have changed, too. Its version is in a TODO comment above yours.", next.names[0])
 		} else if next.isFunc {
 			u.notef("`%s` has both your changes and those of this lab. Read it once.", next.names[0])
