@@ -39,7 +39,7 @@ func jointPreVote(t *T) {
 	s.timeOut()
 	s.answerPreVote(2, s.preVote, true)
 	s.answerPreVote(5, s.preVote, true)
-	s.staysInTerm(1, "Majorities: more than half of the voters, and only voters count (CONF-2)", "two of its four voters have said yes; server 5 is no voter")
+	s.staysInTerm(1, "Majorities: more than half of the voters, and only voters count (CONF-2)", "two of its four voters have said yes; server 5 is not a voter")
 }
 
 func jointVotes(t *T) {
@@ -74,6 +74,12 @@ func jointCommit(t *T) {
 		s.confirm(last, sides[1-i][0])
 		t.Want(s.commit() == last, "Commit rule: both majorities are enough (CONF-2)", "both majorities have entry %d, and commitIndex is %d", last, s.commit())
 	}
+
+	s := t.inJoint()
+	s.win(2, 4)
+	s.confirm(1, 2, 4)
+	t.Want(s.commit() == 0, "Commit rule: copies of an older term's entry commit nothing (§5.4.2, Figure 8)",
+		"server 1 leads term %d; both majorities have only entry 1 of term 1, and commitIndex is %d", s.term(), s.commit())
 }
 
 func jointReads(t *T) {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"raftkv/internal/labs/raftwire"
@@ -41,10 +42,11 @@ func (t *T) services(n int, founders ...int) *rafttest.KV {
 // server has asked, so that a check can answer as a follower would.
 type later struct {
 	*server
-	applied     int              // the state machine has everything up to here
-	held        []rafttest.Entry // committed, and not yet given to the service
-	holds       bool             // committed entries wait in held
-	contactRuns bool             // the contact timer runs
+	applied                     int              // the state machine has everything up to here
+	held                        []rafttest.Entry // committed, and not yet given to the service
+	holds                       bool             // committed entries wait in held
+	contactRuns                 bool             // the contact timer runs
+	heartbeatRuns, electionRuns bool
 
 	preVote  raft.PreVoteArgs        // the latest that it has sent
 	requests map[int]raft.Body       // by follower: the latest AppendEntries or InstallSnapshot
@@ -70,6 +72,12 @@ func (t *T) fresh(n int) *later { return t.later(n, raft.PersistentState{}) }
 func (s *later) observe(d did) {
 	if d.ContactTimer != rafttest.LeaveTimer {
 		s.contactRuns = d.ContactTimer == rafttest.RestartTimer
+	}
+	if d.HeartbeatTimer != rafttest.LeaveTimer {
+		s.heartbeatRuns = d.HeartbeatTimer == rafttest.RestartTimer
+	}
+	if d.ElectionTimer != rafttest.LeaveTimer {
+		s.electionRuns = d.ElectionTimer == rafttest.RestartTimer
 	}
 	for _, m := range d.SendAfter {
 		switch body := bodyOf(m).(type) {
@@ -97,6 +105,10 @@ func (s *later) observe(d did) {
 		s.t.Logf("server 1: it delivers a snapshot up to entry %d", o.Index)
 		s.t.Want(o.Index >= s.applied, "State machine safety: a snapshot must not take the state machine back (SNAP-5)",
 			"%s; the state machine has entry %d, and gets a snapshot that ends at entry %d", s.t.step, s.applied, o.Index)
+		if index, term := s.node.Snapshot(); index == o.Index {
+			s.t.Want(o.Term == term, "The state machine gets a snapshot with the index and the term of its last entry",
+				"%s; the snapshot ends at entry %d of term %d, and its CommitEntry has the term %d", s.t.step, index, term, o.Term)
+		}
 		s.applied = o.Index
 	}
 	for _, e := range d.Commit {
@@ -233,6 +245,29 @@ func (s *later) lead(voters ...int) {
 }
 
 func (s *later) leads() bool { return s.node.Status().State == "leader" }
+
+// hasSteppedDown checks the timers of a server that has just stopped leading.
+func (s *later) hasSteppedDown() {
+	const property = "Timers: a leader that steps down stops its heartbeat timer and starts its election timer, as becomeFollower does"
+	s.t.Want(s.electionRuns, property, "server 1 has stepped down, and its election timer does not run, so it can never lead again")
+	if s.heartbeatRuns { // that does no harm if the server ignores the timer
+		const event = "server 1 has stepped down, but its heartbeat timer still runs, and it tries to send entries"
+		s.t.explain("sends entries", property, event, func() { s.t.Want(len(s.heartbeatTimeout().SendAfter) == 0, property, event) })
+	}
+}
+
+// explain runs a part of a check. If the program ends with a message that contains symptom, the
+// check knows the cause better than the program does, and fails with property and event instead.
+func (t *T) explain(symptom, property, event string, part func()) {
+	defer func() {
+		if broken := recover(); broken != nil {
+			failure, ok := broken.(rafttest.Failure)
+			t.Want(!ok || !strings.Contains(string(failure), symptom), property, "%s", event)
+			panic(broken)
+		}
+	}()
+	part()
+}
 
 // read begins a read and returns its number. It is so long after the read before that no lease holds.
 func (s *later) read() int { return s.readAt(time.Duration(s.lastRead+1) * time.Minute) }

@@ -3,6 +3,7 @@ package judge
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	raft "raftkv/part8-membership"
@@ -48,6 +49,17 @@ func (s *later) uses(want raft.Configuration, property, why string) {
 }
 
 const latestInLog = "Configurations: a server uses the latest one in its log, committed or not (CONF-1)"
+
+// indexOfConfiguration appends commands after a configuration. It overwrites nothing, so if the adapter
+// misses the entry of the configuration, the index is wrong.
+func indexOfConfiguration(t *T) {
+	t.explain("has no such entry", "Configurations: configurationIndex is the index of the entry",
+		"server 1 gets a command, and its configurationIndex points to that command; configurationAt must return the index at which it has found the configuration, or that of the snapshot", func() {
+			s := t.member()
+			s.append(2, 1, 0, 0, 0, 1)
+			s.replicate(2, 1, 1, 1, 0, configurationEntry(1, jointWith(1, 4, 5)), commands(1)[0])
+		})
+}
 
 func latestConfiguration(t *T) {
 	s := t.member()
@@ -117,6 +129,18 @@ func sendsNewerData(t *T) {
 	s := t.later(3, raft.PersistentState{CurrentTerm: 3, Snapshot: snapshot})
 	s.win(3)
 	s.keepsNewerData()
+	c := s.snapshotFor(0).Configuration
+	t.Want(slices.Equal(c.Voters, snapshot.Configuration.Voters), "InstallSnapshot has the configuration of the snapshot (CONF-1)",
+		"the snapshot of server 1 has the voters [1 2 3], and its message has %s", describe(c.Voters, c.OldVoters))
+}
+
+// ownCopyIsDurable repeats a check of part 3, because advanceCommitIndex changes in part 8.
+func ownCopyIsDurable(t *T) {
+	t.arguments(false, 1)
+	s := t.fresh(1)
+	s.timeOut()
+	before := s.submit("x=1").unsaved.CommitIndex
+	t.Want(before < s.last(), "Durability: the leader's own copy counts only when it is on its disk (LEAD-4)", "entry %d is not written yet, and server 1, the only voter, takes it for committed", s.last())
 }
 
 // campaigns lets the election timer fire, and reports whether the server asks for pre-votes.
@@ -127,8 +151,12 @@ func (s *later) campaigns() bool {
 	})
 }
 
+const (
+	onlyVoters        = "Elections: a server that is not a voter starts none (CONF-5, CONF-6)"
+	leadsUntilRemoved = "Elections: a server that has lost its vote can lead until that is committed, because it may be the only one with the longest log (CONF-6)"
+)
+
 func whoCampaigns(t *T) {
-	const onlyVoters = "Elections: a server that is no voter starts none (CONF-5, CONF-6)"
 	t.Want(t.member().campaigns(), "Elections: a voter starts one when its timer fires (FOL-2)", "server 1 is one of the first voters, and asks for no pre-vote")
 
 	t.arguments(false, 2, 3, 4)
@@ -145,12 +173,30 @@ func whoCampaigns(t *T) {
 	s.replicate(2, 1, 0, 0, 1, configurationEntry(1, jointWith(4, 5)))
 	t.Want(s.campaigns(), "Elections: in a joint configuration, the old voters can lead, too (CONF-2)", "server 1 is an old voter, and asks for no pre-vote")
 	s.replicate(2, 1, 1, 1, 1, configurationEntry(1, voters(4, 5)))
-	t.Want(s.campaigns(), "Elections: a server that has lost its vote can lead until that is committed, because it may be the only one with the longest log (CONF-6)",
+	t.Want(s.campaigns(), leadsUntilRemoved,
 		"the configuration without server 1 is not committed, and server 1 asks for no pre-vote")
 	s.answerPreVote(4, s.preVote, true)
-	s.staysInTerm(1, "Majorities: only voters count (CONF-2)", "one of the two voters has said yes, and server 1 is no voter")
+	s.staysInTerm(1, "Majorities: only voters count (CONF-2)", "one of the two voters has said yes, and server 1 is not a voter")
 	s.append(4, 2, 2, 1, 2)
 	t.Want(!s.campaigns(), onlyVoters, "the configuration without server 1 is committed, and server 1 asks for pre-votes")
+}
+
+// campaignsAfterSecondChange looks at a server that two changes have added and removed, or removed for
+// good. It has restarted, so it does not know that the first change is committed.
+func campaignsAfterSecondChange(t *T) {
+	restart := func(steps ...[]raft.ServerID) *later {
+		t.arguments(false, rafttest.Map(steps[0], func(id raft.ServerID) int { return int(id) })...)
+		var log []raft.LogEntry
+		for i, ids := range steps[1:] {
+			log = append(log, configurationEntry(1, raft.Configuration{Voters: ids, OldVoters: steps[i]}), configurationEntry(1, voters(ids...)))
+		}
+		return t.later(5, raft.PersistentState{CurrentTerm: 1, Entries: log})
+	}
+	t.Want(restart([]raft.ServerID{2}, []raft.ServerID{1, 2}, []raft.ServerID{2}).campaigns(), leadsUntilRemoved,
+		"one change has added server 1, and a second one removes it; server 1 restarts with the last entry of that change, and asks for no pre-vote; "+
+			"if server 2 lacks that entry, it needs the vote of server 1 and cannot get it, so no server can win")
+	t.Want(!restart([]raft.ServerID{1, 2}, []raft.ServerID{2}, []raft.ServerID{2, 3}).campaigns(), onlyVoters,
+		"server 1 was a founder, but is a voter neither in its latest configuration nor in the one before; it asks for pre-votes")
 }
 
 // change asks the leader for other voters.
@@ -194,7 +240,7 @@ func catchesUpFirst(t *T) {
 	s.submit("x=2")
 	last := s.last()
 	s.confirm(last, 4)
-	t.Want(s.commit() < last, "Majorities: only voters count (CONF-2)", "only server 1 and server 4, which is no voter yet, have entry %d, and it is committed", last)
+	t.Want(s.commit() < last, "Majorities: only voters count (CONF-2)", "only server 1 and server 4, which is not a voter yet, have entry %d, and it is committed", last)
 	s.confirm(last, 2)
 	t.Want(s.commit() == last, "Changes: while new servers catch up, the old voters commit (CONF-5)", "two of three voters have entry %d, and commitIndex is %d", last, s.commit())
 	s.answerRounds(last, 4, 5)
@@ -231,6 +277,32 @@ func catchesUpUnderLoad(t *T) {
 		})
 }
 
+// cancelledChange takes a change back before the new server has answered.
+func cancelledChange(t *T) {
+	s := t.member()
+	s.lead(2)
+	s.beginChange(1, 2, 3, 4)
+	s.heartbeatTimeout()
+	late := s.request(4)
+	s.beginChange(1, 2, 3)
+	s.accept(4, late, 1)
+	s.answerRounds(s.last(), 2, 3)
+	c := s.node.Configuration()
+	t.Want(!slices.Contains(c.Voters, 4), "Changes: a request for the present voters cancels a change whose servers have not caught up (CONF-5)",
+		"an operator has asked for the voters [1 2 3 4], and then for [1 2 3] again; server 4 catches up, and server 1 uses %s", describe(c.Voters, c.OldVoters))
+
+	s = t.member()
+	s.lead(2)
+	s.beginChange(1, 2, 3, 4)
+	s.heartbeat(2, s.term()+1)
+	s.win(2)
+	s.heartbeatTimeout()
+	s.accept(4, s.request(2), s.last()) // it has the log, if it was sent any
+	s.answerRounds(s.last(), 2)
+	s.uses(voters(1, 2, 3), "Changes: a leader that steps down forgets a change that is not in its log, because the next leader can make another one (CONF-4)",
+		"server 1 was asked to add server 4, was deposed, and leads again")
+}
+
 const newAfterJoint = "Changes: the leader appends the new configuration when the joint one is committed, and no earlier (CONF-3)"
 
 func twoEntries(t *T) {
@@ -245,6 +317,42 @@ func twoEntries(t *T) {
 	t.Want(s.commit() == joint+1, "Commit rule: the new configuration needs only a majority of the new voters (CONF-1)", "two of the three new voters have entry %d, and commitIndex is %d", joint+1, s.commit())
 	t.Want(s.last() == joint+1 && s.leads(), "Changes: a change has two entries, and a leader that is still a voter goes on (CONF-3)",
 		"the joint configuration is entry %d; after the change the log ends at %d, and server 1 is a %s", joint, s.last(), s.node.Status().State)
+}
+
+// secondChange makes two changes in one leadership. The second brings back a server that the first has removed.
+func secondChange(t *T) {
+	s := t.joins(1, 4, 5)
+	late := s.request(3)
+	s.answerRounds(s.last(), 2, 4)
+	s.answerRounds(s.last(), 4)
+	s.accept(3, late, 1)
+	s.refuse(2, late, 0)
+	s.beginChange(1, 3, 4)
+	s.answerRounds(s.last(), 4)
+	s.uses(voters(1, 4, 5), "Changes: a server that was removed catches up before it votes again (CONF-5)", "server 3 was a founder, was removed, and has only entry 1")
+	s.answerRounds(s.last(), 3)
+	s.uses(raft.Configuration{Voters: []raft.ServerID{1, 3, 4}, OldVoters: []raft.ServerID{1, 4, 5}},
+		"Changes: the old voters of a joint configuration are those in force before it (CONF-2)", "server 1 has changed the voters to [1 4 5], and is asked for [1 3 4]")
+}
+
+// changesUnderLoad makes a whole change while the last command is never committed.
+func changesUnderLoad(t *T) {
+	s := t.member()
+	s.lead(2)
+	s.submit("x=0")
+	err := s.change(1, 2)
+	t.Want(err == nil, "Liveness: a command that is not committed does not delay a change (CONF-4)", "server 1 has committed an entry of its term, a command is in flight, and it refuses the voters [1 2]: %v", err)
+	for i := 0; ; i++ {
+		c := s.node.Configuration()
+		if len(c.Voters) == 2 && len(c.OldVoters) == 0 {
+			return
+		}
+		t.Want(i < 10, "Liveness: a change waits for its own entries, and not for the end of a log that keeps growing (CONF-3)",
+			"clients keep writing, and server 2 always lacks only the newest entry; after ten commands server 1 still uses %s", describe(c.Voters, c.OldVoters))
+		before := s.last()
+		s.submit(fmt.Sprint("x=", i+1))
+		s.confirm(before, 2)
+	}
 }
 
 func finishedByNextLeader(t *T) {
@@ -265,6 +373,8 @@ func oneChangeAtATime(t *T) {
 	}
 	s := t.member()
 	refuses(s, "Changes: only the leader makes one", "server 1 is a follower", 1, 2)
+	err := s.change(1, 2)
+	t.Want(strings.Contains(fmt.Sprint(err), "not the leader"), "Changes: a follower returns a *NotLeaderError, so that the operator asks another server", "server 1 is a follower, and returns the error: %v", err)
 	s.lead(2)
 	refuses(s, "Changes: a cluster needs a voter", "server 1 leads")
 	refuses(s, "Changes: ids begin at 1", "server 1 leads", 1, 0)
@@ -304,6 +414,7 @@ func leaderLeaves(t *T) {
 		t.Want(i < rounds, property, "the voters 2, 4 and 5 are committed, and server 1 still leads")
 		s.confirm(s.last(), 2)
 	}
+	s.hasSteppedDown()
 	t.Want(s.term() == term && !s.campaigns(), "A server that was removed does not disturb the others (CONF-7)", "server 1 has stepped down, and raises its term or asks for pre-votes")
 }
 

@@ -103,6 +103,17 @@ func countsPreVotes(t *T) {
 	old.Term--
 	s.answerPreVote(2, old, true)
 	s.staysInTerm(4, property, "the yes is for an attempt in term 3, before its restart, which had the same number")
+	old = s.preVote
+	old.Attempt += 5
+	s.answerPreVote(2, old, true)
+	s.staysInTerm(4, property, "the yes is for an attempt before its restart, which had a higher number")
+
+	s = t.fresh(4)
+	s.timeOut()
+	s.answerPreVote(2, s.preVote, true)
+	s.staysInTerm(0, property, "two of four have said yes, and half is not a majority")
+	s.answerPreVote(3, s.preVote, true)
+	s.is("candidate", "three of four have said yes to its pre-vote")
 
 	s = t.fresh(3)
 	s.heartbeat(2, 1)
@@ -146,6 +157,11 @@ func sticksToLeader(t *T) {
 	s.heartbeat(3, 2)
 	t.Want(s.term() == 2, "Stickiness is only about requests for votes: a newer leader is followed (ALL-2)", "server 1 hears the leader of term 1, then that of term 2, and is in term %d", s.term())
 	s.votesAgain("server 1 has heard a leader")
+
+	s = t.fresh(3)
+	s.install(2, 1, snapshotOf(5, 1))
+	s.ignoresVotes(property, "server 1 has just got a snapshot from its leader")
+	s.votesAgain("server 1 has got a snapshot from its leader")
 
 	s = t.fresh(3)
 	s.win(2)
@@ -193,6 +209,16 @@ func checksQuorum(t *T) {
 	now := s.node.Status()
 	t.Want(now.Term == term && now.VotedFor == 1 && now.LeaderID != 1, "Quorum check: a leader that steps down keeps its term and its vote, and knows no leader (PV-3)",
 		"server 1 led term %d; now it is in term %d, has voted for %s, and takes %s for the leader", term, now.Term, who(now.VotedFor), who(now.LeaderID))
+	s.hasSteppedDown()
+
+	s = t.fresh(4)
+	s.win(2, 3)
+	s.keepsLeading("three of four servers answer, with the leader", func() { s.confirm(s.last(), 2, 3) })
+	s.stopsLeading("Quorum check: half of the servers are not a majority (PV-3)", "only server 2 of three followers still answers", func() { s.confirm(s.last(), 2) })
+
+	s = t.fresh(1)
+	s.timeOut()
+	s.keepsLeading("it is the only server", func() {})
 }
 
 func returnsQuietly(t *T) {

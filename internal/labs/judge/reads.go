@@ -3,8 +3,10 @@ package judge
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
+	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part8-membership"
 	"raftkv/rafttest"
 )
@@ -35,11 +37,97 @@ func readsWithMajority(t *T) {
 	s.hasReadIndex(one, last, "three of five servers have answered")
 	s.hasReadIndex(two, last, "three of five servers have answered")
 
+	s = t.fresh(4)
+	s.lead(2, 3)
+	read := s.read()
+	s.answerRounds(s.last(), 2)
+	t.Want(!s.allowed(read), property, "two of four servers have answered, with the leader; half is not a majority, and read %d has its read index", read)
+	s.answerRounds(s.last(), 2, 3)
+	s.hasReadIndex(read, 1, "three of four servers have answered")
+
 	s = t.fresh(1)
 	s.timeOut()
-	read := s.read()
+	read = s.read()
 	s.answerRounds(s.last())
 	s.hasReadIndex(read, 1, "server 1 is alone, and so a majority")
+}
+
+// repliesRepeatRound checks the follower's side of a round.
+func repliesRepeatRound(t *T) {
+	const property = "Reads: every reply of a follower repeats the Round of its request (READ-2)"
+	s := t.fresh(3)
+	for prev := range raft.Index(2) { // it accepts the first request, and refuses the second
+		reply, _ := sent[raft.AppendEntriesReply](s.deliver(2, raft.AppendEntriesArgs{Term: 2, LeaderID: 2, PrevLogIndex: prev, Round: 7}), 2)
+		t.Want(reply.Round == 7, property, "%s, and replies %s", t.step, rafttest.Describe(reply))
+	}
+	args := raft.InstallSnapshotArgs{Term: 2, LeaderID: 2, LastIncludedIndex: 5, LastIncludedTerm: 1, Data: snapshotOf(5, 1).Data, Round: 8}
+	reply, _ := sent[raft.InstallSnapshotReply](s.deliver(2, args), 2)
+	t.Want(reply.Round == 8, property, "%s, and replies %s", t.step, rafttest.Describe(reply))
+
+	const oldRound = "Reads: the refusal of an old request must not confirm a round of the present term (READ-2)"
+	args.Term = 1
+	reply, _ = sent[raft.InstallSnapshotReply](s.deliver(2, args), 2)
+	t.Want(reply.AskedTerm != 2 || reply.Round == 0, oldRound, "%s, and replies %s", t.step, rafttest.Describe(reply))
+	refusal, _ := sent[raft.AppendEntriesReply](s.deliver(2, raft.AppendEntriesArgs{Term: 1, LeaderID: 2, Round: 9}), 2)
+	t.Want(refusal.AskedTerm != 2 || refusal.Round == 0, oldRound, "%s, and replies %s", t.step, rafttest.Describe(refusal))
+}
+
+// snapshotConfirmsRound plays one round twice: the reply is to entries, and then to a snapshot.
+func snapshotConfirmsRound(t *T) {
+	confirmed := func(bySnapshot bool) bool {
+		s := t.later(3, raft.PersistentState{CurrentTerm: 3, Snapshot: snapshotOf(4, 2)})
+		s.lead(3)
+		s.confirm(s.last(), 3) // the first request can have been the snapshot
+		s.snapshotFor(0)
+		read := s.read()
+		if args := s.snapshotFor(0); bySnapshot {
+			s.accept(2, args, 0)
+		} else {
+			s.accept(3, s.request(3), s.last())
+		}
+		return s.allowed(read)
+	}
+	t.Want(!confirmed(false) || confirmed(true), "Reads: a snapshot has the round, too, and its reply counts like that to a heartbeat (READ-2)",
+		"server 2 of three has answered a snapshot that left after a read arrived, and the read still waits")
+}
+
+// readsUnderLoad lets the follower answer each request only after the next command or read has arrived.
+func readsUnderLoad(t *T) {
+	for _, load := range []struct {
+		why  string
+		next func(*later)
+	}{
+		{"clients keep writing", func(s *later) { s.submit("x=1") }},
+		{"clients keep reading", func(s *later) { s.read() }},
+	} {
+		s := t.fresh(3)
+		s.lead(2)
+		s.submit("x=1")
+		read := s.read()
+		for i := 0; !s.allowed(read); i++ {
+			t.Want(i < 10, "Liveness: a read waits only for its own round, and not for later commands or reads (READ-2)",
+				"%s; server 2 of three has answered ten heartbeats that left after read %d arrived, and the read still waits", load.why, read)
+			s.heartbeatTimeout()
+			request, last := s.request(2), s.last()
+			load.next(s)
+			s.accept(2, request, last)
+		}
+	}
+}
+
+// roundOfEarlierTerm delivers the replies to requests that the leader sent before its restart. Their
+// rounds are high, because each leadership counts from 0.
+func roundOfEarlierTerm(t *T) {
+	s := t.later(3, raft.PersistentState{CurrentTerm: 4, VotedFor: 1})
+	s.lead(2)
+	read := s.read()
+	s.heartbeatTimeout()
+	for _, term := range []raft.Term{4, raft.Term(s.term())} { // the follower can be in the new term when the old request arrives
+		s.deliver(2, raft.AppendEntriesReply{Term: term, AskedTerm: 4, Round: 99})
+		s.deliver(3, raft.InstallSnapshotReply{Term: term, AskedTerm: 4, Round: 99})
+		t.Want(!s.allowed(read), "Reads: the answers to an earlier leadership confirm nothing (READ-2)",
+			"server 1 led term 4, has restarted, and leads term %d; late replies to round 99 of term 4 arrive, and read %d has its read index", s.term(), read)
+	}
 }
 
 func olderHeartbeat(t *T) {
@@ -121,6 +209,8 @@ func (s *later) refuses(why string, reads ...int) {
 		answer, ok := s.reads[read]
 		s.t.Want(ok && answer.Refused, "Reads: a server that does not lead, or no longer does, answers each read with an error (READ-4)",
 			"%s; read %d is answered: %t, with an error: %t", why, read, ok, answer.Refused)
+		s.t.Want(answer.Leader != nil, "Reads: the error is a *NotLeaderError, so that the client asks another server (READ-4)", "%s; read %d gets another error", why, read)
+		s.t.Want(*answer.Leader != 1, "Reads: a server that does not lead must not name itself as the leader (READ-4)", "%s; the error of read %d sends the client back to server 1", why, read)
 	}
 }
 
@@ -128,6 +218,8 @@ func readsOfNoLeader(t *T) {
 	s := t.fresh(3)
 	s.append(2, 1, 0, 0, 1, 1)
 	s.refuses("server 1 is a follower", s.read())
+	named := *s.reads[s.lastRead].Leader
+	t.Want(named == 2, "Reads: a follower names its leader in the error (READ-4)", "server 1 follows server 2, and names %s", who(named))
 	s.campaign(3)
 	s.refuses("server 1 is a candidate", s.read())
 
@@ -174,17 +266,50 @@ func getWaitsForStore(t *T) {
 	s, one := t.slowStore()
 	two := s.get()
 	s.answerRounds(s.last(), 2)
-	s.release()
+	t.explain("waits for ever", "Termination: answerReads must not block",
+		"the store applies the read index of a get, and the service waits for ever: answerReads locks kvs.mu, which its caller holds, or it sends on a channel without a buffer", s.release)
 	t.wantValue(one, "1", "the store has applied the read index")
 	t.wantValue(two, "1", "the store has applied the read index of two gets")
-	three := s.get()
-	s.answerRounds(s.last(), 2)
-	t.wantValue(three, "1", "the store had applied the read index before the get came, and no other entry follows")
-	s.holds = false
-	for request := 2; request <= 3; request++ { // a get that is answered must be forgotten
-		s.call(rafttest.Request{Op: "put", Key: "x", Value: "2", ClientID: 1, RequestID: request})
-		s.confirm(s.last(), 2)
+	t.explain("waits for ever", "Termination: answerReads must delete the subscription that it has answered",
+		"two gets have their answers; later the service waits for ever, as it does if it sends one of them another result and the channel is full", func() {
+			three := s.get()
+			s.answerRounds(s.last(), 2)
+			t.wantValue(three, "1", "the store had applied the read index before the get came, and no other entry follows")
+			s.holds = false
+			for request := 2; request <= 3; request++ {
+				s.call(rafttest.Request{Op: "put", Key: "x", Value: "2", ClientID: 1, RequestID: request})
+				s.confirm(s.last(), 2)
+			}
+		})
+}
+
+// getFindsEmptyValue reads a key before it exists, and when its value is empty.
+func getFindsEmptyValue(t *T) {
+	t.arguments(true)
+	s := t.fresh(3)
+	s.lead(2)
+	want := func(found bool, why string) {
+		answer := s.get()
+		s.answerRounds(s.last(), 2)
+		a, ok := answer()
+		t.Want(ok && a == rafttest.Answer{Result: rafttest.OK, Found: found}, "Results: a get says whether the key has a value, and an empty value is a value",
+			"%s; the get is answered: %t, with the value %q and found %t", why, ok, a.Value, a.Found)
 	}
+	want(false, "the store has applied only the leader's empty entry, so x is missing")
+	s.call(rafttest.Request{Op: "put", Key: "x", ClientID: 1, RequestID: 1})
+	s.confirm(s.last(), 2)
+	want(true, `x was set to ""`)
+}
+
+// getTakesLock lets the program start a get in another goroutine while it applies an entry.
+func getTakesLock(t *T) {
+	t.program.Args = append(slices.Clone(t.args), raftwire.Overlap)
+	t.step = "server 1: a get arrives while the service applies an entry"
+	t.Logf("%s", t.step)
+	var overlaps bool
+	t.program.Run().Ask(struct{}{}, &overlaps)
+	t.Want(!overlaps, "Concurrency: createReadSubscription holds kvs.mu, because each request has its own goroutine",
+		"a get has used the maps of the service while apply held the lock; on a real server, two requests at once end in \"concurrent map writes\"")
 }
 
 func getAfterSnapshot(t *T) {

@@ -100,6 +100,13 @@ func majority(t *T) {
 	s.ack(4, last)
 	t.Want(s.commit() == last, "Commit rule: a majority is enough (LEAD-4)", "three of five servers have entry %d, and commitIndex is %d", last, s.commit())
 
+	s.submit("x=2")
+	s.submit("x=3")
+	s.ack(2, last+1)
+	s.ack(4, last+2)
+	t.Want(s.commit() == last+1, "Liveness: a leader commits what a majority has, although its log has grown since (LEAD-4)",
+		"three of five servers have entry %d, two have entry %d, and commitIndex is %d; while clients keep writing, nothing would be committed", last+1, last+2, s.commit())
+
 	s = t.start(4)
 	s.elect(2)
 	s.submit("x=1")

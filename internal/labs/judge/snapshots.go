@@ -80,6 +80,7 @@ func compacts(t *T) {
 	s.compact(7)
 	s.has(property, "server 1 compacts its whole log, up to entry 7 of term 5", 7, 5)
 	s.voteFor(3, 6, 9, 4, false) // an empty log still ends in term 5
+	s.voteFor(3, 6, 6, 5, false) // and at index 7
 	s.append(2, 6, 7, 5, 7, 6)
 	s.has("Log matching: the last entry of the snapshot is the entry before the log (AE-2)", "server 1 is sent an entry for right after its snapshot", 7, 5, 6)
 }
@@ -114,6 +115,35 @@ func appendsAcrossSnapshot(t *T) {
 		t.Want(reply.Success == m.want, "Log matching: from the last entry of the snapshot on, index and term must match (AE-2)",
 			"server 1 has a snapshot up to entry 4 of term 2, then entries of terms %v, and is asked for entry %d of term %d; success is %t", s.log(), m.prev, m.term, reply.Success)
 	}
+}
+
+// lateEntries sends messages that begin and end at each index around the end of the snapshot.
+func lateEntries(t *T) {
+	terms := []raft.Term{0, 1, 1, 2, 2, 3, 3} // of the leader's log, by index
+	for prev := range 5 {
+		s := t.fresh(3)
+		s.replicate(2, 3, 0, 0, 4, commands(terms[1:5]...)...)
+		s.compact(4)
+		for last := prev; last < len(terms); last++ {
+			reply, _ := sent[raft.AppendEntriesReply](s.replicate(2, 3, prev, int(terms[prev]), 4, commands(terms[prev+1:last+1]...)...), 2)
+			if !reply.Success {
+				continue // compactedFollower checks that the leader then goes forward
+			}
+			why := fmt.Sprintf("server 1 has a snapshot up to entry 4, and accepts the entries after index %d, up to %d", prev, last)
+			s.has("Log matching: entries that the snapshot covers are skipped, and new ones are appended (AE-4)", why, 4, 2, []int{3, 3}[:max(last-4, 0)]...)
+			t.Want(last <= int(reply.MatchIndex) && int(reply.MatchIndex) <= max(last, 4), "A reply names the last index that is known to match",
+				"%s; its reply has MatchIndex %d", why, reply.MatchIndex)
+		}
+	}
+
+	// A refusal must not look for a term in the part of the log that is gone.
+	s := t.fresh(3)
+	s.append(2, 2, 0, 0, 4, 2, 2, 2, 2, 2, 2)
+	s.compact(4)
+	conflict, _ := sent[raft.AppendEntriesReply](s.append(3, 3, 6, 3, 4), 3)
+	old, _ := sent[raft.AppendEntriesReply](s.append(2, 2, 2, 2, 2), 2)
+	t.Want(!conflict.Success && !old.Success, "Log matching: a wrong term and an old leader are refused, also after a snapshot (AE-1, AE-2)",
+		"server 1 has a snapshot up to entry 4; to a request with a wrong term it replies %s, and to an old leader %s", rafttest.Describe(conflict), rafttest.Describe(old))
 }
 
 func snapshotStored(t *T) {

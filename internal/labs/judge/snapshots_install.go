@@ -68,6 +68,13 @@ func sendsSnapshot(t *T) {
 		s.snapshotFor(last)
 	}
 	t.compactedLeader().keepsNewerData()
+
+	// The leader must not look for the follower's term in the part of the log that is gone.
+	s := t.compactedLeader()
+	if args, ok := s.request(2).(raft.AppendEntriesArgs); ok {
+		s.deliver(2, raft.AppendEntriesReply{Term: args.Term, AskedTerm: args.Term, PrevLogIndex: args.PrevLogIndex, ConflictTerm: 1, ConflictIndex: 1})
+	}
+	s.snapshotFor(0)
 }
 
 // keepsNewerData gives a leader that has a snapshot up to entry 4 an older one. Only what the
@@ -189,7 +196,9 @@ func snapshotReply(t *T) {
 func oldSnapshotReply(t *T) {
 	s, twin := t.compactedLeader(), t.compactedLeader()
 	twin.heartbeatTimeout()
-	s.deliver(2, raft.InstallSnapshotReply{Term: 3, AskedTerm: 3, MatchIndex: 4})
+	for _, term := range []int{3, s.term()} { // the follower can be in the new term when the old request arrives
+		s.deliver(2, raft.InstallSnapshotReply{Term: raft.Term(term), AskedTerm: 3, MatchIndex: 4})
+	}
 	s.heartbeatTimeout()
 	t.Want(reflect.DeepEqual(s.request(2), twin.request(2)), "A leader ignores the reply to a snapshot that it sent in an earlier term (divergence D-1)",
 		"server 1 leads term %d and gets a reply with AskedTerm=3; then it sends %s, and without that reply %s",

@@ -78,12 +78,15 @@ func dataSurvive(t *T) {
 	a := c.Client()
 	a.Put("x", "1")
 	a.Put("y", "2")
+	a.Put("empty", "")
 	t.compactAll(c)
 	c.Restart(slow)
 	c.Expect("x", "1")
 	c.RestartAll()
 	a.Append("y", "3")
 	c.Expect("y", "23")
+	_, found := c.WaitDataEqual()["empty"]
+	t.Want(found, "A snapshot has every key, also one with an empty value", "a key was set to \"\"; the servers restarted from their snapshots, and the key is missing")
 }
 
 func retryAfterSnapshot(t *T) {
@@ -101,6 +104,31 @@ func retryAfterSnapshot(t *T) {
 	t.Want(got == "foobar", "Exactly once: a snapshot must have lastRequestIDPerClient, too",
 		"x was \"foo\", and a client appended \"bar\" once; its answer was lost, the servers restarted from their snapshots, the client asked again, and x is %q", got)
 	c.Expect("x", "foobar")
+}
+
+// retryAfterInstall gives the snapshot to a follower that has kept running, and has a state of its own.
+func retryAfterInstall(t *T) {
+	appendEntry := func(term, request int) raft.LogEntry {
+		data, _ := json.Marshal(command("append", 1, int64(request), "x", fmt.Sprint(request, " "))) // texts and numbers
+		return raft.LogEntry{Term: raft.Term(term), Command: data}
+	}
+	snapshot := t.takeSnapshots(1, 8, appendEntry)[0]
+	last, want := int(snapshot.Index), ""
+	for request := range last {
+		want += fmt.Sprint(request+1, " ")
+	}
+	s := t.fresh(3)
+	s.replicate(2, 1, 0, 0, 1, appendEntry(1, 1))
+	s.install(2, 1, snapshot)
+	t.Want(s.node.Data()["x"] == want, "A snapshot replaces the data of a running server",
+		"server 1 has applied entry 1 and installs a snapshot in which x is %q; now x is %q", want, s.node.Data()["x"])
+	s.replicate(2, 1, last, 1, last+1, appendEntry(1, last))
+	t.Want(s.node.Data()["x"] == want, "Exactly once: a snapshot replaces lastRequestIDPerClient, also on a running server",
+		"server 1 has applied request 1 of a client, and installs a snapshot with its requests 1 to %d; then a retry of request %d is committed, and x is %q on the leader and %q on server 1",
+		last, last, want, s.node.Data()["x"])
+	s.replicate(2, 1, last+1, 1, last+2, appendEntry(1, last+1))
+	t.Want(s.node.Data()["x"] == fmt.Sprint(want, last+1, " "), "Exactly once: a new request is carried out after a snapshot",
+		"request %d is new and is committed after the snapshot, and x is %q", last+1, s.node.Data()["x"])
 }
 
 func coveredRequest(t *T) {

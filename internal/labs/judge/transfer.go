@@ -29,7 +29,7 @@ func handsOver(t *T) {
 	s := t.member()
 	s.lead(2)
 	told := s.transfer(4)
-	t.Want(s.submit("x=1").Index != 0 && !told(), "Transfer: only a voter can take over (HAND-1)", "server 4 is no voter, and server 1 has begun to hand over to it")
+	t.Want(s.submit("x=1").Index != 0 && !told(), "Transfer: only a voter can take over (HAND-1)", "server 4 is not a voter, and server 1 has begun to hand over to it")
 	s.confirm(s.last(), 2)
 
 	told = s.transfer(3)

@@ -107,16 +107,25 @@ func (l *Log) Submit(command []byte) (raft.Index, raft.Term, error) {
 	}
 	l.submitted, e.Command = command, command
 	if l.request.Early {
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			l.apply(e)
-		}()
 		// If the service holds its lock, apply waits. Otherwise it ends now.
-		for range 1000 {
-			runtime.Gosched()
-		}
+		done := Meanwhile(func() { l.apply(e) })
 		l.applied = func() { <-done }
 	}
 	return e.Index, e.Term, nil
+}
+
+// Meanwhile runs f in another goroutine, until f returns or blocks. The channel is closed when f has
+// returned.
+func Meanwhile(f func()) <-chan struct{} {
+	// With one thread, Gosched runs the other goroutine, however busy the machine is.
+	runtime.GOMAXPROCS(1)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		f()
+	}()
+	for range 1000 {
+		runtime.Gosched()
+	}
+	return done
 }

@@ -18,10 +18,15 @@ import (
 // arguments are the first voters of the cluster. Without them, all servers vote.
 const Service = "service"
 
+// Overlap is the argument that makes the program of part 7 run only its service. It answers a line
+// of input with true if a get can run while the service applies an entry.
+const Overlap = "overlap"
+
 // Output is a snapshot that the server has delivered, or its answer to a read.
 type Output struct {
 	Read    uint64 `json:",omitempty"` // the ID of the read; 0 for a snapshot
 	Refused bool   `json:",omitempty"` // the read has an error
+	Leader  *int   `json:",omitempty"` // the server that the error names; nil if it is not a NotLeaderError
 	Index   int
 	Term    int `json:",omitempty"` // of the snapshot
 }

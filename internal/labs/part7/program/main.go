@@ -3,6 +3,9 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
+	"os"
+	"slices"
 
 	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part7-reads"
@@ -12,6 +15,10 @@ import (
 )
 
 func main() {
+	if slices.Contains(os.Args[1:], raftwire.Overlap) {
+		program.Loop(func([]byte) any { return getOverlapsApply() })
+		return
+	}
 	format := program.FormatOf[raft.MapStorage](
 		[]raft.Body{
 			raft.RequestVoteArgs{}, raft.RequestVoteReply{}, raft.AppendEntriesArgs{}, raft.AppendEntriesReply{},
@@ -53,7 +60,11 @@ func start(id raft.ServerID, peers []raft.ServerID, disk *raft.MapStorage, s raf
 			}
 		}
 		for _, r := range out.Reads {
-			s.Report(raftwire.Output{Read: uint64(r.ID), Refused: r.Err != nil, Index: int(r.Index)})
+			o := raftwire.Output{Read: uint64(r.ID), Refused: r.Err != nil, Index: int(r.Index)}
+			if notLeader, ok := errors.AsType[*raft.NotLeaderError](r.Err); ok {
+				o.Leader = new(int(notLeader.Leader))
+			}
+			s.Report(o)
 		}
 	}
 	// Watch comes too late for the effects of the start. A second module has the same ones.

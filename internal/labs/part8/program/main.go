@@ -3,6 +3,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 
 	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part8-membership"
@@ -48,17 +49,25 @@ func start(id raft.ServerID, peers []raft.ServerID, disk *raft.MapStorage, s raf
 		s.Founders = append([]raft.ServerID{id}, peers...)
 	}
 	newNode, newService := part8.NewNodeOf(s.Founders...), part8.NewServiceOf(s.Founders...)
+	stopEndless := endlessChangeGuard()
 	if s.Service {
-		return newService(id, peers, disk)
+		service, effects := newService(id, peers, disk)
+		service.Watch(stopEndless)
+		return service, effects
 	}
 	report := func(out raft.Effects) {
+		stopEndless(out)
 		for _, e := range out.Commit {
 			if e.Kind == raft.EntrySnapshot {
 				s.Report(raftwire.Output{Index: int(e.Index), Term: int(e.Term)})
 			}
 		}
 		for _, r := range out.Reads {
-			s.Report(raftwire.Output{Read: uint64(r.ID), Refused: r.Err != nil, Index: int(r.Index)})
+			o := raftwire.Output{Read: uint64(r.ID), Refused: r.Err != nil, Index: int(r.Index)}
+			if notLeader, ok := errors.AsType[*raft.NotLeaderError](r.Err); ok {
+				o.Leader = new(int(notLeader.Leader))
+			}
+			s.Report(o)
 		}
 	}
 	// Watch comes too late for the effects of the start. A second module has the same ones.
@@ -68,4 +77,17 @@ func start(id raft.ServerID, peers []raft.ServerID, disk *raft.MapStorage, s raf
 	node, effects := newNode(id, peers, disk)
 	node.Watch(report)
 	return node, effects
+}
+
+// endlessChangeGuard returns a function that ends the program if step after step appends a
+// configuration. Each disk write causes one more step, so the event would never end.
+func endlessChangeGuard() func(raft.Effects) {
+	inARow := 0
+	return func(out raft.Effects) {
+		if n := len(out.Save.Entries); n == 0 || out.Save.Entries[n-1].Kind != raft.EntryConfiguration {
+			inARow = 0
+		} else if inARow++; inARow > 10 {
+			panic(rafttest.Failure("begins the same change again and again, without end: does beginChange clear cm.change?"))
+		}
+	}
 }

@@ -1,0 +1,50 @@
+package main
+
+import (
+	"errors"
+
+	"raftkv/internal/labs/kvwire"
+	raft "raftkv/part7-reads"
+	"raftkv/part7-reads/kvservice"
+)
+
+// getOverlapsApply reports whether a get can run in the middle of apply, without its lock. That is a
+// data race. To find it in every run, the get starts while apply is stopped in its call of Compact.
+func getOverlapsApply() (overlaps bool) {
+	rs := &stoppingRaft{}
+	kvs := kvservice.NewVirtual(1, rs, 1)
+	rs.inCompact = func() {
+		// A service can release its lock before it calls Compact. Then a put gets through, too.
+		put := kvwire.Meanwhile(func() { kvs.Start(kvservice.Command{Kind: kvservice.CommandPut, Key: "x"}) })
+		get := kvwire.Meanwhile(func() { kvs.Start(kvservice.Command{Kind: kvservice.CommandGet, Key: "x"})() })
+		overlaps = overlaps || closed(get) && !closed(put)
+	}
+	for index := range raft.Index(3) {
+		kvs.Apply(raft.CommitEntry{Index: index + 1, Term: 1, Kind: raft.EntryEmpty})
+	}
+	return overlaps
+}
+
+func closed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// stoppingRaft refuses commands, confirms each read at once, and calls inCompact for each snapshot.
+type stoppingRaft struct{ inCompact func() }
+
+func (*stoppingRaft) Submit([]byte) (raft.Index, raft.Term, error) {
+	return 0, 0, errors.New("not the leader")
+}
+
+func (*stoppingRaft) ReadIndex() <-chan raft.ReadResult {
+	answer := make(chan raft.ReadResult, 1)
+	answer <- raft.ReadResult{Index: 1}
+	return answer
+}
+
+func (r *stoppingRaft) Compact(raft.Index, []byte) { r.inCompact() }
