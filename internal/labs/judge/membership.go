@@ -277,6 +277,21 @@ func catchesUpUnderLoad(t *T) {
 		})
 }
 
+// replacedChange asks for other voters when the log has grown since the first request.
+func replacedChange(t *T) {
+	s := t.member()
+	s.lead(2)
+	s.beginChange(1, 2, 3, 5)
+	for i := range 3 {
+		s.submit(fmt.Sprint("x=", i))
+	}
+	s.confirm(s.last(), 2)
+	s.beginChange(1, 2, 3, 4)
+	s.answerRounds(1, 4)
+	s.uses(voters(1, 2, 3), "Changes: a new server catches up to the log as it is when that server is asked for (CONF-5)",
+		"server 1 has waited for server 5 since entry 1, has committed entry 4, and is asked for server 4 instead, which has only entry 1")
+}
+
 // cancelledChange takes a change back before the new server has answered.
 func cancelledChange(t *T) {
 	s := t.member()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part3-persistence"
 )
 
@@ -40,6 +41,37 @@ func staleMessages(t *T) {
 	s.ack(2, last-1) // this one is late
 	s.ack(3, last)
 	t.Want(s.commit() == last, "matchIndex never goes back", "server 2 has confirmed index %d and, in an older reply, index %d; server 3 has confirmed %d, so three of five have it, and commitIndex is %d", last, last-1, last, s.commit())
+}
+
+func sentEntriesStay(t *T) {
+	t.keepingSent(func() {
+		t.start(3).losesSentEntries("the log was cut with log[:i], and append has reused its array; cut with log[:i:i]", func() {})
+	})
+}
+
+// keepingSent runs a part of a check with servers that notice if a sent message changes.
+func (t *T) keepingSent(part func()) {
+	args := t.program.Args
+	t.program.Args = append(slices.Clone(args), raftwire.KeepSent)
+	part()
+	t.program.Args = args
+}
+
+// losesSentEntries lets a leader send entries, and a newer leader overwrite them. It calls between
+// when the first entry is committed.
+func (s *server) losesSentEntries(cause string, between func()) {
+	s.elect(1)
+	term := s.term()
+	s.submit("x=1")
+	s.submit("x=2")
+	s.ack(3, 1)
+	between()
+	s.heartbeatTimeout()
+	s.t.explain("after it was sent", "Sent messages do not change: on a real server they wait in a queue, and share their entries with the log",
+		"a newer leader overwrites entry 2, and that also changes entry 2 in a message that server 1 has sent earlier: "+cause, func() {
+			s.append(2, term+1, 1, term, 1, raft.Term(term+1))
+			s.heartbeat(2, term+1)
+		})
 }
 
 func gapsRefused(t *T) {
@@ -169,7 +201,7 @@ func followersCommit(t *T) {
 }
 
 // replicationRules are the checks of part 2 that send messages to one server.
-var replicationRules = []func(*T){conflictingTail, staleMessages, gapsRefused, upToDate, majority, figure8, inherited, followersCommit, shortMessage}
+var replicationRules = []func(*T){conflictingTail, staleMessages, sentEntriesStay, gapsRefused, upToDate, majority, figure8, inherited, followersCommit, shortMessage}
 
 // smallMessages gives server 2 the entries that it has missed. A message can have four.
 func smallMessages(t *T) {

@@ -205,6 +205,27 @@ func oldSnapshotReply(t *T) {
 		s.term(), rafttest.Describe(s.request(2)), rafttest.Describe(twin.request(2)))
 }
 
+// lateSnapshotReply delivers the reply to a snapshot again, after a reply to later entries.
+func lateSnapshotReply(t *T) {
+	s := t.later(5, raft.PersistentState{CurrentTerm: 3, Snapshot: snapshotOf(4, 2)})
+	s.elect(2)
+	snapshot, last := s.snapshotFor(0), s.last()
+	s.accept(2, snapshot, 0)
+	s.ack(2, last)
+	s.accept(2, snapshot, 0)
+	s.ack(3, last)
+	t.Want(s.commit() == last, "matchIndex never goes back, also not for the reply to a snapshot",
+		"server 2 has confirmed entry %d and, in an older reply, the snapshot; server 3 has confirmed entry %d, so three of five have it, and commitIndex is %d", last, last, s.commit())
+}
+
+// sentEntriesStayAfterSnapshot looks at the log that a snapshot has shortened, and that was saved with it.
+func sentEntriesStayAfterSnapshot(t *T) {
+	t.keepingSent(func() {
+		s := t.fresh(3)
+		s.losesSentEntries("MapStorage.Save must copy s.Entries and not keep that slice, and appendAfter must cut the log with slices.Clip", func() { s.compact(1) })
+	})
+}
+
 // compactedFollower connects a leader with a follower whose replies were lost. So the leader
 // sends entries again that the follower has only in its snapshot.
 func compactedFollower(t *T) {

@@ -141,6 +141,9 @@ func coveredRequest(t *T) {
 	a, ok := answer()
 	t.Want(ok && (a.Result == rafttest.FailedCommit || a.Result == rafttest.Duplicate), "Waiting: it ends when a snapshot covers the entry, and the result is unknown",
 		"a request waits for entry 2 of term %d; a snapshot up to entry %d of the same term arrives; answered: %t, %s (wanted: %s)", term, s.covered(), ok, a.Result, rafttest.FailedCommit)
+	t.explain("close of closed channel", "Waiting: dropCoveredSubscriptions must delete the subscription that it has closed",
+		"a snapshot has ended the wait of a request; an entry of a newer term is applied, and the service closes the same channel again",
+		func() { s.replicate(2, term+1, s.covered(), term, s.covered()+1, emptyEntry(term+1, 0)) })
 }
 
 // serviceInChaos lets two clients append and one read, whatever fails.

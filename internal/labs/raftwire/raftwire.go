@@ -1,5 +1,6 @@
 // Package raftwire runs a student's part 6, 7 or 8 as a program. The checks give a single server
-// events that no cluster gives it, and look at effects that no cluster sees.
+// events that no cluster gives it, and look at effects that no cluster sees. Parts 2 and 3 use
+// only [GuardSent].
 //
 // There are three types here: a [Part] says how to start a server, and gets a [Start] for that.
 // The server reports each [Output].
@@ -74,5 +75,5 @@ func (p Part[ID, D, E]) Serve() {
 	program.Serve(func(id ID, peers []ID, disk *D) (_ rafttest.Node, effects rafttest.Effects) {
 		node, effects = p.Start(id, peers, disk, s)
 		return node, effects
-	}, p.Format)
+	}, GuardSent(p.Format))
 }

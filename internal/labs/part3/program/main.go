@@ -4,6 +4,7 @@ package main
 import (
 	"encoding/json"
 
+	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part3-persistence"
 	"raftkv/rafttest/part3"
 	"raftkv/rafttest/program"
@@ -28,5 +29,5 @@ func main() {
 		p, _ := disk.Load() // never fails
 		return p
 	}
-	program.Serve(part3.NewNode, format)
+	program.Serve(part3.NewNode, raftwire.GuardSent(format))
 }
