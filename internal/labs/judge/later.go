@@ -135,6 +135,7 @@ func (s *later) event(what string, event raft.Event) did {
 
 // call gives the service a request. It returns a function that returns the answer.
 func (s *later) call(r rafttest.Request) (answer func() (rafttest.Answer, bool)) {
+	s.recordCall(r, &answer)
 	s.do(fmt.Sprint("a client asks: ", r), func() (e rafttest.Effects) {
 		answer, e = s.node.Call(r)
 		return e
@@ -278,6 +279,7 @@ const leaseTime = 100 * time.Millisecond
 // readAt begins a read at this time of the server's clock.
 func (s *later) readAt(now time.Duration) int {
 	s.lastRead++
+	s.recordRead(s.lastRead)
 	s.event(fmt.Sprintf("read %d arrives at %v", s.lastRead, now), raft.Read{ID: raft.ReadID(s.lastRead), Now: now, LeaseEnd: now + leaseTime})
 	return s.lastRead
 }

@@ -26,6 +26,8 @@ type remote struct {
 	// If unheard is true, clients do not ask for their answers. Then a check can pass before
 	// the function that answers is written.
 	unheard bool
+
+	script *serviceScript // nil in a cluster, and unless the run is recorded
 }
 
 type answer struct {
@@ -37,6 +39,7 @@ func (t *T) remote() *remote { return &remote{process: t.program.Run(), answers:
 
 func (r *remote) do(q kvwire.Request) kvwire.Response {
 	var w kvwire.Response
+	defer r.script.exchange(q, &w)
 	r.process.Ask(q, &w)
 	r.data, r.requests = w.Data, w.Requests
 	for _, a := range w.Answers {
@@ -115,7 +118,11 @@ type service struct {
 	entries []raft.CommitEntry // of all commands so far
 }
 
-func (t *T) service() *service { return &service{remote: t.remote(), t: t, term: 1} }
+func (t *T) service() *service {
+	s := &service{remote: t.remote(), t: t, term: 1}
+	s.script = t.newServiceScript()
+	return s
+}
 
 // ask sends a command. It returns a function that returns the answer.
 func (s *service) ask(cmd kvservice.Command) (answer func() (rafttest.Result, kvservice.Result, bool)) {
