@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// If a server has no room for its log, it stops. So the leader refuses writes that store more while
-// its disk still has room: for the log of deletes, and for the next snapshot. Package replica
-// decides that. This file only looks at the disk.
+// If a server has no disk space for its log, it stops. So the leader refuses writes that store more
+// while it and a majority still have space: for the log of deletes, and for the next snapshot. Package
+// replica decides that. This file only looks at the disk.
 const reservedLog = 64 << 20
 
 // roomCheck is how often a server looks. Meanwhile its writes take much less than reservedLog.

@@ -1,11 +1,21 @@
 package kvservice
 
 import (
+	"context"
 	"time"
 
+	"raftkv/api"
+	"raftkv/kvservice/replica"
 	"raftkv/raft"
 	"raftkv/raft/loop"
 )
+
+// reportPath is the name with which the leader asks a voter for its replica.Report. An older release
+// or another engine answers NotFound. Package replica decides what follows from the reports.
+const reportPath = "report"
+
+// reportTime is how long the leader waits for a report before it asks again.
+const reportTime = time.Second
 
 // viewer is a Raft that shows the view of its loop, as raft/server does. On another engine the
 // service knows nothing about its peers but their connections.
@@ -21,4 +31,39 @@ func (s *KVService) silent(id raft.ServerID) bool {
 	}
 	view, now := engine.View()
 	return view.Silent(id, now)
+}
+
+// pollPeers lets a leader ask the voters for their reports. The lock is held.
+func (s *KVService) pollPeers() {
+	engine, ok := s.raft.(viewer)
+	if !ok {
+		return
+	}
+	view, now := engine.View()
+	s.replica.PollPeers(view, now, func(id raft.ServerID, done func(api.Status, []byte)) {
+		s.background.Go(func() {
+			ctx, cancel := context.WithTimeout(s.watching, reportTime)
+			defer cancel()
+			status, body, _ := s.call(ctx, id, reportPath, nil) // after an error the status is ""
+			s.locked(func() { done(api.Status(status), body) })
+		})
+	})
+}
+
+// answerReport is the voter's side of reportPath.
+func (s *KVService) answerReport(context.Context, *request) answerBytes {
+	engine, ok := s.raft.(viewer)
+	if !ok {
+		return answerBytes{Status: api.StatusNotFound}
+	}
+	s.lookAtDisk(s.now())
+	view, _ := engine.View()
+	return answerBytes{Status: api.StatusOK, Body: replica.Report(view, s.room())}
+}
+
+func (h *host) LeaseIndex() (raft.Index, bool) {
+	if engine, ok := h.s.raft.(viewer); ok {
+		return h.s.replica.LeaseIndex(engine.View())
+	}
+	return h.s.raft.LeaseIndex()
 }

@@ -3,10 +3,13 @@ package kvservice
 import (
 	"net/http"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
+	"raftkv/raft"
+	"raftkv/raft/server"
 )
 
 func TestSystemDeposedLeaderDoesNotVouchForItself(t *testing.T) {
@@ -27,4 +30,40 @@ func TestSystemDeposedLeaderDoesNotVouchForItself(t *testing.T) {
 	require.Contains(t, answer, "no majority has confirmed")
 	_, answer = s.post(1, api.PathAdminMembers, `{"Expected":7,"Remove":[4]}`)
 	require.Contains(t, answer, "no majority has confirmed", "the new leader can have added server 4")
+}
+
+func (s *system) hasLease(id raft.ServerID) (ok bool) {
+	service := s.nodes[id].service
+	service.locked(func() { _, ok = (&host{s: service}).LeaseIndex() })
+	return ok
+}
+
+// awaitLease waits until all voters have reported to the leader.
+func (s *system) awaitLease(id raft.ServerID) {
+	s.t.Helper()
+	s.eventually("the leader has a lease", func() bool { return s.hasLease(id) })
+}
+
+// The leader's own timeout is an hour.
+func TestSystemLeaseEndsWithTheShortestTimeout(t *testing.T) {
+	s := newHastySystem(t)
+	s.awaitLease(1)
+	s.stop(3)
+	s.open = func(config server.NodeConfig, _ *KVService) (Engine, error) {
+		config.ElectionTimeout = 500 * time.Millisecond
+		return server.Open(config)
+	}
+	s.start(3)
+	s.nodes[2].Cut(3) // so that server 3 wins no election
+	s.eventually("the leader knows the shorter timeout", func() (known bool) {
+		service := s.nodes[1].service
+		view, now := service.raft.(viewer).View()
+		service.locked(func() { _, known = service.replica.LeaseIndex(view, now+time.Second) })
+		return !known
+	})
+	s.cutOff(1)
+	s.eventually("a lease read needs a majority", func() bool {
+		code, _ := s.post(1, api.PathGet, `{"Key":"x","Consistency":"lease"}`)
+		return code != http.StatusOK
+	})
 }

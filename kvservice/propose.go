@@ -59,14 +59,17 @@ func (s *KVService) submitOwn(command []byte) {
 	report(s.raft.Propose(command, func(where raft.Submitted) { report(where.Err) }))
 }
 
-// tick lets the replica write ticks, until Run returns.
+// tick lets the replica write ticks and poll its peers, until Run returns.
 func (s *KVService) tick() {
 	ticker := time.NewTicker(replica.TickInterval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ticker.C:
-			s.locked(func() { s.replica.Tick(s.now()) })
+			s.locked(func() {
+				s.replica.Tick(s.now())
+				s.pollPeers()
+			})
 		case <-s.stopped:
 			return
 		}

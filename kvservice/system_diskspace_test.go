@@ -14,17 +14,17 @@ import (
 )
 
 // nearlyFull is a real engine whose disk reports little room.
-type nearlyFull struct{ Engine }
+type nearlyFull struct{ *server.Node }
 
 func (nearlyFull) FreeBytes() (uint64, bool) { return reservedLog - 1, true }
 
-// Only the disk of the present leader counts, whichever server the client asks.
+// A full leader refuses, whichever server the client asks. One full follower does not stop writes.
 func TestSystemNearlyFullDiskOfTheLeader(t *testing.T) {
 	s := newSteadySystem(t)
 	open := s.open
 	s.open = func(config server.NodeConfig, service *KVService) (Engine, error) {
 		engine, err := open(config, service)
-		return nearlyFull{engine}, err
+		return nearlyFull{engine.(*server.Node)}, err
 	}
 	s.stop(2)
 	s.start(2)
@@ -47,4 +47,26 @@ func TestSystemNearlyFullDiskOfTheLeader(t *testing.T) {
 	s.transfer(2, 3)
 	s.catchUp()
 	require.Contains(t, s.insist(2, api.PathAdd, `{"Key":"x","Amount":1}`), `"PrevValue":"1"`)
+}
+
+func TestSystemNearlyFullDisksOfBothFollowers(t *testing.T) {
+	s := newSteadySystem(t)
+	const put = `{"Key":"x","Value":"1","ClientID":"ann","RequestID":1}`
+	s.insist(1, api.PathPut, put)
+	open := s.open
+	s.open = func(config server.NodeConfig, service *KVService) (Engine, error) {
+		engine, err := open(config, service)
+		return nearlyFull{engine.(*server.Node)}, err
+	}
+	for _, id := range []raft.ServerID{2, 3} {
+		s.stop(id)
+		s.start(id)
+	}
+	s.eventually("the leader refuses", func() bool {
+		_, answer := s.post(1, api.PathPut, `{"Key":"y","Value":"1"}`)
+		return strings.Contains(answer, "which the leader needs for a majority, is nearly full")
+	})
+	require.Contains(t, s.insist(1, api.PathPut, put), `"Duplicate":true`)
+	require.Contains(t, s.insist(1, api.PathGet, `{"Key":"x"}`), `"Value":"1"`)
+	s.insist(1, api.PathDelete, `{"Key":"x"}`)
 }

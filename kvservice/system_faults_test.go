@@ -131,6 +131,7 @@ func TestSystemReadsAtADeposedLeaderAndItsFollower(t *testing.T) {
 		pages[id] = fmt.Sprintf(`{"Prefix":"","After":%q,"At":%d}`, first.Next, first.AppliedIndex)
 	}
 	s.catchUp()
+	s.awaitLease(1)
 	s.cutOff(1, 4)
 	s.depose()
 	s.insist(2, api.PathPut, `{"Key":"x","Value":"`+newValue+`"}`)

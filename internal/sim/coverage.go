@@ -168,6 +168,8 @@ var (
 	RunRecovered           = newEvent(limits, "runs in which a leader took such writes again before the faults ended")
 	RefusedForMemory       = newEvent(limits, "writes refused because the memory was full")
 	RefusedForDisk         = newEvent(limits, "writes refused because the disk was nearly full")
+	RefusedForFollowers    = newEvent(limits, "of those, for the disks of followers")
+	RetryWithoutEntry      = newEvent(limits, "retries answered without an entry")
 	RoomRegained           = newEvent(limits, "times that a leader took writes again after a refusal")
 	MemoryFreed            = newEvent(limits, "times that deletes or expiry had made that room")
 	RepeatedWhenFull       = newEvent(limits, "repetitions that a leader without room has taken")

@@ -92,6 +92,7 @@
 //	data.go             each result and read, compared with package model
 //	lifetimes.go        each expiry, compared with the true time
 //	room.go             memory and disks that fill up, and what a leader then refuses
+//	peers.go            the reports of the voters: disk space and election timeouts
 //	coverage.go         counts what the runs have met
 //	trace.go            the run as lines of a trace file
 //	swarm.go            many seeds in a go test

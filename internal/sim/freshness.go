@@ -88,8 +88,12 @@ func (s *simulation) noteCommit(n *node) {
 	}
 }
 
-// leaseIndex is LeaseIndex of raft/server. It uses the server's own clock.
+// leaseIndex is LeaseIndex of raft/server. It uses the server's own clock. With reports
+// (peers.go) it is that of kvservice.
 func (s *simulation) leaseIndex(n *node) (index raft.Index, ok bool) {
+	if s.profile.Limits {
+		return n.service.replica.LeaseIndex(s.viewOf(n), s.now())
+	}
 	timeout := s.plan.electionTimeout * time.Duration(s.plan.clockRate[n.index]) / 1000
 	return n.view.LeaseIndex, n.view.LeaseValid(s.now(), timeout)
 }

@@ -56,6 +56,9 @@ func (s *simulation) scheduleTick(n *node) {
 	s.schedule(n, s.now()+replica.TickInterval, func(s *simulation, n *node) {
 		if n.pausedUntil <= s.now() {
 			n.service.replica.Tick(s.monotonic(n))
+			if s.profile.Limits {
+				s.pollPeers(n)
+			}
 		}
 		s.scheduleTick(n)
 	})

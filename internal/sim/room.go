@@ -26,13 +26,13 @@ type roomLedger struct {
 
 // submittedCopy is a command that a leader has given to Raft.
 type submittedCopy struct {
-	tick  int64
-	short shortage // for which it must not store more
+	arrived int64    // when the leader got the request, which can be long before it submits the command
+	short   shortage // for which it must not store more
 }
 
 type executedCopy struct {
 	index      raft.Index
-	submitted  int64 // a tick
+	arrived    int64 // see submittedCopy
 	generation int   // of its session
 }
 
@@ -59,6 +59,7 @@ func (d *plan) drawLimits(s *rng) {
 	d.operations *= 2
 	d.clientLoss = max(d.clientLoss, pick(s, 0, 50, 150)) // so that clients repeat
 	d.mustRecoverIn += time.Minute                        // all sessions must expire, also by a slow clock
+	d.drawTimeouts(s)
 }
 
 // roomOf returns what a server can use. When all faults end, the operator gives it enough.
@@ -76,7 +77,7 @@ func (s *simulation) roomOf(n *node) replica.Room {
 	return room
 }
 
-// scheduleShortage takes room from a leader after a random time, again and again.
+// scheduleShortage takes memory from a leader, or disk space from a leader or from any servers, after a random time, again and again.
 func (s *simulation) scheduleShortage(random *rng) {
 	s.after(random.around(s.plan.shortageEvery), func() {
 		if s.healed {
@@ -86,9 +87,14 @@ func (s *simulation) scheduleShortage(random *rng) {
 		lasts, disk, spare := random.around(s.plan.shortageEvery/2), random.oneIn(2), random.between(1, 500)
 		switch {
 		case !s.decide(takeRoom, int(n.id), 0, n.up):
+		case disk && spare%2 == 0:
+			s.nearlyFillDisk(n, lasts)
 		case disk:
-			n.nearlyFull++
-			s.lastingFault(fmt.Sprintf("server %d's disk is nearly full", n.id), n, lasts, func() { n.nearlyFull-- })
+			for i, other := range s.nodes {
+				if spare>>(i+1)%2 == 1 {
+					s.nearlyFillDisk(other, 2*lasts)
+				}
+			}
 		case n.up:
 			n.lessMemory = n.store().Bytes() + uint64(spare)
 			s.lastingFault(fmt.Sprintf("server %d has little memory", n.id), n, lasts, func() { n.lessMemory = 0 })
@@ -97,11 +103,24 @@ func (s *simulation) scheduleShortage(random *rng) {
 	})
 }
 
-// shortageOf says what a server lacks, by the rule of docs/operate.md.
+func (s *simulation) nearlyFillDisk(n *node, lasts time.Duration) {
+	n.nearlyFull++
+	s.lastingFault(fmt.Sprintf("server %d's disk is nearly full", n.id), n, lasts, func() { n.nearlyFull-- })
+}
+
+// noteArrival notes when a write has reached the server that decides about it.
+func (s *simulation) noteArrival(r *request) {
+	if s.profile.Limits {
+		r.arrived = s.tick()
+	}
+}
+
+// shortageOf says what a leader lacks, by the rule of docs/operate.md.
 func (s *simulation) shortageOf(n *node) shortage {
 	room, results := s.roomOf(n), n.store().Sessions().ResultBytes()
 	counted := n.store().Bytes() - results + min(results, room.MemoryBytes/2)
-	return shortage{memory: room.MemoryBytes > 0 && counted >= room.MemoryBytes, disk: room.DiskBytes < 0}
+	followers := n.service.peers.mustRefuse && n.service.peers.term == n.status.Term
+	return shortage{memory: room.MemoryBytes > 0 && counted >= room.MemoryBytes, disk: room.DiskBytes < 0 || followers}
 }
 
 // writesOf returns the parts of a command that can have an identity.
@@ -125,6 +144,7 @@ func (s *simulation) noteCopy(n *node, r *request, command []byte) (own bool) {
 	short := s.shortageOf(n)
 	if r.command.Grows() {
 		s.countAdmitted(n, short)
+		s.checkRetryInLog(n, r, short)
 	}
 	// A session that is not issued can end, or begin, between the leader's look and the entry.
 	if slices.ContainsFunc(writesOf(&r.command), func(w store.Command) bool {
@@ -135,8 +155,46 @@ func (s *simulation) noteCopy(n *node, r *request, command []byte) (own bool) {
 	}) {
 		short = shortage{}
 	}
-	s.room.copies[string(command)] = submittedCopy{s.tick(), short}
+	s.room.copies[string(command)] = submittedCopy{r.arrived, short}
 	return true
+}
+
+// checkRetryInLog demands that a leader that is short of disk space does not put the values of a mere
+// retry into the log. Overdue expiry is the exception, because only an entry can carry it out.
+func (s *simulation) checkRetryInLog(n *node, r *request, short shortage) {
+	sessionsLeft, _ := n.store().Sessions().UntilExpiry()
+	keysLeft, deadlines := n.store().UntilExpiry()
+	if !short.disk || sessionsLeft == 0 || deadlines && keysLeft == 0 {
+		return
+	}
+	if !slices.ContainsFunc(writesOf(&r.command), func(w store.Command) bool {
+		return w.RequestID > 0 && n.store().Sessions().IsNew(string(w.ClientID), w.RequestID)
+	}) {
+		s.fail("room", "server %d is short of disk space, but puts %s into the log", n.id, describe(r.command))
+	}
+}
+
+// checkAnswerWithoutEntry demands that a leader that answers from its state executes no write, and
+// that each retry gets the result of its first attempt.
+func (s *simulation) checkAnswerWithoutEntry(n *node, r *request, result *store.Applied) {
+	s.count(RetryWithoutEntry)
+	for i, a := range operations(result) {
+		c := &r.command
+		if result.Operations != nil {
+			c = &r.command.Operations[i]
+		}
+		switch {
+		case c.Kind == store.KindGet && a.Event == store.EventCommitted:
+			s.checkRead(n, c.Key, a.Result)
+		case a.Event == store.EventCommitted:
+			s.fail("room", "server %d executes %s without an entry", n.id, describe(*c))
+		case int(n.store().AppliedIndex()) < len(s.applied)-1: // the model is ahead of this server
+		case r.command.RequestID > 0 && result.Operations != nil:
+			s.checkResult(n.store().AppliedIndex(), c, s.requestOf(&r.command, i), &a)
+		default:
+			s.checkResult(n.store().AppliedIndex(), c, s.requestOf(c, 0), &a)
+		}
+	}
 }
 
 // countAdmitted counts a command that can store more.
@@ -162,8 +220,11 @@ func (s *simulation) checkRefusal(n *node, r *request, outcome api.Outcome) {
 	switch {
 	case short.memory:
 		s.count(RefusedForMemory)
-	case short.disk:
+	case s.roomOf(n).DiskBytes < 0:
 		s.count(RefusedForDisk)
+	case n.service.peers.canRefuse:
+		s.count(RefusedForDisk)
+		s.count(RefusedForFollowers)
 	default:
 		s.fail("room", "server %d has room, but refuses %s", n.id, describe(r.command))
 	}
@@ -186,7 +247,7 @@ func (s *simulation) checkRefusal(n *node, r *request, outcome api.Outcome) {
 		id := w.Identity()
 		s.room.denied[id] = max(s.room.denied[id], r.arrived)
 		e, done := s.room.executed[id]
-		if session := s.sessions.latest[w.ClientID]; done && e.submitted < r.arrived && session.open && session.generation == e.generation {
+		if session := s.sessions.latest[w.ClientID]; done && e.arrived < r.arrived && session.open && session.generation == e.generation {
 			s.fail("honest refusal", "server %d says that %s was not applied, but index %d has applied it", n.id, describe(w), e.index)
 		}
 	}
@@ -226,12 +287,12 @@ func (s *simulation) checkStored(n *node, e raft.CommitEntry, c *store.Command, 
 		if a.Identity.RequestID == 0 || a.Event != store.EventCommitted {
 			continue
 		}
-		if s.room.denied[a.Identity] > sent.tick {
+		if s.room.denied[a.Identity] > sent.arrived {
 			s.fail("honest refusal", "index %d applies request %d of %q, but a later attempt has heard that it was not applied",
 				e.Index, a.Identity.RequestID, a.Identity.ClientID)
 		}
 		if session := s.sessions.latest[a.Identity.ClientID]; session != nil {
-			s.room.executed[a.Identity] = executedCopy{e.Index, sent.tick, session.generation}
+			s.room.executed[a.Identity] = executedCopy{e.Index, sent.arrived, session.generation}
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 type service struct {
 	replica     *replica.Replica
 	watches     watch.Table
+	peers       peerLedger
 	submitting  int           // commands that wait for the loop
 	freshAt     time.Duration // replica.FreshAt at the last stale read
 	freshSentAt time.Duration // when the leader sent what freshAt relies on
@@ -75,7 +76,7 @@ type request struct {
 	incarnation    uint32 // of that server; if it restarts, no answer arrives
 	via            *node  // the follower that has forwarded it, or nil
 	viaIncarnation uint32
-	arrived        int64 // the first tick after the server got it
+	arrived        int64 // the tick at which the server got it; only in Profile.Limits
 	submitted      bool
 	after          raft.Index // what the server had applied when the command was submitted
 	term           raft.Term  // the term of the leader that took the command, or 0
@@ -125,7 +126,7 @@ func (s *simulation) handleRequest(n *node, r *request) {
 		s.forward(n, s.nodes[index(leader)], r)
 		return
 	default:
-		r.arrived = s.ticks + 1
+		s.noteArrival(r)
 		q = n.service.replica.Write(requestHost{s, n, r}, s.monotonic(n), &r.command)
 	}
 	s.after(s.plan.serverWait, func() { s.requestTimedOut(n, r, q) })
@@ -183,6 +184,9 @@ func (h requestHost) Answer(a replica.Answer) {
 	case r.consistency != throughLog:
 		s.answerRead(n, r)
 	default:
+		if !r.submitted && s.profile.Limits {
+			s.checkAnswerWithoutEntry(n, r, &a.Applied)
+		}
 		s.answer(r, answer{result: a.Applied.Result, operations: a.Applied.Operations, index: a.At.Index})
 	}
 }

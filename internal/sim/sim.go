@@ -95,8 +95,9 @@ type simulation struct {
 	network network
 
 	// Random numbers. Each purpose has its own, so that one does not change another.
-	faults *rng
-	ids    *rng
+	faults  *rng
+	ids     *rng
+	reports *rng
 
 	decisions  decider
 	faultCount int     // faults that were scheduled
@@ -177,6 +178,7 @@ func newSimulation(config Config, seed uint64) *simulation {
 		newCore:    config.New,
 		faults:     newRNG(seed, "faults"),
 		ids:        newRNG(seed, "ids"),
+		reports:    newRNG(seed, "reports"),
 		applied:    make([]applied, 1, 1024),
 		appliedAt:  map[store.Identity]raft.Index{},
 		executedIn: map[store.Identity]firstExecution{},

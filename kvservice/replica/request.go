@@ -58,7 +58,8 @@ type Request struct {
 	identity store.Identity // of the command, once it is among the waiters
 	number   uint64         // orders the waiters
 	term     raft.Term      // in which the command was appended; 0 until Raft has said so
-	check    *Request       // the read that it waits for, if there is no room
+	check    *Request       // the read that it waits for, if space is short
+	bytes    int            // of the encoded command, once it is among the waiters
 
 	index raft.Index // of a read: how far the state must have come
 }
@@ -70,7 +71,7 @@ const (
 	nothing         stage = iota // it has its answer
 	readyLeader                  // a write in Replica.early
 	itsEntry                     // a write in Replica.waiters
-	earlierAttempts              // a write for which there is no room; see roomCheck
+	earlierAttempts              // a write for which space is short; see refusalCheck
 	readIndex                    // a read; Raft or the leader has the question
 	newerState                   // a read in Replica.readers
 )

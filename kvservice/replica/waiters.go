@@ -17,6 +17,7 @@ import (
 type waiters struct {
 	byIdentity map[store.Identity][]*Request // in the order of add; no empty lists
 	count      int                           // of the requests in byIdentity
+	bytes      int                           // of their commands
 	added      uint64                        // since the start
 
 	// This server can never again lead in this term, or in an earlier one.
@@ -29,6 +30,7 @@ func (w *waiters) add(q *Request, id store.Identity) {
 		w.byIdentity = map[store.Identity][]*Request{}
 	}
 	w.count++
+	w.bytes += q.bytes
 	w.added++
 	q.waitsFor, q.identity, q.number = itsEntry, id, w.added
 	w.byIdentity[id] = append(w.byIdentity[id], q)
@@ -48,6 +50,9 @@ func (w *waiters) resolve(id store.Identity) []*Request {
 	if requests != nil {
 		delete(w.byIdentity, id)
 		w.count -= len(requests)
+	}
+	for _, q := range requests {
+		w.bytes -= q.bytes
 	}
 	return requests
 }
@@ -94,6 +99,7 @@ func (w *waiters) remove(q *Request) bool {
 		return false
 	}
 	w.count--
+	w.bytes -= q.bytes
 	if len(requests) == 1 {
 		delete(w.byIdentity, q.identity)
 	} else {
