@@ -16,6 +16,7 @@ import (
 func TestRefusalOfAWriteWithAKey(t *testing.T) {
 	for status, unknown := range map[api.Status]bool{
 		api.StatusNotLeader: true, api.StatusBusy: true, api.StatusNotUpgraded: true, api.StatusSessionExpired: true,
+		api.StatusNotFound: true, api.StatusBadMethod: true, api.StatusUnsupportedMedia: true,
 		api.StatusDiskFull: false, api.StatusConditionFailed: false, api.StatusRequestMismatch: false,
 		api.StatusBadRequest: false, api.StatusTooLarge: false,
 	} {

@@ -60,8 +60,13 @@ func RequireIdempotencyKey(key string) WriteOption {
 // a day after its last use, or longer after [KVClient.RaiseLimits]. If another write has the same
 // key, it is refused with api.StatusRequestMismatch.
 //
-// The error speaks for all calls with the key. So if no server answers, or the leader is busy, it is
-// an UnknownError, even if this call has sent nothing.
+// The error speaks for all calls with the key. So if no server answers, the leader is busy, or the
+// request was damaged on its way, it is an UnknownError, even if this call has sent nothing. The
+// exception is api.StatusDiskFull, which says only that no call has been applied so far; see the
+// package comment.
+//
+// Writes with keys have no order. After an UnknownError the write can still be applied after any
+// later write, and overwrite it. To prevent that, repeat the call until it has a result, or use [IfVersion].
 func WithIdempotencyKey(key string) WriteOption {
 	return func(w *Write) { w.IdempotencyKey = key }
 }

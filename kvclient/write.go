@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json"
@@ -155,6 +156,10 @@ func (c *KVClient) Send(ctx context.Context, id Identity, w Write) (WriteResult,
 // Resume finishes a write that was perhaps sent before. If it was applied, Resume returns its
 // result. If not, Resume applies it now. [ErrConditionFailed] and a *[TxnError] are results, too.
 // After any other refusal the write stays unknown, because it says nothing about earlier attempts.
+//
+// Two refusals are permanent, so do not call Resume again after them: api.StatusStaleRequest (a later
+// write has acknowledged this one) and api.StatusSessionExpired. The store has then forgotten whether
+// it applied the write, and refuses all copies that still arrive.
 func (c *KVClient) Resume(ctx context.Context, id Identity, w Write) (WriteResult, error) {
 	ctx, done, err := c.begin(ctx)
 	if err != nil {
@@ -195,6 +200,10 @@ func (w Write) conclude(
 	if w.IdempotencyKey != "" && !coversEarlierCalls(err) {
 		return WriteResult{}, w.unknown(id, earlierCall(err))
 	}
+	if refusal, ok := errors.AsType[*StatusError](err); ok && refusal.Status == api.StatusDiskFull && w.IdempotencyKey != "" {
+		return WriteResult{}, fmt.Errorf("kvclient: %s not applied so far: %w; if an earlier call with this Idempotency-Key "+
+			"had an unknown outcome, that call can still be applied, so retry only with the same key", w.Op, err)
+	}
 	return WriteResult{}, fmt.Errorf("kvclient: %s not applied: %w", w.Op, err)
 }
 
@@ -208,12 +217,17 @@ func coversEarlierCalls(err error) bool {
 	switch refusal.Status {
 	case api.StatusConditionFailed, api.StatusRequestMismatch, api.StatusDiskFull:
 		return true // the leader has asked the session table
-	case api.StatusBadRequest, api.StatusTooLarge, api.StatusNotFound, api.StatusBadMethod, api.StatusUnsupportedMedia:
-		return true // each copy of the request gets this answer
+	case api.StatusBadRequest, api.StatusTooLarge:
+		return isRecorded(err) || !badDelivery.MatchString(refusal.Message) // each copy with this content gets the answer
 	default:
 		return isRecorded(err)
 	}
 }
+
+// badDelivery matches the texts of a BadRequest that is about how one copy of a request has arrived,
+// and not about its content: it was cut off, a proxy has changed its headers, or it has named the
+// server by an unknown host name. Another copy can succeed. No field of the answer tells these apart.
+var badDelivery = regexp.MustCompile(`or it came too slowly$|^the headers do not say clearly|^this server is not known as`)
 
 // earlierCall explains why a write is unknown although no attempt of this call was applied.
 func earlierCall(err error) error {

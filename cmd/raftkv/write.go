@@ -186,6 +186,10 @@ func writeFailure(w kvclient.Write, err error) *failure {
 		case api.StatusConditionFailed:
 			return &failure{code: api.ExitNotSwapped, text: fmt.Sprintf("%s: %s; read the key and decide again", a.failed, status.Message)}
 		case api.StatusDiskFull:
+			if w.IdempotencyKey != "" { // a full store cannot record its refusal
+				return unavailable("%s: %s; if an earlier command with this --idempotency-key had an unknown outcome, "+
+					"that command can still be applied, so retry only with the same key", a.failed, status.Message)
+			}
 			return unavailable("%s: %s", a.failed, status.Message)
 		case api.StatusDuplicateRequest:
 			return refused("%s: an earlier attempt was refused, and the reason is lost; read the key and decide again", a.failed)
