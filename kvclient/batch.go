@@ -24,7 +24,8 @@ type BatchResult struct {
 // Batch carries out many writes in their order, with few requests and few entries of the
 // log. It returns one result for each write. It is not a transaction: one write can fail while
 // the others succeed, and writes of other clients can come in between. A write with an
-// IdempotencyKey is refused. See also [KVClient.Txn] and [KVClient.GetMany].
+// IdempotencyKey is refused. A write that ends with an [UnknownError] can take effect after later
+// writes of the same call. See also [KVClient.Txn] and [KVClient.GetMany].
 func (c *KVClient) Batch(ctx context.Context, writes []Write) []BatchResult {
 	results := make([]BatchResult, len(writes))
 	ctx, done, err := c.begin(ctx)

@@ -49,9 +49,17 @@ func (e *TxnError) Unwrap() error { return e.Err }
 // Idempotency-Key also ends so if it has reached no leader, because an earlier call can have applied it.
 //
 // Do not repeat the write as a new one: it could be applied twice. To learn how it ended, call
-// [KVClient.Resume] with its Identity and Write before you send a later write of the same ClientID.
-// After a later write, read the key: the unknown write can no longer change it. errors.Is finds
-// context.DeadlineExceeded or context.Canceled if the context ended the call.
+// [KVClient.Resume] with its Identity and Write before any goroutine begins another write on this
+// client. errors.Is finds context.DeadlineExceeded or context.Canceled if the context ended the call.
+//
+// The unknown write cannot overwrite a later one. Once a write that began on the same client after
+// this error was returned has succeeded, the unknown write has either been applied before it, or never
+// will be. You can then read the key to see which. To keep this order, new writes wait until all
+// writes that are older than the unknown one have ended.
+//
+// This order holds only between writes of the client's session. If either write has an Idempotency-Key
+// or no identity, there is no order. With [KVClient.Send] it holds if the later write has the same
+// ClientID, and its AckedThrough covers the unknown write.
 type UnknownError struct {
 	// ClientID and RequestID are the write's identity. They are "" and 0 for a write without
 	// identity, and for changes that are no writes, such as [KVClient.ChangeMembers].

@@ -73,3 +73,76 @@ func TestLateNewsOfAnOldSession(t *testing.T) {
 		require.Equal(t, 2, f.count(api.PathSession))
 	})
 }
+
+// abandonBehindASlowWrite returns a client whose put of "old" to "k" has ended with an unknown outcome,
+// while an older write stays open for half a second. delayed is the request of that put.
+func abandonBehindASlowWrite(t *testing.T, f *fakeCluster, put func(context.Context, *KVClient, string) error) (
+	c *KVClient, unknown *UnknownError, delayed operation,
+) {
+	held := make(chan operation, 1)
+	c = scripted(t, func(ctx context.Context, _ string, op operation) attempt {
+		switch body := string(op.body); {
+		case strings.Contains(body, `"old"`) && len(held) == 0 && unknown == nil:
+			held <- op
+			<-ctx.Done()
+			return lost()
+		case strings.Contains(body, `"slow"`):
+			sleep(ctx, 500*time.Millisecond)
+		}
+		return f.try(op)
+	})
+	slow := make(chan error, 1)
+	go func() { slow <- c.Batch(context.Background(), []Write{{Op: OpPut, Key: "slow"}})[0].Err }()
+	t.Cleanup(func() { require.NoError(t, <-slow, "the open write was not acknowledged") })
+	synctest.Wait()
+	err := put(within(t, 100*time.Millisecond), c, "old")
+	delayed = <-held
+	require.ErrorAs(t, err, &unknown)
+	return c, unknown, delayed
+}
+
+var waysToPut = map[string]func(ctx context.Context, c *KVClient, value string) error{
+	"Put": func(ctx context.Context, c *KVClient, value string) error {
+		_, err := c.Put(ctx, "k", value)
+		return err
+	},
+	"Batch": func(ctx context.Context, c *KVClient, value string) error {
+		return c.Batch(ctx, []Write{{Op: OpPut, Key: "other"}, {Op: OpPut, Key: "k", Value: value}})[1].Err
+	},
+}
+
+func TestAbandonedWriteCannotOvertakeOnASharedClient(t *testing.T) {
+	for first, abandoned := range waysToPut {
+		for second, later := range waysToPut {
+			synctest.Test(t, func(t *testing.T) {
+				f, began := newFakeCluster(), time.Now()
+				c, _, delayed := abandonBehindASlowWrite(t, f, abandoned)
+
+				err := later(within(t, 100*time.Millisecond), c, "impatient")
+				require.ErrorContains(t, err, "not sent: waiting for earlier writes", "%s, then %s", first, second)
+				requireNotUnknown(t, err)
+
+				require.NoError(t, later(t.Context(), c, "new"))
+				require.Equal(t, 500*time.Millisecond, time.Since(began), "it waits exactly as long as the older write is open")
+				f.try(delayed)
+				require.Equal(t, "new", f.value("k"), "%s, then %s", first, second)
+			})
+		}
+	}
+}
+
+func TestResumeDoesNotWaitForOlderWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeCluster()
+		c, unknown, _ := abandonBehindASlowWrite(t, f, waysToPut["Put"])
+		_, err := c.Resume(within(t, time.Millisecond), unknown.Identity(), unknown.Write)
+		require.NoError(t, err)
+		require.Equal(t, "old", f.value("k"))
+
+		require.NoError(t, waysToPut["Put"](t.Context(), c, "new"))
+		_, err = c.Resume(t.Context(), unknown.Identity(), unknown.Write)
+		require.ErrorAs(t, err, new(*UnknownError), "after a later write the store has forgotten the result")
+		require.ErrorContains(t, err, "StaleRequest")
+		require.Equal(t, "new", f.value("k"))
+	})
+}

@@ -22,8 +22,8 @@ type session struct {
 	queue   retry.Queue[*pendingWrite]
 }
 
-// open returns up to n new identities and at least one. It waits while the window is
-// full. It does not wait for all n: two batches with half of the window each would wait
+// open returns up to n new identities and at least one. It waits while package retry allocates no
+// number. It does not wait for all n: two batches with half of the window each would wait
 // for each other.
 func (s *session) open(ctx context.Context, n int) (ids []Identity, err error) {
 	for {
@@ -44,13 +44,13 @@ func (s *session) open(ctx context.Context, n int) (ids []Identity, err error) {
 		select {
 		case <-settled:
 		case <-ctx.Done():
-			return nil, fmt.Errorf("waiting for %d earlier writes: %w", retry.Window, context.Cause(ctx))
+			return nil, fmt.Errorf("waiting for earlier writes: %w", context.Cause(ctx))
 		}
 	}
 }
 
-// next returns a new identity; ok is false if the window is full. The caller holds the
-// lock.
+// next returns a new identity; ok is false if an older write must end first. The caller holds
+// the lock.
 func (s *session) next() (id Identity, ok bool) {
 	requestID, ok := s.numbers.Next()
 	return Identity{ClientID: s.clientID, RequestID: requestID, AckedThrough: s.numbers.AckedThrough()}, ok
@@ -82,9 +82,9 @@ func (s *session) nextSettled() <-chan struct{} {
 
 // noteEnd notes the error with which a write has ended.
 func (s *session) noteEnd(err error) {
-	if _, unknown := errors.AsType[*UnknownError](err); unknown {
+	if unknown, ok := errors.AsType[*UnknownError](err); ok {
 		s.mu.Lock()
-		s.numbers.NoteEnd(api.OutcomeUnknown)
+		s.numbers.Abandon(unknown.RequestID)
 		s.mu.Unlock()
 	}
 }

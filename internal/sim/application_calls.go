@@ -24,6 +24,7 @@ func (p *program) write(command store.Command, then func(store.Result)) {
 	case idempotencyKeys:
 		p.keys++
 		call.key = store.NewKeyID(fmt.Sprintf("key %d of %d", p.keys, p.index))
+		p.s.sessions.noteSent(call.key, 1, p.s.now())
 		call.command.ClientID, call.command.RequestID = call.key, 1
 		call.operationIDs = append(call.operationIDs, operationID{identity: call.command.Identity()})
 		p.s.sendCalls(call)
@@ -48,7 +49,7 @@ func (p *program) newCall(kind lincheck.Kind) *clientCall {
 
 // begin makes a call known, and lets its client give up in time.
 func (p *program) begin(call *clientCall) {
-	s, patience := p.s, p.s.plan.callTimeout
+	s, patience := p.s, p.s.drawPatience(call)
 	if call.watch != nil {
 		patience += 2 * s.plan.watchWait
 	}

@@ -32,6 +32,7 @@ type client struct {
 	netRandom     *rng // its network: delays and losses
 	readRandom    *rng // which reads it makes, and at which servers
 	sessionRandom *rng // when it closes its session, and which conditions it sets
+	patience      *rng // how long its callers wait
 
 	session     *clientSession // nil before it has one
 	registering bool
@@ -101,6 +102,7 @@ func (s *simulation) newClient(index int, m clientKind) *client {
 		netRandom:     newRNG(s.seed, fmt.Sprint("client network ", index)),
 		readRandom:    newRNG(s.seed, fmt.Sprint("client levels ", index)),
 		sessionRandom: newRNG(s.seed, fmt.Sprint("client ends ", index)),
+		patience:      newRNG(s.seed, fmt.Sprint("client patience ", index)),
 		seen:          map[string]lincheck.Operation{},
 	}
 	c.servers = retry.NewServers(s.addresses(c.random))
@@ -230,7 +232,7 @@ func (s *simulation) beginCall(c *client, op lincheck.Operation) {
 	s.sendWrite(call)
 }
 
-// newCall returns a call. Its client gives up after the plan's callTimeout.
+// newCall returns a call. Its caller gives up in time, unless it is the final client.
 func (s *simulation) newCall(c *client, op lincheck.Operation) *clientCall {
 	op.Client = c.index
 	op.Call = s.tick()
@@ -239,9 +241,20 @@ func (s *simulation) newCall(c *client, op lincheck.Operation) *clientCall {
 	call.consistency = s.drawConsistency(call)
 	s.tracer.called(call)
 	if c.script == nil {
-		s.after(s.plan.callTimeout, func() { s.giveUp(call) })
+		s.after(s.drawPatience(call), func() { s.giveUp(call) })
 	}
 	return call
+}
+
+// drawPatience draws how long a caller waits. Some writers give up early. With equal timeouts, no
+// write would be abandoned while an older write of its session is still open. Profile Full does
+// without this, so that its seeds keep their runs.
+func (s *simulation) drawPatience(call *clientCall) time.Duration {
+	c := call.client
+	if s.profile.Coordination && c.kind == issuedSession && call.op.Kind != lincheck.Get && c.patience.oneIn(4) {
+		return c.patience.span(0, s.plan.attemptTimeout)
+	}
+	return s.plan.callTimeout
 }
 
 // giveUp ends a call whose caller waits no longer. The answer can still be on its way.

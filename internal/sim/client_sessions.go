@@ -14,7 +14,7 @@ type clientSession struct {
 	id      api.ClientID
 	numbers retry.Numbers
 	queue   retry.Queue[*clientCall]
-	full    int // batches that wait for room in the window
+	full    int // batches that wait for request numbers
 }
 
 func (c *client) newChosenID() {
@@ -62,7 +62,7 @@ func (s *simulation) sendWrite(write *clientCall) {
 	}
 }
 
-// sendBatch sends the next batch of a session, as soon as the window has room.
+// sendBatch sends the next batch of a session, as soon as package retry allocates numbers.
 func (s *simulation) sendBatch(l *clientSession) {
 	waiting, room := len(l.queue.Waiting()), l.numbers.Room()
 	if waiting > 0 && room == 0 {
@@ -78,6 +78,7 @@ func (s *simulation) sendBatch(l *clientSession) {
 		write.command.ClientID = l.id
 		write.command.RequestID, _ = l.numbers.Next()
 		write.command.AckedThrough = l.numbers.AckedThrough()
+		s.sessions.noteSent(l.id, write.command.RequestID, s.now())
 		write.operationIDs = append(write.operationIDs, operationID{identity: write.command.Identity()})
 	}
 	e := &exchange{calls: writes, batch: batch, session: l}
@@ -89,8 +90,10 @@ func (s *simulation) sendBatch(l *clientSession) {
 func (s *simulation) settle(write *clientCall, outcome api.Outcome) {
 	l := write.session
 	l.numbers.Settle(write.command.RequestID)
-	l.numbers.NoteEnd(outcome)
-	if l.full > 0 {
+	if outcome == api.OutcomeUnknown {
+		l.numbers.Abandon(write.command.RequestID)
+	}
+	for range l.full {
 		l.full--
 		s.sendBatch(l)
 	}
@@ -199,6 +202,7 @@ func (s *simulation) giveKey(call *clientCall) {
 		c.keys++
 	}
 	call.key = store.NewKeyID(fmt.Sprintf("key %d of %d", c.keys, c.index))
+	s.sessions.noteSent(call.key, 1, s.now())
 	if c.sessionRandom.chance(s.plan.sharedKeys) {
 		s.drawBatch(call)
 		identity := call.keyedBatch().Identity()

@@ -34,6 +34,7 @@ func (s *simulation) checkHistory() {
 		s.fail(kind, "%v", err)
 	}
 	s.checkOrder(executed)
+	s.checkAbandoned(executed)
 	s.checkApplications()
 }
 
@@ -148,6 +149,31 @@ func (s *simulation) checkCalls(executed map[operationID][]execution) []lincheck
 		history = append(history, op)
 	}
 	return history
+}
+
+// checkAbandoned demands the order that kvclient.UnknownError promises: a write whose outcome was
+// unknown is not applied after a successful write that its client began later. That also holds if the
+// client has replaced an issued session in between. A chosen id protects only its own writes, and only
+// until its session ends.
+func (s *simulation) checkAbandoned(executed map[operationID][]execution) {
+	for _, abandoned := range s.history {
+		all := abandoned.executions(executed)
+		if abandoned.op.Outcome != lincheck.Unknown || abandoned.session == nil || len(all) == 0 || all[0].afterExpiry {
+			continue
+		}
+		id := abandoned.command.ClientID
+		for _, later := range s.history {
+			if later.client != abandoned.client || later.op.Call < abandoned.op.Return || later.op.Outcome != lincheck.Applied ||
+				!store.IsIssued(id) && later.command.ClientID != id {
+				continue
+			}
+			if first := later.executions(executed); len(first) > 0 && first[0].index < all[0].index {
+				s.fail("late write", "client %d gave up request %d (%s), and then its request %d was applied at index %d; "+
+					"but request %[2]d was applied after that, at index %[6]d", later.client.index,
+					abandoned.command.RequestID, abandoned.describe(), later.command.RequestID, first[0].index, all[0].index)
+			}
+		}
+	}
 }
 
 // answeredBy returns which execution the caller's answer is about, or -1. That is the latest

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"raftkv/api"
 	"raftkv/kvservice/store"
@@ -22,7 +23,21 @@ type sessionModel struct {
 	now          store.LogTime
 	open         []*modelSession // by last use, then by id
 	latest       map[api.ClientID]*modelSession
-	firstSession map[store.Identity]int // the generation of the client's session in which a request came first
+	firstSession map[store.Identity]int          // the generation of the client's session in which a request came first
+	sent         map[requestNumber]time.Duration // when its client first sent it, by the true time
+}
+
+// requestNumber is an identity without its fingerprint.
+type requestNumber struct {
+	client api.ClientID
+	number uint64
+}
+
+// noteSent notes that a client is about to send a request.
+func (b *sessionModel) noteSent(client api.ClientID, number uint64, now time.Duration) {
+	if _, again := b.sent[requestNumber{client, number}]; !again {
+		b.sent[requestNumber{client, number}] = now
+	}
 }
 
 // modelSession is the latest session of a client.
@@ -31,6 +46,7 @@ type modelSession struct {
 	generation int // how many sessions the client has had, with this one
 	open       bool
 	lastUse    store.LogTime
+	lastSent   time.Duration // the true time at which the client sent the newest of its writes in the log; 0 without any
 	executed   map[uint64]raft.Index
 
 	// The numbers that the store must remember: the client has not acknowledged them, and they
@@ -63,7 +79,9 @@ func shareOf(id api.ClientID) string {
 }
 
 func newSessionModel() sessionModel {
-	return sessionModel{latest: map[api.ClientID]*modelSession{}, firstSession: map[store.Identity]int{}}
+	return sessionModel{
+		latest: map[api.ClientID]*modelSession{}, firstSession: map[store.Identity]int{}, sent: map[requestNumber]time.Duration{},
+	}
 }
 
 var errTwice = errors.New("carried out twice")
@@ -124,9 +142,14 @@ func (s *simulation) checkSessions(index raft.Index, c *store.Command, entry *ap
 	}
 }
 
-// expire ends the sessions that were not used for the retention time.
+// expire ends the sessions that were not used for the retention time. Clients count that time by their
+// own clocks, so it must also have passed in true time.
 func (b *sessionModel) expire(s *simulation) (expired int) {
 	for b.settings.RetentionMillis > 0 && len(b.open) > 0 && uint64(b.now-b.open[0].lastUse) >= b.settings.RetentionMillis {
+		retention := time.Duration(b.settings.RetentionMillis) * time.Millisecond
+		if unused := s.now() - b.open[0].lastSent; b.open[0].lastSent > 0 && unused < retention && s.plan.clockSpeed == nil {
+			s.fail("early expiry", "the session %q expires %v after its client sent a write, but the retention is %v", b.open[0].id, unused, retention)
+		}
 		if store.IsKey(b.open[0].id) {
 			s.count(KeyExpired)
 		} else {
@@ -197,7 +220,11 @@ func (b *sessionModel) write(index raft.Index, c *store.Command, a *store.Applie
 		}
 	}
 	b.use(l)
+	l.lastSent = max(l.lastSent, b.sent[requestNumber{c.ClientID, c.RequestID}])
 	l.acked = max(l.acked, c.AckedThrough)
+	if (c.RequestID <= l.acked) != (a.Result.Status == api.StatusStaleRequest) {
+		return evicted, false, fmt.Errorf("request %d of %q gets %s, and the client has acknowledged %d", c.RequestID, c.ClientID, a.Result.Status, l.acked)
+	}
 	maps.DeleteFunc(l.recorded, func(number uint64, _ bool) bool { return number <= l.acked })
 	if !l.recorded[c.RequestID] && c.RequestID > l.acked && c.RequestID-l.acked <= b.settings.Window {
 		room := c.RequestID == l.acked+1 // the session has a place for it

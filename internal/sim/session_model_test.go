@@ -2,6 +2,7 @@ package sim
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -101,6 +102,8 @@ func TestModelNoticesWrongAnswers(t *testing.T) {
 	}
 	executed := func(a *store.Applied) { a.Result.Status, a.Event = api.StatusOK, store.EventCommitted }
 	second := appends("laptop", 2) // request 1 is not acknowledged
+	acknowledges := appends("laptop", 3)
+	acknowledges.AckedThrough = 2
 	for name, tc := range map[string]struct {
 		before []store.Command
 		at     store.LogTime
@@ -108,17 +111,19 @@ func TestModelNoticesWrongAnswers(t *testing.T) {
 		spoil  func(*store.Applied)
 		text   string
 	}{
-		"who has a session has none":       {[]store.Command{opens(issuedA)}, 1, appends(issuedA, 1), status(api.StatusSessionExpired), "session: index 3: request 1 of \"s-AAAAAAAAAAAAAAAAAAAAAAAAAA\" gets SessionExpired, but the client has a session"},
-		"a repetition is executed":         {[]store.Command{opens(issuedA), appends(issuedA, 1)}, 1, appends(issuedA, 1), executed, "exactly once: index 4: carried out twice"},
-		"an expired id is executed":        {[]store.Command{opens(issuedA), appends(issuedA, 1)}, 200, appends(issuedA, 1), executed, "the client has no session"},
-		"an issued id comes again":         {[]store.Command{opens(issuedA), closes(issuedA)}, 1, opens(issuedA), nil, "gets a second session"},
-		"a chosen id begins in the middle": {nil, 1, appends("laptop", 2), executed, "the client has no session"},
-		"it expires too late":              {[]store.Command{opens(issuedA)}, 200, closes(issuedA), func(a *store.Applied) { a.Expired = 0 }, "1 sessions must expire and 0"},
-		"one too many is evicted":          {nil, 1, opens(issuedA), func(a *store.Applied) { a.Evicted = 1 }, "0 must be evicted; the servers report 0 and 1"},
-		"there is no room for a chosen id": {[]store.Command{appends("laptop", 1)}, 1, appends("phone", 1), executed, "no room"},
-		"there is room and it is refused":  {nil, 1, opens(issuedA), status(api.StatusBusy), "room for it: true"},
-		"a key takes an issued id's place": {[]store.Command{opens(issuedA)}, 1, appends(store.NewKeyID("k"), 1), func(a *store.Applied) { a.Evicted = 1 }, "0 must be evicted; the servers report 0 and 1"},
-		"a session has too many requests":  {[]store.Command{appends("laptop", 1)}, 1, second, executed, "request 2 of \"laptop\" gets OK, but there is a place for it: false"},
+		"who has a session has none":         {[]store.Command{opens(issuedA)}, 1, appends(issuedA, 1), status(api.StatusSessionExpired), "session: index 3: request 1 of \"s-AAAAAAAAAAAAAAAAAAAAAAAAAA\" gets SessionExpired, but the client has a session"},
+		"a repetition is executed":           {[]store.Command{opens(issuedA), appends(issuedA, 1)}, 1, appends(issuedA, 1), executed, "exactly once: index 4: carried out twice"},
+		"an expired id is executed":          {[]store.Command{opens(issuedA), appends(issuedA, 1)}, 200, appends(issuedA, 1), executed, "the client has no session"},
+		"an acknowledged number is executed": {[]store.Command{appends("laptop", 1), acknowledges}, 1, second, executed, "gets OK, and the client has acknowledged 2"},
+		"an open number is called stale":     {[]store.Command{opens(issuedA)}, 1, appends(issuedA, 1), status(api.StatusStaleRequest), "the client has acknowledged 0"},
+		"an issued id comes again":           {[]store.Command{opens(issuedA), closes(issuedA)}, 1, opens(issuedA), nil, "gets a second session"},
+		"a chosen id begins in the middle":   {nil, 1, appends("laptop", 2), executed, "the client has no session"},
+		"it expires too late":                {[]store.Command{opens(issuedA)}, 200, closes(issuedA), func(a *store.Applied) { a.Expired = 0 }, "1 sessions must expire and 0"},
+		"one too many is evicted":            {nil, 1, opens(issuedA), func(a *store.Applied) { a.Evicted = 1 }, "0 must be evicted; the servers report 0 and 1"},
+		"there is no room for a chosen id":   {[]store.Command{appends("laptop", 1)}, 1, appends("phone", 1), executed, "no room"},
+		"there is room and it is refused":    {nil, 1, opens(issuedA), status(api.StatusBusy), "room for it: true"},
+		"a key takes an issued id's place":   {[]store.Command{opens(issuedA)}, 1, appends(store.NewKeyID("k"), 1), func(a *store.Applied) { a.Evicted = 1 }, "0 must be evicted; the servers report 0 and 1"},
+		"a session has too many requests":    {[]store.Command{appends("laptop", 1)}, 1, second, executed, "request 2 of \"laptop\" gets OK, but there is a place for it: false"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			st := newStory(t)
@@ -131,4 +136,16 @@ func TestModelNoticesWrongAnswers(t *testing.T) {
 			require.Contains(t, st.s.failure.Kind+": "+st.s.failure.Text, tc.text)
 		})
 	}
+}
+
+// No true time passes in a story, so its log time runs too fast.
+func TestModelNoticesASessionThatExpiresEarly(t *testing.T) {
+	st := newStory(t)
+	st.s.plan.clockSpeed = nil
+	st.s.sessions.noteSent("laptop", 1, time.Nanosecond)
+	st.tell(0, appends("laptop", 1), nil)
+	require.Nil(t, st.s.failure)
+	st.tell(100, opens(issuedA), nil)
+	require.NotNil(t, st.s.failure)
+	require.Equal(t, "early expiry", st.s.failure.Kind)
 }

@@ -18,9 +18,10 @@
 //  3. A refusal says only that this attempt was not applied. An earlier attempt that got no
 //     answer can still be applied. So the write is "not applied" only if this is true for every
 //     attempt ([Known]).
-//  4. When the caller of a write has its answer, or waits no longer, the client acknowledges the
-//     number with its next request. From then on the cluster refuses late copies of the write,
-//     and can forget its result ([Numbers.AckedThrough]).
+//  4. When the callers of a write and of all older writes have their answers, or wait no longer, the
+//     client acknowledges the number with its next request. From then on the cluster refuses late
+//     copies of the write, and can forget its result ([Numbers.AckedThrough]). After an unknown
+//     outcome, new writes wait until they can acknowledge that write ([Numbers.Abandon]).
 //  5. If the cluster has forgotten the session, it cannot recognise repetitions. Then the client
 //     sends the write under a new number, but only if no attempt was applied ([SendAnew]).
 //

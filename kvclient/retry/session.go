@@ -24,11 +24,12 @@ type Numbers struct {
 	// Invariant: ackedThrough+1 is not among them.
 	settled map[uint64]bool
 
-	unknown bool // see NoteEnd
+	unknown   bool   // a write has ended with an unknown outcome
+	abandoned uint64 // the highest number of such a write; see Abandon
 }
 
-// Next returns a new number. ok is false if the window is full: then an old number must be
-// settled first.
+// Next returns a new number. ok is false if the window is full, or if an abandoned write cannot be
+// acknowledged yet ([Numbers.Abandon]). In both cases an older number must be settled first.
 func (n *Numbers) Next() (requestID uint64, ok bool) {
 	if n.Room() == 0 {
 		return 0, false
@@ -38,13 +39,18 @@ func (n *Numbers) Next() (requestID uint64, ok bool) {
 }
 
 // Room returns how many numbers Next can return before one must be settled.
-func (n *Numbers) Room() int { return int(n.ackedThrough + Window - n.last) }
+func (n *Numbers) Room() int {
+	if n.ackedThrough < n.abandoned {
+		return 0
+	}
+	return int(n.ackedThrough + Window - n.last)
+}
 
 // Settle notes that the caller of requestID has its answer, or knows that the outcome is
 // unknown. It panics if requestID is not open.
 //
-// The next request reports this to the server in its AckedThrough. From then on the server
-// refuses late copies of requestID. So an abandoned write cannot be applied after a later one.
+// When all lower numbers are settled too, the next request reports this to the server in its
+// AckedThrough. From then on the server refuses late copies of requestID.
 func (n *Numbers) Settle(requestID uint64) {
 	if requestID <= n.ackedThrough || requestID > n.last || n.settled[requestID] {
 		panic(fmt.Sprintf("retry: request %d is not open (settled through %d, last %d)", requestID, n.ackedThrough, n.last))
@@ -63,9 +69,20 @@ func (n *Numbers) Settle(requestID uint64) {
 	}
 }
 
-// NoteEnd notes how a write has ended for its caller.
-func (n *Numbers) NoteEnd(outcome api.Outcome) {
-	n.unknown = n.unknown || outcome == api.OutcomeUnknown
+// Abandon notes that the write with this number has ended with an unknown outcome. Call it in
+// addition to Settle, and before the write's caller gets the error.
+//
+// A copy of that write can still be in the network, and it must not overwrite a later write. So every
+// later write must carry an AckedThrough of at least requestID, which makes the server refuse the
+// copy. But AckedThrough cannot pass an older write that is still open, because the server would
+// refuse that write too. Therefore Next returns no number until the older writes are settled:
+//
+//	number   4      5           6
+//	         open   abandoned   not allocated until 4 is settled; then sent with AckedThrough 5
+//
+// If no older write is open, nothing waits.
+func (n *Numbers) Abandon(requestID uint64) {
+	n.unknown, n.abandoned = true, max(n.abandoned, requestID)
 }
 
 // CanClose reports whether the client can close the session. If a write has ended with an unknown

@@ -62,12 +62,29 @@ func TestSettlingTwiceIsAMistake(t *testing.T) {
 	require.Panics(t, func() { n.Settle(3) }, "never allotted")
 }
 
+func TestNewNumbersWaitUntilTheyCanAcknowledgeEveryAbandonedWrite(t *testing.T) {
+	var n Numbers
+	for range 5 {
+		n.Next()
+	}
+	for _, abandoned := range []uint64{4, 2} {
+		n.Settle(abandoned)
+		n.Abandon(abandoned)
+	}
+	n.Settle(1)
+	require.Zero(t, n.Room(), "3 is open, so AckedThrough cannot reach 4")
+	n.Settle(3)
+	require.Equal(t, Window-1, n.Room(), "5 is open, but newer than the abandoned writes")
+	n.Settle(5)
+	require.False(t, n.CanClose())
+}
+
 // Numbers against the slow and obvious way: keep every number that is open.
 func TestNumbersAgainstTheObviousWay(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var n Numbers
 		var open []uint64 // ascending
-		var last, ackedBefore uint64
+		var last, ackedBefore, abandoned uint64
 		acked := func() uint64 {
 			if len(open) > 0 {
 				return open[0] - 1
@@ -77,7 +94,11 @@ func TestNumbersAgainstTheObviousWay(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"next": func(t *rapid.T) {
 				room := n.Room()
-				if want := int(acked() + Window - last); room != want {
+				want := int(acked() + Window - last)
+				if len(open) > 0 && open[0] < abandoned {
+					want = 0 // the new write could not acknowledge the abandoned one
+				}
+				if room != want {
 					t.Fatalf("Room says %d, want %d", room, want)
 				}
 				id, ok := n.Next()
@@ -100,6 +121,10 @@ func TestNumbersAgainstTheObviousWay(t *testing.T) {
 				// Drawn from the newest half the time, so that the window fills.
 				i := rapid.OneOf(rapid.IntRange(0, len(open)-1), rapid.Just(len(open)-1)).Draw(t, "which")
 				n.Settle(open[i])
+				if rapid.IntRange(0, 7).Draw(t, "outcome") == 7 {
+					n.Abandon(open[i])
+					abandoned = max(abandoned, open[i])
+				}
 				open = slices.Delete(open, i, i+1)
 			},
 			"": func(t *rapid.T) {
