@@ -1,7 +1,9 @@
 package kvservice
 
 import (
+	"errors"
 	"net"
+	"os"
 	"sync"
 	"time"
 )
@@ -107,6 +109,7 @@ type clientConn struct {
 	// Only the goroutine that serves the connection uses these.
 	hasSent     bool // the client has sent a byte
 	read, write connDeadline
+	readAhead   []byte // what notifyGone has read of the next request
 }
 
 // connDeadline is a deadline that is set only when it is needed. fasthttp sets four for each
@@ -140,6 +143,11 @@ func (c *clientConn) SetWriteDeadline(t time.Time) error {
 }
 
 func (c *clientConn) Read(b []byte) (int, error) {
+	if len(c.readAhead) > 0 {
+		n := copy(b, c.readAhead)
+		c.readAhead = c.readAhead[n:]
+		return n, nil
+	}
 	if err := c.read.update(c.Conn.SetReadDeadline); err != nil {
 		return 0, err
 	}
@@ -149,3 +157,28 @@ func (c *clientConn) Read(b []byte) (int, error) {
 }
 
 func (c *clientConn) Close() error { return c.close() }
+
+// notifyGone returns a channel that is closed when the client closes its side of the connection. The
+// whole request must have been read, and the handler must call stop before it returns.
+//
+// fasthttp does not read while a handler runs, and only a read notices the end of a connection. So a
+// goroutine reads until stop interrupts it. If the client sends its next request early (pipelining),
+// the goroutine keeps the first byte for Read, and the channel is never closed.
+func (c *clientConn) notifyGone() (gone <-chan struct{}, stop func()) {
+	closed := make(chan struct{})
+	var reading sync.WaitGroup
+	_ = c.Conn.SetReadDeadline(time.Time{}) // if the connection is broken, the read fails too
+	reading.Go(func() {
+		var next [1]byte
+		n, err := c.Conn.Read(next[:])
+		c.readAhead = append(c.readAhead, next[:n]...)
+		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+			close(closed)
+		}
+	})
+	return closed, func() {
+		c.read.set = time.Unix(1, 0) // in the past, so the next Read sets its deadline again
+		_ = c.Conn.SetReadDeadline(c.read.set)
+		reading.Wait()
+	}
+}

@@ -25,6 +25,24 @@ func (s *KVService) answerWatch(ctx context.Context, r *request, q *api.WatchReq
 	defer s.locked(func() { s.watches.Remove(w) })
 	timeIsUp := time.NewTimer(min(s.config.RequestTimeout/2, maxWatchWait)) // the rest is for the last Confirm
 	defer timeIsUp.Stop()
+	// wait takes the step Wait, or a pause. It returns false if the server is stopping.
+	wait := func(woken <-chan struct{}, pauseEnds <-chan time.Time) bool {
+		r.releaseAnswer()
+		gone, stop := r.notifyGone()
+		defer stop()
+		select {
+		case <-woken:
+			w.Woken()
+		case <-pauseEnds:
+		case <-timeIsUp.C:
+			w.TimeIsUp()
+		case <-gone:
+			w.TimeIsUp() // frees the slot; a client that has closed only its sending side still gets a true answer
+		case <-s.watching.Done():
+			return false
+		}
+		return true
+	}
 	for {
 		switch w.Step() {
 		case watch.Confirm:
@@ -33,24 +51,11 @@ func (s *KVService) answerWatch(ctx context.Context, r *request, q *api.WatchReq
 			}
 			w.Confirmed()
 		case watch.Look, watch.Compare:
-			if pause := s.lookAndCompare(w); pause > 0 {
-				r.releaseAnswer()
-				select {
-				case <-time.After(pause):
-				case <-timeIsUp.C:
-					w.TimeIsUp()
-				case <-s.watching.Done():
-					return s.watchEnded()
-				}
+			if pause := s.lookAndCompare(w); pause > 0 && !wait(nil, time.After(pause)) {
+				return s.watchEnded()
 			}
 		case watch.Wait:
-			r.releaseAnswer()
-			select {
-			case <-woken:
-				w.Woken()
-			case <-timeIsUp.C:
-				w.TimeIsUp()
-			case <-s.watching.Done():
+			if !wait(woken, nil) {
 				return s.watchEnded()
 			}
 		case watch.Answer:
@@ -66,6 +71,18 @@ func (s *KVService) answerWatch(ctx context.Context, r *request, q *api.WatchReq
 			}
 		}
 	}
+}
+
+// notifyGone is [clientConn.notifyGone] for any kind of connection. If the server cannot tell whether
+// the client has left, the channel is nil.
+func (r *request) notifyGone() (gone <-chan struct{}, stop func()) {
+	switch conn := r.conn.(type) {
+	case *clientConn:
+		return conn.notifyGone()
+	case responseConn:
+		gone = conn.gone
+	}
+	return gone, func() {}
 }
 
 // lookAndCompare takes both steps in one turn, so that a watch holds no old state while it waits
