@@ -151,26 +151,34 @@ func (s *simulation) checkCalls(executed map[operationID][]execution) []lincheck
 	return history
 }
 
-// checkAbandoned demands the order that kvclient.UnknownError promises: a write whose outcome was
-// unknown is not applied after a successful write that its client began later. That also holds if the
-// client has replaced an issued session in between. A chosen id protects only its own writes, and only
-// until its session ends.
+// checkAbandoned demands the order that kvclient.UnknownError promises: once a write has succeeded
+// that began after its client had abandoned another write, the abandoned write cannot take effect.
+//
+// Few runs delay a copy long enough to show a violation in the log. So the later write must also have
+// acknowledged the abandoned one, which makes the store refuse every copy (see sessionModel).
 func (s *simulation) checkAbandoned(executed map[operationID][]execution) {
 	for _, abandoned := range s.history {
-		all := abandoned.executions(executed)
-		if abandoned.op.Outcome != lincheck.Unknown || abandoned.session == nil || len(all) == 0 || all[0].afterExpiry {
+		if abandoned.op.Outcome != lincheck.Unknown || abandoned.session == nil {
 			continue
 		}
-		id := abandoned.command.ClientID
+		id, number, late := abandoned.command.ClientID, abandoned.command.RequestID, abandoned.executions(executed)
 		for _, later := range s.history {
-			if later.client != abandoned.client || later.op.Call < abandoned.op.Return || later.op.Outcome != lincheck.Applied ||
-				!store.IsIssued(id) && later.command.ClientID != id {
+			if later.client != abandoned.client || later.op.Call < abandoned.op.Return || later.op.Outcome != lincheck.Applied {
 				continue
 			}
-			if first := later.executions(executed); len(first) > 0 && first[0].index < all[0].index {
-				s.fail("late write", "client %d gave up request %d (%s), and then its request %d was applied at index %d; "+
-					"but request %[2]d was applied after that, at index %[6]d", later.client.index,
-					abandoned.command.RequestID, abandoned.describe(), later.command.RequestID, first[0].index, all[0].index)
+			sameID := later.command.ClientID == id
+			if sameID && later.command.AckedThrough < number {
+				s.fail("late write", "client %d gave up request %d, which can still be applied after its later request %d: that acknowledges only %d",
+					later.client.index, number, later.command.RequestID, later.command.AckedThrough)
+			}
+			// An issued id protects its writes even after the client has replaced it. A chosen id
+			// protects them only until its session ends.
+			if len(late) == 0 || late[0].afterExpiry || !sameID && !store.IsIssued(id) {
+				continue
+			}
+			if first := later.executions(executed); len(first) > 0 && first[0].index < late[0].index {
+				s.fail("late write", "client %d gave up request %d, which was applied at index %d, after its later write at index %d",
+					later.client.index, number, late[0].index, first[0].index)
 			}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/api"
 	"raftkv/kvservice/store"
 	"raftkv/raft"
 	"raftkv/rafttest/lincheck"
@@ -97,4 +98,34 @@ func applyNow(t *testing.T, n *node, c store.Command) {
 	m := n.store()
 	_, err := m.Apply(raft.CommitEntry{Index: m.AppliedIndex() + 1, Command: c.Encode()})
 	require.NoError(t, err)
+}
+
+// Request 2 was given up before request 3 began.
+func TestAbandonedWriteMustNotComeAfterALaterOne(t *testing.T) {
+	for name, test := range map[string]struct {
+		laterID      api.ClientID
+		ackedThrough uint64
+		abandonedAt  raft.Index // the later write is at index 10
+		fails        bool
+	}{
+		"applied before":              {issuedA, 2, 9, false},
+		"applied after":               {issuedA, 2, 11, true},
+		"applied after a new session": {issuedB, 0, 11, true},
+		"not acknowledged":            {issuedA, 1, 9, true},
+	} {
+		s := newSimulation(Config{Profile: Full}, 1)
+		c := s.newClient(1, issuedSession)
+		executed := map[operationID][]execution{}
+		write := func(command store.Command, op lincheck.Operation, at raft.Index) {
+			id := operationID{identity: command.Identity()}
+			executed[id] = []execution{{index: at}}
+			s.history = append(s.history, &clientCall{client: c, session: &clientSession{}, command: command, op: op, operationIDs: []operationID{id}})
+		}
+		later := appends(test.laterID, 3)
+		later.AckedThrough = test.ackedThrough
+		write(appends(issuedA, 2), lincheck.Operation{Call: 1, Return: 2, Outcome: lincheck.Unknown}, test.abandonedAt)
+		write(later, lincheck.Operation{Call: 3, Return: 4, Outcome: lincheck.Applied}, 10)
+		s.checkAbandoned(executed)
+		require.Equal(t, test.fails, s.failure != nil, "%s: %v", name, s.failure)
+	}
 }
