@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/raft"
+	"raftkv/raft/loop"
 	"raftkv/raft/storage"
 )
 
@@ -59,4 +60,17 @@ func TestDamagedSnapshotOfALeaderIsReplaced(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A state machine that is behind the damaged snapshot can only write an older one, which the
+// module does not use.
+func TestOlderSnapshotIsNoReplacement(t *testing.T) {
+	s := &Server{}
+	s.view.Store(&loop.View{Status: raft.Status{SnapshotIndex: 9}})
+	s.damaged.Store(9)
+	s.noteReplacement(raft.Snapshot{Index: 8})
+	require.True(t, s.SnapshotDamaged())
+
+	s.view.Store(&loop.View{Status: raft.Status{SnapshotIndex: 10}})
+	require.False(t, s.SnapshotDamaged(), "another leader has sent a newer one")
 }
