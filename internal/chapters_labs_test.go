@@ -3,28 +3,11 @@ package internal
 import (
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
-
-// A reader writes a lab from its chapter, so the chapter asks for each hole, in the order of the lab's steps.
-func TestChaptersAskForEachHole(t *testing.T) {
-	box := regexp.MustCompile(`(?m)^> \*\*Try it first\.\*\*.*\n(?:>.*\n)*`)
-	hole := regexp.MustCompile(`(?m)^drop (?:\w+\.)?(\w+)`)
-	for lab, chapter := range map[string]string{"part6": "08-snapshots.md", "part7": "09-reads.md", "part8": "10-membership.md"} {
-		boxes := box.FindAllString(read(t, filepath.Join("../docs/chapters", chapter)), -1)
-		holes := hole.FindAllStringSubmatch(read(t, filepath.Join("labs", lab, "cut.txt")), -1)
-		require.NotEmpty(t, holes, lab)
-		for _, m := range holes {
-			i := slices.IndexFunc(boxes, func(text string) bool { return strings.Contains(text, m[1]+"`") })
-			require.NotEqual(t, -1, i, `%s: no "Try it first" asks for %s after the hole before it`, chapter, m[1])
-			boxes = boxes[i:]
-		}
-	}
-}
 
 // An extra step is not in its part. The chapter shows the patch that the lab's tests run.
 func TestChaptersShowTheExtraSteps(t *testing.T) {

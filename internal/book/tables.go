@@ -14,9 +14,8 @@ var (
 	dataCell   = regexp.MustCompile(`<td([^>]*)>(.*)</td>`)
 )
 
-// phoneRow is the length in letters of the longest row that a phone can show in columns. It takes
-// about two lines there.
-const phoneRow = 80
+// phoneRow is the number of letters in one line of a phone.
+const phoneRow = 48
 
 // layOutTable prepares a table for narrow screens. If its rows are too long for a phone, it gets the
 // class "long". Then site.css puts the cells of a row below each other, each with its column's heading.

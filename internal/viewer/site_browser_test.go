@@ -24,6 +24,7 @@ func TestBrowserBook(t *testing.T) {
 	address := serve(t, http.FileServerFS(files)) + "/site/"
 	for name, test := range map[string]func(*testing.T, *browser, string){
 		"first page": testFirstPage, "search": testSearch, "chapter": testChapter,
+		"figures": testFiguresOnALaptop, "tables": testTablesOnAPhone,
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := open(t, address)
@@ -175,4 +176,47 @@ func testChapter(t *testing.T, b *browser, address string) {
 	require.Equal(t, 1.0, b.run(`document.querySelectorAll('details[open]').length`))
 	b.run(`document.querySelector('details:not([open]) pre').id = 'inside'; location.hash = 'inside'`)
 	b.await(`$('inside').checkVisibility()`)
+}
+
+// eachPage visits the chapters and the manual.
+func (b *browser) eachPage(address string, check func(page string)) {
+	b.visit(address + "readme.html")
+	pages, _ := b.run(`[...$('contents').querySelectorAll('a')].filter(a => !a.hash && a.href.includes('/docs/')).map(a => a.href)`).([]any)
+	require.Greater(b.t, len(pages), 20)
+	for _, page := range pages {
+		b.visit(fmt.Sprint(page))
+		check(fmt.Sprint(page))
+	}
+}
+
+// show scrolls an element to the top of the window, and takes a picture.
+func (b *browser) show(page, selector, name string) {
+	b.visit(page + "?" + name)
+	b.run(`document.querySelector(%q).scrollIntoView()`, selector)
+	b.picture(name)
+}
+
+func testFiguresOnALaptop(t *testing.T, b *browser, address string) {
+	b.eachPage(address, func(page string) {
+		assert.Empty(t, b.run(`[...document.querySelectorAll('figure:has(img[src*="figures/"])')]
+			.filter(f => f.offsetHeight > innerHeight - document.querySelector('header').offsetHeight).map(f => f.firstChild.src)`), page)
+	})
+	b.show(address+"docs/chapters/10-membership.html", `figure:has([src$="two-majorities.svg"])`, "two-majorities-laptop")
+	b.show(address+"docs/chapters/03-commands.html", `figure:has([src$="figure8.svg"])`, "figure8-laptop")
+}
+
+// No cell with a sentence is squeezed into a column of one or two words.
+func testTablesOnAPhone(t *testing.T, b *browser, address string) {
+	b.window(390, 800)
+	b.eachPage(address, func(page string) {
+		assert.Empty(t, b.run(`[...document.querySelectorAll('td')]
+			.filter(td => td.innerText.split(' ').length > 7 && td.offsetWidth < 140).map(td => td.innerText)`), page)
+		assert.LessOrEqual(t, b.run(`document.documentElement.scrollWidth`), 390.0, page)
+	})
+	const snapshots, membership = "docs/chapters/08-snapshots.html", "docs/chapters/10-membership.html"
+	b.show(address+snapshots, "h1", "chapter-8-phone")
+	b.show(address+snapshots, "#installing", "chapter-8-phone-check")
+	b.show(address+snapshots, "#what-raft-adds", "chapter-8-phone-table")
+	b.show(address+membership, "#straight-to-the-new-voters", "chapter-10-phone-check")
+	b.show(address+membership, "#two-majorities", "chapter-10-phone-figure")
 }
