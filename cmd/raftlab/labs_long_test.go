@@ -45,7 +45,7 @@ func TestFirstTenMinutes(t *testing.T) {
 	require.NoError(t, err)
 	_, session, found := strings.Cut(string(text), "## The first ten minutes")
 	require.True(t, found)
-	session, _, _ = strings.Cut(session, "\n## Commands")
+	session, _, _ = strings.Cut(session, "\n## Keep your code")
 	var commands []string
 	var shown [][]string
 	for line := range strings.Lines(session) {

@@ -60,11 +60,13 @@ type carrier struct {
 	lab     Lab
 	earlier []Lab
 
-	old   module // the student's folder
-	base  module // our solution of the old lab
-	out   module // the skeleton of the new lab, and at the end the result
-	moves []move
-	notes []string
+	old  module // the student's folder
+	base module // our solution of the old lab
+	out  module // the skeleton of the new lab, and at the end the result
+
+	moves    []move
+	upgrades []upgrade // one for each package of the new lab
+	notes    []string
 }
 
 // move says to which folder the code of an earlier lab goes. Labs 4 and 5 use the Raft of lab 3, so
@@ -171,15 +173,12 @@ func (c *carrier) carry() (err error) {
 	maps.Copy(c.out, mine)
 	for _, folder := range c.lab.Folders() {
 		dir := path.Join(c.lab.Dir, folder)
-		if len(mine.goFilesIn(dir)) == 0 {
-			continue
-		}
 		if err := c.carryPackage(base.goFilesIn(dir), mine.goFilesIn(dir), next.goFilesIn(dir)); err != nil {
 			return err
 		}
 	}
-	c.out["README.md"], err = c.readme()
-	return err
+	c.out["README.md"] = c.readme()
+	return nil
 }
 
 // sortFiles returns the student's files and our old ones, by their paths in the new module.
@@ -307,6 +306,7 @@ func (c *carrier) carryPackage(base, mine, next module) error {
 		}
 	}
 	u.run(fixed)
+	c.upgrades = append(c.upgrades, u)
 	for name, f := range u.mine {
 		if f.String() == string(mine[name]) {
 			continue

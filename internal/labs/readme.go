@@ -3,7 +3,6 @@ package labs
 import (
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 )
@@ -30,30 +29,16 @@ func (l Lab) readme(files map[string]string) []byte {
 }
 
 // readme returns the README of a lab with carried code.
-func (c *carrier) readme() ([]byte, error) {
+func (c *carrier) readme() []byte {
 	l := c.lab
-	solution, err := l.Solution()
-	if err != nil {
-		return nil, err
-	}
-	// find returns the student's version of one of our functions, and its file.
-	find := func(function string) (mine *decl, file string) {
-		eachDecl(solution, func(home string, _ int, ours *decl) {
-			if ours.is(function) {
-				p, _ := parsePackage(c.out.goFilesIn(path.Join(l.Dir, path.Dir(home)))) // Carry has parsed them before
-				mine, file = p.find(ours.names...)
-			}
-		})
-		return mine, strings.TrimPrefix(file, l.Dir+"/")
-	}
 	var holes, changes, breakages []string
 	for _, d := range l.drops {
-		if mine, file := find(d.name); mine != nil && mine.isHole() {
+		if mine, file := c.find(d.name); mine != nil && mine.isHole() {
 			holes = append(holes, fmt.Sprintf("`%s` in %s", d.name, file))
 		}
 	}
 	for _, change := range l.changes {
-		switch mine, file := find(change.Function); {
+		switch mine, file := c.find(change.Function); {
 		case mine == nil:
 			changes = append(changes, fmt.Sprintf("your code that replaces `%s`: %s", change.Function, change.Question))
 		case !mine.isHole():
@@ -82,7 +67,19 @@ func (c *carrier) readme() ([]byte, error) {
 	section("Your functions that must change", "The question also stands above each function, as `TODO("+l.Part+")`. Delete it when you are done.\n"+
 		"If you have moved the work into helpers of your own, the question is about those.\n\n", changes)
 	section("What happened to your code", "", c.notes)
-	return []byte(b.String() + "\n## Commands\n" + l.instructions()), nil
+	return []byte(b.String() + "\n## Commands\n" + l.instructions())
+}
+
+// find returns the student's version of a function in cut.txt, and its file. It returns nil if there is none.
+func (c *carrier) find(function string) (mine *decl, file string) {
+	for _, u := range c.upgrades {
+		for _, f := range u.next {
+			if i := slices.IndexFunc(f.decls, func(d *decl) bool { return d.is(function) }); i >= 0 {
+				mine, file = u.mine.find(f.decls[i].names...)
+			}
+		}
+	}
+	return mine, strings.TrimPrefix(file, c.lab.Dir+"/")
 }
 
 // instructions returns the end of a README: the commands and the rules.
