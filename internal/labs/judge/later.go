@@ -198,6 +198,10 @@ func (s *later) refuse(from int, request raft.Body, last int) did {
 func (s *later) confirm(match int, followers ...int) {
 	s.heartbeatTimeout()
 	for _, from := range followers {
+		if args, ok := s.request(from).(raft.InstallSnapshotArgs); ok && int(args.LastIncludedIndex) < match {
+			s.accept(from, args, 0) // a new leader can begin with its snapshot, and send the entries later
+			s.heartbeatTimeout()
+		}
 		s.accept(from, s.request(from), match)
 	}
 }
@@ -247,10 +251,9 @@ func (s *later) lead(voters ...int) {
 
 func (s *later) leads() bool { return s.node.Status().State == "leader" }
 
-// hasSteppedDown checks the timers of a server that has just stopped leading.
-func (s *later) hasSteppedDown() {
-	const property = "Timers: a leader that steps down stops its heartbeat timer and starts its election timer, as becomeFollower does"
-	s.t.Want(s.electionRuns, property, "server 1 has stepped down, and its election timer does not run, so it can never lead again")
+// hasStoppedHeartbeats checks a server that has just stepped down.
+func (s *later) hasStoppedHeartbeats() {
+	const property = "Timers: a leader that steps down stops its heartbeat timer, as becomeFollower does"
 	if s.heartbeatRuns { // that does no harm if the server ignores the timer
 		const event = "server 1 has stepped down, but its heartbeat timer still runs, and it tries to send entries"
 		s.t.explain("sends entries", property, event, func() { s.t.Want(len(s.heartbeatTimeout().SendAfter) == 0, property, event) })

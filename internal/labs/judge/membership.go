@@ -429,7 +429,7 @@ func leaderLeaves(t *T) {
 		t.Want(i < rounds, property, "the voters 2, 4 and 5 are committed, and server 1 still leads")
 		s.confirm(s.last(), 2)
 	}
-	s.hasSteppedDown()
+	s.hasStoppedHeartbeats()
 	t.Want(s.term() == term && !s.campaigns(), "A server that was removed does not disturb the others (CONF-7)", "server 1 has stepped down, and raises its term or asks for pre-votes")
 }
 

@@ -209,7 +209,8 @@ func checksQuorum(t *T) {
 	now := s.node.Status()
 	t.Want(now.Term == term && now.VotedFor == 1 && now.LeaderID != 1, "Quorum check: a leader that steps down keeps its term and its vote, and knows no leader (PV-3)",
 		"server 1 led term %d; now it is in term %d, has voted for %s, and takes %s for the leader", term, now.Term, who(now.VotedFor), who(now.LeaderID))
-	s.hasSteppedDown()
+	s.hasStoppedHeartbeats()
+	t.Want(s.electionRuns, "Timers: a leader that steps down starts its election timer, as becomeFollower does", "server 1 has stepped down without an election timer, so it starts no election")
 
 	s = t.fresh(4)
 	s.win(2, 3)

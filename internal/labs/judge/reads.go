@@ -77,7 +77,6 @@ func snapshotConfirmsRound(t *T) {
 	confirmed := func(bySnapshot bool) bool {
 		s := t.later(3, raft.PersistentState{CurrentTerm: 3, Snapshot: snapshotOf(4, 2)})
 		s.lead(3)
-		s.confirm(s.last(), 3) // the first request can have been the snapshot
 		s.snapshotFor(0)
 		read := s.read()
 		if args := s.snapshotFor(0); bySnapshot {

@@ -231,14 +231,28 @@ func sentEntriesStayAfterSnapshot(t *T) {
 func compactedFollower(t *T) {
 	leader, follower := t.fresh(3), t.fresh(3)
 	leader.elect(1)
+	// The follower gets every request, because a leader need not repeat its entries with each heartbeat.
+	inFlight := []any{leader.request(2)}
+	leader.after = func(d did) {
+		leader.observe(d)
+		for _, m := range d.SendAfter {
+			if m.To == 2 {
+				inFlight = append(inFlight, bodyOf(m))
+			}
+		}
+	}
 	leader.submit("x=1")
 	leader.submit("x=2")
 	leader.ack(3, leader.last())
 	exchange := func(replies bool) {
 		leader.heartbeatTimeout()
-		for _, m := range follower.deliver(2, leader.request(2)).SendAfter {
-			if replies {
-				leader.deliver(2, bodyOf(m))
+		requests := inFlight
+		inFlight = nil
+		for _, request := range requests {
+			for _, m := range follower.deliver(2, request).SendAfter {
+				if replies {
+					leader.deliver(2, bodyOf(m))
+				}
 			}
 		}
 	}
