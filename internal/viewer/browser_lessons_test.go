@@ -182,7 +182,7 @@ func TestBrowserLaterParts(t *testing.T) {
 	p.obey("Press Change the voters.")
 	p.obey("Press Next until the page says “Server 1 is not in it”.")
 	p.picture("part8-leader-leaves")
-	require.Contains(t, p.text("#names .server"), "no voter")
+	require.Contains(t, p.text("#names .server"), "not a voter")
 }
 
 func TestBrowserTraceFile(t *testing.T) {

@@ -30,6 +30,7 @@ type recording struct {
 	statement int                          // the line of the story that is played; 0 for a seed
 	steps     map[raft.ServerID]trace.Step // the latest of each server
 	messages  map[uint64]page.Message
+	inFlight  map[uint64]page.Message   // those of messages that have neither arrived nor got lost
 	calls     map[int]map[int]page.Call // the open ones, by client and number
 	names     map[int]string            // of the clients that have a column
 	faults    map[int]string
@@ -41,7 +42,7 @@ type recording struct {
 
 func newRecording() *recording {
 	return &recording{
-		steps: map[raft.ServerID]trace.Step{}, messages: map[uint64]page.Message{},
+		steps: map[raft.ServerID]trace.Step{}, messages: map[uint64]page.Message{}, inFlight: map[uint64]page.Message{},
 		calls: map[int]map[int]page.Call{}, names: map[int]string{}, faults: map[int]string{},
 	}
 }
@@ -174,7 +175,7 @@ func (r *recording) step(l trace.Step) {
 func (r *recording) otherChanges(before, now trace.Step) (texts []string) {
 	voters := explore.ConfigurationText(now.OldVoters, now.Voters)
 	if before.Voters != nil && voters != explore.ConfigurationText(before.OldVoters, before.Voters) {
-		texts = append(texts, "voters "+voters)
+		texts = append(texts, "uses the voters "+voters)
 	}
 	if !r.scripted || now.State == "leader" {
 		return texts
@@ -233,6 +234,8 @@ func (r *recording) send(l trace.Send) {
 	r.messages[l.Message] = m
 	if l.Lost != "" {
 		r.lose(l.At, m, l.Lost, l.Text)
+	} else {
+		r.inFlight[l.Message] = m
 	}
 }
 
@@ -241,6 +244,7 @@ func (r *recording) arrive(l trace.Arrive) {
 	if !sent { // a file can hold only the end of a run
 		return
 	}
+	delete(r.inFlight, l.Message)
 	if l.Lost != "" {
 		r.lose(l.At, m, l.Lost, "")
 		return
@@ -308,7 +312,7 @@ func (r *recording) fault(at time.Duration, text string) {
 
 // inOrder returns the values in the order of their keys. It never returns nil, which in a frame
 // means "unchanged".
-func inOrder[T any](m map[int]T) []T {
+func inOrder[K cmp.Ordered, T any](m map[K]T) []T {
 	values := []T{}
 	for _, key := range slices.Sorted(maps.Keys(m)) {
 		values = append(values, m[key])

@@ -54,6 +54,12 @@ func (v Viewer) recorded(ctx context.Context) (explore.Run, error) {
 	for _, line := range lines {
 		r.take(line)
 	}
+	// The fault is often in what the last step has sent, so the picture shows these messages on their way.
+	last := &r.Frames[len(r.Frames)-1].World
+	for _, m := range inOrder(r.inFlight) {
+		m.Arrived = last.Now + 1
+		last.Messages = append(last.Messages, m)
+	}
 	return r.finish(), nil
 }
 

@@ -68,7 +68,7 @@ func (v Viewer) Handler() (http.Handler, error) {
 	for _, b := range zoo {
 		offered.Bugs = append(offered.Bugs, b.Name)
 	}
-	if v.Own != nil { // the lessons and the bugs are made for our code
+	if v.Own != nil || v.Record != nil { // the lessons and the bugs are made for our code
 		offered = contents{Lessons: []explore.Lesson{}, Bugs: []string{}}
 	}
 	mux := http.NewServeMux()

@@ -25,6 +25,9 @@ func Record(args []string, part string, c Check, seed uint64) []trace.Line {
 	if s.script != nil {
 		s.script.catchUp()
 	}
+	if t.eventIsStep {
+		s.drawLastStep()
+	}
 	run := trace.Run{Format: trace.FormatVersion, Title: fmt.Sprintf("Your code in check %s (%s), seed %d.", c.ID, c.Title, seed), Scripted: s.script != nil}
 	if run.Scripted {
 		run.Title += " Only server 1 runs; the check plays the rest."
@@ -38,7 +41,7 @@ func Record(args []string, part string, c Check, seed uint64) []trace.Line {
 // verdict returns the last line of the trace. The first line of its text is the headline.
 func (t *T) verdict(at time.Duration) trace.Verdict {
 	name, rule, _ := strings.Cut(t.property, ": ")
-	v := trace.Verdict{At: at, Failure: name, Text: rule + ". " + t.event}
+	v := trace.Verdict{At: at, Failure: name, Text: rule + ". What happened: " + t.event}
 	switch {
 	case !t.failed:
 		v.Text = ""
@@ -100,6 +103,18 @@ func (s *scene) step(id int, step trace.Step, now serverState) {
 	}
 	s.add(step)
 	s.log(id, now.log)
+}
+
+// drawLastStep gives the last step a box in the picture, unless an arrow shows it. The picture leaves
+// out timers and starts, but the server can have failed in one.
+func (s *scene) drawLastStep() {
+	for i, line := range slices.Backward(s.lines) {
+		if step, ok := line.(trace.Step); ok {
+			step.Drawn = step.Drawn || step.Message == 0 && !step.Down
+			s.lines[i] = step
+			return
+		}
+	}
 }
 
 // log records the entries of a server's log that have changed.

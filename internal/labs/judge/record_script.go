@@ -42,15 +42,18 @@ func (t *T) newScript(n int, state func() serverState) *script {
 	return s
 }
 
-// deliver records a message that is sent and arrives. A script has no clock, so each message takes
-// the same time.
-func (s *script) deliver(m trace.Send) uint64 {
-	s.servers = max(s.servers, int(min(max(m.From, m.To), 9)))
-	s.now += 2 * time.Millisecond
-	number := s.send(m)
-	s.now += 2 * time.Millisecond
-	s.add(trace.Arrive{At: s.now, Message: number, Server: m.To})
-	return number
+// eventTime is the time between two events in the picture. A script has no clock.
+const eventTime = 2 * time.Millisecond
+
+// deliver records messages that leave together and then arrive. It returns the number of the last one.
+func (s *script) deliver(messages ...trace.Send) uint64 {
+	numbers := rafttest.Map(messages, s.send)
+	for i, m := range messages {
+		s.servers = max(s.servers, int(max(m.From, m.To)))
+		s.now += eventTime
+		s.add(trace.Arrive{At: s.now, Message: numbers[i], Server: m.To})
+	}
+	return s.messages
 }
 
 // receive records a message that the next step handles.
@@ -71,13 +74,14 @@ func (s *script) receive(p program.Packet) {
 	}
 	m := s.between(p.From, 1, p)
 	m.Text = rafttest.Describe(p.Body)
+	s.now += eventTime
 	s.arrived = s.deliver(m)
 }
 
 // ask records a client's request that the next step handles. answer reports the answer, once there is one.
 func (s *script) ask(client int, text string, answer func() (string, bool)) {
 	s.catchUp()
-	s.now += 2 * time.Millisecond
+	s.now += eventTime
 	s.waiting = append(s.waiting, waitingCall{client, s.call(client, clientName(client), text), answer})
 	s.arrived = s.deliver(trace.Send{Client: client, To: 1, Text: text})
 }
@@ -88,14 +92,12 @@ func (s *script) stepped(what string, sent []rafttest.Message) {
 		return
 	}
 	if s.arrived == 0 {
-		s.now += 2 * time.Millisecond
+		s.now += eventTime
 	}
 	now := s.state()
 	s.data = now.data
 	s.step(1, trace.Step{What: what, Drawn: s.arrived == 0}, now)
-	for _, m := range sent {
-		s.deliver(s.between(1, m.To, m.Body))
-	}
+	s.deliver(rafttest.Map(sent, func(m rafttest.Message) trace.Send { return s.between(1, m.To, m.Body) })...)
 }
 
 // catchUp records what has happened since the latest step: the service has applied entries, or has

@@ -53,7 +53,7 @@ function drawFrame (n) {
   const { Line: line, World: then } = mine.frames.findLast((f, i) => i <= n && f.Line)
   say(!way && world.Now - then.Now > 40 ? calm(world) : line.Text, line.Turn === 'broken' || line.Turn === 'stale')
   $('detail').textContent = line.Detail ?? ''
-  $('heal').hidden = !world.Cut || !!mine.about
+  $('heal').hidden = !world.Cut
   $('position').max = mine.frames.length - 1; $('position').value = n
   $('back').disabled = n === 0
   $('next').disabled = $('play').disabled = n === mine.frames.length - 1
@@ -240,6 +240,7 @@ async function follow (hash) {
     ? 'The real code runs here. Server 1 has won an election and committed a write. Lose its answer and see what the client does, or press Next.'
     : 'The real code runs here, step by step. Press Next.')
   $('about').hidden = !!lesson()
+  $('orders').hidden = !!mine.about
   $('detail').hidden = !fields.has('trace')
   $('lessons').options[0].text = lesson() ? 'Leave the lessons' : 'Choose a lesson …'
   $('bug').hidden = !!lesson() || !contents.Bugs.length || (contents.Static && !!mine.about) || fields.has('trace')

@@ -40,7 +40,7 @@ function drawNames (list, world, orders) {
     const outside = s.State === 'follower' && s.Voters && ![...s.Voters, ...s.OldVoters ?? []].includes(s.ID)
     rows.push({
       key: JSON.stringify([serverName(s.ID), alone, outside, s.State, s.Term, s.VotedFor, first, more]), kind: 'server ' + s.State,
-      html: `<b>${serverName(s.ID)} ${hasTerm(s) ? `<span class="term ${color(s.Term)}">term ${s.Term}</span>` : ''}</b><span>${outside ? 'no voter' : stateName(s.State)}${alone ? ', cut off' : ''}</span>` +
+      html: `<b>${serverName(s.ID)} ${hasTerm(s) ? `<span class="term ${color(s.Term)}">term ${s.Term}</span>` : ''}</b><span>${outside ? 'not a voter' : stateName(s.State)}${alone ? ', cut off' : ''}</span>` +
         (!first && s.VotedFor ? `<small>voted for ${serverName(s.VotedFor)}</small>` : '') +
         (first ? `<div role="group" aria-label="Server ${s.ID}">${button(first)}${more.length ? `<details><summary aria-label="More for server ${s.ID}">•••</summary><div>${more.map(button).join('')}</div></details>` : ''}</div>` : '')
     })
