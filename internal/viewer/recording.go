@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 	"time"
@@ -25,6 +26,7 @@ type recording struct {
 	explore.Run
 	tellRounds bool // messages name their round
 	scripted   bool // see trace.Run
+	exact      bool // each Send follows the step that has sent it, so its time can name that frame
 
 	next      page.World                   // what the next frame will have
 	statement int                          // the line of the story that is played; 0 for a seed
@@ -51,9 +53,10 @@ func newRecording() *recording {
 func (r *recording) finish() explore.Run {
 	r.Rows = slices.Concat(r.causes, figure.Rows(r.Frames, true), r.effects)
 	slices.SortStableFunc(r.Rows, func(a, b figure.Row) int { return a.Frame - b.Frame })
-	if r.scripted {
-		for i := range r.Rows {
-			r.Rows[i].Quiet = false
+	for i, row := range r.Rows {
+		r.Rows[i].Quiet = row.Quiet && !r.scripted
+		if r.exact && row.Message != nil { // package figure guesses among the frames of a millisecond
+			r.Rows[i].SentIn = sort.Search(len(r.Frames), func(j int) bool { return r.Frames[j].World.Now > row.Message.Sent }) - 1
 		}
 	}
 	return r.Run
@@ -225,6 +228,9 @@ func (r *recording) send(l trace.Send) {
 		m = messageOfFile(l)
 	}
 	m.Sent = millis(l.At)
+	if r.exact {
+		m.Sent = max(m.Sent, r.next.Now)
+	}
 	if r.scripted { // the test has chosen each field, so the reader needs them all
 		m.Text = shorten(cmp.Or(l.Text, m.Text))
 	}

@@ -51,6 +51,7 @@ func (v Viewer) recorded(ctx context.Context) (explore.Run, error) {
 		return explore.Run{}, err
 	}
 	r := newRecording()
+	r.exact = true
 	for _, line := range lines {
 		r.take(line)
 	}

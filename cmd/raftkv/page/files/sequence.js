@@ -17,14 +17,14 @@ function wrap (width, texts) {
 
 // rowsAround returns the latest rows up to a frame, and the messages that are on their way then. A
 // quiet row, such as a heartbeat, is there only in its own frame, and only while time stands still. Notes that
-// follow each other in a column share a box.
+// follow each other in a server's column share a box.
 function rowsAround (frames, rows, n, moves) {
   const now = frames[n].World.Now; const past = []; const coming = []
   const end = rows.findLastIndex(r => r.Frame <= n && !(r.Message?.Arrived > frames.at(-1).World.Now)) + 1
   const line = row => frames[row.Frame].Line?.Statement
   for (let i = end - 1; i >= 0 && past.length < pastRows; i--) {
     const row = rows[i]; const next = past[0]
-    if (row.Notes && next?.Notes && row.Column === next.Column && line(row) === line(next) && next.Notes.length < boxNotes) past[0] = { ...next, Notes: [...row.Notes, ...next.Notes] }
+    if (row.Notes && next?.Notes && row.Column === next.Column && !(row.Column < 0) && line(row) === line(next) && next.Notes.length < boxNotes) past[0] = { ...next, Notes: [...row.Notes, ...next.Notes] }
     else if (!row.Quiet || (row.Frame === n && !moves)) past.unshift(row)
   }
   for (let i = end; i < rows.length && coming.length < comingRows && frames[rows[i].Frame].World.Now < now + frames.slowest; i++) {
