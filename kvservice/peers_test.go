@@ -1,6 +1,7 @@
 package kvservice
 
 import (
+	"maps"
 	"net/http"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 
 	"raftkv/api"
 	"raftkv/raft"
+	"raftkv/raft/loop"
 	"raftkv/raft/server"
 )
 
@@ -66,4 +68,34 @@ func TestSystemLeaseEndsWithTheShortestTimeout(t *testing.T) {
 		code, _ := s.post(1, api.PathGet, `{"Key":"x","Consistency":"lease"}`)
 		return code != http.StatusOK
 	})
+}
+
+// hung is an engine whose view shows no response of server 3, although that server is connected.
+type hung struct{ *server.Node }
+
+func (h hung) View() (*loop.View, time.Duration) {
+	view, now := h.Node.View()
+	changed := *view
+	changed.Responded = maps.Clone(view.Responded)
+	delete(changed.Responded, 3)
+	return &changed, now
+}
+
+func TestSystemLeaderReportsASilentVoterAndKeepsItFromLeading(t *testing.T) {
+	s := newSteadySystem(t)
+	open := s.open
+	s.open = func(config server.NodeConfig, service *KVService) (Engine, error) {
+		engine, err := open(config, service)
+		return hung{engine.(*server.Node)}, err
+	}
+	s.stop(2)
+	s.start(2)
+	s.catchUp()
+	s.transfer(1, 2)
+	s.eventually("only server 3 is silent", func() bool {
+		m := s.status(2).Members
+		return !m[0].Silent && !m[1].Silent && m[2].Silent && m[2].Connected
+	})
+	_, answer := s.post(2, api.PathAdminTransfer, `{"To":3}`)
+	require.Contains(t, answer, "server 3 has not responded")
 }

@@ -3,6 +3,7 @@ package replica
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -160,4 +161,27 @@ func TestDiskSpaceIsReservedForTheNextSnapshot(t *testing.T) {
 	r.write(store.Command{Kind: store.KindDelete, Key: "large"})
 	r.commit()
 	require.Zero(t, r.shortage(), "the next snapshot is small")
+}
+
+func TestWriteThatHasGivenUpReservesNoDiskSpace(t *testing.T) {
+	r := newTicking(t)
+	r.limit(Room{DiskKnown: true, DiskBytes: 5000})
+	large := store.Command{Kind: store.KindPut, Key: "large", Value: strings.Repeat("v", 6000), Nonce: store.Nonce{1}}
+	r.GiveUp(r.Write(&caller{r: r}, r.now, &large), false)
+	require.Zero(t, r.shortage())
+}
+
+// The copy of the state would end the session and execute the write anew, but no server would store that.
+func TestRetryOfAnOverdueSessionGoesIntoTheLog(t *testing.T) {
+	r := withSessions(t, time.Minute)
+	r.limit(fullDisk)
+	r.now += time.Hour
+	r.pay("a refused write, whose check ends the first 32 sessions")
+	r.commitOne()
+	r.submitted = nil // the tick that would end the next 32
+	require.Equal(t, 90-32, r.Store().Sessions().Len())
+
+	h, _ := r.pay(string(rune('a' + 40)))
+	require.Empty(t, h.confirmed())
+	require.Len(t, r.submitted, 1)
 }
