@@ -82,6 +82,10 @@ func abandonBehindASlowWrite(t *testing.T, f *fakeCluster, put func(context.Cont
 	held := make(chan operation, 1)
 	c = scripted(t, func(ctx context.Context, _ string, op operation) attempt {
 		switch body := string(op.body); {
+		case op.path == api.PathBatch && strings.Contains(body, `"splits the batch"`):
+			return refuse(api.StatusTooLarge)
+		case strings.Contains(body, `"first"`):
+			sleep(ctx, time.Millisecond)
 		case strings.Contains(body, `"old"`) && len(held) == 0 && unknown == nil:
 			held <- op
 			<-ctx.Done()
@@ -109,11 +113,25 @@ var waysToPut = map[string]func(ctx context.Context, c *KVClient, value string) 
 	"Batch": func(ctx context.Context, c *KVClient, value string) error {
 		return c.Batch(ctx, []Write{{Op: OpPut, Key: "other"}, {Op: OpPut, Key: "k", Value: value}})[1].Err
 	},
+	"Batch that is split": func(ctx context.Context, c *KVClient, value string) error {
+		return c.Batch(ctx, []Write{{Op: OpPut, Key: "splits the batch"}, {Op: OpPut, Key: "k", Value: value}})[1].Err
+	},
+	"Put whose batch is split": func(ctx context.Context, c *KVClient, value string) error {
+		var others sync.WaitGroup
+		defer others.Wait()
+		for _, key := range []string{"first", "splits the batch"} {
+			others.Go(func() { _, _ = c.Put(ctx, key, "") })
+			synctest.Wait()
+		}
+		_, err := c.Put(ctx, "k", value)
+		return err
+	},
 }
 
 func TestAbandonedWriteCannotOvertakeOnASharedClient(t *testing.T) {
 	for first, abandoned := range waysToPut {
-		for second, later := range waysToPut {
+		for _, second := range []string{"Put", "Batch"} {
+			later := waysToPut[second]
 			synctest.Test(t, func(t *testing.T) {
 				f, began := newFakeCluster(), time.Now()
 				c, _, delayed := abandonBehindASlowWrite(t, f, abandoned)

@@ -34,9 +34,10 @@ func pipeTo(t *testing.T, s *KVService, secure bool) net.Conn {
 	return client
 }
 
-// unchangedWatch returns the body of a watch that waits for a change of the key "a".
+// unchangedWatch returns the body of a watch that waits for a change of the first key that begins with "a".
 func unchangedWatch(t *testing.T, s *KVService) string {
-	return `{"Key":"a","Tag":"` + watchAnswer(t, requireStatus(t, s, api.StatusOK, api.PathWatch, `{"Key":"a"}`)).Tag + `"}`
+	const fields = `"Prefix":"a","Limit":1`
+	return `{` + fields + `,"Tag":"` + watchAnswer(t, requireStatus(t, s, api.StatusOK, api.PathWatch, `{`+fields+`}`)).Tag + `"}`
 }
 
 func sendOn(t *testing.T, conn net.Conn, request string) {
@@ -60,8 +61,11 @@ func TestWatchWhoseClientHasLeftFreesItsSlot(t *testing.T) {
 	for _, secure := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			s, _ := newInstant(t, nil)
+			putKey(s, "a/1", "head")
 			conn := pipeTo(t, s, secure)
 			sendOn(t, conn, rawPost(api.PathWatch, unchangedWatch(t, s)))
+			putKey(s, "a/2", "behind the limit") // wakes the watch, which then waits a second time
+			synctest.Wait()
 			require.Len(t, s.capacity.watches, 1)
 			conn.Close()
 			synctest.Wait()
