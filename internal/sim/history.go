@@ -163,7 +163,8 @@ func (s *simulation) checkAbandoned(executed map[operationID][]execution) {
 		}
 		id, number, late := abandoned.command.ClientID, abandoned.command.RequestID, abandoned.executions(executed)
 		for _, later := range s.history {
-			if later.client != abandoned.client || later.op.Call < abandoned.op.Return || later.op.Outcome != lincheck.Applied {
+			isWrite := later.session != nil
+			if !isWrite || later.client != abandoned.client || later.op.Call < abandoned.op.Return || later.op.Outcome != lincheck.Applied {
 				continue
 			}
 			sameID := later.command.ClientID == id
