@@ -67,7 +67,9 @@ func labWithMistake(t *testing.T, part, mistake string, holes []string) string {
 	lab, err := labs.Load(part)
 	require.NoError(t, err)
 	mine := filepath.Join(t.TempDir(), "mine")
-	write := func(name string, text []byte) { require.NoError(t, os.WriteFile(filepath.Join(mine, name), text, 0o600)) }
+	write := func(name string, text []byte) {
+		require.NoError(t, os.WriteFile(filepath.Join(mine, name), text, 0o600))
+	}
 	require.NoError(t, lab.Skeleton(mine, holes))
 	if len(holes) == 0 { // Skeleton has cut the usual holes
 		for _, file := range lab.Files {
