@@ -56,7 +56,7 @@ func exploreFailure(t *testing.T, raftlab, dir, check string) string {
 	require.NoError(t, err)
 	require.NoError(t, server.Start())
 	t.Cleanup(func() {
-		server.Process.Signal(os.Interrupt)
+		require.NoError(t, server.Process.Signal(os.Interrupt))
 		require.NoError(t, server.Wait())
 	})
 	line, err := bufio.NewReader(stdout).ReadString('\n')

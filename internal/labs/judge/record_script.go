@@ -218,7 +218,9 @@ func (s *serviceScript) exchange(q kvwire.Request, w *kvwire.Response) {
 	}
 	for _, a := range w.Answers {
 		var result kvservice.Result
-		json.Unmarshal(a.Result, &result) // remote.do reports a result that cannot be read
+		if json.Unmarshal(a.Result, &result) != nil {
+			continue // remote.do reports that
+		}
 		s.answers[a.Call] = rafttest.Answer{Result: rafttest.Result(a.Status), Value: result.ResultValue, Found: result.ResultFound}.String()
 	}
 	s.stepped(what, nil)
