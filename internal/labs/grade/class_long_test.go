@@ -98,7 +98,6 @@ func addFile(t *testing.T, lab labs.Lab, s Submission) Submission {
 // impossible are bugs that a submission cannot have.
 var impossible = []string{
 	"waiter-left-behind", // is in execute of parts 4 and 5, which is finished in the skeleton
-	"truncation-aliases", // changes messages on their way; a submission writes them out at once
 }
 
 // Each bug of docs/zoo that changes a file of a student's must lose points.
