@@ -76,7 +76,7 @@ func TestSystemFullStoreCannotStopADelayedCall(t *testing.T) {
 		Members: map[raft.ServerID]string{1: "127.0.0.1:1"}, MemoryBytes: 20_000,
 	})
 	require.NoError(t, err)
-	defer n.Stop()
+	defer func() { require.NoError(t, n.Stop()) }()
 	kv, ctx, order := kvclient.New([]string{n.HTTPAddr()}), t.Context(), kvclient.WithIdempotencyKey("order-1")
 	defer kv.Close()
 	_, err = kv.Put(ctx, "large", strings.Repeat("v", 20_000))

@@ -30,7 +30,8 @@ func pipeTo(t *testing.T, s *KVService, secure bool) net.Conn {
 		client = tls.Client(client, &tls.Config{InsecureSkipVerify: true})
 	}
 	conn := &clientConn{Conn: server, close: server.Close}
-	go (&fasthttp.Server{Handler: s.Handler(), StreamRequestBody: true, NoDefaultDate: true}).ServeConn(conn)
+	httpServer := &fasthttp.Server{Handler: s.Handler(), StreamRequestBody: true, NoDefaultDate: true}
+	go func() { _ = httpServer.ServeConn(conn) }() // it can fail when the test closes the connection
 	return client
 }
 
