@@ -20,7 +20,7 @@ var (
 //  1. The leader sends its log to the new servers, which do not vote yet.
 //  2. When they have caught up, it appends the joint configuration C_old,new.
 //  3. When that is committed, it appends the new configuration C_new.
-//  4. When that is committed, it steps down if it is no voter in C_new.
+//  4. When that is committed, it steps down if it is not a voter in C_new.
 //
 // Only the leader knows of step 1. From step 2 on, the log tells every leader what to do.
 type change struct {
