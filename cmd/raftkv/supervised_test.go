@@ -136,7 +136,7 @@ func TestSystemLiveWhileWaiting(t *testing.T) {
 	f.start(2, "--cluster", f.members(2))
 	f.awaitServing(3)
 	require.Contains(t, third.output.String(), "raftkv member add 3=")
-	waits(3, "no leader")
+	waits(3, "not a member: server 3 waits to be added")
 }
 
 func TestSystemHealthFindsItsServer(t *testing.T) {
