@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"raftkv/api"
+	"raftkv/kvservice/store"
 )
 
 // logInMemory counts the log since the last snapshot, which Raft holds in memory. It grows while the
@@ -29,7 +30,7 @@ func (l *logInMemory) beginSnapshot() (end func(stored bool)) {
 
 // awaitLogRoom waits while the log is at its budget and a snapshot is about to shorten it. If
 // snapshots fail, commands go on: a full disk needs the deletes.
-func (s *KVService) awaitLogRoom(ctx context.Context) (refusal api.Response) {
+func (s *KVService) awaitLogRoom(ctx context.Context, command *store.Command) (refusal api.Response) {
 	limit := logLimit(s.config.MemoryBytes)
 	if limit == 0 || s.log.bytes.Load() < limit {
 		return nil
@@ -38,9 +39,10 @@ func (s *KVService) awaitLogRoom(ctx context.Context) (refusal api.Response) {
 	if ended == nil {
 		return nil
 	}
+	diskFullAnswers := s.diskFullAnswers.Load()
 	select {
 	case <-*ended:
-		return nil
+		return s.refuseOvertaken(command, diskFullAnswers)
 	case <-ctx.Done():
 		return s.refuse(api.StatusBusy,
 			"the log fills its part of the memory until a snapshot is written; this attempt did nothing; try again after a pause")

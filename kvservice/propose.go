@@ -26,7 +26,11 @@ func (s *KVService) propose(
 	write := func(h replica.Host) *replica.Request { return s.replica.Write(h, s.now(), command) }
 	a, refusal := s.await(ctx, write)
 	if refusal != nil && refusal.Head().RespStatus == api.StatusNotUpgraded { // nothing was submitted
+		diskFullAnswers := s.diskFullAnswers.Load()
 		if refusal = s.awaitFormat(ctx, command.Format()); refusal == nil {
+			refusal = s.refuseOvertaken(command, diskFullAnswers)
+		}
+		if refusal == nil {
 			a, refusal = s.await(ctx, write)
 		}
 	}

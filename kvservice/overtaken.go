@@ -1,0 +1,23 @@
+package kvservice
+
+import (
+	"raftkv/api"
+	"raftkv/kvservice/store"
+)
+
+// A write can wait before it reaches the replica: for a snapshot that shortens the log, or for the
+// format upgrade. Meanwhile a retry of the same write can overtake it and get DiskFull, which tells
+// the client "not applied". The replica does not know of the waiting attempt, so the service must keep
+// that attempt out of the log.
+
+// refuseOvertaken returns Busy for a command that has waited, if the server has answered DiskFull in
+// the meantime. before is the value of KVService.diskFullAnswers when the wait began.
+//
+// The refusal can have been for another write. That does no harm, because the client retries after Busy.
+func (s *KVService) refuseOvertaken(command *store.Command, before uint64) (refusal api.Response) {
+	neverRefused := command.Kind == store.KindDelete || command.Kind == store.KindGet
+	if neverRefused || s.diskFullAnswers.Load() == before {
+		return nil
+	}
+	return s.refuse(api.StatusBusy, "the store became full while this attempt waited; this attempt did nothing; try again")
+}
