@@ -1,7 +1,7 @@
 // Package raft keeps one log of commands identical on several servers, even
 // while some of them crash and the network loses messages.
 //
-// There are four types here. [ConsensusModule] is the algorithm. Its method Step
+// There are four main types. [ConsensusModule] is the algorithm. Its method Step
 // takes an [Event] and returns [Effects]: what the server must do now.
 // [Effects.CarryOut] does it in the safe order, on a [Host].
 //
