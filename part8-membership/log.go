@@ -72,7 +72,8 @@ func (l log) upToDate(index Index, term Term) bool {
 	return index >= l.lastIndex()
 }
 
-// appendAfter puts entries after index prev, which must be in the log (AE-3 and AE-4).
+// appendAfter puts entries after index prev, which must be in the log or in the
+// snapshot (AE-3 and AE-4).
 // It returns the index of the last of them. It truncates the log only if an entry
 // conflicts. Otherwise it keeps the rest of the log, because an old message can be
 // shorter than a newer one.

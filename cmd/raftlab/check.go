@@ -160,6 +160,9 @@ func labOf(dir, part string) (labs.Lab, error) {
 	if part != "" {
 		return labs.Load(part)
 	}
+	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) {
+		return labs.Lab{}, fmt.Errorf("there is no folder %s; name the folder that raftlab skeleton has written", dir)
+	}
 	full, err := filepath.Abs(dir)
 	if err != nil {
 		return labs.Lab{}, err

@@ -22,3 +22,9 @@ func TestEverySkeletonIsRecognised(t *testing.T) {
 	_, err := labOf(filepath.Join("..", ".."), "")
 	require.ErrorContains(t, err, "cannot tell which part")
 }
+
+func TestMissingFolderIsNamed(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "mine6")
+	_, err := lab(t, "check", dir)
+	require.ErrorContains(t, err, "there is no folder "+dir)
+}
