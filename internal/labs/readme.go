@@ -65,7 +65,7 @@ func (c *carrier) readme() []byte {
 	section("First make it compile", "", breakages)
 	section("New holes", "Each says what it must do, and names its rule if the paper has one.\n\n", holes)
 	section("Your functions that must change", "The question also stands above each function, as `TODO("+l.Part+")`. Delete it when you are done.\n"+
-		"If you have moved the work into helpers of your own, the question is about those.\n\n", changes)
+		"If you have moved the work into helpers of your own, the question is about those. Sometimes the answer is that your code can stay.\n\n", changes)
 	section("What happened to your code", "", c.notes)
 	return []byte(b.String() + "\n## Commands\n" + l.instructions())
 }
