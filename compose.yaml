@@ -15,7 +15,8 @@ x-cluster: &cluster
   # Names, because a container can get another IP address at each start.
   RAFTKV_CLUSTER: 1=kv1:9080,2=kv2:9080,3=kv3:9080
   # Without certificates, every client that reaches a port can read and change all data.
-  # So the ports below are published on loopback only.
+  # So the ports below are published on loopback only. Use Docker 28 or later: older
+  # versions let other machines of the local network reach such ports.
   RAFTKV_INSECURE: "true"
 
 services:

@@ -20,8 +20,9 @@ groups:
           summary: "{{ $labels.instance }} runs, but still waits for other servers or reads its data; /readyz says which"
           runbook: "docs/runbook.md#a-server-will-not-start"
 
+      # Prometheus itself writes the series "up", so this alert keeps firing when the last server has died.
       - alert: RaftkvNoLeader
-        expr: count by (job) (raftkv_build_info) unless on (job) (raftkv_role{role="leader"} == 1)
+        expr: count by (job) (up{job=~"raftkv.*"} or raftkv_build_info) unless on (job) (raftkv_role{role="leader"} == 1)
         for: 15s
         labels: {severity: critical}
         annotations:
