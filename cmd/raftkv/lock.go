@@ -65,14 +65,17 @@ The exit code is that of COMMAND. If the lock may be lost, raftkv stops COMMAND 
 					o.key, reason(open.Err))
 			}
 			var holder *kvclient.KVClient
-			return call(&f, cmd, a, func(ctx context.Context, client *kvclient.KVClient) (*kvclient.Lock, error) {
+			keyboard := watchCtrlC()
+			err := call(&f, cmd, a, func(ctx context.Context, client *kvclient.KVClient) (*kvclient.Lock, error) {
 				holder = client
 				lock, err := f.takeLock(ctx, cmd.ErrOrStderr(), client, o)
 				if err != nil && ctx.Err() != nil && !errors.As(err, new(*kvclient.UnknownError)) {
 					return nil, unavailable("interrupted while waiting for the lock %q; the command has not run", o.key)
 				}
 				return lock, err
-			}, func(_ io.Writer, lock *kvclient.Lock) error { return f.runLocked(cmd, holder, lock, o) })
+			}, func(_ io.Writer, lock *kvclient.Lock) error { return f.runLocked(cmd, holder, lock, o, keyboard) })
+			keyboard.passOn(cmd.ErrOrStderr(), err)
+			return err
 		},
 	}
 	f.addTo(cmd)
@@ -140,8 +143,13 @@ func (f *clientFlags) takeBack(ctx context.Context, client *kvclient.KVClient, o
 	return err == nil || errors.Is(err, kvclient.ErrConditionFailed)
 }
 
-// runLocked runs the command, and frees the lock when the command has ended.
-func (f *clientFlags) runLocked(cmd *cobra.Command, client *kvclient.KVClient, lock *kvclient.Lock, o lockOptions) error {
+// runLocked runs the command and frees the lock, by this rule:
+//
+// After a normal end of the command, raftkv keeps the lock until the command's process group has
+// ended. After a signal or a lost lock, it stops the whole job: that process group and, on Linux,
+// every other descendant that has not started a session of its own. If Ctrl-C ends the command,
+// raftkv frees the lock and then ends by SIGINT, so that the calling script ends too.
+func (f *clientFlags) runLocked(cmd *cobra.Command, client *kvclient.KVClient, lock *kvclient.Lock, o lockOptions, keyboard *ctrlC) error {
 	// Linux kills a child when the thread that started it ends.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -157,6 +165,7 @@ func (f *clientFlags) runLocked(cmd *cobra.Command, client *kvclient.KVClient, l
 		afterSignal: f.timeout,
 		afterLoss:   o.ttl / 6, // a third of the lifetime is left
 		stderr:      cmd.ErrOrStderr(),
+		keyboard:    keyboard,
 		stillHeld: func() bool {
 			if got, err := client.Get(held, o.key); err != nil || got.Version != lock.Token() {
 				lose(errors.New("it was not renewed while raftkv was suspended"))
@@ -173,9 +182,16 @@ func (f *clientFlags) runLocked(cmd *cobra.Command, client *kvclient.KVClient, l
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(cmd.Context()), timeout)
 	defer cancel()
 	lost := context.Cause(held)
+	if end.survived && lost == nil {
+		warn(cmd.ErrOrStderr(), "a part of the job did not end after SIGKILL, and may still run")
+	}
 	switch unlockErr := lock.Unlock(ctx); {
+	case lost != nil && end.survived:
+		return unknown("the lock %q may be lost (%v), and a part of the job did not end after SIGKILL; check whether it still runs", o.key, lost)
+	case lost != nil && end.stopped != "":
+		return unknown("the lock %q may be lost, so %s was stopped (%v); check what it has done", o.key, end.stopped, lost)
 	case lost != nil:
-		return unknown("the lock %q may be lost, so the command was stopped (%v); check what it has done", o.key, lost)
+		return unknown("the lock %q may have been lost while the command ran (%v); check what it has done", o.key, lost)
 	case errors.Is(unlockErr, kvclient.ErrLockLost):
 		return unknown("the lock %q was lost while the command ran; check what it has done", o.key)
 	case unlockErr != nil:
@@ -195,10 +211,14 @@ type supervision struct {
 	afterSignal, afterLoss time.Duration // the time to clean up, before the job is killed
 	stillHeld              func() bool   // asks the cluster
 	stderr                 io.Writer
+	keyboard               *ctrlC
 }
 
 // ending says how a command has ended. code is the exit code that a shell would report.
 type ending struct {
 	code int
 	text string
+
+	stopped  string // what raftkv has stopped, such as "the job"; empty if the command ended by itself
+	survived bool   // a process was still there a second after SIGKILL
 }

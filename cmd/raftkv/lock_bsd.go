@@ -7,5 +7,16 @@ import "syscall"
 // dieWithParent does nothing: these systems let the child run on if raftkv is killed.
 func dieWithParent(*syscall.SysProcAttr) {}
 
-// adoptOrphans does nothing: init collects them.
-func adoptOrphans() {}
+// descendants finds no process on these systems, so the job is the command's process group.
+type descendants struct{}
+
+// adoptDescendants does nothing: init collects the orphans.
+func adoptDescendants() descendants { return descendants{} }
+
+func (descendants) visible() bool { return false }
+
+func (descendants) outside(int) []descendant { return nil }
+
+type descendant struct{}
+
+func (descendant) signal(syscall.Signal) {}

@@ -1,14 +1,91 @@
 package main
 
 import (
+	"os"
 	"syscall"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
 // dieWithParent makes the kernel kill the child if raftkv is killed, because then the lock expires.
 func dieWithParent(attributes *syscall.SysProcAttr) { attributes.Pdeathsig = syscall.SIGKILL }
 
-// adoptOrphans makes raftkv the parent of the job's orphans. The first process of a container may
-// never collect them, and then the job would seem to run for ever.
-func adoptOrphans() { _ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) } // else init has them
+// descendants finds the processes of the job in /proc.
+type descendants struct {
+	// foreign has the process groups that are not the job's: raftkv's own, and those of children
+	// that it has inherited, as from `raftkv lock … > >(tee log)`. It is nil without a usable /proc.
+	foreign map[int]bool
+}
+
+// adoptDescendants must be called before the command starts. It makes raftkv the parent of the job's
+// orphans, so they remain its descendants. Also, the first process of a container may never reap
+// them, and then the job would seem to run for ever.
+func adoptDescendants() descendants {
+	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) // else init has them
+	if self, err := procfs.Self(); err != nil || self.PID != os.Getpid() {
+		return descendants{} // /proc is missing, or shows another PID namespace
+	}
+	foreign := map[int]bool{syscall.Getpgrp(): true}
+	for _, p := range processTree(nil) {
+		foreign[p.PGRP] = true
+	}
+	return descendants{foreign}
+}
+
+func (d descendants) visible() bool { return d.foreign != nil }
+
+// outside lists the processes of the job that are not in the given process group. A process in
+// another session is a daemon, and no part of the job.
+func (d descendants) outside(group int) (found []descendant) {
+	session, err := unix.Getsid(0)
+	if err != nil || !d.visible() {
+		return nil
+	}
+	for _, p := range processTree(d.foreign) {
+		if p.Session == session && p.PGRP != group {
+			found = append(found, descendant{p.PID, p.Starttime})
+		}
+	}
+	return found
+}
+
+// processTree lists the descendants of raftkv, parents first. It leaves out the processes in the
+// skipped groups, with their descendants.
+func processTree(skipped map[int]bool) []procfs.ProcStat {
+	all, _ := procfs.AllProcs() // after an error, raftkv still reaches the process group
+	children := map[int][]procfs.ProcStat{}
+	for _, p := range all {
+		if stat, err := p.Stat(); err == nil && p.PID != os.Getpid() && !skipped[stat.PGRP] {
+			children[stat.PPID] = append(children[stat.PPID], stat)
+		}
+	}
+	tree := children[os.Getpid()]
+	for i := 0; i < len(tree); i++ {
+		tree = append(tree, children[tree[i].PID]...)
+	}
+	return tree
+}
+
+// descendant is one process. The start time tells it from a later process with the same ID.
+type descendant struct {
+	pid     int
+	started uint64
+}
+
+// signal opens the process before it checks the start time. Since Linux 5.3 the handle is a pidfd,
+// so the signal cannot reach a process that gets the ID after the check.
+func (d descendant) signal(s syscall.Signal) {
+	handle, err := os.FindProcess(d.pid)
+	if err != nil {
+		return
+	}
+	defer func() { _ = handle.Release() }() // nothing was written
+	p, err := procfs.NewProc(d.pid)
+	if err != nil {
+		return
+	}
+	if stat, err := p.Stat(); err == nil && stat.Starttime == d.started {
+		_ = handle.Signal(s) // it can have ended, or belong to another user
+	}
+}

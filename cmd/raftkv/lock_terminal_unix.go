@@ -3,10 +3,13 @@
 package main
 
 import (
+	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -81,7 +84,7 @@ func (j *job) pause(by os.Signal) {
 		j.signal(syscall.SIGCONT) // there is no shell that could continue raftkv
 		return
 	}
-	j.signal(syscall.SIGSTOP)
+	j.freeze()
 	hadTerminal := j.takeTerminal()
 	drain(j.continued)
 	_ = syscall.Kill(os.Getpid(), syscall.SIGSTOP) // cannot fail
@@ -89,6 +92,7 @@ func (j *job) pause(by os.Signal) {
 	drain(j.pauses)
 	if !j.stillHeld() {
 		j.signal(syscall.SIGKILL) // even cleaning up would be work beside the next holder
+		j.killAt = time.Now()
 		return
 	}
 	if hadTerminal && j.terminal.belongsTo(syscall.Getpgrp()) {
@@ -102,4 +106,40 @@ func drain(c <-chan os.Signal) {
 	case <-c:
 	default:
 	}
+}
+
+// ctrlC passes Ctrl-C on to the script that has called raftkv. Bash ends a script only if it has
+// got SIGINT itself, and the program that it waits for has ended by that signal too.
+type ctrlC struct {
+	interrupts chan os.Signal // of raftkv
+	wentToJob  bool           // the command had the terminal and has ended by SIGINT
+}
+
+func watchCtrlC() *ctrlC {
+	c := &ctrlC{interrupts: make(chan os.Signal, 1)}
+	signal.Notify(c.interrupts, syscall.SIGINT)
+	return c
+}
+
+// passOn returns only if there was no Ctrl-C. Otherwise it prints err and ends raftkv by SIGINT.
+func (c *ctrlC) passOn(stderr io.Writer, err error) {
+	signal.Stop(c.interrupts)
+	terminal := openTTY()
+	defer terminal.close()
+	var target int
+	switch {
+	case c.wentToJob:
+		target = 0 // raftkv's process group, which the terminal would have signalled
+	case len(c.interrupts) > 0 && terminal.belongsTo(syscall.Getpgrp()):
+		target = os.Getpid() // the terminal has signalled the rest of the group
+	default:
+		return
+	}
+	if err != nil {
+		_, _ = fmt.Fprintln(stderr, "raftkv:", oneLine(err.Error())) // there is no other place to report to
+	}
+	signal.Reset(syscall.SIGINT)
+	_ = syscall.Kill(target, syscall.SIGINT) // cannot fail
+	time.Sleep(time.Second)                  // another thread can get the signal
+	os.Exit(128 + int(syscall.SIGINT))       // raftkv was started with SIGINT ignored
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -16,27 +17,42 @@ import (
 // jobPoll is how often raftkv looks whether what the command has started still runs.
 const jobPoll = 20 * time.Millisecond
 
-// job is the command of raftkv lock and all that it starts: one process group.
+// killPolls is how many polls a process gets to end after SIGKILL. One that is left then belongs
+// to another user, or hangs in the kernel.
+const killPolls = int(time.Second / jobPoll)
+
+// job is the command of raftkv lock and all that it starts: the command's process group, and the
+// descendants in other groups that the system lets raftkv find.
 type job struct {
 	supervision
-	group    int
-	terminal tty
+	group      int  // also the process ID of the command
+	groupEnded bool // from then on, the system can give the number to another group
+	others     descendants
+	terminal   tty
 
-	pauses, continued chan os.Signal // of raftkv
+	pauses, continued, children chan os.Signal // of raftkv
 
-	killAt time.Time // zero until the job is asked to stop
+	ended  bool               // the command has ended
+	status syscall.WaitStatus // of the command, once it has ended
+	killAt time.Time          // zero until the job is asked to stop
 }
 
 // supervise runs child until its whole job has ended. When interrupt or held ends, it asks the job
-// to stop, and later kills it.
+// to stop, and later kills it. It reaps every child of this process, so nothing else in the
+// process may wait for one.
 func supervise(interrupt, held context.Context, child *exec.Cmd, s supervision) (ending, error) {
-	j := &job{supervision: s, terminal: openTTY(), pauses: make(chan os.Signal, 1), continued: make(chan os.Signal, 1)}
+	j := &job{
+		supervision: s, terminal: openTTY(),
+		pauses: make(chan os.Signal, 1), continued: make(chan os.Signal, 1), children: make(chan os.Signal, 1),
+	}
 	defer j.terminal.close()
 	fatal := make(chan os.Signal, 1)
 	catch(fatal, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGABRT, syscall.SIGILL, syscall.SIGTRAP,
 		syscall.SIGSYS, syscall.SIGSEGV, syscall.SIGBUS, syscall.SIGFPE)
 	catch(j.pauses, syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU)
 	signal.Notify(j.continued, syscall.SIGCONT)
+	signal.Notify(j.children, syscall.SIGCHLD)
+	defer signal.Stop(j.children)
 	defer signal.Stop(fatal)
 	defer signal.Stop(j.pauses)
 	defer signal.Stop(j.continued)
@@ -46,18 +62,25 @@ func supervise(interrupt, held context.Context, child *exec.Cmd, s supervision) 
 		child.SysProcAttr.Foreground, child.SysProcAttr.Ctty = true, int(j.terminal)
 	}
 	dieWithParent(child.SysProcAttr)
-	adoptOrphans()
+	j.others = adoptDescendants()
 	child.WaitDelay = time.Second
 	if err := child.Start(); err != nil {
 		return ending{}, err
 	}
 	j.group = child.Process.Pid
-	status := j.follow(interrupt.Done(), held.Done(), fatal)
+	survived := j.follow(interrupt.Done(), held.Done(), fatal)
 	_ = child.Wait() // follow has the status; this ends the copying of the streams
-	if status.Signaled() {
-		return ending{128 + int(status.Signal()), "signal: " + status.Signal().String()}, nil
+	end := ending{code: j.status.ExitStatus(), text: fmt.Sprint("exit status ", j.status.ExitStatus()), survived: survived}
+	if j.status.Signaled() {
+		end.code, end.text = 128+int(j.status.Signal()), "signal: "+j.status.Signal().String()
 	}
-	return ending{status.ExitStatus(), fmt.Sprint("exit status ", status.ExitStatus())}, nil
+	if j.stopping() {
+		end.stopped = "the command's process group"
+		if j.others.visible() {
+			end.stopped = "the job"
+		}
+	}
+	return end, nil
 }
 
 // catch leaves out the signals that are ignored, as SIGHUP is under nohup.
@@ -69,27 +92,23 @@ func catch(c chan<- os.Signal, signals ...os.Signal) {
 	}
 }
 
-// follow returns the status of the command when no process of the job is left.
-func (j *job) follow(interrupted, lost <-chan struct{}, fatal <-chan os.Signal) (status syscall.WaitStatus) {
-	changes := make(chan syscall.WaitStatus)
-	go reportChanges(j.group, changes)
+// follow returns when the job has ended. It reports whether a process has survived SIGKILL; of such
+// processes it waits only for the command.
+func (j *job) follow(interrupted, lost <-chan struct{}, fatal <-chan os.Signal) (survived bool) {
 	poll := time.NewTicker(jobPoll)
 	defer poll.Stop()
 	var note <-chan time.Time
-	for changes != nil || j.runs() {
+	kills := 0
+	for !j.ended || kills <= killPolls && j.runs() {
 		select {
-		case status = <-changes:
-			if status.Stopped() {
-				j.commandStopped(status.StopSignal())
-				continue
-			}
-			changes, note = nil, time.After(time.Second)
-			j.takeTerminal()
-			if status.Signaled() {
-				j.stop(j.afterSignal)
+		case <-j.children:
+			if j.reap() {
+				note = time.After(time.Second)
 			}
 		case <-note:
-			warn(j.stderr, "the command has ended; keeping the lock for the rest of its process group %d", j.group)
+			if !j.stopping() {
+				warn(j.stderr, "the command has ended; keeping the lock for the rest of its process group %d", j.group)
+			}
 		case s := <-j.pauses:
 			j.pause(s)
 		case <-fatal:
@@ -101,46 +120,84 @@ func (j *job) follow(interrupted, lost <-chan struct{}, fatal <-chan os.Signal) 
 			lost = nil
 			j.stop(j.afterLoss)
 		case <-poll.C:
-			if !j.killAt.IsZero() && time.Now().After(j.killAt) {
+			if j.stopping() && time.Now().After(j.killAt) {
 				j.signal(syscall.SIGKILL)
-				if changes == nil && time.Since(j.killAt) > time.Second {
-					return status // what is left is dead, or belongs to another user
-				}
+				kills++
 			}
 		}
 	}
-	return status
+	return kills > killPolls
 }
 
-// reportChanges sends each stop of a child, and then its end. [exec.Cmd.Wait] does not see stops.
-func reportChanges(pid int, changes chan<- syscall.WaitStatus) {
+// reap collects every child that has ended, and reports whether the command was among them. An
+// adopted orphan that stayed a zombie would look alive to a script that waits for it. reap also
+// handles the stops of the command, which [exec.Cmd.Wait] does not see.
+func (j *job) reap() (commandEnded bool) {
 	for {
 		var status syscall.WaitStatus
-		if _, err := syscall.Wait4(pid, &status, syscall.WUNTRACED, nil); errors.Is(err, syscall.EINTR) {
-			continue
+		pid, _ := syscall.Wait4(-1, &status, syscall.WNOHANG|syscall.WUNTRACED, nil) // fails if there is no child
+		switch {
+		case pid <= 0:
+			return commandEnded
+		case pid != j.group || j.ended: // an orphan
+		case status.Stopped():
+			j.commandStopped(status.StopSignal())
+		default:
+			commandEnded, j.ended, j.status = true, true, status
+			hadTerminal := j.takeTerminal()
+			if status.Signaled() {
+				j.keyboard.wentToJob = hadTerminal && status.Signal() == syscall.SIGINT
+				j.stop(j.afterSignal)
+			}
 		}
-		changes <- status
-		if !status.Stopped() {
+	}
+}
+
+// runs reports whether a process is left that raftkv has to wait for.
+func (j *job) runs() bool {
+	j.signalGroup(0)
+	return !j.groupEnded || j.stopping() && len(j.others.outside(j.group)) > 0
+}
+
+func (j *job) signalGroup(s syscall.Signal) {
+	if !j.groupEnded {
+		j.groupEnded = errors.Is(syscall.Kill(-j.group, s), syscall.ESRCH)
+	}
+}
+
+// signal sends s to the whole job. It lists the processes first, so that SIGTERM does not reach
+// the programs that the job starts in order to clean up.
+func (j *job) signal(s syscall.Signal) {
+	others := j.others.outside(j.group)
+	j.signalGroup(s)
+	for _, p := range others {
+		p.signal(s)
+	}
+}
+
+// freeze suspends the whole job. A process can start another just before it is suspended, so freeze
+// repeats until it finds no new one. The limit is for processes that raftkv may not signal.
+func (j *job) freeze() {
+	j.signalGroup(syscall.SIGSTOP)
+	var frozen []descendant
+	for range 10 {
+		found := j.others.outside(j.group)
+		if slices.Equal(found, frozen) {
 			return
 		}
-	}
-}
-
-// runs collects the orphans that have ended, and reports whether a process is left.
-func (j *job) runs() bool {
-	for {
-		if pid, _ := syscall.Wait4(-j.group, nil, syscall.WNOHANG, nil); pid <= 0 {
-			return !errors.Is(syscall.Kill(-j.group, 0), syscall.ESRCH)
+		for _, p := range found {
+			p.signal(syscall.SIGSTOP)
 		}
+		frozen = found
 	}
 }
 
-func (j *job) signal(s syscall.Signal) { _ = syscall.Kill(-j.group, s) } // all can have ended
+func (j *job) stopping() bool { return !j.killAt.IsZero() }
 
 // stop asks the job to end, once, and has it killed after patience at the latest.
 func (j *job) stop(patience time.Duration) {
 	at := time.Now().Add(patience)
-	if j.killAt.IsZero() {
+	if !j.stopping() {
 		j.signal(syscall.SIGTERM)
 		j.signal(syscall.SIGCONT)
 	} else if j.killAt.Before(at) {

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"io"
 	"os/exec"
 	"time"
 )
@@ -16,10 +17,21 @@ func supervise(interrupt, held context.Context, child *exec.Cmd, _ supervision) 
 	}
 	kill := func() { _ = child.Process.Kill() } // the only error is that it has ended
 	defer context.AfterFunc(interrupt, kill)()
-	defer context.AfterFunc(held, kill)()
+	cancelKill := context.AfterFunc(held, kill)
 	err := child.Wait()
-	if ended, ok := errors.AsType[*exec.ExitError](err); ok {
-		return ending{ended.ExitCode(), ended.Error()}, nil
+	var end ending
+	if !cancelKill() {
+		end.stopped = "the command's own process"
 	}
-	return ending{}, err
+	if ended, ok := errors.AsType[*exec.ExitError](err); ok {
+		end.code, end.text, err = ended.ExitCode(), ended.Error(), nil
+	}
+	return end, err
 }
+
+// ctrlC has nothing to do on Windows, where every process of the console gets Ctrl-C.
+type ctrlC struct{}
+
+func watchCtrlC() *ctrlC { return &ctrlC{} }
+
+func (*ctrlC) passOn(io.Writer, error) {}

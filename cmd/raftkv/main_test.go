@@ -118,10 +118,11 @@ func (s *shell) runUntilSent(stdin string, args ...string) (o output) {
 }
 
 // inThisProcess reports whether a command can run in this process, whose folder is not that of
-// the shell. It is false for commands with other files than the session file.
+// the shell. It is false for commands with other files than the session file, and for lock,
+// which reaps every child of its process.
 func inThisProcess(args []string) bool {
 	cmd, _, err := rootCommand().Find(args)
-	return err != nil || !slices.Contains([]string{"save", "inspect", "restore", "dump", "serve", "demo"}, cmd.Name())
+	return err != nil || !slices.Contains([]string{"save", "inspect", "restore", "dump", "serve", "demo", "lock"}, cmd.Name())
 }
 
 // withFlags adds the shell's endpoints and session file to a command line.

@@ -111,7 +111,7 @@ func TestLockRunsOneCommandAtATime(t *testing.T) {
 	tokens := s.path("tokens")
 	codes := atOnce(make([]int, 3), func(int) int {
 		script := `echo "$RAFTKV_TOKEN" >>"$0"; sleep 0.05; echo "$RAFTKV_TOKEN" >>"$0"; exit 7`
-		return run(t.Context(), s.withFlags([]string{"lock", "l", "--", "sh", "-c", script, tokens}), nil, io.Discard, io.Discard)
+		return s.run("lock", "l", "--", "sh", "-c", script, tokens).code
 	})
 	require.Equal(t, []int{7, 7, 7}, codes)
 	text, err := os.ReadFile(tokens)

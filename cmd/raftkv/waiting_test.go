@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -49,6 +50,7 @@ func TestSystemInterruptedWaitForALockDoesNotBlameTheServer(t *testing.T) {
 
 	var stdout, stderr lockedBuffer
 	cmd := s.command("lock", "l", "--", "echo", "ran")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // in the terminal of go test, SIGINT would count as Ctrl-C
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	require.NoError(t, cmd.Start())
 	defer func() { _ = cmd.Process.Kill() }()
