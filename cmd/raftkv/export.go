@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"unicode/utf16"
 
 	"github.com/spf13/cobra"
 
@@ -106,8 +107,26 @@ func writeRecords(out io.Writer, items []api.Item) error {
 			return err
 		}
 	}
-	if _, err := out.Write(text.Bytes()); err != nil {
+	if _, err := out.Write(asASCII(text.Bytes())); err != nil {
 		return refused("the export is incomplete: %v", err)
 	}
 	return nil
+}
+
+// asASCII replaces DEL and all characters outside ASCII in JSON text by escapes; they can only be in
+// strings. A terminal would get some of them in Go's notation, which is not JSON, and PowerShell's >
+// can garble all that are outside ASCII.
+func asASCII(text []byte) []byte {
+	const del = 0x7f
+	ascii := make([]byte, 0, len(text))
+	for _, r := range string(text) {
+		if r < del {
+			ascii = append(ascii, byte(r))
+			continue
+		}
+		for _, unit := range utf16.AppendRune(nil, r) {
+			ascii = fmt.Appendf(ascii, `\u%04x`, unit)
+		}
+	}
+	return ascii
 }

@@ -18,13 +18,16 @@ func importCommand() *cobra.Command {
 	var overwrite bool
 	cmd := &cobra.Command{
 		Use:   "import [FILE]",
-		Short: "Put the keys that `raftkv export` has written",
+		Short: "Put the keys of `raftkv export`, or of a dump of etcd or Consul",
 		Long: `Import reads lines of JSON from FILE or standard input, and puts each key. A key that exists
 stays as it is, unless --overwrite is given; if it has another value, the exit code is 3.
 An import is not atomic. If it is interrupted, repeat it.
 
   {"Key":"a","Value":"text"}
-  {"Key":"b","Value":"AP8=","Encoding":"base64","TTLMillis":60000}`,
+  {"Key":"b","Value":"AP8=","Encoding":"base64","TTLMillis":60000}
+
+It also reads the output of "etcdctl get --prefix PREFIX -w json" and of "consul kv export",
+and decodes their base64. Leases, revisions and flags are dropped.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.check(); err != nil {
@@ -44,7 +47,11 @@ An import is not atomic. If it is interrupted, repeat it.
 				return f.explain(cmd, i.stopped(err))
 			}
 			return call(&f, cmd, action{inSteps: true}, func(ctx context.Context, client *kvclient.KVClient) (struct{}, error) {
-				err := i.eachBatch(in, "read", func(puts []numberedPut) error { return i.put(ctx, client, puts) })
+				records := i.records(in)
+				err := i.eachBatch(records, "read", func(puts []numberedPut) error { return i.put(ctx, client, puts) })
+				if err == nil && records.dump != nil {
+					records.dump.warnOfLosses(cmd.ErrOrStderr())
+				}
 				return struct{}{}, i.stopped(err)
 			}, func(out io.Writer, _ struct{}) error { return i.report(out) })
 		},
@@ -76,18 +83,21 @@ func (i *importer) checkFile(in io.Reader) error {
 	if err != nil {
 		return err
 	}
-	if err := i.eachBatch(file, "checked", func([]numberedPut) error { return nil }); err != nil {
+	if err := i.eachBatch(i.records(file), "checked", func([]numberedPut) error { return nil }); err != nil {
 		return err
 	}
 	_, err = file.Seek(start, io.SeekStart)
 	return err
 }
 
+func (i *importer) records(in io.Reader) *recordReader {
+	return newRecordReader(in, func(check func(api.Limits) error) error { return i.f.withinLimits(i.cmd, check) })
+}
+
 // eachBatch calls do for each batch of the input. verb is for the progress line.
-func (i *importer) eachBatch(in io.Reader, verb string, do func([]numberedPut) error) error {
+func (i *importer) eachBatch(records *recordReader, verb string, do func([]numberedPut) error) error {
 	meter := newMeter(i.cmd, verb)
 	defer meter.clear()
-	records := newRecordReader(in, func(check func(api.Limits) error) error { return i.f.withinLimits(i.cmd, check) })
 	for keys := 0; ; {
 		puts, err := untilSignal(i.cmd.Context(), 0, records.batch)
 		if err != nil || len(puts) == 0 {
@@ -116,7 +126,7 @@ func (i *importer) put(ctx context.Context, client *kvclient.KVClient, puts []nu
 		case !i.overwrite && foundKey(result.Err):
 			existing = append(existing, puts[n])
 		case first == nil:
-			first = fmt.Errorf("line %d: %w", puts[n].line, result.Err)
+			first = fmt.Errorf("%s: %w", puts[n].position(), result.Err)
 		}
 	}
 	if first != nil {
@@ -183,6 +193,6 @@ func (i *importer) report(out io.Writer) (err error) {
 		return err
 	}
 	return &failure{code: api.ExitNotSwapped, text: fmt.Sprintf(
-		"not imported: %s that existed with another value, first %q on line %d; use --overwrite to replace existing keys",
-		keysText(i.differ), i.firstDifferent.Key, i.firstDifferent.line)}
+		"not imported: %s that existed with another value, first %q on %s; use --overwrite to replace existing keys",
+		keysText(i.differ), i.firstDifferent.Key, i.firstDifferent.position())}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json"
@@ -34,27 +35,36 @@ type record struct {
 // maxLineBytes limits the memory for a file without line ends.
 const maxLineBytes = 256 << 20
 
-// numberedPut is the put of a record, and the number of its line.
+// numberedPut is the put of a record, and where the input has it.
 type numberedPut struct {
 	kvclient.Write
-	line int
+	line  int
+	entry int // in place of line, for a dump of etcd or Consul
+}
+
+func (p numberedPut) position() string {
+	if p.entry > 0 {
+		return fmt.Sprintf("entry %d", p.entry)
+	}
+	return fmt.Sprintf("line %d", p.line)
 }
 
 // recordReader reads records as editors and other programs save them: in UTF-8 or UTF-16, with any
-// line ends, and with empty lines.
+// line ends, and with empty lines. It leaves a dump of etcd or Consul to a dumpReader.
 type recordReader struct {
+	text *bufio.Reader // in UTF-8
+
+	// The first call of next sets either lines or dump.
 	lines *bufio.Scanner
 	line  int
+	dump  *dumpReader
 
 	// within calls its argument with the limits of the servers; see withinLimits.
 	within func(func(api.Limits) error) error
 }
 
 func newRecordReader(in io.Reader, within func(func(api.Limits) error) error) *recordReader {
-	lines := bufio.NewScanner(transform.NewReader(in, unicode.BOMOverride(transform.Nop)))
-	lines.Buffer(make([]byte, 64<<10), maxLineBytes)
-	lines.Split(splitAtLineEnd)
-	return &recordReader{lines: lines, within: within}
+	return &recordReader{text: bufio.NewReader(transform.NewReader(in, unicode.BOMOverride(transform.Nop))), within: within}
 }
 
 // splitAtLineEnd is like bufio.ScanLines, but a line can also end with CR alone.
@@ -72,7 +82,37 @@ func splitAtLineEnd(data []byte, atEOF bool) (advance int, line []byte, err erro
 
 // batch returns the next puts, about as many as a page of a scan has. At the end it returns none.
 func (r *recordReader) batch() (puts []numberedPut, _ error) {
-	for size := 0; len(puts) < api.MaxScanLimit && size < api.MaxScanBytes && r.lines.Scan(); {
+	for size := 0; len(puts) < api.MaxScanLimit && size < api.MaxScanBytes; {
+		put, err := r.next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return nil, err
+		}
+		if err := r.within(func(l api.Limits) error { return checkSize(put.Write, l) }); err != nil {
+			return nil, fmt.Errorf("%s: %w", put.position(), err)
+		}
+		puts = append(puts, put)
+		size += len(put.Key) + len(put.Value)
+	}
+	return puts, nil
+}
+
+// next returns the next put, or io.EOF.
+func (r *recordReader) next() (numberedPut, error) {
+	if r.lines == nil && r.dump == nil {
+		beginning, _ := r.text.Peek(r.text.Size()) // the next read returns the same error
+		if r.dump = newDumpReader(r.text, beginning); r.dump == nil {
+			r.lines = bufio.NewScanner(r.text)
+			r.lines.Buffer(make([]byte, 64<<10), maxLineBytes)
+			r.lines.Split(splitAtLineEnd)
+		}
+	}
+	if r.dump != nil {
+		return r.dump.next()
+	}
+	for r.lines.Scan() {
 		r.line++
 		// Files that were joined have byte order marks in the middle. DOS ends a file with Ctrl-Z.
 		text := bytes.Trim(r.lines.Bytes(), " \t\r\uFEFF\x1a")
@@ -80,19 +120,15 @@ func (r *recordReader) batch() (puts []numberedPut, _ error) {
 			continue
 		}
 		put, err := parseRecord(text)
-		if err == nil {
-			err = r.within(func(l api.Limits) error { return checkSize(put, l) })
-		}
 		if err != nil {
-			return nil, fmt.Errorf("line %d: %w", r.line, err)
+			return numberedPut{}, fmt.Errorf("line %d: %w", r.line, err)
 		}
-		puts = append(puts, numberedPut{put, r.line})
-		size += len(put.Key) + len(put.Value)
+		return numberedPut{Write: put, line: r.line}, nil
 	}
 	if err := r.lines.Err(); err != nil {
-		return nil, fmt.Errorf("cannot read line %d: %w", r.line+1, err)
+		return numberedPut{}, fmt.Errorf("cannot read line %d: %w", r.line+1, err)
 	}
-	return puts, nil
+	return numberedPut{}, io.EOF
 }
 
 func checkSize(put kvclient.Write, l api.Limits) error {
@@ -140,13 +176,15 @@ func explainRecord(text []byte, err error) error {
 	case bytes.IndexByte(text, 0) >= 0:
 		return errors.New("it has a zero byte; save the file as UTF-8")
 	case text[0] == '[':
-		return errors.New("it begins a list, but " + form + "; jq -c '.[]' converts a list")
+		return errors.New("it begins a list, but " + form + "; " + dumpAdvice)
 	case text[0] != '{':
 		return errors.New("it is no JSON object; " + form)
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return errors.New("the object does not end on this line; if the file is complete, jq -c puts each object on one line")
 	case !isSemantic:
 		return fmt.Errorf("%.200s; %s, in UTF-8", strings.TrimPrefix(err.Error(), "jsontext: "), form)
+	case errors.Is(err, json.ErrUnknownName) && slices.Contains(dumpFields, strings.ToLower(wrong.JSONPointer.LastToken())):
+		return fmt.Errorf("unknown field %q; %s", wrong.JSONPointer.LastToken(), dumpAdvice)
 	case errors.Is(err, json.ErrUnknownName):
 		return fmt.Errorf("unknown field %.100q; use Key, Value, Encoding and TTLMillis", wrong.JSONPointer.LastToken())
 	}

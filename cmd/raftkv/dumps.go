@@ -1,0 +1,213 @@
+package main
+
+import (
+	"cmp"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"raftkv/kvclient"
+)
+
+// dumpAdvice ends an error about input that looks like a part of a dump. A user who only removed the
+// unknown fields would store base64 text.
+const dumpAdvice = "import decodes the base64 of etcd and Consul only in the unchanged output of " +
+	"`etcdctl get --prefix -w json` or `consul kv export`"
+
+// dumpFields are the fields, in lower case, that show that a line comes from etcd or Consul.
+var dumpFields = []string{"header", "kvs", "create_revision", "mod_revision", "lease", "flags", "lockindex", "createindex"}
+
+// The beginnings of the two dumps. No line of raftkv export begins like one of them.
+var (
+	etcdBeginning   = regexp.MustCompile(`^\s*\{\s*"(header|kvs|count|more)"\s*:`)
+	consulBeginning = regexp.MustCompile(`^\s*\[`)
+)
+
+// dumpReader reads the dumps of etcd or of Consul entry by entry, because a dump is one JSON value of
+// any size. Several dumps of the same program can follow each other.
+//
+//	etcd:   {"header":{…},"kvs":[{"key":BASE64,"value":BASE64,"lease":7,…}],"count":1}
+//	Consul: [{"key":"text","flags":0,"value":BASE64}]
+type dumpReader struct {
+	json *jsontext.Decoder
+	etcd bool
+
+	entries int // in all dumps so far
+	missing int // the count of the present etcd dump, less its entries so far
+
+	leases, flags, values int // how many entries have one
+}
+
+// newDumpReader returns nil if the input, which starts with beginning, is not a dump.
+func newDumpReader(in io.Reader, beginning []byte) *dumpReader {
+	etcd := etcdBeginning.Match(beginning)
+	if !etcd && !consulBeginning.Match(beginning) {
+		return nil
+	}
+	return &dumpReader{json: jsontext.NewDecoder(in), etcd: etcd}
+}
+
+// next returns the next put, or io.EOF.
+func (d *dumpReader) next() (put numberedPut, err error) {
+	if err = d.findEntry(); err == nil {
+		if d.etcd {
+			put.Write, err = d.etcdEntry()
+		} else {
+			put.Write, err = d.consulEntry()
+		}
+	}
+	put.entry = d.entries + 1
+	switch {
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return put, fmt.Errorf("the dump is cut off after entry %d; make it again", d.entries)
+	case errors.Is(err, io.EOF):
+		return put, io.EOF
+	case err != nil:
+		return put, fmt.Errorf("%s: %w", put.position(), explainDump(err))
+	}
+	d.entries++
+	d.missing--
+	if put.Value != "" {
+		d.values++
+	}
+	return put, nil
+}
+
+// findEntry reads up to the beginning of the next entry. It returns io.EOF after the last dump.
+func (d *dumpReader) findEntry() error {
+	opening, listDepth := jsontext.Kind('['), 1
+	if d.etcd {
+		opening, listDepth = '{', 2
+	}
+	for {
+		depth := d.json.StackDepth()
+		if depth == listDepth && d.json.PeekKind() != ']' {
+			return nil
+		}
+		token, err := d.json.ReadToken()
+		switch {
+		case err != nil:
+		case depth == 0 && token.Kind() != opening:
+			err = errors.New("something else follows the dump; import each file by itself")
+		case depth == 0:
+			d.missing = 0
+		case token.Kind() == '"':
+			err = d.etcdField(token.String())
+		case token.Kind() == '}' && d.missing > 0:
+			err = fmt.Errorf(`the dump lacks %s of its "count"; make it without --limit and --count-only, `+
+				`or remove "count" to import only this part`, keysText(d.missing))
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// etcdField reads the value of a field of etcd's outer object. Of the list of entries it reads only the bracket.
+func (d *dumpReader) etcdField(name string) error {
+	switch name {
+	case "header", "more":
+		return d.json.SkipValue()
+	case "count":
+		var count int
+		err := json.UnmarshalDecode(d.json, &count)
+		d.missing += count
+		return err
+	case "kvs":
+		token, err := d.json.ReadToken()
+		if err == nil && token.Kind() != '[' {
+			return errors.New(`"kvs" is not a list; ` + dumpAdvice)
+		}
+		return err
+	}
+	return fmt.Errorf("unknown field %.100q; %s", name, dumpAdvice)
+}
+
+func (d *dumpReader) etcdEntry() (kvclient.Write, error) {
+	var e struct {
+		Key   string  `json:"key"`
+		Value string  `json:"value"` // etcd omits an empty value
+		Lease float64 `json:"lease"`
+
+		Created  jsontext.Value `json:"create_revision"`
+		Modified jsontext.Value `json:"mod_revision"`
+		Version  jsontext.Value `json:"version"`
+	}
+	if err := json.UnmarshalDecode(d.json, &e, json.RejectUnknownMembers(true)); err != nil {
+		return kvclient.Write{}, err
+	}
+	if e.Lease != 0 {
+		d.leases++
+	}
+	key, err := base64.StdEncoding.DecodeString(e.Key)
+	if err != nil {
+		return kvclient.Write{}, fmt.Errorf("the key %.100q is not base64; %s", e.Key, dumpAdvice)
+	}
+	return dumpedPut(string(key), e.Value)
+}
+
+func (d *dumpReader) consulEntry() (kvclient.Write, error) {
+	var e struct {
+		Key   string   `json:"key"`
+		Flags *float64 `json:"flags"`
+		Value *string  `json:"value"`
+	}
+	if err := json.UnmarshalDecode(d.json, &e, json.RejectUnknownMembers(true)); err != nil {
+		return kvclient.Write{}, err
+	}
+	// Only the flags show that the list is from Consul. In another list, a value can be plain text.
+	if e.Flags == nil || e.Value == nil {
+		return kvclient.Write{}, errors.New(`"flags" or "value" is missing; ` + dumpAdvice + "; other input must have one object on each line")
+	}
+	if *e.Flags != 0 {
+		d.flags++
+	}
+	return dumpedPut(e.Key, *e.Value)
+}
+
+func dumpedPut(key, encodedValue string) (put kvclient.Write, _ error) {
+	value, err := base64.StdEncoding.DecodeString(encodedValue)
+	switch {
+	case key == "":
+		return put, errors.New("the key is missing or empty")
+	case !utf8.ValidString(key):
+		return put, fmt.Errorf("the key %.100q is not UTF-8, as every key of raftkv must be; rename it, or dump other prefixes", key)
+	case err != nil:
+		return put, fmt.Errorf("the value of %.100q is not base64; %s", key, dumpAdvice)
+	}
+	return kvclient.Write{Op: kvclient.OpPut, Key: key, Value: string(value)}, nil
+}
+
+// explainDump rewords an error of the JSON decoder, and returns any other error as it is.
+func explainDump(err error) error {
+	if wrong, ok := errors.AsType[*json.SemanticError](err); ok {
+		if errors.Is(err, json.ErrUnknownName) {
+			return fmt.Errorf("unknown field %.100q; %s; other input must have one object on each line", wrong.JSONPointer.LastToken(), dumpAdvice)
+		}
+		return fmt.Errorf("%.100s has a wrong type; %s", cmp.Or(string(wrong.JSONPointer), "the dump"), dumpAdvice)
+	}
+	if _, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return fmt.Errorf("%.200s; a dump must be JSON in UTF-8", strings.TrimPrefix(err.Error(), "jsontext: "))
+	}
+	return err
+}
+
+// warnOfLosses says what the dump has and the imported keys lack.
+func (d *dumpReader) warnOfLosses(stderr io.Writer) {
+	if d.leases > 0 {
+		warn(stderr, "dropped the lease of %s: a dump of etcd has no TTLs, so the imported keys never expire", keysText(d.leases))
+	}
+	if d.flags > 0 {
+		warn(stderr, "dropped the flags of %s: raftkv stores no flags", keysText(d.flags))
+	}
+	if d.etcd && d.entries > 0 && d.values == 0 {
+		warn(stderr, "every value in the dump is empty; if it was made with --keys-only, make it again and import it with --overwrite")
+	}
+}

@@ -1,0 +1,89 @@
+package main
+
+import (
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/api"
+)
+
+// dumpedKeys is the export of the keys that etcd and Consul held when they wrote the dumps in testdata.
+const dumpedKeys = `{"Key":"app/binary","Value":"AP8NCg==","Encoding":"base64"}
+{"Key":"app/empty","Value":""}
+{"Key":"app/gr\u00f6\u00dfe","Value":"\u00e9\ud83d\ude00 <&>\n"}
+{"Key":"app/host","Value":"db1"}
+{"Key":"app/leased","Value":"abcd"}
+`
+
+func TestImportOfRealDumps(t *testing.T) {
+	t.Parallel()
+	s := newShell(t, startNode(t).HTTPAddr())
+	for name, dropped := range map[string]string{"etcd-dump.json": "the lease of 1 key", "consul-dump.json": "the flags of 1 key"} {
+		dump, err := os.ReadFile(filepath.Join("testdata", name))
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(s.path(name), dump, 0o600))
+		s.expect(
+			step{args: "import " + s.path(name), stdout: "imported 5 keys\n", stderr: dropped},
+			step{args: "export", stdout: dumpedKeys},
+			step{args: "import", stdin: dumpedKeys, stdout: "imported 0 keys; 5 existed with the same value\n"},
+			step{args: "import", stdin: string(dump) + string(dump), stdout: "imported 0 keys; 10 existed with the same value\n", stderr: "of 2 keys"},
+			step{args: "delete --prefix app/", stdout: "deleted 5 keys\n"},
+		)
+		whole := strings.TrimSpace(string(dump))
+		for end := 1; end < len(whole); end++ {
+			_, err := readAllRecords(whole[:end])
+			require.Error(t, err, "a dump that is cut off: %s", whole[:end])
+		}
+	}
+}
+
+func readAllRecords(text string) (puts []numberedPut, _ error) {
+	for r := newRecordReader(strings.NewReader(text), nil); ; {
+		put, err := r.next()
+		if errors.Is(err, io.EOF) {
+			return puts, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		puts = append(puts, put)
+	}
+}
+
+func TestDumpsThatCouldBeMisread(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		`{"header":{},"kvs":[{"key":"YQ=="}],"more":true,"count":3}`: "lacks 2 keys",
+		`{"count":3,"header":{}}`:                                    "lacks 3 keys",
+		`{"header":{},"kvs":[{"key":"YQ=="},{"key":"/w=="}]}`:        `entry 2: the key "\xff" is not UTF-8`,
+		`{"header":{},"kvs":[{"key":"a"}]}`:                          "not base64",
+		`{"header":{},"kvs":7}`:                                      "not a list",
+		`[{"key":"a","flags":0,"value":"db1"}]`:                      "not base64",
+		`[{"key":"a","value":"abcd"}]`:                               `"flags" or "value" is missing`,
+		`[{"Key":"a","Value":"abcd"}]`:                               "one object on each line",
+		`[] {"Key":"a","Value":"abcd"}`:                              "something else follows",
+		`{"key":"a","flags":0,"value":"ZGIx"}`:                       "base64",
+		`{"key":"YQ==","create_revision":2,"value":"ZGIx"}`:          "base64",
+	} {
+		_, err := readAllRecords(text)
+		require.ErrorContains(t, err, want, text)
+	}
+	for _, empty := range []string{"[]\n", `{"header":{"revision":1}}`} {
+		puts, err := readAllRecords(empty)
+		require.NoError(t, err)
+		require.Empty(t, puts)
+	}
+}
+
+func TestExportIsTheSameOnATerminal(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	require.NoError(t, writeRecords(screen{&out}, []api.Item{{Key: "\x7f\u0085", Value: "\U000e0001"}}))
+	require.Equal(t, `{"Key":"\u007f\u0085","Value":"\udb40\udc01"}`+"\n", out.String())
+}
