@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"strconv"
-	"strings"
+
+	"raftkv/internal/kv/hostport"
 )
 
 // StatusResponse is one server's view of the cluster. A server without a connection to
@@ -174,11 +174,10 @@ const MaxAddressBytes = 256
 // CheckAddress returns an error if address is not host:port, or if nobody can connect to
 // it. A server can listen on 0.0.0.0:9080, but it must not be announced there.
 func CheckAddress(address string) error {
-	i := strings.LastIndexByte(address, ':')
-	if i < 0 {
-		return errors.New("it has no port")
+	host, port, err := hostport.Split(address)
+	if err != nil {
+		return err
 	}
-	host := strings.Trim(address[:i], "[]")
 	ip, err := netip.ParseAddr(host)
 	switch {
 	case host == "":
@@ -187,11 +186,8 @@ func CheckAddress(address string) error {
 		return fmt.Errorf("%s stands for all addresses of a machine, and nobody can connect to it", host)
 	case len(address) > MaxAddressBytes:
 		return fmt.Errorf("it has more than %d bytes", MaxAddressBytes)
-	case strings.ContainsAny(address, " ,=/\t\r\n"):
-		return errors.New("it has characters that an address cannot have")
-	}
-	if port, err := strconv.ParseUint(address[i+1:], 10, 16); err != nil || port == 0 {
-		return fmt.Errorf("the port %q is not a number from 1 to 65535", address[i+1:])
+	case port == 0:
+		return errors.New(`the port "0" is not a number from 1 to 65535`)
 	}
 	return nil
 }

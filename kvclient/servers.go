@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"raftkv/api"
+	"raftkv/internal/kv/hostport"
 	"raftkv/kvclient/retry"
 )
 
@@ -131,7 +132,7 @@ func normalEndpoint(scheme, address string) string {
 	if !strings.Contains(address, "://") {
 		address = scheme + "://" + address
 	}
-	return strings.TrimRight(address, "/")
+	return strings.TrimRight(hostport.InURL(address), "/")
 }
 
 // hintedEndpoint returns the endpoint of a LeaderHTTP. It returns "" for an address without

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftkv/api"
+	"raftkv/internal/kv/hostport"
 	"raftkv/kvclient"
 	"raftkv/raft/certs"
 )
@@ -95,7 +96,7 @@ func parseEndpoint(e string) (*url.URL, error) {
 	if !strings.Contains(e, "://") {
 		e = "http://" + e
 	}
-	return url.Parse(e)
+	return url.Parse(hostport.InURL(e))
 }
 
 func (f *clientFlags) checkFormat() error {

@@ -5,13 +5,15 @@ import (
 	"net/http"
 	"net/http/pprof"
 	"time"
+
+	"raftkv/internal/kv/hostport"
 )
 
 // serveProfiles answers go tool pprof at http://ADDR/debug/pprof/ until the listener is closed.
 // A profile shows the work of the server and slows it down, so only loopback addresses are
 // allowed.
 func serveProfiles(address string) (net.Listener, error) {
-	host, _, err := net.SplitHostPort(address)
+	host, _, err := hostport.Split(address)
 	if err != nil {
 		return nil, refused("invalid --pprof %q: %v; use 127.0.0.1:6060", address, err)
 	}

@@ -159,7 +159,7 @@ func Open(config NodeConfig) (*Node, error) {
 		HTTPAddr:      config.HTTPAddr,
 		Listener:      listener,
 		AdvertiseAddr: config.AdvertiseAddr,
-		Peers:         addresses(now),
+		Peers:         wellFormed(addresses(now)),
 		Deliver:       n.Deliver,
 		CheckStore:    n.checkStore(n.files.RememberStore),
 		TLS:           config.TLS,
@@ -233,6 +233,17 @@ func addresses(configurations ...raft.Configuration) map[raft.ServerID]string {
 		}
 	}
 	return all
+}
+
+// wellFormed empties each address that is not host:port. The log can hold one, and the transport
+// would refuse to start with it. The server stays known, so it can still connect to this one.
+func wellFormed(peers map[raft.ServerID]string) map[raft.ServerID]string {
+	for id, address := range peers {
+		if _, _, err := net.SplitHostPort(address); err != nil {
+			peers[id] = ""
+		}
+	}
+	return peers
 }
 
 // configurationChanged gives the transport the list of servers. Servers of the

@@ -15,6 +15,7 @@ import (
 	"syscall"
 
 	"raftkv/internal/kv/daemon"
+	"raftkv/internal/kv/hostport"
 	"raftkv/internal/kv/memory"
 	"raftkv/internal/kv/release"
 	"raftkv/internal/kv/setting"
@@ -86,7 +87,7 @@ func (f *serveFlags) define(config *kvservice.NodeConfig) {
 // check refuses wrong addresses, and loads the certificates.
 func (f *serveFlags) check(config *kvservice.NodeConfig) (err error) {
 	for name, address := range map[string]string{"--http": config.HTTPAddr, "--raft": config.RaftAddr, "--metrics-http": f.metricsHTTP} {
-		if _, _, err := net.SplitHostPort(address); err != nil && address != "" {
+		if _, _, err := hostport.Split(address); err != nil && address != "" {
 			return fmt.Errorf("invalid %s %q; use host:port", name, address)
 		}
 	}
