@@ -14,13 +14,6 @@ import (
 	"raftkv/kvclient"
 )
 
-// batch sends the writes of one step of import or delete --prefix.
-func (f *clientFlags) batch(ctx context.Context, client *kvclient.KVClient, writes []kvclient.Write) []kvclient.BatchResult {
-	ctx, cancel := context.WithTimeout(ctx, f.timeout)
-	defer cancel()
-	return client.Batch(ctx, writes)
-}
-
 // bulkWrites is what a command with many writes has done so far.
 type bulkWrites struct {
 	applied int
@@ -50,10 +43,20 @@ func (b *bulkWrites) stopped(done string, err error) error {
 	gaveUp = gaveUp || errors.Is(err, errInterrupted) || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 	status, answered := errors.AsType[*kvclient.StatusError](err)
 	ready, isReady := errors.AsType[*failure](err)
+	temporary := gaveUp || answered && !isInvalid(status) || isReady && ready.code == api.ExitUnavailable
 	switch {
 	case b.open || b.applied > 0:
-		return unknown("stopped halfway, with at least %s %s: %s; the command can be repeated", keysText(b.applied), done, why)
-	case gaveUp, answered && !isInvalid(status), isReady && ready.code == api.ExitUnavailable:
+		count, next := keysText(b.applied), "correct that, then repeat the command to do the rest"
+		if b.open {
+			count = "at least " + count
+		}
+		if timedOut(err) {
+			next = "repeat the command to do the rest, with a longer --timeout if the link is slow"
+		} else if temporary {
+			next = "repeat the command to do the rest"
+		}
+		return unknown("stopped halfway, with %s %s: %s; %s", count, done, why, next)
+	case temporary:
 		return unavailable("nothing was %s (%s); %s", done, why, tryLater)
 	}
 	return refused("nothing was %s: %s", done, why)

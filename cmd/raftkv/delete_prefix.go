@@ -59,10 +59,9 @@ prints their number. That is not atomic. If it is interrupted, repeat it.`
 // deletePages reads each page from the newest state. A server that is short of memory gives old
 // states up, so a scan of one state could not finish there.
 func (f *clientFlags) deletePages(ctx context.Context, client *kvclient.KVClient, prefix string, deleted *bulkWrites, meter *meter) error {
+	pages := pager{f: f, client: client}
 	for scan := (kvclient.Scan{Prefix: prefix, Limit: api.MaxScanLimit, KeysOnly: true}); ; {
-		pageCtx, cancel := context.WithTimeout(ctx, f.timeout)
-		page, err := client.Scan(pageCtx, scan)
-		cancel()
+		page, err := pages.read(ctx, scan)
 		if err != nil {
 			return err
 		}

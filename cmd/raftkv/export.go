@@ -60,9 +60,7 @@ func (f *clientFlags) export(cmd *cobra.Command, scan kvclient.Scan, file *newFi
 	if isScreen(out) { // the lines show the progress
 		meter.terminal = nil
 	}
-	a := scanAction(scan.Prefix)
-	a.failed = "the export is incomplete"
-	return call(f, cmd, a, func(ctx context.Context, client *kvclient.KVClient) (keys int, err error) {
+	return call(f, cmd, action{inSteps: true}, func(ctx context.Context, client *kvclient.KVClient) (keys int, err error) {
 		defer meter.clear()
 		_, err = f.printPages(ctx, client, scanOptions{Scan: scan, all: true}, func(items []api.Item) error {
 			keys += len(items)
@@ -75,7 +73,10 @@ func (f *clientFlags) export(cmd *cobra.Command, scan kvclient.Scan, file *newFi
 				return 0, refused("cannot export: %s, or use --no-ttl: then the imported keys never expire", status.Message)
 			}
 		}
-		return keys, err
+		if err != nil {
+			return keys, exportStopped(file, keys, err)
+		}
+		return keys, nil
 	}, func(stdout io.Writer, keys int) error {
 		if file == nil {
 			return nil
@@ -85,6 +86,22 @@ func (f *clientFlags) export(cmd *cobra.Command, scan kvclient.Scan, file *newFi
 		}
 		return f.printNumber(stdout, "Exported", uint64(keys), fmt.Sprintf("exported %s to %s", keysText(keys), file.path))
 	})
+}
+
+// exportStopped returns the failure of an export that err has ended after so many keys. An export is one
+// state of the store, so it cannot be continued.
+func exportStopped(file *newFile, keys int, err error) *failure {
+	a := action{failed: "the export is incomplete, with only " + keysText(keys), later: "run it again from the beginning"}
+	if file != nil {
+		a.failed = fmt.Sprintf("the export is incomplete, so %s was not written", file.path)
+	}
+	if timedOut(err) {
+		a.later += ", with a longer --timeout if the link is slow (`raftkv status` shows the servers)"
+	}
+	if status, ok := errors.AsType[*kvclient.StatusError](err); ok && status.Status == api.StatusScanExpired {
+		err = errors.New(whyExpired(status))
+	}
+	return a.failure(err)
 }
 
 func (f *clientFlags) answersWithoutTTL(ctx context.Context, client *kvclient.KVClient, scan kvclient.Scan) bool {

@@ -149,9 +149,15 @@ func (i *importer) compare(ctx context.Context, client *kvclient.KVClient, puts 
 	for n, put := range puts {
 		keys[n] = put.Key
 	}
-	stepCtx, cancel := context.WithTimeout(ctx, i.f.timeout)
-	results, err := client.GetMany(stepCtx, keys...)
-	cancel()
+	results, err := inTime(ctx, i.f, func(ctx context.Context) ([]kvclient.GetResult, error) { return client.GetMany(ctx, keys...) })
+	if timedOut(err) && len(puts) > 1 {
+		for n := range puts {
+			if err := i.compare(ctx, client, puts[n:n+1]); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
 	if status, ok := errors.AsType[*kvclient.StatusError](err); ok && status.Status == api.StatusTooLarge && len(puts) > 1 {
 		if err := i.compare(ctx, client, puts[:len(puts)/2]); err != nil {
 			return err
