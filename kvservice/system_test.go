@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -459,8 +460,10 @@ func TestSystemTwoServersWithOneID(t *testing.T) {
 	config.Open = nil // its election timer runs
 	log := s.logs[twin]
 	config.Data = filepath.Join(s.dir, "twin")
+	_, taken := net.Listen("tcp", config.RaftAddr) // each operating system has its own text for this error
+	require.Error(t, taken)
 	_, err := Start(config)
-	require.ErrorContains(t, err, "address already in use", "the same address is taken")
+	require.ErrorContains(t, err, errors.Unwrap(taken).Error(), "the same address is taken")
 	_, err = os.Stat(config.Data)
 	require.ErrorIs(t, err, os.ErrNotExist, "a start that was refused has left something")
 

@@ -2,7 +2,8 @@
 # In a fork, GitHub asks you once to allow workflows: see its tab "Actions".
 #
 # This file has never run on GitHub. The tests pass on Linux. For macOS and Windows we only know
-# that they compile, so the first run can find tests that fail there.
+# that they compile, so the first run can find tests that fail there. Tests that need signals,
+# symbolic links or a shell have the build tag unix, and do not run on Windows.
 name: test
 on: [push, pull_request]
 permissions:

@@ -2,7 +2,6 @@ package main
 
 import (
 	"io"
-	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -29,9 +28,7 @@ func TestSystemCertificates(t *testing.T) {
 		}
 	}
 	for _, file := range []string{"ca.key", "server-1.pem", "client.pem"} {
-		info, err := os.Stat(filepath.Join(s.path("certs"), file))
-		require.NoError(t, err)
-		require.Equal(t, os.FileMode(0o600), info.Mode().Perm(), file)
+		requirePrivate(t, filepath.Join(s.path("certs"), file))
 	}
 	before := contents(t, s.path("certs"))
 	for _, args := range [][]string{{"cert", "ca"}, {"cert", "server", "1", "127.0.0.1"}, {"cert", "client"}, {"cert", "server", "0", "127.0.0.1"}, {"cert", "client", "--days", "0"}} {

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"runtime"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -53,6 +55,10 @@ func pretenders(t *testing.T, hashes ...string) *shell {
 
 // The exit code and the output of raftkv check.
 func TestCheck(t *testing.T) {
+	refusal := "connection refused"
+	if runtime.GOOS == "windows" {
+		refusal = oneLine(syscall.Errno(10061).Error()) // WSAECONNREFUSED
+	}
 	for name, c := range map[string]struct {
 		hashes         []string
 		code           int
@@ -61,7 +67,7 @@ func TestCheck(t *testing.T) {
 		"all the same": {[]string{"a", "a", "a"}, 0, "OK: servers 1, 2, 3 have the same state at index 101: 12 keys, 3 sessions, hash aaaaaaaaaaaa\n", ""},
 		"one differs":  {[]string{"a", "a", "b"}, 1, "", "raftkv: the servers differ at index 101: server 3: 12 keys, 3 sessions, hash babababababa; servers 1, 2: 12 keys, 3 sessions, hash aaaaaaaaaaaa; stop the one that differs"},
 		"all differ":   {[]string{"a", "b", "c"}, 1, "", "the servers differ at index 101: server 3: "},
-		"one is away":  {[]string{"a", "a", "down"}, 4, "", "raftkv: server 3 did not answer (connection refused); the others, servers 1, 2, have the same state at index 101\n"},
+		"one is away":  {[]string{"a", "a", "down"}, 4, "", "raftkv: server 3 did not answer (" + refusal + "); the others, servers 1, 2, have the same state at index 101\n"},
 		"two are away": {[]string{"a", "down", "down"}, 4, "", "nothing was compared, because only server 1 did"},
 		// That one is away does not excuse the others.
 		"one is away, two differ": {[]string{"a", "b", "down"}, 1, "", "the servers differ at index 101"},

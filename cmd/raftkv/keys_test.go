@@ -353,7 +353,7 @@ func TestSystemServeRefusals(t *testing.T) {
 	for name, got := range map[string]output{
 		"taken http port":  serve("a", "--http", node.HTTPAddr()),
 		"taken raft port":  serve("b", "--raft", node.HTTPAddr()),
-		"no data folder":   serve("/dev/null/x"),
+		"no data folder":   serve("notes.txt/x"),
 		"other files here": serve("."),
 	} {
 		require.Equal(t, 1, got.code, "%s: %s", name, got.stderr)
@@ -388,34 +388,4 @@ func contents(t *testing.T, dir string) map[string]string {
 		all[e.Name()] = string(data)
 	}
 	return all
-}
-
-// After a signal serve exits with 0 and frees its port. The data directory stores the member
-// list for the next start.
-func TestSystemServeEndsOnSignal(t *testing.T) {
-	t.Parallel()
-	s := newShell(t)
-	address := []string{"serve", "--id", "1", "--data", "d", "--http", "127.0.0.1:0", "--raft", "127.0.0.1:0"}
-	members := []string{"--cluster", "1=127.0.0.1:1", "--cluster-name", "mine"}
-	got := s.run(address...)
-	require.Equal(t, 1, got.code)
-	require.Contains(t, got.stderr, "--cluster is required at the first start")
-	require.NoDirExists(t, s.path("d"))
-	for _, args := range [][]string{append(address, members...), address} {
-		cmd := s.command(args...)
-		stdout, err := cmd.StdoutPipe()
-		require.NoError(t, err)
-		require.NoError(t, cmd.Start())
-		line := make([]byte, 256)
-		n, err := stdout.Read(line)
-		require.NoError(t, err)
-		require.Regexp(t, `^serving: server 1, clients at http://127\.0\.0\.1:\d+, servers at 127\.0\.0\.1:\d+\n$`, string(line[:n]))
-		require.NoError(t, cmd.Process.Signal(os.Interrupt))
-		watchdog := time.AfterFunc(20*time.Second, func() { cmd.Process.Kill() })
-		require.NoError(t, cmd.Wait())
-		watchdog.Stop()
-	}
-	got = s.run(append(address, "--cluster-name", "another")...)
-	require.Equal(t, 1, got.code)
-	require.Contains(t, got.stderr, `its cluster is "mine", not "another"`)
 }

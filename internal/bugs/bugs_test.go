@@ -117,12 +117,13 @@ func TestApply(t *testing.T) {
 		"--- a.go\n-two\n":   "stand in 2",
 		"--- a.go\n-five\n":  "stand in 0",
 		"--- a.go\n-ne\n":    "stand in 0",
-		"--- b.go\n-two\n":   "no such file",
 		"--- a.go\n+three\n": "exactly one place",
 	} {
 		_, err := parsed(change).Apply(root)
 		require.ErrorContains(t, err, why, change)
 	}
+	_, err = parsed("--- b.go\n-two\n").Apply(root)
+	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
 func TestParse(t *testing.T) {

@@ -47,11 +47,13 @@ func TestListenReportsWhatCannotWork(t *testing.T) {
 	t.Cleanup(leaktest.Check(t))
 	first := startNodes(t, 1, nil)[0]
 	deliver := func([]raft.Message) {}
+	_, taken := net.Listen("tcp", first.Addr().String()) // each operating system has its own text for this error
+	require.Error(t, taken)
 	for name, c := range map[string]struct {
 		cfg  Config
 		text string
 	}{
-		"port taken":     {Config{ID: 1, Deliver: deliver, Addr: first.Addr().String()}, "address already in use"},
+		"port taken":     {Config{ID: 1, Deliver: deliver, Addr: first.Addr().String()}, errors.Unwrap(taken).Error()},
 		"no id":          {Config{Deliver: deliver}, "ids start at 1"},
 		"no Deliver":     {Config{ID: 1}, "Deliver"},
 		"peer 0":         {Config{ID: 1, Deliver: deliver, Peers: map[raft.ServerID]string{0: "127.0.0.1:1"}}, "ids start at 1"},

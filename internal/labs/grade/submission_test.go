@@ -135,16 +135,6 @@ func TestTakeNewFiles(t *testing.T) {
 func TestTakeRefusesWhatLeadsOut(t *testing.T) {
 	secret := filepath.Join(t.TempDir(), "raft.go")
 	require.NoError(t, os.WriteFile(secret, []byte("package secret"), 0o644))
-	dir := t.TempDir()
-	require.NoError(t, os.Symlink(secret, filepath.Join(dir, "raft.go")))
-	_, err := takeSmall(t, dir)
-	require.ErrorContains(t, err, "raft.go cannot be read: it is not a regular file")
-
-	dir = t.TempDir()
-	require.NoError(t, os.Symlink(filepath.Dir(secret), filepath.Join(dir, "part1-election")))
-	_, err = takeSmall(t, dir)
-	require.ErrorContains(t, err, "raft.go is missing") // it is not looked for behind a link
-
 	for name, why := range map[string]string{
 		"../raft.go": "not allowed", "/raft.go": "not allowed", `a\..\raft.go`: "not allowed", "a/../raft.go": "not allowed", "": "not allowed",
 	} {
@@ -155,7 +145,7 @@ func TestTakeRefusesWhatLeadsOut(t *testing.T) {
 		require.ErrorContains(t, err, why, name)
 		require.ErrorAs(t, err, new(labs.ProblemError))
 	}
-	_, err = takeZip(t, func(z *zip.Writer) {
+	_, err := takeZip(t, func(z *zip.Writer) {
 		header := &zip.FileHeader{Name: "raft.go"}
 		header.SetMode(os.ModeSymlink | 0o777)
 		w, err := z.CreateHeader(header)
