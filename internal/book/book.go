@@ -47,6 +47,7 @@ var formerAddresses = map[string]string{
 type Options struct {
 	Runs       map[string]string // the link of each picture that shows a run, by the picture's path
 	Repository string            // the web address of the repository
+	Notices    []byte            // the licences of the code that the site runs; every page links to them
 
 	// The first page plays Election, which is the JSON of some frames of package page.
 	// ElectionLink opens the same run in the player.
@@ -96,6 +97,9 @@ func New(repository fs.FS, options Options) (*Book, error) {
 		if page, found := b.Files[address]; found {
 			b.Files[former] = page
 		}
+	}
+	if len(options.Notices) > 0 {
+		b.Files["NOTICES.txt"] = options.Notices
 	}
 	b.Files["search.json"] = b.index(groups)
 	for _, name := range []string{"site.css", "site.js", "search.js", "front.css", "front.js"} {
@@ -188,7 +192,8 @@ func (b *Book) page(d *document, groups []group) []byte {
 		Repository           string
 		Page, Previous, Next *document
 		Groups               []group
-	}{Policy: Policy, Top: d.top(), Repository: b.options.Repository, Page: d, Groups: groups}
+		HasNotices           bool
+	}{Policy: Policy, Top: d.top(), Repository: b.options.Repository, Page: d, Groups: groups, HasNotices: len(b.options.Notices) > 0}
 	for _, g := range groups {
 		if i := slices.Index(g.Pages, d); i >= 0 {
 			if i > 0 {

@@ -99,3 +99,16 @@ func TestFirstPageLinksOnlyToWhatThereIs(t *testing.T) {
 	require.Contains(t, string(b.Files["readme.html"]), `href="https://example.com/a/b">Code</a>`)
 	require.Equal(t, "[]", string(b.Files["election.json"]))
 }
+
+func TestPagesLinkToTheNotices(t *testing.T) {
+	repository := fstest.MapFS{"README.md": {Data: []byte("[a](docs/a.md)")}, "docs/README.md": {}, "docs/a.md": {}}
+	b, err := New(repository, Options{Notices: []byte("licences")})
+	require.NoError(t, err)
+	require.Equal(t, "licences", string(b.Files["NOTICES.txt"]))
+	require.Contains(t, string(b.Files["index.html"]), `<a href="NOTICES.txt">`)
+	require.Contains(t, string(b.Files["docs/a.html"]), `<a href="../NOTICES.txt">`)
+
+	b, err = New(repository, Options{})
+	require.NoError(t, err)
+	require.NotContains(t, string(b.Files["index.html"]), "NOTICES.txt")
+}

@@ -16,6 +16,7 @@ import (
 	"text/template"
 
 	"raftkv/internal/kv/release"
+	"raftkv/internal/notices"
 )
 
 var programs = []string{"./cmd/raftkv", "./cmd/raftlab"}
@@ -24,6 +25,10 @@ var programs = []string{"./cmd/raftkv", "./cmd/raftlab"}
 //
 //go:embed readme.txt
 var readme string
+
+const noticesIntroduction = `raftkv and raftlab contain Go's runtime and standard library, and the modules below, all unchanged.
+This file has their licences and notices. Pass it on with the programs.
+`
 
 // file is one file of an archive.
 type file struct {
@@ -99,7 +104,7 @@ func documents(s system, commit string) ([]file, error) {
 		Unit                        bool
 	}{release.Number, s.goos + "/" + s.goarch, commit, s.exe(), hasUnit})
 	ours, oursErr := os.ReadFile("LICENSE")
-	theirs, theirsErr := notices(s)
+	theirs, theirsErr := notices.Text(noticesIntroduction, s.goCommand, programs...)
 	files := []file{{"README.md", 0o644, page.Bytes()}, {"LICENSE", 0o644, ours}, {"NOTICES.txt", 0o644, theirs}}
 	var unitErr error
 	if hasUnit {

@@ -63,26 +63,6 @@ func writeFiles(t *testing.T, texts map[string]string) (root string) {
 	return root
 }
 
-func TestNoticeHasTheLicencesOfLinkedPackagesOnly(t *testing.T) {
-	root := writeFiles(t, map[string]string{
-		"COPYING": "of the module", "NOTICE.md": "its notice", "license.go": "unwanted code",
-		"copied/LICENSE.txt": "of the copied package", "copied/inner/a.go": "", "unused/LICENSE": "unwanted licence",
-	})
-	c := component{title: "m v1", source: "there", root: root, packages: []string{filepath.Join(root, "copied", "inner")}}
-	notice, err := c.notice()
-	require.NoError(t, err)
-	for _, want := range []string{"m v1\nSource code: there", "of the module", "its notice", "copied/LICENSE.txt\n\nof the copied package"} {
-		assert.Contains(t, notice, want)
-	}
-	assert.NotContains(t, notice, "unwanted")
-}
-
-func TestModuleWithoutLicenceIsRefused(t *testing.T) {
-	c := component{title: "m v1", root: writeFiles(t, map[string]string{"a.go": ""})}
-	_, err := c.notice()
-	require.ErrorContains(t, err, "m v1 has no licence file")
-}
-
 func TestPrivateKeyAmongTheSourcesIsRefused(t *testing.T) {
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip("needs git")

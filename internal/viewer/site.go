@@ -16,6 +16,7 @@ import (
 	"raftkv/cmd/raftkv/page"
 	"raftkv/internal/book"
 	"raftkv/internal/explore"
+	"raftkv/internal/notices"
 )
 
 // site has the files of the static site, by their paths.
@@ -61,6 +62,9 @@ func (v Viewer) book(ctx context.Context) (*book.Book, error) {
 	}
 	options := book.Options{Runs: runs, Repository: webAddress(origin(ctx, v.Root)), ElectionLink: link}
 	if options.Election, err = json.Marshal(frames); err != nil {
+		return nil, err
+	}
+	if options.Notices, err = v.notices(ctx); err != nil {
 		return nil, err
 	}
 	return book.New(os.DirFS(v.Root), options)
@@ -147,10 +151,40 @@ func (s site) compile(ctx context.Context, bug string) ([]byte, error) {
 		return nil, err
 	}
 	binary := filepath.Join(dir, "core.wasm")
-	build := exec.CommandContext(ctx, "go", "build", "-overlay", overlay, "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", binary, "./internal/explore/wasm")
-	build.Dir, build.Env = s.Root, append(os.Environ(), "GOOS=js", "GOARCH=wasm")
-	if out, err := build.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("go build: %w\n%s", err, out)
+	if _, err := s.goForWasm(ctx, "build", "-overlay", overlay, "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", binary, wasmProgram); err != nil {
+		return nil, err
 	}
 	return os.ReadFile(binary)
+}
+
+// wasmProgram is the main package of the site's WebAssembly files.
+const wasmProgram = "./internal/explore/wasm"
+
+// goForWasm runs the go command in the repository with WebAssembly as its target, and returns its output.
+func (v Viewer) goForWasm(ctx context.Context, args ...string) ([]byte, error) {
+	var stderr strings.Builder
+	cmd := exec.CommandContext(ctx, "go", args...)
+	cmd.Dir, cmd.Env, cmd.Stderr = v.Root, append(os.Environ(), "GOOS=js", "GOARCH=wasm"), &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("go %s: %w\n%s", args[0], err, &stderr)
+	}
+	return out, nil
+}
+
+const noticesIntroduction = `The .wasm files of this site contain raftkv, Go's runtime and standard library, and any modules that are
+listed below. wasm_exec.js is a part of Go. This file has their licences and notices. Publish it with the site.
+
+--- LICENSE of raftkv
+
+`
+
+// notices returns the licences of all that the WebAssembly files contain.
+func (v Viewer) notices(ctx context.Context) ([]byte, error) {
+	ours, err := os.ReadFile(filepath.Join(v.Root, "LICENSE"))
+	if err != nil {
+		return nil, err
+	}
+	goCommand := func(args ...string) ([]byte, error) { return v.goForWasm(ctx, args...) }
+	return notices.Text(noticesIntroduction+string(ours), goCommand, wasmProgram)
 }

@@ -20,6 +20,7 @@ func TestSiteHasNoDeadEnds(t *testing.T) {
 	site, err := repository.book(t.Context())
 	require.NoError(t, err)
 	assert.Empty(t, site.Missing)
+	assert.Contains(t, string(site.Files["NOTICES.txt"]), "The Go Authors")
 	link := regexp.MustCompile(`<(\w+) [^>]*?(?:href|src)="([^"]+)"`)
 	unlinked := regexp.MustCompile(`(?:[^>]|<(?:p|li|td|em)>)(?:<code>|quoted"><p>)([\w./-]+\.go#[\w.]+)<`)
 	for name, data := range site.Files {

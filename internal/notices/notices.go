@@ -1,6 +1,6 @@
-package main
-
-// The licences of Go and of the linked modules demand that each copy of a program has their texts.
+// Package notices collects the licences of Go and of the modules that a program links. These
+// licences demand that each copy of the program has their texts.
+package notices
 
 import (
 	"bytes"
@@ -15,10 +15,6 @@ import (
 	"strings"
 )
 
-const noticesIntroduction = `raftkv and raftlab contain Go's runtime and standard library, and the modules below, all unchanged.
-This file has their licences and notices. Pass it on with the programs.
-`
-
 // noticeFile matches the names of files with a licence or a notice.
 var noticeFile = regexp.MustCompile(`(?i)^((un)?licen[cs]e|copying|copyright|notice|patents)([-_.].*)?$`)
 
@@ -30,13 +26,17 @@ type component struct {
 	packages []string // the folders of the linked packages
 }
 
-// notices returns the text of NOTICES.txt for a system.
-func notices(s system) ([]byte, error) {
-	components, err := linked(s)
+// GoCommand runs the go command for the system that the programs are built for, and returns its output.
+type GoCommand func(args ...string) ([]byte, error)
+
+// Text returns the text of NOTICES.txt: the introduction, and then the licences and notices of all
+// that the programs contain. programs are the paths of main packages.
+func Text(introduction string, goCommand GoCommand, programs ...string) ([]byte, error) {
+	components, err := linked(goCommand, programs)
 	if err != nil {
 		return nil, err
 	}
-	text := bytes.NewBufferString(noticesIntroduction)
+	text := bytes.NewBufferString(introduction)
 	for _, c := range components {
 		notice, err := c.notice()
 		if err != nil {
@@ -47,9 +47,9 @@ func notices(s system) ([]byte, error) {
 	return text.Bytes(), nil
 }
 
-// linked returns Go, and then the other modules that the programs import on a system.
-func linked(s system) ([]*component, error) {
-	env, err := s.goCommand("env", "GOVERSION", "GOROOT")
+// linked returns Go, and then the other modules that the programs import.
+func linked(goCommand GoCommand, programs []string) ([]*component, error) {
+	env, err := goCommand("env", "GOVERSION", "GOROOT")
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func linked(s system) ([]*component, error) {
 	}
 	golang := &component{title: "Go " + version, source: "https://go.dev/dl", root: root}
 
-	out, err := s.goCommand(append([]string{"list", "-deps", "-json=Dir,Module"}, programs...)...)
+	out, err := goCommand(append([]string{"list", "-deps", "-json=Dir,Module"}, programs...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +105,7 @@ func (c *component) notice() (string, error) {
 			return e.IsDir() || !noticeFile.MatchString(e.Name()) || filepath.Ext(e.Name()) == ".go"
 		})
 		if folder == "." && len(entries) == 0 {
-			return "", fmt.Errorf("%s has no licence file in %s, and an archive must have its text", c.title, c.root)
+			return "", fmt.Errorf("%s has no licence file in %s, and each copy of the program must have its text", c.title, c.root)
 		}
 		for _, e := range entries {
 			name := filepath.Join(folder, e.Name())
