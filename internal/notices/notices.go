@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -14,6 +15,10 @@ import (
 	"slices"
 	"strings"
 )
+
+// ErrNoLicence means that Go or a module has no licence file on this machine. For example, a Linux
+// distribution can install the licence of Go in another folder.
+var ErrNoLicence = errors.New("no licence file")
 
 // noticeFile matches the names of files with a licence or a notice.
 var noticeFile = regexp.MustCompile(`(?i)^((un)?licen[cs]e|copying|copyright|notice|patents)([-_.].*)?$`)
@@ -105,7 +110,7 @@ func (c *component) notice() (string, error) {
 			return e.IsDir() || !noticeFile.MatchString(e.Name()) || filepath.Ext(e.Name()) == ".go"
 		})
 		if folder == "." && len(entries) == 0 {
-			return "", fmt.Errorf("%s has no licence file in %s, and each copy of the program must have its text", c.title, c.root)
+			return "", fmt.Errorf("%s has %w in %s, and each copy of the program must have its text", c.title, ErrNoLicence, c.root)
 		}
 		for _, e := range entries {
 			name := filepath.Join(folder, e.Name())

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -186,5 +187,15 @@ func (v Viewer) notices(ctx context.Context) ([]byte, error) {
 		return nil, err
 	}
 	goCommand := func(args ...string) ([]byte, error) { return v.goForWasm(ctx, args...) }
-	return notices.Text(noticesIntroduction+string(ours), goCommand, wasmProgram)
+	return siteNotices(noticesIntroduction+string(ours), goCommand)
+}
+
+// siteNotices does not fail if a licence is missing, because the reader may only want to look at the
+// site. The text then says what to add.
+func siteNotices(introduction string, goCommand notices.GoCommand) ([]byte, error) {
+	text, err := notices.Text(introduction, goCommand, wasmProgram)
+	if errors.Is(err, notices.ErrNoLicence) {
+		return fmt.Appendf(nil, "%s\nThis file is incomplete: %v.\nBefore you publish the site, write it again with Go from https://go.dev/dl.\n", introduction, err), nil
+	}
+	return text, err
 }

@@ -10,11 +10,11 @@ import (
 
 func TestNoticesCoverTheWasmFiles(t *testing.T) {
 	data, err := repository.notices(t.Context())
-	if err != nil && strings.HasPrefix(err.Error(), "Go ") {
-		t.Skipf("this installation of Go has moved its licence: %v", err)
-	}
 	require.NoError(t, err)
 	text := string(data)
+	if strings.Contains(text, "This file is incomplete: Go ") {
+		t.Skip("this installation of Go has moved its licence")
+	}
 	ours, err := os.ReadFile("../../LICENSE")
 	require.NoError(t, err)
 	require.Contains(t, text, string(ours))
@@ -26,4 +26,16 @@ func TestNoticesCoverTheWasmFiles(t *testing.T) {
 	for module := range strings.Lines(string(modules)) {
 		require.Contains(t, text, "=\n"+module)
 	}
+}
+
+func TestSiteIsWrittenIfGoHasMovedItsLicence(t *testing.T) {
+	goroot := t.TempDir()
+	text, err := siteNotices("ours\n", func(args ...string) ([]byte, error) {
+		if args[0] == "env" {
+			return []byte("go1.26.0\n" + goroot), nil
+		}
+		return nil, nil
+	})
+	require.NoError(t, err)
+	require.Contains(t, string(text), "ours\n\nThis file is incomplete: Go go1.26.0 has no licence file")
 }
