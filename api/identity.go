@@ -107,7 +107,7 @@ func (r *SessionRequest) Validate(Limits) error { return nil }
 // for all answers first: a write that is still under way can be refused. If the client
 // chose its ClientID itself, a late copy of request 1 would be carried out again.
 type SessionCloseRequest struct {
-	ClientID ClientID `json:",omitzero"`
+	ClientID ClientID `json:",omitzero"` // the session to close
 
 	// IdempotencyKey, in place of ClientID, forgets a key. A late copy of its request would
 	// be carried out again.

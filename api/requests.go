@@ -146,10 +146,10 @@ type Operation struct {
 
 // PutRequest sets Key to Value.
 type PutRequest struct {
-	Key   string
-	Value string
+	Key   string // UTF-8 text, up to 1 KiB by default
+	Value string // up to 1 MiB by default
 
-	ClientID  ClientID `json:",omitzero"`
+	ClientID  ClientID `json:",omitzero"` // the session of the write; with RequestID, the same in every attempt
 	RequestID uint64   `json:",omitzero"` // numbers the client's writes from 1
 
 	// AckedThrough says that the client needs no more answers to its requests up to this
@@ -176,9 +176,9 @@ type AppendRequest PutRequest
 // is absent.
 type CASRequest struct {
 	Key          string
-	CompareValue string
+	CompareValue string // what Key must hold
 	Value        string
-	ExpectAbsent bool `json:",omitzero"`
+	ExpectAbsent bool `json:",omitzero"` // in place of CompareValue: Key must be absent
 
 	ClientID     ClientID `json:",omitzero"`
 	RequestID    uint64   `json:",omitzero"`
@@ -204,8 +204,8 @@ type GetRequest struct {
 	Consistency Consistency `json:",omitzero"` // "" means linearizable
 	Encoding    Encoding    `json:",omitzero"` // of the value in the answer
 
-	ClientID  ClientID `json:",omitzero"`
-	RequestID uint64   `json:",omitzero"`
+	ClientID  ClientID `json:",omitzero"` // has no effect
+	RequestID uint64   `json:",omitzero"` // has no effect
 
 	// WithTTL asks for the remaining lifetime of Key. A read through the log cannot have it.
 	WithTTL bool `json:",omitzero"`
@@ -332,7 +332,7 @@ const MaxBatchOperations = 1024
 // none, and its own result. If one is refused, the next ones are still carried out. With
 // an Idempotency-Key the whole batch is one request, and its operations have no identity.
 type BatchRequest struct {
-	Operations []BatchOperation
+	Operations []BatchOperation // executed in this order
 }
 
 // BatchOperation is one operation of a batch or a transaction. In JSON it is an object with

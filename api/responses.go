@@ -109,7 +109,7 @@ type CASResponse struct {
 type GetResponse struct {
 	RespStatus Status
 	Outcome    Outcome
-	KeyFound   bool
+	KeyFound   bool   // whether the key exists
 	Value      string // "" if the key is absent
 	Version    uint64 // of the key; 0 if it is absent
 
@@ -142,9 +142,9 @@ type BatchResponse struct {
 // and AgeMillis: how many milliseconds ago this server last had the newest state.
 // AgeMillis is nil if the server has not had the newest state since its start.
 type Age struct {
-	Stale        bool    `json:",omitzero"`
+	Stale        bool    `json:",omitzero"` // whether the answer can be old
 	AppliedIndex uint64  `json:",omitzero"` // the last entry that the state includes
-	AgeMillis    *uint64 `json:",omitzero"`
+	AgeMillis    *uint64 `json:",omitzero"` // how long ago this server last had the newest state
 }
 
 // ScanResponse has keys in the order of their bytes, all from one state of the store,
@@ -153,8 +153,8 @@ type Age struct {
 type ScanResponse struct {
 	RespStatus Status
 	Outcome    Outcome
-	Items      []Item
-	Next       string `json:",omitzero"`
+	Items      []Item // one page of keys
+	Next       string `json:",omitzero"` // the After of the next page; absent on the last page
 	Age               // its fields stand among the others
 	Leader     uint64 `json:",omitzero"`
 	LeaderHTTP string `json:",omitzero"`
@@ -165,9 +165,9 @@ type ScanResponse struct {
 
 // Item is a key and what it holds.
 type Item struct {
-	Key      string
-	Value    string
-	Version  uint64
+	Key      string   // always text
+	Value    string   // what the key holds
+	Version  uint64   // of the key
 	Encoding Encoding `json:",omitzero"` // of Value
 
 	// TTLMillis is the remaining lifetime in the state that was read, at least 1. It is 0 if the

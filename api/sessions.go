@@ -25,17 +25,17 @@ type SessionsResponse struct {
 
 // SessionUsage is what the clients of one kind take.
 type SessionUsage struct {
-	Sessions int
-	Places   int
+	Sessions int // how many sessions there are
+	Places   int // how many requests the store remembers for them
 }
 
 // SessionInfo describes a session. It belongs to a ClientID or to an Idempotency-Key.
 type SessionInfo struct {
-	ClientID       ClientID `json:",omitzero"`
-	IdempotencyKey string   `json:",omitzero"`
-	Places         int
-	ResultBytes    uint64
-	UnusedSeconds  uint64 // since its last write, in the time of the log
+	ClientID       ClientID `json:",omitzero"` // absent for an Idempotency-Key
+	IdempotencyKey string   `json:",omitzero"` // absent for a ClientID
+	Places         int      // how many requests the store remembers for it
+	ResultBytes    uint64   // of the values in its stored results
+	UnusedSeconds  uint64   // since its last write, in the time of the log
 }
 
 // Head returns the fields that all answers share.
@@ -77,8 +77,8 @@ func (r *LimitsRequest) Validate(Limits) error {
 type LimitsResponse struct {
 	RespStatus      Status
 	Outcome         Outcome
-	Places          uint64
-	RetentionMillis uint64
+	Places          uint64 // see LimitsRequest
+	RetentionMillis uint64 // see LimitsRequest
 	Leader          uint64 `json:",omitzero"`
 	LeaderHTTP      string `json:",omitzero"`
 	Error           string `json:",omitzero"`

@@ -19,7 +19,7 @@ const MaxTxnOperations = 128
 // An overflow gets StatusTooLarge, and a value that is no such integer StatusBadRequest.
 type AddRequest struct {
 	Key    string
-	Amount int64
+	Amount int64  // what to add; it can be negative
 	Min    *int64 `json:",omitzero"` // a sum below it gets StatusConditionFailed; nil is no condition
 
 	ClientID     ClientID `json:",omitzero"`
@@ -33,7 +33,7 @@ type AddRequest struct {
 type RenewRequest struct {
 	Key       string
 	IfVersion uint64 // the version that Key must have; at least 1
-	TTLMillis uint64
+	TTLMillis uint64 // the new TTL, from MinTTLMillis to MaxTTLMillis
 
 	ClientID     ClientID `json:",omitzero"`
 	RequestID    uint64   `json:",omitzero"`
@@ -44,13 +44,13 @@ type RenewRequest struct {
 // be absent if that is 0. It changes nothing, and cannot stand outside a transaction.
 type CheckRequest struct {
 	Key       string
-	IfVersion uint64
+	IfVersion uint64 // the version that Key must have; 0 if it must be absent
 }
 
 // TxnRequest asks for all of its operations or none. They are Put, Append, Delete, Add,
 // Renew and Check, each on another key, and have no identity of their own.
 type TxnRequest struct {
-	Operations []BatchOperation
+	Operations []BatchOperation // each on another key
 
 	ClientID     ClientID `json:",omitzero"`
 	RequestID    uint64   `json:",omitzero"`

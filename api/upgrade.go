@@ -26,7 +26,7 @@ func (r *UpgradeRequest) Validate(Limits) error { return nil }
 type UpgradeResponse struct {
 	RespStatus Status
 	Outcome    Outcome
-	Format     int
+	Format     int    // FormatFirst or FormatTxn
 	Leader     uint64 `json:",omitzero"`
 	LeaderHTTP string `json:",omitzero"`
 	Error      string `json:",omitzero"`

@@ -8,7 +8,7 @@ package api
 // A watch covers at most MaxScanLimit keys and about MaxScanBytes. More gets
 // StatusTooLarge.
 type WatchRequest struct {
-	Key    string  `json:",omitzero"`
+	Key    string  `json:",omitzero"` // the one key to watch
 	Prefix *string `json:",omitzero"` // in place of Key; "" for all keys
 	Limit  int     `json:",omitzero"` // with Prefix: watch only so many keys, the first ones
 
@@ -21,7 +21,7 @@ type WatchRequest struct {
 type WatchResponse struct {
 	RespStatus   Status
 	Outcome      Outcome
-	Items        []Item
+	Items        []Item // the watched keys that exist
 	AppliedIndex uint64 // the last entry that the state includes
 	Tag          string // stands for Items; clients only compare it
 	Leader       uint64 `json:",omitzero"`

@@ -5,15 +5,14 @@ import (
 	"flag"
 	"net/http"
 	"os"
-	"path/filepath"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/go-json-experiment/json/jsontext"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
@@ -67,26 +66,26 @@ var operations = map[string]struct {
 	"POST /admin/limits":   {id: "raiseLimits", summary: "Raise limits of the session table", answer: new(api.LimitsResponse)},
 	"POST /admin/upgrade":  {id: "upgrade", summary: "Switch the store to the newest format", answer: new(api.UpgradeResponse)},
 	"GET /admin/hash": {id: "getHash", summary: "Get the hash of this server at a mark", answer: new(api.HashResponse), query: []*openapi3.Parameter{
-		openapi3.NewQueryParameter("index").WithRequired(true).WithSchema(openapi3.NewInt64Schema()),
+		openapi3.NewQueryParameter("index").WithRequired(true).WithSchema(openapi3.NewInt64Schema().WithMin(1)),
 	}},
 	"GET /admin/snapshot": {id: "downloadSnapshot", summary: "Download the store", query: []*openapi3.Parameter{
 		openapi3.NewQueryParameter("consistency").WithSchema(openapi3.NewStringSchema().WithEnum("linearizable", "stale")),
 	}},
 	"GET /admin/sessions": {id: "listSessions", summary: "Show which clients take the places of the session table", answer: new(api.SessionsResponse), query: []*openapi3.Parameter{
 		openapi3.NewQueryParameter("kind").WithSchema(openapi3.NewStringSchema().WithEnum("issued", "chosen", "key")),
-		openapi3.NewQueryParameter("limit").WithSchema(openapi3.NewInt64Schema()),
+		openapi3.NewQueryParameter("limit").WithSchema(openapi3.NewInt64Schema().WithMin(1).WithMax(maxListed)),
 	}},
 }
 
 // describe makes the description. It has version 3.0 of OpenAPI, which most generators read.
 func describe(t *testing.T) *openapi3.T {
-	s := schemas{t, openapi3.Schemas{}, constantsOfAPI(t)}
+	s := schemas{t, openapi3.Schemas{}, readAPISource(t)}
 	doc := &openapi3.T{
 		OpenAPI: "3.0.3",
 		Info: &openapi3.Info{Title: "raftkv", Version: release.Number, Description: "Ask any server. " +
 			"The Outcome of an answer says whether a write was applied; the HTTP status does not. " +
 			"docs/clients.md says how to retry, and docs/http.md explains each field."},
-		Servers:    openapi3.Servers{{URL: "http://127.0.0.1:8080"}},
+		Servers:    openapi3.Servers{{URL: "/", Description: "The server that this description came from"}},
 		Paths:      openapi3.NewPaths(),
 		Components: &openapi3.Components{Schemas: s.named},
 	}
@@ -95,30 +94,29 @@ func describe(t *testing.T) *openapi3.T {
 			doc.AddOperation(e.path, e.method, s.operation(e))
 		}
 	}
+	s.avoidNameClashes()
 	return doc
 }
 
-// constantsOfAPI returns the values of the string constants in package api, by the name of their type.
-func constantsOfAPI(t *testing.T) map[string][]string {
-	files, err := filepath.Glob("../api/*.go")
-	require.NoError(t, err)
-	constant := regexp.MustCompile(`(?m)^(?:\t|const )[A-Z]\w+ +([A-Z]\w+) += "(\w+)"`)
-	values := map[string][]string{}
-	for _, file := range files {
-		source, err := os.ReadFile(file)
-		require.NoError(t, err)
-		for _, m := range constant.FindAllStringSubmatch(string(source), -1) {
-			values[m[1]] = append(values[m[1]], m[2])
+// avoidNameClashes gives a schema another name in Go if a generator needs its name. For the operation
+// put, oapi-codegen declares PutResponse and ogen declares PutOperation.
+func (s schemas) avoidNameClashes() {
+	for _, o := range operations {
+		name := strings.ToUpper(o.id[:1]) + o.id[1:]
+		if schema := s.named[name+"Response"]; schema != nil {
+			schema.Value.Extensions = map[string]any{"x-go-name": name + "Answer"}
+		}
+		if schema := s.named[name+"Operation"]; schema != nil {
+			schema.Value.Extensions = map[string]any{"x-ogen-name": name + "Step"}
 		}
 	}
-	return values
 }
 
 // schemas turns Go types into schemas, and collects those with a name.
 type schemas struct {
-	t         *testing.T
-	named     openapi3.Schemas
-	constants map[string][]string
+	t      *testing.T
+	named  openapi3.Schemas
+	source apiSource
 }
 
 func (s schemas) operation(e endpoint) *openapi3.Operation {
@@ -147,7 +145,7 @@ func (s schemas) operation(e endpoint) *openapi3.Operation {
 	if about.write {
 		o.AddParameter(openapi3.NewHeaderParameter(api.HeaderIdempotencyKey).
 			WithDescription("In place of ClientID and RequestID: the same in each attempt of this write, and in no other write").
-			WithSchema(openapi3.NewStringSchema()))
+			WithSchema(openapi3.NewStringSchema().WithMinLength(1)))
 		// A refusal has the status 200 and no result if the store reports duplicates. And it can have Failed.
 		answer := s.of(reflect.TypeOf(about.answer))
 		answer.Value.Required = []string{"RespStatus", "Outcome"}
@@ -180,11 +178,16 @@ func (s schemas) of(t reflect.Type) *openapi3.SchemaRef {
 	}
 	require.Equal(s.t, reflect.String, t.Kind(), "%v has no schema", t)
 	text := openapi3.NewStringSchema()
-	for _, value := range s.constants[t.Name()] {
+	for _, value := range s.source.values[t.Name()] {
 		text.Enum = append(text.Enum, value)
 	}
 	if text.Enum == nil {
 		return text.NewRef()
+	}
+	if t == reflect.TypeFor[api.Status]() { // with an enum, a client would reject the statuses of a later release
+		text.Extensions, text.Enum = map[string]any{"x-extensible-enum": text.Enum}, nil
+		text.Description = "A later release can add statuses; Outcome says whether such a write was applied. This release has " +
+			strings.Join(s.source.values[t.Name()], ", ") + "."
 	}
 	return s.name(t.Name(), func() *openapi3.Schema { return text })
 }
@@ -192,7 +195,10 @@ func (s schemas) of(t reflect.Type) *openapi3.SchemaRef {
 // name returns a reference to the schema with this name. It calls build only the first time.
 func (s schemas) name(name string, build func() *openapi3.Schema) *openapi3.SchemaRef {
 	if s.named[name] == nil {
-		s.named[name] = build().NewRef()
+		schema := build()
+		assert.NotEmpty(s.t, s.source.comment(name), "%s needs a doc comment", name)
+		schema.Description = strings.TrimSpace(s.source.comment(name) + " " + schema.Description)
+		s.named[name] = schema.NewRef()
 	}
 	return openapi3.NewSchemaRef("#/components/schemas/"+name, s.named[name].Value)
 }
@@ -220,6 +226,13 @@ func (s schemas) object(t reflect.Type) *openapi3.Schema {
 			object.Properties[field.Name] = s.operationsOf("TxnOperation", api.MaxTxnOperations, api.PathGet, api.PathCAS)
 		default:
 			object.Properties[field.Name] = s.of(field.Type)
+		}
+		if property := object.Properties[field.Name]; property.Ref == "" {
+			property.Value.Description = s.source.fieldComment(t, field)
+			assert.NotEmpty(s.t, property.Value.Description, "%s needs a comment", name)
+			restrict(property.Value, t, field.Name)
+		} else if comment := s.source.comment(name); comment != "" { // OpenAPI 3.0 ignores what stands beside a $ref
+			object.Description = strings.TrimSpace(object.Description + " " + comment)
 		}
 		if !strings.Contains(field.Tag.Get("json"), ",omit") && name != "CASRequest.CompareValue" { // ExpectAbsent can replace it
 			object.Required = append(object.Required, field.Name)
@@ -250,6 +263,11 @@ func (s schemas) batchResult() *openapi3.Schema {
 		for name, field := range s.of(reflect.TypeOf(answer)).Value.Properties {
 			result.Properties[name] = field
 		}
+	}
+	for _, name := range []string{"KeyFound", "Version"} { // their meaning depends on the operation
+		field := *result.Properties[name].Value
+		field.Description = name + ": as in GetResponse, PutResponse or CASResponse."
+		result.Properties[name] = field.NewRef()
 	}
 	return result
 }

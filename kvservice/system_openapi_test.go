@@ -44,7 +44,7 @@ func TestSystemAnswersFitOpenAPI(t *testing.T) {
 		{400, "POST /add", `{"Key":"a","Amount":1}`},
 		{200, "POST /get", `{"Key":"b"}`},
 		{200, "POST /get", `{"Key":"absent","Consistency":"stale"}`},
-		{400, "POST /get", `{"Key":""}`},
+		{400, "POST /get", `{"Key":"b","Consistency":"log","WithTTL":true}`},
 		{200, "POST /scan", `{"Prefix":"","Limit":2}`},
 		{410, "POST /scan", `{"Prefix":"","After":"a","At":1}`},
 		{200, "POST /watch", `{"Prefix":""}`},
