@@ -35,7 +35,7 @@ func TestSystemServeEndsOnSignal(t *testing.T) {
 		require.NoError(t, err)
 		require.Regexp(t, `^serving: server 1, clients at http://127\.0\.0\.1:\d+, servers at 127\.0\.0\.1:\d+\n$`, string(line[:n]))
 		require.NoError(t, cmd.Process.Signal(os.Interrupt))
-		watchdog := time.AfterFunc(20*time.Second, func() { cmd.Process.Kill() })
+		watchdog := time.AfterFunc(20*time.Second, func() { _ = cmd.Process.Kill() })
 		require.NoError(t, cmd.Wait())
 		watchdog.Stop()
 	}
@@ -62,7 +62,7 @@ func TestInterruptedWriteStaysPending(t *testing.T) {
 	require.NoError(t, cmd.Start())
 	<-arrived
 	require.NoError(t, cmd.Process.Signal(os.Interrupt))
-	cmd.Wait()
+	_ = cmd.Wait() // the exit code is checked below
 	require.Equal(t, 5, cmd.ProcessState.ExitCode(), stderr.String())
 	require.Contains(t, stderr.String(), "interrupted")
 	require.NotNil(t, s.section().Pending)
