@@ -143,12 +143,13 @@ func (s *simulation) checkSessions(index raft.Index, c *store.Command, entry *ap
 }
 
 // expire ends the sessions that were not used for the retention time. Clients count that time by their
-// own clocks, so it must also have passed in true time, unless a server's clock is wrong.
+// own clocks, so it must also have passed in true time, unless a server's clock is wrong. Log time
+// counts whole milliseconds, so less than one millisecond can be missing (docs/sessions.md, "Log time").
 func (b *sessionModel) expire(s *simulation) (expired int) {
 	trueClocks := s.plan.clockSpeed == nil && s.coverage[ClockJumped] == 0
 	for b.settings.RetentionMillis > 0 && len(b.open) > 0 && uint64(b.now-b.open[0].lastUse) >= b.settings.RetentionMillis {
 		retention := time.Duration(b.settings.RetentionMillis) * time.Millisecond
-		if unused := s.now() - b.open[0].lastSent; b.open[0].lastSent > 0 && unused < retention && trueClocks {
+		if unused := s.now() - b.open[0].lastSent; b.open[0].lastSent > 0 && unused <= retention-time.Millisecond && trueClocks {
 			s.fail("early expiry", "the session %q expires %v after its client sent a write, but the retention is %v", b.open[0].id, unused, retention)
 		}
 		if store.IsKey(b.open[0].id) {
