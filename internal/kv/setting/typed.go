@@ -7,6 +7,7 @@ package setting
 
 import (
 	"errors"
+	"log/slog"
 	"math"
 	"regexp"
 	"slices"
@@ -43,16 +44,22 @@ var addressFlags = []string{
 // negative duration, and ignores spaces and line ends around numbers, durations and addresses.
 func AsTyped(name string, v Value) Value {
 	switch kind := v.Type(); {
-	case slices.Contains([]string{"int", "int64", "uint", "uint64"}, kind):
+	case isInteger(kind):
 		return cleaned{v, Decimal, nil}
 	case kind == "float64":
 		return cleaned{v, Trim, checkFloat}
 	case kind == "duration":
 		return cleaned{v, Trim, checkDuration}
+	case name == "log-level":
+		return cleaned{v, Trim, checkLogLevel}
 	case slices.Contains(addressFlags, name):
 		return cleaned{v, Trim, nil}
 	}
 	return v
+}
+
+func isInteger(kind string) bool {
+	return slices.Contains([]string{"int", "int64", "uint", "uint64"}, kind)
 }
 
 type cleaned struct {
@@ -93,6 +100,13 @@ func checkDuration(s string) error {
 		return errors.New("use a number and its unit, such as 500ms, 1.5s, 10m or 48h")
 	case d < 0:
 		return errors.New("a duration cannot be negative")
+	}
+	return nil
+}
+
+func checkLogLevel(s string) error {
+	if new(slog.Level).UnmarshalText([]byte(s)) != nil {
+		return errors.New("use debug, info, warn or error")
 	}
 	return nil
 }
