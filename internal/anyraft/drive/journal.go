@@ -17,22 +17,38 @@ type Kind string
 // The kinds of events.
 const (
 	Step    Kind = "step"   // a server gets a message or a command, or starts
-	Changed Kind = "change" // the step before, or a timer, has changed the server
+	Changed Kind = "change" // the preceding Step, or a timer, has changed the server's state
 	Sent    Kind = "send"
 	Lost    Kind = "lost"
-	Note    Kind = "note" // the story does something to the network
+	Note    Kind = "note" // the story changes the network or the clocks, or a clerk's call begins or returns
+
+	Printed Kind = "print" // the tested code begins to run, and Output says where its output begins
+
+	// These kinds are only for the picture of raftlab explore.
+	Cut      Kind = "cut"      // the pairs of servers that cannot reach each other after the preceding notes
+	Called   Kind = "call"     // a clerk begins the call Text
+	Returned Kind = "return"   // the clerk's call returns the result Text
+	Asked    Kind = "request"  // a clerk sends a request to Server
+	Answered Kind = "response" // Server sends a response to a clerk
+	Received Kind = "receive"  // that response reaches the clerk
+	Logged   Kind = "log"      // the log below a key/value service has changed
 )
 
-// Event is a line of the journal. Servers count from 0, as in both styles.
+// Event is a line of the journal. Servers count from 0, as in both styles of Raft.
 type Event struct {
 	Kind    Kind
 	At      time.Duration
-	Server  int
+	Server  int // negative if the event is about a clerk only
 	Text    string
+	Clerk   string `json:",omitempty"` // its letter
 	Message int    `json:",omitempty"` // counts from 1
 	To      int    `json:",omitempty"`
 	Timer   bool   `json:",omitempty"` // a change that belongs to no Step
 	State   *State `json:",omitempty"` // after a change
+
+	Output Position   `json:",omitzero"`
+	Cut    [][2]int   `json:",omitempty"`
+	Log    *LogChange `json:",omitempty"`
 }
 
 // State is what is known of a server.
@@ -46,32 +62,62 @@ type State struct {
 // Entry is an entry of a log. Command is 0 if no client has submitted it.
 type Entry struct{ Term, Command int }
 
+// JournalOptions says what a journal records besides the steps. No verdict depends on it.
+type JournalOptions struct {
+	Prints bool   // record which server prints what, and when
+	Log    string // the path of the Raft's log field, for the picture of a service; "" if it is unknown
+}
+
+// journal writes the events of the latest seed to [JournalFile].
 type journal struct {
-	file *os.File
-	w    *bufio.Writer
-	json *json.Encoder
+	JournalOptions
+	file    *os.File
+	w       *bufio.Writer
+	json    *json.Encoder
+	output  output
+	picture picture
 }
 
 func newJournal() *journal {
 	file, err := os.Create(JournalFile)
 	must(err)
 	w := bufio.NewWriterSize(file, 1<<16)
-	return &journal{file, w, json.NewEncoder(w)}
+	return &journal{file: file, w: w, json: json.NewEncoder(w), output: openOutput()}
 }
 
+// clear prepares the journal for the next seed.
 func (j *journal) clear() {
 	j.w.Reset(j.file)
 	must(j.file.Truncate(0))
 	_, err := j.file.Seek(0, io.SeekStart)
 	must(err)
+	j.output.clear()
+	j.picture = newPicture()
 }
 
 func (j *journal) flush() { must(j.w.Flush()) }
 
+// beforeRun must be called each time before the tested code runs in a server or a clerk. That code
+// can end the process, so all events are written to the file first.
+func (s *server) beforeRun() {
+	s.c.recordCut()
+	s.recordOutput()
+	s.c.journal.flush()
+}
+
+// record adds an event to the journal. Clerks have negative ids. Of their steps, it keeps only the
+// arrival of a response, because [Call.Lines] has the rest.
 func (c *cluster) record(e Event) {
-	if e.Server < 0 || e.To < 0 {
-		return // a clerk has a story of its own
+	c.journal.picture.follow(e)
+	switch {
+	case e.Server >= 0 && e.To >= 0:
+		c.write(e)
+	case e.Kind == Step && e.Message != 0:
+		c.write(Event{Kind: Received, Server: e.Server, Message: e.Message})
 	}
+}
+
+func (c *cluster) write(e Event) {
 	e.At = c.now
 	must(c.journal.json.Encode(e))
 }
