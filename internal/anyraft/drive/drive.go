@@ -16,6 +16,8 @@
 //	stories.go  the other stories
 //	stale.go    those about an earlier term or an old snapshot
 //	journal.go  Event
+//	prints.go   which server has printed what
+//	picture.go  the events that only raftlab explore needs
 //
 // For a key/value service above the Raft:
 //
@@ -49,6 +51,8 @@ type Job struct {
 	Story string
 	Seeds []uint64
 	Found Found // by the story Calm. For that story, Log and Vote are the user's names, or empty.
+
+	Journal JournalOptions
 }
 
 // Found is what the story Calm has seen of a Raft. It decides which rules and stories apply.
@@ -100,6 +104,7 @@ func Main(parts Parts) {
 	story := stories[slices.IndexFunc(stories, func(s Story) bool { return s.Name == job.Story })]
 	run := func(t *testing.T) { // package synctest needs a test
 		p := &process{t: t, parts: parts, journal: newJournal(), result: Result{Found: job.Found}}
+		p.journal.JournalOptions = job.Journal
 		go p.watch()
 		for _, seed := range job.Seeds {
 			p.result.Seed, p.result.Servers = seed, story.size(seed)

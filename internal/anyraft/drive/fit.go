@@ -29,11 +29,11 @@ func fixed(fn reflect.Type) int {
 func extra(name string, fn reflect.Type, i int) reflect.Value {
 	switch fn.In(i) {
 	case reflect.TypeFor[*slog.Logger]():
-		return reflect.ValueOf(slog.New(slog.DiscardHandler))
+		return reflect.ValueOf(newSlog())
 	case reflect.TypeFor[*log.Logger]():
-		return reflect.ValueOf(log.New(io.Discard, "", 0))
+		return reflect.ValueOf(log.New(stderr, "", 0))
 	case reflect.TypeFor[io.Writer]():
-		return reflect.ValueOf(io.Discard)
+		return reflect.ValueOf(stderr)
 	case reflect.TypeFor[context.Context]():
 		return reflect.ValueOf(context.Background())
 	}

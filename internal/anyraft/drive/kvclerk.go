@@ -193,6 +193,7 @@ func (k *clerk) beginWith(method Method, key, value string) *Call {
 	}
 	k.call, h.Calls = call, append(h.Calls, call)
 	c.notef("%v calls %s", k, h.Text(call))
+	k.recordCall(call)
 	c.line(call, false, "%v calls %s", k, h.Text(call))
 	fn := l.raft.value.MethodByName(string(call.Method))
 	for i := range args {
@@ -227,6 +228,7 @@ func (k *clerk) returns(call *Call, out []reflect.Value) {
 		}
 	}
 	c.notef("%v: %s %s", k, h.Text(call), h.Returns(call))
+	k.recordCall(call)
 	c.line(call, false, "the call %s", h.Returns(call))
 }
 

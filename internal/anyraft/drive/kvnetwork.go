@@ -19,7 +19,7 @@ type requestCopy struct {
 // once or never. Only a story that holds or repeats a request makes it late.
 func (k *clerk) carry(m *message) {
 	c := k.c
-	m.number = 0 // the journal has no line for its sending
+	k.recordMessage(m)
 	if m.isRequest() {
 		k.call.copies++
 		k.copies[m], k.sent = &requestCopy{call: k.call, number: k.call.copies}, append(k.sent, m)

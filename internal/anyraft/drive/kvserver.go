@@ -143,6 +143,7 @@ func (l *life) relay(from, to reflect.Value) {
 			values := valuesIn(body.FieldByName("Command"), 0)
 			l.tell(func() { s.handsEntry(index, before, values) })
 		}
+		l.drawApplied(body)
 		to.Send(m)
 	}
 }

@@ -90,7 +90,7 @@ func (l *life) tell(f func()) {
 // run runs f in the bubble, until all goroutines wait. It reports whether they did anything.
 func (l *life) run(f func()) bool {
 	p := l.server.c.process
-	p.journal.flush()
+	l.server.beforeRun()
 	p.running.Store(l)
 	l.do <- f
 	<-l.done
@@ -187,6 +187,7 @@ func (s *server) step(e Event, f func()) {
 	}
 	s.look(!l.asking, busy)
 	s.show(c.timer)
+	s.recordLog()
 	c.stepping = nil
 }
 
