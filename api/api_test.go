@@ -24,7 +24,7 @@ func TestDecodeRefuses(t *testing.T) {
 		{"null for a value", `{"Key":"k","Value":null}`, "Value must not be null"},
 		{"a doubled field", `{"Key":"k","Key":"l","Value":"v"}`, "duplicate"},
 		{"an unknown field", `{"Key":"k","Value":"v","TTL":1}`, `unknown field "TTL"`},
-		{"two spellings", `{"key":"k","Key":"l","Value":"v"}`, "Key is there twice"},
+		{"two spellings", `{"key":"k","Key":"l","Value":"v"}`, "Key is given twice"},
 		{"an underscore", `{"Key":"k","Value":"v","client_id":"c","request_id":1}`, `unknown field "client_id"`},
 		{"an empty clientid", `{"key":"k","value":"v","clientid":""}`, "ClientID must not be empty"},
 		{"requestId 0", `{"key":"k","value":"v","requestId":0}`, "RequestID must be 1 or more"},
@@ -409,4 +409,18 @@ func FuzzDecode(f *testing.F) {
 			require.Equal(t, r, again)
 		}
 	})
+}
+
+func TestEncodeNamesTheFieldThatIsNotUTF8(t *testing.T) {
+	bad := "\xc3"
+	for field, requests := range map[string][]Request{
+		"Prefix": {&ScanRequest{Prefix: bad}, &WatchRequest{Prefix: &bad}},
+		"After":  {&ScanRequest{After: bad}},
+		"Key":    {&GetRequest{Key: bad}, &WatchRequest{Key: bad}},
+	} {
+		for _, r := range requests {
+			_, err := Encode(r)
+			require.EqualError(t, err, field+" is not valid UTF-8; keys and prefixes must be text")
+		}
+	}
 }

@@ -48,7 +48,7 @@ func (r *WatchRequest) Validate(l Limits) error {
 	case r.Key != "" && r.Prefix != nil:
 		return badRequest("a watch has a Key or a Prefix, not both")
 	case len(r.Key) > l.KeyBytes || r.Prefix != nil && len(*r.Prefix) > l.KeyBytes:
-		return tooLarge("Key or Prefix is longer than a key can be, %d bytes", l.KeyBytes)
+		return tooLarge("Key or Prefix is longer than the limit for a key, which is %d bytes", l.KeyBytes)
 	case r.Limit != 0 && r.Prefix == nil:
 		return badRequest("only a watch with a Prefix has a Limit")
 	case r.Limit < 0 || r.Limit > MaxScanLimit:

@@ -51,7 +51,7 @@ func (c *KVClient) GetMany(ctx context.Context, keys ...string) ([]GetResult, er
 		if a.answer != nil && a.answer.Head().RespStatus == api.StatusBusy {
 			// The batch is full. Another batch could read the key, but not from the same state.
 			a.err = &StatusError{Status: api.StatusTooLarge, Outcome: api.OutcomeNotApplied, Message: fmt.Sprintf(
-				"the values of the first %d of %d keys fill one answer; ask for fewer keys, or scan them", i, len(keys))}
+				"the values of the first %d of %d keys reach the size limit of an answer; ask for fewer keys, or scan them", i, len(keys))}
 		}
 		if a.err != nil {
 			return nil, fmt.Errorf("kvclient: get %q: %w", keys[i], a.err)

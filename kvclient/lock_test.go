@@ -271,3 +271,36 @@ func TestLockThatFailsAfterItsPutIsUnknown(t *testing.T) {
 		require.ErrorAs(t, err, new(*UnknownError))
 	})
 }
+
+func TestLockErrorsSayWhatHappened(t *testing.T) {
+	for version, want := range map[uint64]string{0: "the lock's key was deleted or has expired", 7: "the lock's key was overwritten"} {
+		withLockCluster(t, func(t *testing.T, s *lockCluster, c *KVClient) {
+			l := mustLock(t, c)
+			s.change(func() {
+				s.then = func(context.Context, string, string, attempt) attempt {
+					return judged(&api.ErrorResponse{
+						RespStatus: api.StatusConditionFailed, Outcome: api.OutcomeNotApplied,
+						Error: "the key has version " + strconv.FormatUint(version, 10) + ", not 1 (0: absent); nothing was done",
+					})
+				}
+			})
+			<-l.Context().Done()
+			require.ErrorIs(t, context.Cause(l.Context()), ErrLockLost)
+			require.ErrorContains(t, context.Cause(l.Context()), want)
+			require.NotContains(t, context.Cause(l.Context()).Error(), "version")
+			require.ErrorContains(t, l.Unlock(t.Context()), want)
+		})
+	}
+}
+
+func TestEndedContextIsNotBlamedOnEarlierWrites(t *testing.T) {
+	withLockCluster(t, func(t *testing.T, _ *lockCluster, c *KVClient) {
+		l := mustLock(t, c)
+		err := l.Unlock(l.Context())
+		require.ErrorIs(t, err, context.Canceled)
+		require.ErrorContains(t, err, "its context has already ended")
+		_, err = c.Put(l.Context(), "lock", "bob", IfVersion(0))
+		require.EqualError(t, err, "kvclient: put not sent: context canceled")
+		require.NoError(t, l.Unlock(t.Context()), "the first Unlock has left the key")
+	})
+}

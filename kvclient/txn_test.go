@@ -97,7 +97,7 @@ func TestFieldsThatDoNotFitAreRefused(t *testing.T) {
 		"only be an operation of a transaction":           {Op: OpCheck, Key: "k", IfVersion: new(uint64(1))},
 		"txn needs a Txn":                                 {Op: OpTxn},
 		"txn cannot have this condition: IfVersion":       txn(put).with([]WriteOption{IfVersion(1)}),
-		"operation 1: a transaction has no cas":           txn(put, Write{Op: OpCAS, Key: "c"}),
+		"operation 1: a transaction cannot contain a cas": txn(put, Write{Op: OpCAS, Key: "c"}),
 		"operation 0: a transaction cannot contain":       txn(txn(put)),
 		"operation 0: check needs IfVersion":              txn(Write{Op: OpCheck, Key: "k"}),
 		"operation 0: the key":                            txn(Write{Op: OpPut, Key: "\xff"}),

@@ -21,7 +21,7 @@ const changePoll = 10 * time.Millisecond
 // confirmTime is how long an operator's request waits for a majority to confirm the leader.
 const confirmTime = time.Second
 
-var errNoMemoryForCopy = errors.New("too much of the state was overwritten during the download")
+var errNoMemoryForCopy = errors.New("the download was cancelled to save memory, because too much of the state was overwritten meanwhile; try again")
 
 // downloadSnapshot answers with the state as a snapshot file. It includes every write that
 // was answered before the request, unless the request asks for a stale one.
@@ -150,14 +150,14 @@ func (s *KVService) transfer(ctx context.Context, to raft.ServerID) api.Response
 	switch {
 	case err == nil:
 	case errors.Is(err, raft.ErrNotVoter) && to == raft.None:
-		return s.refuse(api.StatusBadRequest, "there is no other voter")
+		return s.refuse(api.StatusBadRequest, "there is no other voter that could take over the leadership")
 	case errors.Is(err, raft.ErrNotVoter):
 		return s.refuse(api.StatusBadRequest, fmt.Sprintf(
 			"server %d cannot lead, because it is not a voter", to))
 	case errors.Is(err, raft.ErrTransferAborted):
 		return s.refuse(api.StatusTimeout,
 			"the other server did not take over in time, so this server still leads; "+
-				"the other one may still be elected; try again")
+				"the other server may still be elected; try again")
 	default:
 		return s.refused(err)
 	}

@@ -269,7 +269,7 @@ func TestTransferAnswers(t *testing.T) {
 		"to the one":         {`{"To":2}`, leads(2, nil), `{"RespStatus":"OK","Outcome":"applied","Leader":2`},
 		"another one won":    {`{"To":2}`, leads(3, nil), `{"RespStatus":"Busy","Outcome":"not_applied","Leader":3`},
 		"to a learner":       {`{"To":4}`, leads(1, raft.ErrNotVoter), `{"RespStatus":"BadRequest","Outcome":"not_applied"`},
-		"alone":              {`{}`, leads(1, raft.ErrNotVoter), `"Error":"there is no other voter"`},
+		"alone":              {`{}`, leads(1, raft.ErrNotVoter), `"Error":"there is no other voter that could take over the leadership"`},
 		"not in time":        {`{"To":2}`, leads(1, raft.ErrTransferAborted), `{"RespStatus":"Timeout","Outcome":"unknown","Leader":1`},
 		"another under way":  {`{"To":2}`, leads(1, raft.ErrTransferring), `{"RespStatus":"Busy","Outcome":"not_applied","Leader":1`},
 		"nobody is elected":  {`{"To":2}`, leads(0, nil), `{"RespStatus":"Timeout","Outcome":"unknown"`},

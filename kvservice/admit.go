@@ -64,7 +64,7 @@ func (s *KVService) readPost(out *fasthttp.RequestCtx, r *request) (refusal api.
 		return s.bodyTooLarge()
 	case errors.Is(err, errOverCapacity):
 		return s.refuse(api.StatusBusy,
-			"the bodies of all requests together are too large; this attempt did nothing; try again after a pause")
+			"the requests in flight have reached this server's memory limit for request bodies; this attempt did nothing; try again after a pause")
 	case err != nil:
 		out.SetConnectionClose() // the rest of the body must not be taken for a request
 		return api.Refuse(api.StatusBadRequest, "the body was cut off, or it came too slowly")

@@ -8,7 +8,7 @@ import (
 	"raftkv/api"
 )
 
-const answersAreFull = "the answers that wait to be sent are too large"
+const answersAreFull = "the answers that wait to be sent have reached this server's memory limit for answers"
 
 // encodeRead encodes the answer that read returns. If there is no capacity for that answer, it
 // drops it, waits for the capacity, and reads again.

@@ -105,7 +105,7 @@ func (s *KVService) readinessError() string {
 		return problem
 	}
 	if now.LeaderID == raft.None {
-		return "no leader: an election is under way, or too few servers can be reached"
+		return "no leader: an election is in progress, or too few servers can be reached"
 	}
 	s.mu.Lock()
 	applied, ready := s.replica.Store().AppliedIndex(), s.replica.Ready()

@@ -68,7 +68,7 @@ func (s *KVService) logApplied(entry raft.CommitEntry, applied store.Applied) {
 	if applied.Evicted > 0 {
 		s.metrics.ended.WithLabelValues(endedEvicted).Add(float64(applied.Evicted))
 		s.config.Logger.Info(
-			"sessions evicted before the end of their retention, to make room",
+			"sessions evicted before the end of their retention, because the session table is full",
 			"event", "evicted", "sessions", applied.Evicted,
 			"raft.commit_index", uint64(entry.Index), "raft.term", uint64(entry.Term))
 	}

@@ -45,6 +45,6 @@ func (s *KVService) awaitLogRoom(ctx context.Context, command *store.Command) (r
 		return s.refuseOvertaken(command, diskFullAnswers)
 	case <-ctx.Done():
 		return s.refuse(api.StatusBusy,
-			"the log fills its part of the memory until a snapshot is written; this attempt did nothing; try again after a pause")
+			"the log has reached its memory limit, and the server is waiting for a snapshot to shorten it; this attempt did nothing; try again after a pause")
 	}
 }

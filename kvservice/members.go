@@ -154,7 +154,7 @@ func (s *KVService) changeMembers(ctx context.Context, term raft.Term, r *api.Me
 		case status.State != raft.Leader || status.Term != term:
 			return s.refuse(api.StatusFailedCommit,
 				"this server lost its leadership before the change was committed; "+
-					"the next leader completes the change or drops it; look at the members")
+					"the next leader completes the change or drops it; check with raftkv member list")
 		}
 		select {
 		case <-poll.C:
@@ -163,7 +163,7 @@ func (s *KVService) changeMembers(ctx context.Context, term raft.Term, r *api.Me
 				"the change was not committed in time, because too few voters answer; "+
 					"it continues when they come back; raftkv status shows which are missing")
 		case <-s.stopped:
-			return s.refuse(api.StatusFailedCommit, "this server is stopping; look at the members")
+			return s.refuse(api.StatusFailedCommit, "this server is stopping; check with raftkv member list whether the change was made")
 		}
 	}
 }
@@ -179,7 +179,7 @@ func (s *KVService) changeRefused(err error) api.Response {
 	switch {
 	case errors.Is(err, raft.ErrChanged):
 		return s.refuse(api.StatusConfigurationChanged,
-			"the members have just changed; nothing was done; look at the members again")
+			"the members have just changed; nothing was done; list the members again before you retry")
 	case errors.Is(err, raft.ErrChanging):
 		return s.refuse(api.StatusBusy,
 			"another change of the members is under way (raftkv status shows it), or the leader is new; "+

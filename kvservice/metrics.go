@@ -20,7 +20,7 @@ import (
 )
 
 // metrics are the counters of one service, in a registry of its own. docs/operate.md
-// explains each name. What the service knows at any time is not counted here, but read
+// lists the names. What the service knows at any time is not counted here, but read
 // when Prometheus asks (see state). All values of labels come from fixed lists.
 type metrics struct {
 	registry *prometheus.Registry
@@ -80,7 +80,8 @@ func newMetrics(s *KVService) *metrics {
 		applied:  map[store.Event]prometheus.Counter{},
 
 		requests: newCounterVec("raftkv_requests_total",
-			"Requests of clients that were answered, by path and RespStatus.", "path", "status"),
+			"Client requests answered, by path and RespStatus, counted on the server that the client asked. "+
+				"Health checks and /metrics are not counted.", "path", "status"),
 		requestSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "raftkv_request_duration_seconds", Help: "Time from a client's request to its answer.", Buckets: secondsBuckets,
 		}, []string{"path"}),
@@ -92,7 +93,8 @@ func newMetrics(s *KVService) *metrics {
 			"Requests passed on to the leader (out) or taken from another server (in).", "direction"),
 		ended: newCounterVec(
 			"raftkv_sessions_ended_total",
-			"Sessions and Idempotency-Keys forgotten since the start: unused for the retention (expired), or for room (evicted).", "reason"),
+			"Sessions and Idempotency-Keys dropped since the start, by reason: "+
+				"expired (unused for the retention) or evicted (the session table was full).", "reason"),
 
 		commitLatency: newHistogram("dedup_commit_latency_ms",
 			"Milliseconds from giving a command to Raft until it was applied, on the server that "+
@@ -102,14 +104,14 @@ func newMetrics(s *KVService) *metrics {
 		premature: newCounter(
 			"dedup_premature_eviction_total",
 			"Writes without a session (expired, evicted, closed or unknown), as applied here since the start."),
-		expiredKeys: newCounter("raftkv_expired_keys_total", "Keys whose lifetime has ended, as applied here since the start."),
+		expiredKeys: newCounter("raftkv_expired_keys_total", "Keys whose TTL has ended since the start, including those in the replayed log."),
 		leaderChanges: newCounter(
 			"raft_leader_changes_total", "Leaderships that this server has learned of since its start."),
 		snapshotSeconds: newHistogram(
 			"raftkv_snapshot_duration_seconds", "Time to write a snapshot of the state.", secondsBuckets),
 		saveSeconds: newHistogram(
 			"raftkv_storage_save_duration_seconds",
-			"Time of a write to the log on disk, its sync included.", secondsBuckets),
+			"Time of one write to the log, including its sync. One write can hold many commands.", secondsBuckets),
 	}
 	for _, path := range api.Paths() {
 		m.paths[path] = pathCounters{m.requests.WithLabelValues(path, string(api.StatusOK)), m.requestSeconds.WithLabelValues(path)}
@@ -120,7 +122,8 @@ func newMetrics(s *KVService) *metrics {
 	}
 	applied := newCounterVec(
 		"raftkv_applied_commands_total",
-		"Commands applied since the start, those read again from the log included, by what became of them.", "event")
+		"Commands applied since the start, including the replayed log, by event: committed, duplicate_detected, "+
+			"refused, mark (written by raftkv check) or tick (advances log time).", "event")
 	for _, event := range []store.Event{store.EventCommitted, store.EventDuplicate, store.EventRefused, store.EventMark, store.EventTick} {
 		m.applied[event] = applied.WithLabelValues(string(event))
 	}
@@ -196,7 +199,7 @@ func buildInfo() prometheus.Collector {
 	}
 	g := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name:        "raftkv_build_info",
-		Help:        "Always 1; the labels say which program runs.",
+		Help:        "Always 1; the labels say which version runs.",
 		ConstLabels: prometheus.Labels{"version": version, "revision": revision, "goversion": goVersion},
 	})
 	g.Set(1)
@@ -217,39 +220,39 @@ var (
 
 	gaugeCommit   = gauge("raftkv_commit_index", "The last index that is known to be committed.")
 	gaugeApplied  = gauge("raftkv_applied_index", "The last index that the store includes.")
-	gaugeFirst    = gauge("raftkv_first_index", "Where the log begins.")
-	gaugeLast     = gauge("raftkv_last_index", "Where the log ends.")
+	gaugeFirst    = gauge("raftkv_first_index", "Index of the first entry in the log.")
+	gaugeLast     = gauge("raftkv_last_index", "Index of the last entry in the log.")
 	gaugeSnapshot = gauge("raftkv_snapshot_index", "The last index in the newest snapshot; 0 if there is none.")
-	gaugeConfig   = gauge("raftkv_configuration_index", "Where the configuration in force stands in the log.")
+	gaugeConfig   = gauge("raftkv_configuration_index", "Index of the log entry with the current configuration.")
 
 	gaugeForgetful = gauge("raftkv_forgetful_server",
-		"A server whose disk is an older copy, as this leader has found; 0 if it knows of none.")
+		"On the leader: the id of a server whose data directory is an older copy; otherwise 0.")
 
-	gaugeLogBytes      = gauge("raftkv_log_bytes", "What the log takes on the disk.")
-	gaugeSnapshotBytes = gauge("raftkv_snapshot_bytes", "What the snapshots take on the disk.")
+	gaugeLogBytes      = gauge("raftkv_log_bytes", "Size of the log on disk.")
+	gaugeSnapshotBytes = gauge("raftkv_snapshot_bytes", "Size of the snapshots on disk.")
 
-	gaugeFreeBytes = gauge("raftkv_disk_free_bytes", "Room on the disk of the data directory.")
+	gaugeFreeBytes = gauge("raftkv_disk_free_bytes", "Free space on the disk of the data directory.")
 
 	gaugeSessions = gauge(
-		"dedup_session_table_size", "Sessions in the table that tells new writes from repetitions.")
+		"dedup_session_table_size", "Open sessions in the deduplication table, without Idempotency-Keys.")
 	gaugeSessionPlaces = gauge(
 		"raftkv_session_places",
-		"Requests that the session table remembers, by the kind of client: chosen, issued or key.", "kind")
+		"Used capacity of the session table, in records, by kind of client: issued, chosen or key.", "kind")
 	gaugeResultBytes = gauge(
 		"raftkv_session_result_bytes",
-		"Values in the results that the session table keeps for repetitions.")
+		"Size of the results that the session table keeps for retries.")
 	gaugeKeys         = gauge("raftkv_keys", "Keys in the store.")
-	gaugeWaiters      = gauge("raftkv_waiters", "Requests that wait for an entry to be applied.")
-	gaugeWaitingReads = gauge("raftkv_waiting_reads", "Reads that wait for the store to come to an index.")
-	gaugeExpiring     = gauge("raftkv_expiring_keys", "Keys that have a lifetime.")
+	gaugeWaiters      = gauge("raftkv_waiters", "Requests that wait for their log entry to be applied.")
+	gaugeWaitingReads = gauge("raftkv_waiting_reads", "Reads that wait for the store to apply their read index.")
+	gaugeExpiring     = gauge("raftkv_expiring_keys", "Keys that have a TTL.")
 	gaugeFormat       = gauge("raftkv_format", "The format of the store: 1, or 4 after the upgrade.")
-	gaugeStateBytes   = gauge("raftkv_state_bytes", "What the store takes in memory, as it counts that.")
+	gaugeStateBytes   = gauge("raftkv_state_bytes", "The store's estimate of its size in memory.")
 	gaugeStateLimit   = gauge("raftkv_state_limit_bytes", "At this size of the store, this server refuses growing writes when it leads; 0 without a limit.")
-	gaugePlacesLimit  = gauge("raftkv_session_places_limit", "Requests that the session table can remember for each kind of client.")
+	gaugePlacesLimit  = gauge("raftkv_session_places_limit", "Capacity of the session table for each kind of client, in records.")
 	gaugeWatches      = gauge("raftkv_watches", "Watches that this server holds.")
 	gaugeBusy         = gauge(
 		"raftkv_loop_busy_seconds",
-		"How long the server's loop has been at what it does now; 0 while it waits.")
+		"How long the Raft loop has been working on its current events, including the disk write; 0 while it is idle.")
 	gaugeHeard = gauge(
 		"raftkv_leader_contact_age_seconds",
 		"Time since this server last heard from the leader, or as the leader from a majority; absent if it has not since its start.")
@@ -258,10 +261,10 @@ var (
 		"Other servers in the configuration that this one has a connection to.")
 
 	gaugeCertificate = gauge("raftkv_certificate_expiry_timestamp_seconds",
-		"When the certificate of this server expires, in seconds since 1970; 0 without certificates.")
+		"When the certificate of this server or its CA expires, as a Unix time; 0 without certificates.")
 
 	// Not a gauge: it only grows.
-	counterRejected = gauge("raftkv_rejected_messages_total", "Messages dropped because no correct server sends them.")
+	counterRejected = gauge("raftkv_rejected_messages_total", "Messages dropped because no correct server would send them. The log names the sender.")
 
 	gauges = []*prometheus.Desc{
 		gaugeRole, gaugeTerm, gaugeLeader,

@@ -143,7 +143,7 @@ func (s *KVService) giveUpOldState(held uint64) bool {
 	}
 	for i := len(s.old.copies) - 1; i > 0; i-- {
 		if c := s.old.copies[i]; c.giveUp != nil {
-			s.config.Logger.Warn("a "+c.purpose+" was given up, because old states take too much memory; repeat it when the others have ended",
+			s.config.Logger.Warn("a "+c.purpose+" was cancelled, because the point-in-time views of backups and hashes take too much memory; retry when the others have finished",
 				"event", "old_state_dropped", "bytes", held, "limit", oldStatesLimit(s.config.MemoryBytes))
 			c.giveUp()
 			s.releaseCopy(c)

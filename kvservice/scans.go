@@ -84,7 +84,7 @@ func (s *KVService) presentPage(r *api.ScanRequest) api.Response {
 	if r.At != 0 && raft.Index(r.At) != state.view.AppliedIndex() {
 		return s.refuse(api.StatusScanExpired, fmt.Sprintf(
 			"server %d does not have the state of index %d; servers keep a state for %v, and less if there are "+
-				"many scans or much of it is overwritten; begin the scan again, or leave At out to continue in the newest state",
+				"many scans or much of it is overwritten; begin the scan again, or omit the field At to continue in the newest state",
 			s.config.ID, r.At, scanIdle))
 	}
 	answer := state.page(r)

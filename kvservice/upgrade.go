@@ -57,10 +57,10 @@ func (s *KVService) upgrade(ctx context.Context, id string) (refusal api.Respons
 	case len(older) > 0:
 		s.founding.end()
 		return s.refuse(api.StatusNotUpgraded, fmt.Sprintf(
-			"server %d runs an older program; nothing was done; replace it, and try again", older[0]))
+			"server %d runs an older version of raftkv; nothing was done; install the new version there, and try again", older[0]))
 	case len(silent) > 0:
 		return s.refuse(api.StatusNotUpgraded, fmt.Sprintf(
-			"server %d does not answer, so it can be older; nothing was done; start it or remove it, and try again", silent[0]))
+			"cannot check the version of server %d, because it is unreachable; nothing was done; start it or remove it, and try again", silent[0]))
 	}
 	if _, now := s.raft.Configuration(); now != index {
 		return s.refuse(api.StatusBusy, "the members have just changed; nothing was done; try again")
@@ -120,7 +120,7 @@ func (s *KVService) refuseOlderVoters(ctx context.Context, promote []uint64) api
 	}
 	if older, _ := s.askFormats(ctx, ids, format); len(older) > 0 { // Raft refuses those that are silent
 		return s.refuse(api.StatusNotUpgraded, fmt.Sprintf(
-			"server %d runs an older program, which cannot read this store; nothing was done; replace it", older[0]))
+			"server %d runs an older version of raftkv, which cannot read this store; nothing was done; install the new version there", older[0]))
 	}
 	return nil
 }
@@ -142,8 +142,8 @@ func (s *KVService) awaitFormat(ctx context.Context, format int) (refusal api.Re
 		return nil
 	}
 	return s.refuse(api.StatusNotUpgraded,
-		"transactions, add, lifetimes, long Idempotency-Keys and higher limits need the new format; "+
-			"this attempt did nothing; replace the program on all servers, then run raftkv upgrade")
+		"transactions, add, TTLs, long Idempotency-Keys and higher limits need the new format; "+
+			"this attempt did nothing; install the new version on all servers, then run raftkv upgrade")
 }
 
 // checkData returns store.ErrNewerVersion if a newer program has written the snapshot or the log.

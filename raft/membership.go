@@ -14,7 +14,7 @@ var (
 
 	// ErrChanging reports that an earlier change is not finished, or that a new
 	// leader is not ready for one. Try again after a pause.
-	ErrChanging = errors.New("raft: another change of the configuration is under way, try again")
+	ErrChanging = errors.New("raft: another change of the configuration is in progress, try again")
 
 	// ErrNotCaughtUp reports that a new voter is too far behind, or has not
 	// responded recently. Add the server as a learner first, and wait.

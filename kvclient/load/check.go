@@ -62,7 +62,7 @@ func compare(key string, tokens []token, value string) error {
 		case found:
 			rest = after
 		case t.outcome == Applied:
-			return fmt.Errorf("%s lacks the acknowledged token %d at its place; there is …%.40q", key, t.n, rest)
+			return fmt.Errorf("%s lacks the acknowledged token %d at its position; found …%.40q", key, t.n, rest)
 		}
 	}
 	if rest != "" {

@@ -26,7 +26,7 @@ func PlanChange(now raft.Configuration, index raft.Index, r *api.MembersRequest)
 	}
 	return now, false, &api.RequestError{Status: api.StatusConfigurationChanged, Text: fmt.Sprintf(
 		"the members have changed: the configuration has index %d, not %d; nothing was done; "+
-			"look at the members again", index, r.Expected)}
+			"list the members again before you retry", index, r.Expected)}
 }
 
 // IsChanged reports whether a configuration is as a request wants it, and no change is under

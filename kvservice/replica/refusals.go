@@ -25,7 +25,7 @@ func MustForward(self, leader raft.ServerID, forwarded bool) bool {
 var (
 	ErrNotSent    = errors.New("the leader has certainly not received the request")
 	ErrAnswerLost = errors.New("the leader may have received the request")
-	ErrTooLate    = errors.New("the time for the request is over")
+	ErrTooLate    = errors.New("the request has timed out")
 	ErrRefused    = errors.New("the leader has not named a read index")
 )
 
@@ -59,16 +59,16 @@ func Refuse(err error) (api.Status, string) {
 	case errors.Is(err, raft.ErrTransferring):
 		return api.StatusBusy, "leadership is moving to another server; this attempt did nothing; try again"
 	case errors.Is(err, raft.ErrBusy):
-		return api.StatusBusy, "the leader has too much to do; this attempt did nothing; try again"
+		return api.StatusBusy, "the leader is overloaded; this attempt did nothing; try again"
 	}
-	return api.StatusFailedCommit, fmt.Sprintf("%v; the request may have been carried out or may still be", err)
+	return api.StatusFailedCommit, fmt.Sprintf("%v; the request may have been applied or may still be", err)
 }
 
 // notUpgraded returns the answer to a command of a format that the store does not have yet.
 func notUpgraded(needed, has int) (api.Status, string) {
 	return api.StatusNotUpgraded, fmt.Sprintf(
 		"this request needs format %d, and the cluster has format %d; this attempt did nothing; "+
-			"replace the program on all servers, then run raftkv upgrade", needed, has)
+			"install the new version on all servers, then run raftkv upgrade", needed, has)
 }
 
 // gaveUp returns the answer to a request that took too long, or whose server is stopping.
@@ -91,7 +91,7 @@ func gaveUp(waitedFor stage, stopping bool) (api.Status, string) {
 // Unknown returns the text for a write that may have got into a log. It must not say that the
 // write failed.
 func Unknown(why string) string {
-	return why + "; the write may have been applied or may still be; repeat it only with the same ClientID and RequestID"
+	return why + "; the write may have been applied or may still be; retry it only with the same ClientID and RequestID, or the same Idempotency-Key"
 }
 
 // refuseRead returns the answer if a read has got no read index. A read changes nothing,

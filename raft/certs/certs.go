@@ -85,7 +85,7 @@ func MakeServer(dir string, id raft.ServerID, hosts []string, valid time.Duratio
 		case !hostName.MatchString(name):
 			return "", fmt.Errorf("invalid host %q; use a name or an IP address that clients use, without a port", host)
 		case name != ServerName(id) && serverNames.MatchString(name):
-			return "", fmt.Errorf("invalid host %q: with this name the server could speak for another one", host)
+			return "", fmt.Errorf("invalid host %q: with this name the server could impersonate another server", host)
 		default:
 			c.DNSNames = append(c.DNSNames, host)
 		}

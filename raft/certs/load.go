@@ -132,7 +132,7 @@ func Check(dir, holder string) error {
 	for _, usage := range usages { // Verify is content with one of several
 		_, err := chains(own, authorities, time.Now(), usage)
 		if errors.As(err, new(x509.UnknownAuthorityError)) {
-			return fmt.Errorf("%s is a certificate of another CA than ca.crt", file)
+			return fmt.Errorf("%s was signed by another CA, not by the CA of ca.crt", file)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", file, err)

@@ -129,7 +129,7 @@ func (OSFS) Lock(name string) (io.Closer, error) {
 	l := flock.New(name)
 	got, err := l.TryLock()
 	if disk.Unsupported(err) || errors.Is(err, syscall.ENOLCK) { // NFS without its lock service
-		return nil, fmt.Errorf("cannot lock %s (%w): its file system gives no locks, so two servers could write there at once; use a local disk", name, err)
+		return nil, fmt.Errorf("cannot lock %s (%w): its file system does not support locks, so two servers could write there at once; use a local disk", name, err)
 	}
 	if err != nil {
 		return nil, err

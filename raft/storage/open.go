@@ -228,7 +228,7 @@ func (f *directoryState) combine(dir string) error {
 		return &w
 	case f.log.compacted:
 		before := f.log.segments[0].sequence - 1
-		return &CorruptError{filepath.Join(dir, segmentName(before)), 0, "it is missing, and no snapshot stands for what it held"}
+		return &CorruptError{filepath.Join(dir, segmentName(before)), 0, "it is missing, and no snapshot covers the entries that it held"}
 	default:
 		return &CorruptError{filepath.Join(dir, snapshotName(start)), 0, "it is missing, and the log continues after it"}
 	}

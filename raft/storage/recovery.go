@@ -175,13 +175,13 @@ func (r *replay) accept(rec record) (problem string) {
 	switch rec.kind {
 	case recordState:
 		if rec.distance != 0 {
-			return "a record of term and vote stands within a batch"
+			return "a record of term and vote is in the middle of a batch"
 		}
 		if rec.batch != r.batch+1 {
 			return fmt.Sprintf("batch %d follows batch %d", rec.batch, r.batch)
 		}
 		if len(rec.payload) != statePayload {
-			return "a record of term and vote has another length"
+			return "a record of term and vote has the wrong length"
 		}
 		r.start, r.batch = r.end, rec.batch
 		r.state.CurrentTerm = raft.Term(binary.LittleEndian.Uint64(rec.payload))
@@ -189,7 +189,7 @@ func (r *replay) accept(rec record) (problem string) {
 		return ""
 	case recordEntry, recordReset:
 		if r.start == 0 || rec.batch != r.batch || rec.distance != r.end-r.start {
-			return "a record stands in another place than it was written to"
+			return "a record is not at the position to which it was written"
 		}
 		if rec.kind == recordReset {
 			return r.acceptReset(rec.payload)
@@ -201,7 +201,7 @@ func (r *replay) accept(rec record) (problem string) {
 
 func (r *replay) acceptReset(payload []byte) (problem string) {
 	if len(payload) != resetPayload {
-		return "a reset has another length"
+		return "a reset has the wrong length"
 	}
 	if isZero(payload[:8]) {
 		return "a reset to index 0"

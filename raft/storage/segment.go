@@ -76,7 +76,7 @@ func parseSegment(file string, b []byte) (segmentInfo, error) {
 	if v := binary.LittleEndian.Uint32(b[8:]); v > formatVersion {
 		return segmentInfo{}, newerVersion(file, uint64(v))
 	} else if v != formatVersion || !isZero(b[48:segmentHeader]) {
-		return segmentInfo{}, &CorruptError{file, 8, "the header of the segment says something unknown"}
+		return segmentInfo{}, &CorruptError{file, 8, "the header of the segment has an unknown value"}
 	}
 	return segmentInfo{
 		sequence:   binary.LittleEndian.Uint64(b[16:]),
@@ -236,7 +236,7 @@ func (c checksum) read(b []byte) (r record, damage string) {
 		return record{}, "the checksum of the record does not match"
 	}
 	if !isZero(b[recordHeader+length : recordSize(length)]) {
-		return record{}, "the bytes that fill up the record are not zero"
+		return record{}, "the padding of the record is not zero"
 	}
 	return r, ""
 }

@@ -115,7 +115,7 @@ func TestTwoDamagedSnapshotsAreRefused(t *testing.T) {
 	requireRefused(t, disk, snapshotName(4), "")
 	require.NoError(t, disk.Remove(snapshotFile(4)))
 	corrupt := requireRefused(t, disk, segmentName(1), "")
-	require.Contains(t, corrupt.Reason, "no snapshot stands for what it held")
+	require.Contains(t, corrupt.Reason, "no snapshot covers the entries that it held")
 }
 
 // The end of the log is gone, and with it perhaps a vote. If a snapshot shows it,

@@ -129,7 +129,7 @@ var (
 
 	// ErrOlderSnapshot reports that the storage already has a snapshot that is as
 	// new.
-	ErrOlderSnapshot = errors.New("storage: a snapshot as new as this one is there")
+	ErrOlderSnapshot = errors.New("storage: a snapshot at least as new as this one is already stored")
 
 	// ErrSnapshotUnderWay reports that another snapshot is being written. Wait
 	// until it is done.

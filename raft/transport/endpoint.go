@@ -80,7 +80,7 @@ func (e *endpoint) Send(messages []raft.Message) {
 func (e *endpoint) enqueue(p *peer, o outgoing) error {
 	err := p.enqueue(o)
 	if err == errQueueFull || err == errTooLarge {
-		e.log.warn(e.subject(p.id, queueSide), "dropped what should go to a peer", p.addr, err)
+		e.log.warn(e.subject(p.id, queueSide), "dropped a message for a peer", p.addr, err)
 	}
 	return err
 }

@@ -42,6 +42,6 @@ func TestNewServerOnlyAsksAndAnswers(t *testing.T) {
 	_, _, err = nodes[1].AskFounder(t.Context(), 3, nodes[0].Addr().String())
 	require.EqualError(t, err, "it refuses: server 2 looks for server 3 and has reached server 1")
 	eventually(t, "server 2 takes no messages", func() bool {
-		return nodes[0].log.count("it refuses: server 2 is new and has not begun yet") > 0
+		return nodes[0].log.count("it refuses: server 2 is new and has not started yet") > 0
 	})
 }

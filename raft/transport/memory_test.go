@@ -239,7 +239,7 @@ func TestSlowServerSlowsItsPeersDown(t *testing.T) {
 		}
 		synctest.Wait()
 		require.LessOrEqual(t, nodes[0].peer(2).queued, 10_000)
-		require.Equal(t, 1, nodes[0].log.count("too much is waiting"))
+		require.Equal(t, 1, nodes[0].log.count("the send queue for this server is full"))
 		close(release)
 		synctest.Wait()
 		require.NotEmpty(t, got)

@@ -17,7 +17,7 @@ const readBuffer = 64 << 10
 
 var (
 	errTooManyGuests = errors.New("too many servers are connected that are not members")
-	errTooSilent     = errors.New("it said nothing, and newer connections needed its place")
+	errTooSilent     = errors.New("it sent no handshake, and newer connections needed its slot")
 )
 
 // acceptAll is the goroutine that accepts connections from other servers.
@@ -124,7 +124,7 @@ func (p *peer) accepted(conn net.Conn, h hello) {
 	defer p.mu.Unlock()
 	if p.in != nil {
 		p.in.Close()
-		p.loseReplies(errors.New("it connected anew"))
+		p.loseReplies(errors.New("it has reconnected"))
 	}
 	if p.out != nil && p.outRun != h.Run {
 		p.out.Close()
@@ -201,7 +201,7 @@ func (e *endpoint) readFrames(p *peer, r *bufio.Reader) (messages []raft.Message
 		case kind == replyFrame:
 			err = p.handleReply(rest)
 		default:
-			err = protocolErrorf("a frame of kind %d has no place here", kind)
+			err = protocolErrorf("a frame of kind %d is not expected here", kind)
 		}
 		if err != nil || !frameBuffered(r) {
 			return messages, err

@@ -94,7 +94,7 @@ func TestBadConnectionsAreClosedAndLogged(t *testing.T) {
 		"another cluster":           {false, greeting(func(h *hello) { h.Cluster = 0xbad }), true, "cluster 0000000000000bad"},
 		"another recipient":         {false, greeting(func(h *hello) { h.To = 3 }), true, "looks for server 3"},
 		"no sender":                 {false, greeting(func(h *hello) { h.From = 0 }), true, "ids start at 1"},
-		"our own id":                {false, greeting(func(h *hello) { h.From = 1 }), true, "two servers call themselves server 1"},
+		"our own id":                {false, greeting(func(h *hello) { h.From = 1 }), true, "two servers have the id 1"},
 		"another store":             {false, greeting(func(h *hello) { h.Store = store(9) }), true, "had another one"},
 		"damaged header":            {false, damage(greeting(nil), preambleBytes), false, "header is damaged"},
 		"damaged hello":             {false, damage(greeting(nil), preambleBytes+frameHeader+5), false, "frame is damaged"},
@@ -109,7 +109,7 @@ func TestBadConnectionsAreClosedAndLogged(t *testing.T) {
 		"garbage":           {true, []byte("this is no header at all"), false, "header is damaged"},
 		"damaged message":   {true, damage(outgoing{kind: messageFrame, message: heartbeat(2, 1, 1)}.appendTo(nil), frameHeader+20), false, "frame is damaged"},
 		"unknown kind":      {true, frame(99, nil), false, "kind 99"},
-		"hello again":       {true, greeting(nil)[preambleBytes:], false, "kind 1 has no place"},
+		"hello again":       {true, greeting(nil)[preambleBytes:], false, "kind 1 is not expected"},
 		"short request":     {true, frame(requestFrame, []byte{1}), false, "request has the wrong length"},
 		"short reply":       {true, frame(replyFrame, make([]byte, 8)), false, "reply has the wrong length"},
 		"unknown reply":     {true, frame(replyFrame, append(make([]byte, 8), 2)), false, "reply has the wrong length"},
@@ -326,7 +326,7 @@ func TestPeerThatNeverReads(t *testing.T) {
 		default:
 		}
 	}
-	require.NotZero(t, node.log.count("too much is waiting"))
+	require.NotZero(t, node.log.count("the send queue for this server is full"))
 	node.Send([]raft.Message{big})
 	kind, _ := second.next(t)
 	require.Equal(t, messageFrame, kind)
