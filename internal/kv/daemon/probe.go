@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"raftkv/internal/kv/hostport"
 	"raftkv/internal/kv/setting"
 	"raftkv/raft"
 	"raftkv/raft/certs"
@@ -105,6 +106,9 @@ func (p *Probe) find(address string) (*url.URL, *tls.Config, error) {
 		return server, nil, nil
 	}
 	security, err := p.loadCertificate(own)
+	if err == nil && security.ServerName == "" {
+		security.ServerName, _, _ = strings.Cut(server.Hostname(), "%") // a certificate cannot contain an IPv6 zone
+	}
 	return server, security, err
 }
 
@@ -114,7 +118,7 @@ func parseServer(scheme, address string) (_ *url.URL, ok bool) {
 	if !strings.Contains(address, "://") {
 		address = scheme + "://" + address
 	}
-	u, err := url.Parse(address)
+	u, err := url.Parse(hostport.InURL(address))
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || strings.Trim(u.Path, "/") != "" || strings.ContainsAny(address, "?#") {
 		return nil, false
 	}
