@@ -79,7 +79,7 @@ func (f *folderTest) printService(o anyraft.Outcome, raftFails bool, told map[st
 	}
 	told[o.Rule] = true
 	if !o.Limit {
-		f.indent("Raft     " + f.whoseFault(o, raftFails))
+		f.indent("Raft     " + whoseFault(o, raftFails))
 	}
 	if o.Request.Chapter != "" {
 		f.indent("read     " + o.Request.Chapter)
@@ -92,16 +92,20 @@ func (f *folderTest) printService(o anyraft.Outcome, raftFails bool, told map[st
 }
 
 // whoseFault says whether the Raft below the service has caused a failure.
-func (f *folderTest) whoseFault(o anyraft.Outcome, raftFails bool) string {
+func whoseFault(o anyraft.Outcome, raftFails bool) string {
 	switch {
 	case o.History.Below != "":
 		return "is at fault: " + o.History.Below
 	case slices.Contains([]string{"Election safety", "Terms never fall", "Liveness"}, o.Rule):
 		return "is at fault: this is a rule of Raft"
+	case o.History.Doubt != "":
+		return "is at fault, unless the service changes a command after Start: " + o.History.Doubt
 	case raftFails:
-		return "can be at fault: it fails its own stories, so mend it first"
+		return "can be at fault: it fails its own stories, so fix it first"
 	case o.Request.Call == nil || o.History.Stuck != nil:
 		return "has applied the same entries in order on all servers; the lines above show whose code has stopped"
+	case o.Story.Needs == drive.NeedsSnapshots:
+		return "has applied the same entries in order on all servers; raftlab cannot check that it has kept the right snapshot of this service"
 	}
 	return "is not at fault: in this run, all servers have applied the same entries in order"
 }

@@ -66,16 +66,26 @@ func (o *Outcome) judge() {
 	if h.Stuck != nil {
 		o.Request = Request{h.Stuck, h.Stuck, readWaiting}
 	}
-	if o.Rule != "" {
+	o.Goroutines = strings.ReplaceAll(o.Goroutines, "."+renamedMake, ".Make")
+	if o.Rule != "" || h.Unwritten {
 		return
 	}
-	var ops []lincheck.Operation
-	for i, call := range h.Calls {
-		op, ok := operation(h.History, call)
-		if !ok {
-			o.blame("A clerk tries until it has an answer", Request{call, call, readAnswers}, "%s %s", h.name(call), h.Returns(call))
+	checks := []func(history){o.checkLinearizable}
+	if h.Versions {
+		checks = []func(history){o.checkResults, o.checkFaultless, o.checkLinearizable, o.checkErrMaybe}
+	}
+	for _, check := range checks {
+		if check(h); o.Rule != "" {
+			o.Runs-- // the process has counted this run as passed
 			return
 		}
+	}
+}
+
+func (o *Outcome) checkLinearizable(h history) {
+	var ops []lincheck.Operation
+	for i, call := range h.Calls {
+		op, _ := operation(h.History, call) // checkResults has reported an illegal result
 		op.Client = i
 		ops = append(ops, op)
 	}
@@ -85,9 +95,6 @@ func (o *Outcome) judge() {
 		o.explain(h, h.Calls[next.Client])
 	} else if err != nil {
 		o.Rule, o.Text, o.Limit = "The history is too hard to check", err.Error()+"; try another seed", true
-	}
-	if o.Rule != "" {
-		o.Runs--
 	}
 }
 
@@ -172,7 +179,10 @@ func (o *Outcome) explain(h history, witness *drive.Call) {
 	unlogged := h.find(key, func(c *drive.Call) bool {
 		return logged && confirmed(c) && len(c.Entries) == 0 && c.Called < witness.Returned && h.find(key, shows(c)) == nil
 	})
+	foreign := slices.IndexFunc(h.Calls, func(c *drive.Call) bool { return c.Key != key && c.Method != drive.Get && shows(c)(witness) })
 	switch {
+	case foreign >= 0:
+		o.blame("A Get reads its own key", Request{witness, witness, readWaiting}, "%s, but %s was written to key %q", seen, h.Calls[foreign].Value, h.Calls[foreign].Key)
 	case twice != nil:
 		o.blame("Exactly once", Request{twice, witness, remembers}, "%s was executed twice: %s", h.name(twice), seen)
 	case denied != nil:
@@ -188,6 +198,8 @@ func (o *Outcome) explain(h history, witness *drive.Call) {
 		o.blame("A Get sees each earlier write", Request{witness, witness, readOldValue}, "%s, although %s had returned before", seen, h.name(missing))
 	case missing != nil:
 		o.blame("Exactly once", Request{missing, witness, lost}, "%s has returned, but was never executed, or its effect is lost: %s", h.name(missing), seen)
+	case witness.Method == drive.Get && witness.Err == "OK" && witness.Result == "":
+		o.blameMissingKey(h, witness)
 	default:
 		o.blame("Linearizability", Request{witness, witness, readMoments}, "%s, and no order of the calls on this key explains that", seen)
 	}

@@ -140,11 +140,16 @@ func (c *copier) needService() error {
 		return fmt.Errorf("%s must return only the Raft, as in the handout", c.r.Start)
 	}
 	result := types.ExprString(start.Type.Results.List[0].Type)
-	f.replace(start.Name, "watchedMake")
-	f.edits = append(f.edits, edit{start.End(), start.End(),
-		fmt.Sprintf("; func Make(%s) %s { return raftlabWatch(watchedMake, %s).(%[2]s) }", strings.Join(params, ", "), result, strings.Join(names, ", "))})
+	// The new Make must be in the same file, which has the imports for its parameters. The line
+	// directive gives it the name of a generated file, so that reports leave it out of stacks.
+	f.replace(start.Name, renamedMake)
+	f.edits = append(f.edits, edit{f.syntax.FileEnd, f.syntax.FileEnd,
+		fmt.Sprintf("\n//line raftlab_watch.go:1\nfunc Make(%s) %s { return raftlabWatch(%s, %s).(%[2]s) }\n", strings.Join(params, ", "), result, renamedMake, strings.Join(names, ", "))})
 	return nil
 }
+
+// renamedMake is the name of the Raft's own function Make in the copy of a service.
+const renamedMake = "raftlabOwnMake"
 
 // connectService adds the files that connect the service with package drive.
 func (c *copier) connectService(add func(dir, name, format string, args ...any)) {

@@ -20,6 +20,8 @@ var plantedInServices = map[string][]struct{ bug, story, says string }{
 		{"looks-only-in-the-handler", "kv-two-entries", "executed twice"},
 		{"matches-by-index", "kv-overwritten", "never committed"},
 		{"matches-by-number", "kv-overwritten", "never committed"},
+		{"any-get-matches", "kv-gets", `was written to key "y"`},
+		{"gives-up", "kv-results", "never committed"},
 		{"reads-without-the-log", "kv-old-leader", "had returned before"},
 		{"snapshot-without-table", "kv-snapshots", "executed twice"},
 		{"starts-without-snapshot", "kv-snapshots", "effect is lost"},
@@ -29,6 +31,13 @@ var plantedInServices = map[string][]struct{ bug, story, says string }{
 		{"get-lowers-the-number", "kv-late-get", "executed twice"},
 	},
 	"kv1": {
+		{"stores-nothing", "kv-calm", "returns ErrMaybe and has no effect"},
+		{"always-maybe", "kv-results", "must return ErrVersion"},
+		{"gives-up", "kv-results", "no server has answered"},
+		{"higher-version-wins", "kv-results", "the key has version 1"},
+		{"any-version-creates", "kv-results", "returns OK, but the key does not exist"},
+		{"no-key-is-wrong-version", "kv-results", "must return ErrNoKey"},
+		{"any-get-matches", "kv-gets", `was written to key "y"`},
 		{"never-maybe", "kv-lost-answer", "must return ErrMaybe"},
 		{"wrong-leader-means-no", "kv-two-entries", "must return ErrMaybe"},
 		{"matches-by-index", "kv-overwritten", "never committed"},
@@ -78,7 +87,14 @@ func TestWhatIsNotTheServicesFault(t *testing.T) {
 	}
 
 	bad := firstBad(serviceOutcomes(t, p, "no-look-before", Options{Only: "kv-chaos", Seeds: Seeds(40)}, false))
-	require.Regexp(t, `server \d applies \(\w+\) as entry \d+, where server \d has applied`, bad.History.Below)
+	require.Regexp(t, `server \d applies ".*" as entry \d+, where server \d has applied`, bad.History.Below)
+
+	// Here one of the two entries is a Get, which has no value that raftlab could recognise.
+	counts := builtService(t, ours(t, "if !n.world.Call(peer, \"AppendEntries\", args, &reply) {",
+		"if ok := n.world.Call(peer, \"AppendEntries\", args, &reply); !ok && len(args.Entries) > 0 { reply.OK = true } else if !ok {"), "kv")
+	bad = firstBad(serviceOutcomes(t, counts, "", Options{Only: "kv-old-leader"}, false))
+	require.Equal(t, "State machine safety", bad.Rule)
+	require.Regexp(t, `applies ".*Get x.*" as entry \d+, where server \d has applied ".*Append x`, bad.History.Below)
 
 	other := builtService(t, ours(t, "limit int) *store.Server", "limit int, name string) *store.Server"), "kv")
 	bad = firstBad(serviceOutcomes(t, other, "", Options{}, false))
@@ -89,4 +105,19 @@ func TestWhatIsNotTheServicesFault(t *testing.T) {
 	all := serviceOutcomes(t, handout, "", Options{}, false)
 	require.Len(t, all, 1)
 	require.Equal(t, Skipped, all[0].Status)
+}
+
+func TestStackNamesMake(t *testing.T) {
+	p := builtService(t, ours(t, "for id := range peers {", "for id := range peers { _ = peers[id+1]"), "kv")
+	bad := firstBad(serviceOutcomes(t, p, "", Options{}, false))
+	require.Regexp(t, `^a goroutine: running\n.*lab\.go:\d+  lab\.Make\n.*server\.go:\d+  store\.Start\n`, bad.Goroutines)
+}
+
+// The leader never sends its snapshot, and repeats each refused request at once.
+func TestLivelockIsAFailure(t *testing.T) {
+	p := built(t, ours(t, "if n.next[peer] <= n.base {", "if false {", "case n.next[peer] == args.Before+1:", "default:"), "lab")
+	bad := firstBad(outcomes(t, p, "", Options{Only: "snapshots", Seeds: Seeds(1)}))
+	require.Equal(t, Fail, bad.Status)
+	require.Equal(t, "Liveness", bad.Rule)
+	require.Contains(t, bad.Text, "refused and sent again")
 }

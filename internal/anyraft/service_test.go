@@ -64,7 +64,7 @@ func TestServiceCopy(t *testing.T) {
 // Each history is one call after the other, and ends with a Get that is wrong.
 func TestWhichRequestIsToBlame(t *testing.T) {
 	write := func(method drive.Method, value, err string, version uint64, entries ...int) *drive.Call {
-		return &drive.Call{Method: method, Value: value, Err: err, Version: version, Entries: entries}
+		return &drive.Call{Method: method, Value: value, Err: err, Version: version, Entries: entries, Copies: 2, Answer: "ErrVersion"}
 	}
 	get := func(result, err string, version uint64) *drive.Call {
 		return &drive.Call{Method: drive.Get, Result: result, Err: err, Version: version}
@@ -84,6 +84,8 @@ func TestWhichRequestIsToBlame(t *testing.T) {
 		{"no order", 1, []*drive.Call{add("(a1)", 1), get("(a1)?", "", 0)}},
 		{"must return ErrMaybe", 0, []*drive.Call{write(drive.Put, "(a1)", "ErrVersion", 0, 1, 2), get("(a1)", "OK", 1)}},
 		{"no order", 1, []*drive.Call{write(drive.Put, "(a1)", "OK", 0, 1), get("(a1)", "OK", 0)}},
+		{"must return ErrNoKey", 0, []*drive.Call{get("", "OK", 0)}},
+		{`written to key "y"`, 1, []*drive.Call{{Method: drive.Put, Key: "y", Value: "(a1)"}, get("(a1)", "", 0)}},
 		{"returns ErrWrongLeader", 0, []*drive.Call{write(drive.Put, "(a1)", "ErrWrongLeader", 0)}},
 		{"", 0, []*drive.Call{write(drive.Put, "(a1)", "ErrMaybe", 0, 1), get("(a1)", "OK", 1)}},
 		{"", 0, []*drive.Call{write(drive.Put, "(a1)", "ErrMaybe", 0), get("", "ErrNoKey", 0)}},
@@ -100,6 +102,62 @@ func TestWhichRequestIsToBlame(t *testing.T) {
 		require.Contains(t, o.Text, c.says)
 		require.Same(t, c.calls[c.blame], o.Request.Call, o.Text)
 	}
+}
+
+// The calls follow each other on one key, in a run without a fault.
+func TestRulesOfTheHandout(t *testing.T) {
+	put := func(value string, version uint64, err string) *drive.Call {
+		return &drive.Call{Method: drive.Put, Value: value, Version: version, Err: err, Copies: 2, Answer: err}
+	}
+	get := func(result string, version uint64, err string) *drive.Call {
+		return &drive.Call{Method: drive.Get, Result: result, Version: version, Err: err, Copies: 1}
+	}
+	maybe := func(version uint64, copies int, answer string) *drive.Call {
+		return &drive.Call{Method: drive.Put, Value: "(m1)", Version: version, Err: "ErrMaybe", Copies: copies, Answer: answer}
+	}
+	check := func(faultless bool, calls []*drive.Call) Outcome {
+		var o Outcome
+		o.History = drive.History{Calls: calls, Versions: true}
+		for i, call := range calls {
+			call.Called, call.Returned, call.Faultless = int64(2*i+1), int64(2*i+2), faultless
+		}
+		o.judge()
+		return o
+	}
+	for says, calls := range map[string][]*drive.Call{
+		`no effect, although nothing has failed and no other clerk has written: Get`: {maybe(0, 2, "ErrVersion"), get("", 0, "ErrNoKey")},
+		`no effect, although nothing has failed and no other clerk has written: Put`: {maybe(0, 2, "ErrVersion"), put("(a2)", 0, "OK")},
+		"although the key has version 0":                                             {put("(a1)", 0, "ErrNoKey")},
+		"although the key has version 1":                                             {put("(a1)", 0, "OK"), put("(a2)", 1, "ErrVersion")},
+		"the version must be 1":                                                      {put("(a1)", 0, "OK"), get("(a1)", 2, "OK")},
+		"Get must return ErrNoKey":                                                   {get("", 0, "OK")},
+		"returns ErrVersion, but the key does":                                       {put("(a1)", 3, "ErrVersion")},
+		"returns ErrMaybe, but the key does":                                         {maybe(3, 2, "ErrVersion")},
+		"returns OK, but the key has version 1":                                      {put("(a1)", 0, "OK"), put("(a2)", 3, "OK")},
+		"returns ErrNoKey, but the key has":                                          {put("(a1)", 0, "OK"), put("(a2)", 0, "ErrNoKey")},
+		"its only request was answered":                                              {put("(a1)", 0, "OK"), maybe(0, 1, "ErrVersion")},
+		"no server has answered":                                                     {maybe(0, 9, "")},
+		"returns an empty error":                                                     {put("(a1)", 0, "")},
+		"has returned without sending a request":                                     {put("(a1)", 0, "OK"), {Method: drive.Get}},
+	} {
+		require.Contains(t, check(true, calls).Text, says)
+	}
+	for _, legal := range [][]*drive.Call{
+		{get("", 0, "ErrNoKey"), put("(a1)", 3, "ErrNoKey"), put("(a2)", 0, "OK"), put("(a3)", 0, "ErrVersion"), get("(a2)", 1, "OK")},
+		{maybe(0, 2, "ErrVersion"), put("(a2)", 0, "ErrVersion"), get("(m1)", 1, "OK")},
+		{put("(a1)", 0, "OK"), maybe(0, 2, "ErrVersion"), get("(a1)", 1, "OK")},
+		{maybe(3, 2, "ErrNoKey"), get("", 0, "ErrNoKey")},
+	} {
+		require.Empty(t, check(true, legal).Text)
+	}
+	require.Empty(t, check(false, []*drive.Call{maybe(0, 1, "ErrMaybe"), get("", 0, "ErrNoKey")}).Text, "after a fault, ErrMaybe leaves the effect open")
+}
+
+func TestClerkOfTheHandoutBreaksNoRule(t *testing.T) {
+	var o Outcome
+	o.History = drive.History{Versions: true, Unwritten: true, Calls: []*drive.Call{{Method: drive.Put, Called: 1, Returned: 2}}}
+	o.judge()
+	require.Empty(t, o.Rule)
 }
 
 func TestChaptersOfFailuresExist(t *testing.T) {

@@ -13,7 +13,6 @@ import (
 const (
 	patience     = 30 * time.Second      // for a leader or a commit, among servers that reach each other
 	moment       = 50 * time.Millisecond // is enough for a request and its reply
-	maxMessages  = 200_000               // in one run
 	firstCommand = 101                   // commands are numbers that do not look like an index or a term
 )
 
@@ -34,6 +33,7 @@ type cluster struct {
 	rule       func(*message) fate
 	held       []*message
 	sent       int
+	inFlight   map[link]int // requests between servers that have not arrived yet
 
 	snapshotEvery int  // entries; 0 means no snapshots
 	slowService   bool // the service takes its time with an entry
@@ -51,7 +51,7 @@ type event struct {
 func newCluster(p *process, seed uint64, story Story) *cluster {
 	p.journal.clear()
 	oldrand.Seed(int64(seed)) //nolint:staticcheck // the Raft draws its timeouts from this source
-	c := &cluster{process: p, rules: newRules(), seed: seed, rng: rand.New(rand.NewPCG(seed, 0)), rule: passAll}
+	c := &cluster{process: p, rules: newRules(), seed: seed, rng: rand.New(rand.NewPCG(seed, 0)), rule: passAll, inFlight: map[link]int{}}
 	if story.Needs == NeedsSnapshots {
 		c.snapshotEvery = 2 + int(seed%3)
 		if !p.result.Found.LogAfterSnapshot {
@@ -193,7 +193,7 @@ func (c *cluster) stuckf(format string, args ...any) {
 			s.hangs()
 		}
 	}
-	c.failf("Liveness", "%s in %v", fmt.Sprintf(format, args...), patience)
+	c.failf("Liveness", "%s in %v%s", fmt.Sprintf(format, args...), patience, c.floodHint())
 }
 
 // submit gives a new command to a server, and returns it.

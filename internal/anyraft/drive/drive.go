@@ -22,6 +22,7 @@
 // For a key/value service above the Raft:
 //
 //	kvserver.go   how it is started, and what its Raft hands to it
+//	kventry.go    how the entries of two servers are compared
 //	kvclerk.go    clerks, and the History of their calls
 //	kvnetwork.go  what the network does to their requests
 //	kvstories.go  its stories

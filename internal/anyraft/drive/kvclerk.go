@@ -27,6 +27,10 @@ type History struct {
 	Unwritten bool   // a clerk returns without a request, as the handout does
 	Stuck     *Call  `json:",omitempty"` // it has not returned
 	Below     string // the first fault of the Raft that was seen
+
+	// Doubt describes two servers that have applied different commands at one index, if the
+	// service could have changed the command itself. Then the Raft can be at fault, but need not be.
+	Doubt string
 }
 
 // Call is one call of a clerk.
@@ -43,7 +47,14 @@ type Call struct {
 	Request string // the first that has arrived
 	Entries []int  // of the log that have its value
 	Lines   []Line
-	copies  int
+
+	Copies int    // how many requests the clerk has sent
+	Answer string // the latest response that has reached the clerk
+
+	// Faultless is true if the call has returned before the story's first fault, and no election
+	// has begun during the call.
+	Faultless bool
+	term      int // the highest in the cluster when the call began
 }
 
 // Line is a line in the story of a call.
@@ -183,7 +194,7 @@ func (k *clerk) begin(method Method, key string) *Call {
 func (k *clerk) beginWith(method Method, key, value string) *Call {
 	c, l, h := k.c, k.life, &k.c.result.History
 	c.service.moments++
-	call := &Call{Clerk: k.letter, Method: method, Key: key, Value: value, Called: c.service.moments, From: c.now}
+	call := &Call{Clerk: k.letter, Method: method, Key: key, Value: value, Called: c.service.moments, From: c.now, term: c.maxTerm}
 	args := []reflect.Value{reflect.ValueOf(key), reflect.ValueOf(value)}
 	if method == Get {
 		args = args[:1]
@@ -213,6 +224,7 @@ func (k *clerk) returns(call *Call, out []reflect.Value) {
 	c, h := k.c, &k.c.result.History
 	c.service.moments++
 	call.Returned, call.To = c.service.moments, c.now
+	call.Faultless = c.service.faultless && c.maxTerm == call.term
 	if call.Method == Get {
 		call.Result = out[0].String()
 	}
@@ -237,6 +249,16 @@ func (k *clerk) do(method Method, key string) *Call {
 	call := k.begin(method, key)
 	k.wait()
 	return call
+}
+
+// putWithVersion makes a Put with this version instead of the latest one that a clerk has learned.
+func (k *clerk) putWithVersion(key string, version uint64) {
+	versions := k.c.service.versions
+	latest := versions[key]
+	versions[key] = version
+	k.begin(Put, key)
+	versions[key] = latest
+	k.wait()
 }
 
 // wait lets the call of a clerk that reaches a majority return. Meanwhile another clerk writes,
@@ -270,5 +292,5 @@ func (k *clerk) stuck() {
 			where, c.result.Goroutines = fmt.Sprintf("its request waits in %v", s), s.life.goroutines()
 		}
 	}
-	c.failf("Each call returns", "%s of %v has not returned for %v, although a majority is in reach; %s", h.Text(k.call), k, patience, where)
+	c.failf("Each call returns", "%s of %v has not returned for %v, although a majority is in reach; %s%s", h.Text(k.call), k, patience, where, c.floodHint())
 }

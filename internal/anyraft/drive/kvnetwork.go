@@ -21,8 +21,8 @@ func (k *clerk) carry(m *message) {
 	c := k.c
 	k.recordMessage(m)
 	if m.isRequest() {
-		k.call.copies++
-		k.copies[m], k.sent = &requestCopy{call: k.call, number: k.call.copies}, append(k.sent, m)
+		k.call.Copies++
+		k.copies[m], k.sent = &requestCopy{call: k.call, number: k.call.Copies}, append(k.sent, m)
 	} else if sent := k.copies[m.request]; sent.arrived == c.now {
 		line := &sent.call.Lines[sent.line]
 		line.Text, line.Dull = line.Text+", which answers at once: "+m.text, !m.from.leads
@@ -77,6 +77,7 @@ func (k *clerk) carryAnswer(m *message, lost bool) {
 		c.line(sent.call, sent.call.Lines[sent.line].Dull, "the answer to copy %d is lost", sent.number)
 		c.giveUp(m)
 	default:
+		k.call.Answer = m.text
 		c.deliver(m)
 	}
 }

@@ -15,17 +15,13 @@ const maxRaftState = 1000
 // service is what a cluster knows of a key/value service and its clerks.
 type service struct {
 	clerks   []*clerk
-	writer   *clerk            // keeps the log growing while a call waits
-	moments  int64             // counts calls and returns
-	values   int               // counts writes
-	versions map[string]uint64 // the highest that a clerk has learned, by key
-	entries  map[int]entrySeen // by index
-}
+	writer   *clerk               // keeps the log growing while a call waits
+	moments  int64                // counts calls and returns
+	values   int                  // counts writes
+	versions map[string]uint64    // the highest that a clerk has learned, by key
+	entries  map[int]appliedEntry // by index
 
-// entrySeen is the values in an entry of the log, on the first server that has applied it.
-type entrySeen struct {
-	values []string
-	by     *server
+	faultless bool // the story has caused no fault so far, and causes none while this is set
 }
 
 // startService calls StartKVServer, which calls Make and so [Watch].
@@ -121,7 +117,7 @@ func Watch(mk any, params ...any) any {
 		}
 		args = append(args, arg)
 	}
-	go l.relay(from, to)
+	go l.relay(from, to, l.server.snapshotBytes() != "")
 	value := reflect.ValueOf(mk).Call(args)[0].Interface()
 	rf, ok := value.(interface{ GetState() (int, bool) })
 	if !ok {
@@ -131,8 +127,11 @@ func Watch(mk any, params ...any) any {
 	return value
 }
 
-func (l *life) relay(from, to reflect.Value) {
-	last := 0 // the index of the last entry or snapshot; 0 before the first
+func (l *life) relay(from, to reflect.Value, hasSnapshot bool) {
+	last := 0 // the index of the last entry or snapshot
+	if hasSnapshot {
+		last = unknownIndex
+	}
 	for m, open := from.Recv(); open; m, open = from.Recv() {
 		s, before, body := l.server, last, reflect.Indirect(m)
 		if index, ok := flagged(body, "SnapshotValid", "SnapshotIndex"); ok && index > 0 {
@@ -140,13 +139,18 @@ func (l *life) relay(from, to reflect.Value) {
 			l.tell(func() { s.handsSnapshot(index, before) })
 		} else if index, ok := flagged(body, "CommandValid", "CommandIndex"); ok {
 			last = index
-			values := valuesIn(body.FieldByName("Command"), 0)
-			l.tell(func() { s.handsEntry(index, before, values) })
+			command := body.FieldByName("Command")
+			values, content := valuesIn(command, 0), contentOf(command)
+			l.tell(func() { s.handsEntry(index, before, values, content) })
 		}
 		l.drawApplied(body)
 		to.Send(m)
 	}
 }
+
+// unknownIndex stands for the index of the snapshot with which a server starts. Only the service
+// can decode that snapshot.
+const unknownIndex = -1
 
 // flagged returns a number in an ApplyMsg, if its flag is set.
 func flagged(m reflect.Value, flag, number string) (int, bool) {
@@ -205,23 +209,20 @@ func (s *server) handsSnapshot(index, before int) {
 	}
 }
 
-func (s *server) handsEntry(index, before int, values []string) {
+func (s *server) handsEntry(index, before int, values []string, command content) {
 	c := s.c
 	s.news = append(s.news, strings.TrimSpace(fmt.Sprint("applies entry ", index, " ", strings.Join(values, ""))))
-	if before > 0 && index != before+1 && (s.c.snapshotEvery == 0 || !s.asksToInstall()) {
+	if before != unknownIndex && index != before+1 && (s.c.snapshotEvery == 0 || !s.asksToInstall()) {
 		s.belowf("hands its service entry %d after entry %d", index, before)
 	}
 	if first, seen := c.service.entries[index]; seen {
-		// A service can put a result into a command, so only the first value counts.
-		if len(values) > 0 && len(first.values) > 0 && values[0] != first.values[0] {
-			s.belowf("applies %s as entry %d, where %v has applied %s", values[0], index, first.by, first.values[0])
-		}
+		s.compareEntry(index, command, first)
 		return
 	}
 	if c.service.entries == nil {
-		c.service.entries = map[int]entrySeen{}
+		c.service.entries = map[int]appliedEntry{}
 	}
-	c.service.entries[index] = entrySeen{values, s}
+	c.service.entries[index] = appliedEntry{command, s}
 	for _, value := range slices.Compact(slices.Clone(values)) {
 		for _, call := range slices.Backward(c.result.History.Calls) {
 			if call.Value == value {

@@ -12,9 +12,11 @@ const ServiceCalm = "kv-calm"
 // that arrives after its call has returned.
 var ServiceStories = []Story{
 	serviceStory(ServiceCalm, "each call takes effect, also if it equals the one before", NeedsCommands, 1, playServiceCalm),
+	serviceStory("kv-results", "each call returns the result and the error of the handout", NeedsCommands, 1, playResults),
 	serviceStory("kv-lost-answer", "a retry after a lost answer is not executed again", NeedsCommands, 6, playLostAnswer),
 	serviceStory("kv-two-entries", "a request that is in the log twice is executed once", NeedsCommands, 6, playTwoEntries),
 	serviceStory("kv-overwritten", "a handler whose entry is overwritten confirms nothing", NeedsCommands, 6, playOverwritten),
+	serviceStory("kv-gets", "a Get reads its own key, also across a change of leader", NeedsCommands, 6, playConcurrentGets),
 	serviceStory("kv-old-leader", "a deposed leader answers no Get with an old value", NeedsCommands, 2, playOldRead),
 	serviceStory("kv-restart", "a restart forgets no value and no request", NeedsDisk, 4, playRestart),
 	serviceStory("kv-chaos", "the history is linearizable, whatever fails", NeedsCommands, 6, playServiceChaos),
@@ -40,7 +42,7 @@ func (c *cluster) open() (l *server, a, b *clerk) {
 	c.service.versions = map[string]uint64{}
 	c.waitLeader(c.servers...)
 	a, b = c.newClerk("A"), c.newClerk("B")
-	if a.do(Append, "x").copies == 0 {
+	if a.do(Append, "x").Copies == 0 {
 		c.result.History.Unwritten = true
 		c.exit()
 	}
@@ -105,6 +107,7 @@ func (k *clerk) loseAnswer(method Method, key string) (lost bool) {
 }
 
 func playServiceCalm(c *cluster) bool {
+	c.service.faultless = true
 	_, a, b := c.open()
 	a.do(Get, "y")
 	b.do(Get, "x")
@@ -119,8 +122,90 @@ func playServiceCalm(c *cluster) bool {
 		b.wait()
 		a.do(Get, "x")
 	}
+	c.service.faultless = false
 	c.readAll(b, "x", "y")
 	return true
+}
+
+// playResults makes one call for each rule that the handout states about results and versions.
+// Then a clerk cannot reach any server for a while, and must keep trying.
+func playResults(c *cluster) bool {
+	c.service.faultless = true
+	_, a, b := c.open()
+	// The key never gets this version, so not even a delayed copy of such a Put can succeed.
+	const tooHigh = 10
+	wrongPuts := func(versions ...uint64) {
+		for _, version := range versions {
+			if c.result.History.Versions {
+				a.putWithVersion("y", version)
+			}
+			a.do(Get, "y")
+		}
+	}
+	wrongPuts(tooHigh)
+	a.do(Append, "y")
+	wrongPuts(0, tooHigh)
+	b.do(Put, "y")
+	wrongPuts(1)
+
+	c.service.faultless = false
+	c.notef("for 5 s, %v reaches no server", a)
+	a.reach()
+	a.begin(Append, "y")
+	c.pass(5 * time.Second)
+	c.mend()
+	b.do(Get, "y")
+	return true
+}
+
+// playConcurrentGets lets three Gets of x wait in a deposed leader. Their entries are replaced by
+// Gets of y. There are several of each, so that two Gets meet however the service pairs entries
+// with handlers: by index, by a counter of the server, or by the clerk's request number.
+func playConcurrentGets(c *cluster) bool {
+	_, a, b := c.open()
+	readers := []*clerk{a, c.newClerk("C"), c.newClerk("D")}
+	b.do(Append, "y")
+	for _, k := range slices.Concat(readers, readers[1:]) { // each clerk has then made two calls
+		k.do(Get, "y")
+	}
+	c.pass(5 * moment)
+	old := c.waitLeader(c.servers...)
+	readX := func() bool {
+		for _, k := range readers {
+			k.reach(old)
+			k.begin(Get, "x")
+		}
+		return c.until(time.Second, func() bool {
+			return !slices.ContainsFunc(readers, func(k *clerk) bool { return !k.waitsIn(old) })
+		})
+	}
+	readY := func(times int) {
+		for range times {
+			b.do(Get, "y")
+		}
+	}
+	var reached bool
+	switch c.seed % 3 {
+	case 0: // the handlers begin to wait before the election
+		c.only(old.others()...)
+		reached = readX()
+		c.depose(old, b)
+		readY(12)
+	case 1: // they begin just before their entries are replaced, so no timeout ends the wait
+		c.depose(old, b)
+		readY(12)
+		reached = readX()
+	case 2: // the old leader loses their entries, leads again, and gives the indexes to new Gets
+		c.depose(old, b)
+		readY(1)
+		reached = readX()
+		c.heal()
+		c.crown(old)
+		b.reach(c.servers...)
+		readY(3)
+	}
+	c.mend()
+	return reached
 }
 
 // playLostAnswer loses an answer. Before the retry, another clerk writes and the leader can change.

@@ -77,6 +77,27 @@ const (
 	hold // until the story releases it
 )
 
+// A livelock, such as a refused request that is sent again at once, often produces more and more
+// messages. Running it for the 30 s of the liveness rule would take too long. So after
+// floodMessages, each link carries only linkCapacity requests at a time and drops the others, as a
+// congested network does. A correct Raft still makes progress then, and a livelock does not.
+const (
+	floodMessages = 200_000 // in one run
+	linkCapacity  = 8
+	maxMessages   = 3 * floodMessages // a run with more ends with a limit
+)
+
+// link is the connection between two servers, in one direction.
+type link struct{ from, to *server }
+
+// floodHint returns the end of the text of a liveness failure.
+func (c *cluster) floodHint() string {
+	if c.sent <= floodMessages {
+		return ""
+	}
+	return fmt.Sprintf("; the servers have sent %d messages, so look for a request that is refused and sent again for ever", c.sent)
+}
+
 func (c *cluster) send(m *message) {
 	c.sent++
 	var text strings.Builder
@@ -98,7 +119,15 @@ func (c *cluster) send(m *message) {
 		wait += c.upTo(c.upTo(2*time.Second) + tick)
 	}
 	lost := !c.connected(m.from, m.to) || c.rng.Float64() < c.loss
+	way, queued := link{m.from, m.to}, 0
+	if m.isRequest() && c.sent > floodMessages && c.inFlight[way] >= linkCapacity {
+		lost = true
+	} else if m.isRequest() {
+		queued = 1
+	}
+	c.inFlight[way] += queued
 	c.after(wait, func() {
+		c.inFlight[way] -= queued
 		switch fate := c.rule(m); {
 		case lost || fate == drop || !c.connected(m.from, m.to):
 			c.lose(m)
