@@ -104,7 +104,7 @@ func (d *disk) synced() []fileStart {
 	var last fileStart
 	newest := 0
 	for line := range strings.Lines(text.String()) {
-		if path, ok := strings.CutSuffix(line, ":\n"); ok && strings.HasPrefix(path, dataDir) {
+		if path, ok := strings.CutSuffix(line, ":\n"); ok && strings.HasPrefix(filepath.ToSlash(path), dataDir) {
 			files = append(files, path)
 			continue
 		}

@@ -44,7 +44,7 @@ type Counters struct {
 // Disk is the file system of one machine. It implements [storage.FS].
 type Disk struct {
 	rnd   *rand.Rand
-	names map[string]*name // by path
+	names map[string]*name // by path, after filepath.Clean: on Windows, /data and \data are one name
 	locks map[string]*lock // by path
 	life  int              // grows when the process ends; handles with another number are dead
 	count Counters
@@ -165,6 +165,7 @@ func (d *Disk) ReadFile(path string) []byte {
 
 // WriteFile replaces the content of a file. The new content is durable.
 func (d *Disk) WriteFile(path string, data []byte) {
+	path = filepath.Clean(path)
 	f := &inode{data: slices.Clone(data), disk: slices.Clone(data)}
 	d.names[path] = &name{now: f, durable: f}
 }
@@ -184,7 +185,7 @@ func (d *Disk) step() error {
 func (d *Disk) isOff() bool { return d.offAt >= 0 && d.count.Ops >= d.offAt }
 
 func (d *Disk) find(path string) *inode {
-	if n := d.names[path]; n != nil {
+	if n := d.names[filepath.Clean(path)]; n != nil {
 		return n.now
 	}
 	return nil
@@ -209,6 +210,7 @@ func (d *Disk) isDir(path string) bool {
 
 // set makes path the name of f. If f is nil, it removes the name.
 func (d *Disk) set(path string, f *inode) {
+	path = filepath.Clean(path)
 	n := d.names[path]
 	if n == nil {
 		n = &name{}
@@ -219,6 +221,7 @@ func (d *Disk) set(path string, f *inode) {
 
 // Mkdir makes a directory.
 func (d *Disk) Mkdir(dir string) error {
+	dir = filepath.Clean(dir)
 	if err := d.step(); err != nil {
 		return pathError("mkdir", dir, err)
 	}
@@ -234,6 +237,7 @@ func (d *Disk) Mkdir(dir string) error {
 
 // ReadDir returns the names in a directory, sorted.
 func (d *Disk) ReadDir(dir string) ([]string, error) {
+	dir = filepath.Clean(dir)
 	if d.isOff() {
 		return nil, pathError("readdir", dir, ErrPowerOff)
 	}
@@ -252,6 +256,7 @@ func (d *Disk) ReadDir(dir string) ([]string, error) {
 
 // SyncDir makes the names in a directory durable.
 func (d *Disk) SyncDir(dir string) error {
+	dir = filepath.Clean(dir)
 	if err := d.step(); err != nil {
 		return pathError("sync", dir, err)
 	}
@@ -331,6 +336,7 @@ func (d *Disk) Remove(path string) error {
 
 // Lock takes the lock of a file.
 func (d *Disk) Lock(path string) (io.Closer, error) {
+	path = filepath.Clean(path)
 	if d.isOff() {
 		return nil, pathError("lock", path, ErrPowerOff)
 	}

@@ -340,3 +340,21 @@ func TestSameSeedSameDamage(t *testing.T) {
 	b, _ := story(2)
 	require.NotEqual(t, a, b)
 }
+
+// A real disk accepts several spellings of a path, such as / and \ on Windows.
+func TestSpellingsOfOnePath(t *testing.T) {
+	d := newDisk(1)
+	require.NoError(t, d.Mkdir("/data/"))
+	require.NoError(t, d.SyncDir("/"))
+	create(t, d, filepath.Join(root, "data", "file"))
+	require.NoError(t, d.SyncDir("//data"))
+	d.Crash()
+	names, err := d.ReadDir("/./data")
+	require.NoError(t, err)
+	require.Equal(t, []string{"file"}, names)
+
+	_, err = d.Lock("/data//file")
+	require.NoError(t, err)
+	_, err = d.Lock(filepath.Join(root, "data", "file"))
+	require.ErrorIs(t, err, storage.ErrLocked)
+}
