@@ -385,18 +385,21 @@ func TestCancelAtRandomTimes(t *testing.T) {
 	for i := range writers {
 		chance := rand.New(rand.NewPCG(uint64(i), 7))
 		wg.Go(func() {
+			longest := 3000 // microseconds; it grows on a machine that is too slow to send a write in that time
 			for j := range each {
-				ctx, cancel := context.WithTimeout(t.Context(), time.Duration(chance.IntN(3000))*time.Microsecond)
+				ctx, cancel := context.WithTimeout(t.Context(), time.Duration(chance.IntN(longest))*time.Microsecond)
 				_, err := c.Append(ctx, fmt.Sprintf("k%d", i), fmt.Sprintf("<%d>", j))
 				cancel()
 				var unknown *UnknownError
 				switch {
 				case err == nil:
 					told[i] = append(told[i], "applied")
+					longest = 3000
 				case errors.As(err, &unknown):
 					told[i] = append(told[i], "unknown")
 				default:
 					told[i] = append(told[i], "not applied")
+					longest = min(longest*5/4, 200_000)
 				}
 			}
 		})

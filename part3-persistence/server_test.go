@@ -113,8 +113,10 @@ func TestSystemCommittingDoesNotWaitForApplying(t *testing.T) {
 	c.eventually("all servers have committed 50 entries", func() bool {
 		committed := 0
 		for _, s := range c.running {
-			for range 10 { // a follower refuses them
-				s.Submit([]byte("x=1"))
+			if s.Status().LastIndex <= 50 { // more commands would flood a slow machine
+				for range 10 { // a follower refuses them
+					s.Submit([]byte("x=1"))
+				}
 			}
 			if s.Status().CommitIndex > 50 {
 				committed++
