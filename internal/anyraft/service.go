@@ -106,9 +106,15 @@ const serviceMainText = `package main
 import (
 	raft %q
 	service %q
+
+	"` + drivePath + `"
+	"` + drivePath + `/locks"
 )
 
-func init() { raft.RaftlabParts.StartKVServer, raft.RaftlabParts.MakeClerk = service.StartKVServer, service.MakeClerk }
+func init() {
+	raft.RaftlabParts.StartKVServer, raft.RaftlabParts.MakeClerk = service.StartKVServer, service.MakeClerk
+	locks.Observer = drive.Pauser{}
+}
 `
 
 // serviceMain returns the file of package main that names the service.

@@ -3,10 +3,15 @@
 package anyraft
 
 import (
+	"flag"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/anyraft/drive"
 )
 
 // plantedInServices has the bugs of testdata/store, the story that must find each, and its words.
@@ -27,6 +32,7 @@ var plantedInServices = map[string][]struct{ bug, story, says string }{
 		{"starts-without-snapshot", "kv-snapshots", "effect is lost"},
 		{"ignores-the-leaders-snapshot", "kv-snapshots", "clerk"},
 		{"waits-for-ever", "kv-snapshots", "its request waits in server"},
+		{"registers-late", "kv-pauses", "one lock is held from the call of Start"},
 		{"equal-to-the-last", "kv-late-write", "executed twice"},
 		{"get-lowers-the-number", "kv-late-get", "executed twice"},
 	},
@@ -42,6 +48,7 @@ var plantedInServices = map[string][]struct{ bug, story, says string }{
 		{"wrong-leader-means-no", "kv-two-entries", "must return ErrMaybe"},
 		{"matches-by-index", "kv-overwritten", "never committed"},
 		{"reads-without-the-log", "kv-old-leader", "had returned before"},
+		{"registers-late", "kv-pauses", "one lock is held from the call of Start"},
 		{"snapshot-without-versions", "kv-snapshots", "clerk"},
 	},
 }
@@ -74,6 +81,37 @@ func TestRightServices(t *testing.T) {
 			clusters += o.Runs
 		}
 		t.Log(folder, clusters, "clusters")
+	}
+}
+
+var (
+	pauseSeeds = flag.Int("pause-seeds", 3, "the seeds of each story with pauses in TestPauses")
+	raceRuns   = flag.Int("race-runs", 3, "how often TestPauses looks for the race, each time with other seeds")
+)
+
+// A handler that registers after Start has a race. It is a failure only if a clerk sees harm.
+func TestPauses(t *testing.T) {
+	const seedsOfARun = 4
+	for folder := range plantedInServices {
+		p := builtService(t, ours(t), folder)
+		withoutPauses := firstBad(serviceOutcomes(t, p, "registers-late", Options{Only: drive.ServiceCalm}, false))
+		require.Equal(t, OK, withoutPauses.Status, withoutPauses.Text)
+		for some := range slices.Chunk(Seeds(*raceRuns*seedsOfARun), seedsOfARun) {
+			bad := firstBad(serviceOutcomes(t, p, "registers-late", Options{Only: "kv-pauses", Seeds: some}, false))
+			require.Equal(t, "Each call returns", bad.Rule, "%s, seeds %v", folder, some)
+			require.Regexp(t, `server \d pauses a goroutine for \d+ms .*server\.go:\d+`, strings.Join(bad.RequestStory(), "\n"))
+		}
+
+		clusters := 0
+		for _, habit := range []string{"", "waits-for-the-term", "registers-late-with-timeout"} {
+			for _, story := range []string{"kv-pauses", "kv-chaos-pauses"} {
+				o := serviceOutcomes(t, p, habit, Options{Only: story, Seeds: Seeds(*pauseSeeds)}, false)[0]
+				require.Equal(t, OK, o.Status, "%s %s, %s, seed %d: %s", folder, habit, story, o.Seed, o.Text)
+				require.Positive(t, o.Reached)
+				clusters += o.Runs
+			}
+		}
+		t.Log(folder, "found the race in", *raceRuns, "runs;", clusters, "clusters with pauses have passed")
 	}
 }
 

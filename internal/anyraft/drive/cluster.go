@@ -58,6 +58,7 @@ func newCluster(p *process, seed uint64, story Story) *cluster {
 			p.result.Found.Log = ""
 		}
 	}
+	c.preparePauses(story)
 	for id := range story.size(seed) {
 		c.servers = append(c.servers, &server{c: c, id: id, disk: p.parts.newDisk(), pace: 1, vote: -1})
 	}

@@ -25,6 +25,7 @@
 //	kventry.go    how the entries of two servers are compared
 //	kvclerk.go    clerks, and the History of their calls
 //	kvnetwork.go  what the network does to their requests
+//	kvpause.go    pauses of its handlers, which show races
 //	kvstories.go  its stories
 package drive
 

@@ -289,7 +289,7 @@ func (k *clerk) stuck() {
 	where := "the clerk still tries"
 	for _, s := range c.servers {
 		if k.waitsIn(s) {
-			where, c.result.Goroutines = fmt.Sprintf("its request waits in %v", s), s.life.goroutines()
+			where, c.result.Goroutines = fmt.Sprintf("its request waits in %v%s", s, pauseHint(k.call)), s.life.goroutines()
 		}
 	}
 	c.failf("Each call returns", "%s of %v has not returned for %v, although a majority is in reach; %s%s", h.Text(k.call), k, patience, where, c.floodHint())

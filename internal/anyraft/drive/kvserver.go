@@ -22,6 +22,8 @@ type service struct {
 	entries  map[int]appliedEntry // by index
 
 	faultless bool // the story has caused no fault so far, and causes none while this is set
+	pausing   bool // handlers can be paused; see [Pauser]
+	paused    bool // at least one has been
 }
 
 // startService calls StartKVServer, which calls Make and so [Watch].

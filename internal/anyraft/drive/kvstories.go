@@ -22,13 +22,21 @@ var ServiceStories = []Story{
 	serviceStory("kv-chaos", "the history is linearizable, whatever fails", NeedsCommands, 6, playServiceChaos),
 	serviceStory("kv-snapshots", "a snapshot has all values, and knows which requests are done", NeedsSnapshots, 6, playServiceSnapshots),
 	serviceStory("kv-chaos-snaps", "the history is linearizable with snapshots, whatever fails", NeedsSnapshots, 6, playServiceChaos),
+	pauseStory("kv-pauses", "an entry can be applied before its handler goes on", 4, playPauses),
+	pauseStory("kv-chaos-pauses", "the history is linearizable if handlers pause, whatever fails", 2, playChaosWithPauses),
 	lateStory("kv-late-write", "a late copy of an old write is not executed again", 2, playLateWrite),
 	lateStory("kv-late-get", "a late Get does not make the service forget a newer request", 2, playLateGet),
 	lateStory("kv-late-chaos", "the history is linearizable if old requests come again", 4, playLateChaos),
 }
 
 func serviceStory(name, title string, needs Need, seeds int, play func(*cluster) bool) Story {
-	return Story{Name: name, Title: title, Needs: needs, Seeds: seeds, sizes: []int{3}, play: play}
+	return raftStory(name, title, needs, seeds, play, 3)
+}
+
+func pauseStory(name, title string, seeds int, play func(*cluster) bool) Story {
+	story := serviceStory(name, title, NeedsCommands, seeds, play)
+	story.pauses = true
+	return story
 }
 
 func lateStory(name, title string, seeds int, play func(*cluster) bool) Story {
@@ -53,6 +61,7 @@ func (c *cluster) open() (l *server, a, b *clerk) {
 
 // mend ends all faults, and lets all calls return.
 func (c *cluster) mend() {
+	c.service.pausing = false
 	c.heal()
 	for _, k := range c.service.clerks {
 		k.cutOff, k.rule = nil, passAll

@@ -190,6 +190,9 @@ func (c *cluster) deliver(m *message) {
 func (l *life) answer(m *message, handler reflect.Value) {
 	args, reply := reflect.New(handler.Type().In(0)), reflect.New(handler.Type().In(1).Elem())
 	transfer(m.body.Interface(), args)
+	if m.from.clerk != nil {
+		l.allowPause()
+	}
 	out := handler.Call([]reflect.Value{args.Elem(), reply})
 	failed := len(out) == 1 && out[0].Kind() == reflect.Interface && !out[0].IsNil()
 	body := clone(reply.Interface())

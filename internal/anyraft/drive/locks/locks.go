@@ -43,6 +43,15 @@ func OnceValue[T any](f func() T) func() T { return sync.OnceValue(f) }
 // OnceValues is [sync.OnceValues].
 func OnceValues[A, B any](f func() (A, B)) func() (A, B) { return sync.OnceValues(f) }
 
+// Observer is told about each lock operation, in the goroutine that makes it. It is nil unless a
+// key/value service is tested, and must be set before the servers start.
+var Observer interface {
+	// Locking is called before Lock or RLock, with wait set, and after a successful TryLock or TryRLock.
+	Locking(wait bool)
+	// Unlocked is called after Unlock or RUnlock.
+	Unlocked()
+}
+
 // Mutex is [sync.Mutex].
 type Mutex struct{ rw RWMutex }
 
@@ -72,6 +81,9 @@ type waiter struct {
 func (m *RWMutex) fits(kind int) bool { return m.holders == 0 || kind > 0 && m.holders > 0 }
 
 func (m *RWMutex) take(kind int, wait bool) bool {
+	if Observer != nil && wait {
+		Observer.Locking(true)
+	}
 	m.guard.Lock()
 	free := len(m.queue) == 0 && m.fits(kind)
 	if free {
@@ -79,6 +91,9 @@ func (m *RWMutex) take(kind int, wait bool) bool {
 	}
 	if free || !wait {
 		m.guard.Unlock()
+		if Observer != nil && free && !wait {
+			Observer.Locking(false)
+		}
 		return free
 	}
 	ready := make(chan struct{})
@@ -90,8 +105,8 @@ func (m *RWMutex) take(kind int, wait bool) bool {
 
 func (m *RWMutex) free(kind int) {
 	m.guard.Lock()
-	defer m.guard.Unlock()
 	if m.holders*kind <= 0 {
+		m.guard.Unlock()
 		panic("sync: unlock of unlocked mutex")
 	}
 	m.holders -= kind
@@ -99,6 +114,10 @@ func (m *RWMutex) free(kind int) {
 		m.holders += m.queue[0].kind
 		close(m.queue[0].ready)
 		m.queue = m.queue[1:]
+	}
+	m.guard.Unlock()
+	if Observer != nil {
+		Observer.Unlocked()
 	}
 }
 
