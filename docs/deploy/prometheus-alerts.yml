@@ -1,5 +1,5 @@
-# Alerts for Prometheus. Each names the section of docs/runbook.md that says what to do.
-# Use one scrape job for each cluster, whose name begins with raftkv: docs/operate.md#metrics shows how.
+# Alerts for Prometheus. Each alert links to the section of docs/runbook.md that says what to do.
+# Use one scrape job for each cluster, with a name that begins with raftkv; see docs/operate.md#metrics.
 groups:
   - name: raftkv
     rules:
@@ -11,13 +11,13 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           runbook: "docs/runbook.md#a-server-does-not-answer"
 
-      # Such a server answers /metrics, but has no term and no role yet.
+      # A server that is still starting answers /metrics, but reports no term and no role.
       - alert: RaftkvNotStarted
         expr: raftkv_build_info unless on (job, instance) raftkv_term
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} runs, but still waits for other servers or reads its data; /readyz says which"
+          summary: "{{ $labels.instance }} is still starting: it waits for other servers or reads its data; see its /readyz"
           runbook: "docs/runbook.md#a-server-will-not-start"
 
       # Prometheus itself writes the series "up", so this alert keeps firing when the last server has died.
@@ -26,16 +26,16 @@ groups:
         for: 15s
         labels: {severity: critical}
         annotations:
-          summary: "no leader: the cluster answers no writes and only stale reads"
+          summary: "the cluster has no leader, so it accepts no writes and answers only stale reads"
           runbook: "docs/runbook.md#no-leader"
 
-      # Each gateway to etcd calls itself leader, and has no peers.
+      # Servers without peers are left out, because every gateway to etcd reports the role leader.
       - alert: RaftkvTwoLeaders
         expr: sum by (job) (raftkv_role{role="leader"} and on (job, instance) raftkv_peers > 0) > 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "two servers say that they lead: one of them has been cut off for a minute"
+          summary: "two servers have both reported the role leader for a minute; one of them is cut off or hangs"
           runbook: "docs/runbook.md#a-server-is-cut-off"
 
       - alert: RaftkvLeaderChangesOften
@@ -57,7 +57,7 @@ groups:
         expr: 0 < raftkv_certificate_expiry_timestamp_seconds < time() + 30 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "the certificate of {{ $labels.instance }} expires within 30 days"
+          summary: "the certificate of {{ $labels.instance }} or its CA expires within 30 days"
           runbook: "docs/runbook.md#a-server-is-cut-off"
 
       - alert: RaftkvNoContact
@@ -73,7 +73,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is {{ $value }} entries behind"
+          summary: "{{ $labels.instance }} has not applied {{ $value }} committed log entries"
           runbook: "docs/runbook.md#a-server-is-behind"
 
       - alert: RaftkvSlowDisk
@@ -89,7 +89,7 @@ groups:
         for: 15s
         labels: {severity: critical}
         annotations:
-          summary: "the disk of {{ $labels.instance }} hangs"
+          summary: "{{ $labels.instance }} has been blocked for {{ $value | humanizeDuration }}; its disk probably hangs"
           runbook: "docs/runbook.md#a-disk-is-slow-or-hangs"
 
       - alert: RaftkvSlowCommits
@@ -115,7 +115,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the cluster gets too many requests and refuses some"
+          summary: "the cluster is overloaded and refuses requests with Busy"
           runbook: "docs/runbook.md#clients-get-busy"
 
       - alert: RaftkvSessionTableFull
@@ -123,7 +123,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "the places for clients of one kind ({{ $labels.kind }}) are nearly taken"
+          summary: "the session table is more than 90 % full for clients of the kind {{ $labels.kind }}"
           runbook: "docs/runbook.md#the-session-table-is-full"
 
       - alert: RaftkvPrematureEviction
@@ -138,7 +138,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "the disk of {{ $labels.instance }} has only {{ $value | humanize1024 }}B left"
+          summary: "the disk of {{ $labels.instance }} has only {{ $value | humanize1024 }}B of free space"
           runbook: "docs/runbook.md#a-disk-is-full"
 
       - alert: RaftkvMemoryFull
@@ -146,7 +146,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "the store takes {{ $value | humanize1024 }}B, more than 80 % of the limit of {{ $labels.instance }}"
+          summary: "the store takes {{ $value | humanize1024 }}B of memory, more than 80 % of the state limit of {{ $labels.instance }}"
           runbook: "docs/runbook.md#the-memory-is-full"
 
       - alert: RaftkvLogGrows
@@ -154,5 +154,5 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "the log of {{ $labels.instance }} has {{ $value | humanize1024 }}B: are there no snapshots?"
+          summary: "the Raft log of {{ $labels.instance }} has grown to {{ $value | humanize1024 }}B; check whether snapshots fail"
           runbook: "docs/runbook.md#a-disk-is-full"
