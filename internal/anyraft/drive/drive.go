@@ -15,6 +15,7 @@
 //	inside.go   the search for the log and the vote, and the story that tries them out
 //	stories.go  the other stories
 //	stale.go    those about an earlier term or an old snapshot
+//	runtime.go  the watchdog, and what keeps repeated runs alike
 //	journal.go  Event
 //	prints.go   which server has printed what
 //	picture.go  the events that only raftlab explore needs
@@ -33,9 +34,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"runtime"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -91,13 +90,13 @@ type process struct {
 	journal *journal
 	result  Result
 
-	steps   atomic.Int64
-	running atomic.Pointer[life]
+	watchdog *time.Timer
+	steps    atomic.Int64
+	running  atomic.Pointer[life]
 }
 
 // Main runs the job in the working directory, and ends the process.
 func Main(parts Parts) {
-	runtime.GOMAXPROCS(1) // one server runs at a time, and runs differ less
 	var job Job
 	text, err := os.ReadFile(JobFile)
 	must(err)
@@ -107,7 +106,7 @@ func Main(parts Parts) {
 	run := func(t *testing.T) { // package synctest needs a test
 		p := &process{t: t, parts: parts, journal: newJournal(), result: Result{Found: job.Found}}
 		p.journal.JournalOptions = job.Journal
-		go p.watch()
+		p.quietRuntime()
 		for _, seed := range job.Seeds {
 			p.result.Seed, p.result.Servers = seed, story.size(seed)
 			p.save()
@@ -142,40 +141,4 @@ func (p *process) exit() {
 	p.result.Done = true
 	p.save()
 	os.Exit(0)
-}
-
-// watch ends the process if a step does not end. It counts its own wake-ups and not the time,
-// so a busy machine does not trigger it.
-func (p *process) watch() {
-	const every, patience = 50 * time.Millisecond, 60
-	for last, same := int64(0), 0; same < patience; same++ {
-		time.Sleep(every)
-		if now := p.steps.Load(); now != last || p.running.Load() == nil {
-			last, same = now, 0
-		}
-	}
-	l := p.running.Load()
-	p.result.Rule, p.result.Limit, p.result.Goroutines = "Virtual time stands still", true, l.goroutines()
-	p.result.Text = fmt.Sprintf("a goroutine of %v never waits, or waits for something outside of its server. "+
-		"If it is a loop without an end, that is a bug. If it polls, let it sleep for a millisecond", l.server)
-	p.exit()
-}
-
-// goroutines returns the stacks of the goroutines of one life of a server.
-func (l *life) goroutines() string {
-	all := make([]byte, 64<<20)
-	var stacks []string
-	for stack := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
-		if bubbleOf(stack) == l.bubble {
-			stacks = append(stacks, stack)
-		}
-	}
-	return strings.Join(stacks, "\n\n")
-}
-
-// bubbleOf returns the number in "goroutine 7 [running, synctest bubble 3]:".
-func bubbleOf(stack string) string {
-	head, _, _ := strings.Cut(stack, "]")
-	_, number, _ := strings.Cut(head, "synctest bubble ")
-	return number
 }

@@ -92,10 +92,11 @@ func (l *life) run(f func()) bool {
 	p := l.server.c.process
 	l.server.beforeRun()
 	p.running.Store(l)
+	p.watchdog.Reset(watchdogDelay)
 	l.do <- f
 	<-l.done
 	p.running.Store(nil)
-	p.steps.Add(1)
+	p.endStep()
 	did := l.did
 	l.did = nil
 	for _, f := range did {
