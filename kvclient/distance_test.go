@@ -22,7 +22,7 @@ type timedClient struct {
 	requests atomic.Int64
 
 	mu   sync.Mutex
-	took []time.Duration // by each put
+	took []time.Duration // the duration of each put
 }
 
 func newTimedClient(t *testing.T, roundTrip time.Duration) *timedClient {
@@ -66,7 +66,7 @@ func (c *timedClient) mean() time.Duration {
 
 const farRoundTrip = 20 * time.Millisecond
 
-// Callers that know nothing of each other, such as the handlers of a web server.
+// The callers are independent of each other, like the handlers of a web server.
 func TestWriteWaitsNoRoundTripForAnother(t *testing.T) {
 	for _, interval := range []time.Duration{7 * time.Millisecond, 1100 * time.Microsecond, 170 * time.Microsecond} {
 		synctest.Test(t, func(t *testing.T) {
@@ -101,7 +101,8 @@ func TestReturningCallersStayTogetherAfterASlowBatch(t *testing.T) {
 	})
 }
 
-// Near servers get no more requests than two at a time allow.
+// If the network latency is low, the client has at most two requests in flight, so its batches are
+// large.
 func TestNearServersGetLargeBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const roundTrip, interval, puts = 3 * time.Millisecond, 70 * time.Microsecond, 600

@@ -12,7 +12,8 @@ import (
 	"raftkv/kvclient/retry"
 )
 
-// Another program can have applied a write with the same key. Only some refusals exclude that.
+// Another program may have applied a write with the same Idempotency-Key. Only some refusals prove that
+// it has not.
 func TestRefusalOfAWriteWithAKey(t *testing.T) {
 	for status, unknown := range map[api.Status]bool{
 		api.StatusNotLeader: true, api.StatusBusy: true, api.StatusNotUpgraded: true, api.StatusSessionExpired: true,

@@ -15,7 +15,8 @@ import (
 	"raftkv/raft"
 )
 
-// A transfer changes both accounts or none. With its key, any program can send it again.
+// A transfer changes both accounts or neither. Because it has an Idempotency-Key, any program can retry
+// it.
 func Example_transfer() {
 	ctx, kv, stop := connect()
 	defer stop()
@@ -126,7 +127,7 @@ func Example_configuration() {
 	// 2 settings
 }
 
-// A key with a lifetime says that a program is alive, as long as the program renews it.
+// A key with a TTL shows that a program is alive, for as long as the program renews the key.
 func Example_presence() {
 	ctx, kv, stop := connect()
 	defer stop()
@@ -175,7 +176,7 @@ func Example_queue() {
 	// dry is done
 }
 
-// If a write ends with an UnknownError, Resume finds out how it has ended, and never doubles it.
+// If a write ends with an UnknownError, Resume finds out its result, and never applies it twice.
 func ExampleKVClient_Resume() {
 	ctx, kv, stop := connect()
 	defer stop()

@@ -9,11 +9,11 @@ import (
 	"raftkv/kvclient/retry"
 )
 
-// GetMany reads up to api.MaxBatchOperations keys from one state of the store, so it sees a
-// transaction completely or not at all. It returns one result for each key. Its guarantee and its
-// errors are those of [KVClient.Get], but it takes an entry of the log. For all keys with a prefix,
-// [KVClient.ScanAll] is cheaper. If the values before the last key have 8 MiB or more, the error is a
-// [StatusError] with api.StatusTooLarge.
+// GetMany reads up to api.MaxBatchOperations keys from one state of the store, so it sees a transaction
+// completely or not at all. It returns one result for each key. Its guarantee and its errors are those
+// of [KVClient.Get], but each call costs a log entry. To read all keys with a prefix,
+// [KVClient.ScanAll] is cheaper. If the values of all keys but the last add up to 8 MiB or more, the
+// error is a [StatusError] with api.StatusTooLarge.
 func (c *KVClient) GetMany(ctx context.Context, keys ...string) ([]GetResult, error) {
 	ctx, done, err := c.begin(ctx)
 	if err != nil {

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// WriteOption adds a condition, a lifetime or an Idempotency-Key to a write. If an option does not
-// fit the write, the write is refused.
+// WriteOption adds a condition, a TTL or an Idempotency-Key to a write. If an option does not apply to
+// that kind of write, the write is refused.
 type WriteOption func(*Write)
 
 // IfVersion applies a put, an append, a delete or an add only if the key has this version (see
@@ -30,7 +30,7 @@ func Min(n int64) WriteOption {
 // whole milliseconds. See also [KVClient.Renew].
 func TTL(d time.Duration) WriteOption {
 	return func(w *Write) {
-		if d <= 0 { // as TTLMillis this would mean "never"
+		if d <= 0 { // a TTLMillis of 0 would mean that the key never expires
 			w.badOption = fmt.Sprintf("a TTL must be positive, not %v", d)
 			return
 		}
@@ -60,13 +60,14 @@ func RequireIdempotencyKey(key string) WriteOption {
 // a day after its last use, or longer after [KVClient.RaiseLimits]. If another write has the same
 // key, it is refused with api.StatusRequestMismatch.
 //
-// The error speaks for all calls with the key. So if no server answers, the leader is busy, or the
-// request was damaged on its way, it is an UnknownError, even if this call has sent nothing. The
-// exception is api.StatusDiskFull, which says only that no call has been applied so far; see the
-// package comment.
+// An error describes the outcome of all calls with this key, not only of this call. So if no server
+// answers, the leader is busy, or the request was damaged in transit, the error is an UnknownError,
+// even if this call has sent nothing. The exception is api.StatusDiskFull, which says only that no call
+// has been applied so far; see the package comment.
 //
-// Writes with keys have no order. After an UnknownError the write can still be applied after any
-// later write, and overwrite it. To prevent that, repeat the call until it has a result, or use [IfVersion].
+// Writes with Idempotency-Keys are not ordered. After an UnknownError the write can still be applied
+// after any later write, and overwrite it. To prevent that, retry the call until it has a result, or
+// use [IfVersion].
 func WithIdempotencyKey(key string) WriteOption {
 	return func(w *Write) { w.IdempotencyKey = key }
 }

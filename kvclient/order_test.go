@@ -13,8 +13,8 @@ import (
 	"raftkv/api"
 )
 
-// refusesBatches is a cluster that refuses each batch, so that its writes go on alone. It holds the
-// write "slow" until release is closed.
+// refusesBatches is a cluster that refuses each batch, so that the client retries its writes one by
+// one. It blocks the write "slow" until release is closed.
 func refusesBatches(f *fakeCluster, release <-chan struct{}) func(context.Context, string, operation) attempt {
 	return func(_ context.Context, _ string, op operation) attempt {
 		switch {
@@ -29,8 +29,8 @@ func refusesBatches(f *fakeCluster, release <-chan struct{}) func(context.Contex
 	}
 }
 
-// While a write of a batch is repeated alone, later writes must not acknowledge it. The cluster would
-// refuse it as stale.
+// While a write from a batch is retried on its own, later writes must not acknowledge it. Otherwise the
+// cluster would refuse the retry as stale.
 func TestWriteThatGoesOnAloneIsNotAcknowledged(t *testing.T) {
 	slow, other := Write{Op: OpPut, Key: "slow"}, Write{Op: OpPut, Key: "other"}
 	for name, send := range map[string]func(ctx context.Context, c *KVClient) error{
@@ -58,7 +58,7 @@ func TestWriteThatGoesOnAloneIsNotAcknowledged(t *testing.T) {
 	}
 }
 
-// A write learns late that the old session has ended. It must not drop the new one.
+// A write learns late that the old session has ended. It must not make the client drop the new session.
 func TestLateNewsOfAnOldSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, release, ended := newFakeCluster(), make(chan struct{}), make(chan error)

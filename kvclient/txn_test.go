@@ -116,8 +116,8 @@ func TestFieldsThatDoNotFitAreRefused(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// The first answer is lost. A refusal that the store has recorded holds for all attempts, but a
-// refusal from before the log does not.
+// The first answer is lost. A refusal that the store has recorded holds for all attempts. A refusal
+// that the server gives before the write enters the log holds only for that attempt.
 func TestRecordedRefusalAfterALostAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		unknown := func(err error) bool { _, is := errors.AsType[*UnknownError](err); return is }

@@ -7,9 +7,9 @@ import (
 	"raftkv/api"
 )
 
-// Upgrade switches the cluster to the newest format and returns it. Transactions, Add, lifetimes,
-// long Idempotency-Keys and RaiseLimits need that. Afterwards no server can go back to an older
-// program. A new cluster upgrades by itself.
+// Upgrade switches the cluster to the newest format and returns that format. Transactions, Add, TTLs,
+// long Idempotency-Keys and RaiseLimits need it. Afterwards no server can go back to an older version
+// of raftkv. A new cluster upgrades by itself.
 //
 // A *[StatusError] with api.StatusNotUpgraded names a member that is old or does not answer.
 // Upgrade is retried until ctx ends. Repeating it does no harm.

@@ -10,8 +10,8 @@ import (
 	"raftkv/api"
 )
 
-// admit reads what a request brings and takes a slot for it. If the server cannot take the
-// request, admit returns the refusal.
+// admit reads the URL parameters and the body of a request, and takes one of the slots that limit the
+// concurrent requests. If the request is malformed or over a limit, admit returns the refusal.
 func (s *KVService) admit(out *fasthttp.RequestCtx, r *request) (refusal api.Response) {
 	r.query = parseQuery(out.URI().QueryString())
 	if out.IsPost() {
@@ -26,7 +26,7 @@ func (s *KVService) admit(out *fasthttp.RequestCtx, r *request) (refusal api.Res
 		what := "requests"
 		if free == s.capacity.watches {
 			what = "watches"
-			out.SetConnectionClose() // or the refused watchers keep the connections that writers need
+			out.SetConnectionClose() // otherwise refused watchers would keep the connections that writers need
 		}
 		return s.refuse(api.StatusBusy, fmt.Sprintf(
 			"this server already has %d %s, its limit; this attempt did nothing; try again after a pause", cap(free), what))
@@ -89,13 +89,13 @@ func (s *KVService) answerExpect(out *fasthttp.RequestCtx) (code int) {
 
 var errOverCapacity = errors.New("over capacity")
 
-// readBody reads a body and reserves its bytes as they come. A client that announces a
-// large body and sends little does not keep out others. announced is the length of the
-// body, or -1 if it is not known. The error is errOverCapacity or that of body.
+// readBody reads a body, and reserves memory for it step by step as its bytes arrive. So a client that
+// announces a large body and sends little of it cannot block other clients. announced is the
+// Content-Length, or -1 if there is none. The error is errOverCapacity, or an error from reading body.
 func (r *reservation) readBody(body io.Reader, announced int) ([]byte, error) {
 	size := 512
 	if announced >= 0 {
-		size = min(announced+1, smallBytes) // one more byte, to see the end
+		size = min(announced+1, smallBytes) // one spare byte, so that Read can report EOF
 	}
 	read := make([]byte, 0, size)
 	for {

@@ -10,8 +10,9 @@ import (
 
 const answersAreFull = "the answers that wait to be sent have reached this server's memory limit for answers"
 
-// encodeRead encodes the answer that read returns. If there is no capacity for that answer, it
-// drops it, waits for the capacity, and reads again.
+// encodeRead calls read and encodes its answer, within the memory limit for answers. If the answer does
+// not fit now, encodeRead drops it, waits for the memory, and calls read again. So a waiting request
+// holds no values in memory.
 func (s *KVService) encodeRead(ctx context.Context, r *request, e api.Encoding, read func() api.Response) answerBytes {
 	for {
 		response := read()
@@ -61,7 +62,7 @@ func jsonBytes(value string) int {
 	return n
 }
 
-// escapeBytes is how many more bytes than one each byte takes in JSON.
+// escapeBytes has, for each byte, the number of extra bytes that its escape sequence takes in JSON.
 var escapeBytes = func() (more [256]uint8) {
 	for c := range ' ' {
 		more[c] = uint8(len(`\u0000`) - 1)
@@ -72,8 +73,9 @@ var escapeBytes = func() (more [256]uint8) {
 	return more
 }()
 
-// answerOverCapacity replaces an answer for which there is no capacity. If r answers a
-// write, the write has been done.
+// answerOverCapacity returns the error that is sent instead of r, if r does not fit into the memory
+// limit for answers. A read gets Busy. A write has already been executed, so it gets the outcome
+// "unknown", and a retry fetches its result.
 func (s *KVService) answerOverCapacity(r api.Response) api.Response {
 	switch r.(type) {
 	case *api.GetResponse, *api.ScanResponse, *api.WatchResponse:

@@ -12,8 +12,8 @@ import (
 	"raftkv/api"
 )
 
-// BenchmarkRequests is all that a leader does for a request, but for the network, the disk and Raft.
-// The values have 100 bytes, and the puts have a session.
+// BenchmarkRequests measures all that a leader does for a request, except the network, the disk and
+// Raft. The values have 100 bytes, and the puts have a session.
 func BenchmarkRequests(b *testing.B) {
 	const keys = 10_000
 	value := strings.Repeat("v", 100)

@@ -29,7 +29,8 @@ func TestBudgetsShrinkWithTheMemory(t *testing.T) {
 	}
 }
 
-// Otherwise it would get Busy for ever.
+// A body that is larger than the whole budget must be accepted when no other body is being read.
+// Otherwise it would get Busy forever.
 func TestBodyAboveTheWholeBudgetIsReadAlone(t *testing.T) {
 	c := newCapacityFor(1)
 	body := make([]byte, 2*c.bodies.size)

@@ -15,12 +15,14 @@ import (
 // Deprecated: use [Node.StopNow].
 func (n *Node) Hurry() { n.StopNow() }
 
-// The header Raft-Leader has replaced ?redirect, and raftkv_session_places this metric.
+// This metric is deprecated in favour of raftkv_session_places.
 var gaugeIdempotencyKeys = gauge("raftkv_idempotency_keys",
 	`Idempotency-Keys that are remembered. Deprecated: use raftkv_session_places{kind="key"}.`)
 
-// redirect sends a client that has asked for it with ?redirect to the leader, if that is another
-// server whose address is known. A snapshot is always taken by the server that was asked.
+// redirect answers a request that has the URL parameter ?redirect with an HTTP redirect to the leader,
+// if the leader is another server and its address is known. The header Raft-Leader is the newer way to
+// find the leader. A request to take a snapshot is never redirected, because it is meant for the server
+// that was asked.
 func (s *KVService) redirect(out *fasthttp.RequestCtx, r *request) (a answerBytes, redirected bool) {
 	if !r.query.Has("redirect") || !out.IsPost() || r.endpoint.path == api.PathAdminSnapshot {
 		return a, false

@@ -28,7 +28,7 @@ func TestScanDoesNotGoOnInAnOlderState(t *testing.T) {
 	})
 }
 
-// Raft can have begun a change or a transfer when the request's time ends.
+// Raft may already have begun a membership change or a leadership transfer when the request times out.
 func TestAdminRequestThatEndsInsideRaftIsUnknown(t *testing.T) {
 	for _, end := range []error{context.DeadlineExceeded, context.Canceled} {
 		synctest.Test(t, func(t *testing.T) {
@@ -42,7 +42,8 @@ func TestAdminRequestThatEndsInsideRaftIsUnknown(t *testing.T) {
 	}
 }
 
-// A write acknowledges what its AckedThrough says, and all earlier writes if it has none.
+// A write acknowledges the requests up to its AckedThrough. Without that field it acknowledges all
+// earlier requests.
 func TestEveryWriteAcknowledgesWhatItSays(t *testing.T) {
 	for _, path := range append(keyWrites(t), api.PathTxn) {
 		t.Run(path[1:], func(t *testing.T) {
@@ -69,7 +70,7 @@ func TestUpgradeIsRefusedIfTheMembersChangeMeanwhile(t *testing.T) {
 	})
 }
 
-// Every read counts its values against the room for answers.
+// Every kind of read counts its values against the memory limit for answers.
 func TestEveryLargeReadWaitsForRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := newInstant(t, nil)

@@ -13,8 +13,8 @@ import (
 	"raftkv/kvservice/store"
 )
 
-// Today format 4 and the newest format are the same. The tests in this file say which of the two a
-// rule means, so they fail if the next format confuses them.
+// Format 4 is also the newest format, so code can easily confuse the two. The tests in this file pin
+// down which of them each rule means, and fail if a later format exposes such a confusion.
 
 // serveFormat4 is serve for a store of format 4. The other members read the newest format.
 func serveFormat4(t *testing.T) (*KVService, *scriptedRaft) {

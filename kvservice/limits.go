@@ -40,18 +40,18 @@ func newCapacity() *capacity { return newCapacityFor(0) }
 
 // newCapacityFor returns the capacity of a server with this Config.MemoryBytes.
 func newCapacityFor(stateLimit uint64) *capacity {
-	conns := min(maxConns(), shrunk(maxClientConns, stateLimit))
-	requests := shrunk(maxRequests, stateLimit)
+	conns := min(maxConns(), scaledLimit(maxClientConns, stateLimit))
+	requests := scaledLimit(maxRequests, stateLimit)
 	return &capacity{
 		conns:     conns,
 		requests:  make(slots, requests),
 		slowReads: make(slots, min(requests/2, conns/4)),
-		watches:   make(slots, min(shrunk(maxWatches, stateLimit), conns/2)), // the system can allow few files
+		watches:   make(slots, min(scaledLimit(maxWatches, stateLimit), conns/2)), // the system can allow few files
 		admin:     make(slots, maxAdmin),
 		downloads: make(slots, maxDownloads),
-		bodies:    byteBudget{size: shrunk(maxBodyBytes, stateLimit)},
-		answers:   byteBudget{size: shrunk(maxAnswersBytes, stateLimit)},
-		results:   byteBudget{size: shrunk(maxAnswersBytes, stateLimit)},
+		bodies:    byteBudget{size: scaledLimit(maxBodyBytes, stateLimit)},
+		answers:   byteBudget{size: scaledLimit(maxAnswersBytes, stateLimit)},
+		results:   byteBudget{size: scaledLimit(maxAnswersBytes, stateLimit)},
 	}
 }
 

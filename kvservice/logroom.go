@@ -8,14 +8,18 @@ import (
 	"raftkv/kvservice/store"
 )
 
-// logInMemory counts the log since the last snapshot, which Raft holds in memory. It grows while the
-// next snapshot is written. If it reaches its budget, commands wait until that snapshot is stored.
+// logInMemory tracks the size of the log since the last snapshot. Raft holds these entries in memory,
+// and can drop them only when the next snapshot is stored. Writing that snapshot takes time, and the
+// log keeps growing meanwhile. So if the log reaches logLimit, new commands wait for the snapshot. This
+// is back pressure: without it, fast writes and a slow disk would use up the memory.
 type logInMemory struct {
-	bytes   atomic.Uint64                 // of the commands that were applied since the last snapshot
-	writing atomic.Pointer[chan struct{}] // closed when the snapshot ends; nil if none is being written
+	bytes   atomic.Uint64                 // the size of the commands applied since the last snapshot
+	writing atomic.Pointer[chan struct{}] // closed when the snapshot in progress ends; nil if there is none
 }
 
-// beginSnapshot notes that a snapshot of the present state is being written. Call end when it ends.
+// beginSnapshot notes that a snapshot of the current state is being written. The caller must call end
+// when the snapshot is stored or has failed. If it is stored, the commands that it includes no longer
+// count.
 func (l *logInMemory) beginSnapshot() (end func(stored bool)) {
 	included, ended := l.bytes.Load(), make(chan struct{})
 	l.writing.Store(&ended)
@@ -28,9 +32,13 @@ func (l *logInMemory) beginSnapshot() (end func(stored bool)) {
 	}
 }
 
-// awaitLogRoom waits while the log is at its budget and a snapshot is about to shorten it. If
-// snapshots fail, commands go on: a full disk needs the deletes.
-func (s *KVService) awaitLogRoom(ctx context.Context, command *store.Command) (refusal api.Response) {
+// awaitLogMemory blocks a command while the log is at its memory limit and a snapshot is being written.
+// It returns nil if the command can go on, and otherwise the answer for the client.
+//
+// If no snapshot is in progress, or the snapshot fails, the command goes on although the log is over
+// its limit. Snapshots usually fail because the disk is full, and then the deletes that free disk space
+// must get through.
+func (s *KVService) awaitLogMemory(ctx context.Context, command *store.Command) (refusal api.Response) {
 	limit := logLimit(s.config.MemoryBytes)
 	if limit == 0 || s.log.bytes.Load() < limit {
 		return nil

@@ -17,21 +17,23 @@ import (
 // Monitor answers /livez, /readyz and /metrics where a Node cannot: at the address for clients
 // before Start, and at a second address. Any goroutine can call its methods.
 type Monitor struct {
-	standIn *KVService                // never runs, so it is live and not ready
+	standIn *KVService                // a service that never runs, so it reports live but not ready
 	service atomic.Pointer[KVService] // standIn until Start
 
 	clients net.Listener
-	early   *monitorServer // at clients, until Start; nil if that is no *net.TCPListener
+	early   *monitorServer // serves the address for clients until Start; nil if clients is not a *net.TCPListener
 	second  *monitorServer // nil without a second address
 }
 
-// NewMonitor listens at config.HTTPAddr, with config.TLS. So a supervisor does not kill a server
-// that waits before Start, for example in AwaitFounding. Until Start, other requests get Busy.
-// NewMonitor sets HTTPListener. If that is set already, it must be a *net.TCPListener to answer
-// before Start. Give the same config to Start, once.
+// NewMonitor listens at config.HTTPAddr, with config.TLS, and answers health checks there until Start.
+// This keeps a supervisor from killing a server that waits before Start, for example in AwaitFounding.
+// Until Start, all other requests get Busy.
 //
-// If metricsAddr is not "", the monitor also serves only the three paths at this host:port. That is
-// plain HTTP for everyone, also with config.TLS.
+// NewMonitor sets config.HTTPListener. If the caller has already set it, the monitor can answer before
+// Start only if it is a *net.TCPListener. Pass the same config to Start, once.
+//
+// If metricsAddr is not "", the monitor also serves /livez, /readyz and /metrics, and nothing else, at
+// that host:port. It uses plain HTTP without authentication there, even if config.TLS is set.
 //
 // Call Close when the node has ended, or if it does not start.
 func NewMonitor(config *NodeConfig, metricsAddr string) (*Monitor, error) {
@@ -64,7 +66,7 @@ func NewMonitor(config *NodeConfig, metricsAddr string) (*Monitor, error) {
 	return m, nil
 }
 
-// Waiting sets the line with which /readyz fails until Start.
+// Waiting sets the reason that /readyz gives for not being ready, until Start.
 func (m *Monitor) Waiting(reason string) { m.standIn.waitsFor.Store(&reason) }
 
 // MetricsAddr returns where the second address listens, or "" if there is none.
@@ -86,8 +88,9 @@ func (m *Monitor) Close() {
 	m.clients.Close()
 }
 
-// handOver leaves the address for clients to the node of s. The port stays open, and connections
-// that have been accepted get their answer. So no health check fails in between.
+// handOver passes the address for clients on to the node that runs s. The port stays open, and
+// connections that were already accepted still get their answers, so no health check fails during the
+// switch.
 func (m *Monitor) handOver(s *KVService) {
 	m.service.Store(s)
 	if tcp, ok := m.clients.(*net.TCPListener); ok {
@@ -106,7 +109,7 @@ type monitorServer struct {
 func (m *Monitor) serve(listener net.Listener, status api.Status, text string) *monitorServer {
 	server := &monitorServer{newClientListener(listener, reserveConns, 0), make(chan struct{})}
 	http := newHTTPServer(m.standIn, defaultTimeouts)
-	http.DisableKeepalive = true // an idle connection would take one of the few places
+	http.DisableKeepalive = true // an idle connection would occupy one of the few connection slots
 	http.ExpectHandler, http.HeaderReceived = nil, nil
 	http.Handler = func(out *fasthttp.RequestCtx) {
 		if !m.service.Load().serveHealth(out, strings.TrimSuffix(string(out.URI().PathOriginal()), "/")) {

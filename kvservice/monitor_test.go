@@ -53,7 +53,7 @@ func TestSystemMonitorAnswersInEachPhase(t *testing.T) {
 	}
 
 	m.Waiting("founding: no answer")
-	early, err := net.Dial("tcp", first) // it asks only after Start
+	early, err := net.Dial("tcp", first) // this connection sends its request only after Start
 	require.NoError(t, err)
 	defer early.Close()
 	expect("503 founding: no answer\n")
@@ -84,7 +84,7 @@ func TestSystemMonitorAnswersInEachPhase(t *testing.T) {
 	require.Error(t, err)
 }
 
-// slowReader takes a time for each read.
+// slowReader delays each read.
 type slowReader struct {
 	io.Reader
 	each time.Duration

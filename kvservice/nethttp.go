@@ -43,7 +43,8 @@ func (s *KVService) serveNetHTTP(w http.ResponseWriter, req *http.Request) {
 	}
 }
 
-// responseConn stands in for the connection. The service only sets its deadline for writing.
+// responseConn stands in for the net.Conn, which net/http does not expose. The service calls only
+// SetWriteDeadline on it.
 type responseConn struct {
 	net.Conn
 	response *http.ResponseController

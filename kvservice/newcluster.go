@@ -11,32 +11,39 @@ import (
 	"raftkv/raft/server"
 )
 
-// A new cluster upgrades itself, so that its users need no such step. A server knows that the
-// cluster is new if it writes the settings, or if it has made its data directory as a first member.
-// All first members know it then, so a change of the leader does no harm.
+// Every store starts in the first format, and transactions, TTLs and locks need the newest one (see
+// upgrade.go). An existing cluster is upgraded by its operator, because there is no way back. A new
+// cluster upgrades itself, so that its users can use all features at once.
+//
+// A server knows that the cluster is new in two cases: as the leader it writes the settings, which are
+// the first command of every log, or it has just created its data directory as one of the first
+// members. The second case holds for all first members, so the upgrade also happens if the leader
+// changes before it is done.
 const (
-	// foundingTime is how long after the settings the leader tries. A cluster that could not
-	// upgrade in this time has an older member, and only its operator can decide.
+	// foundingTime is how long a new cluster retries its format upgrade, counted from when this server
+	// sees the settings. If the upgrade has not succeeded by then, a member is unreachable or runs an
+	// older version, and the operator must decide.
 	foundingTime = time.Minute
 
 	foundingPoll = 10 * time.Millisecond
 )
 
-// founding is the time in which a new cluster upgrades itself.
+// founding says whether this server believes that the cluster is new, and so tries to upgrade it.
 type founding struct {
-	enabled bool // only a Node does it; set before Run
+	enabled bool // only a Node upgrades a new cluster by itself; set before Run
 	isNew   atomic.Bool
 }
 
 func (f *founding) begin() { f.isNew.Store(f.enabled) }
 func (f *founding) end()   { f.isNew.Store(false) }
 
-// upgradeNewCluster runs until the server knows that the cluster is not new, or no longer.
+// upgradeNewCluster tries the upgrade whenever this server is the leader. It returns when the store has
+// the newest format, the cluster turns out not to be new, foundingTime is over, or the server stops.
 func (s *KVService) upgradeNewCluster() {
 	defer s.founding.end()
 	poll := time.NewTicker(foundingPoll)
 	defer poll.Stop()
-	var founded time.Time // when this server saw the settings
+	var founded time.Time // when this server first saw the settings in its state
 	for s.format() < store.NewestFormat && s.watching.Err() == nil {
 		var written, ready bool
 		s.locked(func() { _, written = s.replica.Store().Settings(); ready = s.replica.Ready() })
@@ -48,7 +55,7 @@ func (s *KVService) upgradeNewCluster() {
 		}
 		if ready {
 			ctx, cancel := context.WithTimeout(s.watching, s.config.RequestTimeout)
-			s.upgrade(ctx, "founding") // after a refusal it tries again
+			s.upgrade(ctx, "founding") // a refusal is ignored, because the loop retries
 			cancel()
 			poll.Reset(10 * foundingPoll)
 		}
@@ -59,7 +66,9 @@ func (s *KVService) upgradeNewCluster() {
 	}
 }
 
-// awaitFoundingUpgrade gives a new cluster a moment to upgrade itself, for the first requests.
+// awaitFoundingUpgrade delays a request that needs the newest format while a new cluster is upgrading
+// itself, for at most a quarter of the request timeout. Otherwise the first requests would get
+// NotUpgraded.
 func (s *KVService) awaitFoundingUpgrade(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, s.config.RequestTimeout/4)
 	defer cancel()
@@ -70,8 +79,12 @@ func (s *KVService) awaitFoundingUpgrade(ctx context.Context) {
 	}
 }
 
-// isFirstMember reports whether a server is about to make its data directory as one of the first
-// members. A gateway's directory is new also if its cluster is not, and it is its own only member.
+// isFirstMember reports whether this server is about to create its data directory as one of the first
+// members of a cluster.
+//
+// It is false for a server that is the only member in its configuration. Such a server can be a gateway
+// (a server in front of another engine, such as etcd), whose data directory is new even if the cluster
+// behind it is old. A real cluster of one server learns that it is new when it writes the settings.
 func isFirstMember(config NodeConfig) bool {
 	_, err := server.StoredIdentity(config.Data)
 	return errors.Is(err, fs.ErrNotExist) && config.Join == 0 && len(config.Members) > 1

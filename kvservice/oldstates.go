@@ -9,55 +9,65 @@ import (
 	"raftkv/raft"
 )
 
-// A scan, a download and a hash each read an old state. At first that costs nothing, because the old
-// state shares its memory with the present one. But it keeps every value that is overwritten later.
-// So the updater measures the old states, and gives some up if they are over their budget: first the
-// scans, which begin again, and then the newest copies. The last copy always stays, so a backup ends
-// however fast the writes are.
+// This file limits the memory of old states. An old state is a point-in-time view of the store, which a
+// paged scan, a snapshot download or a hash reads while writes continue.
 //
-// To measure takes time. So the updater adds up how much each entry can have added at most, and
-// measures only when that sum could have used up the budget.
+// The store is copy-on-write, so a new view costs nothing: it shares all its memory with the current
+// state. But each later write leaves the overwritten value alive in the view, and a slow reader could
+// double the server's memory. So the updater (the goroutine that applies committed entries) measures
+// the old states, and drops some if they exceed oldStatesLimit. It first drops the views of scans,
+// whose clients can start again, and then the newest clones of downloads and hashes. It never drops the
+// oldest clone, so that a backup finishes however fast the writes are.
+//
+// A measurement walks the trees, which is too slow to do after each entry. So the updater keeps a cheap
+// upper bound of what the entries have added to the old states, and measures only when this bound says
+// that the limit may have been reached.
 
-// changeBytes is what the change of one key can copy beside its value: a block, and nodes of the tree.
-const changeBytes = 8 << 10
+// overheadPerChange is an upper estimate of what copy-on-write duplicates when one key changes, apart
+// from the value: the block that holds the key, and the tree nodes above that block.
+const overheadPerChange = 8 << 10
 
-// oldStates is guarded by KVService.mu. The states of the scans are in KVService.scans.
+// oldStates accounts for the memory of the old states. KVService.mu guards it. The views of the scans
+// are not listed here, but in KVService.scans.
 type oldStates struct {
-	copies     []*stateCopy // oldest first
-	forgetting bool         // a timer will call forgetScans
-	due        atomic.Bool  // it is time to measure; this field needs no lock
+	copies       []*stateCopy // the clones of downloads and hashes, oldest first
+	scanTimerSet bool         // a timer will call forgetScans
+	due          atomic.Bool  // the updater must measure the old states; this field needs no lock
 
-	measured   uint64 // what the old states held at the last measurement
-	measuredAt uint64 // changed at that time
-	changed    uint64 // the sum; it only grows
-	stateBytes uint64 // of the present state, after the last entry
+	measured   uint64 // the bytes that the old states held at the last measurement
+	measuredAt uint64 // the value of changed at the last measurement
+	changed    uint64 // upper bound of the bytes that all entries have added to old states; it only grows
+	stateBytes uint64 // the size of the current state, after the last entry
 }
 
-// stateCopy stands for a clone of the whole state.
+// stateCopy accounts for one clone of the whole state, which a download or a hash holds.
 type stateCopy struct {
-	purpose string
-	view    *store.View
-	rest    uint64 // bytes beside the keys, mostly sessions. They are not measured
-	takenAt uint64 // oldStates.changed
-	giveUp  func() // makes the holder drop its clone; nil if it cannot. The lock is held
+	purpose    string
+	view       *store.View
+	otherBytes uint64 // the size of all that is not in view, mostly the session table; estimated, not measured
+	takenAt    uint64 // the value of oldStates.changed when the clone was made
+	giveUp     func() // makes the holder drop its clone; nil if the holder cannot. Called with the lock held
 }
 
-// holdCopy counts a clone of the present state, until releaseCopy. The lock is held.
+// holdCopy registers a clone of the current state, which counts against the limit until releaseCopy.
+// purpose names the holder in the log. The lock is held.
 func (s *KVService) holdCopy(purpose string, giveUp func()) *stateCopy {
 	state := s.replica.Store()
 	c := &stateCopy{purpose: purpose, view: state.View(), takenAt: s.old.changed, giveUp: giveUp}
-	c.rest = state.Bytes() - min(state.Bytes(), c.view.Bytes())
+	c.otherBytes = state.Bytes() - min(state.Bytes(), c.view.Bytes())
 	s.old.copies = append(s.old.copies, c)
 	return c
 }
 
-// releaseCopy can be called twice. The lock is held.
+// releaseCopy unregisters a clone. A second call does nothing. The lock is held.
 func (s *KVService) releaseCopy(c *stateCopy) {
 	s.old.copies = slices.DeleteFunc(s.old.copies, func(other *stateCopy) bool { return other == c })
 	c.view = nil
 }
 
-// countChanges adds what an entry can have added to the old states. The lock is held.
+// countChanges runs after each applied entry. It adds to oldStates.changed the most that the entry can
+// have added to the old states, and asks for a measurement if they may be over their limit. The lock is
+// held.
 func (s *KVService) countChanges(entry raft.CommitEntry) {
 	if s.config.MemoryBytes == 0 {
 		return
@@ -69,33 +79,40 @@ func (s *KVService) countChanges(entry raft.CommitEntry) {
 		o.measured, o.measuredAt = 0, o.changed
 		return
 	}
-	// The old values are as large as the new ones, and what the state has lost.
+	// The old states keep the bytes that this entry has overwritten or deleted. Those are not known
+	// here, but they are at most the bytes that the entry has written, plus the amount by which the
+	// state has shrunk.
 	o.changed += uint64(len(entry.Command)) + before - min(before, o.stateBytes)
 	for _, key := range state.Changed() {
-		o.changed += changeBytes + uint64(len(state.Get(key).Value))
+		o.changed += overheadPerChange + uint64(len(state.Get(key).Value))
 	}
 	limit := oldStatesLimit(s.config.MemoryBytes)
+	// Measure when the growth can have used up the rest of the limit. Wait for at least an eighth of
+	// the limit, or old states that stay close to it would be measured after every entry.
 	if o.changed-o.measuredAt > max(limit-min(limit, o.measured), limit/8) {
 		s.old.due.Store(true)
 	}
 }
 
-// limitOldStates keeps the budget after an entry. The lock must not be held.
+// limitOldStates measures and drops old states, if countChanges has asked for that. The lock must not
+// be held.
 func (s *KVService) limitOldStates() {
 	if s.old.due.Load() {
 		s.old.due.Store(false)
-		s.makeRoomForState(0)
+		s.freeMemoryForState(0)
 	}
 }
 
-// makeRoomForState gives up old states until they fit into their budget together with another state
-// of so many bytes. The lock must not be held.
-func (s *KVService) makeRoomForState(bytes uint64) {
+// freeMemoryForState drops old states until the rest fit into their limit, with the given number of
+// bytes to spare. The spare bytes are for the state of a snapshot that is about to be loaded. The trees
+// are walked without the lock, so the caller must not hold it.
+func (s *KVService) freeMemoryForState(bytes uint64) {
 	if s.config.MemoryBytes == 0 {
 		return
 	}
 	limit := oldStatesLimit(s.config.MemoryBytes)
 	limit -= min(limit, bytes)
+	// known caches the result for each pair of views, because the loop measures again after each drop.
 	known := map[[2]*store.View]uint64{}
 	var present *store.View
 	s.locked(func() { present = s.replica.Store().View() })
@@ -103,7 +120,9 @@ func (s *KVService) makeRoomForState(bytes uint64) {
 		var views []*store.View
 		var held uint64
 		s.locked(func() { views, held = s.oldViews() })
-		// What two old states share, all states between them have too. So each counts what the next lacks.
+		// Views share their unchanged blocks, and each block must be counted only once. A block that
+		// two views share is also in every view between them. So charge each view only for the bytes
+		// that the next newer view does not share, and compare the newest view with the current state.
 		for i, view := range views {
 			pair := [2]*store.View{view, present}
 			if i+1 < len(views) {
@@ -121,21 +140,24 @@ func (s *KVService) makeRoomForState(bytes uint64) {
 	}
 }
 
-// oldViews returns the keys of all old states, oldest first, and how many bytes the states can hold
-// beside them. The lock is held.
-func (s *KVService) oldViews() (views []*store.View, rest uint64) {
+// oldViews returns the views of all old states, oldest first. otherBytes estimates what the clones hold
+// outside their views: for each clone the size of that part, but no more than has changed since the
+// clone was made. The lock is held.
+func (s *KVService) oldViews() (views []*store.View, otherBytes uint64) {
 	for _, k := range s.scans {
 		views = append(views, k.view)
 	}
 	for _, c := range s.old.copies {
 		views = append(views, c.view)
-		rest += min(c.rest, s.old.changed-c.takenAt)
+		otherBytes += min(c.otherBytes, s.old.changed-c.takenAt)
 	}
 	slices.SortFunc(views, func(a, b *store.View) int { return cmp.Compare(a.AppliedIndex(), b.AppliedIndex()) })
-	return views, rest
+	return views, otherBytes
 }
 
-// giveUpOldState reports whether there was a state to give up. The lock is held.
+// giveUpOldState drops one old state: the least recently used view of a scan, or else the newest clone
+// that can be dropped. It never drops the oldest clone. It returns false if it has dropped nothing.
+// held is only for the log. The lock is held.
 func (s *KVService) giveUpOldState(held uint64) bool {
 	if len(s.scans) > 0 {
 		s.forgetScan(s.idlestScan())

@@ -13,7 +13,8 @@ import (
 	"raftkv/api"
 )
 
-// The store of these tests takes three quarters of its limit, so old states can hold two thirds of it.
+// The store of these tests takes three quarters of its memory limit. Old states can hold half of that
+// limit, which is two thirds of the store.
 const oldKeys, oldValueBytes = 30, 10_000
 
 func newNearlyFull(t *testing.T) *KVService {
@@ -24,7 +25,7 @@ func newNearlyFull(t *testing.T) *KVService {
 	return s
 }
 
-// overwrite replaces the first n values, with commands that are much shorter than they.
+// overwrite replaces the first n values, with commands that are much shorter than those values.
 func overwrite(t *testing.T, s *KVService, n int) {
 	for i := range n {
 		requireStatus(t, s, api.StatusOK, api.PathAppend, fmt.Sprintf(`{"Key":"k%d","Value":"x"}`, i))
@@ -91,7 +92,7 @@ func TestOneDownloadAlwaysEnds(t *testing.T) {
 	})
 }
 
-// It waits for a mutex, so it cannot run in a bubble.
+// This test waits for a mutex, so it cannot run in a synctest bubble.
 func TestHashesThatWaitAreGivenUp(t *testing.T) {
 	s := newNearlyFull(t)
 	s.hashing.Lock() // as if a hash took long
@@ -101,7 +102,7 @@ func TestHashesThatWaitAreGivenUp(t *testing.T) {
 			putKey(s, fmt.Sprint("k", i), strings.Repeat("v", oldValueBytes))
 		}
 	}
-	s.makeRoomForState(0)
+	s.freeMemoryForState(0)
 	holding := 0
 	s.locked(func() {
 		for _, h := range s.hashes {

@@ -38,7 +38,7 @@ func sampleOf(t *testing.T, path string) api.KeyRequest {
 	return q
 }
 
-// alter gives a field another value. Texts stay base64, and numbers are valid lifetimes.
+// alter gives a field another value. Strings stay valid base64, and numbers stay valid TTLs.
 func alter(t *testing.T, field reflect.Value) {
 	switch {
 	case field.Kind() == reflect.Pointer:
@@ -81,7 +81,7 @@ func TestEveryFieldReachesTheLog(t *testing.T) {
 	}
 }
 
-// In a struct, a lifetime of 0 looks like none. So only Decode can refuse it.
+// In a struct, a TTL of 0 looks like no TTL. So only Decode can refuse it.
 func TestEveryWriteRefusesALifetimeOfZero(t *testing.T) {
 	for _, path := range keyWrites(t) {
 		q := api.NewRequest(path)

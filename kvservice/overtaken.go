@@ -6,14 +6,16 @@ import (
 )
 
 // A write can wait before it reaches the replica: for a snapshot that shortens the log, or for the
-// format upgrade. Meanwhile a retry of the same write can overtake it and get DiskFull, which tells
-// the client "not applied". The replica does not know of the waiting attempt, so the service must keep
-// that attempt out of the log.
+// format upgrade. Meanwhile a retry of the same write can overtake it and get DiskFull, which tells the
+// client that the write was not applied. If the waiting attempt then entered the log, that answer would
+// be false. The replica does not know about the waiting attempt, so the service must keep it out of the
+// log.
 
 // refuseOvertaken returns Busy for a command that has waited, if the server has answered DiskFull in
 // the meantime. before is the value of KVService.diskFullAnswers when the wait began.
 //
-// The refusal can have been for another write. That does no harm, because the client retries after Busy.
+// That DiskFull may have been for an unrelated write. This does no harm, because the client retries
+// after Busy.
 func (s *KVService) refuseOvertaken(command *store.Command, before uint64) (refusal api.Response) {
 	neverRefused := command.Kind == store.KindDelete || command.Kind == store.KindGet
 	if neverRefused || s.diskFullAnswers.Load() == before {

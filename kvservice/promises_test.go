@@ -64,7 +64,7 @@ func TestRemainingTTLIsReportedOnlyOnRequest(t *testing.T) {
 		s, _ := newUpgraded(t, Config{ID: 1})
 		requireStatus(t, s, api.StatusOK, api.PathPut, `{"Key":"a","Value":"1","TTLMillis":60000}`)
 		<-time.After(10 * time.Second)
-		putKey(s, "b", "2") // moves the log time
+		putKey(s, "b", "2") // advances log time
 		require.Contains(t, requireStatus(t, s, api.StatusOK, api.PathGet, `{"Key":"a","WithTTL":true}`), `"TTLMillis":50000`)
 		require.NotContains(t, requireStatus(t, s, api.StatusOK, api.PathGet, `{"Key":"a"}`), "TTLMillis")
 		require.NotContains(t, requireStatus(t, s, api.StatusOK, api.PathGet, `{"Key":"b","WithTTL":true}`), "TTLMillis")

@@ -24,9 +24,9 @@ func parseQuery(text []byte) url.Values {
 	return query
 }
 
-// refuseQuery refuses a parameter that names a field of the body, or the Idempotency-Key. If the
-// server ignored /put?IfVersion=0, the write would lose its condition. Other parameters can be for
-// a proxy, and are ignored.
+// refuseQuery refuses a request whose URL has a parameter with the name of a body field, or an
+// Idempotency-Key. If the server ignored the parameter in /put?IfVersion=0, it would apply the write
+// without its condition. All other parameters are ignored, because they can be meant for a proxy.
 func refuseQuery(r *request) api.Response {
 	body := r.endpoint.handler.body
 	if len(r.query) == 0 || body == nil {
@@ -40,7 +40,7 @@ func refuseQuery(r *request) api.Response {
 		fields = append(fields, reflect.VisibleFields(reflect.TypeFor[api.Operation]())...)
 	}
 	for _, field := range fields {
-		if field.Name != "Path" && r.query.Has(strings.ToLower(field.Name)) { // Path is no field in JSON
+		if field.Name != "Path" && r.query.Has(strings.ToLower(field.Name)) { // Path is not a JSON field
 			return api.Refuse(api.StatusBadRequest, fmt.Sprintf("the URL has the parameter %s; put it into the JSON body", field.Name))
 		}
 	}

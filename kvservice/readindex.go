@@ -11,14 +11,16 @@ import (
 	"raftkv/raft"
 )
 
-// The paths with which a follower asks the leader for the read index. They do not exist for clients.
+// The two calls with which a follower asks the leader for a read index. Clients cannot call them.
 const (
-	// The body is the level of consistency. The leader answers after a round, or under its lease.
+	// The body is the consistency level. The leader answers after a round of heartbeats has confirmed
+	// its leadership, or at once if the level allows a lease and the leader has one.
 	readIndexPath = "read-index"
 
-	// The body is the follower's id, term and commit index. The leader answers at once if it needs no
-	// round (raft.Status.ReadIndexFor). Otherwise it refuses, and the follower asks with
-	// the other path.
+	// A shortcut that saves the round of heartbeats. The body is the follower's id, term and commit
+	// index. If the leader and this follower together are a quorum, the request itself confirms the
+	// leadership, and the leader answers at once (see raft.Status.ReadIndexFor). Otherwise the leader
+	// refuses, and the follower falls back to readIndexPath.
 	//
 	// NotLeader refuses only this request, for example because the leader is new or the members
 	// are changing. NotFound means that the leader runs an older release or another engine. Each
@@ -30,7 +32,7 @@ const (
 func (h *host) AskLeader(leader raft.ServerID, level api.Consistency, done func(raft.Answer)) error {
 	done = h.later(done)
 	go func() {
-		if own := h.s.raft.Status(); level != api.ConsistencyLease && own.LeaderID == leader && h.s.canSpareRound(own) {
+		if own := h.s.raft.Status(); level != api.ConsistencyLease && own.LeaderID == leader && h.s.canSkipRound(own) {
 			body := fmt.Appendf(nil, readIndexNowBody, own.ID, own.Term, own.CommitIndex)
 			a, status := h.askFor(leader, readIndexNowPath, body)
 			if !errors.Is(a.Err, replica.ErrRefused) {
@@ -47,9 +49,10 @@ func (h *host) AskLeader(leader raft.ServerID, level api.Consistency, done func(
 	return nil
 }
 
-// canSpareRound guesses whether this follower and its leader are a quorum, and whether the leader has
-// committed something. The leader decides; a wrong guess only costs time.
-func (s *KVService) canSpareRound(own raft.Status) bool {
+// canSkipRound guesses whether readIndexNowPath will succeed: this follower and its leader must be a
+// quorum, and the leader must have committed an entry. The leader makes the real decision, so a wrong
+// guess only costs a round trip.
+func (s *KVService) canSkipRound(own raft.Status) bool {
 	if own.Term < raft.Term(s.askNowAgainAt.Load()) {
 		return false
 	}
@@ -86,7 +89,7 @@ func (s *KVService) answerReadIndexNow(_ context.Context, r *request) answerByte
 	_, err := fmt.Sscanf(string(r.body), readIndexNowBody, &follower.ID, &follower.Term, &follower.CommitIndex)
 	leader := s.raft.Status()
 	if leader.State == raft.Leader && leader.Round == 0 {
-		return answerBytes{Status: api.StatusNotFound} // another engine, which has no rounds
+		return answerBytes{Status: api.StatusNotFound} // another engine, which does not number its heartbeat rounds
 	}
 	configuration, at := s.raft.Configuration() // it can have changed since the line before
 	index, ok := leader.ReadIndexFor(follower, configuration)
@@ -94,8 +97,9 @@ func (s *KVService) answerReadIndexNow(_ context.Context, r *request) answerByte
 		return answerBytes{Status: api.StatusNotLeader}
 	}
 	if index > follower.CommitIndex {
-		// The follower must learn that index is committed. A round tells it now; nobody waits for the
-		// replies. If there is no room for it, the next heartbeat does.
+		// The follower cannot answer its read until it learns that index is committed. So start a round
+		// of heartbeats now, and ignore its result. If Raft is too busy for that, the next regular
+		// heartbeat tells the follower.
 		_ = s.raft.AskReadIndex(func(raft.Answer) {})
 	}
 	return readIndexAnswer(index)

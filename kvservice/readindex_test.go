@@ -78,7 +78,7 @@ func TestFollowerReadsWhileTheMembersChange(t *testing.T) {
 			r.status = raft.Status{ID: 1, State: raft.Leader, Term: 7, CommitIndex: 4, ConfigurationIndex: 4, Round: 1, ConfirmedRound: 1}
 			s := New(Config{ID: 1})
 			s.attach(r)
-			require.Equal(t, c.asks, s.canSpareRound(raft.Status{ID: 2, Term: 7, CommitIndex: c.committed, ConfigurationIndex: 4}))
+			require.Equal(t, c.asks, s.canSkipRound(raft.Status{ID: 2, Term: 7, CommitIndex: c.committed, ConfigurationIndex: 4}))
 			gets := func() bool {
 				return string(s.HandleForwarded(t.Context(), 2, fmt.Appendf(nil, "read-index-now\n2 7 %d", c.committed))) == "OK\n4"
 			}
@@ -116,7 +116,8 @@ func TestLeaderNeedsNoRoundForAFollowerOfItsTerm(t *testing.T) {
 	})
 }
 
-// Otherwise a read after a write would wait at the follower for the leader's next message.
+// The leader must send the commit index at once. Otherwise a read that follows a write would wait at
+// the follower for the leader's next message.
 func TestLeaderTellsAFollowerThatAsksWhatIsCommitted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, r := serve(t)

@@ -62,13 +62,13 @@ func TestFullStoreDoesNotDenyAPartOfABatch(t *testing.T) {
 	require.Contains(t, requireStatus(t, s, api.StatusDiskFull, api.PathBatch,
 		`{"Operations":[{"Put":`+first+`},{"Put":{"Key":"b","Value":"2","ClientID":"c","RequestID":2}}]}`), `"Outcome":"unknown"`)
 
-	// The delete would open the session, so the put is no repetition.
+	// The delete would open the session, so the put is not a retry.
 	require.Contains(t, requireStatus(t, s, api.StatusDiskFull, api.PathBatch,
 		`{"Operations":[{"Delete":{"Key":"z","ClientID":"d","RequestID":1}},{"Put":{"Key":"b","Value":"2","ClientID":"d","RequestID":2}}]}`),
 		`"Outcome":"not_applied"`)
 }
 
-// Otherwise clients that keep trying would fill the rest of the disk.
+// If refusals entered the log, clients that keep retrying would fill the rest of the disk.
 func TestRefusalsDoNotGrowTheLog(t *testing.T) {
 	s, r := newUpgraded(t, Config{ID: 1, MemoryBytes: 1000})
 	requireStatus(t, s, api.StatusOK, api.PathPut, putOfSize("large", 1000))
@@ -102,7 +102,8 @@ func TestStoreFullOfSessionsRecoversByItsAdvice(t *testing.T) {
 	}
 }
 
-// The settings of this store allow more results than its memory: it was founded with more.
+// The settings of this store allow more cached results than fit into its memory, as if the cluster had
+// been created with more memory.
 func TestResultsAloneDoNotFillTheStore(t *testing.T) {
 	const limit = 200_000
 	s, _ := newUpgraded(t, Config{ID: 1, MemoryBytes: limit})

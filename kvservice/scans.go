@@ -12,30 +12,28 @@ import (
 	"raftkv/raft"
 )
 
-// All pages of a scan come from one state. If a page is not the last one, the server keeps
-// its state for the next pages, which name it by its index. Values that are overwritten in
-// the meantime stay in memory, so the server keeps few states, and not for long. Another
-// server can answer the next page only if it is in the same state. oldstates.go limits the bytes
-// of the kept states.
+// All pages of a scan come from the same point-in-time view of the state. If more pages follow, the
+// server keeps the view, and the next requests name it by its log index. A view keeps overwritten
+// values in memory, so the server keeps only a few views, and not for long; oldstates.go also limits
+// their bytes. Another server can answer the next page only if its state is at the same index.
 const (
-	// keptScans is how many states a server keeps. Scans that begin at the same index share
-	// one.
+	// keptScans is how many views a server keeps. Scans that begin at the same index share a view.
 	keptScans = 16
 
-	// scanIdle is how long a state is kept after its last use.
+	// scanIdle is how long a view is kept after its last use.
 	scanIdle = time.Minute
 
-	// scanGrace is how long after its last use a state cannot be replaced by that of a new
-	// scan. Without it, many scans could replace each other for ever.
+	// scanGrace is how long after its last use a view is safe from being evicted by a new scan. Without
+	// it, many concurrent scans could evict each other forever, and none would finish.
 	scanGrace = time.Second
 )
 
-// keptScan is a state that the server keeps for a scan.
+// keptScan is a view that the server keeps for the next pages of a scan.
 type keptScan struct {
 	view    *store.View
 	used    time.Time
-	stale   bool      // the leader has not confirmed that it was the newest
-	freshAt time.Time // as KVService.freshAt returns it
+	stale   bool      // the leader has not confirmed that the view was up to date
+	freshAt time.Time // for the age of a stale page; see KVService.freshAt
 }
 
 func (s *KVService) answerScan(ctx context.Context, r *request, q *api.ScanRequest) answerBytes {
@@ -59,7 +57,8 @@ func (s *KVService) scan(ctx context.Context, r *api.ScanRequest) api.Response {
 	return s.presentPage(r)
 }
 
-// keptPage reads a page from the kept state that r names. It returns nil if there is none.
+// keptPage reads a page from the kept view at index r.At. It returns nil if the server has no such
+// view.
 func (s *KVService) keptPage(r *api.ScanRequest) *api.ScanResponse {
 	if r.At == 0 {
 		return nil
@@ -75,7 +74,7 @@ func (s *KVService) keptPage(r *api.ScanRequest) *api.ScanResponse {
 
 // presentPage reads a page from the present state, and keeps that state if more pages follow.
 func (s *KVService) presentPage(r *api.ScanRequest) api.Response {
-	s.paging.Lock() // first, so that a scan holds no state while it waits for its turn
+	s.paging.Lock() // before taking the view, so that a scan holds no view while it waits for its turn
 	defer s.paging.Unlock()
 	var state *keptScan
 	s.locked(func() {
@@ -129,7 +128,7 @@ func (state *keptScan) items(r *api.ScanRequest) (items []api.Item, next string)
 	return items, next
 }
 
-// keptScan returns the state of an index, or nil if the server has not kept it.
+// keptScan returns the kept view at an index and marks it as used. It returns nil if there is none.
 func (s *KVService) keptScan(index raft.Index) *keptScan {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -142,7 +141,8 @@ func (s *KVService) keptScan(index raft.Index) *keptScan {
 	return nil
 }
 
-// keepScan keeps a state, if there is room.
+// keepScan keeps a view for later pages. If the server already has keptScans views, it evicts the least
+// recently used view, unless that was used within scanGrace. Then the new view is not kept.
 func (s *KVService) keepScan(k keptScan) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -161,30 +161,30 @@ func (s *KVService) keepScan(k keptScan) {
 		s.forgetScan(oldest)
 	}
 	s.scans = append(s.scans, &k)
-	if !s.old.forgetting {
-		s.old.forgetting = true
+	if !s.old.scanTimerSet {
+		s.old.scanTimerSet = true
 		time.AfterFunc(scanIdle, s.forgetScans)
 	}
 }
 
-// forgetScans forgets the states that have not been used for scanIdle. While there are
-// others, it calls itself again later.
+// forgetScans drops the views that have not been used for scanIdle. If views remain, it sets a timer to
+// run again.
 func (s *KVService) forgetScans() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
 	s.scans = slices.DeleteFunc(s.scans, func(k *keptScan) bool { return now.Sub(k.used) >= scanIdle })
-	if s.old.forgetting = len(s.scans) > 0; s.old.forgetting {
+	if s.old.scanTimerSet = len(s.scans) > 0; s.old.scanTimerSet {
 		time.AfterFunc(scanIdle-now.Sub(s.idlestScan().used), s.forgetScans)
 	}
 }
 
-// idlestScan returns the kept state that has not been used for longest. The lock is held.
+// idlestScan returns the least recently used view. The lock is held.
 func (s *KVService) idlestScan() *keptScan {
 	return slices.MinFunc(s.scans, func(a, b *keptScan) int { return a.used.Compare(b.used) })
 }
 
-// forgetScan forgets a kept state. The lock is held.
+// forgetScan drops a kept view. The lock is held.
 func (s *KVService) forgetScan(k *keptScan) {
 	s.scans = slices.DeleteFunc(s.scans, func(other *keptScan) bool { return other == k })
 }

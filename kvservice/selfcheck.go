@@ -8,8 +8,8 @@ import (
 	"raftkv/raft"
 )
 
-// A server looks for two problems that no request would show in its log: it is not a member
-// of the cluster, or its newest snapshot is damaged.
+// A server checks itself periodically for two problems that requests would not reveal: it has been
+// removed from the cluster, or its newest snapshot is damaged.
 
 const (
 	selfCheckInterval = time.Second
@@ -59,9 +59,9 @@ func (s *KVService) checkSelf() {
 
 // membershipError says why this server is not a member of the cluster; "" if it is one.
 //
-// A server that is being added replays older configurations, which do not have it. A leader
-// keeps sending to such a server, but not to a removed one. So removed is true only if the
-// server also knows no leader.
+// A server that is being added replays older configurations, which do not contain it, so it looks like
+// a removed server. The difference is that the leader keeps sending to a new server, but not to a
+// removed server. So removed is true only if this server also knows no leader.
 func (s *KVService) membershipError(now raft.Status) (problem string, removed bool) {
 	c, index := s.raft.Configuration()
 	if _, ok := s.raft.(ownRaft); !ok || c.Has(s.config.ID) {

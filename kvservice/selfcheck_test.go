@@ -16,7 +16,7 @@ import (
 	"raftkv/raft"
 )
 
-// troubled is a scripted server that counts as one of raft/server.
+// troubled is a scripted Raft that implements ownRaft, as the Raft of raft/server does.
 type troubled struct {
 	reconfigured
 	damaged, diskFull atomic.Bool

@@ -8,7 +8,7 @@ import (
 // slots is a semaphore.
 type slots chan struct{}
 
-// take reports whether there was a free slot.
+// take takes a slot without blocking. It returns false if no slot is free.
 func (s slots) take() bool {
 	select {
 	case s <- struct{}{}:
@@ -20,8 +20,8 @@ func (s slots) take() bool {
 
 func (s slots) release() { <-s }
 
-// byteBudget is a number of bytes that can be in use at once. If no other request uses a
-// byte, a request that is larger than the whole budget gets it all.
+// byteBudget is a semaphore that counts bytes. A request for more than the whole budget succeeds if no
+// other request holds any bytes, because otherwise it could never succeed.
 type byteBudget struct {
 	size int
 
@@ -30,11 +30,12 @@ type byteBudget struct {
 	freed chan struct{} // closed at the next release; nil if no request waits for it
 }
 
-// tryTake reports whether n bytes were free. If not, the caller can try again when freed
-// is closed.
+// tryTake takes n bytes without blocking. If they are not free, ok is false, and the caller can try
+// again when freed is closed.
 func (b *byteBudget) tryTake(n int) (ok bool, freed <-chan struct{}) { return b.tryGrow(0, n, 0) }
 
-// tryGrow is tryTake for a caller that has some bytes already, and must leave spare bytes to others.
+// tryGrow is like tryTake, for a caller that already holds has bytes. It succeeds only if spare bytes
+// stay free for other callers, or if no other caller holds any bytes.
 func (b *byteBudget) tryGrow(has, n, spare int) (ok bool, freed <-chan struct{}) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

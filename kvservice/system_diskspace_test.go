@@ -13,7 +13,7 @@ import (
 	"raftkv/raft/server"
 )
 
-// nearlyFull is a real engine whose disk reports little room.
+// nearlyFull is a real engine that reports little free disk space.
 type nearlyFull struct{ *server.Node }
 
 func (nearlyFull) FreeBytes() (uint64, bool) { return reservedLog - 1, true }

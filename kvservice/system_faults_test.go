@@ -18,8 +18,8 @@ import (
 	"raftkv/raft/server"
 )
 
-// The simulator only imitates how a request finds its way to a read. These tests take every such
-// way on real servers, while some of them are cut off.
+// The simulator only imitates the code that routes a request to a read. These tests exercise every kind
+// of read on real servers, while some of the servers are cut off.
 
 // freshReads has each way to read the key x that must see the newest value.
 var freshReads = map[string]struct{ method, path, body string }{
@@ -121,7 +121,7 @@ func (s *system) depose() {
 // may be stale get it.
 func TestSystemReadsAtADeposedLeaderAndItsFollower(t *testing.T) {
 	s := newHastySystem(t)
-	s.join(4) // a learner, so the two are no majority
+	s.join(4) // a learner, so that the deposed leader and this follower are not a majority
 	s.change(1, `"Add":[{"ID":4,"Raft":%q}]}`, s.nodes[4].RaftAddr())
 	s.catchUp()
 	pages := map[raft.ServerID]string{}
@@ -195,7 +195,7 @@ func TestSystemDeposedLeaderForgets(t *testing.T) {
 }
 
 // The answer to a transaction is lost, the leader stops, and the log is replaced by snapshots. The
-// repetition still gets the first answer, also if that was a refusal.
+// retry still gets the first answer, even if that was a refusal.
 func TestSystemTransactionIsExecutedOnce(t *testing.T) {
 	s := newSystemWith(t, func(s *system) { s.trailing = 1 })
 	s.awaitUpgrade()
@@ -214,8 +214,8 @@ func TestSystemTransactionIsExecutedOnce(t *testing.T) {
 	require.Contains(t, s.insist(2, api.PathScan, `{"Prefix":""}`), `[{"Key":"ann","Value":"100","Version":3},{"Key":"bob","Value":"10","Version":2}]`)
 }
 
-// A key expires although the leader changes faster than its lifetime, never early, and on all
-// servers alike.
+// A key expires even if the leader changes several times within its TTL. It never expires early, and it
+// expires on all servers alike.
 func TestSystemKeyExpiresWhileLeadersChange(t *testing.T) {
 	s := newSystem(t)
 	s.awaitUpgrade()

@@ -14,13 +14,14 @@ import (
 	"raftkv/raft"
 )
 
-// An older program stops at the first command of a format that it does not know. So the leader
-// writes no such command before all members have said that they can read it. Then it writes a tick,
-// which switches the store to that format for good. An older program that joins later stops at that
-// entry, or at the snapshot, and says why.
+// This file upgrades the store to the newest format. An older version of raftkv stops at the first
+// command in a format that it does not know. So the leader writes no such command until all members
+// have confirmed that they can read the format. Then it writes a tick (an empty command of the new
+// format), which switches the store to that format permanently. If an older version joins later, it
+// stops at that entry or at the snapshot, with an error that says why.
 
-// formatPath is the name with which the leader asks a member for the newest format that it can
-// read. A program that knows only the first format answers NotFound.
+// formatPath names the call with which the leader asks a member for the newest format that it can read.
+// A version that knows only the first format answers NotFound.
 const formatPath = "format"
 
 // askFormatTime is how long the leader waits for the answers.
@@ -30,7 +31,7 @@ func (s *KVService) answerFormat(context.Context, *request) answerBytes {
 	return answerBytes{Status: api.StatusOK, Body: []byte(strconv.Itoa(store.NewestFormat))}
 }
 
-// format returns the format of this server's state, which can lag.
+// format returns the format of this server's state, which can lag behind the leader's.
 func (s *KVService) format() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -44,7 +45,7 @@ func (s *KVService) answerUpgrade(ctx context.Context, r *request, _ *api.Upgrad
 	return encode(&api.UpgradeResponse{RespStatus: api.StatusOK, Outcome: api.OutcomeApplied, Format: s.format()})
 }
 
-// upgrade switches the store to the newest format. id is that of the request.
+// upgrade switches the store to the newest format. id is the request's id, for the log.
 func (s *KVService) upgrade(ctx context.Context, id string) (refusal api.Response) {
 	if _, refusal := s.leading(); refusal != nil {
 		return refusal
@@ -71,8 +72,9 @@ func (s *KVService) upgrade(ctx context.Context, id string) (refusal api.Respons
 	})
 }
 
-// askFormats asks other servers, all at once. It returns those that cannot read a format,
-// and those that have not answered. A gateway has no members, so it asks none.
+// askFormats asks the servers in parallel for their newest format. It returns the servers that cannot
+// read the given format, and the servers that have not answered. A gateway to another engine has no
+// members, so it asks nobody.
 func (s *KVService) askFormats(ctx context.Context, ids []raft.ServerID, format int) (older, silent []raft.ServerID) {
 	ctx, cancel := context.WithTimeout(ctx, askFormatTime)
 	defer cancel()
@@ -107,8 +109,9 @@ func (s *KVService) askFormat(ctx context.Context, id raft.ServerID) int {
 	return 0
 }
 
-// refuseOlderVoters refuses to give a vote to a server that will stop at the store's format. It can
-// have the log before it has tried to apply it.
+// refuseOlderVoters refuses to promote a learner whose version cannot read the store's format. Raft's
+// own check is not enough: such a learner can have stored the whole log, and so look caught up, before
+// it tries to apply the entry at which it will stop.
 func (s *KVService) refuseOlderVoters(ctx context.Context, promote []uint64) api.Response {
 	format := s.format()
 	if len(promote) == 0 || format == api.FormatFirst {
@@ -118,15 +121,16 @@ func (s *KVService) refuseOlderVoters(ctx context.Context, promote []uint64) api
 	for i, id := range promote {
 		ids[i] = raft.ServerID(id)
 	}
-	if older, _ := s.askFormats(ctx, ids, format); len(older) > 0 { // Raft refuses those that are silent
+	if older, _ := s.askFormats(ctx, ids, format); len(older) > 0 { // Raft itself refuses learners that do not respond
 		return s.refuse(api.StatusNotUpgraded, fmt.Sprintf(
 			"server %d runs an older version of raftkv, which cannot read this store; nothing was done; install the new version there", older[0]))
 	}
 	return nil
 }
 
-// awaitFormat returns nil if the store has at least this format. This server's state can lag, so
-// only a linearizable read can show that the store does not.
+// awaitFormat returns nil if the store has at least this format, and otherwise the refusal. This
+// server's state can lag, so it refuses only after a linearizable read has brought the state up to
+// date.
 func (s *KVService) awaitFormat(ctx context.Context, format int) (refusal api.Response) {
 	if s.format() >= format {
 		return nil
@@ -146,7 +150,8 @@ func (s *KVService) awaitFormat(ctx context.Context, format int) (refusal api.Re
 			"this attempt did nothing; install the new version on all servers, then run raftkv upgrade")
 }
 
-// checkData returns store.ErrNewerVersion if a newer program has written the snapshot or the log.
+// checkData returns store.ErrNewerVersion if a newer version of raftkv has written the snapshot or the
+// log.
 func checkData(saved raft.PersistentState, snapshot io.Reader) error {
 	if snapshot != nil {
 		var version [1]byte

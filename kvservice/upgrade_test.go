@@ -18,7 +18,7 @@ import (
 	"raftkv/raft/server"
 )
 
-// notFound is what a program of the first format replies to a name that it does not know.
+// notFound is the reply of a server of the first format to a call that it does not know.
 const notFound = "NotFound\n" + `{"RespStatus":"NotFound","Outcome":"not_applied"}`
 
 var longKey = strings.Repeat("k", api.MaxLongIdempotencyKeyBytes)
@@ -102,8 +102,7 @@ func TestLimitsOnlyRise(t *testing.T) {
 	}
 }
 
-// withOlder lets the node whose id is in older answer the question for its format as an older
-// program does.
+// withOlder makes the node whose id is in older answer formatPath as an older version of raftkv does.
 func (s *system) withOlder(older *atomic.Uint64) {
 	s.open = func(config server.NodeConfig, _ *KVService) (Engine, error) {
 		handle := config.Handle

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// crowded are limits under which sessions end and lose results all the time.
+// crowded is a set of limits so low that sessions are evicted and lose their results all the time.
 var crowded = Limits{Window: 4, Places: 12, SessionBytes: 8, ResultBytes: 30, Retention: 9000}
 
 // randomRequest makes the request that a seed stands for, from one of a few clients of each kind.
@@ -34,7 +34,7 @@ func written(t *testing.T, table *Table[Bytes]) []byte {
 	return b.Bytes()
 }
 
-// Tables that share sessions go on like tables that were read from a snapshot and share nothing.
+// Clones that share sessions behave like tables that were read from a snapshot and share nothing.
 func TestClonesGoTheirOwnWays(t *testing.T) {
 	type pair struct{ cloned, read Table[Bytes] }
 	pairs := []*pair{{New[Bytes](crowded), New[Bytes](crowded)}}

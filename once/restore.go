@@ -48,7 +48,7 @@ func (t *Table[R]) endSession() {
 	t.pack()
 	if r := t.restoring; r != nil && r.last != nil {
 		s := r.last
-		id, h := t.smallest(s)
+		id, h := t.compactForm(s)
 		t.byID.Load(id, h)
 		r.loaded, r.last = append(r.loaded, loaded{use{s.place, id}, int32(len(r.loaded)), s.kind, s.holder}), nil
 	}

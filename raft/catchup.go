@@ -1,12 +1,14 @@
 package raft
 
-// A leader goes on taking commands while a follower catches up. This file decides how much
-// of the log stays for that follower, and reports how far its snapshot has come.
+// A leader keeps accepting commands while a follower catches up. If it compacted the entries that the
+// follower needs next, the follower would need another snapshot, and might never catch up. This file
+// decides how much of the log the leader keeps for such a follower, and reports the progress of its
+// snapshot.
 
-// catchingUp returns up to which index a follower has the log, or will have it
-// after the snapshot that it is being sent. keep says whether the log after that
-// index is kept for it. It is not kept for a follower that has been silent, unless that
-// follower has just received a snapshot: to load one can take many election timeouts.
+// catchingUp returns the index up to which a follower has the log, or will have it once it has the
+// snapshot that is being sent. keep says whether the leader should keep the entries after that index.
+// It keeps none for a follower that has not responded recently, unless that follower has just received
+// a snapshot, because loading a snapshot can take many election timeouts.
 func (cm *ConsensusModule) catchingUp(id ServerID) (has Index, keep bool) {
 	w := cm.windows[id]
 	switch {
@@ -18,17 +20,16 @@ func (cm *ConsensusModule) catchingUp(id ServerID) (has Index, keep bool) {
 	return cm.matchIndex[id], w.received > 0 || cm.preVote.heard[id] || cm.preVote.heardBefore[id]
 }
 
-// affords reports whether the log after index is small enough to be kept for a
-// follower.
-func (cm *ConsensusModule) affords(id ServerID, index Index) bool {
+// canKeepLog reports whether the entries after index fit into the follower's keepLimit.
+func (cm *ConsensusModule) canKeepLog(id ServerID, index Index) bool {
 	return uint64(encodedSize(cm.log.slice(max(index+1, cm.log.first), cm.log.lastIndex()))) <= cm.keepLimit(id)
 }
 
-// keepLimit returns how many bytes of the log can stay for a follower.
+// keepLimit returns how many bytes of the log the leader keeps for a follower.
 //
-// The limit grows with the snapshot, because a larger snapshot travels for longer. If the link
-// is faster than the writes, then the log grows by less than the snapshot's size in that time.
-// MaxBacklogBytes on top is for the entries that were there when the sending began.
+// The limit includes the size of the snapshot, because a larger snapshot takes longer to send. If the
+// link is faster than the writes, the log grows by less than the snapshot's size during the transfer.
+// MaxBacklogBytes is added for the entries that already followed the snapshot when the transfer began.
 func (cm *ConsensusModule) keepLimit(id ServerID) uint64 {
 	w := cm.windows[id]
 	limit := uint64(cm.config.MaxBacklogBytes)
@@ -37,7 +38,7 @@ func (cm *ConsensusModule) keepLimit(id ServerID) uint64 {
 		limit += max(w.snapshot.Size, cm.snapshot.Size)
 	case !w.sending:
 		limit += cm.snapshot.Size
-	default: // it has taken no byte of its snapshot, so it may be dead
+	default: // the follower has acknowledged no byte of its snapshot, so it may be down
 	}
 	if most := cm.config.MaxKeptBytes; most != 0 {
 		return min(limit, most)
@@ -45,11 +46,11 @@ func (cm *ConsensusModule) keepLimit(id ServerID) uint64 {
 	return limit
 }
 
-// beginSnapshot chooses the newest snapshot for a follower.
+// beginSnapshot starts to send the newest snapshot to a follower, from its first byte.
 func (cm *ConsensusModule) beginSnapshot(to ServerID) {
 	w := cm.windows[to]
 	if w.received > 0 {
-		w.restarts++ // the log after its last snapshot is gone
+		w.restarts++ // the entries after its previous snapshot have been compacted
 	}
 	w.sending, w.snapshot = true, cm.snapshot
 	w.received, w.nextOffset, w.waitRound, w.parts = 0, 0, 0, 0

@@ -71,7 +71,7 @@ func TestLogStaysUntilTheFollowerHasCaughtUp(t *testing.T) {
 	require.Equal(t, cm.commitIndex, stepSaved(cm, answered(cm, 2)).Compact, "then the log goes, without another snapshot")
 }
 
-// With more bytes under way than the transport queues, it would drop messages.
+// If more bytes were in flight than the transport can queue, it would drop messages.
 func TestWindowIsLimitedInBytes(t *testing.T) {
 	cm := settled(t, 3)
 	command, first := make([]byte, 1<<20), cm.log.lastIndex()+1

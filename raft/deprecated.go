@@ -36,10 +36,10 @@ func (cm *ConsensusModule) Clone() *ConsensusModule {
 	return &c
 }
 
-// AppendState appends all that decides what this server will do next in elections and replication.
-// It writes each server's id as name returns it. So a tool can see that two states differ only in
-// the ids. It leaves out the numbers of timers and rounds, and the state of reads, transfers,
-// snapshots and changes of the members.
+// AppendState appends an encoding of all the state that decides what this server does next in elections
+// and replication. It maps each server id through name, so that a model checker can recognize two
+// states that differ only in their ids. It leaves out the sequence numbers of timers and rounds, and
+// the state of reads, transfers, snapshots and membership changes.
 //
 // Deprecated: use [ConsensusModule.Status].
 func (cm *ConsensusModule) AppendState(b []byte, name func(ServerID) ServerID) []byte {

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// These tests count round trips, because between distant servers they are most of the time.
+// These tests count round trips, because over a network with high latency they take most of the time.
 
 // A leader with a fast disk steps a Submit every 50 µs. With a round trip of 20 ms, it steps 400
 // before the first answer. None of them must wait for that answer.
@@ -17,8 +17,8 @@ func TestSmallCommandsDoNotWaitForTheWindow(t *testing.T) {
 	}
 }
 
-// sendSnapshotFar sends a snapshot of this size to a follower, and returns how many round trips that
-// takes, how many bytes are sent, and how many are under way at most. Heartbeats are more frequent
+// sendSnapshotFar sends a snapshot of this size to a follower. It returns how many round trips that
+// takes, how many bytes are sent, and the most bytes in flight at once. Heartbeats are more frequent
 // than round trips. The network keeps the order, and loses each part for which lose is true.
 func sendSnapshotFar(t *testing.T, c Config, size uint64, lose func(offset uint64) bool) (trips int, sent, most uint64) {
 	leader := compacted(t, c)

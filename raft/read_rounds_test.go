@@ -7,7 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Each read waits for one round trip, its own, and gets the index of its own time.
+// Each read waits only for its own round of heartbeats, and gets the commit index from the time when it
+// began.
 func TestRoundsOverlap(t *testing.T) {
 	cm := settled(t, 3)
 	require.Len(t, stepSaved(cm, read(1)).Send, 2)

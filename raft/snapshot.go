@@ -108,7 +108,7 @@ func (cm *ConsensusModule) compact() {
 		}
 	}
 	for _, peerID := range cm.peerIDs {
-		if has, keep := cm.catchingUp(peerID); keep && cm.affords(peerID, has) {
+		if has, keep := cm.catchingUp(peerID); keep && cm.canKeepLog(peerID, has) {
 			upTo = min(upTo, has)
 		}
 	}

@@ -2,8 +2,8 @@ package retry
 
 import "time"
 
-// MinLockTTL is the shortest lifetime of a lock. A renewal has a third of it, and an election
-// must fit into that.
+// MinLockTTL is the shortest TTL of a lock. A renewal must succeed within a third of the TTL, and that
+// third must be long enough for an election.
 const MinLockTTL = 3 * time.Second
 
 // Lease says when the holder of a lock must renew it, and until when it can rely on it:
@@ -11,9 +11,9 @@ const MinLockTTL = 3 * time.Second
 //	sent          RenewAt       EndsAt        the key can expire
 //	 ├─── a third ───┼─── a third ───┼─── a third ───┤
 //
-// The times count from the first attempt of the last write that has set the key's lifetime, not
-// from its answer. The cluster can have applied that attempt at once, and an answer can take any
-// time. The last third lets the holder stop its work, and covers clocks that differ.
+// The times count from when the client sent the first attempt of its last successful put or renewal,
+// not from the answer. The cluster may have applied that attempt at once, and the answer can be delayed
+// for any time. The last third gives the holder time to stop its work, and allows for clock drift.
 type Lease struct {
 	ttl  time.Duration
 	sent time.Duration
@@ -26,7 +26,7 @@ func NewLease(ttl, sent time.Duration) Lease { return Lease{ttl: ttl, sent: sent
 // RenewAt returns when the holder must begin the next renewal.
 func (l Lease) RenewAt() time.Duration { return l.sent + l.ttl/3 }
 
-// EndsAt returns from when on the holder must assume that the lock is lost.
+// EndsAt returns the time from which the holder must assume that the lock is lost.
 func (l Lease) EndsAt() time.Duration { return l.sent + l.ttl*2/3 }
 
 // Timing returns the timing for a renewal. There must be time to ask another server if the first

@@ -7,8 +7,8 @@ import (
 	"raftkv/api"
 )
 
-// watchTimeout is how long an attempt at a watch waits at first. A server holds a watch for at
-// most five seconds, however long its request timeout is, and then needs a read index.
+// watchTimeout is the first timeout for an attempt of a watch. A server holds a watch for at most five
+// seconds, whatever its request timeout is, and then needs some time to confirm its state.
 const watchTimeout = 7 * time.Second
 
 // NewWatchCall returns the call for one request of a watch. waits says that the request has a tag,
@@ -26,8 +26,9 @@ func NewWatchCall(waits bool) Call {
 	return c
 }
 
-// othersCanBeNewer notes an answer. It reports whether the server is too old for the request, and
-// another member has not said so yet.
+// othersCanBeNewer reports whether the call should try another server, because this answer says that
+// the server is too old for the request, and at least one member has not said so yet. It remembers the
+// servers that are too old.
 func (c *Call) othersCanBeNewer(a Answer, servers *Servers) bool {
 	if !c.skipsOld || a.Status != api.StatusNotFound {
 		return false

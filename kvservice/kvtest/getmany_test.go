@@ -12,7 +12,8 @@ import (
 	"raftkv/kvservice/kvtest"
 )
 
-// It can never succeed, so it must not get the status that means "try again".
+// A GetMany whose values do not fit into one answer can never succeed, so it must not get a status that
+// means "try again".
 func TestGetManyAboveOneAnswerIsTooLarge(t *testing.T) {
 	kv := kvtest.Start(t).Client()
 	_, err := kv.Put(t.Context(), "k", strings.Repeat("v", 1<<20))

@@ -1,4 +1,4 @@
-// Package machine is package store with the names of the release 88035eb.
+// Package machine offers package store under the names that it had in release 0.1 (commit 88035eb).
 //
 // Deprecated: use raftkv/kvservice/store.
 package machine
@@ -83,7 +83,7 @@ func (m *Machine) Settings() (s Settings, written bool) {
 	return settingsOf(today), written
 }
 
-// Settings are [store.Settings]. The larger of MaxSessions and MaxKeys is its Places.
+// Settings is the older form of [store.Settings]. The larger of MaxSessions and MaxKeys becomes Places.
 type Settings struct {
 	Window           uint64
 	SessionBytes     uint64

@@ -12,29 +12,30 @@ import (
 	"raftkv/raft/loop"
 )
 
-// Raft's replies tell a leader which followers are alive (loop.View.Silent). Two decisions need more:
-// a lease depends on the election timeouts of the voters, and a write needs disk space on a majority.
-// So the leader asks each voter for a report, again and again. A voter of an older release cannot
-// report. The leader then assumes that this voter has the leader's own timeout, and enough disk space.
+// Raft's replies tell a leader which followers are alive (loop.View.Silent). Two decisions need more
+// information: the length of a lease depends on the election timeouts of the voters, and a write needs
+// free disk space on a majority. So the leader polls each voter for a report with both values. A voter
+// that runs an older release cannot report. The leader then assumes that this voter has the leader's
+// own election timeout, and enough disk space.
 //
-// All times in this file are on the clock of the loop's view.
+// All times in this file are read from the clock that comes with the loop.View.
 
 // reportFormat has the term, the election timeout in nanoseconds, and Room's DiskKnown and DiskBytes.
 // A later release can append fields.
 const reportFormat = "%d %d %t %d"
 
-// diskReportTTL is how long a report about a disk counts. After that the report is missing, and a
-// missing report stops no writes.
+// diskReportTTL is how long the leader trusts the disk space in a report. After that it treats the
+// voter's disk space as unknown, and unknown disk space does not stop writes.
 const diskReportTTL = 5 * time.Second
 
-// Report returns what a server answers to the question of PollPeers.
+// Report returns the body of a server's answer when the leader polls it with PollPeers.
 func Report(view *loop.View, room Room) []byte {
 	return fmt.Appendf(nil, reportFormat, view.Status.Term, view.ElectionTimeout, room.DiskKnown, room.DiskBytes)
 }
 
 // report is a voter's answer.
 type report struct {
-	askedAt         time.Duration // the voter answered after this time
+	askedAt         time.Duration // when the leader sent the request, so the report is at most this old
 	electionTimeout time.Duration // 0 if there is no report yet
 	diskKnown       bool
 	diskBytes       int64
@@ -44,7 +45,7 @@ type report struct {
 type peer struct {
 	report
 	firstAsked time.Duration
-	asking     bool // a question is in flight
+	asking     bool // a request for a report is in flight
 }
 
 // peers is what a leader knows about the other voters. Each leadership begins without reports.
@@ -52,12 +53,12 @@ type peers struct {
 	term raft.Term
 	byID map[raft.ServerID]*peer
 
-	// fullest is the smallest disk that a majority cannot do without. It is computed at each poll, so
-	// that a write needs only one comparison.
+	// fullest is the fullest disk among the voters that a majority needs; see fullestNeeded. It is
+	// computed at each poll, so that a write needs only one comparison.
 	fullest voterDisk
 }
 
-// voterDisk is the Room.DiskBytes of a voter. The zero value is no limit.
+// voterDisk is the free disk space (Room.DiskBytes) of one voter. The zero value means unlimited space.
 type voterDisk struct {
 	id    raft.ServerID
 	bytes int64
@@ -75,7 +76,8 @@ func compareDisks(a, b voterDisk) int { return cmp.Compare(a.free(), b.free()) }
 // PollPeers asks the other voters for their Report, if this server leads. Call it every TickInterval.
 //
 // ask must not block. It must call done later, exactly once, with the status and the body of the
-// answer, or with the status "" if there is no answer in time. done counts as a method of the Replica.
+// answer, or with the status "" if there is no answer in time. done changes the Replica, so it needs
+// the same lock as the Replica's methods.
 func (r *Replica) PollPeers(view *loop.View, now time.Duration, ask func(id raft.ServerID, done func(api.Status, []byte))) {
 	if view.Status.State != raft.Leader {
 		r.peers = peers{}
@@ -110,10 +112,11 @@ func (r *Replica) PollPeers(view *loop.View, now time.Duration, ask func(id raft
 	}, compareDisks)
 }
 
-// parseReport reads a voter's answer to the leader of a term. An answer from another term does not
-// count: the voter may have helped to elect another leader, and restarted with a longer timeout since.
+// parseReport decodes a voter's answer to the leader of the given term. ok is false for an answer from
+// another term: that voter may have helped to elect another leader, and then restarted with a longer
+// timeout, which would make the lease too long.
 func parseReport(status api.Status, body []byte, term raft.Term, ownTimeout time.Duration) (r report, ok bool) {
-	if status == api.StatusNotFound { // the voter does not know the question
+	if status == api.StatusNotFound { // an older release, which cannot report
 		return report{electionTimeout: ownTimeout}, true
 	}
 	var voterTerm raft.Term
@@ -121,16 +124,17 @@ func parseReport(status api.Status, body []byte, term raft.Term, ownTimeout time
 	return r, status == api.StatusOK && err == nil && voterTerm == term && r.electionTimeout > 0
 }
 
-// fullestNeeded picks the majority of voters with the most disk space, and returns the smallest disk
-// in it. A silent voter cannot be part of that majority. So if one follower of three has stopped, the
-// disk of the other follower counts. The leader's own disk is checked separately.
+// fullestNeeded picks the majority of voters that has the most free disk space, and returns the fullest
+// disk in that majority. A voter that does not respond cannot be part of it. So if one of the two
+// followers in a cluster of three has stopped, the disk of the other follower decides. The leader's own
+// disk counts as unlimited here, because Replica.shortage checks it.
 func (ps *peers) fullestNeeded(view *loop.View, now time.Duration, voters []raft.ServerID) voterDisk {
 	var disks []voterDisk
 	for _, id := range voters {
 		switch p := ps.byID[id]; {
 		case p == nil: // the leader
 			disks = append(disks, voterDisk{})
-		case view.Silent(id, now) && now-p.firstAsked > view.ElectionTimeout: // it has had time to respond
+		case view.Silent(id, now) && now-p.firstAsked > view.ElectionTimeout: // left out: it has had time to respond
 		case p.diskKnown && now-p.askedAt < diskReportTTL:
 			disks = append(disks, voterDisk{id, p.diskBytes})
 		default:
@@ -145,14 +149,15 @@ func (ps *peers) fullestNeeded(view *loop.View, now time.Duration, voters []raft
 	return disks[max(0, len(disks)-majority)]
 }
 
-// LeaseIndex returns the read index if this server leads and has a valid lease. It is for
-// Host.LeaseIndex. A voter promises not to vote for the length of its own election timeout, so the
-// lease counts with the shortest timeout of all voters.
+// LeaseIndex returns the read index if this server leads and has a valid lease. It helps to implement
+// Host.LeaseIndex. After a heartbeat, each voter promises not to vote for the length of its own
+// election timeout. So the lease must be computed with the shortest timeout of all voters.
 //
-// A voter can restart with a shorter timeout. The operator must then keep it down for the old timeout
-// (docs/runbook.md, "Lease reads"). So a report holds for that long, and after that it can describe an
-// earlier process. An expired report is harmless only if the voter is silent, because then the lease
-// does not rest on a response of that voter.
+// A voter can restart with a shorter timeout than it has reported. The operator must then keep it down
+// for the length of the old timeout (docs/runbook.md, "Lease reads"). So a report can be trusted for
+// that long. After that, it may describe a process that has been replaced, and the leader has no lease.
+// The exception is a voter that does not respond, because the lease does not rely on any promise of
+// that voter.
 func (r *Replica) LeaseIndex(view *loop.View, now time.Duration) (index raft.Index, ok bool) {
 	if r.peers.term != view.Status.Term {
 		return 0, false
@@ -167,7 +172,7 @@ func (r *Replica) LeaseIndex(view *loop.View, now time.Duration) (index raft.Ind
 			if p == nil || p.electionTimeout == 0 {
 				return 0, false
 			}
-			// The report expires like a lease, with the same margin for the speed of the clocks.
+			// The report expires like a lease, with the same safety margin for clock drift.
 			current := loop.Known{Lease: true, LeaseFrom: p.askedAt}.LeaseValid(now, p.electionTimeout)
 			if !current && !view.Silent(id, now) {
 				return 0, false

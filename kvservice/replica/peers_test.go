@@ -19,7 +19,7 @@ type voter struct {
 	room    Room
 	ahead   raft.Term // how much higher its term is than the leader's
 
-	older  bool // it does not know the question
+	older  bool // it runs an older release, which cannot report
 	mute   bool // it answers Raft, but its reports are lost
 	silent bool // it answers nothing
 }
@@ -139,7 +139,7 @@ func TestLeaseCountsWithTheShortestTimeout(t *testing.T) {
 	}
 }
 
-// Reports travel apart from Raft's messages, so they can be newer than the lease.
+// Reports are sent separately from Raft's messages, so they can be newer than the lease.
 func TestNewReportsDoNotProlongALease(t *testing.T) {
 	short := voters{3: {timeout: time.Second}}
 	r := newTicking(t)

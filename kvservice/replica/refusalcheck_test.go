@@ -171,7 +171,8 @@ func TestWriteThatHasGivenUpReservesNoDiskSpace(t *testing.T) {
 	require.Zero(t, r.shortage())
 }
 
-// The copy of the state would end the session and execute the write anew, but no server would store that.
+// Applying the retry to a clone of the state would expire the session and execute the write again, but
+// no server would store that result.
 func TestRetryOfAnOverdueSessionGoesIntoTheLog(t *testing.T) {
 	r := withSessions(t, time.Minute)
 	r.limit(fullDisk)

@@ -73,7 +73,7 @@ func TestFullLeaderThatCannotKnowSaysSo(t *testing.T) {
 	}
 }
 
-// Another leader can have applied the write.
+// This leader may have been deposed, and another leader may have applied the write.
 func TestFullLeaderRefusesOnlyWhenAMajorityConfirmsIt(t *testing.T) {
 	r := newTicking(t)
 	r.limit(fullDisk)
@@ -111,7 +111,8 @@ func TestRefusalsBeforeTheLogSpeakOfOneAttempt(t *testing.T) {
 	check(gaveUp(readyLeader, true))
 }
 
-// withSessions returns a leader of a store of the first format with more sessions than one entry ends.
+// withSessions returns the leader of a store in the first format, with more sessions than one entry can
+// expire.
 func withSessions(t *testing.T, retention time.Duration) *ticking {
 	settings := store.DefaultSettings()
 	settings.RetentionMillis = uint64(retention.Milliseconds())

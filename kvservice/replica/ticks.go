@@ -6,55 +6,58 @@ import (
 	"raftkv/kvservice/store"
 )
 
-// Log time moves only when a command is applied, and keys expire by log time. So while a key
-// has a deadline and no client writes, the leader writes an empty command, a tick. Sessions
-// expire by log time, too, and need far fewer ticks. Without both an idle cluster writes nothing.
+// Keys expire by log time, which is the timestamp that the leader puts into each command. Log time
+// advances only when a command is applied. So while a key has a TTL and no client writes, the leader
+// writes an empty command, called a tick. Sessions also expire by log time, but need far fewer ticks.
+// An idle cluster without TTLs and sessions writes nothing.
 
-// TickInterval is how often the caller must call Tick. A key can expire so much later.
+// TickInterval is how often the caller must call Tick. A key can expire late by this much.
 const TickInterval = 50 * time.Millisecond
 
-// A new leader continues from the last stamp in the log. The time that has passed since then is
-// lost, and every key lives so much longer. So the leader also ticks when no deadline is due,
-// after maxQuiet without a command. It begins with minQuiet: if leaders change more often than
-// maxQuiet, log time would otherwise stand still.
+// A new leader continues log time from the last timestamp in the log. The time that has passed since
+// that timestamp is lost, and every key lives longer by that much. To keep the loss small, the leader
+// also ticks when no key is due, after maxQuiet without a command. A new leader starts with minQuiet
+// and slows down from there. Otherwise log time would stand still if leaders changed more often than
+// once per maxQuiet.
 const (
 	minQuiet = 100 * time.Millisecond
 	maxQuiet = time.Second
 )
 
-// ticksPerRetention is how often an idle leader ticks while a session waits to expire. So a change
-// of the leader adds at most a hundredth to the retention. If the memory is full, clients wait for
-// the sessions to expire, and the leader ticks as it does for keys.
+// ticksPerRetention is how many times per retention period an idle leader ticks while there are
+// sessions. So a change of leader extends the retention by at most a hundredth. If the memory is full,
+// clients are waiting for sessions to expire, and the leader ticks as often as it does for keys.
 const ticksPerRetention = 100
 
-// tickPatience is how long the leader waits for a tick before it writes another. Raft can have
-// refused the first, for example during a transfer. It is no longer than the shortest lifetime, so
-// a refusal delays no key that is written later.
-const tickPatience = 100 * time.Millisecond
+// tickTimeout is how long the leader waits for a tick to be applied before it writes another tick. Raft
+// may have refused the first one, for example during a leadership transfer. The timeout is no longer
+// than the shortest TTL, so a refused tick cannot delay the expiry of a key that is written later.
+const tickTimeout = 100 * time.Millisecond
 
 // ticks says when the next tick is due. All times are those of this server's monotonic clock.
 type ticks struct {
 	leadingSince  time.Duration
 	quietSince    time.Duration // when the last command was applied
-	underWayUntil time.Duration // when to give up waiting for the last tick
-	expiring      bool          // sessions expired with the last command, so more can be overdue
+	inFlightUntil time.Duration // until this time the last tick counts as in flight
+	expiring      bool          // the last command made sessions expire, so more sessions may be overdue
 }
 
 func (t *ticks) applied(now time.Duration, a *store.Applied) {
 	t.quietSince, t.expiring = now, a.Expired > 0
-	if a.Event == store.EventTick || t.expiring { // the tick can be a read; see tickCommand
-		t.underWayUntil = 0
+	if a.Event == store.EventTick || t.expiring { // in the first format a tick is a read; see tickCommand
+		t.inFlightUntil = 0
 	}
 }
 
 // Tick writes a tick if this server leads and one is due. now is the time on this server's
 // monotonic clock.
 //
-// It measures from the last applied command, and does not compare r.clock with the deadline:
-// an engine on which several servers write replaces the stamps.
+// Tick measures the time since the last applied command. It does not compare r.clock with the key's
+// deadline, because an engine on which several servers write replaces the timestamps, so log time need
+// not follow r.clock.
 func (r *Replica) Tick(now time.Duration) {
 	t := &r.ticks
-	if !r.ready || now < t.underWayUntil {
+	if !r.ready || now < t.inFlightUntil {
 		return
 	}
 	quiet := now - t.quietSince
@@ -62,7 +65,7 @@ func (r *Replica) Tick(now time.Duration) {
 	if !r.keysNeedTick(quiet, tooQuiet) && !r.sessionsNeedTick(quiet, tooQuiet) {
 		return
 	}
-	t.underWayUntil = now + tickPatience
+	t.inFlightUntil = now + tickTimeout
 	r.config.Submit(r.store.Encode(r.tickCommand(now)))
 }
 
@@ -76,7 +79,7 @@ func (r *Replica) keysNeedTick(quiet time.Duration, tooQuiet bool) bool {
 
 func (r *Replica) sessionsNeedTick(quiet time.Duration, tooQuiet bool) bool {
 	if quiet < minQuiet && !r.ticks.expiring {
-		return false // a busy leader does not look
+		return false // a busy leader needs no tick, so skip the lookup
 	}
 	left, sessions := r.store.Sessions().UntilExpiry()
 	settings, _ := r.store.Settings()
@@ -84,8 +87,8 @@ func (r *Replica) sessionsNeedTick(quiet time.Duration, tooQuiet bool) bool {
 	return sessions && (store.LogTime(quiet.Milliseconds()) >= min(left, longest) || tooQuiet && r.shortage().memory)
 }
 
-// tickCommand returns a command that only moves the log time on. KindTick would upgrade a store of
-// the first format, so there it is a read for which no request waits.
+// tickCommand returns a command that only advances log time. KindTick would upgrade a store that still
+// has the first format, so in such a store the tick is a read that no request waits for.
 func (r *Replica) tickCommand(now time.Duration) *store.Command {
 	c := &store.Command{Kind: store.KindTick, Stamp: r.clock.Stamp(now.Milliseconds())}
 	if c.Format() > r.store.Format() {

@@ -113,8 +113,8 @@ func TestKeyExpiresAlthoughLeadersChangeEverySecond(t *testing.T) {
 	require.Greater(t, r.now, 3*time.Second)
 }
 
-// Each leader loses the time after its last tick. So a new one must tick early, whatever its
-// server has done before.
+// At each change of leader, the time since the last tick is lost from log time. So a new leader must
+// tick early, whatever that server has done before.
 func TestKeyExpiresAlthoughLeadersChangeOften(t *testing.T) {
 	for _, office := range []time.Duration{300 * time.Millisecond, 500 * time.Millisecond, 950 * time.Millisecond} {
 		r := newTicking(t)

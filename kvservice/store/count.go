@@ -7,15 +7,15 @@ import (
 	"raftkv/api"
 )
 
-// CountSnapshot reads a snapshot to the end of r, and returns what [Store.Keys] and
-// [Store.Clients] of its state would. Its memory does not grow with the state. The errors are
-// those of ReadSnapshot, but it checks only the form, not the invariants of the state.
+// CountSnapshot reads a snapshot to the end of r, and returns what [Store.Keys] and [Store.Clients]
+// would return for its state. It does not load the state, so it needs little memory. Its errors are
+// those of ReadSnapshot, but it checks only the encoding, not the invariants of the state.
 func CountSnapshot(r io.Reader) (keys, clients int, err error) {
 	in, _, err := readHead(r)
 	if err != nil {
 		return 0, 0, err
 	}
-	in.number() // the writes
+	in.number() // the write counter
 	in.each(func() {
 		in.skipText()
 		in.skipText()
@@ -46,7 +46,7 @@ func CountSnapshot(r io.Reader) (keys, clients int, err error) {
 	return keys, clients, nil
 }
 
-// each reads a number, and calls read so many times.
+// each reads a count, and calls read that many times.
 func (in *snapshotReader) each(read func()) {
 	for n := in.number(); n > 0 && in.err == nil; n-- {
 		read()

@@ -25,14 +25,14 @@ func (l *log) tick(at LogTime) Applied {
 func TestKeyExpiresAfterItsDeadline(t *testing.T) {
 	l := newLog(t)
 	l.tick(1000)
-	l.apply(expiring("x", 100).at(400)) // a stamp of an earlier leader does not shorten the lifetime
+	l.apply(expiring("x", 100).at(400)) // a timestamp from an earlier leader does not shorten the TTL
 	l.a = restored(t, l.a)
 	require.Zero(t, l.tick(1100).ExpiredKeys)
 	left, ok := l.a.UntilExpiry()
 	require.True(t, ok)
 	require.EqualValues(t, 1, left)
 
-	// Any command makes it expire, and does not see it.
+	// Any command makes the key expire, and that command no longer sees the key.
 	got := l.applyRaw(Command{Kind: KindGet, Key: "x", Stamp: 1101}.Encode())
 	require.Equal(t, 1, got.ExpiredKeys)
 	require.False(t, got.Result.KeyFound)
@@ -128,7 +128,7 @@ func TestExpiryOfKeysIsBoundedPerEntry(t *testing.T) {
 	require.Equal(t, 44, l.tick(500).ExpiredKeys)
 }
 
-// The counted bytes follow from the state alone, however it came about.
+// The estimated size depends only on the state, not on the commands that have led to it.
 func TestBytes(t *testing.T) {
 	l := newLog(t)
 	for _, c := range []struct {

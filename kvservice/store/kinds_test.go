@@ -50,7 +50,7 @@ func TestEveryKindIsComplete(t *testing.T) {
 		grew := false
 		for _, old := range []item{{"99", 7}, {}} {
 			example.IfVersion, example.CompareValue = nil, old.value
-			result, to := newLog(t).a.judge(&example, old, old.version > 0)
+			result, to := newLog(t).a.evaluate(&example, old, old.version > 0)
 			require.Equal(t, api.StatusOK, result.Status, "kind %d", k)
 			require.True(t, k.isWrite() || to == change{}, "kind %d is a read and changes its key", k)
 			grew = grew || to.set
@@ -70,7 +70,8 @@ func goldenOfKind(k Kind) (Command, bool) {
 	return Command{}, false
 }
 
-// A program of format 1 skips a kind that it does not know. So must this one, in that version.
+// A server that knows only format 1 skips a kind that it does not know. So this code must also skip the
+// newer kinds, if the command says that it has format 1.
 func TestNewKindsDoNotExistInVersionOne(t *testing.T) {
 	l := newLog(t)
 	for _, g := range goldenCommands {

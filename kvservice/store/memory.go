@@ -2,16 +2,16 @@ package store
 
 import "raftkv/once"
 
-// Memory says about how many bytes the parts of the state take. They are counted, not measured, so
-// they are the same on all servers.
+// Memory estimates how many bytes the parts of the state take. The numbers are computed from the
+// contents and not measured, so they are the same on all servers.
 type Memory struct {
-	Keys      uint64 // with their values
-	Lifetimes uint64 // a deadline holds its key twice more
-	Sessions  uint64 // with their remembered requests, but without the values in the results
-	Results   uint64 // these values; Settings.ResultBytes limits them
+	Keys      uint64 // the keys and their values
+	Lifetimes uint64 // the TTLs; each stores two more copies of its key
+	Sessions  uint64 // the session table, without the values in its cached results
+	Results   uint64 // the values in the cached results; Settings.ResultBytes limits them
 }
 
-// Memory returns what takes the memory.
+// Memory returns the estimated size of each part of the state.
 func (st *Store) Memory() Memory {
 	const perKey, perDeadline, perSession, perRecord = 8, 24, 256, 128
 	m := Memory{
@@ -32,8 +32,8 @@ func (st *Store) Bytes() uint64 {
 	return m.Keys + m.Lifetimes + m.Sessions + m.Results
 }
 
-// AddsLifetime reports whether c has a renewal that can give a key its first lifetime. That takes
-// memory, although [Command.Grows] is false.
+// AddsLifetime reports whether c has a renewal that can give a TTL to a key that has none. That takes
+// memory, although [Command.Grows] is false for a renewal.
 func (st *Store) AddsLifetime(c *Command) bool {
 	for i := range c.Operations {
 		if st.AddsLifetime(&c.Operations[i]) {

@@ -42,8 +42,8 @@ func olderStore(t *testing.T) *Store {
 	return st
 }
 
-// Each entry does what it did in 88035eb, also with a full table. And a server that applies the
-// entries has the state of one that reads that release's snapshot.
+// Each entry has the same effect as in release 0.1, even with a full session table. A server that
+// replays the entries reaches the same state as a server that reads that release's snapshot.
 func TestLogsOfTheOlderRelease(t *testing.T) {
 	files, err := filepath.Glob("testdata/88035eb/*.txt")
 	require.NoError(t, err)
@@ -82,7 +82,8 @@ func describeResults(a Applied) string {
 	return strings.Join(all, ";")
 }
 
-// The get of 88035eb has the number of a later put, and a later get that of its delete.
+// In release 0.1, a get has the number that later releases use for a put. And their get has the number
+// of its delete.
 func TestVersionOneMeansWhatTheOriginSays(t *testing.T) {
 	get := Command{Kind: KindGet, Key: "x"}.Encode()
 	older := encodeOlder(1, Command{Kind: KindGet, Key: "x"})

@@ -6,8 +6,8 @@ import (
 	"raftkv/api"
 )
 
-// The bytes of a recorded result. Snapshots have them, and so do the sessions that package once
-// packs. docs/formats.md lists them.
+// This file encodes a result that the session table has recorded. Snapshots use this encoding, and so
+// does package once when it packs sessions in memory. docs/formats.md describes the bytes.
 
 // The flags of a recorded result.
 const (
@@ -50,8 +50,8 @@ func (packing) Pack(b []byte, r *Result) []byte {
 	return b
 }
 
-// Unpack checks nothing, because the text has never left this process. For a snapshot, see
-// snapshotReader.result.
+// Unpack does not validate text, because Pack has produced it in this process. Results from a snapshot
+// are validated by snapshotReader.result.
 func (packing) Unpack(text string) Result {
 	in := reader{all: text}
 	flags := in.byte()

@@ -24,7 +24,7 @@ func TestPackedResults(t *testing.T) {
 	}
 }
 
-// With garbage for each item, a start takes longer for each key the more keys there are.
+// If reading allocated for each item, the start-up time per key would grow with the number of keys.
 func TestReadingASnapshotAllocatesForBlocksOnly(t *testing.T) {
 	const keys = 5000
 	st := New()
@@ -40,7 +40,8 @@ func TestReadingASnapshotAllocatesForBlocksOnly(t *testing.T) {
 	require.Less(t, allocations, float64(keys/5))
 }
 
-// With garbage for each session, the collector runs during each snapshot, and delays the writes.
+// If writing allocated for each session, the garbage collector would run during each snapshot, and
+// delay the writes.
 func TestWritingASnapshotAllocatesForNoSession(t *testing.T) {
 	const keys = 2000
 	st := New()
@@ -52,7 +53,8 @@ func TestWritingASnapshotAllocatesForNoSession(t *testing.T) {
 	require.Less(t, testing.AllocsPerRun(3, func() { require.NoError(t, st.WriteSnapshot(io.Discard)) }), float64(keys/10))
 }
 
-// The store uses the memory for the operations again. No field of the last batch must be left in it.
+// The store reuses the memory for the operations of a batch. No field of the previous batch must remain
+// in it.
 func TestBatchInheritsNothing(t *testing.T) {
 	st := New()
 	applyTo(st, Command{Kind: KindSettings, Settings: DefaultSettings()})

@@ -14,8 +14,9 @@ import (
 	"raftkv/raft"
 )
 
-// readHead reads what stands before the data, and returns a store that has only that. Its only
-// error is ErrNewerVersion. All others are in the reader.
+// readHead reads the part of a snapshot that comes before the keys, and returns a store that has only
+// that part. The only error that it returns is ErrNewerVersion. All other errors are left in the
+// reader's field err.
 func readHead(r io.Reader) (*snapshotReader, *Store, error) {
 	in := &snapshotReader{r: bufio.NewReaderSize(r, snapshotPiece)}
 	in.version = in.byte()
@@ -52,9 +53,8 @@ func CheckSnapshotVersion(version byte) error {
 	return nil
 }
 
-// snapshotReader reads one value after the other. After the first value that does not
-// fit, err is set and all later values are zero. So callers check err once, at the end of
-// a loop.
+// snapshotReader decodes the values of a snapshot one by one. After the first invalid value, err is set
+// and all later values are zero. So callers need to check err only once, at the end of a loop.
 type snapshotReader struct {
 	r   *bufio.Reader
 	buf []byte // the last text
@@ -137,7 +137,7 @@ func (in *snapshotReader) deadlines(st *Store) {
 	}
 }
 
-// settings are all zero in a snapshot from before the first command.
+// settings reads the settings. They are all zero in a snapshot from before the first command.
 func (in *snapshotReader) settings() Settings {
 	var numbers settingsNumbers
 	for i := range numbers {
@@ -161,7 +161,8 @@ func (in *snapshotReader) fill(b []byte) {
 
 func (in *snapshotReader) text() string { return string(in.bytes()) }
 
-// word reads a text that most results have, too, and shares its memory with them.
+// word reads a status or an outcome. For the common values it returns a constant, which saves an
+// allocation for each result.
 func (in *snapshotReader) word() string {
 	b := in.bytes()
 	for _, common := range [...]string{string(api.StatusOK), string(api.OutcomeApplied)} {
@@ -172,7 +173,7 @@ func (in *snapshotReader) word() string {
 	return string(b)
 }
 
-// bytes reads a text, which is valid until the next one.
+// bytes reads a text into a buffer that the next call reuses.
 func (in *snapshotReader) bytes() []byte {
 	in.buf = in.appendText(in.buf[:0])
 	return in.buf
@@ -193,8 +194,9 @@ func (in *snapshotReader) appendText(b []byte) []byte {
 	return b
 }
 
-// data makes no garbage for an item. Otherwise the collector would read the growing store again and
-// again, and a start would take longer for each key the more keys there are.
+// data reads the keys and values, without allocating for each item. Otherwise the garbage collector
+// would scan the growing store again and again, and the time per key would grow with the number of
+// keys.
 func (in *snapshotReader) data(s *DataStore) {
 	s.writes = in.number()
 	loader := newItemLoader()
@@ -215,7 +217,7 @@ func (in *snapshotReader) data(s *DataStore) {
 }
 
 func (in *snapshotReader) sessions(t *once.Table[Result]) {
-	var fingerprint Fingerprint // on the heap, so there is one for all records
+	var fingerprint Fingerprint // escapes to the heap, so all records share this variable
 	for n, count := uint64(0), in.number(); n < count && in.err == nil; n++ {
 		id, acked, lastUse := in.text(), in.number(), LogTime(in.number())
 		requests := in.number()

@@ -13,7 +13,8 @@ import (
 
 const rememberedKeys = 200_000
 
-// rememberingStore has Idempotency-Keys of 36 characters, each with a previous value of a length.
+// rememberingStore returns a store with Idempotency-Keys of 36 characters. The cached result of each
+// has a previous value of valueBytes bytes.
 func rememberingStore(valueBytes int) *Store {
 	settings := DefaultSettings()
 	settings.Places = rememberedKeys

@@ -30,14 +30,14 @@ type Settings struct {
 	// milliseconds of log time.
 	RetentionMillis uint64
 
-	// Places is how many requests the store remembers for each kind of client: those
-	// with an issued id, those with a chosen id, and Idempotency-Keys. See
-	// once.Limits.
+	// Places is the capacity of the session table: how many requests it remembers for each kind of
+	// client. The kinds are clients with an issued id, clients with a chosen id, and Idempotency-Keys.
+	// See once.Limits.
 	Places uint64
 
-	// ReportDuplicates decides how the store answers a repeated request. false: with
-	// the result of the first time. true: with api.StatusDuplicateRequest and the
-	// first outcome; then the store keeps no results.
+	// ReportDuplicates decides how the store answers a retry of an executed request. If it is false,
+	// the answer is the cached result of the first attempt. If it is true, the answer is
+	// api.StatusDuplicateRequest with the first outcome, and the store caches no results.
 	ReportDuplicates bool
 }
 
@@ -56,7 +56,7 @@ func (s Settings) complete() bool {
 	return s.Window > 0 && s.SessionBytes > 0 && s.ResultBytes > 0 && s.ValueBytes > 0 && s.RetentionMillis > 0 && s.Places > 0
 }
 
-// setSettings sets the settings.
+// setSettings stores s, and passes its limits on to the session table.
 func (st *Store) setSettings(s Settings) {
 	st.settings = s
 	st.sessions.SetLimits(st.origin.limits(once.Limits{
@@ -76,7 +76,7 @@ func (s Settings) numbers() settingsNumbers {
 	return n
 }
 
-// settings is the reverse. ok is false if the last number is neither 0 nor 1.
+// settings is the inverse of Settings.numbers. ok is false if the last number is neither 0 nor 1.
 func (n settingsNumbers) settings() (s Settings, ok bool) {
 	return Settings{n[0], n[1], n[2], n[3], n[4], n[5], n[6] == 1}, n[6] <= 1
 }
@@ -94,8 +94,8 @@ func (st *Store) applySettings(s Settings) Result {
 	return Result{Status: api.StatusOK, Outcome: api.OutcomeApplied}
 }
 
-// raiseLimits raises the places and the retention. It never lowers them: clients rely on the
-// retention that they were told, and the table could be too full.
+// raiseLimits raises the capacity and the retention of the session table. It never lowers them: clients
+// rely on the retention that they were told, and the table could hold more than a lower capacity.
 func (st *Store) raiseLimits(to Settings) Result {
 	s := st.settings
 	s.Places, s.RetentionMillis = cmp.Or(to.Places, s.Places), cmp.Or(to.RetentionMillis, s.RetentionMillis)

@@ -6,9 +6,10 @@ import (
 	"io"
 )
 
-// SkipVersionsIn is [Store.SkipVersions] for a snapshot that need not fit into memory. The result
-// has the bytes of r, with another number of writes. SkipVersionsIn checks only the bytes up to
-// that number; [CountSnapshot] checks all. The error is that of SkipVersions or of ReadSnapshot.
+// SkipVersionsIn is like [Store.SkipVersions], but works on a snapshot as a stream, so the state need
+// not fit into memory. The returned reader yields the bytes of r with a raised write counter.
+// SkipVersionsIn validates only the bytes up to that counter; [CountSnapshot] validates all of them.
+// The error is that of SkipVersions or of ReadSnapshot.
 func SkipVersionsIn(r io.Reader, n uint64) (io.Reader, error) {
 	var seen bytes.Buffer
 	in, st, err := readHead(io.TeeReader(r, &seen))

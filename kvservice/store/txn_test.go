@@ -97,8 +97,8 @@ func TestRefusedTxnChangesNothing(t *testing.T) {
 	}
 }
 
-// Each copy gets the first outcome: after a snapshot, after the condition has changed, and when
-// the store has no room for the values of results.
+// Each retry gets the outcome of the first attempt: after a snapshot, after the condition has changed,
+// and when the session table cannot cache any more values.
 func TestTxnIsExecutedOnce(t *testing.T) {
 	settings := DefaultSettings()
 	settings.SessionBytes, settings.ResultBytes = 1, 1

@@ -3,8 +3,9 @@ package store
 // Bytes returns the length of all keys and values in v.
 func (v *View) Bytes() uint64 { return v.store.bytes }
 
-// BytesNotIn returns about how much memory v holds that other does not share. If both are views of
-// one store, the time that it takes grows with the changes between them.
+// BytesNotIn estimates how much memory v holds that it does not share with other. It skips shared
+// subtrees. So if both are views of one store, its running time is proportional to the changes between
+// them.
 func (v *View) BytesNotIn(other *View) uint64 {
 	bytes := v.store.items.blocks.root.bytesNotIn(&other.store.items.blocks)
 	if v.deadlines.Len() > 0 {
@@ -15,7 +16,7 @@ func (v *View) BytesNotIn(other *View) uint64 {
 
 // bytesNotIn returns the memory of the nodes and blocks below n that t does not have.
 func (n *node) bytesNotIn(t *blockTree) uint64 {
-	const perKey = 56 // what a node takes for each of its keys
+	const perKey = 56 // the bytes that a node needs for each of its keys
 	if t.has(n) {
 		return 0
 	}
@@ -25,7 +26,7 @@ func (n *node) bytesNotIn(t *blockTree) uint64 {
 	}
 	var p blockPlace
 	for i, b := range n.blocks {
-		// Usually the next block of n is the next block of t, too.
+		// The next block of n is usually also the next block of t, so try that before a search.
 		if p.index++; p.node == nil || p.index >= len(p.node.blocks) || !b.is(p.block()) {
 			p = t.find(n.keys[i])
 		}

@@ -27,7 +27,7 @@ type Table struct {
 	byIdentity map[machine.Identity][]Token // in the order of Add; no empty lists
 	last       Token
 
-	// over: this server's leaderships of this term and earlier ones have ended.
+	// over is the last term in which this server's leadership is known to have ended.
 	over raft.Term
 }
 
@@ -77,11 +77,11 @@ func (t *Table) Resolve(id machine.Identity) []Token {
 	return tokens
 }
 
-// LeadershipLost takes in a status of this server's consensus module, any and
-// all of them, and ends and returns the waiters whose leadership is over by
-// then. Each must be answered "unknown": its entry may be overwritten, or
-// committed by another leader. A leadership that is lost and regained between
-// two statuses shows in the term.
+// LeadershipLost takes a status of this server's consensus module; the caller can pass every status
+// that it sees. It ends and returns the waiters whose command was submitted under a leadership that has
+// ended. Each must be answered "unknown", because its entry may be overwritten, or committed by another
+// leader. If the server has lost and regained the leadership between two statuses, the higher term
+// shows that.
 func (t *Table) LeadershipLost(s raft.Status) []Token {
 	over := endedBy(s)
 	if over <= t.over {
@@ -91,8 +91,8 @@ func (t *Table) LeadershipLost(s raft.Status) []Token {
 	return t.end(func(w waiter) bool { return w.term != 0 && w.term <= over })
 }
 
-// endedBy returns the last term in which the server can no longer lead. Nobody
-// leads a term twice, and only who stands for election in a term may yet lead it.
+// endedBy returns the last term in which the server can no longer lead. A server never leads a term
+// twice, and it can still lead its current term only if it is the leader or a candidate.
 func endedBy(s raft.Status) raft.Term {
 	if s.Term > 0 && (s.State == raft.Leader || s.State == raft.Candidate) {
 		return s.Term - 1
@@ -106,8 +106,8 @@ func (t *Table) Drain() []Token {
 	return t.end(func(waiter) bool { return true })
 }
 
-// Remove ends a waiter that nobody needs to answer: Submit refused its command,
-// or its client has gone. A token that has ended already is ignored.
+// Remove ends a waiter that needs no answer, because Submit has refused its command or its client has
+// gone. It ignores a token that has already ended.
 func (t *Table) Remove(token Token) {
 	w, waits := t.waiters[token]
 	if !waits {
@@ -125,8 +125,8 @@ func (t *Table) Remove(token Token) {
 // Len returns how many are waiting.
 func (t *Table) Len() int { return len(t.waiters) }
 
-// end removes the waiters for which ended answers true and returns them, oldest
-// first: the order of a map must not show.
+// end removes the waiters for which ended returns true. It returns them oldest first, so that the
+// result does not depend on the iteration order of a map.
 func (t *Table) end(ended func(waiter) bool) []Token {
 	var tokens []Token
 	for _, token := range slices.Sorted(maps.Keys(t.waiters)) {

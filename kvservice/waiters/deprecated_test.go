@@ -28,8 +28,8 @@ func TestAppliedBeforeSubmitReturns(t *testing.T) {
 	require.Zero(t, table.Len())
 }
 
-// All copies of a request are answered by whichever entry is applied first, and
-// nobody else is (pitfall SE-12).
+// All attempts of a request are answered by whichever of their entries is applied first, and no other
+// request is (pitfall SE-12).
 func TestAllCopiesAreAnswered(t *testing.T) {
 	var table Table
 	first, second := table.Add(identity("c", 1, "a")), table.Add(identity("c", 1, "a"))

@@ -13,19 +13,20 @@ import (
 	"time"
 )
 
-// Load returns how a holder connects, and how it accepts connections: both sides show a
-// certificate of a CA in ca.crt. The holder's file is read again for each connection, so a
-// renewed certificate needs no restart. ca.crt is read again for each connection that is
-// accepted, and for each one that package transport dials. If a file cannot be read, its
-// last content is used.
+// Load returns the TLS configuration with which a holder (a server or a client) dials and accepts
+// connections. Both sides must present a certificate that a CA in ca.crt has signed.
 //
-// Load does not judge the certificate; [Check] does.
+// The holder's file is read again for each connection, so a renewed certificate needs no restart.
+// ca.crt is read again for each accepted connection, and for each connection that package transport
+// dials. If a file cannot be read, its last good content is used.
+//
+// Load does not check whether the certificate is valid; [Check] does.
 func Load(dir, holder string) (*tls.Config, error) {
-	authorities, err := renewed(func() (*x509.CertPool, error) { return readAuthorities(dir) })
+	authorities, err := reloading(func() (*x509.CertPool, error) { return readAuthorities(dir) })
 	if err != nil {
 		return nil, err
 	}
-	own, err := renewed(func() (*tls.Certificate, error) { return readOwn(dir, holder) })
+	own, err := reloading(func() (*tls.Certificate, error) { return readOwn(dir, holder) })
 	if err != nil {
 		return nil, err
 	}
@@ -42,15 +43,16 @@ func Load(dir, holder string) (*tls.Config, error) {
 		if now := authorities(); !now.Equal(first) {
 			changed = config.Clone()
 			changed.RootCAs, changed.ClientCAs = now, now
-			changed.SessionTicketsDisabled = true // a ticket can be of a CA that has gone
+			changed.SessionTicketsDisabled = true // a ticket could come from a certificate whose CA has been removed
 		}
 		return changed, nil // nil keeps the configuration in use
 	}
 	return config, nil
 }
 
-// renewed returns a function that calls read, and returns the last good result if read fails.
-func renewed[T any](read func() (*T, error)) (func() *T, error) {
+// reloading calls read once, and returns its error. The returned function calls read again each time,
+// and falls back to the last good result if read fails.
+func reloading[T any](read func() (*T, error)) (func() *T, error) {
 	first, err := read()
 	var last atomic.Pointer[T]
 	last.Store(first)
@@ -62,8 +64,8 @@ func renewed[T any](read func() (*T, error)) (func() *T, error) {
 	}, err
 }
 
-// readPEM returns a file without the byte order marks of editors. A file that was joined
-// from several can have one before each block.
+// readPEM reads a file and removes the byte order marks that some editors add. A file that was
+// concatenated from several files can have a mark before each block.
 func readPEM(file string) ([]byte, error) {
 	text, err := os.ReadFile(file)
 	return bytes.ReplaceAll(text, []byte("\uFEFF"), nil), err
@@ -129,7 +131,7 @@ func Check(dir, holder string) error {
 	if time.Now().Before(own.Leaf.NotBefore) {
 		return fmt.Errorf("%s is not valid before %s; check the clock", file, own.Leaf.NotBefore.Format(time.RFC3339))
 	}
-	for _, usage := range usages { // Verify is content with one of several
+	for _, usage := range usages { // one at a time, because Verify accepts a certificate that has any of the given usages
 		_, err := chains(own, authorities, time.Now(), usage)
 		if errors.As(err, new(x509.UnknownAuthorityError)) {
 			return fmt.Errorf("%s was signed by another CA, not by the CA of ca.crt", file)
@@ -159,9 +161,12 @@ func Expiry(config *tls.Config) time.Time {
 	return endOfChain(own, config.RootCAs)
 }
 
+// endOfChain returns when the longest-lived chain from own to a CA expires. A chain expires with the
+// first of its certificates.
 func endOfChain(own *tls.Certificate, authorities *x509.CertPool) time.Time {
-	// Only a chain that is valid can be built. If it has ended, it was valid when the
-	// certificate began, or when it was made.
+	// Verify builds only chains that are valid at the given time. If the chain has expired by now, try
+	// the start of the certificate's validity, and the time when it was issued, which is clockSkew
+	// later.
 	for _, at := range []time.Time{time.Now(), own.Leaf.NotBefore, own.Leaf.NotBefore.Add(clockSkew)} {
 		found, err := chains(own, authorities, at, x509.ExtKeyUsageAny)
 		if err != nil {

@@ -6,31 +6,33 @@ import (
 	"raftkv/raft"
 )
 
-// A follower learns of a commit from the leader's next message. If no more commands come, that is
-// the next heartbeat, and until then a watch at the follower sleeps. A message after every commit
-// would double the messages of a client that writes without a pause. So the leader waits a moment
-// for the next command, and only then sends its heartbeat early.
+// A follower learns the commit index from the leader's next message. If no more commands arrive, that
+// message is the next heartbeat, and until then a watch on the follower does not see the write. An
+// extra message after every commit would double the messages for a client that writes continuously. So
+// the leader waits Config.CommitDelay for another command, and sends its heartbeat early only if none
+// comes.
 
-// untoldCommit is a commit index that the leader has not sent yet.
-type untoldCommit struct {
+// unsentCommit says that the commit index has advanced, and the leader has not told the followers yet.
+type unsentCommit struct {
 	exists bool
-	due    time.Duration // of the early heartbeat
+	due    time.Duration // when to send the early heartbeat
 }
 
-// noteCommit follows each step. A new round and a new entry go to all followers, with the commit index.
+// noteCommit runs after each step of the module. A new heartbeat round or a new entry carries the
+// commit index to all followers, so either cancels the early heartbeat.
 func (l *Loop) noteCommit(now time.Duration, before raft.Status) {
 	switch {
 	case l.last.State != raft.Leader, l.last.Round != before.Round, l.last.LastIndex != before.LastIndex:
-		l.untold = untoldCommit{}
-	case l.last.CommitIndex > before.CommitIndex && !l.untold.exists && l.config.CommitDelay > 0:
-		l.untold = untoldCommit{exists: true, due: now + l.config.CommitDelay}
+		l.unsentCommit = unsentCommit{}
+	case l.last.CommitIndex > before.CommitIndex && !l.unsentCommit.exists && l.config.CommitDelay > 0:
+		l.unsentCommit = unsentCommit{exists: true, due: now + l.config.CommitDelay}
 	}
 }
 
-// hurryHeartbeat lets the heartbeat timer fire now if a commit has been untold for long enough.
+// hurryHeartbeat makes the heartbeat timer fire now, if the early heartbeat is due.
 func (l *Loop) hurryHeartbeat(now time.Duration) {
-	if l.untold.exists && l.untold.due <= now {
-		l.untold = untoldCommit{}
+	if l.unsentCommit.exists && l.unsentCommit.due <= now {
+		l.unsentCommit = unsentCommit{}
 		l.timers[raft.HeartbeatTimer].due = now
 	}
 }

@@ -101,7 +101,7 @@ type Loop struct {
 	submits       []submit // of this round, until Answer
 	requests      raft.RequestID
 	answers       map[raft.RequestID]func(raft.Answer)
-	untold        untoldCommit
+	unsentCommit  unsentCommit
 	freshness     freshness
 	slowDisk      slowDisk
 	progress      map[raft.ServerID]raft.Index

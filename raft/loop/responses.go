@@ -7,7 +7,8 @@ import (
 	"raftkv/raft"
 )
 
-// silentTimeouts is after how many election timeouts without a response a follower is silent.
+// silentTimeouts is the number of election timeouts without a response after which a follower counts as
+// silent.
 const silentTimeouts = 2
 
 // Silent reports whether this server leads and a member has not responded to it recently. An open

@@ -49,8 +49,8 @@ func (l *Loop) SetTimers(now time.Duration, random uint64, changes raft.Timers) 
 // Due returns when the next timer is due. Round must be called then.
 func (l *Loop) Due() time.Duration {
 	due := time.Duration(math.MaxInt64)
-	if l.untold.exists {
-		due = l.untold.due
+	if l.unsentCommit.exists {
+		due = l.unsentCommit.due
 	}
 	for _, t := range l.timers {
 		if t.runs {

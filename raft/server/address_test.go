@@ -9,7 +9,7 @@ import (
 	"raftkv/raft"
 )
 
-// Release 0.4 has let such an address into the log.
+// Release 0.4 accepted malformed addresses, so existing logs can contain them.
 func TestLogWithMalformedAddressOpens(t *testing.T) {
 	config := NodeConfig{
 		Identity: NewIdentity("alone", 1, []Member{{ID: 1, Addr: "127.0.0.1:1"}}),

@@ -2,26 +2,27 @@ package server
 
 import "raftkv/raft"
 
-// To remove a snapshot of a gigabyte, a file system can take longer than an election timeout.
-// Nothing relies on the removal, so the loop does not wait for it.
+// A file system can take longer than an election timeout to remove a snapshot of a gigabyte. Nothing
+// depends on the removal, so other goroutines do it, and the loop does not wait.
 
-// Compact leaves the index to compact. Indexes only grow, so it replaces one that still waits.
+// Compact passes the index to the goroutine that runs Server.compact. Indexes only grow, so the new
+// index replaces an index that is still waiting.
 func (h host) Compact(index raft.Index) error {
 	replace(h.s.compactions, index)
 	return nil
 }
 
-// replace makes v the only value in a channel with one place.
+// replace makes v the only value in a channel of capacity 1.
 func replace[T any](waiting chan T, v T) {
 	select {
 	case <-waiting:
 	default:
 	}
-	waiting <- v // there is room: only the loop sends
+	waiting <- v // cannot block, because only the loop sends
 }
 
-// compact removes the files that the module no longer needs. To be late is safe: then the
-// storage only keeps more.
+// compact removes the files that the module no longer needs. A delay is safe, because the storage then
+// only keeps more than necessary.
 func (s *Server) compact() {
 	for index := range s.compactions {
 		if err := s.config.Storage.Compact(index); err != nil {
@@ -31,14 +32,15 @@ func (s *Server) compact() {
 	}
 }
 
-// snapshotPruner is a storage that can remove snapshots although the log stays, as both of
+// snapshotPruner is a storage that can remove snapshots without shortening the log. Both storages of
 // package storage can.
 type snapshotPruner interface {
 	PruneSnapshots(before raft.Index, except []raft.Index) error
 }
 
-// pruneSnapshots removes the snapshots that are no longer needed. Compact alone would leave
-// one for each TakeSnapshot, as long as the writes between them fit into TrailingBytes.
+// pruneSnapshots removes the snapshots that are no longer needed. Compact alone is not enough: as long
+// as the writes fit into TrailingBytes, the log is not shortened, and each TakeSnapshot would leave
+// another file.
 func (s *Server) pruneSnapshots() {
 	pruner, ok := s.config.Storage.(snapshotPruner)
 	if !ok {

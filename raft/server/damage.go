@@ -16,14 +16,16 @@ func (s *Server) SnapshotDamaged() bool {
 	return damaged != 0 && damaged >= s.Status().SnapshotIndex
 }
 
-// noteReplacement ends SnapshotDamaged if a snapshot that was just stored is new enough.
+// noteReplacement clears SnapshotDamaged if the snapshot that was just stored is at least as new as the
+// damaged snapshot.
 func (s *Server) noteReplacement(stored raft.Snapshot) {
 	if damaged := s.damaged.Load(); uint64(stored.Index) >= damaged {
 		s.damaged.CompareAndSwap(damaged, 0)
 	}
 }
 
-// watchedStorage is the storage of the loop. It tells the module about snapshots that cannot be sent.
+// watchedStorage wraps the storage that the loop uses. If a snapshot is damaged or missing when the
+// loop reads it for a follower, watchedStorage tells the module.
 type watchedStorage struct {
 	storage.Storage
 	s *Server

@@ -2,8 +2,8 @@ package server
 
 import "raftkv/raft"
 
-// SendReadIndex is [Server.AskReadIndex] with a channel for the answer. The channel must have room
-// for it. If the server stops first, there can be no answer.
+// SendReadIndex is [Server.AskReadIndex] with a channel for the answer. The channel must have a free
+// buffer slot for the answer. If the server stops first, there may be no answer.
 //
 // Deprecated: use [Server.AskReadIndex].
 func (s *Server) SendReadIndex(answers chan<- raft.Answer) error {

@@ -107,8 +107,8 @@ func (b behind) submit(command string) {
 	pass(time.Second)
 }
 
-// A server that went on after one of these errors would promise what it has not stored, or apply
-// entries to a state that lacks earlier ones.
+// A server that continued after one of these errors would acknowledge what it has not stored, or apply
+// entries to a state that lacks earlier entries.
 func TestStorageErrorStopsTheServer(t *testing.T) {
 	for _, method := range []string{"Save", "Receive", "OpenSnapshot", "Compact"} {
 		t.Run(method, func(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"raftkv/raft/storage/simdisk"
 )
 
-// busyLife is a life in which the server does not wait for Compact. After each removal, and
-// before that is durable, it does its next step.
+// busyLife is a run of a server that does not wait for Compact. After each removal of a file, and
+// before that removal is durable, the server takes its next step.
 type busyLife struct {
 	*simdisk.Disk
 	s storage.Storage

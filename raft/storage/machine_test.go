@@ -16,7 +16,7 @@ import (
 	"raftkv/raft/storage"
 )
 
-// The top of a new volume has names that the file system has made.
+// The root directory of a new volume has entries that the file system has created, such as lost+found.
 func TestTopOfAVolumeIsEmpty(t *testing.T) {
 	volume := func() string {
 		top := t.TempDir()
@@ -56,7 +56,7 @@ func TestParentThatCannotBeRead(t *testing.T) {
 	require.NoError(t, s.Close())
 }
 
-// A write to a file without a name is lost at the next start, so Save must not report success.
+// A write to a file that has been removed is lost at the next start, so Save must not report success.
 func TestSaveFailsAfterTheDirectoryHasVanished(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("Windows does not remove open files")
@@ -143,7 +143,7 @@ func TestSecondRestoreDoesNotOverwriteTheFirst(t *testing.T) {
 	require.ErrorIs(t, restoreInto(data, beforeLock{call: first}), storage.ErrInUse)
 }
 
-// Open would remove the temporary file and make the lock.
+// Open, in contrast, would remove the temporary file and create the lock file.
 func TestReadStoppedChangesNothing(t *testing.T) {
 	data := filepath.Join(t.TempDir(), "data")
 	require.NoError(t, restoreInto(data, nil))

@@ -4,5 +4,5 @@ package storage
 
 import "syscall"
 
-// isStillThere is a shortcut that only Linux needs.
+// isStillThere is a fast path that only Linux needs. false makes checkName fall back to stat.
 func isStillThere(string, *syscall.Stat_t) bool { return false }

@@ -6,11 +6,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// isStillThere reports whether path leads to the file was. false can also mean that the system
-// has no statx.
+// isStillThere reports whether path still names the file that was describes. It also returns false if
+// the system has no statx.
 //
-// It does not ask for the file's times, as stat does. After that question Linux gives the next
-// write a new time, and so would write the inode at every Save.
+// Unlike stat, it does not ask for the file's timestamps. Once they have been queried, Linux gives the
+// next write a fresh timestamp, and so would have to write the inode at every Save.
 func isStillThere(path string, was *syscall.Stat_t) bool {
 	var now unix.Statx_t
 	return unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_INO, &now) == nil &&

@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// checkName returns an error if path does not lead to the file that was opened there. It runs
-// at each Save, so it avoids the allocation of os.Stat.
+// checkName returns an error if the file that was opened at path has since been removed or replaced. It
+// runs at each Save, so it avoids os.Stat, which allocates.
 func checkName(path string, opened fs.FileInfo) error {
 	was, known := opened.Sys().(*syscall.Stat_t)
 	if !known || isStillThere(path, was) {

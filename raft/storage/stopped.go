@@ -10,9 +10,9 @@ import (
 	"raftkv/raft"
 )
 
-// ReadStopped calls read with what a server would start from in this directory. snapshot
-// has the bytes of state.Snapshot, and is nil if there is none. Unlike Open, ReadStopped
-// repairs nothing and makes no file, so it works on a disk that is full or read-only.
+// ReadStopped calls read with the state from which a server would start in this directory. snapshot has
+// the bytes of state.Snapshot, and is nil if there is none. Unlike Open, ReadStopped repairs nothing
+// and creates no file, so it works on a disk that is full or read-only.
 //
 // If a server uses the directory, the error is ErrLocked. No server can start there until
 // ReadStopped returns. The other errors are those of Open and of read.
@@ -31,7 +31,7 @@ func ReadStopped(dir string, read func(state raft.PersistentState, snapshot io.R
 			return lockErr
 		}
 		defer func() { err = errors.Join(err, lock.Close()) }()
-		// The server can have written until the lock was free.
+		// List the directory again, because a server may have written to it until the lock became free.
 		if names, err = fsys.ReadDir(dir); err != nil {
 			return err
 		}

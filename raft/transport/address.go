@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// checkOwnAddress warns if the other servers look for this one where it does not listen.
-// It is no error, because a port can be forwarded. The caller holds mu.
+// checkOwnAddress warns if the address that the cluster has stored for this server is not the address
+// at which it listens. This is not an error, because a port can be forwarded. The caller holds mu.
 func (e *endpoint) checkOwnAddress(stored string) {
 	listens, isTCP := e.listener.Addr().(*net.TCPAddr)
 	if !isTCP || stored == e.ownAddress {
@@ -21,8 +21,8 @@ func (e *endpoint) checkOwnAddress(stored string) {
 	}
 }
 
-// leadsElsewhere reports whether an address is certainly not that of a listener. It looks up
-// no name.
+// leadsElsewhere reports whether address is certainly not the address of the listener. It does not
+// resolve host names.
 func leadsElsewhere(address string, listens *net.TCPAddr) bool {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || port == "0" {

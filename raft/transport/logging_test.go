@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Each query goes out from another port. If the reason had that port, a leader would log
-// a line for each heartbeat while the DNS server is down.
+// Each DNS query is sent from a different port. If the logged reason contained that port, a leader
+// would log a line for each heartbeat while the DNS server is down.
 func TestFailedLookupsHaveOneReason(t *testing.T) {
 	for text, want := range map[string]string{
 		"no such host": "cannot look up kv2: no such host",

@@ -11,9 +11,10 @@ const tcpUserTimeout = 0x12
 // limitUnacked makes the kernel end a connection if the other machine does not acknowledge
 // written bytes within limit.
 //
-// If a running server gets another IP address, its connections lead nowhere, and neither side
-// gets an error. Keep-alive probes pause while bytes are unacknowledged, and heartbeats need
-// minutes to fill the socket's buffer. Only the next dial looks the name up again.
+// If a running server gets another IP address, the connections to it are dead, but neither side gets an
+// error. TCP sends no keep-alive probes while bytes are unacknowledged, and heartbeats would need
+// minutes to fill the socket's buffer. The connection must be closed, because only a new dial resolves
+// the host name again.
 func limitUnacked(conn syscall.RawConn, limit time.Duration) error {
 	millis := int(min(limit, time.Hour).Milliseconds())
 	return conn.Control(func(fd uintptr) {

@@ -22,7 +22,7 @@ type links struct {
 
 	mu       sync.Mutex
 	cut      int    // the member that is cut off; -1 for none
-	cutID    string // as it names itself in requests
+	cutID    string // that member's id, as the header X-Server-From of its requests has it
 	requests map[*http.Request]func()
 }
 
@@ -102,7 +102,7 @@ func (c *Cluster) Compact() {
 	})
 }
 
-// Password is that of each user.
+// Password is the password of every user that RequireUsers creates.
 const Password = "secret"
 
 // RequireUsers turns on authentication. The user "writer" can read and write below prefix, and

@@ -15,7 +15,8 @@ import (
 	"raftkv/engines/etcd/etcdtest"
 )
 
-// The tests in this file hold what etcd and its client can do to a caller.
+// The tests in this file check the package against behaviour that etcd and its client are allowed to
+// show.
 
 func revoke(t *testing.T, s *KV) {
 	t.Helper()
@@ -168,7 +169,7 @@ func TestSystemOneMemberCutOff(t *testing.T) {
 	}
 }
 
-// addDots reads and writes so many keys.
+// addDots returns a transaction that reads and writes the given number of keys.
 func addDots(keys int) func(concurrency.STM) (string, error) {
 	return func(stm concurrency.STM) (string, error) {
 		for n := range keys {

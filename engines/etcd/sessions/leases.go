@@ -8,8 +8,9 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// A lease takes keysPerLease keys, because for a user who is not root, etcd checks all keys of a
-// lease at each put. It takes them for leaseUse, and lives so much longer.
+// At most keysPerLease keys share a lease, because at each put by a user other than root, etcd checks
+// the permissions for all keys of the lease. A lease is handed out for at most leaseUse, so its TTL is
+// longer by that much.
 const (
 	keysPerLease = 256
 	leaseUse     = time.Minute
@@ -20,7 +21,7 @@ type Leases struct {
 	client *clientv3.Client
 	keep   time.Duration
 
-	turn  chan struct{} // holds a token while a goroutine uses the fields below
+	turn  chan struct{} // a mutex for the fields below; a channel, so that a waiter can give up
 	lease clientv3.LeaseID
 	left  int
 	until time.Time
@@ -51,7 +52,8 @@ func (l *Leases) Next(ctx context.Context) (clientv3.LeaseID, error) {
 	return l.lease, nil
 }
 
-// grant asks for a lease until etcd answers. A lease whose answer is lost has no keys, and expires.
+// grant retries until etcd grants or refuses a lease. If an answer is lost, that lease gets no keys,
+// and simply expires.
 func grant(ctx context.Context, client *clientv3.Client, ttl time.Duration) (lease clientv3.LeaseID, err error) {
 	ctx, cancel := whileOpen(ctx, client)
 	defer cancel()

@@ -14,8 +14,9 @@ func spans(op clientv3.Op) bool {
 	return op.IsDelete() && string(op.KeyBytes()) < Prefix && (end > afterPrefix || end == "\x00")
 }
 
-// spare returns a write that leaves the keys of this package alone: each delete that spans them
-// becomes two. Otherwise it would end all sessions, and the requests of [Once] could run again.
+// spare rewrites op so that it does not delete the keys of this package: each range delete that spans
+// them is split into one delete before them and one after them. Otherwise such a delete would end all
+// sessions, and the requests of [Once] could run again.
 func spare(op clientv3.Op) clientv3.Op {
 	if !op.IsTxn() && !spans(op) {
 		return op
@@ -38,7 +39,8 @@ func spareAll(ops []clientv3.Op) (spared []clientv3.Op) {
 	return spared
 }
 
-// rejoin makes the answer to spare(op) the answer to op.
+// rejoin turns the response to spare(op) into the response that op would have got, by merging the
+// responses of each split delete.
 func rejoin(t *pb.TxnResponse, op clientv3.Op) {
 	_, ops, otherwise := branches(op)
 	if !t.Succeeded {

@@ -17,7 +17,7 @@ import (
 	"raftkv/once"
 )
 
-// The tests in this file hold the rules that hashicorp/raft states for an FSM and for its callers.
+// The tests in this file check the rules that hashicorp/raft states for an FSM and for its callers.
 
 // machine is what a cluster of one node keeps over restarts.
 type machine struct {

@@ -1,5 +1,5 @@
-// Package daemon has what `raftkv serve` and the engines' programs share, so that a supervisor can
-// run them. There are three types here:
+// Package daemon has the code that `raftkv serve` and the programs in engines share for running under a
+// supervisor, such as systemd or Kubernetes. There are three types here:
 //
 //   - [LogFormat] is the flag --log-format.
 //   - [Progress] tells the operator and /readyz what a starting server waits for.
@@ -62,14 +62,15 @@ func (f LogFormat) Logger(w io.Writer, level slog.Level) *slog.Logger {
 	return slog.New(slog.NewTextHandler(w, options))
 }
 
-// Print writes a line that is no part of the log, so that no --log-level hides it. As text it is the
-// bare line. As JSON it looks like the log, because a supervisor collects both in one stream.
+// Print writes a line that bypasses the log, so that no --log-level hides it. In the text format it
+// writes the bare line. In the JSON format the line looks like a log record, because a supervisor
+// collects both in one stream.
 func (f LogFormat) Print(w io.Writer, level slog.Level, line string) {
 	if f == JSON {
 		f.Logger(w, level).Log(context.Background(), level, line)
 		return
 	}
-	_, _ = fmt.Fprintln(w, line) // a server goes on without the reader of its output
+	_, _ = fmt.Fprintln(w, line) // a server keeps running if nothing reads its output
 }
 
 // Lines returns a writer that gives each write to Print, as one line.
@@ -96,7 +97,8 @@ type Progress struct {
 
 type progressKey struct{}
 
-// WithProgress returns a context that has p. An engine's program gets nothing but a context.
+// WithProgress returns a context that carries p. The start-up code of an engine receives only a
+// context, so this is how it gets the Progress.
 func WithProgress(ctx context.Context, p *Progress) context.Context {
 	return context.WithValue(ctx, progressKey{}, p)
 }

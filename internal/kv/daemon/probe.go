@@ -31,7 +31,7 @@ or else at RAFTKV_HTTP. So it needs no argument inside the server's container.`
 
 // Probe asks one server for its health.
 type Probe struct {
-	// ID is the id of a program that has no flag --id. 0 means that of RAFTKV_ID.
+	// ID is the server id, for a program that has no flag --id. If it is 0, RAFTKV_ID is used.
 	ID raft.ServerID
 
 	live    bool
@@ -47,8 +47,9 @@ func (p *Probe) AddFlags(flags *flag.FlagSet) {
 	flags.DurationVar(&p.timeout, "timeout", 3*time.Second, "how long to wait for the answer")
 }
 
-// Ask returns nil if the server is healthy. address is host:port, a URL, or "" for the server of the
-// variables. It asks once, because a supervisor counts the failures itself.
+// Ask returns nil if the server is healthy. address is host:port, a URL, or "" for the server that the
+// RAFTKV_ environment variables describe. Ask does not retry, because a supervisor counts the failures
+// itself.
 func (p *Probe) Ask(ctx context.Context, address string) error {
 	if p.timeout <= 0 {
 		return fmt.Errorf("invalid --timeout %v; use more than 0", p.timeout)
@@ -79,7 +80,8 @@ func (p *Probe) Ask(ctx context.Context, address string) error {
 	return nil
 }
 
-// find returns where to ask, and the certificates for that; nil means plain HTTP.
+// find returns the URL to ask, and the TLS configuration for it. A nil configuration means that no
+// certificates are used.
 func (p *Probe) find(address string) (*url.URL, *tls.Config, error) {
 	source, own := "address", address == ""
 	scheme := "http"
@@ -112,7 +114,7 @@ func (p *Probe) find(address string) (*url.URL, *tls.Config, error) {
 	return server, security, err
 }
 
-// parseServer reads an address. If it stands for all addresses of the machine, the result has the
+// parseServer parses an address. If its host is empty or a wildcard such as 0.0.0.0, the result has the
 // loopback address.
 func parseServer(scheme, address string) (_ *url.URL, ok bool) {
 	if !strings.Contains(address, "://") {
@@ -131,8 +133,8 @@ func parseServer(scheme, address string) (_ *url.URL, ok bool) {
 	return u, true
 }
 
-// loadCertificate returns client.pem or the server's certificate, because a server's machine has no
-// client.pem. own says that the server of the variables is asked.
+// loadCertificate loads client.pem or the server's own certificate, because a server's machine usually
+// has no client.pem. own says that the probe asks the server that the environment variables describe.
 func (p *Probe) loadCertificate(own bool) (*tls.Config, error) {
 	id := p.ID
 	if text := setting.Lookup("id"); text != "" && id == 0 {

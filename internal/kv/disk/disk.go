@@ -1,6 +1,6 @@
-// Package disk asks the operating system about a file system, and reads its answers as the
-// manuals mean them. It has no types: [Free] returns the room, [SyncDir] makes names durable,
-// and [Unsupported] tells a missing feature from a failure.
+// Package disk hides how operating systems differ in their calls about a file system. [Free] returns
+// the free disk space, [SyncDir] makes the entries of a directory durable, and [Unsupported] tells a
+// missing feature from a failure.
 package disk
 
 import (

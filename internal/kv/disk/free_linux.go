@@ -16,7 +16,8 @@ func Free(dir string) (free uint64, ok bool) {
 	return freeOf(&s)
 }
 
-// freeOf counts in Frsize. Bsize is the best size of a transfer: 1 MiB on virtiofs.
+// freeOf uses Frsize as the size of a block. Bsize is only the preferred size of a transfer, which is 1
+// MiB on virtiofs.
 func freeOf(s *unix.Statfs_t) (free uint64, ok bool) {
 	return bytesOf(s.Blocks, int64(min(s.Bavail, 1<<62)), uint64(cmp.Or(s.Frsize, s.Bsize)))
 }

@@ -2,5 +2,5 @@
 
 package disk
 
-// Free does not know the room on this system.
+// Free cannot find out the free disk space on this system, so ok is always false.
 func Free(string) (free uint64, ok bool) { return 0, false }

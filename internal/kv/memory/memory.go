@@ -1,5 +1,5 @@
-// Package memory finds out how much memory a server can use, and makes Go keep to it. There is one
-// type here: a [Limit]. The programs of all engines use it.
+// Package memory finds out how much memory a server can use, and sets Go's memory limit accordingly.
+// Its one type is [Limit]. The programs of all engines use it.
 package memory
 
 import (
@@ -21,14 +21,16 @@ import (
 const Usage = "memory that the server can use, such as 4GiB; 0 means no limit; default: that of the machine or container"
 
 const (
-	// least is the least memory in which a server is of use. A smaller --memory lacks its unit.
-	least = 64 << 20
+	// minBytes is the least memory in which a server is useful. A smaller --memory probably lacks its
+	// unit.
+	minBytes = 64 << 20
 
-	// enough is the least memory that holds the program, its smallest budgets, and the copies of one
-	// request of the largest size.
-	enough = 128 << 20
+	// safeBytes is the least memory that holds the binary, its smallest budgets, and all copies of one
+	// request of the largest size. Below it the server logs a warning.
+	safeBytes = 128 << 20
 
-	// besideState is what a server needs for requests, connections and the end of its log.
+	// besideState is the memory that a server needs apart from its state: for requests, connections and
+	// the newest log entries.
 	besideState = 512 << 20
 )
 
@@ -49,15 +51,15 @@ func Choose(flag string) (Limit, error) {
 	}
 	text := setting.Trim(flag)
 	bytes, err := humanize.ParseBytes(text)
-	if err != nil || bytes < least && !setting.SaysZero(text) || bytes > math.MaxInt64 ||
+	if err != nil || bytes < minBytes && !setting.SaysZero(text) || bytes > math.MaxInt64 ||
 		strings.Contains(text, ",") && !thousands.MatchString(text) {
 		return Limit{}, fmt.Errorf("invalid --memory %q; use a size from 64MiB, such as 4GiB or 1.5GiB, or 0 for no limit", flag)
 	}
 	return Limit{bytes, "--memory"}, nil
 }
 
-// OfSystem returns the lowest limit that the machine, a container or the shell sets. GOMEMLIMIT is
-// no such limit: a process that needs more goes on.
+// OfSystem returns the lowest limit that the machine, a container or the shell sets. GOMEMLIMIT does
+// not count, because it is a soft limit: a process that needs more keeps running.
 func OfSystem() Limit {
 	machine, _ := memlimit.FromSystem() // both are 0 after an error
 	container, _ := memlimit.FromCgroup()
@@ -74,37 +76,40 @@ func lowest(limits []Limit) Limit {
 	return low
 }
 
-// State returns how many bytes of keys, values and sessions fit into the memory. The log, old
-// states, requests and the garbage need the rest; see kvservice/budgets.go.
+// State returns the limit for the state: how many bytes of keys, values and sessions fit into the
+// memory. The rest is for the log, point-in-time views, requests and uncollected garbage; see
+// kvservice/budgets.go.
 func (l Limit) State() uint64 {
 	return max(l.Bytes/5, (max(l.Bytes, besideState)-besideState)/5*2)
 }
 
-// Keep makes Go collect garbage before the memory is used up, unless the operator has set
-// GOMEMLIMIT. GOGC does not change that: it says nothing about the most that a process can take.
+// Keep sets Go's soft memory limit to three quarters of l, so that garbage is collected before the
+// memory is used up. It does nothing if the operator has set GOMEMLIMIT. It ignores GOGC, which sets no
+// upper bound on the memory of a process.
 func (l Limit) Keep() {
 	if l.Bytes > 0 && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(int64(l.Bytes) / 4 * 3)
 	}
 }
 
-// Log names the limit, and warns of each reason why the server may not keep it. Call it after Keep.
+// Log logs the limit, and a warning for each reason why the server may exceed it. Call it after Keep.
 func (l Limit) Log(log *slog.Logger) {
 	if l.Bytes == 0 {
 		log.Info("no memory limit", "event", "memory_limit")
 		return
 	}
 	log.Info("memory limit", "event", "memory_limit", "bytes", l.Bytes, "source", l.Source, "state_bytes", l.State())
-	for _, why := range l.doubts(OfSystem(), uint64(debug.SetMemoryLimit(-1))) {
+	for _, why := range l.risks(OfSystem(), uint64(debug.SetMemoryLimit(-1))) {
 		log.Warn("the server may run out of memory: "+why, "event", "memory_limit_unsafe")
 	}
 }
 
-// doubts returns the reasons why the limit may not be kept. Go collects garbage before goLimit.
-func (l Limit) doubts(system Limit, goLimit uint64) (why []string) {
+// risks returns the reasons why the server may run out of memory despite the limit. goLimit is Go's
+// soft memory limit.
+func (l Limit) risks(system Limit, goLimit uint64) (why []string) {
 	size := humanize.IBytes
-	if l.Bytes < enough {
-		why = append(why, fmt.Sprintf("%s leaves it %s, and large requests can need %s; raise that limit", l.Source, size(l.Bytes), size(enough)))
+	if l.Bytes < safeBytes {
+		why = append(why, fmt.Sprintf("%s leaves it %s, and large requests can need %s; raise that limit", l.Source, size(l.Bytes), size(safeBytes)))
 	}
 	if l.Source == "--memory" && 0 < system.Bytes && system.Bytes < l.Bytes {
 		why = append(why, fmt.Sprintf("--memory is %s, but %s leaves it %s; lower --memory, or omit it", size(l.Bytes), system.Source, size(system.Bytes)))

@@ -24,7 +24,7 @@ func TestMemoryFlag(t *testing.T) {
 		require.ErrorContains(t, err, "invalid --memory")
 	}
 	system := OfSystem()
-	require.Greater(t, system.Bytes, uint64(least))
+	require.Greater(t, system.Bytes, uint64(minBytes))
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(int64(system.Bytes / 2))) // as GOMEMLIMIT does
 	require.InEpsilon(t, system.Bytes, OfSystem().Bytes, 0.1)
 }
@@ -44,8 +44,8 @@ func TestLogNamesTheLimit(t *testing.T) {
 
 func TestDoubts(t *testing.T) {
 	flag, cgroup := Limit{512 * mib, "--memory"}, Limit{256 * mib, "the cgroup"}
-	require.Empty(t, flag.doubts(Limit{512 * mib, "the cgroup"}, 384*mib))
-	require.Empty(t, flag.doubts(Limit{}, 384*mib))
-	require.Equal(t, []string{"--memory is 512 MiB, but the cgroup leaves it 256 MiB; lower --memory, or omit it"}, flag.doubts(cgroup, 384*mib))
-	require.Equal(t, []string{"GOMEMLIMIT is not below the limit of 256 MiB; lower it, or unset it"}, cgroup.doubts(cgroup, 1024*mib))
+	require.Empty(t, flag.risks(Limit{512 * mib, "the cgroup"}, 384*mib))
+	require.Empty(t, flag.risks(Limit{}, 384*mib))
+	require.Equal(t, []string{"--memory is 512 MiB, but the cgroup leaves it 256 MiB; lower --memory, or omit it"}, flag.risks(cgroup, 384*mib))
+	require.Equal(t, []string{"GOMEMLIMIT is not below the limit of 256 MiB; lower it, or unset it"}, cgroup.risks(cgroup, 1024*mib))
 }

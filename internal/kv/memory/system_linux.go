@@ -35,10 +35,11 @@ func processLimits() []Limit {
 }
 
 const (
-	// unlimitedStack is the stack of a thread if ulimit -s is unlimited (pthread_create(3)).
+	// unlimitedStack is the stack size of a thread if ulimit -s is unlimited (pthread_create(3)).
 	unlimitedStack = 2 << 20
 
-	// arena is how many addresses Go reserves at once for its heap, and glibc for a thread that allocates.
+	// arena is how much address space Go reserves at once for its heap. glibc reserves the same amount
+	// for each thread that allocates.
 	arena = 64 << 20
 
 	// idleThreads is about how many threads a busy server has beside those that run Go code.
@@ -53,9 +54,10 @@ type process struct {
 	stack           uint64 // of each thread; 0 without cgo, because then Go counts the stacks
 }
 
-// limits returns what ulimit -d and -v leave for Go. They count mappings, whether or not those are
-// ever used (setrlimit(2)): the runtime's tables, and with cgo the whole stack of each thread. A quarter of
-// the rest is for the gaps in the heap: Go gives their memory back to the system, but keeps them mapped.
+// limits returns how much memory ulimit -d and ulimit -v leave for Go. Both count all mappings, whether
+// or not they are ever used (setrlimit(2)). So limits subtracts the runtime's tables and, with cgo, the
+// whole stack of each thread, including threads that will start later. It also holds back a quarter of
+// the rest for the gaps in the heap: Go returns their memory to the system, but keeps them mapped.
 func (p process) limits(data, addresses uint64) []Limit {
 	toCome := max(p.cpus+idleThreads, p.threads) - p.threads
 	left := func(limit, mapped, perThread uint64) uint64 {
@@ -63,7 +65,7 @@ func (p process) limits(data, addresses uint64) []Limit {
 			return 0
 		}
 		beside := mapped - min(mapped, p.ofGo) + toCome*perThread
-		return max((limit-min(limit, beside))/4*3, min(limit, least)) // a server that starts at all gets the smallest budgets
+		return max((limit-min(limit, beside))/4*3, min(limit, minBytes)) // a server that starts at all gets the smallest budgets
 	}
 	perThread := p.stack
 	if p.stack > 0 {
@@ -91,12 +93,12 @@ func statusNumber(root fs.FS, name string) uint64 {
 	return n
 }
 
-// cgroupHigh returns the lowest memory.high of the process's cgroup and those above it, or 0. Beyond
-// it the system slows the process down until it is of no use.
+// cgroupHigh returns the lowest memory.high of the process's cgroup and its ancestors, or 0 if there is
+// none. Above that limit the kernel throttles the process so much that it is unusable.
 func cgroupHigh(root fs.FS) (low uint64) {
 	for dir := path.Clean("/" + lineAfter(root, "proc/self/cgroup", "0::")); ; dir = path.Dir(dir) {
 		n, err := strconv.ParseUint(lineAfter(root, path.Join("sys/fs/cgroup", dir, "memory.high"), ""), 10, 64)
-		if err == nil && (low == 0 || n < low) { // "max" is no number
+		if err == nil && (low == 0 || n < low) { // "max" means no limit, and does not parse
 			low = n
 		}
 		if dir == "/" {

@@ -13,7 +13,7 @@ func TestUlimitCountsMoreThanGo(t *testing.T) {
 	withCgo := process{data: 110 * mib, addresses: 1500 * mib, ofGo: 10 * mib, threads: 5, cpus: 2, stack: 8 * mib}
 	require.Equal(t, Limit{(512 - 100 - 4*8) * mib / 4 * 3, "ulimit -d"}, lowest(withCgo.limits(512*mib, math.MaxUint64)))
 	require.Equal(t, Limit{(4096 - 1490 - 64 - 4*72) * mib / 4 * 3, "ulimit -v"}, lowest(withCgo.limits(math.MaxUint64, 4096*mib)))
-	require.EqualValues(t, least, lowest(withCgo.limits(130*mib, math.MaxUint64)).Bytes, "0 would mean no limit")
+	require.EqualValues(t, minBytes, lowest(withCgo.limits(130*mib, math.MaxUint64)).Bytes, "0 would mean no limit")
 	require.Zero(t, lowest(withCgo.limits(math.MaxUint64, math.MaxUint64)).Bytes)
 
 	withoutCgo := process{data: 75 * mib, ofGo: 10 * mib, threads: 5, cpus: 64}

@@ -2,5 +2,5 @@
 
 package memory
 
-// processLimits knows none: only Linux counts all of a process's memory for ulimit.
+// processLimits returns no limits, because only on Linux does ulimit count all memory of a process.
 func processLimits() []Limit { return nil }

@@ -1,6 +1,7 @@
-// Package pages finds our commands in the Markdown pages of the repository, for tests. [Commands]
-// reads them from blocks and from running text. The tests of raftkv and raftlab give theirs to
-// [Command.Parse], and internal/commands_test.go checks those of go, make and .ci.
+// Package pages finds the shell commands in the Markdown pages of the repository, so that tests can
+// check that they are valid. [Commands] reads them from code blocks and from inline code. The tests of
+// raftkv and raftlab check their own commands with [Command.Parse], and internal/commands_test.go
+// checks the commands of go, make and .ci.
 package pages
 
 import (
@@ -22,12 +23,12 @@ type Command struct {
 	Page string // relative to the root of the repository
 	Line int
 
-	// Program is raftkv or raftlab also if the page says go run ./cmd/raftlab or bin/raftlab.
+	// Program is raftkv or raftlab even if the page says go run ./cmd/raftlab or bin/raftlab.
 	Program string
 	Args    []string // without quotes and redirections
 
 	Bare   bool // the reader needs the program in the PATH
-	Inline bool // it stands in running text or in a table, where it can be a mere name
+	Inline bool // it is in running text or in a table, where it may only name the command
 }
 
 func (c Command) String() string {
@@ -95,8 +96,9 @@ type typedLine struct {
 	text   string
 }
 
-// typedLines returns what the reader types of a block. If the block shows the prompt "$ ", its other
-// lines are output. If not, a block without a language can explain a command behind two spaces.
+// typedLines returns the lines of a code block that the reader types. If the block shows the prompt "$
+// ", the lines without a prompt are output. Otherwise, in a block without a language, text that follows
+// a command after two spaces is an explanation, and is cut off.
 func typedLines(block ast.Node, source []byte) (lines []typedLine) {
 	language := ""
 	if fenced, ok := block.(*ast.FencedCodeBlock); ok {

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Parse reads c as the program does, and runs nothing. It returns the subcommand with its flags set, so
-// program must be new. A placeholder is good for any value. Running text can name a command
-// without its arguments, or a flag without its value.
+// Parse parses c as the program would, but runs nothing. It returns the subcommand with its flags set,
+// so program must not have been used before. A placeholder is accepted for any value. An inline command
+// can leave out its arguments, or the value of a flag.
 func (c Command) Parse(program *cobra.Command) (*cobra.Command, error) {
 	program.InitDefaultHelpCmd()
 	program.InitDefaultCompletionCmd()

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// The pages write placeholders and optional parts as a manual does, so a parser for the shell refuses them.
+// Commands are split with regular expressions. A real shell parser would refuse the placeholders and
+// optional parts that the pages write in the style of a manual.
 var (
 	word = `(?:'[^']*'|"[^"]*"|\$\(\(.*?\)\)|<[a-z]+>|[^\s|;&<>()'"])+`
 	// token is a comment, a redirection, the end of a command, or a word.
@@ -21,7 +22,8 @@ var (
 // Placeholder reports whether the reader or the shell must fill in a part of the word, as in NAME or $n.
 func Placeholder(word string) bool { return toFillIn.MatchString(word) }
 
-// notCommands begin like a command, but are the output of one or the first line of a file.
+// notCommands matches lines that begin like a command, but are a command's output or the first line of
+// a file.
 var notCommands = regexp.MustCompile(`^(raftkv|raftlab|go) \d|^raftkv [a-z ]+, format \d`)
 
 // callsIn returns our commands in a line of the shell.
@@ -48,7 +50,7 @@ func callsIn(line string) (calls []Command) {
 // more stands for arguments that the page leaves out, or that come from xargs or from the environment.
 const more = "…"
 
-// beforeACommand are the words that a command follows.
+// beforeACommand lists the shell words that are followed by a command.
 var beforeACommand = []string{"do", "then", "else", "if", "until", "while", "!", "exec", "sudo", "time", "xargs"}
 
 func callOf(words []string) (c Command, ours bool) {

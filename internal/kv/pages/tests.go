@@ -14,8 +14,8 @@ var (
 	needsTag     = regexp.MustCompile(`^//go:build (long|browser)\b`)
 )
 
-// HasTest returns an error if go test -run with this pattern and these build tags runs no test
-// in the folders. The go command calls that a success. HasTest does not look at subtests.
+// HasTest returns an error if go test -run with this pattern and these build tags would run no test in
+// the folders. The go command itself reports success in that case. HasTest does not look at subtests.
 func HasTest(repository fs.FS, folders []string, pattern string, tags []string) error {
 	top, _, _ := strings.Cut(pattern, "/")
 	wanted, err := regexp.Compile(top)

@@ -31,8 +31,8 @@ func Commands(c *cobra.Command) []string {
 	return lines
 }
 
-// takes returns the kind of value that a flag takes. For a flag from TextVar, pflag names the Go type
-// of the variable, which no script can see.
+// takes returns the kind of value that a flag takes. For a flag defined with TextVar, pflag reports the
+// Go type of the variable. Scripts cannot depend on that type, so it is not part of the promise.
 func takes(f *pflag.Flag) string {
 	if kind := f.Value.Type(); !strings.HasPrefix(kind, "*") {
 		return kind

@@ -14,8 +14,9 @@ import (
 
 var add = flag.Bool("promise", false, "add what is new to the lists in internal/promised")
 
-// Keep fails the test if the list in file has a line that today lacks. New lines are no failure.
-// With the flag -promise it adds them to the file. It never removes a line.
+// Keep fails the test if the list in file has a line that is missing from today, the list for the
+// current code. New lines in today are allowed, and with the flag -promise Keep adds them to the file.
+// It never removes a line.
 func Keep(t *testing.T, file string, today []string) {
 	t.Helper()
 	promised := Read(t, file)
@@ -49,7 +50,8 @@ func Read(t *testing.T, file string) (lines []string) {
 	return lines
 }
 
-// similar returns today's lines about the same thing as line. A colon ends the name of the thing.
+// similar returns the lines of today that have the same name as line, for the failure message. The name
+// is the text before the colon.
 func similar(today []string, line string) (text string) {
 	name, _, _ := strings.Cut(line, ": ")
 	for _, other := range today {

@@ -2,29 +2,32 @@ package watch
 
 import "time"
 
-// Each write to a busy prefix wakes all its watchers, and each of them gets all its keys again.
-// Without a limit that work takes the processors from the writes. So the watches of a server share
-// a part of one processor. If they want more, each pauses in proportion to its own work, and its
-// client skips more states. The work is estimated, not measured, so that a run can be repeated.
+// Each write to a watched prefix wakes all its watches, and each of them reads and sends all its keys
+// again. Without a limit, that work would take the processors away from the writes. So all watches of a
+// server share a fixed fraction of one processor. If they need more, each watch pauses in proportion to
+// its own work, and its client skips more intermediate states. The work is estimated from the sizes and
+// not measured, so that a run of the simulator is deterministic.
 const (
-	// workShare says which part of the time the watches can work: one in so many.
+	// workShare limits the watches to 1/workShare of the time of one processor.
 	workShare = 50
 
-	// burst is how far the watches can be ahead of their share before any of them pauses.
+	// burst is how far Table.paidUntil can be in the future before any watch pauses.
 	burst = time.Second
 
-	// maxPause lets each client have a new state about once a second, whatever that costs.
+	// maxPause caps a pause, so that each client gets a new state about once a second, even if the
+	// watches then exceed their share.
 	maxPause = 900 * time.Millisecond
 )
 
-// About what it takes to read and hash a state.
+// The estimated time to read and hash a state: a fixed cost, and a cost for each item and each byte.
 const (
 	stateCost = 5 * time.Microsecond
 	itemCost  = 200 * time.Nanosecond
 	byteCost  = 2 * time.Nanosecond
 )
 
-// To encode and send a state takes answerFactor times as long, and requestCost for the next request.
+// Encoding and sending a state is estimated at answerFactor times the cost of reading it, plus
+// requestCost for handling the client's next request.
 const (
 	answerFactor = 3
 	requestCost  = 50 * time.Microsecond
@@ -38,9 +41,14 @@ func (s *state) cost() time.Duration {
 	return cost
 }
 
-// Pace returns how long a watch must pause after Compare, before its next step. Only two kinds of
-// watch pause: one whose keys changed before it came, so that its client skips states anyway, and one
-// that was woken although its answer is the same. A client that keeps up gets each change at once.
+// Pace accounts for the work of a Compare, and returns how long the watch must pause before its next
+// step. If the watches are over their share, only two kinds of watch pause:
+//
+//   - A watch whose keys had already changed when its request arrived. Its client is behind, and skips
+//     states anyway.
+//   - A watch that was woken although its answer has stayed the same.
+//
+// So a client that keeps up gets each change at once.
 func (t *Table) Pace(w *Watch, now time.Duration) (pause time.Duration) {
 	if w.tag == "" || w.timeIsUp {
 		return 0

@@ -13,23 +13,26 @@ type Table struct {
 	all      []*Watch // in the order in which they came
 	byTarget map[target][]*Watch
 
-	// The lengths of the watched prefixes, sorted, and how many watches have each. A write
-	// looks up its key once for each length, not once for each watch.
+	// The lengths of the watched prefixes, sorted, and the number of watches with each length. To find
+	// the watches of a written key, the table looks up one prefix of the key for each length, instead
+	// of comparing the key with every watch.
 	lengths    []int
 	withLength map[int]int
 
-	// last is what the last watch has seen. One write often wakes many watches of the same
-	// keys, and they share it.
+	// last is the state that the most recent Look has taken. One write often wakes many watches of the
+	// same keys. They share this state, so it is read and hashed only once.
 	last *state
 
-	paidUntil time.Duration // when the watches will have earned the work that they have done; see pace.go
+	// paidUntil is the time until which the watches have used up their share of the processor. Work of
+	// length d moves it d*workShare further into the future; see pace.go.
+	paidUntil time.Duration
 }
 
 // Len returns the number of watches.
 func (t *Table) Len() int { return len(t.all) }
 
-// Look takes the present state for a watch, and enters the watch into the table. Both happen in
-// one call, so every write is either in that state or wakes the watch.
+// Look gives a watch the current state, and registers the watch in the table. Both happen under one
+// hold of the lock, so no write is missed: each write is either in that state or wakes the watch.
 func (t *Table) Look(w *Watch, st *store.Store) {
 	if s := t.last; s == nil || s.index != st.AppliedIndex() || s.target != w.target || s.limit != w.limit {
 		t.last = stateOf(w, st)

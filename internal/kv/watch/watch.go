@@ -40,8 +40,8 @@ const (
 	// Table.Pace, and pause for as long as it says.
 	Compare
 
-	// Wait: call Watch.Woken after the watch's wake was called, also if that was before this
-	// step. Or call Watch.TimeIsUp.
+	// Wait: block until the wake function given to New is called, and then call Watch.Woken. wake may
+	// already have been called before this step. If the time runs out first, call Watch.TimeIsUp.
 	Wait
 
 	// Answer: send Watch.Response.
@@ -52,7 +52,7 @@ const (
 type Watch struct {
 	target target
 	limit  int
-	tag    string // of the client
+	tag    string // the tag of the state that the client already has
 	wake   func()
 
 	step     Step
@@ -63,13 +63,13 @@ type Watch struct {
 
 	// Only the table uses these, with the lock held.
 	inTable bool
-	armed   bool // no change has called wake since the last Look
+	armed   bool // the next change calls wake; set by Look
 
-	hasLooked   bool // Pace has seen it before
+	hasLooked   bool // Pace has been called for this watch before
 	pausedUntil time.Duration
 }
 
-// target is what a watch is about.
+// target is the key or the prefix that is watched.
 type target struct {
 	text     string
 	isPrefix bool
@@ -108,12 +108,12 @@ func (w *Watch) Compare() {
 // state is committed, and is newer than the one that was confirmed.
 func (w *Watch) Woken() { w.step = Look }
 
-// Postpone takes the place of the step Answer if the caller has no room for the answer yet. The
-// watch keeps no keys meanwhile, and looks again.
+// Postpone replaces the step Answer if the caller cannot send the answer yet, for example for lack of
+// memory. The watch drops the items that it has read, and its next step is Look.
 func (w *Watch) Postpone() { w.step, w.seen = Look, nil }
 
-// TimeIsUp ends the wait or a pause without a change. A server that is cut off sees no change
-// either, so the watch confirms its state again before it says so.
+// TimeIsUp ends a wait or a pause in which nothing has changed. A server that is cut off from the
+// cluster also sees no change, so the watch goes through Confirm again before it answers "unchanged".
 func (w *Watch) TimeIsUp() { w.step, w.timeIsUp = Confirm, true }
 
 // Response returns the answer: an *api.WatchResponse, or a refusal.
@@ -138,13 +138,14 @@ type state struct {
 	limit  int
 	index  raft.Index
 
-	view     *store.View // of a prefix, until it is read
+	view     *store.View // for a prefix; nil after read
 	items    []api.Item
 	tooLarge bool
 	tag      string // "" until it is read
 }
 
-// stateOf takes what a watch needs of the store. It is fast, and leaves the rest to read.
+// stateOf takes what a watch needs from the store: the item of a key, or a view for a prefix. It runs
+// under the lock, so it leaves the slow work to state.read.
 func stateOf(w *Watch, st *store.Store) *state {
 	s := &state{target: w.target, limit: w.limit, index: st.AppliedIndex()}
 	if w.target.isPrefix {
@@ -155,7 +156,7 @@ func stateOf(w *Watch, st *store.Store) *state {
 	return s
 }
 
-// read finds the items and their tag, once.
+// read scans the items and computes their tag. Further calls do nothing.
 func (s *state) read() {
 	if s.tag != "" {
 		return
@@ -171,8 +172,9 @@ func (s *state) read() {
 	s.tag = tagOf(s.items)
 }
 
-// tagOf depends on nothing but the items, so any server accepts any tag, at any age. It covers
-// the values, because a restored backup can repeat a version with another value.
+// tagOf returns a hash of the items. The tag depends on nothing else, so every server can compare a tag
+// from any other server, however old. It includes the values, because after a backup is restored the
+// same version can come back with another value.
 func tagOf(items []api.Item) string {
 	h := sha256.New()
 	var numbers []byte
