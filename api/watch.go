@@ -1,18 +1,18 @@
 package api
 
-// WatchRequest reads Key, or the keys that begin with Prefix, as soon as they differ from
-// the state that Tag stands for. If nothing changes, the server answers after half its
-// request timeout, 5 s by default. Every answer is complete, and is a linearizable read.
-// A watch is no feed of all events: it skips the states that it was too slow for.
+// WatchRequest reads Key, or the keys that begin with Prefix, as soon as they differ from the state
+// that Tag stands for. If nothing changes, the server answers after half its request timeout, 5 s by
+// default. Every answer is complete, and is a linearizable read. A watch does not deliver every event:
+// if the keys change twice between two requests, the client sees only the last state.
 //
 // A watch covers at most MaxScanLimit keys and about MaxScanBytes. More gets
 // StatusTooLarge.
 type WatchRequest struct {
 	Key    string  `json:",omitzero"` // the one key to watch
-	Prefix *string `json:",omitzero"` // in place of Key; "" for all keys
-	Limit  int     `json:",omitzero"` // with Prefix: watch only so many keys, the first ones
+	Prefix *string `json:",omitzero"` // instead of Key; "" for all keys
+	Limit  int     `json:",omitzero"` // with Prefix: watch only the first Limit keys
 
-	// Tag is that of the last answer, from any server. Without it, the answer comes at once.
+	// Tag is the Tag of the last answer, from any server. Without it, the answer comes at once.
 	Tag      string   `json:",omitzero"`
 	Encoding Encoding `json:",omitzero"` // of the values in the answer
 }
@@ -36,7 +36,7 @@ func (r *WatchResponse) Head() ErrorResponse {
 
 func (r *WatchRequest) required() []string { return nil }
 
-// maxTagBytes leaves room for longer tags than today's 32 bytes.
+// maxTagBytes allows for longer tags than the 32 bytes that servers send.
 const maxTagBytes = 128
 
 // Validate implements Request.
