@@ -18,22 +18,34 @@ func newChaos() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "chaos",
 		Short: "Run deterministic simulations of many clusters, with fault injection",
-		Long: `Run many clusters in virtual time. Each has a number, the seed, that decides what
+		Long: `Run many clusters in virtual time. Each run has a number, the seed, that decides what
 happens: crashes, partitions, failing disks, lost messages, clients that give up.
-Meanwhile snapshots are taken, members come and go, and leaders hand over.
+Meanwhile snapshots are taken, members join and leave, and leadership is transferred.
 
-chaos prints the first failure of each kind and the command that repeats it. The exit
-status is then 1. With --coverage it is also 1 if the seeds never meet one of the
-events that the simulator counts. Some events are rare, so that needs about 1000 seeds.
+chaos prints the first failure of each kind and the command that repeats it, and then
+exits with status 1. With --coverage it also fails if an event that the simulator counts
+occurs in no run. Some events are rare, so that needs about 1000 seeds.
 
-With --processes, chaos runs three real servers on this machine. It kills and stops
-them, cuts their network, and checks what their clients were told.`,
+--profile chooses what the clusters do:
+
+  elections      only elections, as in part 1
+  commands       also commands from clients, as in part 2
+  persistence    also crashes and restarts, as in part 3
+  full           also disk faults, snapshots, reads and membership changes
+  coordination   also transactions, TTLs, locks and watches
+  limits         also memory and disks that fill up
+
+With --processes, chaos runs three real servers on this machine instead. It kills and
+pauses them, cuts their network, and checks the answers that their clients got.`,
+		Example: `  raftlab chaos --seeds 50
+  raftlab chaos --profile coordination --seeds 1000 --coverage
+  raftlab chaos --processes --duration 30s --faults kill-leader,pause`,
 		Args: cobra.NoArgs,
 	}
 	seeds := c.Flags().Int("seeds", 1000, "how many seeds to run")
 	from := c.Flags().Uint64("from", 1, "the first seed")
-	jobs := c.Flags().Int("jobs", runtime.GOMAXPROCS(0), "how many to run at the same time")
-	coverage := c.Flags().Bool("coverage", false, "also fail if no seed meets one of the counted events")
+	jobs := c.Flags().Int("jobs", runtime.GOMAXPROCS(0), "how many seeds to run at the same time")
+	coverage := c.Flags().Bool("coverage", false, "also fail if an event that the simulator counts occurs in no run")
 	profile := profileFlag(c)
 	var processes processFlags
 	processes.add(c)

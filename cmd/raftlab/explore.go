@@ -30,11 +30,11 @@ func newExplore() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "explore [LINK | FILE.jsonl]",
 		Short: "Step through the code, a story or a seed in a browser",
-		Long: `Explore serves a page on this machine that runs a part of the course, or the store, one event
+		Long: `Serve a page on this machine that runs a part of the course, or the store, one event
 at a time. You can go forward and back, crash servers and lose messages. If you go back and do
 something else, the page keeps both runs, so that you can compare them.
 
-The address of the page always says what you see. LINK is the part of an address after #.
+The URL of the page always describes what you see. LINK is the part of such a URL after #.
 docs/explore.md lists its fields. FILE.jsonl is the trace of a run, as a failed test writes it.`,
 		Example: `  raftlab explore lesson=1
   raftlab explore 'part=part1&bug=double-vote'
@@ -42,10 +42,10 @@ docs/explore.md lists its fields. FILE.jsonl is the trace of a run, as a failed 
   raftlab explore replay=17`,
 		Args: cobra.MaximumNArgs(1),
 	}
-	port := c.Flags().Int("port", explorePort, "port of the page; 0 for any")
-	folder := c.Flags().String("folder", "", "run the part that you have written in this folder")
-	part := c.Flags().String("part", "", "with --folder: part1 to part8 (default: the part whose folder is there)")
-	out := c.Flags().String("out", "", "write the docs and the page to this folder, for any web server")
+	port := c.Flags().Int("port", explorePort, "the `PORT` of the page; 0 picks a free port")
+	folder := c.Flags().String("folder", "", "run the part that you have written in this `FOLDER`")
+	part := c.Flags().String("part", "", "with --folder: the `PART`, part1 to part8 (default: the part that the folder contains)")
+	out := c.Flags().String("out", "", "write the docs and the page to this `FOLDER`, for any web server")
 	asJSON := c.Flags().Bool("json", false, "print the frames of the link")
 	c.Flags().MarkHidden("json") // only package viewer uses it
 	c.MarkFlagsMutuallyExclusive("port", "out", "json")
@@ -152,7 +152,7 @@ func servePage(ctx context.Context, v viewer.Viewer, link string, port int, out 
 func printRun(c *cobra.Command, v viewer.Viewer, link string) error {
 	if !strings.Contains(link, "replay=") { // the simulator has its own limits
 		limit := time.AfterFunc(20*time.Second, func() {
-			fmt.Fprintln(c.ErrOrStderr(), "raftlab: the run has not ended after 20 s; look for a loop without an end")
+			fmt.Fprintln(c.ErrOrStderr(), "raftlab: the run has not ended after 20 s; look for an infinite loop")
 			os.Exit(1)
 		})
 		defer limit.Stop()

@@ -11,10 +11,12 @@ import (
 func newHash() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "hash",
-		Short: "Print a number for each seed, to compare machines",
-		Long: `Print, for each seed, the hash of its run. The output is the same on every machine
-and with any GOMAXPROCS. .ci/run compares amd64, 386 and js/wasm.`,
-		Args: cobra.NoArgs,
+		Short: "Print the hash of each simulated run, to compare machines",
+		Long: `Run seeds in the simulator, and print a line for each: the seed, the hash of its run, the
+number of events, and "ok" or the kind of failure. The simulator is deterministic, so the
+output must be the same on every machine and with any number of processors.`,
+		Example: `  raftlab hash --seeds 5`,
+		Args:    cobra.NoArgs,
 	}
 	seeds := c.Flags().Int("seeds", 20, "how many seeds to run")
 	from := c.Flags().Uint64("from", 1, "the first seed")

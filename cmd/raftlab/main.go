@@ -25,6 +25,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -50,25 +51,45 @@ func main() {
 
 func newCommand() *cobra.Command {
 	root := &cobra.Command{
-		Use:           "raftlab",
-		Short:         "Simulate Raft clusters, step through them, and check and mark labs",
+		Use:   "raftlab",
+		Short: "Simulate Raft clusters, step through them, and check and mark labs",
+		Example: `  raftlab explore lesson=1
+  raftlab skeleton part1 --out lab1
+  raftlab chaos --seeds 50`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Version:       release.Line("raftlab"),
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
-	root.AddCommand(newChaos(), newReplay(), newShrink(), newScenario(), newHash(), newPlay(), newExplore(), newZoo(), newSkeleton(), newCheck(), newHint(), newGrade(), newAutograder(), newStarter(), newTest())
+	addGroup(root, "Learn how Raft works:", newExplore(), newPlay(), newScenario(), newZoo())
+	addGroup(root, "Write and test your own Raft:", newSkeleton(), newCheck(), newHint(), newTest())
+	addGroup(root, "Teach a class:", newGrade(), newAutograder(), newStarter())
+	addGroup(root, "Test the store in the simulator:", newChaos(), newReplay(), newShrink(), newHash())
 	addDeprecated(root)
 	commands.ReadAsTyped(root)
+	commands.PlainHelp(root)
 	return root
+}
+
+// addGroup adds commands that --help lists together under a title.
+func addGroup(root *cobra.Command, title string, members ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, c := range members {
+		c.GroupID = title
+		root.AddCommand(c)
+	}
 }
 
 // profileFlag adds the flag --profile, and returns a function that reads it.
 func profileFlag(c *cobra.Command) func() (sim.Profile, error) {
-	usage := "how much of the system takes part:"
-	for _, p := range sim.Profiles() {
-		usage += " " + p.Name
-	}
-	name := c.Flags().String("profile", sim.Full.Name, usage)
+	name := c.Flags().String("profile", sim.Full.Name, "the `NAME` of the workload: "+profileNames())
 	return func() (sim.Profile, error) { return sim.ProfileNamed(*name) }
+}
+
+func profileNames() string {
+	var names []string
+	for _, p := range sim.Profiles() {
+		names = append(names, p.Name)
+	}
+	return strings.Join(names, ", ")
 }

@@ -22,27 +22,16 @@ import (
 // Each raftlab command of each page, also in running text, has its subcommand, flags and arguments
 // right. The bugs, stories, labs, checks and lessons that it names exist.
 func TestCommandsOfThePages(t *testing.T) {
-	root, zoo, err := zooBugs(nil)
+	known := loadKnownNames(t)
+	all, err := pages.Commands(os.DirFS(known.root))
 	require.NoError(t, err)
-	all, err := pages.Commands(os.DirFS(root))
-	require.NoError(t, err)
-	known := knownNames{t: t, root: root, zoo: zoo}
-	for _, part := range labs.Parts() {
-		lab, err := labs.Load(part)
-		require.NoError(t, err)
-		known.labs = append(known.labs, lab)
-	}
 	checked := 0
 	for _, c := range all {
 		if c.Program != "raftlab" {
 			continue
 		}
 		checked++
-		cmd, err := c.Parse(newCommand())
-		if err == nil {
-			err = cmp.Or(known.inFlags(cmd), known.inArguments(cmd))
-		}
-		if err != nil {
+		if err := known.inCommand(c); err != nil {
 			t.Errorf("%s: %v", c, err)
 		}
 	}
@@ -56,6 +45,28 @@ type knownNames struct {
 	root string
 	zoo  []bugs.Bug
 	labs []labs.Lab
+}
+
+func loadKnownNames(t *testing.T) knownNames {
+	t.Helper()
+	root, zoo, err := zooBugs(nil)
+	require.NoError(t, err)
+	known := knownNames{t: t, root: root, zoo: zoo}
+	for _, part := range labs.Parts() {
+		lab, err := labs.Load(part)
+		require.NoError(t, err)
+		known.labs = append(known.labs, lab)
+	}
+	return known
+}
+
+// inCommand returns an error if a command line does not parse, or names something that does not exist.
+func (k knownNames) inCommand(c pages.Command) error {
+	cmd, err := c.Parse(newCommand())
+	if err != nil {
+		return err
+	}
+	return cmp.Or(k.inFlags(cmd), k.inArguments(cmd))
 }
 
 func (k knownNames) inFlags(cmd *cobra.Command) (err error) {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -31,14 +32,22 @@ type processFlags struct {
 
 func (f *processFlags) add(c *cobra.Command) {
 	c.Flags().BoolVar(&f.on, "processes", false, "run three real servers on this machine")
-	c.Flags().DurationVar(&f.duration, "duration", time.Minute, "with --processes: for how long")
-	c.Flags().StringVar(&f.keep, "keep", "", "with --processes: keep data and logs in this folder")
-	c.Flags().BoolVar(&f.shared, "shared-client", false, "with --processes: 64 goroutines share one client, and no call must fail")
+	c.Flags().DurationVar(&f.duration, "duration", time.Minute, "with --processes: how long to run")
+	c.Flags().StringVar(&f.keep, "keep", "", "with --processes: keep data and logs in this `FOLDER`")
+	c.Flags().BoolVar(&f.shared, "shared-client", false, "with --processes: 64 goroutines share one client, and every call must succeed")
 	c.Flags().BoolVar(&f.apps, "applications", false, "with --processes: also run transfers, a lock, watches, a counter and a queue, and kill their clients")
 	c.Flags().IntVar(&f.kills, "kills", 0, "with --processes: stop after this many kills, not after --duration")
-	c.Flags().StringVar(&f.binary, "binary", "", "with --processes: run this program of engines/store, not raftkv")
-	c.Flags().StringVar(&f.etcd, "etcd", "", "with --binary raftkv-etcd: addresses of an etcd for tests; keys chaos-* stay there")
-	c.Flags().StringSliceVar(&f.faults, "faults", nil, fmt.Sprintf("with --processes: some of %v (default all)", chaos.AllFaults))
+	c.Flags().StringVar(&f.binary, "binary", "", "with --processes: run this `PROGRAM` from engines/store instead of raftkv")
+	c.Flags().StringVar(&f.etcd, "etcd", "", "with --binary raftkv-etcd: the `ADDRESSES` of an etcd test cluster; the run leaves keys named chaos-* in it")
+	c.Flags().StringSliceVar(&f.faults, "faults", nil, "with --processes: a comma-separated `LIST` of the faults to inject (default all): "+faultNames(chaos.AllFaults))
+}
+
+func faultNames(faults []chaos.Fault) string {
+	var names []string
+	for _, fault := range faults {
+		names = append(names, string(fault))
+	}
+	return strings.Join(names, ", ")
 }
 
 // run runs chaos on real processes. The seed decides the order of the faults, but two runs
@@ -56,7 +65,7 @@ func (f *processFlags) run(c *cobra.Command, seed uint64) error {
 	var faults []chaos.Fault
 	for _, name := range f.faults {
 		if !slices.Contains(known, chaos.Fault(name)) {
-			return fmt.Errorf("unknown fault %q for this program; use some of %v", name, known)
+			return fmt.Errorf("unknown fault %q for this program; choose from %s", name, faultNames(known))
 		}
 		faults = append(faults, chaos.Fault(name))
 	}

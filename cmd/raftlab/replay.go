@@ -18,18 +18,22 @@ func newReplay() *cobra.Command {
 		Short: "Run one seed and show every step",
 		Long: `Run one seed and print every step. Each server has a column with its role (F follower,
 P pre-candidate, C candidate, L leader, x down), its term, the end of its log and its
-commit index. Lines with · show clients, lost messages and faults. The same seed always
-prints the same.
+commit index. The rest of a line says what happened, what changed, and what the server
+must do. Lines with · show clients, lost messages and faults. The same seed always
+prints the same lines.
 
---decisions runs the file that raftlab shrink has written. The exit status is 1 if the
-run fails. To see a seed in a browser, use: raftlab explore replay=17`,
+The exit status is 1 if the run fails. To see a seed in a browser, use:
+raftlab explore replay=17`,
+		Example: `  raftlab replay --seed 4 --tail 20
+  raftlab replay --seed 17 --profile elections -w json
+  raftlab replay --decisions seed-1.json`,
 		Args: cobra.NoArgs,
 	}
 	var r replay
 	c.Flags().Uint64Var(&r.seed, "seed", 1, "the seed")
-	c.Flags().StringVar(&r.decisions, "decisions", "", "run the decisions in this file, as shrink has written it")
-	c.Flags().IntVar(&r.tail, "tail", 0, "print only this many last lines; 0 prints all")
-	c.Flags().StringVarP(&r.format, "write-out", "w", "text", "text, or json for one object a line")
+	c.Flags().StringVar(&r.decisions, "decisions", "", "repeat the run in this `FILE`, which raftlab shrink has written")
+	c.Flags().IntVar(&r.tail, "tail", 0, "print only the last `N` lines; 0 prints all")
+	c.Flags().StringVarP(&r.format, "write-out", "w", "text", "the output `FORMAT`: text, or json for one object per line")
 	profile := profileFlag(c)
 	c.MarkFlagsMutuallyExclusive("seed", "decisions")
 	c.MarkFlagsMutuallyExclusive("profile", "decisions")

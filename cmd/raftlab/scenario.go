@@ -21,7 +21,9 @@ func newScenario() *cobra.Command {
 		Use:   "scenario",
 		Short: "Play the stories: scripted tests of one rule each",
 		Long: `A story is a small file that tests one rule of Raft. docs/stories/README.md describes the
-language. Name a story like its file in docs/stories, or by its path.`,
+language. To name a story, give the name of its file in docs/stories, or a path.`,
+		Example: `  raftlab scenario list
+  raftlab scenario run figure8`,
 		Args: cobra.NoArgs,
 	}
 	c.AddCommand(newScenarioList(), newScenarioRun())
@@ -61,8 +63,11 @@ func readStory(name string) (*scenario.Story, error) {
 		file = filepath.Join(root, "docs", "stories", strings.TrimSuffix(name, ".txt")+".txt")
 		text, err = os.ReadFile(file)
 	}
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, fmt.Errorf("there is no story %s; raftlab scenario list prints the names", name)
+	}
 	if err != nil {
-		return nil, fmt.Errorf("there is no story %s: %w", name, err)
+		return nil, fmt.Errorf("cannot read the story %s: %w", name, err)
 	}
 	return scenario.Parse(file, string(text))
 }
@@ -71,7 +76,7 @@ func storyName(s *scenario.Story) string { return strings.TrimSuffix(filepath.Ba
 
 func newScenarioList() *cobra.Command {
 	c := &cobra.Command{Use: "list", Short: "List the stories", Args: cobra.NoArgs}
-	format := c.Flags().StringP("write-out", "w", "text", "text, or json for one object a line")
+	format := c.Flags().StringP("write-out", "w", "text", "the output `FORMAT`: text, or json for one object per line")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		all, err := stories(nil)
 		if err != nil {
@@ -106,11 +111,14 @@ var storyForms = map[string]func(*scenario.Story) string{
 func newScenarioRun() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "run [NAME…]",
-		Short: "Play stories on package raft",
-		Long: `Play stories on package raft: the named ones, or all. If a story fails, run prints the
-line, what was expected and what happened, and the last steps. The exit status is then 1.`,
+		Short: "Play stories on the store's Raft",
+		Long: `Play the named stories, or all of them, on the store's Raft. If a story fails, run prints
+the failing line, what was expected, what happened, and the last steps. The exit status
+is then 1.`,
+		Example: `  raftlab scenario run
+  raftlab scenario run figure8 majority`,
 	}
-	format := c.Flags().StringP("write-out", "w", "text", "text, or json for one object a line")
+	format := c.Flags().StringP("write-out", "w", "text", "the output `FORMAT`: text, or json for one object per line")
 	c.RunE = func(c *cobra.Command, names []string) error {
 		if *format != "text" && *format != "json" {
 			return fmt.Errorf("unknown output format %q; use text or json", *format)

@@ -19,16 +19,17 @@ func newShrink() *cobra.Command {
 		Use:   "shrink",
 		Short: "Find a few faults and calls with which a seed still fails",
 		Long: `Run a failing seed again and again, with fewer and fewer faults and client calls, as
-long as it fails in the same way. shrink prints what is left, and writes it to a file
-for: raftlab replay --decisions FILE
+long as it fails in the same way. shrink prints the faults and calls that are left, and
+writes them to a file. To repeat that run, use: raftlab replay --decisions FILE
 
-If Raft itself has broken a rule, shrink also writes a short story, for:
-raftlab scenario run FILE`,
-		Args: cobra.NoArgs,
+If Raft itself has broken a rule, shrink also writes the failure as a short story. To
+play it, use: raftlab scenario run FILE`,
+		Example: `  raftlab shrink --seed 17`,
+		Args:    cobra.NoArgs,
 	}
 	seed := c.Flags().Uint64("seed", 1, "a seed that fails")
 	runs := c.Flags().Int("runs", 2000, "stop after this many runs")
-	out := c.Flags().StringP("out", "o", "", "the file for the small run (default seed-N.json; the story goes to seed-N.txt)")
+	out := c.Flags().StringP("out", "o", "", "the `FILE` for the reduced run (default seed-N.json; the story goes to seed-N.txt)")
 	profile := profileFlag(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		p, err := profile()

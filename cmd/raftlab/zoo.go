@@ -25,8 +25,11 @@ func newZoo() *cobra.Command {
 		Use:   "zoo",
 		Short: "Famous bugs, and the tests that find them",
 		Long: `Put a famous bug into the code and see which test finds it (mutation testing). The bugs
-and their stories are in docs/zoo. To run a test, the commands need the go command. In a
-clone of raftkv they use its sources, and write nothing to them.`,
+are described in docs/zoo. The commands that run tests need Go to be installed. In a
+clone of raftkv they use the sources of that clone, but do not change them.`,
+		Example: `  raftlab zoo list
+  raftlab zoo show double-vote
+  raftlab zoo try double-vote`,
 		Args: cobra.NoArgs,
 	}
 	c.AddCommand(newZooList(), newZooShow(), newZooTry(), newZooRun(), newZooOverlay())
@@ -92,11 +95,15 @@ func newZooTry() *cobra.Command {
 	return &cobra.Command{
 		Use:   "try NAME [FOLDER | TEST | FOLDER TEST]",
 		Short: "Run one test with the bug in the code",
-		Long: `Print the lines that plant the bug, then run one test with them and print its
-output. The test is the first one on the bug's page, or the one in FOLDER, or the one
-named TEST. With FOLDER TEST it can be any test, such as one that you have just written.
+		Long: `Print the patch that plants the bug, then run one test with the patch and print its
+output. By default this is the first test on the bug's page. FOLDER or TEST chooses
+another test from that page. With both FOLDER and TEST you can run any test, such as one
+that you have just written.
+
 If only the simulator finds the bug, try runs the page's seeds until one fails.
-Exits 1 if the test does not fail.`,
+The exit status is 1 if the test does not find the bug.`,
+		Example: `  raftlab zoo try double-vote
+  raftlab zoo try double-vote part1-election`,
 		Args: cobra.RangeArgs(1, 3),
 		RunE: func(c *cobra.Command, args []string) error {
 			root, chosen, err := zooBugs(args[:1])
@@ -125,7 +132,7 @@ func testOf(b bugs.Bug, args []string) (bugs.Probe, error) {
 	if len(args) == 0 {
 		return b.Probes[0], nil // seeds of the simulator
 	}
-	return bugs.Probe{}, fmt.Errorf("%s has no such test; see %s", b.Name, b.Page())
+	return bugs.Probe{}, fmt.Errorf("%s lists no test or folder %q; to run any other test, give both FOLDER and TEST", b.Page(), args[0])
 }
 
 var testTime = regexp.MustCompile(`\d+\.\d+s`)
@@ -210,10 +217,10 @@ var errEscaped = errors.New("the tests do not find every bug")
 func newZooRun() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "run [NAME…]",
-		Short: "See that the tests find each bug",
-		Long: `For each bug, run the tests on its page without the bug and with it. They must pass
-without it. With it they must fail and say what is broken. Without names, run all bugs.
-Exits 1 if a test does not find its bug, or if a patch no longer fits the sources.`,
+		Short: "Check that the tests find each bug",
+		Long: `For each bug, run the tests on its page twice. Without the bug they must pass. With the
+bug they must fail and say what is broken. If you name no bug, all bugs are run.
+The exit status is 1 if a test does not find its bug, or if a patch does not apply.`,
 	}
 	jobs := c.Flags().Int("jobs", runtime.GOMAXPROCS(0), "how many bugs to run at the same time")
 	c.RunE = func(c *cobra.Command, names []string) error {
@@ -256,12 +263,12 @@ func newZooOverlay() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "overlay NAME",
 		Short: "Write the changed files of a bug, to run any command with it",
-		Long: `Write the changed files of a bug to a folder, with the list that the flag -overlay of
-the go command reads. Print commands that find a seed of the simulator that fails with the
-bug, make its run shorter, and show it.`,
+		Long: `Write the files that a bug changes to a folder, together with the list that go build
+-overlay reads. Then print three commands: they find a seed of the simulator that fails
+with the bug, shrink its run, and replay it.`,
 		Args: cobra.ExactArgs(1),
 	}
-	dir := c.Flags().StringP("out", "o", "", "the folder (default: a temporary one)")
+	dir := c.Flags().StringP("out", "o", "", "write the files to this `FOLDER` (default: a temporary folder)")
 	c.RunE = func(c *cobra.Command, names []string) error {
 		root, chosen, err := zooBugs(names)
 		if err != nil {
