@@ -16,8 +16,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The chapters promise every function of the parts' algorithm and service. Each part grows out
-// of the one before it, so the book shows a function once, and later the lines that change.
+// The chapters promise to show every function of the parts' algorithm and service. Each part builds
+// on an earlier part, so the book shows a function in full once, and later only the lines that
+// change. partBefore names that earlier part.
 var partBefore = map[string]string{
 	"part1-election":    "",
 	"part2-commands":    "part1-election",
@@ -78,7 +79,8 @@ func TestPagesShowEveryFunction(t *testing.T) {
 	}
 }
 
-// function names a function of a part. No file of a part has two of the same name in the book.
+// function identifies a function of a part. Among the functions that belong in the book, no file has
+// two with the same name.
 type function struct{ file, name string }
 
 // functionsOf returns the lines of each function of a part that belongs in the book.

@@ -9,7 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// An extra step is not in its part. The chapter shows the patch that the lab's tests run.
+// The solution of a lab's extra step is not in the part's code, so the chapter cannot quote it from
+// there. The lines that the chapter shows must be those of the patch that the lab's tests run.
 func TestChaptersShowTheExtraSteps(t *testing.T) {
 	patch := regexp.MustCompile("(?s)```diff\n(.*?)```")
 	for chapter, variants := range map[string]struct{ whole, partly string }{
@@ -30,7 +31,7 @@ func TestChaptersShowTheExtraSteps(t *testing.T) {
 	}
 }
 
-// changedLines returns the lines of a patch that come or go, without empty lines and imports.
+// changedLines returns the lines that a patch adds or removes, without empty lines and imports.
 func changedLines(patch string) (lines []string) {
 	boring := regexp.MustCompile(`^(--- .*|[+-]\s*((import )?"\w+")?)$`)
 	for line := range strings.SplitSeq(patch, "\n") {

@@ -17,12 +17,14 @@ import (
 	"raftkv/internal/labs"
 )
 
-// checkOutput matches what a chapter quotes of raftlab check. The comment above the block names the
-// lab, and the obvious version as a file of the lab's folder "wrong".
+// checkOutput matches a block in which a chapter quotes the output of raftlab check. The HTML comment
+// above the block names the lab, and the patch in the lab's folder "wrong" that has the naive
+// solution.
 var checkOutput = regexp.MustCompile("(?s)<!-- check (\\S+) (\\S+) -->\n```text\n(.*?)```")
 
-// A chapter asks for the obvious version of a function, and quotes the check that breaks it. The
-// reader gets that output at that point of the chapter, while the later holes are still empty.
+// A chapter asks the reader for the naive version of a function, and quotes the check that it fails.
+// The reader must get the same output at that point of the chapter, when the functions of later tasks
+// are still empty.
 func TestChaptersQuoteWhatTheChecksPrint(t *testing.T) {
 	root, err := filepath.Abs("..")
 	require.NoError(t, err)

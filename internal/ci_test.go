@@ -16,7 +16,8 @@ import (
 func runCI(t *testing.T, stages ...string) (output string, status int) {
 	bin := t.TempDir()
 	script := "#!/bin/sh\necho \"go $* for ${GOOS:-this system}\"\ntest \"$GOOS\" != darwin\n"
-	// Not os.WriteFile: a process that starts meanwhile would inherit the open file, and Linux then refuses to run it.
+	// Let a child process write the script. With os.WriteFile, a process that a parallel test starts
+	// could inherit the open file, and Linux refuses to run a file that is open for writing.
 	write := exec.Command("sh", "-c", `printf %s "$1" >"$2" && chmod +x "$2"`, "sh", script, filepath.Join(bin, "go"))
 	require.NoError(t, write.Run())
 	ci := exec.Command("../.ci/run", stages...)

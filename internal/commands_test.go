@@ -18,8 +18,9 @@ import (
 
 var repository = os.DirFS("..")
 
-// Each command of go, make and .ci in each page, also in running text, names packages, tests, flags,
-// targets and stages that exist. The tests of the same name in cmd/ check raftkv and raftlab.
+// Every go, make and .ci command on a page, in a code block or in running text, must name only
+// packages, tests, flags, targets and stages that exist. The tests of the same name in cmd/ check the
+// commands of raftkv and raftlab.
 func TestCommandsOfThePages(t *testing.T) {
 	all, err := pages.Commands(repository)
 	require.NoError(t, err)
@@ -30,9 +31,9 @@ func TestCommandsOfThePages(t *testing.T) {
 		case c.Program == "go":
 			err = checkGo(t, c)
 		case c.Program == "make":
-			err = allStandIn(t, "Makefile", `(?m)^%s:`, c.Args)
+			err = allOccurIn(t, "Makefile", `(?m)^%s:`, c.Args)
 		case c.Program == ".ci/run":
-			err = allStandIn(t, ".ci/run", `(?m)^(run_%s\(\)|%[1]s=\()`, c.Args)
+			err = allOccurIn(t, ".ci/run", `(?m)^(run_%s\(\)|%[1]s=\()`, c.Args)
 		case strings.HasPrefix(c.Program, ".ci/"):
 			_, err = fs.Stat(repository, path.Clean(c.Program))
 		default:
@@ -47,14 +48,14 @@ func TestCommandsOfThePages(t *testing.T) {
 	t.Logf("%d commands", checked)
 }
 
-// A reader has installed nothing but Go. So a page that says to type a bare raftlab must say where it comes
-// from, at the latest a few lines below.
+// A reader has installed nothing but Go. So a page that tells the reader to type raftlab must say how
+// to get that program, either earlier or within the next few lines.
 func TestPagesSayHowToGetRaftlab(t *testing.T) {
 	all, err := pages.Commands(repository)
 	require.NoError(t, err)
 	seen := map[string]bool{"CHANGELOG.md": true}
 	how := regexp.MustCompile("install\\.md|go install |`go run \\./cmd/raftlab`")
-	onlyNames := regexp.MustCompile(`^( [a-z]+| --[a-z-]+)*$`) // of a command and its flags
+	onlyNames := regexp.MustCompile(`^( [a-z]+| --[a-z-]+)*$`) // matches the name of a command and of flags, without arguments
 	for _, c := range all {
 		isName := c.Inline && onlyNames.MatchString(" "+strings.Join(c.Args, " "))
 		if c.Program != "raftlab" || !c.Bare || isName || seen[c.Page] {
@@ -68,8 +69,9 @@ func TestPagesSayHowToGetRaftlab(t *testing.T) {
 	}
 }
 
-// allStandIn returns an error unless the file matches the pattern with each of the names in it.
-func allStandIn(t *testing.T, file, pattern string, names []string) error {
+// allOccurIn returns an error unless, for each of the names, the file matches the pattern with that
+// name filled in.
+func allOccurIn(t *testing.T, file, pattern string, names []string) error {
 	for _, name := range names {
 		if !pages.Placeholder(name) && !regexp.MustCompile(fmt.Sprintf(pattern, regexp.QuoteMeta(name))).MatchString(read(t, "../"+file)) {
 			return fmt.Errorf("%s has no %s", file, name)
@@ -113,7 +115,7 @@ func goCallOf(args []string) goCall {
 
 func checkGo(t *testing.T, c pages.Command) error {
 	if slices.Contains([]string{"mod", "env", "get", "tool", "version", "doc", "work"}, c.Args[0]) {
-		return nil // they name nothing of ours
+		return nil // these commands name no package of this repository
 	}
 	if !slices.Contains([]string{"test", "run", "build", "install", "vet"}, c.Args[0]) {
 		return fmt.Errorf("go has no command %s that this test knows", c.Args[0])
@@ -123,7 +125,7 @@ func checkGo(t *testing.T, c pages.Command) error {
 	for _, p := range slices.DeleteFunc(call.packages, pages.Placeholder) {
 		found := foldersOf(path.Join(cmp.Or(call.options["C"], moduleOf(c.Page)), p))
 		if len(found) == 0 {
-			found = foldersOf(path.Clean(p)) // the page of another module can speak of the root, too
+			found = foldersOf(path.Clean(p)) // a page in another module can also name a package of the root module
 		}
 		if len(found) == 0 {
 			return fmt.Errorf("there is no package %s", p)
@@ -131,7 +133,7 @@ func checkGo(t *testing.T, c pages.Command) error {
 		folders = append(folders, found...)
 	}
 	if len(folders) == 0 {
-		return nil // it runs in a folder of the reader
+		return nil // the command runs in the reader's own folder
 	}
 	for _, name := range call.ownFlags {
 		if !definesFlag(t, slices.Concat(folders, []string{"rafttest"}, foldersOf(path.Dir(c.Page)+"/...")), name) {

@@ -58,7 +58,8 @@ func runsWith(t *testing.T, link, setting string) bool {
 	return !strings.Contains(header, setting)
 }
 
-// A laptop's window has 768 pixels, and the site's bar takes some. The caption stands beside the figure.
+// A figure must fit into a laptop's window, which is 768 pixels high, below the site's navigation
+// bar. The caption needs no height, because it is beside the figure.
 func TestFiguresFitOnALaptop(t *testing.T) {
 	figures, err := filepath.Glob("../docs/figures/*.svg")
 	require.NoError(t, err)

@@ -19,7 +19,8 @@ import (
 var madeByCommand = regexp.MustCompile(`(?:\s(?:-o|--out|--data|--dir|--certs|--csv|--json|--html)[ =]` +
 	`|snapshot save |raftlab grade |\$ (?:cp -R|mv) \S+ |\s>>?)(?:\./)?([a-z][\w./$-]*)`)
 
-// madeByDefault is what commands make although no page has it as an argument.
+// madeByDefault lists the files that commands create under a default name, which no page passes as an
+// argument.
 var madeByDefault = []string{
 	"certs/ca.key", "certs/ca.crt", "any/folder/ca.key", // raftkv cert
 	".raftkv-session",
@@ -30,7 +31,8 @@ var madeByDefault = []string{
 	"raftkv", "raftkv.exe", "raftlab", // go build
 }
 
-// Otherwise `git add -A` takes private keys and marks, and --version calls the next build dirty.
+// Git must ignore the files that the pages' commands create. Otherwise `git add -A` would add private
+// keys and students' marks, and --version would report the next build as dirty.
 func TestGitIgnoresWhatPagesMake(t *testing.T) {
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip("needs git")
@@ -50,7 +52,7 @@ func TestGitIgnoresWhatPagesMake(t *testing.T) {
 		madeBy[name] = "a default"
 	}
 
-	// A new repository has no rules of the user's.
+	// Use a new repository, so that the user's own ignore rules do not affect the result.
 	clone := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(clone, ".gitignore"), []byte(read(t, "../.gitignore")), 0o600))
 	require.NoError(t, exec.Command("git", "init", "--quiet", "--template=", clone).Run())

@@ -12,13 +12,14 @@ import (
 
 const changelog = "../CHANGELOG.md"
 
-// frozenPage belongs to test data that fix a released format, so no byte of it may change.
+// frozenPage is part of the test data that pin a released format, so it must not change.
 const frozenPage = "../kvservice/store/testdata/88035eb/README.md"
 
 // releaseRow is a row of the changelog's table that has a commit.
 var releaseRow = regexp.MustCompile("(?m)^\\| (\\d+\\.[\\d.]+) \\| `([0-9a-f]{7,})` \\|$")
 
-// A reader can compare two numbers, but not two commits. So only the changelog's table has commits.
+// A reader can tell which of two release numbers is newer, but not which of two commits. So pages
+// name releases by number, and only the changelog's table has their commits.
 func TestPagesCallReleasesByNumber(t *testing.T) {
 	releases := releaseRow.FindAllStringSubmatch(read(t, changelog), -1)
 	require.GreaterOrEqual(t, len(releases), 3, "rows in the table of %s", changelog)

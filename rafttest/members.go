@@ -21,8 +21,8 @@ type MemberNode interface {
 
 // Configuration says which servers vote.
 type Configuration struct {
-	Index     int   // of its entry, or of the snapshot that covers the entry; 0 for the first one
-	Voters    []int // in order
+	Index     int   // the index of its entry, or of the snapshot that covers the entry; 0 for the initial configuration
+	Voters    []int // sorted
 	OldVoters []int // in a joint configuration the voters before the change; otherwise empty
 }
 

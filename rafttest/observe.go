@@ -14,8 +14,8 @@ type Observer interface {
 //
 //	"step"     Server has handled the event Text; the messages that it has sent follow
 //	"crash"    Server has crashed, as Text says
-//	"send"     Message has left; if it is lost at once, Text says why and its Number is 0
-//	"arrive"   Message has ended its way; if it is lost, Text says why
+//	"send"     Message has been sent; if it is lost at once, Text says why and its Number is 0
+//	"arrive"   Message is due at its receiver; if it is lost instead, Text says why
 //	"call"     Client has begun the call Text
 //	"timeout"  Client no longer waits for Server
 //	"return"   the call of Client has ended with the answer Text
@@ -23,13 +23,13 @@ type Observer interface {
 type Event struct {
 	Kind    string
 	Server  *Server
-	Client  int // from 1 on
+	Client  int // the client's number, starting at 1
 	Message Waiting
 	Text    string
 }
 
-// emit gives an event to the observer. During a step the event waits, because the observer must
-// first get the step, with the state after it.
+// emit gives an event to the observer. An event that occurs during a server's step is queued, because
+// the observer must first get the step itself, with the state after it.
 func (c *Cluster) emit(e Event) {
 	switch {
 	case c.observer == nil:

@@ -36,7 +36,8 @@ func TestObserverDoesNotChangeTheRun(t *testing.T) {
 	require.Equal(t, appendInChaos(t).Trace(40), appendInChaos(&observer{T: t}).Trace(40))
 }
 
-// Each message is sent before it arrives, and arrives once or is still on its way. Each call returns.
+// Each message is sent before it arrives, and either arrives once or is still in flight. Each call
+// returns.
 func TestObserverMissesNothing(t *testing.T) {
 	o := &observer{T: t}
 	c := appendInChaos(o)

@@ -6,7 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// One seed cannot meet every event. That is no broken rule, so only --coverage fails for it.
+// Not every counted event can occur in one seed. That breaks no rule, so chaos fails for it only with
+// --coverage.
 func TestChaosDemandsCoverageOnlyOnRequest(t *testing.T) {
 	out, err := lab(t, "chaos", "--profile", "commands", "--seeds", "1")
 	require.NoError(t, err)

@@ -1,7 +1,7 @@
 package main
 
-// The flags of the release 88035eb that the help does not show. Each wraps today's command, which
-// runs unchanged if the flag is not used.
+// This file keeps the flags of release 88035eb working, although the help does not show them. Each
+// flag wraps the current command, which runs unchanged if the flag is not used.
 
 import (
 	"bytes"
@@ -58,22 +58,22 @@ func oneOf(value string, allowed ...string) error {
 func oldPlayFlags(c *cobra.Command) {
 	color := c.Flags().String("color", "auto", "auto, always or never; it has no effect")
 	hide(c, "color")
-	today := c.RunE
+	current := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if err := oneOf(*color, "auto", "always", "never"); err != nil {
 			return fmt.Errorf("--color: %w", err)
 		}
-		return today(c, args)
+		return current(c, args)
 	}
 }
 
 func oldSkeletonFlags(c *cobra.Command) {
 	verify := c.Flags().Bool("verify", false, "write nothing, and check the skeletons and the solutions")
 	hide(c, "verify")
-	today := c.RunE
+	current := c.RunE
 	c.RunE = func(c *cobra.Command, parts []string) error {
 		if !*verify {
-			return today(c, parts)
+			return current(c, parts)
 		}
 		if len(parts) == 0 {
 			parts = labs.Parts()
@@ -96,13 +96,13 @@ func oldZooFlags(formats ...string) func(*cobra.Command) {
 	return func(c *cobra.Command) {
 		format := c.Flags().StringP("write-out", "w", "text", strings.Join(formats, " or "))
 		hide(c, "write-out")
-		today := c.RunE
+		current := c.RunE
 		c.RunE = func(c *cobra.Command, names []string) error {
 			if err := oneOf(*format, formats...); err != nil {
 				return fmt.Errorf("--write-out: %w", err)
 			}
 			if *format == "text" || c.Name() == "run" { // zoo run calls printZooResults
-				return today(c, names)
+				return current(c, names)
 			}
 			_, chosen, err := zooBugs(names)
 			if err != nil {
@@ -156,9 +156,9 @@ func oldReplayFlags(c *cobra.Command) {
 	for _, other := range []string{"seed", "decisions", "profile"} {
 		c.MarkFlagsMutuallyExclusive("trace", other)
 	}
-	today := c.RunE
+	current := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) error {
-		show := func() error { return today(c, args) }
+		show := func() error { return current(c, args) }
 		if *file != "" {
 			show = func() error { return showTrace(c, *file) }
 		}

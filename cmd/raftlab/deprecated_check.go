@@ -34,10 +34,10 @@ func oldCheckFlags(c *cobra.Command) {
 	page := c.Flags().String("html", "", "write the verdict and the failing runs to this file, as a page")
 	fd := c.Flags().Int("verdict-fd", 0, "also write the verdict as JSON to this open file descriptor")
 	hide(c, "write", "html", "verdict-fd")
-	today := c.RunE
+	current := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		if *page == "" && *fd == 0 || valueOf(c, "trace") == "true" {
-			return today(c, args)
+			return current(c, args)
 		}
 		o := oldCheck{dir: cmp.Or(strings.Join(args, ""), "."), only: valueOf(c, "only"), format: formatOf(c), page: *page}
 		if err := oneOf(o.format, "text", "json"); err != nil {
@@ -50,7 +50,7 @@ func oldCheckFlags(c *cobra.Command) {
 			return err
 		}
 		if o.only != "" && !slices.ContainsFunc(o.lab.Checks, func(c labs.Check) bool { return c.ID == o.only }) {
-			return today(c, args) // it refuses the name
+			return current(c, args) // the current command reports the unknown name
 		}
 		if *fd != 0 {
 			o.verdicts = os.NewFile(uintptr(*fd), "--verdict-fd")
@@ -78,9 +78,9 @@ func oldCheckFlags(c *cobra.Command) {
 }
 
 func (o oldCheck) once(ctx context.Context, out io.Writer) error {
-	var texts []string // of the page
+	var texts []string // the texts for the HTML page
 	err := o.lab.WithProgram(ctx, o.dir, func(binary string) (err error) {
-		texts, err = o.judge(ctx, binary, out)
+		texts, err = o.printVerdict(ctx, binary, out)
 		return err
 	})
 	if problem, ok := errors.AsType[labs.ProblemError](err); ok {
@@ -93,8 +93,9 @@ func (o oldCheck) once(ctx context.Context, out io.Writer) error {
 	return err
 }
 
-// judge prints the verdict. For the page it returns the verdict, and the steps of each failed run.
-func (o oldCheck) judge(ctx context.Context, binary string, out io.Writer) (texts []string, err error) {
+// printVerdict runs the checks and prints the verdict. It returns the texts for the HTML page: the
+// verdict, and the steps of each failed run.
+func (o oldCheck) printVerdict(ctx context.Context, binary string, out io.Writer) (texts []string, err error) {
 	options := judge.Options{Only: o.only}
 	if o.seed != 0 {
 		options.Seeds = []uint64{o.seed}

@@ -1,6 +1,7 @@
 package main
 
-// What raftlab needs when it runs far from a clone: its own sources, and the go command.
+// This file has what raftlab needs when it runs outside a clone: it unpacks its embedded sources, and
+// explains a missing go command.
 
 import (
 	"bytes"
@@ -54,7 +55,8 @@ func unpack(sources fs.FS, parent string) (root string, err error) {
 	return root, nil
 }
 
-// ensureFile gives a file this text. No reader sees half of it.
+// ensureFile writes text to a file, unless the file already has that text. It replaces the file
+// atomically, so no reader sees a partial file.
 func ensureFile(name string, text []byte) error {
 	isRight := func() bool {
 		found, err := os.ReadFile(name)
@@ -103,7 +105,7 @@ func isCurrentFolder(folder string) bool {
 	return err == nil && os.SameFile(here, there)
 }
 
-// shellWord returns a path as a user must type it.
+// shellWord returns a path as a user must type it in a shell, with quotes if it needs them.
 func shellWord(path string) string {
 	if strings.ContainsAny(path, " ()&'") {
 		return `"` + path + `"`

@@ -9,7 +9,7 @@ import (
 	"raftkv/internal/sim"
 )
 
-// With only a name, zoo try has a test or seeds to run, and lines to show.
+// For every bug, zoo try NAME must find a test or seeds to run, and a patch to print.
 func TestEveryBugCanBeTried(t *testing.T) {
 	_, all, err := zooBugs(nil)
 	require.NoError(t, err)

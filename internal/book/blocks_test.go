@@ -17,7 +17,7 @@ func render(t *testing.T, markdown string) string {
 	return string(b.documents["README.md"].Body)
 }
 
-// Each task is followed by its solution, and no part of the solution stands open.
+// Each task is followed by its solution, and the whole solution is folded away.
 func TestChaptersFoldEachSolution(t *testing.T) {
 	name := regexp.MustCompile(`<code>([\w.]+)</code>`)
 	fold := regexp.MustCompile(`(?s)<details.*?</details>`)

@@ -1,17 +1,18 @@
 // Package book turns the pages of a repository into a site that reads like a book.
 //
-// There are three types here. A [Book] is a first page, README.md, and everything that it leads to.
-// A document is one of its pages: a text, a file of source code, or the list of a folder. [Options]
-// are what the files of the repository do not say.
+// A [Book] has a front page, README.md, and every file that can be reached from there by links. A
+// document is one of its pages: a Markdown page, a source file, or the listing of a folder. [Options]
+// are the inputs that do not come from the repository's files.
 //
 //	book.go      which files the site has, and where
-//	front.go     the first page
-//	markdown.go  a text as HTML, with its links, pictures and quoted code
-//	source.go    coloured code, and the line of a declaration
-//	blocks.go    which code is folded, and what its button copies
+//	front.go     the front page
+//	markdown.go  Markdown as HTML, with its links, pictures and quoted code
+//	source.go    syntax highlighting, and the line of a declaration
+//	blocks.go    what the copy button of a code block copies
+//	tables.go    tables on narrow screens
 //	contents.go  the table of contents
-//	search.go    the index for the search; files/search.js ranks the hits
-//	files/       the frame of each page, its styles and its scripts
+//	search.go    the search index; files/search.js ranks the hits
+//	files/       the page templates, styles and scripts
 package book
 
 import (
@@ -30,27 +31,27 @@ import (
 //go:embed files
 var assets embed.FS
 
-var frame = template.Must(template.ParseFS(assets, "files/page.html", "files/front.html"))
+var layout = template.Must(template.ParseFS(assets, "files/page.html", "files/front.html"))
 
 // Policy is a Content-Security-Policy that lets a page load only what comes from its own server.
 const Policy = "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; img-src 'self' data:; base-uri 'none'; form-action 'none'"
 
-// formerAddresses has the addresses under which a page was published before it got its present name.
-// The site has the page there too, so a link from outside still finds it, and the section that it names.
-// Both addresses must be in one folder, because the links of a page are relative.
+// formerAddresses maps the old address of a renamed page to its current address. The site serves the
+// page at both, so links from other sites, including links to a section, keep working. Both addresses
+// must be in the same folder, because the links in a page are relative.
 var formerAddresses = map[string]string{
 	"docs/chapters/09-membership.html": "docs/chapters/10-membership.html",
 	"docs/chapters/10-reads.html":      "docs/chapters/09-reads.html",
 }
 
-// Options are what a book must know beside the files of the repository. Each field can be empty.
+// Options are the inputs of a book other than the files of the repository. Each field can be empty.
 type Options struct {
 	Runs       map[string]string // the link of each picture that shows a run, by the picture's path
 	Repository string            // the web address of the repository
 	Notices    []byte            // the licences of the code that the site runs; every page links to them
 
-	// The first page plays Election, which is the JSON of some frames of package page.
-	// ElectionLink opens the same run in the player.
+	// Election is the run that the front page animates, as JSON frames of package page. ElectionLink
+	// opens the same run in the player.
 	Election     []byte
 	ElectionLink string
 }
@@ -59,8 +60,9 @@ type Options struct {
 type Book struct {
 	Files map[string][]byte // by their paths in the site
 
-	// Missing are the files that a page links to and that the repository lacks, such as the engines in
-	// the sources that raftlab carries. Such a link is plain text.
+	// Missing are the files that a page links to but that the repository does not have. For example,
+	// the sources that are embedded in raftlab do not include the engines. A link to such a file is
+	// rendered as plain text.
 	Missing []string
 
 	repository fs.FS
@@ -80,7 +82,7 @@ type document struct {
 	declared map[string]int // in Go code: the line of each name
 }
 
-// New renders the first page, README.md and all that it leads to.
+// New renders the front page, README.md, and every file that can be reached from there by links.
 func New(repository fs.FS, options Options) (*Book, error) {
 	b := &Book{Files: map[string][]byte{}, repository: repository, options: options, documents: map[string]*document{}}
 	if b.add("README.md") == nil {
@@ -105,15 +107,15 @@ func New(repository fs.FS, options Options) (*Book, error) {
 	for _, name := range []string{"site.css", "site.js", "search.js", "front.css", "front.js"} {
 		data, err := assets.ReadFile("files/" + name)
 		b.Files[name] = data
-		b.note(err)
+		b.recordError(err)
 	}
 	slices.Sort(b.Missing)
 	b.Missing = slices.Compact(b.Missing)
 	return b, b.err
 }
 
-// note keeps the first error.
-func (b *Book) note(err error) {
+// recordError keeps the first error, which New returns at the end.
+func (b *Book) recordError(err error) {
 	if b.err == nil {
 		b.err = err
 	}
@@ -124,8 +126,8 @@ func (b *Book) exists(name string) bool {
 	return err == nil
 }
 
-// add adds a file or a folder of the repository, and all that it links to. It returns nil if there
-// is none of that name.
+// add adds a file or a folder of the repository, and everything that it links to. It returns nil if
+// the repository has no such file or folder.
 func (b *Book) add(name string) *document {
 	if readme := path.Join(name, "README.md"); b.exists(readme) {
 		name = readme
@@ -148,7 +150,7 @@ func (b *Book) add(name string) *document {
 		return d
 	}
 	data, err := fs.ReadFile(b.repository, name)
-	b.note(err)
+	b.recordError(err)
 	switch path.Ext(name) {
 	case ".md":
 		d.Address = strings.NewReplacer("README.md", "index.html", ".md", ".html").Replace(address)
@@ -168,24 +170,24 @@ func (b *Book) add(name string) *document {
 // list makes the page of a folder that has no README.md.
 func (b *Book) list(d *document, folder string) {
 	entries, err := fs.ReadDir(b.repository, folder)
-	b.note(err)
+	b.recordError(err)
 	body := "<h1>" + html.EscapeString(folder) + "</h1>\n<ul>\n"
 	for _, e := range entries {
 		name := path.Join(folder, e.Name())
 		text := "<code>" + html.EscapeString(e.Name()) + "</code>"
 		// Tests and deeper folders would bring the whole repository into the site.
 		if e.IsDir() && b.exists(name+"/README.md") || !e.IsDir() && !strings.HasSuffix(name, "_test.go") {
-			text = fmt.Sprintf(`<a href="%s">%s</a>`, d.top()+b.add(name).Address, text)
+			text = fmt.Sprintf(`<a href="%s">%s</a>`, d.pathToRoot()+b.add(name).Address, text)
 		}
 		body += "<li>" + text + "</li>\n"
 	}
 	d.Body = template.HTML(body + "</ul>\n")
 }
 
-// top returns the way from a document to the top of the site.
-func (d *document) top() string { return strings.Repeat("../", strings.Count(d.Address, "/")) }
+// pathToRoot returns the relative path from a document to the root of the site, such as "../../".
+func (d *document) pathToRoot() string { return strings.Repeat("../", strings.Count(d.Address, "/")) }
 
-// page puts a document into the frame that all pages have.
+// page renders a document with the layout that all pages share.
 func (b *Book) page(d *document, groups []group) []byte {
 	view := struct {
 		Policy, Top          string
@@ -193,7 +195,7 @@ func (b *Book) page(d *document, groups []group) []byte {
 		Page, Previous, Next *document
 		Groups               []group
 		HasNotices           bool
-	}{Policy: Policy, Top: d.top(), Repository: b.options.Repository, Page: d, Groups: groups, HasNotices: len(b.options.Notices) > 0}
+	}{Policy: Policy, Top: d.pathToRoot(), Repository: b.options.Repository, Page: d, Groups: groups, HasNotices: len(b.options.Notices) > 0}
 	for _, g := range groups {
 		if i := slices.Index(g.Pages, d); i >= 0 {
 			if i > 0 {
@@ -205,7 +207,7 @@ func (b *Book) page(d *document, groups []group) []byte {
 		}
 	}
 	var out bytes.Buffer
-	b.note(frame.Execute(&out, view))
+	b.recordError(layout.Execute(&out, view))
 	return out.Bytes()
 }
 

@@ -18,8 +18,8 @@ const bookTitle = "The book" // of the group that has the chapters
 
 var headingOrLink = regexp.MustCompile(`(?m)^## (.+)$|\]\(([^):#\s]+\.md)\)`)
 
-// contents returns the book, which is the chapters in the order of their file names. Then come
-// README.md and the other pages, grouped as in docs/README.md.
+// contents returns the groups of the table of contents. The first group has the chapters, in the
+// order of their file names. Then come README.md and the other pages, grouped as in docs/README.md.
 func (b *Book) contents() []group {
 	groups := []group{{Title: bookTitle}}
 	listed := map[*document]bool{nil: true}
@@ -30,12 +30,12 @@ func (b *Book) contents() []group {
 		}
 	}
 	chapters, err := fs.Glob(b.repository, "docs/chapters/*.md")
-	b.note(err)
+	b.recordError(err)
 	for _, name := range chapters {
 		list(name)
 	}
 	overview, err := fs.ReadFile(b.repository, "docs/README.md")
-	b.note(err)
+	b.recordError(err)
 	groups = append(groups, group{Title: "The project"})
 	list("README.md")
 	b.documents["README.md"].Title = "README" // its heading is the name of the whole site

@@ -31,7 +31,7 @@ func (b *Book) addFront(groups []group) {
 		view.Player = template.URL("explore/index.html#" + b.options.ElectionLink)
 	}
 	var body strings.Builder
-	b.note(frame.ExecuteTemplate(&body, "front.html", view))
+	b.recordError(layout.ExecuteTemplate(&body, "front.html", view))
 	front := &document{Address: "index.html", Title: "Raft, line by line", Body: template.HTML(body.String()), IsFront: true}
 	b.Files[front.Address] = b.page(front, groups)
 }

@@ -15,7 +15,8 @@ import (
 	goldmarkhtml "github.com/yuin/goldmark/renderer/html"
 )
 
-// The texts are our own, so their HTML passes: solutions and answers stand in <details>.
+// Raw HTML in the pages is passed through, because solutions and answers use <details>. That is safe
+// because the pages come from this repository.
 var converter = goldmark.New(
 	goldmark.WithExtensions(extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute))),
 	goldmark.WithRendererOptions(goldmarkhtml.WithUnsafe()),
@@ -23,15 +24,15 @@ var converter = goldmark.New(
 
 // These patterns match what goldmark writes. It escapes the text between the tags.
 var (
-	heading   = regexp.MustCompile(`<h([1-6])>(.*)</h[1-6]>`)
-	picture   = regexp.MustCompile(`(?s)<p><img src="([^"]+)" alt="([^"]*)"[^>]*></p>(?:\n<p><em>((?:[^<]|</?(?:a|code|strong)\b)*)</em></p>)?`)
-	localLink = regexp.MustCompile(` (href|src)="([^":#]+)(#[^"]*)?"`)
-	code      = regexp.MustCompile(`(?s)<a .*?</a>|(?:<!-- code (\S+)[^>]*-->\s*)?<pre><code(?: class="language-([^"]+)")?>(.*?)</code></pre>|<code>([^<]*)</code>`)
-	symbol    = regexp.MustCompile(`^[\w./-]+\.go(#[\w.]+)?$`)
-	moment    = regexp.MustCompile(`raftlab explore '([^']+)'$`)
-	onward    = regexp.MustCompile(`<p><strong>Next:</strong> <a [^>]*>[^<]*</a>\.?</p>\n$`) // the frame has this link
-	tag       = regexp.MustCompile(`(?s)<!--.*?-->|<[^>]*>`)
-	notInName = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
+	heading        = regexp.MustCompile(`<h([1-6])>(.*)</h[1-6]>`)
+	picture        = regexp.MustCompile(`(?s)<p><img src="([^"]+)" alt="([^"]*)"[^>]*></p>(?:\n<p><em>((?:[^<]|</?(?:a|code|strong)\b)*)</em></p>)?`)
+	localLink      = regexp.MustCompile(` (href|src)="([^":#]+)(#[^"]*)?"`)
+	code           = regexp.MustCompile(`(?s)<a .*?</a>|(?:<!-- code (\S+)[^>]*-->\s*)?<pre><code(?: class="language-([^"]+)")?>(.*?)</code></pre>|<code>([^<]*)</code>`)
+	symbol         = regexp.MustCompile(`^[\w./-]+\.go(#[\w.]+)?$`)
+	exploreCommand = regexp.MustCompile(`raftlab explore '([^']+)'$`)
+	nextLink       = regexp.MustCompile(`<p><strong>Next:</strong> <a [^>]*>[^<]*</a>\.?</p>\n$`) // the page layout adds this link itself
+	tag            = regexp.MustCompile(`(?s)<!--.*?-->|<[^>]*>`)
+	notInName      = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
 
 func plain(markup string) string {
@@ -45,9 +46,9 @@ func replace(text string, pattern *regexp.Regexp, with func(groups []string) str
 
 func (b *Book) markdown(d *document, name string, source []byte) {
 	var converted bytes.Buffer
-	b.note(converter.Convert(source, &converted))
+	b.recordError(converter.Convert(source, &converted))
 	folder := path.Dir(name)
-	text := d.nameSections(onward.ReplaceAllString(converted.String(), ""))
+	text := d.nameSections(nextLink.ReplaceAllString(converted.String(), ""))
 	text = replace(text, picture, func(m []string) string {
 		button := ""
 		if link := b.options.Runs[path.Join(folder, m[1])]; link != "" {
@@ -60,7 +61,7 @@ func (b *Book) markdown(d *document, name string, source []byte) {
 		if target == nil {
 			return ""
 		}
-		return fmt.Sprintf(` %s="%s"`, m[1], d.top()+target.at(m[3]))
+		return fmt.Sprintf(` %s="%s"`, m[1], d.pathToRoot()+target.at(m[3]))
 	})
 	text = replace(text, code, func(m []string) string {
 		switch quoted, language, block, span := m[1], m[2], html.UnescapeString(m[3]), html.UnescapeString(m[4]); {
@@ -71,46 +72,49 @@ func (b *Book) markdown(d *document, name string, source []byte) {
 			return b.block(language, block)
 		case symbol.MatchString(span):
 			return b.linkToSource(d, folder, span, m[0])
-		case moment.MatchString(span):
-			return m[0] + play(moment.FindStringSubmatch(span)[1])
+		case exploreCommand.MatchString(span):
+			return m[0] + play(exploreCommand.FindStringSubmatch(span)[1])
 		}
 		return m[0]
 	})
 	text = table.ReplaceAllStringFunc(text, layOutTable)
-	d.Body = template.HTML(strings.ReplaceAll(text, playFrom, d.top()))
+	d.Body = template.HTML(strings.ReplaceAll(text, rootPlaceholder, d.pathToRoot()))
 }
 
-// playFrom stands for the top of the site in the links of play, which must not be taken for links to
-// files of the repository.
-const playFrom = "\x00:"
+// rootPlaceholder stands for the root of the site in the links that play returns. It is replaced
+// last, so that those links are not mistaken for links to files of the repository.
+const rootPlaceholder = "\x00:"
 
-// play returns a link to a moment in the player. It returns "" for a run that needs the go command.
+// play returns a link that opens a run in the player. It returns "" for a run that a static site
+// cannot play: a seed of the simulator, or a run with a planted bug.
 func play(link string) string {
 	if strings.Contains(link, "replay=") || strings.Contains(link, "bug=") {
 		return ""
 	}
-	return fmt.Sprintf(` <a class="play" href="%sexplore/index.html#%s">▶ Play it</a>`, playFrom, html.EscapeString(link))
+	return fmt.Sprintf(` <a class="play" href="%sexplore/index.html#%s">▶ Play it</a>`, rootPlaceholder, html.EscapeString(link))
 }
 
-// linkToSource links a text to file.go or file.go#Name. The file is in the folder of the page, or
-// its path begins at the top of the repository. Any other file is the reader's own, and gets no link.
+// linkToSource wraps text in a link to reference, which is file.go or file.go#Name. The path is
+// relative to the folder of the page or to the root of the repository. If there is no such file, the
+// page means a file that the reader writes, and the text gets no link.
 func (b *Book) linkToSource(d *document, folder, reference, text string) string {
 	file, name, _ := strings.Cut(reference, "#")
 	for _, candidate := range []string{path.Join(folder, file), file} {
 		if b.exists(candidate) && (candidate != file || strings.Contains(file, "/")) {
-			return fmt.Sprintf(`<a href="%s">%s</a>`, d.top()+b.add(candidate).at("#"+name), text)
+			return fmt.Sprintf(`<a href="%s">%s</a>`, d.pathToRoot()+b.add(candidate).at("#"+name), text)
 		}
 	}
 	return text
 }
 
-// at returns the address of a place in a document. place is "", or begins with #.
-func (d *document) at(place string) string {
-	name := strings.TrimPrefix(place, "#")
+// at returns the address of the document with a fragment, which is "" or begins with #. If the
+// fragment names a Go declaration, the address points to its line.
+func (d *document) at(fragment string) string {
+	name := strings.TrimPrefix(fragment, "#")
 	if line := cmp.Or(d.declared[name], d.declared[name[strings.LastIndex(name, ".")+1:]]); line != 0 {
 		return fmt.Sprintf("%s#L%d", d.Address, line)
 	}
-	return d.Address + strings.TrimSuffix(place, "#")
+	return d.Address + strings.TrimSuffix(fragment, "#")
 }
 
 // section is a heading, and the text up to the next one.
@@ -120,8 +124,8 @@ type section struct {
 	markup      string // what follows the heading
 }
 
-// nameSections gives each heading the name that GitHub gives it, so that the same links work in
-// both places.
+// nameSections gives each heading the anchor that GitHub gives it, so that the same links work on
+// GitHub and on the site.
 func (d *document) nameSections(text string) string {
 	between, seen := heading.Split(text, -1), map[string]int{}
 	return replace(text, heading, func(m []string) string {

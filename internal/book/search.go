@@ -13,7 +13,7 @@ type searchEntry struct {
 	IsTop                bool     `json:",omitzero"` // its heading is the title of the page
 	Text                 string   // the prose: a line for each paragraph, item or row of a table
 	Code                 string   `json:",omitzero"`
-	Terms                []string `json:",omitzero"` // in bold: a text marks a term so where it explains the term
+	Terms                []string `json:",omitzero"` // the words in bold, which is how a page marks a term that it defines
 }
 
 var (
@@ -24,8 +24,9 @@ var (
 	bold      = regexp.MustCompile(`(?s)<strong>(.*?)</strong>`)
 )
 
-// index returns each section of each text. Those of the contents come first, in their order, because
-// of two equal hits the search shows the earlier one first.
+// index returns the search index as JSON, with an entry for each section of each Markdown page. The
+// pages in the table of contents come first, in their order, because the search shows the earlier of
+// two equally good hits first.
 func (b *Book) index(groups []group) []byte {
 	var entries []searchEntry
 	done := map[*document]bool{}
@@ -46,7 +47,7 @@ func (b *Book) index(groups []group) []byte {
 	}
 	add(b.texts(), "other")
 	data, err := json.Marshal(entries)
-	b.note(err)
+	b.recordError(err)
 	return data
 }
 

@@ -15,7 +15,8 @@ import (
 	"github.com/alecthomas/chroma/v2/lexers"
 )
 
-// languages names the lexer for a block of Markdown or the ending of a file. Other code has no colours.
+// languages maps the language of a Markdown code block, or a file extension, to its lexer. Code in
+// other languages is not highlighted.
 var languages = map[string]string{
 	"go": "go", "sh": "bash", "bash": "bash", "diff": "diff", "json": "json", "py": "python", "python": "python", "yml": "yaml", "yaml": "yaml",
 }
@@ -47,7 +48,7 @@ func (b *Book) colour(language, text string) (lines []string) {
 	if name := languages[language]; name != "" {
 		var err error
 		tokens, err = chroma.Tokenise(chroma.Coalesce(lexers.Get(name)), nil, text)
-		b.note(err)
+		b.recordError(err)
 	}
 	for _, tokens := range chroma.SplitTokensIntoLines(tokens) {
 		var line strings.Builder
@@ -67,7 +68,7 @@ func (b *Book) block(language, text string) string {
 	return `<pre tabindex="0"` + copyAttribute(language, text) + `><code>` + strings.Join(b.colour(language, text), "\n") + "</code></pre>"
 }
 
-// source makes the page of a file. Each line has a name such as L12.
+// source makes the page of a source file. Each line has an anchor such as L12.
 func (b *Book) source(d *document, name string, text []byte) {
 	var body strings.Builder
 	fmt.Fprintf(&body, `<h1>%s</h1><pre class="numbered" tabindex="0"><code>`, html.EscapeString(name))
@@ -80,12 +81,12 @@ func (b *Book) source(d *document, name string, text []byte) {
 	}
 }
 
-// declarations returns the line of each name that a Go file declares. A method or a field also has
-// the name Type.Name. If two have the same name, the name alone means a declaration before a field,
-// and then the first one.
+// declarations returns the line of each name that a Go file declares. A method or a field is also
+// listed as Type.Name. If a bare name is ambiguous, any other declaration wins over a field, and
+// otherwise the first one in the file wins.
 func declarations(text []byte) map[string]int {
 	files, lines := token.NewFileSet(), map[string]int{}
-	file, _ := parser.ParseFile(files, "", text, parser.SkipObjectResolution) // a broken file still has some
+	file, _ := parser.ParseFile(files, "", text, parser.SkipObjectResolution) // after a syntax error, use the declarations that were parsed
 	declare := func(owner string, names ...*ast.Ident) {
 		for _, n := range names {
 			for _, name := range []string{n.Name, owner + "." + n.Name} {

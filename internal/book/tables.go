@@ -14,7 +14,7 @@ var (
 	dataCell   = regexp.MustCompile(`<td([^>]*)>(.*)</td>`)
 )
 
-// phoneRow is the number of letters in one line of a phone.
+// phoneRow is the number of characters that fit into one line on a phone.
 const phoneRow = 48
 
 // layOutTable prepares a table for narrow screens. If its rows are too long for a phone, it gets the
@@ -22,7 +22,7 @@ const phoneRow = 48
 func layOutTable(markup string) string {
 	headings := headerCell.FindAllStringSubmatch(markup, -1)
 	if len(headings) == 0 {
-		return markup // HTML that a page has written itself
+		return markup // a table that the page has written in raw HTML
 	}
 	widths, cells := make([]int, len(headings)), 0
 	markup = replace(markup, dataCell, func(m []string) string {

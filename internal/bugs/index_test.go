@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// group is a heading of docs/zoo/README.md, with the areas whose bugs stand under it.
+// group is a heading of docs/zoo/README.md, with the areas whose bugs are listed under it.
 type group struct {
 	heading string
 	chapter string // its file; "" for a topic of the store
@@ -32,7 +32,8 @@ var groups = []group{
 	{"The store: limits of memory and sessions", "", []string{"room"}},
 }
 
-// TestTable compares the tables of docs/zoo/README.md with the bugs. Each bug stands in one of them.
+// TestTable compares the tables of docs/zoo/README.md with the bugs. Each bug must be listed in one
+// of the tables.
 func TestTable(t *testing.T) {
 	root, bugs := readBugs(t)
 	var areas []string

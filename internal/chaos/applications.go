@@ -19,17 +19,17 @@ const (
 	accounts     = 4
 	firstBalance = 1000
 
-	jobPause     = 10 * time.Millisecond // the longest, between two jobs of a worker
-	usualLife    = time.Second           // of a worker
-	lockerLife   = 15 * time.Second      // longer, because a killed holder stops the others for a TTL
-	stallEvery   = 5 * time.Second       // a holder of the lock is paused until it has lost the lock
-	finishWithin = time.Minute           // after the end of all faults
+	jobPause     = 10 * time.Millisecond // the longest pause between two jobs of a worker
+	usualLife    = time.Second           // the mean time until a worker's process is killed
+	lockerLife   = 15 * time.Second      // the same for lock workers; longer, because a killed holder blocks the others for a TTL
+	stallEvery   = 5 * time.Second       // how often a holder of the lock is paused until it has lost the lock
+	finishWithin = time.Minute           // how long the applications can take to finish after all faults have ended
 )
 
 // ApplicationReport says what the applications have done. All of it was checked.
 type ApplicationReport struct {
-	Transfers, Overdrafts, Audits int // Overdrafts were refused
-	Increments, Stalls, Refused   int // under the lock; holders paused; writes without the lock
+	Transfers, Overdrafts, Audits int // Overdrafts are the transfers that were refused
+	Increments, Stalls, Refused   int // writes under the lock; paused holders; refused writes of former holders
 	Configurations, StatesSeen    int
 	Counted                       int
 	Jobs                          int // through the queue
@@ -52,7 +52,7 @@ func (r *ApplicationReport) String() string {
 	}, "\n")
 }
 
-// applications gives jobs to workers, and writes down what the store must hold in the end.
+// applications gives jobs to workers, and records what the store must hold at the end.
 type applications struct {
 	config    Config
 	endpoints []string
@@ -60,21 +60,21 @@ type applications struct {
 
 	cancel   context.CancelCauseFunc // ends all workers; the cause is the first violation
 	failure  func() error
-	stopping atomic.Bool    // writers begin no other job
-	writers  sync.WaitGroup // of the workers, those that end with stopping
+	stopping atomic.Bool    // tells the writers to start no more jobs
+	writers  sync.WaitGroup // the workers that end when stopping is set
 	workers  sync.WaitGroup
 	kills    map[string]*atomic.Int64
 	started  uint64
 
-	mu       sync.Mutex
-	report   ApplicationReport
-	balances map[string]int64
-	sums     map[int64]bool   // that the counter has returned
-	produced []string         // jobs in the queue
-	followed map[string]int64 // the last configuration that each follower has seen
-	token    int64            // the highest of the lock
-	unsure   int              // increments whose process was killed
-	stallAt  time.Time        // when the next holder is paused
+	mu                sync.Mutex
+	report            ApplicationReport
+	balances          map[string]int64
+	sums              map[int64]bool   // the sums that the counter has returned
+	produced          []string         // jobs in the queue
+	followed          map[string]int64 // the last configuration that each follower has seen
+	token             int64            // the highest fencing token so far
+	unknownIncrements int              // increments with an unknown outcome, because their process was killed
+	stallAt           time.Time        // when the next holder is paused
 }
 
 // step does the nth job of a worker.
@@ -85,7 +85,7 @@ func (r *run) startApplications(ctx context.Context) (*applications, error) {
 	a := &applications{
 		config: r.config, endpoints: r.endpoints(), operator: r.operator, kills: map[string]*atomic.Int64{},
 		balances: map[string]int64{}, sums: map[int64]bool{}, followed: map[string]int64{},
-		stallAt: time.Now(), // the first holder, so that a short run has one
+		stallAt: time.Now(), // pause the first holder, so that even a short run has a pause
 	}
 	if err := a.prepare(ctx); err != nil {
 		return nil, fmt.Errorf("cannot prepare the applications: %w", err)
@@ -121,7 +121,8 @@ func (a *applications) prepare(ctx context.Context) error {
 	if _, err := a.operator.Upgrade(ctx); err != nil {
 		return err
 	}
-	// Nearly each job has an Idempotency-Key, and the usual places last only for minutes.
+	// Nearly every job has an Idempotency-Key, so the session table would fill up within minutes at
+	// its default size.
 	if _, err := a.operator.RaiseLimits(ctx, api.LimitsRequest{Places: 10_000_000}); err != nil {
 		return err
 	}
@@ -144,7 +145,7 @@ func (a *applications) newWorker(application string, life time.Duration) *worker
 	return &worker{
 		name: fmt.Sprint(application, "-", a.started), binary: a.config.Applications, endpoints: a.endpoints,
 		meanLife: life, random: rand.New(rand.NewPCG(a.config.Seed, 1000+a.started)), kills: a.kills[application],
-		spared: &a.stopping,
+		stopKilling: &a.stopping,
 	}
 }
 

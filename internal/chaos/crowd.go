@@ -24,16 +24,17 @@ import (
 	"raftkv/kvservice"
 )
 
-// The crowd is made of clients that each push against one limit of the memory. Most of them are cheap
-// for the processors: they make a server hold something, and then wait.
+// The crowd is a set of clients that each drive a server to one of its memory limits. Most of them
+// need little CPU time: they make a server allocate something, and then wait. The ballast is the set
+// of large values that fills the store.
 const (
 	ballastBytes = 500_000 // of each value that fills the store
-	crowdWriters = 24      // at once, in each round
+	crowdWriters = 24      // concurrent writers in each round
 	slowReaders  = 12      // at each server
-	idleWatchers = 600     // at each server; more than it takes with 512 MiB
+	idleWatchers = 600     // at each server; more than a server with 512 MiB accepts
 )
 
-// CrowdReport counts what the crowd has met.
+// CrowdReport counts the answers that the crowd got.
 type CrowdReport struct {
 	Report
 	Answers map[string]int // by path and status, such as "/put DiskFull"
@@ -44,9 +45,10 @@ func (r CrowdReport) String() string {
 	return fmt.Sprintf("%v\npeak memory of the servers: %v MiB\nthe crowd got: %v", r.Report, r.PeakMiB, r.Answers)
 }
 
-// Crowd runs a cluster whose processes have capMiB of memory each, by ulimit -d. Writers, scans,
-// watches, hashes and backups push against all limits at once, beside the clients of [Run]. No server
-// must end, the checks of Run must hold, and after deletes the store must have room again. It needs Linux.
+// Crowd runs a cluster whose processes are limited to capMiB of memory each, with ulimit -d. Writers,
+// scans, watches, hashes and backups load the servers up to all their limits at once, while the
+// clients of [Run] also run. Every server must survive, the checks of Run must hold, and after
+// deletes the store must accept writes again. Crowd needs Linux.
 func Crowd(ctx context.Context, config Config, capMiB int) (CrowdReport, error) {
 	r := newRun(config)
 	r.capMiB = capMiB
@@ -77,14 +79,14 @@ func Crowd(ctx context.Context, config Config, capMiB int) (CrowdReport, error) 
 		}
 		report.PeakMiB = append(report.PeakMiB, s.peakMiB())
 	}
-	err := errors.Join(c.failed, c.makeRoom(ctx), clients.check(ctx, &r.report, r.endpoints()), r.compareStates(ctx))
+	err := errors.Join(c.failed, c.deleteBallast(ctx), clients.check(ctx, &r.report, r.endpoints()), r.compareStates(ctx))
 	report.Report = r.report
 	return report, err
 }
 
 type crowd struct {
 	*run
-	keys int // of the ballast; together more than the store takes
+	keys int // the number of ballast keys; their values together do not fit into the store
 	http *http.Client
 
 	mu      sync.Mutex
@@ -106,7 +108,7 @@ func (c *crowd) fill(ctx context.Context) error {
 	return fmt.Errorf("the store takes %d values of %d bytes, a quarter of its memory", c.keys, ballastBytes)
 }
 
-// push runs the crowd for the time of the run, or until a server ends.
+// push runs the crowd for the configured duration, or until a server exits.
 func (c *crowd) push(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, c.config.Duration)
 	defer cancel()
@@ -140,7 +142,8 @@ func (c *crowd) push(ctx context.Context) {
 
 func ballastKey(n int) string { return fmt.Sprintf("ballast/%04d", n) }
 
-// batchOf returns the body of a batch or a transaction on n neighbouring keys of the ballast.
+// batchOf returns the body of a batch or a transaction on n consecutive ballast keys. operation is a
+// format with %s for the key.
 func (c *crowd) batchOf(n int, operation string) string {
 	var operations []string
 	for first, i := rand.IntN(c.keys), 0; i < n; i++ {
@@ -165,12 +168,14 @@ func (c *crowd) write(ctx context.Context) {
 	writers.Wait()
 }
 
-// rewrite appends a byte to many values. That is a short entry, but each old state keeps the old values.
+// rewrite appends a byte to many values. The log entry is short, but it costs much memory, because
+// each point-in-time view that a scan or a backup holds keeps the old values.
 func (c *crowd) rewrite(ctx context.Context) {
 	c.ask(ctx, c.servers[0], api.PathTxn, c.batchOf(c.keys/4, `{"Append":{"Key":"%s","Value":"x"}}`))
 }
 
-// scan begins more scans than a server keeps, one each second. Then it continues the first.
+// scan begins more scans than a server keeps views for, one each second. Then it continues the first
+// scan, which must either fail or still see its original state.
 func (c *crowd) scan(ctx context.Context, s *server) {
 	const request = `{"Prefix":"ballast/","Limit":1,"After":%q,"At":%d}`
 	first := c.ask(ctx, s, api.PathScan, fmt.Sprintf(request, "", 0))
@@ -185,7 +190,7 @@ func (c *crowd) scan(ctx context.Context, s *server) {
 	}
 }
 
-// watch holds more watches than the server takes, and then asks for one more.
+// watch opens more watches than the server accepts, and then sends one more to record its status.
 func (c *crowd) watch(ctx context.Context, s *server) {
 	body := `{"Key":"quiet","Tag":"` + c.ask(ctx, s, api.PathWatch, `{"Key":"quiet"}`).Tag + `"}`
 	var more sync.WaitGroup
@@ -198,7 +203,8 @@ func (c *crowd) watch(ctx context.Context, s *server) {
 	more.Wait()
 }
 
-// stall sends a request on each of n connections, and closes them five seconds later, unread.
+// stall sends a request on each of n connections, and closes them five seconds later without reading
+// the responses.
 func (c *crowd) stall(ctx context.Context, s *server, n int, path, body string) {
 	for range n {
 		conn, err := new(net.Dialer).DialContext(ctx, "tcp", s.http.target())
@@ -212,8 +218,8 @@ func (c *crowd) stall(ctx context.Context, s *server, n int, path, body string) 
 	_ = sleep(ctx, 5*time.Second) // the caller sees the end of ctx
 }
 
-// backUp downloads the store, with a long pause after the header. The server can give the download
-// up, but a file that ends without an error must be whole.
+// backUp downloads a backup, with a long pause after the header. The server can abort the download,
+// but a download that ends without an error must be complete.
 func (c *crowd) backUp(ctx context.Context, s *server) {
 	request, _ := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+s.http.target()+api.PathAdminSnapshot, nil)
 	answer, err := c.http.Do(request)
@@ -269,8 +275,8 @@ func (c *crowd) fail(err error) {
 	c.failed = errors.Join(c.failed, err)
 }
 
-// makeRoom deletes the ballast. Then the store must take a large value.
-func (c *crowd) makeRoom(ctx context.Context) error {
+// deleteBallast deletes the ballast, and checks that the store then accepts a large value.
+func (c *crowd) deleteBallast(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for n := 0; n < c.keys; {
@@ -298,7 +304,8 @@ func (s *server) peakMiB() (mib int) {
 
 var fatal = regexp.MustCompile(`(?m)^(fatal|panic|runtime).*`)
 
-// fatalLine returns why the process has ended. Go prints all stacks after that line.
+// fatalLine returns the line of the log that says why the process has exited. That is usually not the
+// last line, because Go prints all stacks after it.
 func (s *server) fatalLine() string {
 	log, _ := os.ReadFile(filepath.Join(s.dir, "log"))
 	return cmp.Or(string(fatal.Find(log)), s.lastLine())

@@ -15,8 +15,9 @@ import (
 
 func jobID(w *worker, n int) string { return fmt.Sprint(w.name, "-", n) }
 
-// note calls write with the lock, unless the job has failed.
-func (a *applications) note(reply app.Reply, err error, write func() error) error {
+// record returns err if the job has failed. Otherwise it counts a duplicate reply, and calls write
+// while it holds a.mu.
+func (a *applications) record(reply app.Reply, err error, write func() error) error {
 	if err != nil {
 		return err
 	}
@@ -35,7 +36,7 @@ func (a *applications) transfer(ctx context.Context, w *worker, n int) error {
 		Amount: 1 + w.random.Int64N(firstBalance/2),
 	}
 	reply, err := w.do(ctx, job)
-	return a.note(reply, err, func() error {
+	return a.record(reply, err, func() error {
 		if reply.Refused {
 			a.report.Overdrafts++
 			return nil
@@ -47,10 +48,10 @@ func (a *applications) transfer(ctx context.Context, w *worker, n int) error {
 	})
 }
 
-// audit demands that a watch never sees half a transfer.
+// audit checks that a watch never sees half a transfer.
 func (a *applications) audit(ctx context.Context, w *worker, _ int) error {
 	reply, err := w.do(ctx, app.Job{Task: app.Audit})
-	return a.note(reply, err, func() error {
+	return a.record(reply, err, func() error {
 		a.report.Audits++
 		sum := 0
 		for _, item := range reply.Items {
@@ -72,13 +73,13 @@ func (a *applications) increment(ctx context.Context, w *worker, n int) error {
 	before := a.highestToken()
 	held, err := w.do(ctx, app.Job{Task: app.Lock, ID: jobID(w, n)})
 	stalls := false
-	err = a.note(held, err, func() error {
+	err = a.record(held, err, func() error {
 		if held.Number <= before {
 			return fmt.Errorf("the lock has token %d after token %d", held.Number, before)
 		}
 		a.token = max(a.token, held.Number)
 		if stalls = time.Now().After(a.stallAt); stalls {
-			a.stallAt = time.Now().Add(finishWithin) // one at a time
+			a.stallAt = time.Now().Add(finishWithin) // pause only one holder at a time
 		}
 		return nil
 	})
@@ -91,9 +92,9 @@ func (a *applications) increment(ctx context.Context, w *worker, n int) error {
 	lost := a.highestToken() > held.Number
 	reply, err := w.try(ctx, app.Job{Task: app.Increment})
 	if errors.Is(err, errKilled) {
-		return a.note(reply, nil, func() error { a.unsure++; return nil })
+		return a.record(reply, nil, func() error { a.unknownIncrements++; return nil })
 	}
-	return a.note(reply, err, func() error {
+	return a.record(reply, err, func() error {
 		switch {
 		case reply.Refused:
 			a.report.Refused++
@@ -133,13 +134,14 @@ func (a *applications) stall(ctx context.Context, w *worker, token int64) error 
 
 func (a *applications) configure(ctx context.Context, w *worker, n int) error {
 	reply, err := w.do(ctx, app.Job{Task: app.Configure, ID: jobID(w, n), Amount: int64(n)})
-	return a.note(reply, err, func() error { a.report.Configurations = n; return nil })
+	return a.record(reply, err, func() error { a.report.Configurations = n; return nil })
 }
 
-// follow demands that a watch sees only whole configurations, and never an older one.
+// follow checks that a watch sees only whole configurations, and never an older one after a newer
+// one.
 func (a *applications) follow(ctx context.Context, w *worker, _ int) error {
 	reply, err := w.do(ctx, app.Job{Task: app.Follow})
-	return a.note(reply, err, func() error {
+	return a.record(reply, err, func() error {
 		var seen int64
 		for _, item := range reply.Items {
 			if len(reply.Items) != app.SettingKeys || item.Value != reply.Items[0].Value {
@@ -160,7 +162,7 @@ func (a *applications) follow(ctx context.Context, w *worker, _ int) error {
 
 func (a *applications) count(ctx context.Context, w *worker, n int) error {
 	reply, err := w.do(ctx, app.Job{Task: app.Count, ID: jobID(w, n)})
-	return a.note(reply, err, func() error {
+	return a.record(reply, err, func() error {
 		if a.sums[reply.Number] {
 			return fmt.Errorf("the counter has returned %d twice", reply.Number)
 		}
@@ -172,7 +174,7 @@ func (a *applications) count(ctx context.Context, w *worker, n int) error {
 
 func (a *applications) produce(ctx context.Context, w *worker, n int) error {
 	reply, err := w.do(ctx, app.Job{Task: app.Produce, ID: jobID(w, n)})
-	return a.note(reply, err, func() error { a.produced = append(a.produced, jobID(w, n)); return nil })
+	return a.record(reply, err, func() error { a.produced = append(a.produced, jobID(w, n)); return nil })
 }
 
 func (a *applications) consume(ctx context.Context, w *worker, _ int) error {
@@ -199,19 +201,19 @@ func (a *applications) check(store map[string]string) (report *ApplicationReport
 		n, _ := strconv.ParseInt(store[key], 10, 64) // an absent key counts as 0
 		return n
 	}
-	demand := func(key string, least, most int64) {
+	checkRange := func(key string, least, most int64) {
 		if n := number(key); err == nil && (n < least || n > most) {
 			err = fmt.Errorf("%s holds %q, but by what the clients were told it must be from %d to %d", key, store[key], least, most)
 		}
 	}
 	for key, balance := range a.balances {
-		demand(key, balance, balance)
+		checkRange(key, balance, balance)
 	}
-	demand(app.Counter, int64(a.report.Counted), int64(a.report.Counted))
-	demand(app.Increments, int64(a.report.Increments), int64(a.report.Increments+a.unsure))
-	demand(app.Guarded, number(app.Increments), number(app.Increments))
+	checkRange(app.Counter, int64(a.report.Counted), int64(a.report.Counted))
+	checkRange(app.Increments, int64(a.report.Increments), int64(a.report.Increments+a.unknownIncrements))
+	checkRange(app.Guarded, number(app.Increments), number(app.Increments))
 	for _, id := range a.produced {
-		demand(app.Results+id, 1, 1)
+		checkRange(app.Results+id, 1, 1)
 	}
 	if err != nil {
 		return nil, true, err

@@ -13,14 +13,15 @@ import (
 	"raftkv/rafttest/lincheck"
 )
 
-// Package kvclient soon finds the leader and stays there. So each server also has visitors that
-// ask no other server, whether that one leads, follows or is cut off. One reads and scans, and
-// one writes, so that followers must forward.
+// Package kvclient soon finds the leader and then talks only to it. To test the other servers too,
+// each server has two visitors: clients that use only this server, whether it is the leader, a
+// follower or cut off. One visitor reads and scans. The other writes, so that followers must forward
+// writes.
 
 const (
 	visitTimeout = time.Second
 	visitPause   = 20 * time.Millisecond
-	scanEvery    = 8 // reads
+	scanEvery    = 8 // every eighth read is a scan
 	pagesOfScan  = 4 // if all keys exist
 
 	// Each write with an unknown outcome makes the history harder to check.
@@ -30,7 +31,7 @@ const (
 // visitor is a client of one server, like curl. It makes one attempt at each call.
 type visitor struct {
 	*clients
-	number   int // among the clients
+	number   int // its client number in the history
 	endpoint string
 	http     *http.Client
 	random   *rand.Rand
@@ -45,7 +46,7 @@ type scan struct {
 	items    map[string]api.Item // also the absent keys, with version 0
 }
 
-// written is a write whose client has learned the new version of the key.
+// written is an acknowledged write, with the version that it gave to its key.
 type written struct {
 	key     string
 	version uint64
@@ -80,8 +81,8 @@ func (v visitor) getOrScan(ctx context.Context, n int) {
 	}
 }
 
-// write appends a token without an identity. The outcome in the answer must be true, also if a
-// follower has lost its connection to the leader.
+// write appends a unique token, without a client ID or a request ID. The outcome in the answer must
+// be correct, even if a follower has lost its connection to the leader while it forwarded the write.
 func (v visitor) write(ctx context.Context, n int) {
 	op := lincheck.Operation{
 		Client: v.number, Kind: lincheck.Append, Key: keyName(v.prefix(), v.random.IntN(v.keys)),
@@ -118,12 +119,14 @@ func (v visitor) get(ctx context.Context) {
 	v.visits.Reads++
 }
 
-// scan reads the present keys in several pages. For each key that counts as a read, which has
-// ended with the first page.
+// scan reads the keys that are currently in use, in several pages. The history gets one read for each
+// key. All pages must show the state of the first page, so these reads count as ended when the first
+// page arrived.
 func (v visitor) scan(ctx context.Context) {
 	request := api.ScanRequest{Prefix: v.prefix(), Limit: v.keys / pagesOfScan}
 	seen := scan{v.endpoint, map[string]api.Item{}}
-	// The checker of histories needs a time of its own for each call and each answer.
+	// The linearizability checker needs a distinct timestamp for each call and each return, so
+	// reserve one for each key.
 	keys := int64(v.keys)
 	calls, returns := v.clock.Add(keys), int64(0)
 	for {
@@ -180,8 +183,8 @@ func (v visitor) ask(ctx context.Context, path string, request api.Request, answ
 	return json.NewDecoder(response.Body).Decode(answer) == nil && answer.Head().RespStatus == api.StatusOK
 }
 
-// checkScans demands that all pages of a scan are of one state. Versions count the writes of all
-// keys, so a state with version 9 has every write up to version 9.
+// checkScans checks that all pages of a scan show the same state. Versions come from one counter for
+// all keys. So if a scan has a key with version 9, it must reflect every write up to version 9.
 func checkScans(scans []scan, writes []written) error {
 	versions := map[string][]uint64{}
 	for _, w := range writes {

@@ -14,16 +14,16 @@ import (
 	"raftkv/internal/chaos/app"
 )
 
-// worker is a process of package app. It is killed again and again, always in the middle of a
-// job. One goroutine uses it.
+// worker runs jobs in a process of package app. It repeatedly kills the process, always in the middle
+// of a job, and starts a new one. Only one goroutine can use a worker.
 type worker struct {
-	name      string
-	binary    string
-	endpoints []string
-	meanLife  time.Duration
-	random    *rand.Rand
-	kills     *atomic.Int64
-	spared    *atomic.Bool // no more kills, so that a slow machine can finish
+	name        string
+	binary      string
+	endpoints   []string
+	meanLife    time.Duration
+	random      *rand.Rand
+	kills       *atomic.Int64
+	stopKilling *atomic.Bool // set at the end of the run, so that a slow machine can finish the last jobs
 
 	process *exec.Cmd // nil if none runs
 	jobs    io.Writer
@@ -62,7 +62,7 @@ func (w *worker) start() error {
 	return nil
 }
 
-// kill ends the process, if one runs. A reply that is on its way is lost.
+// kill ends the process, if one is running. A reply that has not been read yet is lost.
 func (w *worker) kill() {
 	if w.process == nil {
 		return
@@ -72,7 +72,7 @@ func (w *worker) kill() {
 	w.process = nil
 }
 
-// try gives a job to the process. The error is errKilled if the process has not lived to reply.
+// try gives a job to the process. It returns errKilled if the process was killed before it replied.
 func (w *worker) try(ctx context.Context, job app.Job) (app.Reply, error) {
 	if w.process == nil {
 		if err := w.start(); err != nil {
@@ -82,9 +82,10 @@ func (w *worker) try(ctx context.Context, job app.Job) (app.Reply, error) {
 	if err := json.NewEncoder(w.jobs).Encode(job); err != nil {
 		return app.Reply{}, err
 	}
-	// If the process is overdue, it gets just enough time to send its request.
+	// If the time to kill the process has already passed, wait up to 3 ms, so that its request can be
+	// in flight.
 	life := max(time.Until(w.diesAt), time.Duration(w.random.Int64N(int64(3*time.Millisecond))))
-	if w.spared.Load() {
+	if w.stopKilling.Load() {
 		life = finishWithin
 	}
 	select {
@@ -105,7 +106,8 @@ func (w *worker) try(ctx context.Context, job app.Job) (app.Reply, error) {
 	}
 }
 
-// do gives a job to one process after the other, until one replies.
+// do gives a job to the process. If the process is killed, do repeats the job in a new process, until
+// it gets a reply.
 func (w *worker) do(ctx context.Context, job app.Job) (app.Reply, error) {
 	for {
 		if reply, err := w.try(ctx, job); !errors.Is(err, errKilled) {

@@ -40,12 +40,13 @@ type file struct {
 // system is what an archive is built for.
 type system struct{ goos, goarch string }
 
-// folder returns the name of the archive without its ending, which is also the folder in it.
+// folder returns the name of the archive without its extension. The top-level folder in the archive
+// has the same name.
 func (s system) folder() string {
 	return fmt.Sprintf("raftkv-%s-%s-%s", release.Number, s.goos, s.goarch)
 }
 
-// exe returns the ending of a program's name.
+// exe returns the file extension of a program.
 func (s system) exe() string {
 	if s.goos == "windows" {
 		return ".exe"
@@ -95,7 +96,7 @@ func contents(s system, commit string) ([]file, error) {
 	return files, nil
 }
 
-// documents returns the files of an archive that are no programs.
+// documents returns the files of an archive other than the programs.
 func documents(s system, commit string) ([]file, error) {
 	hasUnit := s.goos == "linux"
 	var page bytes.Buffer

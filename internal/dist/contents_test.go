@@ -15,7 +15,8 @@ import (
 	"raftkv/internal/kv/release"
 )
 
-// Other systems need modules that the quick tests do not download; see the long test.
+// This tests only the current system, because other systems need modules that the quick tests do not
+// download. The long test covers all systems.
 func TestDocumentsForThisSystem(t *testing.T) {
 	checkDocuments(t, system{runtime.GOOS, runtime.GOARCH})
 }

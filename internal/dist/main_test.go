@@ -10,7 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// .ci/install unpacks and runs the archive for Linux. This is the one for Windows.
+// .ci/install unpacks and runs the tar archive for Linux. This test covers the zip format of the
+// archive for Windows.
 func TestZipHasItsFiles(t *testing.T) {
 	archive, err := packZip([]file{{"raftkv-1/raftkv.exe", 0o755, []byte("MZ")}}, time.Unix(1e9, 0).UTC())
 	require.NoError(t, err)

@@ -1,11 +1,13 @@
-// Package figure draws a stretch of a run as a still picture for the chapters, and gives the player
-// the rows of the same picture.
+// Package figure draws a range of steps of a run as a sequence diagram for the chapters. It also
+// gives the rows of the same diagram to the player, which is the page that steps through a run in a
+// browser.
 //
-// There are two types here. A selection says which frames and servers the picture shows. A [Row] is
-// one thing that happens in them: a message arrives, or a server changes. [Draw] puts the rows below
-// each other, with a column for each client and server. The player gets them from [Rows].
+// A run is a list of frames, one for each step. A selection says which frames and servers the picture
+// shows. A [Row] is one thing that happens in those frames: a message arrives, or a server changes.
+// [Draw] puts the rows below each other, with a column for each client and server. The player gets
+// the rows from [Rows].
 //
-//	figure.go  the fields of a link that select
+//	figure.go  the selection, and the fields of a link that set it
 //	rows.go    what happens in a frame
 //	svg.go     the drawing
 package figure
@@ -22,15 +24,15 @@ import (
 	"raftkv/cmd/raftkv/page"
 )
 
-// Draw returns a picture of a run as SVG. fields are those of the run's link; docs/explore.md lists
-// the ones that select what the picture shows. If the run is recorded, a frame has only the server
-// that has changed.
+// Draw returns a picture of a run as SVG. fields are the parameters of the run's link;
+// docs/explore.md lists those that select what the picture shows. recorded says that the frames come
+// from a trace, where each frame has only the server that has changed.
 func Draw(frames []page.Frame, recorded bool, fields url.Values) ([]byte, error) {
-	s := everything(frames, recorded)
+	s := selectAll(frames, recorded)
 	if err := s.narrow(fields); err != nil {
 		return nil, err
 	}
-	rows := s.still(s.rows())
+	rows := s.printedRows(s.rows())
 	if len(rows) == 0 {
 		return nil, errors.New("nothing happens in the picture; check its fields from, at and lines")
 	}
@@ -38,35 +40,35 @@ func Draw(frames []page.Frame, recorded bool, fields url.Values) ([]byte, error)
 }
 
 // Rows returns all that happens in a run, in the order of the frames.
-func Rows(frames []page.Frame, recorded bool) []Row { return everything(frames, recorded).rows() }
+func Rows(frames []page.Frame, recorded bool) []Row { return selectAll(frames, recorded).rows() }
 
 // selection is the part of a run that a picture shows.
 type selection struct {
-	frames      []page.Frame // each has all servers
-	statements  map[int]bool // the frames that tell a line of a story
+	frames      []page.Frame // each frame has all servers
+	statements  map[int]bool // the frames in which no server takes a step, such as a line of a story
 	recorded    bool
 	first, last int // the picture begins with the state before first
 
-	servers string       // their digits; "" means all
+	servers string       // the IDs of the servers to show, one digit each; "" means all
 	hidden  []string     // kinds of messages, "lost", "logs" or "before"
-	skipped map[int]bool // frames
+	skipped map[int]bool // the frames to leave out
 }
 
-func everything(frames []page.Frame, recorded bool) *selection {
+func selectAll(frames []page.Frame, recorded bool) *selection {
 	s := &selection{frames: frames, recorded: recorded, first: 1, last: len(frames) - 1, skipped: map[int]bool{}}
 	if recorded {
-		s.frames, s.statements = complete(frames)
+		s.frames, s.statements = expandFrames(frames)
 	}
 	return s
 }
 
 func (s *selection) narrow(fields url.Values) error {
 	s.servers, s.hidden = fields.Get("show"), strings.Split(fields.Get("hide"), ",")
-	if err := s.setStretch(fields); err != nil {
+	if err := s.setFrameRange(fields); err != nil {
 		return err
 	}
 	for item := range strings.FieldsFuncSeq(fields.Get("skip"), func(r rune) bool { return r == ',' }) {
-		from, to, err := span(item)
+		from, to, err := parseRange(item)
 		if err != nil {
 			return fmt.Errorf("skip: %w", err)
 		}
@@ -77,9 +79,9 @@ func (s *selection) narrow(fields url.Values) error {
 	return nil
 }
 
-func (s *selection) setStretch(fields url.Values) (err error) {
+func (s *selection) setFrameRange(fields url.Values) (err error) {
 	if fields.Has("lines") {
-		from, to, err := span(fields.Get("lines"))
+		from, to, err := parseRange(fields.Get("lines"))
 		if err != nil {
 			return fmt.Errorf("lines: %w", err)
 		}
@@ -107,8 +109,8 @@ func (s *selection) setStretch(fields url.Values) (err error) {
 	return nil
 }
 
-// span reads "7" or "7-12".
-func span(text string) (from, to int, err error) {
+// parseRange parses "7" or "7-12".
+func parseRange(text string) (from, to int, err error) {
 	a, b, two := strings.Cut(text, "-")
 	if !two {
 		b = a
@@ -130,23 +132,23 @@ func (s *selection) shows(id int) bool {
 // the result is empty.
 func (s *selection) server(frame, id int) page.Server {
 	servers := s.frames[frame].World.Servers
-	if i, known := place(servers, id); known {
+	if i, known := findServer(servers, id); known {
 		return servers[i]
 	}
 	return page.Server{}
 }
 
-func place(servers []page.Server, id int) (int, bool) {
+func findServer(servers []page.Server, id int) (int, bool) {
 	return slices.BinarySearchFunc(servers, id, func(s page.Server, id int) int { return cmp.Compare(s.ID, id) })
 }
 
-// complete fills the frames of a recorded run, which have only the server that has changed. It also
-// returns the frames in which no server takes a step.
-func complete(recorded []page.Frame) (frames []page.Frame, statements map[int]bool) {
+// expandFrames returns frames that each have all servers, from the frames of a recorded run, which
+// have only the server that has changed. It also returns the frames in which no server takes a step.
+func expandFrames(recorded []page.Frame) (frames []page.Frame, statements map[int]bool) {
 	var servers []page.Server
 	for _, f := range recorded {
 		for _, s := range f.World.Servers {
-			if i, known := place(servers, s.ID); !known {
+			if i, known := findServer(servers, s.ID); !known {
 				servers = slices.Insert(servers, i, page.Server{ID: s.ID, State: "starting"})
 			}
 		}
@@ -156,8 +158,10 @@ func complete(recorded []page.Frame) (frames []page.Frame, statements map[int]bo
 		statements[i] = len(f.World.Servers) == 0
 		servers = slices.Clone(servers)
 		for _, s := range f.World.Servers {
-			j, _ := place(servers, s.ID)
-			kept := servers[j].Log // the frames share it while it only grows, because a seed has very many
+			j, _ := findServer(servers, s.ID)
+			// A simulated run has very many frames, so they share a log's array as long as the log
+			// only grows.
+			kept := servers[j].Log
 			if s.Kept = max(s.Kept, 0); s.Kept < len(kept) {
 				kept = slices.Clone(kept[:s.Kept])
 			}

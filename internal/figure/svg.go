@@ -37,10 +37,10 @@ text{fill:var(--ink);text-anchor:middle}path{fill:none;stroke:var(--c);stroke-wi
 </style>
 `
 
-// drawing grows downwards.
+// drawing is an SVG picture that is built from top to bottom. y is its current height.
 type drawing struct {
 	strings.Builder
-	lines    strings.Builder // of the messages; they lie below the words
+	lines    strings.Builder // the arrows of the messages, which are drawn behind the text
 	width, y int
 	columns  []int // numbered as in page.Message
 }
@@ -58,8 +58,8 @@ func (d *drawing) x(column int) int {
 	return (2*slices.Index(d.columns, column) + 1) * d.width / (2 * len(d.columns))
 }
 
-// inside moves the middle of something so that all of it is in the picture.
-func (d *drawing) inside(x, width int) int { return min(max(x, width/2+6), d.width-width/2-6) }
+// clampX moves the centre x of a shape with this width so that the whole shape is inside the picture.
+func (d *drawing) clampX(x, width int) int { return min(max(x, width/2+6), d.width-width/2-6) }
 
 func colour(term int) string {
 	if term == 0 {
@@ -68,7 +68,7 @@ func colour(term int) string {
 	return fmt.Sprint("t", (term-1)%6+1)
 }
 
-// number stays on the line of the word before it.
+// number matches the space before a number. wrap does not break a line there.
 var number = regexp.MustCompile(` (\d)`)
 
 // wrap breaks texts into lines, and returns the width of the longest.
@@ -110,9 +110,10 @@ func (s *selection) svg(rows []Row) []byte {
 	}
 	d.names(before)
 
-	// The lanes lie below the rows, but only the rows say where a lane changes.
+	// The lanes must be drawn first, behind the rows, but the heights at which a lane changes are
+	// known only after the rows are laid out. So the rows go into a separate drawing.
 	above := &drawing{width: d.width, y: d.y, columns: d.columns}
-	top, heights := d.y, map[int]int{} // where each frame has happened
+	top, heights := d.y, map[int]int{} // heights has the y coordinate of each frame's last row
 	for _, r := range rows {
 		if r.Message != nil {
 			heights[r.Frame] = above.arrow(*r.Message, s.leftAt(r, heights, top))
@@ -140,7 +141,8 @@ func (s *selection) shown(frame int) []page.Server {
 	return slices.DeleteFunc(slices.Clone(s.frames[frame].World.Servers), func(o page.Server) bool { return !s.shows(o.ID) })
 }
 
-// leftAt returns the height at which a message left: that of the last row before it.
+// leftAt returns the y coordinate at which a message was sent: that of the last row up to the frame
+// that sent it.
 func (s *selection) leftAt(r Row, heights map[int]int, top int) int {
 	for i := r.SentIn; i >= s.first; i-- {
 		if y, ok := heights[i]; ok {
@@ -185,15 +187,15 @@ func (s *selection) lanes(d *drawing, heights map[int]int, top int) {
 	}
 }
 
-// arrow draws a message that left at a height, and returns the height just below it. While it
-// is on its way, it runs beside the lane of its sender.
+// arrow draws a message that was sent at the y coordinate left, and returns the y coordinate just
+// below its arrow. While the message is in flight, its line runs down beside the lane of its sender.
 func (d *drawing) arrow(m page.Message, left int) int {
 	from, to, way := d.x(m.From), d.x(m.To), 1
 	if to < from {
 		way = -1
 	}
 	lines, width := wrap(max(way*(to-from)-24, 160), m.Text)
-	middle := d.inside(from+way*max(way*(to-from)/2+4, width/2+16), width)
+	middle := d.clampX(from+way*max(way*(to-from)/2+4, width/2+16), width)
 	d.y += 6
 	for _, line := range lines {
 		d.y += lineHeight
@@ -215,15 +217,15 @@ func (d *drawing) arrow(m page.Message, left int) int {
 
 // note draws a box, and returns the height of its lower edge.
 func (d *drawing) note(r Row, server page.Server) int {
-	room, look := 170, "t0"
+	maxWidth, look := 170, "t0"
 	if r.Column == 0 {
-		room = d.width - 60
+		maxWidth = d.width - 60
 	} else if r.Column > 0 && server.State != "down" {
 		look = colour(server.Term)
 	}
-	lines, width := wrap(room, r.Notes...)
+	lines, width := wrap(maxWidth, r.Notes...)
 	width += width/12 + 16 // the letters are bold
-	x, top, height := d.inside(d.x(r.Column), width), d.y+10, len(lines)*lineHeight+8
+	x, top, height := d.clampX(d.x(r.Column), width), d.y+10, len(lines)*lineHeight+8
 	d.add(`<g class="%s"><rect class="box" x="%d" y="%d" width="%d" height="%d" rx="7"/>`, look, x-width/2, top, width, height)
 	for i, line := range lines {
 		d.text(x, top+(i+1)*lineHeight, "in", line)
@@ -255,14 +257,15 @@ func (d *drawing) logs(title string, servers []page.Server) {
 	d.y += 8
 }
 
-// entryWidths returns how wide each index of the logs is, and all of them with the names.
+// entryWidths returns the width of the column for each log index, and the total width including the
+// servers' names.
 func entryWidths(servers []page.Server) (widths []int, total int) {
 	for _, s := range servers {
 		for i, e := range s.Log {
 			if i == len(widths) {
 				widths = append(widths, 50)
 			}
-			if e.Text != page.EmptyEntry { // that has small letters
+			if e.Text != page.EmptyEntry { // an empty entry has a smaller font, and always fits
 				widths[i] = max(widths[i], (letter+2)*utf8.RuneCountInString(e.Text)+12)
 			}
 			if i < s.Snapshot {

@@ -94,7 +94,8 @@ func newCluster(t *testing.T, part int) *cluster {
 	return c
 }
 
-// launch starts a process that the cluster does not know. It ends with the test.
+// launch starts a server's process without adding it to c.servers. The process is killed when the
+// test ends.
 func (c *cluster) launch(id int) *process {
 	args := []string{strconv.Itoa(id), "-ports", strings.Join(c.ports, ","), "-timeout", "150ms"}
 	if c.part >= 4 {
@@ -125,8 +126,8 @@ func (p *process) kill() {
 	<-p.ended
 }
 
-// start returns when the servers have their ports. Another program can have a port for a
-// moment while its server is down, so start retries.
+// start starts servers, and returns when they listen on their ports. Another program can briefly take
+// a port while its server is down, so start retries.
 func (c *cluster) start(ids ...int) {
 	ready := "is process"
 	if c.part >= 3 {
@@ -186,8 +187,8 @@ func (c *cluster) leader() (leader, term int) {
 	return leader, term
 }
 
-// typeUntil types a line into the leader's terminal, again and again, until that server has
-// printed a text. It returns the server's id.
+// typeUntil repeatedly types a line into the leader's terminal, until that server prints text. It
+// returns the server's id.
 func (c *cluster) typeUntil(line, text string) (id int) {
 	c.t.Helper()
 	c.await(fmt.Sprintf("%q after %q", text, line), func() bool {

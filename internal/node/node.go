@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-// The parts that change the command line.
+// The first part that has each of these features. They change the flags and the requests.
 const (
 	firstWithHTTP       = 4
 	firstWithIdentity   = 5
@@ -122,7 +122,7 @@ func parse[ID ~uint64](part int, args []string) (*Node[ID], error) {
 	return n, nil
 }
 
-// address is on loopback, because the servers trust everyone who can connect.
+// address returns a loopback address, because the servers do not authenticate their peers or clients.
 func address(port int) string { return "127.0.0.1:" + strconv.Itoa(port) }
 
 func listen(port int, advice string) net.Listener {

@@ -62,8 +62,9 @@ func TestSystemPart4AppendsARetryTwice(t *testing.T) {
 	c.typeUntil("get x", `"Value":"foofoo`) // on a busy machine, post itself can retry too
 }
 
-// notAppendedAgain matches the two correct responses to a retry. If the retry arrives before the
-// new leader has applied the first copy, it gets the result of that copy.
+// notAppendedAgain matches the two correct responses to a retry. If the retry arrives before the new
+// leader has applied the original request, it gets the original's result. Otherwise it is reported as
+// a duplicate.
 const notAppendedAgain = `"DuplicateRequest"|"OK","KeyFound":false`
 
 func TestSystemRetryIsAppendedOnce(t *testing.T) {

@@ -24,7 +24,8 @@ func open(t *testing.T, part int, args ...string) (raft.Storage, raft.Persistent
 
 const fileName = "part8-server1.data"
 
-// saved makes a new folder the current one, and returns the file that has these saves.
+// saved changes to a new temporary folder, stores the saves there, and returns the contents of the
+// file.
 func saved(t *testing.T, saves ...raft.Save) []byte {
 	t.Chdir(t.TempDir())
 	log.SetOutput(io.Discard)
@@ -64,7 +65,7 @@ func TestSnapshotReplacesTheFile(t *testing.T) {
 	data := saved(t, first, raft.Save{CurrentTerm: 1, Snapshot: snapshot, FirstIndex: 3, Entries: first.Entries[2:]}, second)
 	require.Equal(t, 3, bytes.Count(data, []byte("\n")), "the header, the snapshot and one save")
 
-	// A crash during the next snapshot leaves this.
+	// A crash while the next snapshot is written leaves such a partial file.
 	require.NoError(t, os.WriteFile(fileName+".tmp", data[:len(data)/2], 0o600))
 	_, state, err := open(t, 8, "1")
 	require.NoError(t, err)

@@ -1,5 +1,5 @@
-// Package notices collects the licences of Go and of the modules that a program links. These
-// licences demand that each copy of the program has their texts.
+// Package notices collects the licences of Go and of the modules that a program links. These licences
+// require that their texts are distributed with each copy of the program.
 package notices
 
 import (
@@ -23,7 +23,7 @@ var ErrNoLicence = errors.New("no licence file")
 // noticeFile matches the names of files with a licence or a notice.
 var noticeFile = regexp.MustCompile(`(?i)^((un)?licen[cs]e|copying|copyright|notice|patents)([-_.].*)?$`)
 
-// component is Go or a module, as far as the programs contain it.
+// component is Go itself or a module, with those of its packages that the programs link.
 type component struct {
 	title    string   // the name and the version
 	source   string   // how to get the source code
@@ -124,8 +124,9 @@ func (c *component) notice() (string, error) {
 	return text.String(), nil
 }
 
-// folders returns the root as ".", and each folder on the way to a linked package. A package that
-// a module has copied from elsewhere has its own licence in one of them.
+// folders returns the component's root as ".", and each folder between the root and a linked package.
+// If a module has copied a package from another project, the licence of that package is in one of
+// these folders.
 func (c *component) folders() []string {
 	folders := map[string]bool{".": true}
 	for _, dir := range c.packages {

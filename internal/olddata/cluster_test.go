@@ -17,8 +17,9 @@ import (
 	"raftkv/raft/transport"
 )
 
-// The directories record the ports of their servers, which another program can have. So the
-// servers of this test talk through memory, with the same frames and the same handshake.
+// memoryEngine connects the servers of this test in memory, with the same frames and the same
+// handshake as over TCP. They cannot use TCP, because the archived directories fix their ports, and
+// another program can be using those.
 type memoryEngine struct {
 	*server.Server
 	links *transport.Memory
@@ -100,7 +101,7 @@ func TestSystemDirectoriesOfEachRelease(t *testing.T) {
 			require.Equal(t, "OK", ask[answer](t, addr, api.PathAdminSnapshot, "", []byte(`{}`)).RespStatus)
 		}
 
-		// All of it also survives a snapshot by this program.
+		// The data must also survive a snapshot that the current version writes.
 		stop()
 		addrs, _ = f.start(t)
 		f.verify(t, addrs...)

@@ -6,7 +6,7 @@
 // expected.json: the keys, and the answers of that release to requests that are sent again.
 // Server 4 has replaced server 3. Servers 1 and 2 have snapshots of different entries and a log
 // after them. Server 4 has only a log. From 0.3 on an archive also has transactions, adds,
-// lifetimes, renewals and raised limits.
+// TTLs, renewals and raised limits.
 //
 // Add an archive for each release. Never change one.
 package olddata

@@ -26,7 +26,7 @@ import (
 type fixture struct {
 	dir string
 
-	BasePort    int // of the addresses in the directories; these tests do not use them
+	BasePort    int // the first port that the directories record; these tests do not listen on it
 	Cluster     string
 	Voters      []uint64
 	NextVersion uint64
@@ -91,7 +91,7 @@ func eachRelease(t *testing.T, test func(*testing.T, *fixture)) {
 			expected, err := os.ReadFile(filepath.Join(f.dir, "expected.json"))
 			require.NoError(t, err)
 			fields := json.NewDecoder(bytes.NewReader(expected))
-			fields.DisallowUnknownFields() // no test would compare them
+			fields.DisallowUnknownFields() // an unknown field would be data that no test compares
 			require.NoError(t, fields.Decode(f))
 			require.Equal(t, contents[filepath.Base(archive)], content{len(f.Keys), len(f.Repeats), f.Settings != nil})
 			test(t, f)
@@ -175,7 +175,7 @@ func (f *fixture) verify(t *testing.T, addrs ...string) {
 	}
 }
 
-// expiringKeys returns how many keys of a server have a lifetime.
+// expiringKeys returns how many keys of a server have a TTL.
 func expiringKeys(t *testing.T, addr string) int {
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+addr+"/metrics", nil)
 	require.NoError(t, err)

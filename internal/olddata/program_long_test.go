@@ -52,7 +52,7 @@ func TestSystemFilesOfEachRelease(t *testing.T) {
 		addrs, _ := f.start(t)
 		cluster := []string{"--endpoints", strings.Join(addrs, ","), "--timeout", "1m"}
 		f.verify(t, addrs...)
-		run(append([]string{"check"}, cluster...)...) // the hashes of a snapshot and of a replayed log
+		run(append([]string{"check"}, cluster...)...) // servers that start from a snapshot and from the log alone must have the same hash
 		var resumed answer
 		require.NoError(t, json.Unmarshal(run(append([]string{"session", "resume", "--session", "session.json", "-w", "json"}, cluster...)...), &resumed))
 		require.True(t, resumed.Duplicate, "the pending write was applied before the upgrade")

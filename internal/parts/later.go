@@ -10,22 +10,22 @@ import (
 	"raftkv/raft"
 )
 
-// Part6 starts the algorithm of part 6: a core.New.
+// Part6 starts the Raft of part 6. It has the signature of core.New.
 func Part6(config raft.Config, saved raft.PersistentState) (core.Core, raft.Effects, error) {
-	cm, out := snapshots.NewConsensusModule(snapshots.ServerID(config.ID), peers[snapshots.ServerID](config), recast[snapshots.PersistentState](loaded(saved)))
-	return start(config, saved, asPart8(cm), recast[part.Effects](out), 6)
+	cm, out := snapshots.NewConsensusModule(snapshots.ServerID(config.ID), peers[snapshots.ServerID](config), recast[snapshots.PersistentState](stateOfPart(saved)))
+	return newPartAdapter(config, saved, asPart8(cm), recast[part.Effects](out), 6)
 }
 
-// Part7 starts the algorithm of part 7: a core.New.
+// Part7 starts the Raft of part 7. It has the signature of core.New.
 func Part7(config raft.Config, saved raft.PersistentState) (core.Core, raft.Effects, error) {
-	cm, out := reads.NewConsensusModule(reads.ServerID(config.ID), peers[reads.ServerID](config), recast[reads.PersistentState](loaded(saved)))
-	return start(config, saved, asPart8(cm), recast[part.Effects](out), 7)
+	cm, out := reads.NewConsensusModule(reads.ServerID(config.ID), peers[reads.ServerID](config), recast[reads.PersistentState](stateOfPart(saved)))
+	return newPartAdapter(config, saved, asPart8(cm), recast[part.Effects](out), 7)
 }
 
-// Part8 starts the algorithm of part 8: a core.New. It has no learners.
+// Part8 starts the Raft of part 8, which has no learners. It has the signature of core.New.
 func Part8(config raft.Config, saved raft.PersistentState) (core.Core, raft.Effects, error) {
-	cm, out := part.NewConsensusModule(part.ServerID(config.ID), recast[[]part.ServerID](config.Configuration.Voters), loaded(saved))
-	return start(config, saved, cm, out, 8)
+	cm, out := part.NewConsensusModule(part.ServerID(config.ID), recast[[]part.ServerID](config.Configuration.Voters), stateOfPart(saved))
+	return newPartAdapter(config, saved, cm, out, 8)
 }
 
 // module is the ConsensusModule of part 6, 7 or 8.
@@ -36,7 +36,8 @@ type module[Event, Effects, Status, Entry any, Index, ID ~uint64] interface {
 	Progress(ID) (next, match Index, ok bool)
 }
 
-// module8 is a module with the types of part 8. They have all that those of parts 6 and 7 have.
+// module8 is a module with the types of part 8. Those types have every field that the types of parts
+// 6 and 7 have, so asPart8 can wrap the two earlier parts, and one adapter serves all three.
 type module8 = module[part.Event, part.Effects, part.Status, part.LogEntry, part.Index, part.ServerID]
 
 func asPart8[Event, Effects, Status, Entry any, Index, ID ~uint64](cm module[Event, Effects, Status, Entry, Index, ID]) module8 {
@@ -65,26 +66,27 @@ func (m recastModule[_, _, _, _, _, ID]) Progress(peer part.ServerID) (next, mat
 	return part.Index(nextIndex), part.Index(matchIndex), ok
 }
 
-// later is part 6, 7 or 8 as a core. Unlike parts 1 to 3 it sends the messages of package raft,
-// because the checks of snapshots and reads look into them.
-type later struct {
-	number int // of the part
+// partAdapter adapts part 6, 7 or 8 to core.Core. Unlike the adapters of parts 1 to 3, it translates
+// the part's messages into those of package raft, because the checks of snapshots and reads inspect
+// the messages.
+type partAdapter struct {
+	number int // 6, 7 or 8
 	config raft.Config
 	cm     module8
 	status part.Status // after the latest step
-	round  raft.Round  // the latest that it has sent as this term's leader
+	round  raft.Round  // the latest heartbeat round that the server has sent as this term's leader
 	timers timers
 
-	snapshot raft.Snapshot  // the one that the part has
-	arriving []raft.Message // snapshots from leaders, until the disk has them
+	snapshot        raft.Snapshot  // the part's current snapshot
+	pendingInstalls []raft.Message // InstallSnapshot messages whose snapshots are not yet on the disk
 }
 
-func start(config raft.Config, saved raft.PersistentState, cm module8, out part.Effects, number int) (core.Core, raft.Effects, error) {
-	n := &later{number: number, config: config, cm: cm, status: cm.Status(), snapshot: saved.Snapshot}
+func newPartAdapter(config raft.Config, saved raft.PersistentState, cm module8, out part.Effects, number int) (core.Core, raft.Effects, error) {
+	n := &partAdapter{number: number, config: config, cm: cm, status: cm.Status(), snapshot: saved.Snapshot}
 	return n, n.effects(out, false), nil
 }
 
-func (n *later) Step(event raft.Event) (effects raft.Effects) {
+func (n *partAdapter) Step(event raft.Event) (effects raft.Effects) {
 	timeout := func(kind raft.TimerKind, number raft.TimerNumber, event part.Event) raft.Effects {
 		if number != n.timers.running[kind] {
 			return raft.Effects{}
@@ -105,9 +107,9 @@ func (n *later) Step(event raft.Event) (effects raft.Effects) {
 	case raft.Saved:
 		return n.step(recast[part.Saved](ev))
 	case raft.SnapshotStored:
-		return n.stored(ev.Snapshot)
+		return n.snapshotStored(ev.Snapshot)
 	case raft.ChangeConfiguration:
-		return n.change(ev)
+		return n.changeConfiguration(ev)
 	case raft.Submit:
 		for _, command := range ev.Commands {
 			effects.Merge(n.step(part.Submit{Command: command}))
@@ -120,8 +122,8 @@ func (n *later) Step(event raft.Event) (effects raft.Effects) {
 	return effects
 }
 
-func (n *later) step(event part.Event) raft.Effects {
-	reset := false // a snapshot that is installed now replaces the whole log
+func (n *partAdapter) step(event part.Event) raft.Effects {
+	reset := false // whether a snapshot that this event installs replaces the whole log
 	if m, ok := event.(part.Message); ok {
 		if args, ok := m.Body.(part.InstallSnapshotArgs); ok {
 			e, has := n.cm.Entry(args.LastIncludedIndex)
@@ -135,12 +137,14 @@ func (n *later) step(event part.Event) raft.Effects {
 	return n.effects(out, reset)
 }
 
-func (n *later) receive(m raft.Message) (effects raft.Effects) {
+func (n *partAdapter) receive(m raft.Message) (effects raft.Effects) {
 	switch body := m.Body.(type) {
 	case raft.InstallSnapshotArgs:
 		if body.Term >= raft.Term(n.status.Term) && body.Snapshot.Index > raft.Index(n.status.CommitIndex) {
-			n.arriving = append(n.arriving, m)
-			// An empty snapshot makes the part follow this leader meanwhile. Its reply is not sent.
+			n.pendingInstalls = append(n.pendingInstalls, m)
+			// The part gets the real message only when the snapshot is on the disk. Until then it
+			// must still recognize the sender as its leader, so give it an empty snapshot of the same
+			// term, and drop its reply.
 			effects = n.step(part.Message{From: part.ServerID(m.From), To: part.ServerID(m.To), Body: part.InstallSnapshotArgs{Term: part.Term(body.Term)}})
 			effects.SendAfter, effects.Receive = nil, []raft.Chunk{{Snapshot: body.Snapshot, Data: body.Data}}
 			return effects
@@ -154,7 +158,7 @@ func (n *later) receive(m raft.Message) (effects raft.Effects) {
 
 // skipPreVote lets a precandidate win its pre-vote at once, if the story or the seed runs without
 // pre-votes. Parts 7 and 8 have no switch for that.
-func (n *later) skipPreVote(effects raft.Effects) raft.Effects {
+func (n *partAdapter) skipPreVote(effects raft.Effects) raft.Effects {
 	if !n.config.DisablePreVote || n.status.State != part.PreCandidate {
 		return effects
 	}
@@ -168,9 +172,11 @@ func (n *later) skipPreVote(effects raft.Effects) raft.Effects {
 	return effects
 }
 
-// skipStickiness makes a server listen to a request for its vote, if the story or the seed runs
-// without the quorum check. Then the contact timer fires only here. A leader needs it twice.
-func (n *later) skipStickiness(m raft.Message) (effects raft.Effects) {
+// skipStickiness makes a server consider a vote request even if it has recently heard from a leader.
+// This is for stories and seeds that run without the quorum check. Parts 7 and 8 have no switch for
+// that, so the adapter never starts their contact timer, and fires it here instead. It fires twice,
+// because a leader steps down only after a whole period without replies.
+func (n *partAdapter) skipStickiness(m raft.Message) (effects raft.Effects) {
 	if n.config.DisableQuorumCheck && n.number >= 7 && (n.status.State != part.Leader || m.Term() > raft.Term(n.status.Term)) {
 		effects = n.step(part.ContactTimeout{})
 		effects.Merge(n.step(part.ContactTimeout{}))
@@ -178,8 +184,8 @@ func (n *later) skipStickiness(m raft.Message) (effects raft.Effects) {
 	return effects
 }
 
-// change asks part 8 for other voters.
-func (n *later) change(ev raft.ChangeConfiguration) raft.Effects {
+// changeConfiguration asks part 8 to change the set of voters.
+func (n *partAdapter) changeConfiguration(ev raft.ChangeConfiguration) raft.Effects {
 	if len(ev.Next.Learners) > 0 {
 		panic("the parts have no learners")
 	}
@@ -198,12 +204,13 @@ func (n *later) change(ev raft.ChangeConfiguration) raft.Effects {
 	return effects
 }
 
-func (n *later) notLeader() error {
+func (n *partAdapter) notLeader() error {
 	return &raft.NotLeaderError{Leader: raft.ServerID(n.status.LeaderID), Term: raft.Term(n.status.Term)}
 }
 
-// effects translates those of a step. reset says that a snapshot in them replaces the whole log.
-func (n *later) effects(out part.Effects, reset bool) (effects raft.Effects) {
+// effects translates the effects of one step of the part into those of package raft. reset says that
+// a snapshot in out.Save replaces the whole log.
+func (n *partAdapter) effects(out part.Effects, reset bool) (effects raft.Effects) {
 	if s := out.Submitted; s.Index != 0 {
 		effects.Submitted = []raft.Submitted{{FirstIndex: raft.Index(s.Index), Term: raft.Term(s.Term)}}
 	} else if s.Err != nil {
@@ -225,7 +232,9 @@ func (n *later) effects(out part.Effects, reset bool) (effects raft.Effects) {
 	var actions [len(raft.Timers{})]part.TimerAction
 	copy(actions[:], out.Timers[:part.ContactTimer])
 	if action := out.Timers[part.ContactTimer]; action != part.LeaveTimer && !n.config.DisableQuorumCheck {
-		actions[raft.LeaderContactTimer], actions[raft.QuorumCheckTimer] = action, part.StopTimer // package raft has two timers for it
+		// Where a part has one contact timer, package raft has one timer for followers and another
+		// for leaders.
+		actions[raft.LeaderContactTimer], actions[raft.QuorumCheckTimer] = action, part.StopTimer
 		if n.status.State == part.Leader {
 			actions[raft.LeaderContactTimer], actions[raft.QuorumCheckTimer] = part.StopTimer, action
 		}
@@ -234,11 +243,11 @@ func (n *later) effects(out part.Effects, reset bool) (effects raft.Effects) {
 	return effects
 }
 
-func (n *later) commitEntry(e part.CommitEntry) raft.CommitEntry {
+func (n *partAdapter) commitEntry(e part.CommitEntry) raft.CommitEntry {
 	entry := raft.CommitEntry{Index: raft.Index(e.Index), Term: raft.Term(e.Term), Kind: raftKinds[e.Kind], Command: e.Command}
 	switch e.Kind {
 	case part.EntrySnapshot:
-		entry.Command, entry.Installed = nil, &raft.InstalledSnapshot{Snapshot: labelIn(e.Command)}
+		entry.Command, entry.Installed = nil, &raft.InstalledSnapshot{Snapshot: decodeLabel(e.Command)}
 	case part.EntryConfiguration:
 		inLog, _ := n.Entry(entry.Index)
 		entry.Command = inLog.Command
@@ -246,7 +255,7 @@ func (n *later) commitEntry(e part.CommitEntry) raft.CommitEntry {
 	return entry
 }
 
-func (n *later) Status() raft.Status {
+func (n *partAdapter) Status() raft.Status {
 	s := n.status
 	status := raft.Status{
 		ID: raft.ServerID(s.ID), State: state(s.State.String()), Term: raft.Term(s.Term),
@@ -256,43 +265,44 @@ func (n *later) Status() raft.Status {
 		FirstIndex: raft.Index(s.SnapshotIndex) + 1, SnapshotIndex: raft.Index(s.SnapshotIndex),
 		ConfigurationIndex: raft.Index(s.ConfigurationIndex), Round: n.round,
 	}
-	if s.ConfigurationIndex <= s.SnapshotIndex { // the part forgets where the entry was
+	if s.ConfigurationIndex <= s.SnapshotIndex { // a part's snapshot does not record the index of its configuration entry
 		status.ConfigurationIndex = n.snapshot.ConfigurationIndex
 	}
 	return status
 }
 
-func (n *later) Configuration() raft.Configuration {
+func (n *partAdapter) Configuration() raft.Configuration {
 	if n.number < 8 {
 		return n.config.Configuration
 	}
 	return configurationOf(n.status.Configuration)
 }
 
-func (n *later) Entry(i raft.Index) (raft.LogEntry, bool) {
+func (n *partAdapter) Entry(i raft.Index) (raft.LogEntry, bool) {
 	e, ok := n.cm.Entry(part.Index(i))
 	return entryOfRaft(e), ok
 }
 
-func (n *later) Progress(peer raft.ServerID) (next, match raft.Index, ok bool) {
+func (n *partAdapter) Progress(peer raft.ServerID) (next, match raft.Index, ok bool) {
 	nextIndex, matchIndex, ok := n.cm.Progress(part.ServerID(peer))
 	return raft.Index(nextIndex), raft.Index(matchIndex), ok
 }
 
-// stored handles a snapshot that the disk has: the server's own, or one that a leader has sent. A
-// part saves a snapshot in one write with its log. Package raft stores it first, so the part hears
-// of a leader's message only now.
-func (n *later) stored(s raft.Snapshot) (effects raft.Effects) {
-	arriving := n.arriving
-	n.arriving = nil
-	for _, m := range arriving {
+// snapshotStored handles a snapshot that has reached the disk: either the server's own, or one that a
+// leader has sent. A part saves a snapshot and its log in one write, but package raft stores the
+// snapshot first. So the adapter holds back a leader's InstallSnapshot message, and delivers it to
+// the part here.
+func (n *partAdapter) snapshotStored(s raft.Snapshot) (effects raft.Effects) {
+	pendingInstalls := n.pendingInstalls
+	n.pendingInstalls = nil
+	for _, m := range pendingInstalls {
 		switch index := m.Body.(raft.InstallSnapshotArgs).Snapshot.Index; {
 		case index == s.Index:
 			effects.Merge(n.step(messageOfPart(m)))
 		case index > s.Index:
-			n.arriving = append(n.arriving, m)
+			n.pendingInstalls = append(n.pendingInstalls, m)
 		}
 	}
-	effects.Merge(n.step(part.Compact{Index: part.Index(s.Index), Data: asData(s)}))
+	effects.Merge(n.step(part.Compact{Index: part.Index(s.Index), Data: encodeLabel(s)}))
 	return effects
 }

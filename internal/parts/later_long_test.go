@@ -11,7 +11,8 @@ import (
 	"raftkv/internal/sim"
 )
 
-// More seeds for parts 6 to 8. They must also reach what each part adds, or they prove nothing of it.
+// This runs more seeds for parts 6 to 8. The runs must also exercise the feature that each part adds;
+// otherwise they would pass without testing it.
 func TestLaterPartsMoreSeeds(t *testing.T) {
 	for _, p := range []struct {
 		number  int

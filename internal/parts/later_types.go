@@ -47,29 +47,31 @@ func entriesOfPart(entries []raft.LogEntry) (all []part.LogEntry) {
 	return all
 }
 
-// asData returns what a part gets as the data of a snapshot: its label. A part never reads the
-// data, and the bytes of the state stay on the disk of the story or the simulator.
-func asData(label raft.Snapshot) []byte {
+// encodeLabel returns the bytes that a part gets as the data of a snapshot. They encode only the
+// snapshot's label, that is, its metadata. This is enough because a part never reads the data. The
+// real state stays on the simulated disk.
+func encodeLabel(label raft.Snapshot) []byte {
 	data, err := json.Marshal(label)
 	must(err)
 	return data
 }
 
-func labelIn(data []byte) (label raft.Snapshot) {
+func decodeLabel(data []byte) (label raft.Snapshot) {
 	must(json.Unmarshal(data, &label))
 	return label
 }
 
-// must panics at an error, which the stories and the simulator report as a failure.
+// must panics if err is not nil. The stories and the simulator report a panic as a failure.
 func must(err error) {
 	if err != nil {
 		panic(err)
 	}
 }
 
-// label returns the label of a part's snapshot. It has what the part says, so that the checks see that.
-func (n *later) label(s part.Snapshot) raft.Snapshot {
-	label := labelIn(s.Data)
+// label returns the metadata of a part's snapshot. The index, the term and the voters come from the
+// part and not from the encoded label, so that the checks notice if the part gets them wrong.
+func (n *partAdapter) label(s part.Snapshot) raft.Snapshot {
+	label := decodeLabel(s.Data)
 	label.Index, label.Term = raft.Index(s.Index), raft.Term(s.Term)
 	if c := configurationOf(s.Configuration); n.number >= 8 {
 		label.Configuration.Voters, label.Configuration.OldVoters = c.Voters, c.OldVoters
@@ -77,22 +79,24 @@ func (n *later) label(s part.Snapshot) raft.Snapshot {
 	return label
 }
 
-// loaded returns what a part finds on a disk. Its log begins right after its snapshot.
-func loaded(saved raft.PersistentState) part.PersistentState {
+// stateOfPart converts the saved state of package raft to that of a part. A part's log begins right
+// after its snapshot, so entries that the snapshot covers are dropped.
+func stateOfPart(saved raft.PersistentState) part.PersistentState {
 	state := part.PersistentState{
 		CurrentTerm: part.Term(saved.CurrentTerm), VotedFor: part.ServerID(saved.VotedFor),
 		Entries: entriesOfPart(saved.Entries[saved.Snapshot.Index-saved.Start.Index:]),
 	}
 	if saved.Snapshot.Index > 0 {
 		state.Snapshot = recast[part.Snapshot](saved.Snapshot)
-		state.Snapshot.Data = asData(saved.Snapshot)
+		state.Snapshot.Data = encodeLabel(saved.Snapshot)
 	}
 	return state
 }
 
-// save translates a Save. With a snapshot, a part writes the rest of its log again. Package raft
-// compacts the log in place, unless the snapshot replaces all of it.
-func (n *later) save(s part.Save, reset bool) (save raft.Save, compact raft.Index) {
+// save translates a part's Save, and returns the index up to which the log must be compacted, or 0.
+// When a part saves a snapshot, it rewrites the rest of its log. Package raft instead drops the
+// entries that the snapshot covers, or, if reset is true, discards the whole log.
+func (n *partAdapter) save(s part.Save, reset bool) (save raft.Save, compact raft.Index) {
 	save = raft.Save{CurrentTerm: raft.Term(s.CurrentTerm), VotedFor: raft.ServerID(s.VotedFor)}
 	if s.Snapshot.Index == 0 {
 		save.FirstIndex, save.Entries = raft.Index(s.FirstIndex), entriesOfRaft(s.Entries)
@@ -106,7 +110,7 @@ func (n *later) save(s part.Save, reset bool) (save raft.Save, compact raft.Inde
 	return save, 0
 }
 
-func (n *later) messages(messages []part.Message) (all []raft.Message) {
+func (n *partAdapter) messages(messages []part.Message) (all []raft.Message) {
 	for _, m := range messages {
 		sent := message(m.From, m.To, recast[raft.Body](m.Body))
 		switch body := sent.Body.(type) {
@@ -139,7 +143,7 @@ func messageOfPart(m raft.Message) part.Message {
 	case part.InstallSnapshotArgs:
 		label := m.Body.(raft.InstallSnapshotArgs).Snapshot
 		body.LastIncludedIndex, body.LastIncludedTerm = part.Index(label.Index), part.Term(label.Term)
-		body.Configuration, body.Data = recast[part.Configuration](label.Configuration), asData(label)
+		body.Configuration, body.Data = recast[part.Configuration](label.Configuration), encodeLabel(label)
 		got.Body = body
 	case part.PreVoteArgs:
 		body.Attempt = m.Body.(raft.PreVoteArgs).Round

@@ -10,10 +10,12 @@ import (
 	"raftkv/raft"
 )
 
-// Parts 6, 7 and 8 repeat each other's types on purpose, and their messages are those of package
-// raft. Copying by name saves an adapter for each part, with a line for each field.
+// Parts 6, 7 and 8 each declare their own copy of nearly the same types, and their messages match
+// those of package raft. Copying the fields by name, with reflection, avoids a conversion function
+// for each type of each part.
 
-// recast returns a value as a type of another package. It copies the fields that have the same name.
+// recast converts a value to the corresponding type of another package. It copies the fields that
+// have the same name in both types, and leaves the other fields zero.
 func recast[To, From any](from From) (to To) {
 	copyByName(reflect.ValueOf(&to).Elem(), reflect.ValueOf(&from).Elem())
 	return to
@@ -25,7 +27,7 @@ func copyByName(to, from reflect.Value) {
 	case to.Type() == from.Type():
 		to.Set(from)
 	case from.Kind() == reflect.Interface: // an event, or the body of a message
-		value := reflect.New(named[to.Type().PkgPath()+"."+from.Elem().Type().Name()]).Elem()
+		value := reflect.New(typesByName[to.Type().PkgPath()+"."+from.Elem().Type().Name()]).Elem()
 		copyByName(value, from.Elem())
 		to.Set(value)
 	case from.Kind() == reflect.Struct:
@@ -48,27 +50,27 @@ func copyByName(to, from reflect.Value) {
 	}
 }
 
-// named has the events and the messages, by package and name.
-var named = map[string]reflect.Type{}
+// typesByName has the types of all events and messages, by package path and type name.
+var typesByName = map[string]reflect.Type{}
 
-func name[T any](values ...T) {
+func register[T any](values ...T) {
 	for _, value := range values {
 		t := reflect.TypeOf(value)
-		named[t.PkgPath()+"."+t.Name()] = t
+		typesByName[t.PkgPath()+"."+t.Name()] = t
 	}
 }
 
 func init() {
-	name[snapshots.Event](snapshots.ElectionTimeout{}, snapshots.HeartbeatTimeout{}, snapshots.Message{}, snapshots.Submit{}, snapshots.Saved{}, snapshots.Compact{})
-	name[reads.Event](reads.ElectionTimeout{}, reads.HeartbeatTimeout{}, reads.Message{}, reads.Submit{}, reads.Saved{}, reads.Compact{},
+	register[snapshots.Event](snapshots.ElectionTimeout{}, snapshots.HeartbeatTimeout{}, snapshots.Message{}, snapshots.Submit{}, snapshots.Saved{}, snapshots.Compact{})
+	register[reads.Event](reads.ElectionTimeout{}, reads.HeartbeatTimeout{}, reads.Message{}, reads.Submit{}, reads.Saved{}, reads.Compact{},
 		reads.ContactTimeout{}, reads.Read{})
 
-	name[snapshots.Body](snapshots.RequestVoteArgs{}, snapshots.RequestVoteReply{}, snapshots.AppendEntriesArgs{}, snapshots.AppendEntriesReply{},
+	register[snapshots.Body](snapshots.RequestVoteArgs{}, snapshots.RequestVoteReply{}, snapshots.AppendEntriesArgs{}, snapshots.AppendEntriesReply{},
 		snapshots.InstallSnapshotArgs{}, snapshots.InstallSnapshotReply{})
-	name[reads.Body](reads.RequestVoteArgs{}, reads.RequestVoteReply{}, reads.AppendEntriesArgs{}, reads.AppendEntriesReply{},
+	register[reads.Body](reads.RequestVoteArgs{}, reads.RequestVoteReply{}, reads.AppendEntriesArgs{}, reads.AppendEntriesReply{},
 		reads.InstallSnapshotArgs{}, reads.InstallSnapshotReply{}, reads.PreVoteArgs{}, reads.PreVoteReply{})
-	name[part.Body](part.RequestVoteArgs{}, part.RequestVoteReply{}, part.AppendEntriesArgs{}, part.AppendEntriesReply{},
+	register[part.Body](part.RequestVoteArgs{}, part.RequestVoteReply{}, part.AppendEntriesArgs{}, part.AppendEntriesReply{},
 		part.InstallSnapshotArgs{}, part.InstallSnapshotReply{}, part.PreVoteArgs{}, part.PreVoteReply{})
-	name[raft.Body](raft.RequestVoteArgs{}, raft.RequestVoteReply{}, raft.AppendEntriesArgs{}, raft.AppendEntriesReply{},
+	register[raft.Body](raft.RequestVoteArgs{}, raft.RequestVoteReply{}, raft.AppendEntriesArgs{}, raft.AppendEntriesReply{},
 		raft.InstallSnapshotArgs{}, raft.InstallSnapshotReply{}, raft.PreVoteArgs{}, raft.PreVoteReply{})
 }

@@ -1,5 +1,5 @@
-// Package promised has the lists of all that a release has offered to programs, and the tests that
-// fail if a line of them is gone or has changed:
+// Package promised lists the public interface of all releases. Its tests fail if something on these
+// lists has been removed or changed:
 //
 //	go.txt                   exported names of the root module, with signatures and JSON fields
 //	engines.txt              the same for the modules in engines, and the flags of their programs

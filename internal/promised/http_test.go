@@ -25,7 +25,8 @@ func TestPromisedRoutesAndMetrics(t *testing.T) {
 	cluster := kvtest.Start(t)
 	cluster.Leader()
 	lines := slices.Concat(routes(t, cluster.Addrs()[0]), metricsInSources(t))
-	// Some metrics appear when a server has passed a write on, or has received one.
+	// Some metrics appear only after a server has forwarded a write, or has received a forwarded
+	// write.
 	for _, addr := range cluster.Addrs() {
 		require.Eventually(t, func() bool {
 			status, _ := ask(t, "POST", addr, api.PathPut, `{"Key": "k", "Value": "v"}`)
@@ -51,7 +52,8 @@ func ask(t *testing.T, method, addr, path, body string) (status int, text string
 	return response.StatusCode, string(answer)
 }
 
-// routes returns the methods and paths that a server knows. No body is valid, so nothing changes.
+// routes returns the methods and paths that a server accepts. It probes them with invalid bodies, so
+// the store does not change.
 func routes(t *testing.T, addr string) (lines []string) {
 	for _, path := range literals(t, pathLiteral, "api", "kvservice") {
 		for method, body := range map[string]string{"GET": "", "POST": "{"} {
@@ -102,7 +104,7 @@ func servedMetrics(t *testing.T, addr string) (lines []string) {
 	families, err := parser.TextToMetricFamilies(strings.NewReader(text))
 	require.NoError(t, err)
 	for name, family := range families {
-		// Not every system tells the free room of a disk.
+		// Skip the metric for free disk space, because not every operating system reports it.
 		if !metricName.MatchString(`"`+name+`"`) || strings.Contains(name, "free_bytes") {
 			continue
 		}

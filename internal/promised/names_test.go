@@ -45,7 +45,8 @@ func goList(t *testing.T, module string, args ...string) (all []listedPackage) {
 
 // exportedNames returns the lines for all packages of a module that another module can import.
 func exportedNames(t *testing.T, module string) (lines []string) {
-	// go test repeats a test only if a folder has changed that the test itself has read.
+	// Read all folders here, so that go test does not use a cached result after a file has changed.
+	// Its cache tracks only the files that the test process itself reads.
 	require.NoError(t, filepath.WalkDir(module, func(_ string, e fs.DirEntry, err error) error {
 		if err == nil && e.Name() == ".git" && e.IsDir() {
 			return filepath.SkipDir
@@ -108,8 +109,9 @@ func (d *describer) add(name, format string, args ...any) {
 	}
 }
 
-// storedValue returns the value of a constant that stands in files, messages or scripts: a text, one
-// of an enumeration, an exit code. The values of other constants are limits, which can grow.
+// storedValue returns the value of a constant that appears in files, messages or scripts: a string, a
+// member of an enumeration, or an exit code. Such a value must not change. Other constants are
+// limits, which a release can raise.
 func storedValue(c *types.Const) string {
 	named, _ := types.Unalias(c.Type()).(*types.Named)
 	if c.Val().Kind() == constant.String || strings.HasPrefix(c.Name(), "Exit") || named != nil && named.Obj().Pkg().Path() != "time" {

@@ -63,8 +63,9 @@ func runGo(t *testing.T, dir string, args ...string) string {
 
 var fixedPort = regexp.MustCompile(`\b217[01]\d\b`)
 
-// withFreePorts moves the ports 21700 to 21719 of a program. The programs calculate with ports, so
-// port 0 does not do. The new ones lie below those that a system gives out for port 0.
+// withFreePorts replaces the ports 21700 to 21719 in a program with a range of free ports. Port 0
+// would not work, because the programs compute one port from another. The new ports are below the
+// range from which the system assigns ephemeral ports.
 func withFreePorts(t *testing.T, program string) string {
 	for range 100 {
 		if first := 10000 + rand.IntN(10000); areFree(first, 20) {

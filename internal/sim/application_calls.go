@@ -8,11 +8,12 @@ import (
 	"raftkv/rafttest/lincheck"
 )
 
-// The calls of applications travel like all others. But they are no operations on one key, so the
-// model checks them (data.go), and the checker of histories does not get them.
+// The calls of applications take the same path through the simulated network as all other calls. But
+// they are not simple operations on one key, so the model checks them (data.go), and they are left
+// out of the history that is checked for linearizability.
 
-// write sends a command, and calls then with its result. The result is empty if the call has
-// ended without one.
+// write sends a command, and passes its result to the callback then. The result is empty if the
+// client gave up before it got an answer.
 func (p *program) write(command store.Command, then func(store.Result)) {
 	call := p.newCall(lincheck.Put)
 	call.command = command
@@ -33,7 +34,8 @@ func (p *program) write(command store.Command, then func(store.Result)) {
 	}
 }
 
-// wait sends a watch, and calls then with the watch for the state after the answer.
+// wait sends a watch. When the call ends, the callback then gets the watch that waits for the next
+// change.
 func (p *program) wait(w *watchCall, then func(next *watchCall)) {
 	call := p.newCall(lincheck.Get)
 	call.watch, call.consistency = w, linearizable
@@ -42,12 +44,13 @@ func (p *program) wait(w *watchCall, then func(next *watchCall)) {
 	p.s.sendCalls(call)
 }
 
-// newCall returns a call whose op says only whether it reads or writes.
+// newCall returns a call with a placeholder operation, which says only whether the call reads or
+// writes.
 func (p *program) newCall(kind lincheck.Kind) *clientCall {
 	return &clientCall{client: p.client, op: lincheck.Operation{Client: p.index, Kind: kind, Call: p.s.tick()}, toldBefore: p.s.told}
 }
 
-// begin makes a call known, and lets its client give up in time.
+// begin counts and traces a call, and schedules the timeout after which its client gives up.
 func (p *program) begin(call *clientCall) {
 	s, patience := p.s, p.s.drawPatience(call)
 	if call.watch != nil {
@@ -59,11 +62,11 @@ func (p *program) begin(call *clientCall) {
 	s.after(patience, func() { s.giveUp(call) })
 }
 
-// oldFormat is the first byte of the commands and snapshots that a program without transactions
-// can read.
+// oldFormat is the first byte of the commands and snapshots that a version of raftkv without
+// transactions can read.
 const oldFormat = 1
 
-// checkFormat demands that the first entry in a newer format is the operator's upgrade.
+// checkFormat checks that the first entry in a newer format is the operator's upgrade.
 func (s *simulation) checkFormat(e raft.CommitEntry, c *store.Command) {
 	switch {
 	case s.upgradedAt != 0 || e.Command[0] == oldFormat:
@@ -74,7 +77,8 @@ func (s *simulation) checkFormat(e raft.CommitEntry, c *store.Command) {
 	}
 }
 
-// checkSnapshotFormat demands the same of the snapshot up to an index.
+// checkSnapshotFormat checks that a snapshot has the old format if it ends before the upgrade's
+// entry.
 func (s *simulation) checkSnapshotFormat(at raft.Index, snapshot []byte) {
 	if (s.upgradedAt == 0 || at < s.upgradedAt) && len(snapshot) > 0 && snapshot[0] != oldFormat {
 		s.fail("format", "the snapshot up to index %d has format %d before the upgrade", at, snapshot[0])

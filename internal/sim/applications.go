@@ -13,17 +13,17 @@ import (
 	"raftkv/kvservice/store"
 )
 
-// application is a program with transactions, lifetimes or watches (Profile.Coordination). It
-// works in rounds until the end of all faults.
+// application is a kind of client workload that uses transactions, TTLs or watches
+// (Profile.Coordination). It repeats one round of work until all faults end.
 type application int
 
 const (
-	transfers application = iota // between accounts
+	transfers application = iota // moves money between accounts
 	locks                        // holds a lock, and is sometimes paused for too long
-	leases                       // puts keys that only expire
+	leases                       // puts keys with a TTL, and lets them expire
 	anyWrites                    // every kind of write to a few keys, several at a time
-	anyTxns                      // the same in transactions
-	watches                      // of the keys of the others
+	anyTxns                      // the same writes in transactions
+	watches                      // watches the keys of the other applications
 	applicationKinds
 )
 
@@ -48,7 +48,7 @@ const (
 type program struct {
 	*client
 	s       *simulation
-	watched *watchCall // for watches
+	watched *watchCall // the current watch, if the application is watches
 }
 
 // startApplications starts the programs of the plan, and the operator who upgrades the cluster.
@@ -60,7 +60,7 @@ func (s *simulation) startApplications() {
 		number++
 		kind, width := pick(s.ids, issuedSession, issuedSession, chosenID, idempotencyKeys, sessionFile), 1
 		if a == anyWrites {
-			kind, width = issuedSession, 3 // so that its writes travel in batches
+			kind, width = issuedSession, 3 // three concurrent callers, so that the client batches their writes
 		}
 		p := &program{client: s.newClient(number, kind), s: s}
 		rounds := [applicationKinds]func(done func()){p.transfer, p.lock, p.lease, p.anyWrite, p.anyTxn, p.watch}
@@ -69,10 +69,10 @@ func (s *simulation) startApplications() {
 			p.repeat(a, rounds[a])
 		}
 	}
-	s.watchLifetimes(0)
+	s.pollForLateExpiry(0)
 }
 
-// repeat begins the next round after a pause. A watch hardly pauses.
+// repeat begins the next round after a random pause. The pause is much shorter for watches.
 func (p *program) repeat(a application, round func(done func())) {
 	s := p.s
 	pause := p.random.around(s.plan.applicationPause)
@@ -95,7 +95,8 @@ func (p *program) repeat(a application, round func(done func())) {
 	})
 }
 
-// upgrade switches the new format on, as the leader does when all members can read it.
+// upgrade writes the first entry in the new format, as a leader does once all members can read that
+// format. It retries until it succeeds or all faults end.
 func (p *program) upgrade() {
 	if p.s.healed {
 		return
@@ -119,7 +120,7 @@ func txn(operations ...store.Command) store.Command {
 	return store.Command{Kind: store.KindTxn, Operations: operations}
 }
 
-// checkAccounts demands that no transfer has made or lost money.
+// checkAccounts checks that no transfer has created or lost money, or overdrawn an account.
 func (s *simulation) checkAccounts(items []model.Item) {
 	sum := 0
 	for _, item := range items {
@@ -134,7 +135,8 @@ func (s *simulation) checkAccounts(items []model.Item) {
 	}
 }
 
-// lock tries to take the lock. If another client has it, the round ends with its next change.
+// lock tries to take the lock. If that fails, the client watches the lock's key, and the round ends
+// when the key changes or the watch times out.
 func (p *program) lock(done func()) {
 	s := p.s
 	ttl, before := p.random.between(300, 3000), s.highestToken
@@ -155,8 +157,8 @@ func (p *program) lock(done func()) {
 	})
 }
 
-// hold renews the lock and writes under it, until it is lost or the client unlocks. While the
-// lease of kvclient lasts, the lock must be the client's.
+// hold renews the lock and writes under it, until the client loses the lock or unlocks. It checks
+// that the client really holds the lock for as long as kvclient's lease says so.
 func (p *program) hold(token, ttlMillis uint64, lease retry.Lease, done func()) {
 	s, ttl := p.s, time.Duration(ttlMillis)*time.Millisecond
 	pause := p.random.span(0, ttl/2)
@@ -192,8 +194,8 @@ func (p *program) hold(token, ttlMillis uint64, lease retry.Lease, done func()) 
 	})
 }
 
-// checkApplications looks at the last state. No client must have written under the lock after a
-// later holder.
+// checkApplications checks the final state: the accounts must balance, and no holder of the lock can
+// have written after a later holder.
 func (s *simulation) checkApplications() {
 	var accounts []model.Item
 	items, _ := s.finalMembers()[0].store().View().Scan(accountPrefix, "", api.MaxScanLimit, api.MaxScanBytes)
@@ -231,8 +233,9 @@ func (p *program) anyTxn(done func()) {
 	p.write(txn(operations...), func(store.Result) { done() })
 }
 
-// drawWrite draws an operation. also is a kind that is allowed only alone, or only in a
-// transaction. The conditions come from the model, so that most of them hold.
+// drawWrite returns a random write. also is one more kind to choose from; the caller passes a kind
+// that is allowed only outside a transaction, or only inside one. The conditions use the model's
+// current values, so that most of them hold.
 func (p *program) drawWrite(key int, also store.Kind) store.Command {
 	c := store.Command{
 		Kind: pick(p.random, store.KindPut, store.KindPutTTL, store.KindPutTTL, store.KindAppend, store.KindDelete,
@@ -262,7 +265,7 @@ func (p *program) drawWrite(key int, also store.Kind) store.Command {
 	return c
 }
 
-// watch waits for the next state. Now and then it begins another watch.
+// watch waits for the next change of the watched keys. Occasionally it switches to other keys.
 func (p *program) watch(done func()) {
 	if p.watched == nil || p.random.oneIn(20) {
 		p.watched = &watchCall{request: pick(p.random,

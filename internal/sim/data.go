@@ -10,11 +10,12 @@ import (
 	"raftkv/rafttest/lincheck"
 )
 
-// The checker of histories looks at each key alone, so it cannot see half a transaction. Here
-// package model reads the same log as the servers. Each result, each state and each read must be
-// the model's. If the log also keeps the order of the calls, the whole store is linearizable.
+// The linearizability checker looks at each key separately, so it cannot detect a transaction that is
+// only half applied. This file therefore feeds the servers' log to package model, and checks that
+// each result, each state and each read equals the model's. If the log also respects the real-time
+// order of the calls, the store as a whole is linearizable.
 
-// modelRequest names an operation that its session must execute at most once.
+// modelRequest identifies an operation that must be executed at most once in its session.
 type modelRequest struct {
 	client     api.ClientID
 	generation int // of the client's session
@@ -46,15 +47,17 @@ func modelResult(r store.Result) model.Result {
 	}
 }
 
-// sessionRefusals keep an operation from being executed. checkSessions has judged them.
+// sessionRefusals are the statuses with which the session table refuses an operation without
+// executing it. checkSessions checks those results, so the model skips them.
 var sessionRefusals = []api.Status{
 	api.StatusSessionExpired, api.StatusBusy, api.StatusStaleRequest, api.StatusWindowExceeded, api.StatusRequestMismatch,
 }
 
-// checkData gives a command to the model when the first server has applied it.
+// checkData is called when the first server has applied a command. It applies the command to the
+// model, and compares the results and all keys.
 func (s *simulation) checkData(n *node, at raft.Index, c *store.Command, a *store.Applied) {
 	for _, key := range s.data.Begin(uint64(at), uint64(c.Stamp)) {
-		s.expired(at, key)
+		s.checkEarlyExpiry(at, key)
 	}
 	if c.Kind == store.KindSettings && s.data.MaxValueBytes == 0 {
 		s.data.MaxValueBytes = c.Settings.ValueBytes
@@ -79,7 +82,7 @@ func (s *simulation) checkData(n *node, at raft.Index, c *store.Command, a *stor
 	}
 }
 
-// requestOf returns the zero value for an operation without a session.
+// requestOf returns the identity of an operation, or the zero value if it has no session.
 func (s *simulation) requestOf(c *store.Command, position int) modelRequest {
 	session := s.sessions.latest[c.ClientID]
 	if c.RequestID == 0 || session == nil {
@@ -88,8 +91,8 @@ func (s *simulation) requestOf(c *store.Command, position int) modelRequest {
 	return modelRequest{c.ClientID, session.generation, c.RequestID, position}
 }
 
-// checkResult compares the result of one operation with the model's. A copy must get the result
-// of the first time, even if that was a refusal.
+// checkResult compares the result of one operation with the model's. A retry must get the result of
+// the first execution, even if that result was a refusal.
 func (s *simulation) checkResult(at raft.Index, c *store.Command, request modelRequest, a *store.Applied) {
 	got := a.Result
 	if slices.Contains(sessionRefusals, got.Status) {
@@ -103,7 +106,7 @@ func (s *simulation) checkResult(at raft.Index, c *store.Command, request modelR
 	}
 	if !repeated {
 		want = s.data.Execute(modelOperation(c))
-		s.executed(at, c, a.Identity, want)
+		s.noteExecuted(at, c, a.Identity, want)
 	}
 	if request != (modelRequest{}) {
 		s.results[request] = want
@@ -128,8 +131,8 @@ func (s *simulation) countResult(c *store.Command, r model.Result, repeated bool
 	}
 }
 
-// checkRead demands that a read returns what the key held at the server's applied index. This
-// must hold for every consistency.
+// checkRead checks that a read returns what the key held at the server's applied index. This must
+// hold at every consistency level.
 func (s *simulation) checkRead(n *node, key string, got store.Result) {
 	at := n.store().AppliedIndex()
 	want := s.data.At(uint64(at), key)
@@ -138,8 +141,9 @@ func (s *simulation) checkRead(n *node, key string, got store.Result) {
 	}
 }
 
-// checkOrder demands that the log keeps the order of the calls. If a call began after another
-// one had its answer, a write stands later in the log, and a read sees at least that state.
+// checkOrder checks that the log respects the real-time order of the calls. Suppose that a call began
+// after another call was answered at some index. If the later call is a write, it must have a higher
+// index. If it is a read, it must see at least the state at that index.
 func (s *simulation) checkOrder(executed map[operationID][]execution) {
 	for _, call := range s.history {
 		if call.op.Kind == lincheck.Get {

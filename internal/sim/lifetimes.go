@@ -12,37 +12,44 @@ import (
 	"raftkv/raft"
 )
 
-// The model knows only the log time, and the leaders make that. Here each lifetime is compared
-// with the true time: a key must expire neither early nor late.
+// The model knows only the log time, which comes from the leaders' timestamps. This file compares
+// each expiry with the simulator's true time: a key must expire neither early nor late.
+//
+// A key can expire only while a leader works. So the check for late expiry counts only the time under
+// a steady leader: a leader that is running, has applied all committed entries, and applies new
+// entries within one pollInterval.
 
 const (
-	// lookEvery is how often the simulator looks whether the leader is steady.
-	lookEvery = 50 * time.Millisecond
+	// pollInterval is how often the simulator checks whether the leader is steady.
+	pollInterval = 50 * time.Millisecond
 
-	// lateByTicks is how late a key can expire under a steady leader: 100 ms, and the commits of
-	// the last command and of the tick. A commit can take two looks and still count as steady.
-	lateByTicks = 100*time.Millisecond + 4*lookEvery
+	// lateByTicks is how late a key can expire under a steady leader: 100 ms, plus the time to commit
+	// the last command and the tick that expires the key. A commit can take two poll intervals while
+	// the leader still counts as steady.
+	lateByTicks = 100*time.Millisecond + 4*pollInterval
 
-	// lateByChange is what a change of the leader can add: the second since the old leader's last
-	// tick, and one commit.
-	lateByChange = time.Second + replica.TickInterval + 2*lookEvery
+	// lateByChange is the extra delay allowed for each leader change. The log time loses up to a
+	// second since the old leader's last tick, and the new leader must commit a tick of its own.
+	lateByChange = time.Second + replica.TickInterval + 2*pollInterval
 
-	// lateByRefusal is what a tick can add that Raft has refused: the time until the next.
+	// lateByRefusal is the extra delay allowed for each tick that Raft refuses: the time until the
+	// leader tries the next tick.
 	lateByRefusal = 100*time.Millisecond + replica.TickInterval
 )
 
-// lifetime is the latest TTL of a key.
-type lifetime struct {
+// keyTTL is the latest TTL that a key was given.
+type keyTTL struct {
 	ttl    time.Duration
 	sentAt time.Duration // when the client first sent the put or the renewal
-	from   steadiness    // when the first server applied it
+	from   steadiness    // the counters at the moment when the first server applied that write
 }
 
-// steadiness says how well the cluster has worked since the run began.
+// steadiness has counters, since the start of the run, from which the allowed delay of an expiry is
+// computed.
 type steadiness struct {
-	steady   time.Duration // how long there was a leader without a backlog
-	changes  int           // of that leader
-	refusals int           // of its ticks
+	steady   time.Duration // the total time under a steady leader
+	changes  int           // how often the steady leader has changed
+	refusals int           // how many ticks Raft has refused
 }
 
 // firstSend is when a client first sent a write, and what it asked for.
@@ -51,7 +58,8 @@ type firstSend struct {
 	text string
 }
 
-// scheduleTick lets a server's replica decide, again and again, whether it must write a tick.
+// scheduleTick periodically lets a server's replica decide whether it must write a tick, which is an
+// entry that only advances the log time.
 func (s *simulation) scheduleTick(n *node) {
 	s.schedule(n, s.now()+replica.TickInterval, func(s *simulation, n *node) {
 		if n.pausedUntil <= s.now() {
@@ -64,8 +72,8 @@ func (s *simulation) scheduleTick(n *node) {
 	})
 }
 
-// ownSubmitted hears whether Raft has taken a command of the server itself. A tick that is
-// refused, for example during a transfer, delays expiry.
+// ownSubmitted is called with Raft's answer to a command that the server itself has submitted. If
+// Raft refuses a tick, for example during a leadership transfer, expiry is delayed.
 func (s *simulation) ownSubmitted(err error) {
 	if err != nil {
 		s.steadiness.refusals++
@@ -82,26 +90,28 @@ func (s *simulation) noteSend(call *clientCall) {
 	}
 }
 
-// executed notes the lifetimes that an operation has begun or ended.
-func (s *simulation) executed(at raft.Index, c *store.Command, id store.Identity, result model.Result) {
+// noteExecuted records the TTLs that an executed operation has set or removed. It also checks that
+// the operation is the one that the client sent.
+func (s *simulation) noteExecuted(at raft.Index, c *store.Command, id store.Identity, result model.Result) {
 	sent, known := s.firstSends[id]
 	if known && sent.text != describe(*c) {
 		s.fail("model", "index %d has %s, but the client has sent %s", at, describe(*c), sent.text)
 	}
 	if !known || result.Status != string(api.StatusOK) {
-		return // only applications use keys with a lifetime
+		return // only applications use keys with a TTL
 	}
 	for _, o := range append([]store.Command{*c}, c.Operations...) {
 		if o.TTLMillis > 0 {
-			s.lifetimes[o.Key] = lifetime{time.Duration(o.TTLMillis) * time.Millisecond, sent.at, s.steadiness}
+			s.lifetimes[o.Key] = keyTTL{time.Duration(o.TTLMillis) * time.Millisecond, sent.at, s.steadiness}
 		} else if !s.data.HasDeadline(o.Key) {
 			delete(s.lifetimes, o.Key)
 		}
 	}
 }
 
-// expired demands that a key has lived for its TTL, counted from the client's first attempt.
-func (s *simulation) expired(at raft.Index, key string) {
+// checkEarlyExpiry is called when a key expires. It checks that the key has lived for its whole TTL,
+// counted from the client's first attempt.
+func (s *simulation) checkEarlyExpiry(at raft.Index, key string) {
 	l := s.lifetimes[key]
 	delete(s.lifetimes, key)
 	s.count(ItemExpired)
@@ -113,31 +123,31 @@ func (s *simulation) expired(at raft.Index, key string) {
 	}
 }
 
-// watchLifetimes looks, again and again, whether a key lives too long. Only the time counts in
-// which the leader was steady: it ran, knew all that was committed, and applied what it was given
-// before the next look. term is that of the last steady leader.
-func (s *simulation) watchLifetimes(term raft.Term) {
+// pollForLateExpiry runs once per pollInterval. If the leader was steady for the whole interval, it
+// adds the interval to the steady time, and checks that no key has outlived its TTL. term is the term
+// of the last steady leader.
+func (s *simulation) pollForLateExpiry(term raft.Term) {
 	began, leader := s.now(), s.latestLeader()
 	if leader == nil || !leader.service.replica.Ready() || int(leader.store().AppliedIndex()) < len(s.applied)-1 {
-		s.after(lookEvery, func() { s.watchLifetimes(term) })
+		s.after(pollInterval, func() { s.pollForLateExpiry(term) })
 		return
 	}
 	before, given := leader.status, leader.status.LastIndex+raft.Index(leader.service.submitting)
-	s.after(lookEvery, func() {
+	s.after(pollInterval, func() {
 		leads := leader == s.latestLeader() && leader.status.Term == before.Term
 		if leads && leader.pausedUntil <= began && leader.store().AppliedIndex() >= given {
-			s.steadiness.steady += lookEvery
+			s.steadiness.steady += pollInterval
 			if before.Term != term {
 				s.steadiness.changes++
 			}
 			term = before.Term
-			s.checkLifetimes()
+			s.checkLateExpiry()
 		}
-		s.watchLifetimes(term)
+		s.pollForLateExpiry(term)
 	})
 }
 
-func (s *simulation) checkLifetimes() {
+func (s *simulation) checkLateExpiry() {
 	if s.plan.clockSpeed != nil {
 		return
 	}

@@ -12,7 +12,8 @@ func ForPart(part int) Profile {
 	return Profile{Name: fmt.Sprint("part", part), Clients: true, Crashes: true, Part: part}
 }
 
-// drawPart is drawFeatures for a part of the tutorial. Each seed uses all that the part has.
+// drawPart is drawFeatures for a part of the tutorial. Each seed uses every feature that the part
+// has.
 func (d *plan) drawPart(s *rng, part int) {
 	const ms = time.Millisecond
 	d.snapshotBytes = pick(s, 100, 300, 1000, 3000)
@@ -35,8 +36,8 @@ func (d *plan) drawPart(s *rng, part int) {
 	}
 }
 
-// changeVoters is changeMembers for part 8: any servers can become the voters in one request. The
-// leader lets the new ones catch up by itself.
+// changeVoters is changeMembers for part 8, where one request can make any set of servers the voters.
+// There are no learners: the leader itself waits until the new servers have caught up.
 func (s *simulation) changeVoters(leader *node, random *rng) {
 	var all []raft.ServerID
 	for _, n := range s.nodes {

@@ -9,17 +9,18 @@ import (
 	"raftkv/raft/loop"
 )
 
-// In Profile.Limits the leader polls the voters for their reports, as kvservice does. The election
-// timeouts of the servers can then differ although clients use leases. In the other profiles a
-// leader counts with its own timeout, as raft/server does.
+// In Profile.Limits the leader polls the voters for reports of their free disk space and their
+// election timeouts, as kvservice does. Because the leader then knows the voters' timeouts, lease
+// reads are safe even if the timeouts differ. In the other profiles a leader computes its lease from
+// its own timeout, as raft/server does.
 
-// peerLedger is what a leader was told, for the checks of room.go.
+// peerLedger records the reports that a leader has received, for the checks in room.go.
 type peerLedger struct {
 	term    raft.Term
 	reports map[raft.ServerID]diskReport
 
-	// At the last poll: whether the reports allowed the leader to refuse growing writes, and whether
-	// they obliged it to.
+	// Whether, at the last poll, the reports allowed the leader to refuse writes that grow the store,
+	// and whether they required it to.
 	canRefuse, mustRefuse bool
 }
 
@@ -37,21 +38,22 @@ func (d *plan) drawTimeouts(s *rng) {
 	}
 }
 
-// viewOf returns the view of a server's loop. When the faults end, all timers get the same length
-// without a restart, which cannot happen to a real server. So the view keeps the shorter timeout.
+// viewOf returns the view of a server's loop. When the faults end, the simulator resets all timers to
+// the same length without restarting the servers. A real server's timeout cannot change while it
+// runs, so the view reports the shorter of the old and the new timeout.
 func (s *simulation) viewOf(n *node) *loop.View {
 	view := n.view
 	view.ElectionTimeout = min(view.ElectionTimeout, s.plan.electionTimeout*time.Duration(s.plan.clockRate[n.index])/1000)
 	return &view
 }
 
-// pollPeers lets a leader ask for reports. A question or its answer can be lost.
+// pollPeers lets a leader ask the voters for their reports. A request or its response can be lost.
 func (s *simulation) pollPeers(n *node) {
 	view, ledger := s.viewOf(n), &n.service.peers
 	if ledger.term != view.Status.Term {
 		*ledger = peerLedger{term: view.Status.Term, reports: map[raft.ServerID]diskReport{}}
 	}
-	ledger.judge(view, s.now())
+	ledger.updateRefusalRules(view, s.now())
 	reports, askedAt := ledger.reports, s.now()
 	n.service.replica.PollPeers(view, askedAt, func(id raft.ServerID, done func(api.Status, []byte)) {
 		voter, life := s.nodes[index(id)], n.incarnation
@@ -80,10 +82,11 @@ func (s *simulation) pollPeers(n *node) {
 	})
 }
 
-// judge applies the rule of docs/operate.md to each half of the configuration. The leader must refuse
-// if recent reports leave no majority with disk space. It can refuse only if a voter has reported a
-// full disk, and the full and the silent voters together leave no majority.
-func (l *peerLedger) judge(view *loop.View, now time.Duration) {
+// updateRefusalRules sets canRefuse and mustRefuse by the rule in docs/operate.md. In a joint
+// configuration the rule applies to the old and the new voters separately. The leader must refuse if
+// recent reports show that no majority has free disk space. It can refuse only if some voter has
+// reported a full disk, and the voters that are neither full nor silent are not a majority.
+func (l *peerLedger) updateRefusalRules(view *loop.View, now time.Duration) {
 	l.canRefuse, l.mustRefuse = false, false
 	if view.Status.State != raft.Leader {
 		return

@@ -11,58 +11,61 @@ import (
 	"raftkv/raft"
 )
 
-// In Profile.Limits the memory of a server is so small that the clients fill it, and deletes and
-// expiry free it again. Faults take more memory away for a while, or leave a disk nearly full. The
-// rules for a leader without room are checked here.
+// In Profile.Limits a server has so little memory that the clients fill it, and deletes and expiry
+// free it again. Faults temporarily take away more memory, or leave a disk nearly full. This file
+// injects those faults, and checks what a leader accepts and refuses while it is short of memory or
+// disk space.
 
-// roomLedger is what these rules need to know.
-type roomLedger struct {
-	copies   map[string]submittedCopy        // by the bytes of the command
-	executed map[store.Identity]executedCopy // the latest execution of each write
-	denied   map[store.Identity]int64        // when the last attempt arrived that got DiskFull and not_applied
-	memory   store.Memory                    // after the last entry
-	refusal  *roomRefusal                    // the last one, until a leader takes such a write again
+// limitsLedger records what the checks in this file need to know about earlier events.
+type limitsLedger struct {
+	submitted    map[string]submittedAttempt        // by the encoded command
+	executed     map[store.Identity]executedAttempt // the latest execution of each write
+	notAppliedAt map[store.Identity]int64           // for each write, when its latest attempt that got DiskFull and not_applied arrived
+	memory       store.Memory                       // the memory in use after the last applied entry
+	refusal      *fullRefusal                       // the latest refusal; nil once a leader accepts a growing write again
 }
 
-// submittedCopy is a command that a leader has given to Raft.
-type submittedCopy struct {
+// submittedAttempt is a command that a leader has given to Raft.
+type submittedAttempt struct {
 	arrived int64    // when the leader got the request, which can be long before it submits the command
-	short   shortage // for which it must not store more
+	short   shortage // what the leader lacked then; if anything, the command must not grow the store
 }
 
-type executedCopy struct {
+type executedAttempt struct {
 	index      raft.Index
-	arrived    int64 // see submittedCopy
+	arrived    int64 // see submittedAttempt
 	generation int   // of its session
 }
 
-type roomRefusal struct {
+type fullRefusal struct {
 	server *node
 	room   replica.Room
 }
 
 type shortage struct{ memory, disk bool }
 
-func newRoomLedger() roomLedger {
-	return roomLedger{
-		copies: map[string]submittedCopy{}, executed: map[store.Identity]executedCopy{}, denied: map[store.Identity]int64{},
+func newLimitsLedger() limitsLedger {
+	return limitsLedger{
+		submitted: map[string]submittedAttempt{}, executed: map[store.Identity]executedAttempt{}, notAppliedAt: map[store.Identity]int64{},
 	}
 }
 
-// drawLimits draws how much memory the servers have, and how often they lose room.
+// drawLimits draws how much memory the servers have, and how often a shortage of memory or disk space
+// occurs.
 func (d *plan) drawLimits(s *rng) {
-	const perClient = 400 // about what a session takes
+	const perClient = 400 // roughly the bytes of one session
 	if !s.oneIn(4) {
 		d.memoryBytes = uint64(perClient * s.between(3, 2*(d.clients+len(d.applications))))
 	}
 	d.shortageEvery = pick(s, 200*time.Millisecond, time.Second, 3*time.Second)
 	d.operations *= 2
-	d.clientLoss = max(d.clientLoss, pick(s, 0, 50, 150)) // so that clients repeat
-	d.mustRecoverIn += time.Minute                        // all sessions must expire, also by a slow clock
+	d.clientLoss = max(d.clientLoss, pick(s, 0, 50, 150)) // so that clients retry
+	d.mustRecoverIn += time.Minute                        // all sessions must expire, even if a clock is slow
 	d.drawTimeouts(s)
 }
 
-// roomOf returns what a server can use. When all faults end, the operator gives it enough.
+// roomOf returns a server's memory limit and free disk space. After all faults have ended it returns
+// the zero value, which means no limits.
 func (s *simulation) roomOf(n *node) replica.Room {
 	if !s.profile.Limits || s.healed {
 		return replica.Room{}
@@ -77,7 +80,8 @@ func (s *simulation) roomOf(n *node) replica.Room {
 	return room
 }
 
-// scheduleShortage takes memory from a leader, or disk space from a leader or from any servers, after a random time, again and again.
+// scheduleShortage injects shortages at random intervals until all faults end. Each shortage lowers a
+// leader's memory limit, or nearly fills the disk of a leader or of a random set of servers.
 func (s *simulation) scheduleShortage(random *rng) {
 	s.after(random.around(s.plan.shortageEvery), func() {
 		if s.healed {
@@ -108,14 +112,15 @@ func (s *simulation) nearlyFillDisk(n *node, lasts time.Duration) {
 	s.lastingFault(fmt.Sprintf("server %d's disk is nearly full", n.id), n, lasts, func() { n.nearlyFull-- })
 }
 
-// noteArrival notes when a write has reached the server that decides about it.
+// noteArrival records when a write has reached the server that accepts or refuses it.
 func (s *simulation) noteArrival(r *request) {
 	if s.profile.Limits {
 		r.arrived = s.tick()
 	}
 }
 
-// shortageOf says what a leader lacks, by the rule of docs/operate.md.
+// shortageOf reports whether a leader is short of memory or of disk space. It implements the rule in
+// docs/operate.md independently of the store's code.
 func (s *simulation) shortageOf(n *node) shortage {
 	room, results := s.roomOf(n), n.store().Sessions().ResultBytes()
 	counted := n.store().Bytes() - results + min(results, room.MemoryBytes/2)
@@ -123,7 +128,8 @@ func (s *simulation) shortageOf(n *node) shortage {
 	return shortage{memory: room.MemoryBytes > 0 && counted >= room.MemoryBytes, disk: room.DiskBytes < 0 || followers}
 }
 
-// writesOf returns the parts of a command that can have an identity.
+// writesOf returns the writes in a command that can have their own client ID and request ID: the
+// operations of a batch that has no request ID itself, or else the whole command.
 func writesOf(c *store.Command) []store.Command {
 	if c.Kind == store.KindBatch && c.RequestID == 0 {
 		return c.Operations
@@ -131,9 +137,10 @@ func writesOf(c *store.Command) []store.Command {
 	return []store.Command{*c}
 }
 
-// noteCopy notes a command that a leader gives to Raft for a request. It returns false if that is
-// not the request's own, but the read with which the leader waits for earlier attempts.
-func (s *simulation) noteCopy(n *node, r *request, command []byte) (own bool) {
+// noteSubmitted records a command that a leader submits to Raft for a request. It returns false if
+// the command is not the request's own command, but the read that the leader submits in order to wait
+// for earlier attempts that are still in flight.
+func (s *simulation) noteSubmitted(n *node, r *request, command []byte) (own bool) {
 	if !s.profile.Limits {
 		return true
 	}
@@ -146,7 +153,9 @@ func (s *simulation) noteCopy(n *node, r *request, command []byte) (own bool) {
 		s.countAdmitted(n, short)
 		s.checkRetryInLog(n, r, short)
 	}
-	// A session that is not issued can end, or begin, between the leader's look and the entry.
+	// If the server did not issue the client's ID, the session can begin or expire between the
+	// leader's check and the moment at which the entry is applied. The leader cannot know whether
+	// such a write is a retry, so the write is allowed to grow the store.
 	if slices.ContainsFunc(writesOf(&r.command), func(w store.Command) bool {
 		if store.IsKey(w.ClientID) {
 			return s.plan.sessionsEnd() && n.store().Sessions().Has(string(w.ClientID))
@@ -155,12 +164,13 @@ func (s *simulation) noteCopy(n *node, r *request, command []byte) (own bool) {
 	}) {
 		short = shortage{}
 	}
-	s.room.copies[string(command)] = submittedCopy{r.arrived, short}
+	s.room.submitted[string(command)] = submittedAttempt{r.arrived, short}
 	return true
 }
 
-// checkRetryInLog demands that a leader that is short of disk space does not put the values of a mere
-// retry into the log. Overdue expiry is the exception, because only an entry can carry it out.
+// checkRetryInLog checks that a leader that is short of disk space does not append a command that
+// contains only retries. The exception is when a session or a key is overdue to expire, because only
+// a log entry can expire it.
 func (s *simulation) checkRetryInLog(n *node, r *request, short shortage) {
 	sessionsLeft, _ := n.store().Sessions().UntilExpiry()
 	keysLeft, deadlines := n.store().UntilExpiry()
@@ -174,8 +184,9 @@ func (s *simulation) checkRetryInLog(n *node, r *request, short shortage) {
 	}
 }
 
-// checkAnswerWithoutEntry demands that a leader that answers from its state executes no write, and
-// that each retry gets the result of its first attempt.
+// checkAnswerWithoutEntry checks an answer that a leader gives from its state, without a log entry.
+// The leader must not execute a write this way, and each retry must get the result of its first
+// attempt.
 func (s *simulation) checkAnswerWithoutEntry(n *node, r *request, result *store.Applied) {
 	s.count(RetryWithoutEntry)
 	for i, a := range operations(result) {
@@ -197,13 +208,14 @@ func (s *simulation) checkAnswerWithoutEntry(n *node, r *request, result *store.
 	}
 }
 
-// countAdmitted counts a command that can store more.
+// countAdmitted updates the coverage counters when a leader accepts a command that can grow the
+// store.
 func (s *simulation) countAdmitted(n *node, short shortage) {
 	last := s.room.refusal
 	switch {
 	case short != shortage{}:
 		s.count(RepeatedWhenFull)
-	case last != nil && !s.healed: // after that every run must recover
+	case last != nil && !s.healed: // a recovery after all faults have ended does not count, because every run has one
 		s.room.refusal = nil
 		s.count(RoomRegained)
 		s.coverage[RunRecovered] = 1
@@ -213,8 +225,9 @@ func (s *simulation) countAdmitted(n *node, short shortage) {
 	}
 }
 
-// checkRefusal demands that a leader refuses only what needs room that it lacks, and that it says
-// "not applied" only if that is true of all attempts that a leader had before this one came.
+// checkRefusal checks a DiskFull answer. The leader must really be short of memory or disk space, and
+// the command must be able to grow the store. If the outcome is not_applied, that must also be true
+// of every attempt of the same write that reached a leader before this attempt.
 func (s *simulation) checkRefusal(n *node, r *request, outcome api.Outcome) {
 	short := s.shortageOf(n)
 	switch {
@@ -229,8 +242,8 @@ func (s *simulation) checkRefusal(n *node, r *request, outcome api.Outcome) {
 		s.fail("room", "server %d has room, but refuses %s", n.id, describe(r.command))
 	}
 	s.coverage[RunFull] = 1
-	s.room.refusal = &roomRefusal{n, s.roomOf(n)}
-	if needsNoRoom(r.command) {
+	s.room.refusal = &fullRefusal{n, s.roomOf(n)}
+	if allowedWhenFull(r.command) {
 		s.fail("room", "server %d refuses %s, which stores nothing more", n.id, describe(r.command))
 	}
 	writes := writesOf(&r.command)
@@ -245,7 +258,7 @@ func (s *simulation) checkRefusal(n *node, r *request, outcome api.Outcome) {
 			continue
 		}
 		id := w.Identity()
-		s.room.denied[id] = max(s.room.denied[id], r.arrived)
+		s.room.notAppliedAt[id] = max(s.room.notAppliedAt[id], r.arrived)
 		e, done := s.room.executed[id]
 		if session := s.sessions.latest[w.ClientID]; done && e.arrived < r.arrived && session.open && session.generation == e.generation {
 			s.fail("honest refusal", "server %d says that %s was not applied, but index %d has applied it", n.id, describe(w), e.index)
@@ -253,11 +266,12 @@ func (s *simulation) checkRefusal(n *node, r *request, outcome api.Outcome) {
 	}
 }
 
-// needsNoRoom reports whether a full store must take a command. The lock always has a lifetime.
-func needsNoRoom(c store.Command) bool {
+// allowedWhenFull reports whether a full store must accept a command. Renewing a key can add a TTL,
+// which takes memory. But the lock's key always has a TTL already, so its renewal is allowed.
+func allowedWhenFull(c store.Command) bool {
 	switch c.Kind {
 	case store.KindBatch, store.KindTxn:
-		return !slices.ContainsFunc(c.Operations, func(o store.Command) bool { return !needsNoRoom(o) })
+		return !slices.ContainsFunc(c.Operations, func(o store.Command) bool { return !allowedWhenFull(o) })
 	case store.KindPut, store.KindPutTTL, store.KindAppend, store.KindCAS, store.KindAdd:
 		return false
 	default:
@@ -265,12 +279,14 @@ func needsNoRoom(c store.Command) bool {
 	}
 }
 
-// checkStored looks at an entry that the first server has applied. A leader without room must not
-// have let it store more, and no client must have heard that it was not applied.
+// checkStored checks an entry when the first server applies it. If the leader was short of memory or
+// disk space when it submitted the entry, the entry must not add keys, and with a shortage of memory
+// it must not add TTLs either. Also, no later attempt of the same write can have been answered with
+// not_applied.
 func (s *simulation) checkStored(n *node, e raft.CommitEntry, c *store.Command, result *store.Applied) {
 	before, now := s.room.memory, n.store().Memory()
 	s.room.memory = now
-	sent, ofClient := s.room.copies[string(e.Command)]
+	sent, ofClient := s.room.submitted[string(e.Command)]
 	if !ofClient {
 		if result.Expired > 0 && result.Identity == (store.Identity{}) {
 			s.count(ExpiredWithoutWrite)
@@ -287,12 +303,12 @@ func (s *simulation) checkStored(n *node, e raft.CommitEntry, c *store.Command, 
 		if a.Identity.RequestID == 0 || a.Event != store.EventCommitted {
 			continue
 		}
-		if s.room.denied[a.Identity] > sent.arrived {
+		if s.room.notAppliedAt[a.Identity] > sent.arrived {
 			s.fail("honest refusal", "index %d applies request %d of %q, but a later attempt has heard that it was not applied",
 				e.Index, a.Identity.RequestID, a.Identity.ClientID)
 		}
 		if session := s.sessions.latest[a.Identity.ClientID]; session != nil {
-			s.room.executed[a.Identity] = executedCopy{e.Index, sent.arrived, session.generation}
+			s.room.executed[a.Identity] = executedAttempt{e.Index, sent.arrived, session.generation}
 		}
 	}
 }

@@ -156,7 +156,7 @@ type requestHost struct {
 
 func (h requestHost) Submit(command []byte, done func(raft.Submitted)) error {
 	defer h.s.wake(h.n)
-	if !h.s.noteCopy(h.n, h.r, command) {
+	if !h.s.noteSubmitted(h.n, h.r, command) {
 		return h.n.submit(command, done)
 	}
 	h.r.submitted, h.r.after = true, h.n.store().AppliedIndex()

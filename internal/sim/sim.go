@@ -142,13 +142,13 @@ type simulation struct {
 	// Profile.Coordination.
 	applicationCalls int // of the operations
 	firstSends       map[store.Identity]firstSend
-	lifetimes        map[string]lifetime // of the keys that have a deadline
+	lifetimes        map[string]keyTTL // of the keys that have a deadline
 	steadiness       steadiness
 	highestToken     uint64 // that a client got for the lock
 	upgradeAsked     bool
 	upgradedAt       raft.Index
 
-	room roomLedger // Profile.Limits
+	room limitsLedger // Profile.Limits
 }
 
 // RunSeed runs one seed until it ends or fails. Several can run at the same time.
@@ -187,8 +187,8 @@ func newSimulation(config Config, seed uint64) *simulation {
 		data:       model.New(),
 		results:    map[modelRequest]model.Result{},
 		firstSends: map[store.Identity]firstSend{},
-		lifetimes:  map[string]lifetime{},
-		room:       newRoomLedger(),
+		lifetimes:  map[string]keyTTL{},
+		room:       newLimitsLedger(),
 	}
 	if s.newCore == nil {
 		s.newCore = core.Raft

@@ -12,10 +12,10 @@ import (
 	"raftkv/raft"
 )
 
-// watchCall is what a client watches, and the state that it has.
+// watchCall is a client's watch request, with the state that the client has last seen.
 type watchCall struct {
 	request api.WatchRequest
-	items   []model.Item // that request.Tag stands for
+	items   []model.Item // the state that request.Tag identifies
 }
 
 func (c *watchCall) String() string {
@@ -38,19 +38,19 @@ func (c *watchCall) itemsAt(m *model.Model, at raft.Index) []model.Item {
 	return items
 }
 
-// serverWatch takes a watch through its steps, as a goroutine of package kvservice does. Time
-// passes between two steps, so the server can apply entries there. It is the replica.Host of the
-// watch's reads.
+// serverWatch drives one watch through its steps on a server, as a goroutine of package kvservice
+// does. Virtual time passes between two steps, so the server can apply entries in between. A
+// serverWatch is also the replica.Host for the watch's reads.
 type serverWatch struct {
 	requestHost
 	call  *watchCall
 	watch *watch.Watch
 
-	read     *replica.Request // the latest
-	reading  bool
-	woken    bool
-	timeIsUp bool
-	toldThen raft.Index // simulation.told when the wait ended without a change
+	read           *replica.Request // the latest read
+	reading        bool
+	woken          bool
+	timeIsUp       bool
+	minAnswerIndex raft.Index // the highest index in any client's answer when the wait timed out; 0 before that
 }
 
 // handleWatch is called when a watch reaches a server.
@@ -105,7 +105,8 @@ func (w *serverWatch) step() {
 	w.stepSoon()
 }
 
-// endWait reports whether the watch goes on. If nothing has woken it, nothing must have changed.
+// endWait reports whether the wait is over, because the watch was woken or has timed out. If the
+// watch was not woken, endWait checks that the watched keys have not changed.
 func (w *serverWatch) endWait() bool {
 	if w.woken {
 		w.s.count(WatchWoken)
@@ -118,13 +119,13 @@ func (w *serverWatch) endWait() bool {
 			w.n.id, at, w.call, w.call.items, now)
 	}
 	if w.timeIsUp {
-		w.toldThen = w.s.told
+		w.minAnswerIndex = w.s.told
 		w.watch.TimeIsUp()
 	}
 	return w.timeIsUp
 }
 
-// Answer ends a read of the watch.
+// Answer receives the result of the watch's read.
 func (w *serverWatch) Answer(a replica.Answer) {
 	w.reading = false
 	if a.Refusal == "" {
@@ -132,14 +133,15 @@ func (w *serverWatch) Answer(a replica.Answer) {
 		w.stepSoon()
 		return
 	}
-	if w.toldThen != 0 {
+	if w.minAnswerIndex != 0 {
 		w.s.count(NoChangeRefused)
 	}
 	w.end(w.n.refusal(a.Refusal, a.Why))
 }
 
-// respond demands the model's state. A server that says "no change" must know all that other
-// clients were told while the watch waited.
+// respond answers the client, and checks that the response has the model's state. A response that
+// says "no change" must reflect every write that was acknowledged to any client while the watch
+// waited.
 func (w *serverWatch) respond() {
 	s := w.s
 	response, ok := w.watch.Response().(*api.WatchResponse)
@@ -159,9 +161,9 @@ func (w *serverWatch) respond() {
 		s.fail("watch", "server %d answers %s with %v at index %d, where the model has %v",
 			w.n.id, w.call, a.watched.items, a.index, want)
 	}
-	if a.index < w.toldThen {
+	if a.index < w.minAnswerIndex {
 		s.fail("watch", "server %d ends the wait of %s at index %d, but a call was answered at index %d before",
-			w.n.id, w.call, a.index, w.toldThen)
+			w.n.id, w.call, a.index, w.minAnswerIndex)
 	}
 	if response.Tag == w.call.request.Tag {
 		s.count(WatchUnchanged)

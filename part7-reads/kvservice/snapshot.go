@@ -8,8 +8,8 @@ import (
 	raft "raftkv/part7-reads"
 )
 
-// snapshot is everything that depends on the log. The entries are gone afterwards, so a
-// server cannot learn again what is missing here.
+// snapshot is all of the service's state that is computed from the log. The entries are deleted after
+// a snapshot, so a server cannot rebuild any state that is missing here.
 type snapshot struct {
 	Data map[string]string
 

@@ -13,12 +13,13 @@ type Service struct {
 	link *link
 }
 
-// link is the Raft of a service, and the machine of its Node. A service calls its Raft in the
-// middle of its own work, so the effects wait here.
+// link connects a service to its Node. To the service it is the Raft, and to the Node it is the state
+// machine. The service calls its Raft in the middle of a request, so link keeps the effects of that
+// call until Service.Call can return them.
 type link struct {
 	node     Node
 	kvs      kvservice.Virtual
-	out      rafttest.Effects // of the service's latest request
+	out      rafttest.Effects // the effects of the service's latest request
 	snapshot raft.Compact     // the service's latest snapshot
 }
 

@@ -30,9 +30,10 @@ type reads struct {
 	waiting map[raft.ReadID]chan raft.ReadResult
 }
 
-// machine is the state machine above a Node, as far as snapshots need it.
+// machine is the part of a Node's state machine that makes and restores snapshots.
 type machine interface {
-	// due returns the snapshot that waits for compaction. Its Index is 0 if there is none.
+	// due returns the snapshot with which the log should be compacted next. Its Index is 0 if there
+	// is none.
 	due(now raft.Status) raft.Compact
 
 	// restore replaces the state with a snapshot.

@@ -1,6 +1,6 @@
-// Package app has the applications of docs/recipes.md as programs that can be killed. A process
-// reads a [Job] from each line of its input, and writes a [Reply] for it. It remembers nothing
-// that a restart needs: package chaos gives the next process the same job again.
+// Package app implements the applications of docs/recipes.md as a client process that can be killed
+// at any time. The process reads a [Job] from each line of its input, and writes a [Reply] for it. It
+// keeps no state across a restart: package chaos gives the same job to the next process.
 package app
 
 import (
@@ -60,8 +60,8 @@ type Job struct {
 // Reply says how a job has ended.
 type Reply struct {
 	Refused   bool   // a condition has failed, and nothing was written
-	Duplicate bool   // an earlier attempt, perhaps of a killed process, had done it
-	Error     string // of any other kind
+	Duplicate bool   // an earlier attempt, perhaps by a killed process, has already done the job
+	Error     string // any error other than a failed condition
 	Number    int64
 	Items     []api.Item
 }
@@ -135,7 +135,8 @@ func (p *process) do(ctx context.Context, job Job) (Reply, error) {
 	return Reply{}, fmt.Errorf("unknown task %q", job.Task)
 }
 
-// next returns the next state of the only watch of this process.
+// next waits for the next state of the keys with this prefix. A process has only one watch, so every
+// call must pass the same prefix.
 func (p *process) next(ctx context.Context, prefix string) (Reply, error) {
 	if p.watch == nil {
 		p.watch, _ = iter.Pull2(p.kv.Watch(ctx, kvclient.Watch{Prefix: prefix}))
@@ -159,8 +160,9 @@ func (p *process) takeLock(ctx context.Context, job Job) (Reply, error) {
 	return Reply{Number: int64(p.lock.Token())}, err
 }
 
-// increment does not look at the lock's context, like a program that was paused right after it
-// had looked. Only the Check protects the number.
+// increment deliberately does not check whether the lock is still held. It behaves like a program
+// that was paused right after such a check. So only the Check operation in the transaction protects
+// the number.
 func (p *process) increment(ctx context.Context) (Reply, error) {
 	_, err := p.kv.Txn(ctx, []kvclient.Write{
 		p.lock.Check(),

@@ -49,7 +49,7 @@ func newCluster() *cluster {
 	return c
 }
 
-// failed notes err, if it is the first error. It reports whether there is an error.
+// failed records err if it is the first error. It reports whether err is not nil.
 func (c *cluster) failed(err error) bool {
 	if c.err == nil {
 		c.err = err

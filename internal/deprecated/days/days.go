@@ -1,5 +1,5 @@
-// Package days plays three days of a cluster whose sessions are kept for one. It runs package raft
-// and package store. Only the hidden command `raftlab days` uses it.
+// Package days simulates three days in the life of a cluster that keeps sessions for one day. It runs
+// package raft and package store. Only the hidden command `raftlab days` uses it.
 package days
 
 import (
@@ -75,8 +75,8 @@ func (p *play) nonce() (nonce store.Nonce) {
 	return nonce
 }
 
-// others write every ten minutes, without a session. Only an entry tells the next leader how much
-// time has passed.
+// others makes other clients write every ten minutes, without a session. The writes are needed
+// because a new leader learns the log time only from the timestamps in the log.
 func (p *play) others() {
 	p.after(10*time.Minute, func() {
 		p.submit(store.Command{Kind: store.KindPut, Nonce: p.nonce(), Key: "k", Value: "x"})
@@ -111,7 +111,7 @@ func (p *play) ask(who, what string, status api.Status, duplicate bool) {
 	p.line(what, text)
 }
 
-// off takes the power of some servers for a while.
+// off turns some servers off for a while, and then restarts them.
 func (p *play) off(lasts time.Duration, servers ...*server) {
 	for _, s := range servers {
 		s.module = nil

@@ -11,14 +11,13 @@ import (
 	"strings"
 )
 
-// inspect looks at the sources of a submission, by name, before anything of them
-// is compiled. It returns a sentence for the first thing that is not allowed, in
-// the order of the names and then of the lines; "" if there is none. A file that
-// is no Go is left to the compiler, whose words are better.
+// inspect checks the source files of a submission before they are compiled. It returns a message for
+// the first thing that is not allowed, in the order of the file names and then of the lines, or "" if
+// there is none. It skips a file with a syntax error, because the compiler reports that better.
 //
-// What it refuses is what could reach out of the package: the operating system,
-// the network, memory by address, or the time before the first check runs. A
-// part of the course is an algorithm; it needs none of these.
+// It refuses everything that could act outside the package: access to the operating system or the
+// network, unsafe pointers, and code that runs before the first check. A part of the course is only
+// an algorithm, so it needs none of these.
 func inspect(files map[string][]byte, imports []string) string {
 	var names []string
 	for name := range files {
@@ -49,7 +48,7 @@ type inspector struct {
 }
 
 func (i *inspector) refuse(at token.Pos, format string, args ...any) {
-	p := i.fset.PositionFor(at, false) // the real place, whatever a //line comment says
+	p := i.fset.PositionFor(at, false) // the real position, ignoring //line directives
 	if i.found == "" || p.Line < i.line {
 		i.line = p.Line
 		i.found = fmt.Sprintf("%s:%d: ", p.Filename, p.Line) + fmt.Sprintf(format, args...)
@@ -97,9 +96,9 @@ func (i *inspector) file(f *ast.File) {
 	})
 }
 
-// comment refuses the comments that the compiler obeys. All that begin like
-// one, because there are new ones now and then. A //line comment must not move a
-// place in our own messages, and // +build is how build tags used to be written.
+// comment refuses compiler directives. It refuses every comment that begins with "//go:", because Go
+// releases add new directives. It also refuses line directives, which could falsify the positions in
+// our messages, and the old form of build tags.
 func (i *inspector) comment(c *ast.Comment) {
 	text := c.Text
 	switch {
@@ -112,9 +111,9 @@ func (i *inspector) comment(c *ast.Comment) {
 	}
 }
 
-// initialValues refuses what would run before the first check, as init would: a
-// call in the initial value of a variable of the package, unless it calls an
-// imported package and hands over nothing that could call back.
+// initialValues refuses initializers of package-level variables that could run the student's code,
+// because they run before the first check, like init. A call is allowed only if it calls an imported
+// package or a builtin, and passes nothing through which that could call back.
 func (i *inspector) initialValues(f *ast.File) {
 	imported := map[string]bool{}
 	for _, spec := range f.Imports {
@@ -147,7 +146,7 @@ func calls(e ast.Expr) bool {
 		_, call := n.(*ast.CallExpr)
 		found = found || call
 		_, literal := n.(*ast.FuncLit)
-		return !literal // its body is not run by writing it down
+		return !literal // a function literal does not run when it is evaluated
 	})
 	return found
 }
@@ -159,8 +158,8 @@ var harmless = []string{
 	"int", "int8", "int16", "int32", "int64", "uint", "uint8", "uint16", "uint32", "uint64", "float64",
 }
 
-// ownCode returns where an expression names something that could be code of the
-// student's: a literal of a function, a method, or any name that is not harmless.
+// ownCode returns the position at which an expression names something that could be the student's
+// code: a function literal, a method, or any name that is not in harmless.
 func ownCode(e ast.Expr, imported map[string]bool) token.Pos {
 	var at token.Pos
 	ast.Inspect(e, func(n ast.Node) bool {

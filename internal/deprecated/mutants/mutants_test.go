@@ -10,8 +10,8 @@ import (
 	"raftkv/internal/bugs"
 )
 
-// Every part has bugs that apply to it, and the solution with three variants. If
-// it has stories, three of them are true to the letter of Figure 2.
+// Every part has bugs that apply to it, its solution, and at least three correct variants. If the
+// part can play stories, at least three of those variants follow Figure 2 exactly.
 func TestTargets(t *testing.T) {
 	root, err := bugs.Root(".")
 	require.NoError(t, err)

@@ -36,7 +36,7 @@ type Target struct {
 	Failed []Failure `json:"failed,omitempty"`
 
 	right   bool // a correct variant, or the solution itself
-	letter  bool // true to the letter of Figure 2, on which stories rely: terms are counted one by one
+	letter  bool // follows Figure 2 exactly, which stories need because they name terms and indexes
 	changed map[string]string
 }
 
@@ -46,13 +46,13 @@ type Failure struct {
 	Says string `json:"says"`
 }
 
-// Result is what became of a student's tests.
+// Result is the assessment of a student's tests.
 type Result struct {
 	Part  string   `json:"part"`
 	Tests []string `json:"tests"`
 
-	// Killed and Missed are the bugs that the tests found and did not find. What a
-	// test says that also fails on correct code counts for nothing.
+	// Killed and Missed are the bugs that the tests found and did not find. A test that also fails on
+	// correct code does not count as finding a bug.
 	Killed []Target `json:"killed"`
 	Missed []Target `json:"missed"`
 
@@ -137,7 +137,7 @@ func chosen(targets []Target, bugs []string) ([]Target, error) {
 	return slices.DeleteFunc(targets, func(t Target) bool { return !t.right && !slices.Contains(bugs, t.Name) }), nil
 }
 
-// sum judges the targets.
+// sum sorts the targets into false alarms, killed bugs and missed bugs.
 func sum(part string, tests []string, targets []Target) Result {
 	r := Result{Part: part, Tests: tests}
 	alarmists := map[string]bool{}
@@ -175,8 +175,7 @@ type runner struct {
 	dir string
 }
 
-// run builds the part with a target's change and the student's tests in it, and
-// runs those.
+// run builds the part with a target's change and the student's tests, and runs those tests.
 func (r *runner) run(ctx context.Context, t *Target) error {
 	dir, err := os.MkdirTemp(r.dir, "target-")
 	if err != nil {
@@ -190,9 +189,9 @@ func (r *runner) run(ctx context.Context, t *Target) error {
 	return r.tests(ctx, binary, t)
 }
 
-// build compiles a test binary, without what a debugger wants. Nothing is written to
-// the sources: go build's -overlay puts the changed files and the student's in their
-// place, and hides the part's own tests.
+// build compiles a test binary without debug information. It does not change the source tree: go
+// build -overlay substitutes the changed files and the student's files, and hides the part's own
+// tests.
 func (r *runner) build(ctx context.Context, dir, binary string, t Target) error {
 	replace := map[string]string{}
 	place := func(name string) string { return filepath.Join(r.o.Root, r.p.dir, name) }
@@ -246,9 +245,8 @@ func (r *runner) build(ctx context.Context, dir, binary string, t Target) error 
 	return nil
 }
 
-// tests runs each test of the student's, all in one process as far as it lives.
-// A test in which it dies has failed; those that have had no turn get one in
-// another process.
+// tests runs the student's tests in one process if possible. If the process dies, the test that was
+// running has failed, and the remaining tests run in a new process.
 func (r *runner) tests(ctx context.Context, binary string, t *Target) error {
 	waiting := slices.Clone(r.s.tests)
 	if t.right && !t.letter {
@@ -269,12 +267,12 @@ func (r *runner) tests(ctx context.Context, binary string, t *Target) error {
 			return passed || says != ""
 		})
 		if end.UserTime()+end.SystemTime() >= limits.CPU*9/10 && !t.right && len(t.Failed) > 0 {
-			break // a bug that loops for ever would cost each test as much
+			break // the bug probably causes an infinite loop, and each further test would also run into the CPU limit
 		}
 		if len(waiting) < left {
 			continue
 		}
-		// It died before a test could say that it had begun.
+		// The process died before it started any test.
 		for _, test := range waiting {
 			t.Failed = append(t.Failed, Failure{test, "the tests ended early: " + end.String()})
 		}
@@ -284,8 +282,8 @@ func (r *runner) tests(ctx context.Context, binary string, t *Target) error {
 	return nil
 }
 
-// next returns those of the waiting tests that run in one process, and the
-// pattern that matches their names and no others, as -test.run wants it.
+// next returns the -test.run pattern for the waiting tests that run together in the next process:
+// either all stories or all Go tests, depending on the first waiting test.
 func next(waiting []string) (pattern string) {
 	_, _, stories := strings.Cut(waiting[0], "/")
 	var names []string
@@ -305,9 +303,9 @@ func next(waiting []string) (pattern string) {
 	return pattern
 }
 
-// outcome looks in the output of a run for what became of a test: whether it has
-// passed, or the first line of what it said when it failed or died. Neither if
-// it has not begun.
+// outcome finds the result of a test in the output of a run. It reports that the test has passed, or
+// returns the first line of its failure message. If the test has not started, it returns false and
+// "".
 func outcome(out, test string) (passed bool, says string) {
 	_, rest, found := strings.Cut("\n"+out, "\n=== RUN   "+test+"\n")
 	if !found {

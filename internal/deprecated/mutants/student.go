@@ -17,8 +17,8 @@ import (
 	"raftkv/internal/scenario"
 )
 
-// testImports are what a student's tests may use. Nothing in them reads a clock
-// or draws without a seed: a test must say the same each time.
+// testImports are the packages that a student's tests can import. The list has no package for
+// random numbers or files, because a test must give the same result each time.
 var testImports = []string{
 	"cmp", "errors", "fmt", "maps", "math", "slices", "sort", "strconv", "strings", "testing", "time",
 	"github.com/stretchr/testify/assert", "github.com/stretchr/testify/require",
@@ -31,14 +31,14 @@ const (
 	testify        = `"github.com/stretchr/testify/require"`
 )
 
-// student is what somebody has handed in.
+// student is a student's submission.
 type student struct {
 	files   map[string][]byte // test files, by name
 	stories map[string]string // scenarios, by name
 	tests   []string          // the names of all tests, the stories' among them
 }
 
-// storyTest is the name of the test that we write around the stories.
+// storyTest is the name of the generated test that plays the student's stories.
 const storyTest = "TestStudentStory"
 
 // read takes the tests (*_test.go) and the scenarios (*.txt) of a folder, and of
@@ -112,7 +112,7 @@ func (s *student) findTests() error {
 	return nil
 }
 
-// storyFile is a test file that tells the stories to the part's core.
+// storyFile returns the source of a test file that plays the student's stories on the part's core.
 func (s student) storyFile(p part) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, `package %s_test

@@ -68,10 +68,10 @@ var withoutStories = []string{"terms-skip-numbers", "begins-at-the-beginning"}
 // the real client. No test in virtual time can find a bug in them.
 var unseen = []string{"/server.go", "/handlers.go", "/api/api.go", "/kvclient/kvclient.go"}
 
-// unseenBugs are in files that rafttest runs, but show only between goroutines.
+// unseenBugs are in files that rafttest runs, but they show only with concurrent goroutines.
 var unseenBugs = []string{"lost-leadership-called-failure", "register-after-submit", "waiter-left-behind"}
 
-// seen reports whether a test in virtual time can see a change of a file.
+// seen reports whether a test in virtual time can detect a change to a file.
 func (p part) seen(file string) bool {
 	return strings.HasPrefix(file, p.dir+"/") &&
 		!slices.ContainsFunc(unseen, func(end string) bool { return strings.HasSuffix(file, end) })
@@ -129,7 +129,8 @@ func Targets(root, name string) ([]Target, error) {
 	return targets, nil
 }
 
-// readEdit reads a changed solution: fields, an empty line, and a [bugs.Change].
+// readEdit reads a file that describes a variant of the solution: header fields, an empty line, and a
+// [bugs.Change].
 func readEdit(root, file string) (t Target, compiles bool, err error) {
 	text, err := os.ReadFile(file)
 	if err != nil {

@@ -6,11 +6,13 @@ import (
 	"raftkv/raft"
 )
 
-// The properties of Figure 3. The search looks for the harm, not for its cause:
-// a vote that was not saved is no violation until two servers lead one term.
+// This file checks the properties of Figure 3. The search reports the violation of a property, not
+// its cause. For example, a vote that was not saved is reported only when two servers lead the same
+// term.
 
-// past is what a state knows of the moments before it: two of the properties
-// are about all moments. The first two fields say how much of the bounds is used.
+// past is the history that a state carries along. Election Safety and State Machine Safety need it,
+// because they are about the whole run and not about one moment. The first two fields count the
+// commands and crashes so far, to enforce the bounds.
 type past struct {
 	entries, crashes uint8
 
@@ -18,9 +20,9 @@ type past struct {
 	applied  [maxIndex + 1]uint8 // by index: the term of the entry that was applied there; 0 if none
 }
 
-// note brings the past up to date with a server that has applied entries, and
-// tells what that has broken.
-func (s *search) note(p *past, now serverID, applied []raft.CommitEntry) string {
+// recordPast adds a server's role and its newly applied entries to the history. It returns a
+// description of the property that this violates, or "".
+func (s *search) recordPast(p *past, now serverID, applied []raft.CommitEntry) string {
 	status := &s.servers[now].status
 	if status.Term > s.config.Terms {
 		return fmt.Sprintf("server %d is in term %d, though no election has begun beyond term %d", status.ID, status.Term, s.config.Terms)
@@ -29,7 +31,7 @@ func (s *search) note(p *past, now serverID, applied []raft.CommitEntry) string 
 		if e.Index < 1 || e.Index > maxIndex {
 			return fmt.Sprintf("server %d applies index %d, where no entry can be", status.ID, e.Index)
 		}
-		// The term tells the entry, by Log Matching and Election Safety.
+		// The index and the term identify an entry, by Log Matching and Election Safety.
 		switch was := p.applied[e.Index]; {
 		case was == 0:
 			p.applied[e.Index] = uint8(e.Term)
@@ -48,9 +50,10 @@ func (s *search) note(p *past, now serverID, applied []raft.CommitEntry) string 
 	return ""
 }
 
-// covers reports whether everything that can go wrong after b can go wrong after
-// a, or has done so already, if their servers and messages are the same: a has
-// as much left to use and knows of as much to contradict.
+// covers reports whether every violation that is reachable with history b is also reachable with
+// history a, or has already occurred there, given the same servers and messages. That is so if a has
+// at least as many commands and crashes left, and records all leaders and applied entries that b
+// records.
 func (a *past) covers(b *past) bool {
 	if a.entries > b.entries || a.crashes > b.crashes {
 		return false
@@ -68,7 +71,8 @@ func (a *past) covers(b *past) bool {
 	return true
 }
 
-// check tells what is broken in the servers of one moment.
+// check checks the properties that compare the servers at one moment. It returns a description of the
+// first violation, or "".
 func (s *search) check(servers [maxNodes]serverID) string {
 	for i := range s.config.Nodes {
 		a := &s.servers[servers[i]]
@@ -88,7 +92,8 @@ func (s *search) check(servers [maxNodes]serverID) string {
 	return ""
 }
 
-// logMatching: where two logs agree on a term, they agree on all before.
+// logMatching checks that if two logs have the same term at an index, they are equal up to that
+// index.
 func logMatching(a, b *serverState) string {
 	agreed := false
 	for i := min(len(a.log), len(b.log)) - 1; i >= 0; i-- {
@@ -101,8 +106,9 @@ func logMatching(a, b *serverState) string {
 	return ""
 }
 
-// leaderCompleteness: what b knows to be committed was committed in its term or
-// an earlier one, so whoever leads that term or a later one has it.
+// leaderCompleteness checks that a has all entries that b knows to be committed, if a leads b's term
+// or a later term. Those entries were committed in b's term or earlier, so every such leader must
+// have them.
 func leaderCompleteness(a, b *serverState) string {
 	if a.status.State != raft.Leader || a.status.Term < b.status.Term {
 		return ""
@@ -115,7 +121,7 @@ func leaderCompleteness(a, b *serverState) string {
 	return ""
 }
 
-// appendOnly: a leader never changes what is in its log.
+// appendOnly checks that a leader never changes or removes an entry of its log.
 func appendOnly(before, after *serverState) string {
 	if before.status.State != raft.Leader || after.status.State != raft.Leader || before.status.Term != after.status.Term {
 		return ""

@@ -16,7 +16,7 @@ type state struct {
 	node     nodeID
 }
 
-// node tells how a state was reached first.
+// node records the step by which a state was first reached, so that the path to it can be printed.
 type node struct {
 	parent  nodeID
 	depth   int32
@@ -57,12 +57,12 @@ func (s *search) expand(now *state) error {
 	return nil
 }
 
-// take lets an event happen to server i of a state, and visits what results.
-// With a crash left, it also lets the server crash before it has saved.
+// take applies an event to server i of a state, and visits the resulting state. If the bounds allow
+// another crash, it also visits the states in which the server crashes before a save of this step.
 func (s *search) take(now *state, i int, ev event) error {
 	out := *s.outcome(now.servers[i], ev)
 	if out.idle(now.servers[i]) && (ev.kind == beats || ev.kind == receives) {
-		return nil // it has happened in settle
+		return nil // settle has already added the messages that this event sends
 	}
 	how := node{parent: now.node, depth: s.nodes[now.node].depth + 1, event: ev, server: int8(i)}
 	if out.broken != "" {
@@ -76,7 +76,7 @@ func (s *search) take(now *state, i int, ev event) error {
 	case crashes:
 		next.past.crashes++
 	}
-	if broken := s.note(&next.past, out.next, out.commit); broken != "" {
+	if broken := s.recordPast(&next.past, out.next, out.commit); broken != "" {
 		return s.violation(broken, how)
 	}
 	next.messages = s.settle(&next, i, now.messages, out.sent)
@@ -89,7 +89,7 @@ func (s *search) take(now *state, i int, ev event) error {
 	for _, cut := range out.cuts {
 		half := state{servers: now.servers, past: next.past}
 		half.servers[i] = cut.next
-		// What the step has led or applied came after the save.
+		// A server becomes leader and applies entries only after the save, so the crash undoes both.
 		half.past.leaderOf, half.past.applied = now.past.leaderOf, now.past.applied
 		half.past.crashes++
 		half.messages = s.settle(&half, i, now.messages, cut.sent)
@@ -101,12 +101,13 @@ func (s *search) take(now *state, i int, ev event) error {
 	return nil
 }
 
-// settle returns the messages of a state in which server i is new and has sent
-// some. It adds what is sent by events that change no server: heartbeats, and
-// answers to what arrives a second time. They may happen at once, because a
-// message more never makes less possible: it need not arrive.
+// settle returns the set of messages after server i has changed its state and sent the messages in
+// sent. It also adds all messages from events that change no server: heartbeats, and replies to
+// duplicates. Taking those events at once misses nothing, because an additional message never rules
+// out a behaviour: it need not arrive.
 //
-// With Prune it leaves out what is too old for its receiver, and what is spent.
+// With Prune, settle drops messages from terms below their receiver's term, and spent messages (see
+// spent.go).
 func (s *search) settle(st *state, i int, have set, sent []messageID) set {
 	all := slices.Clone(have)
 	var fresh []messageID
@@ -136,7 +137,7 @@ func (s *search) settle(st *state, i int, have set, sent []messageID) set {
 	for m := range s.to(i, all) {
 		answer(server, event{receives, m})
 	}
-	for n := 0; n < len(fresh); n++ { // fresh grows on the way
+	for n := 0; n < len(fresh); n++ { // the loop appends to fresh
 		answer(st.servers[s.messages[fresh[n]].To-1], event{receives, fresh[n]})
 	}
 	if s.config.Prune && !s.keepSpent {

@@ -18,7 +18,7 @@ type messageID int32
 type message struct {
 	raft.Message
 	slot    int         // counts the messages to the same receiver
-	renamed []messageID // under each renaming of the servers
+	renamed []messageID // the ID of this message under each renaming of the servers
 }
 
 func (s *search) messageAt(i, slot int) messageID {
@@ -38,7 +38,7 @@ func (s *search) to(i int, messages set) iter.Seq[messageID] {
 	}
 }
 
-// dropOlder takes out the messages to server i of terms below a term.
+// dropOlder removes the messages to server i whose term is below term.
 func (s *search) dropOlder(i int, messages set, term raft.Term) {
 	older := s.older[term]
 	for w := i; w < min(len(older), len(messages)); w += s.config.Nodes {
@@ -46,8 +46,8 @@ func (s *search) dropOlder(i int, messages set, term raft.Term) {
 	}
 }
 
-// internMessage gives equal messages one number, and a message's renamings
-// theirs along with it.
+// internMessage returns the ID of a message; equal messages get the same ID. For a new message it
+// also assigns IDs to all of its renamings.
 func (s *search) internMessage(m raft.Message) messageID {
 	s.pack = appendMessage(s.pack[:0], m)
 	if id, known := s.messageOf[string(s.pack)]; known {
@@ -85,8 +85,7 @@ func (s *search) addMessage(m raft.Message) messageID {
 	return id
 }
 
-// appendMessage appends all that a message says, so that equal bytes mean equal
-// messages.
+// appendMessage appends an encoding of a message, such that equal bytes mean equal messages.
 func appendMessage(b []byte, m raft.Message) []byte {
 	number := func(values ...uint64) {
 		for _, v := range values {
@@ -148,7 +147,7 @@ func (s *set) add(m messageID) {
 	(*s)[w] |= 1 << (m & 63)
 }
 
-// within reports whether every member is one of other's.
+// within reports whether s is a subset of other.
 func (s set) within(other set) bool {
 	for w, v := range s {
 		if v&^other.word(w) != 0 {

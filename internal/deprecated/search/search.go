@@ -1,20 +1,19 @@
-// Package search visits every state that a small cluster can reach: whatever
-// timer fires next, whichever message arrives next and how often, whoever
-// crashes next. It runs the core itself, no model of it.
+// Package search is a model checker: it visits every state that a small cluster can reach, with any
+// order of timeouts, message deliveries and crashes. It runs the real core of package raft, not a
+// model of it.
 //
-// Messages are a set and are never used up. One that was sent may arrive at any
-// time, any number of times, or never: loss, doubling, delay and reordering need
-// no steps of their own.
+// The network is a set of messages, and delivery does not remove a message from the set. A message
+// that was sent can arrive at any time, any number of times, or never. So loss, duplication, delay
+// and reordering need no steps of their own.
 //
-// The core is a function: the same server state and the same event always give
-// the same next state and the same messages. So each pair is stepped once and
-// remembered, and a state of the cluster is a few small numbers and a set.
+// The core is deterministic: the same server state and the same event always give the same next state
+// and the same messages. So the search runs each such pair once and caches the outcome. A state of
+// the cluster is then only a few small numbers and a set.
 //
-// Reading order: search.go (the bounds, the loop), cluster.go (one step of the
-// cluster), step.go (one step of a server), messages.go, check.go (the
-// properties), visited.go (which states need no second look) and spent.go (which
-// messages need none). What is left out, and why that misses nothing, stands
-// where it is left out.
+// Reading order: search.go (the bounds, the loop), cluster.go (one step of the cluster), step.go (one
+// step of a server), messages.go, check.go (the properties), visited.go (which states can be skipped)
+// and spent.go (which messages can be dropped). Each reduction is explained where the code applies
+// it, with the reason why it misses no violation.
 //
 // Only the hidden command `raftlab search` uses this package.
 package search
@@ -39,19 +38,19 @@ const (
 type Config struct {
 	Nodes   int       // 1 to 5; zero means 3
 	Terms   raft.Term // no election begins beyond this term; 1 to 7, zero means 3
-	Entries int       // commands that clients submit in all; a leader's empty entries come on top
-	Crashes int       // crashes in all, each with an immediate restart
+	Entries int       // the total number of client commands, not counting the leaders' empty entries
+	Crashes int       // the total number of crashes, each with an immediate restart
 
-	// Prune leaves out messages of a term below their receiver's. That makes the
-	// search small enough to be complete, and blind for what such messages do.
+	// Prune drops messages whose term is below their receiver's term. That makes the search small
+	// enough to finish, but it cannot find bugs in the handling of such messages.
 	Prune bool
 
-	// Single makes every message carry at most one entry. Otherwise one carries all
-	// that its receiver lacks, and a leader's empty entry always comes along.
+	// Single makes every message carry at most one entry. Otherwise a message carries all entries
+	// that its receiver lacks, so older entries always arrive together with the leader's empty entry.
 	Single bool
 
-	// MaxStates and MaxDepth cut a search off after so many states or steps. Zero
-	// means 4 million states, some 3 GB, and any depth.
+	// MaxStates and MaxDepth stop a search after this many states or steps. Zero means 4 million
+	// states, which take about 3 GB, and no limit on the depth.
 	MaxStates, MaxDepth int
 
 	Progress func(Report) // called now and then; may be nil
@@ -70,11 +69,11 @@ type Report struct {
 	Commits  int  // states in which something was applied
 }
 
-// Violation is a property that does not hold, and a way there.
+// Violation is a property that does not hold, and the steps that lead to the state in which it fails.
 type Violation struct {
 	Property string
 	Path     []string // a line per step
-	Shortest bool     // no shorter path is there
+	Shortest bool     // there is no shorter path to a violation
 }
 
 func (v *Violation) Error() string {
@@ -89,13 +88,14 @@ func (v *Violation) Error() string {
 	return b.String()
 }
 
-// Run searches within the bounds. The error is a *Violation, or says what is
-// wrong with the bounds, or is nil. It runs in the caller's goroutine.
+// Run searches within the bounds, in the caller's goroutine. It returns a *Violation if a property
+// fails, and another error if the bounds are invalid.
 //
-// A search that may be complete goes depth first and takes the states with the
-// most messages first, because those make others superfluous. One that is to be
-// cut off, with MaxDepth or without Prune and with MaxStates, goes breadth first;
-// so does a second search for the shortest path to what the first has found.
+// A search that is expected to finish goes depth first. It takes the states with the most messages
+// first, because those cover other states, which can then be skipped. A search that is expected to
+// stop early (with MaxDepth, or with MaxStates and without Prune) goes breadth first. If a
+// depth-first search finds a violation, a second, breadth-first search looks for the shortest path to
+// one.
 func Run(config Config) (Report, error) { return run(config, newModule) }
 
 func run(config Config, start newModuleFunc) (Report, error) {
@@ -172,15 +172,15 @@ func newSearch(config Config, start newModuleFunc) *search {
 		renamings: renamings(config.Nodes),
 		forms:     map[string]form{},
 		serverOf:  map[form]serverID{},
-		outcomes:  make([]outcome, 1), // so that 0 is no outcome
+		outcomes:  make([]outcome, 1), // index 0 is unused, because outcomeID 0 means "not known yet"
 		messageOf: map[string]messageID{},
 		inboxes:   make([]int, config.Nodes),
 		older:     make([]set, config.Terms+1),
 	}
 }
 
-// run searches depth first or breadth first, from the beginning. If a message
-// that was taken for spent turns out not to be, it starts again with all.
+// run searches depth first or breadth first from the initial state. If a message that was dropped as
+// spent turns out to have an effect, run starts again and keeps all messages.
 func (s *search) run(deep bool) (Report, error) {
 	s.deep = deep
 	for {
@@ -199,7 +199,7 @@ func (s *search) run(deep bool) (Report, error) {
 func (s *search) all() (complete bool, err error) {
 	first := state{}
 	for i := range s.config.Nodes {
-		first.servers[i] = s.born(raft.ServerID(i+1), raft.PersistentState{})
+		first.servers[i] = s.startServer(raft.ServerID(i+1), raft.PersistentState{})
 	}
 	if err := s.visit(&first, node{parent: -1}); err != nil {
 		return false, err

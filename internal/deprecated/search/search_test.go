@@ -32,8 +32,8 @@ func TestTheCoreIsClean(t *testing.T) {
 	assert.False(t, r.Complete)
 }
 
-// The sound core fulfils every claim that a message is spent, or the search
-// would have started again and kept all.
+// With the correct core, no claim that a message is spent is refuted. Otherwise the search would have
+// started again and kept all messages.
 func TestNoClaimIsRefuted(t *testing.T) {
 	s := newSearch(Config{Nodes: 3, Terms: 3, Prune: true, MaxStates: 1_000_000}, newModule)
 	_, err := s.run(true)
@@ -48,8 +48,7 @@ func TestBounds(t *testing.T) {
 	}
 }
 
-// liar is a core with a bug: it is sound, but what it is told and what it asks
-// for is changed on the way.
+// liar is a core with a bug: it wraps the correct core, and alters its events and its effects.
 type liar struct {
 	soundModule
 	hears func(raft.Status, raft.Event) raft.Event
@@ -78,7 +77,7 @@ func (l liar) new(config raft.Config, saved raft.PersistentState) (module, raft.
 	return l, effects, err
 }
 
-// A search that finds nothing must be one that would find something.
+// A search without violations proves something only if the search does find planted bugs.
 func TestBugsAreFound(t *testing.T) {
 	votesForAll := liar{asks: func(e *raft.Effects) {
 		for i, m := range e.SendAfter {

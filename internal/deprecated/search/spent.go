@@ -7,25 +7,24 @@ import (
 	"raftkv/raft"
 )
 
-// A message is spent for a server in some state if it will never again change
-// that server, whatever happens, and never be answered otherwise than now. A
-// state need not hold it: whatever it could still do has been done. Most messages
-// that were sent are spent, and without them most states are the same.
+// A message is spent for a server in some state if, whatever happens later, it will never again
+// change that server and never get a different reply. The search can drop such a message, because it
+// has already had every effect that it can have. Most messages become spent, and without them most
+// states are equal.
 //
-// That is not believed but proved. guess picks messages that look spent. Each of
-// them is a claim, and every step from one state of a server to another that the
-// search takes must keep the claim: the message is older than the new term, or
-// looks spent there, too, with no new answer. As the search takes every step
-// that there is, a claim which survives is true: go along any run from the moment
-// at which the message was left out, and at each step it changes nothing and adds
-// nothing. One that does not survive makes the search start again without leaving
-// out any. With the core as it is none ever fails; with a broken one they do.
+// The search does not assume that a message is spent; it verifies it. looksSpent picks candidates by
+// a heuristic, and each candidate is a claim. Every transition of the server that the search takes
+// must preserve the claim: in the next state, the message is from an older term, or it still looks
+// spent and gets no new reply. The search takes every possible transition, so a claim that is never
+// refuted is true, by induction over the steps of any run after the message was dropped. If a claim
+// is refuted, the search starts again and drops no spent messages. That never happens with the
+// correct core, but it can with a broken one.
 //
-// A crash may make a message useful again, because a server forgets what it has
-// committed. So claims are kept by the number of crashes that are left.
+// A crash can give a message an effect again, because a server forgets its commit index. So claims
+// are kept separately for each number of crashes that are left.
 
-// ledger holds the slots of the messages to a server that were judged in one of
-// its states, and of those claimed to be spent.
+// ledger records, for one state of a server, which messages isSpent has examined, and which of them
+// are claimed to be spent. Both sets contain the messages' slots.
 type ledger struct{ judged, spent set }
 
 // dropSpent takes out the messages that are spent in a state.
@@ -49,16 +48,16 @@ func (s *search) ledger(left int, server serverID) *ledger {
 	return &st.ledgers[left]
 }
 
-// isSpent judges a message once for each state of its receiver. A claim is
-// passed on to all that the server was seen to become.
+// isSpent reports whether a message is claimed to be spent in a state of its receiver, and caches the
+// result. A new claim is checked against all known successors of that state.
 func (s *search) isSpent(left int, server serverID, m messageID) bool {
 	slot := messageID(s.messages[m].slot)
 	if l := s.ledger(left, server); l.judged.has(slot) {
 		return l.spent.has(slot)
 	}
-	claim := s.guess(server, m)
+	claim := s.looksSpent(server, m)
 	if claim && left > 0 {
-		claim = s.keeps(left-1, server, s.outcome(server, event{kind: crashes}).next, m)
+		claim = s.staysSpent(left-1, server, s.outcome(server, event{kind: crashes}).next, m)
 	}
 	l := s.ledger(left, server)
 	l.judged.add(slot)
@@ -66,24 +65,24 @@ func (s *search) isSpent(left int, server serverID, m messageID) bool {
 		return false
 	}
 	l.spent.add(slot)
-	for _, next := range slices.Clone(s.servers[server].leads) {
-		s.prove(left, server, next, m)
+	for _, next := range slices.Clone(s.servers[server].successors) {
+		s.checkClaim(left, server, next, m)
 	}
 	if left > 0 {
-		for _, next := range slices.Clone(s.servers[server].falls) {
-			s.prove(left-1, server, next, m)
+		for _, next := range slices.Clone(s.servers[server].crashSuccessors) {
+			s.checkClaim(left-1, server, next, m)
 		}
 	}
 	return true
 }
 
-// keeps reports whether a message that is spent for a server stays so when the
-// server has become next.
-func (s *search) keeps(left int, server, next serverID, m messageID) bool {
+// staysSpent reports whether a message that is spent in the state server is still spent in the
+// successor state next.
+func (s *search) staysSpent(left int, server, next serverID, m messageID) bool {
 	if s.messages[m].Term() < s.servers[next].status.Term {
 		return true // it is pruned there
 	}
-	if !s.guess(next, m) {
+	if !s.looksSpent(next, m) {
 		return false
 	}
 	told := s.outcome(server, event{receives, m}).sent
@@ -95,13 +94,14 @@ func (s *search) keeps(left int, server, next serverID, m messageID) bool {
 	return s.isSpent(left, next, m)
 }
 
-func (s *search) prove(left int, server, next serverID, m messageID) {
-	if !s.keeps(left, server, next, m) {
+func (s *search) checkClaim(left int, server, next serverID, m messageID) {
+	if !s.staysSpent(left, server, next, m) {
 		s.refuted = true
 	}
 }
 
-// noteEdges makes the claims about a server hold for what it was just seen to become.
+// noteEdges records the new transitions from a state of a server, and checks that they preserve the
+// claims for that state.
 func (s *search) noteEdges(server serverID, ev event, out outcome) {
 	if s.keepSpent || !s.config.Prune || out.broken != "" {
 		return
@@ -118,21 +118,22 @@ func (s *search) noteEdge(server, next serverID, crash bool) {
 	st := &s.servers[server]
 	i, fewer := int(st.status.ID)-1, 0
 	if crash {
-		st.falls, fewer = append(st.falls, next), 1
+		st.crashSuccessors, fewer = append(st.crashSuccessors, next), 1
 	} else {
-		st.leads = append(st.leads, next)
+		st.successors = append(st.successors, next)
 	}
 	for left := fewer; left < len(st.ledgers); left++ {
 		for w, v := range slices.Clone(st.ledgers[left].spent) {
 			for ; v != 0; v &= v - 1 {
-				s.prove(left-fewer, server, next, s.messageAt(i, w*64+bits.TrailingZeros64(v)))
+				s.checkClaim(left-fewer, server, next, s.messageAt(i, w*64+bits.TrailingZeros64(v)))
 			}
 		}
 	}
 }
 
-// guess picks the messages that a sound server will not look at again.
-func (s *search) guess(server serverID, m messageID) bool {
+// looksSpent is the heuristic that picks the messages that can have no further effect on a correct
+// server.
+func (s *search) looksSpent(server serverID, m messageID) bool {
 	st, term := &s.servers[server], s.messages[m].Term()
 	out := s.outcome(server, event{receives, m})
 	if term < st.status.Term || !out.idle(server) {
@@ -141,14 +142,15 @@ func (s *search) guess(server serverID, m messageID) bool {
 	st = &s.servers[server]
 	switch body := s.messages[m].Body.(type) {
 	case raft.RequestVoteArgs:
-		// Refused for the rest of the term. A vote that was given is given again,
-		// but only until the log has grown beyond the candidate's.
+		// If the server has voted for another candidate, it refuses this request for the rest of the
+		// term. A request that it has granted is not spent: the reply changes once the server's log
+		// is more up-to-date than the candidate's.
 		return st.status.VotedFor != raft.None && st.status.VotedFor != body.CandidateID
 	case raft.RequestVoteReply:
-		return true // counted, or not a yes, or not a candidate any more
+		return true // the vote is already counted or was refused, or the server is not a candidate any more
 	case raft.AppendEntriesArgs:
-		// All its entries are here and stay here, because they stand at or before
-		// one of this term. Before there is one, a stale log may only look right.
+		// The server has all entries of the message. They cannot be overwritten in this term if the
+		// log ends with an entry of this term. Until then, the log can still have a stale tail.
 		return st.status.LastTerm == term && slices.ContainsFunc(out.sent, func(a messageID) bool {
 			reply, ok := s.messages[a].Body.(raft.AppendEntriesReply)
 			return ok && reply.Success
@@ -157,7 +159,8 @@ func (s *search) guess(server serverID, m messageID) bool {
 		if st.status.State != raft.Leader {
 			return true
 		}
-		// A match that is just what is known may still end a probe.
+		// A success with exactly the known matchIndex is not spent, because it can still end the
+		// leader's probing of that follower.
 		_, match, _ := st.module.Progress(s.messages[m].From)
 		if body.Success {
 			return body.MatchIndex < match

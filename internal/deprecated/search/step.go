@@ -13,23 +13,23 @@ type (
 	form      int32 // a distinct packed state of a server, under some renaming
 )
 
-// serverState is a state of one server, and what it takes to step on from it.
+// serverState is a state of one server, with everything that is needed to compute its successors.
 type serverState struct {
 	module   module
 	status   raft.Status
 	log      []raft.LogEntry
 	saved    raft.PersistentState // what a crash leaves
-	election raft.TimerNumber     // the run of the timer that fires next
+	election raft.TimerNumber     // the number that the next timeout of this timer must carry
 	beat     raft.TimerNumber
 	forms    []form // under each renaming
 
 	own      [receives]outcomeID // what its own events do
 	received []outcomeID         // what each message to it does, by slot
 
-	// For spent.go: the states that this one was seen to become, without and with
-	// a crash, and what was judged about messages, by crashes left.
-	leads, falls []serverID
-	ledgers      []ledger
+	// For spent.go: the known successors of this state without and with a crash, and a ledger for
+	// each number of crashes that are left.
+	successors, crashSuccessors []serverID
+	ledgers                     []ledger
 }
 
 // module is a *raft.ConsensusModule, or in tests a broken one.
@@ -74,12 +74,12 @@ type outcome struct {
 	next   serverID
 	sent   []messageID
 	commit []raft.CommitEntry
-	broken string // what the step itself has broken; the rest is then unknown
+	broken string // a violation in the step itself; if it is set, the other fields are not valid
 	cuts   []cut
 }
 
-// cut is a crash in the middle of an event, before something was saved: the
-// server that comes back, and what had left already.
+// cut is a crash in the middle of an event, just before a save. It has the server's state after the
+// restart, and the messages that were sent before the crash.
 type cut struct {
 	next serverID
 	sent []messageID
@@ -91,8 +91,8 @@ func (o *outcome) idle(server serverID) bool {
 	return o.broken == "" && o.next == server && len(o.commit) == 0
 }
 
-// outcome returns what an event does to a server, stepping the core the first
-// time that the pair comes up. The result is good until the next call.
+// outcome returns what an event does to a state of a server. It runs the core only the first time for
+// each pair. The pointer is valid until the next call.
 func (s *search) outcome(server serverID, ev event) *outcome {
 	if id := *s.outcomeOf(server, ev); id != 0 {
 		return &s.outcomes[id]
@@ -116,7 +116,8 @@ func (s *search) outcomeOf(server serverID, ev event) *outcomeID {
 	return &st.received[s.messages[ev.message].slot]
 }
 
-// step runs the core. A panic is the core's own finding, not the search's end.
+// step runs the core for one event. A panic means that an assertion of the core has failed, so step
+// reports it as a violation.
 func (s *search) step(server serverID, ev event) (out outcome) {
 	s.report.Steps++
 	out.next = server
@@ -127,7 +128,7 @@ func (s *search) step(server serverID, ev event) (out outcome) {
 	}()
 	before := s.servers[server]
 	if ev.kind == crashes {
-		out.next = s.born(before.status.ID, before.saved)
+		out.next = s.startServer(before.status.ID, before.saved)
 		return out
 	}
 	after := before
@@ -139,8 +140,8 @@ func (s *search) step(server serverID, ev event) (out outcome) {
 	case beats:
 		core = raft.HeartbeatTimeout{Number: before.beat}
 	case submits:
-		// A command tells its index: one that is moved or lost is noticed, and runs
-		// that submit at different moments do not differ for ever.
+		// Each command contains its own log index. So the checks notice a command that is moved or
+		// lost, and runs that submit commands at different moments can still reach the same state.
 		core = raft.Submit{Commands: [][]byte{{byte(before.status.LastIndex + 1)}}}
 	case receives:
 		core = s.messages[ev.message].Message
@@ -151,16 +152,16 @@ func (s *search) step(server serverID, ev event) (out outcome) {
 	return out
 }
 
-// carryOut does what a server does with effects, all at once: what another
-// event at another server does meanwhile, it can as well do before or after.
-// Only a crash in between is something else, and each is noted as a cut. A crash
-// before the first save, with nothing sent, is as one before the event.
+// carryOut carries out all effects of an event as one atomic step. That misses nothing, because an
+// event at another server in between has the same result as before or after the step. Only a crash in
+// between is different, so carryOut records a cut before each save. It needs no cut before the first
+// save if nothing was sent yet, because that equals a crash before the event.
 func (s *search) carryOut(st *serverState, effects raft.Effects, out *outcome) {
 	for saves := 0; saves < 100; {
 		s.send(out, effects.Send)
 		if effects.Save.Needed() {
 			if saves > 0 || len(out.sent) > 0 {
-				out.cuts = append(out.cuts, cut{s.born(st.status.ID, st.saved), slices.Clone(out.sent)})
+				out.cuts = append(out.cuts, cut{s.startServer(st.status.ID, st.saved), slices.Clone(out.sent)})
 			}
 			st.save(effects.Save)
 			saves++
@@ -190,7 +191,7 @@ func (s *search) send(out *outcome, messages []raft.Message) {
 	}
 }
 
-// save makes what is saved the state that a crash leaves.
+// save updates the persistent state, from which the server restarts after a crash.
 func (st *serverState) save(save raft.Save) {
 	st.saved.CurrentTerm, st.saved.VotedFor = save.CurrentTerm, save.VotedFor
 	if save.FirstIndex != 0 {
@@ -208,10 +209,10 @@ func (st *serverState) setTimers(timers raft.Timers) {
 	}
 }
 
-// born returns the state of a server that starts with what was saved. Pre-vote
-// and quorum check are off, as in the paper's Figure 2: what they prevent is
-// commotion, and here there shall be any.
-func (s *search) born(id raft.ServerID, saved raft.PersistentState) serverID {
+// startServer returns the state of a server that starts from its saved state. Pre-vote and the quorum
+// check are off, as in the paper's Figure 2. They only prevent unnecessary elections and stale
+// leaders, and the search must explore those.
+func (s *search) startServer(id raft.ServerID, saved raft.PersistentState) serverID {
 	voters := make([]raft.ServerID, s.config.Nodes)
 	for i := range voters {
 		voters[i] = raft.ServerID(i + 1)
@@ -234,8 +235,8 @@ func (s *search) born(id raft.ServerID, saved raft.PersistentState) serverID {
 	return s.internServer(st)
 }
 
-// internServer gives equal states of a server one number. What is saved is part
-// of the state, and in a sound core says nothing new.
+// internServer returns the ID of a server's state; equal states get the same ID. The saved state is
+// part of the comparison, although it can differ from the state in memory only in a broken core.
 func (s *search) internServer(st serverState) serverID {
 	st.forms = make([]form, len(s.renamings))
 	for r := range s.renamings {
@@ -251,7 +252,7 @@ func (s *search) internServer(st serverState) serverID {
 		st.log = append(st.log, e)
 	}
 	st.own, st.received = [receives]outcomeID{}, nil
-	st.leads, st.falls, st.ledgers = nil, nil, nil
+	st.successors, st.crashSuccessors, st.ledgers = nil, nil, nil
 	id := serverID(len(s.servers))
 	s.serverOf[st.forms[0]] = id
 	s.servers = append(s.servers, st)

@@ -13,15 +13,14 @@ import (
 	"raftkv/raft"
 )
 
-// slowly visits all that can be reached, and leaves out nothing but what Prune
-// says: every event is a step, every state is compared whole. It returns the
-// keys that it met, and what was broken first. With settled, what changes no
-// server happens at once; that is a reduction, too, but without it only the
-// smallest bounds can be searched.
+// slowly is a reference search without the reductions, except for Prune: every event is a step, and
+// states are compared in full. It returns the keys of all visited states, and the first violation.
+// With settled, events that change no server happen at once. That is a reduction too, but without it
+// only the smallest bounds can be searched.
 func slowly(s *search, settled bool) (keys map[key]bool, broken string) {
 	first := state{}
 	for i := range s.config.Nodes {
-		first.servers[i] = s.born(raft.ServerID(i+1), raft.PersistentState{})
+		first.servers[i] = s.startServer(raft.ServerID(i+1), raft.PersistentState{})
 	}
 	keys = map[key]bool{}
 	been := map[string]bool{}
@@ -99,7 +98,7 @@ func slowly(s *search, settled bool) (keys map[key]bool, broken string) {
 				}
 				half := next.past
 				half.crashes++
-				if why := s.note(&next.past, out.next, out.commit); why != "" {
+				if why := s.recordPast(&next.past, out.next, out.commit); why != "" {
 					return keys, why
 				}
 				visit(next)
@@ -116,8 +115,8 @@ func slowly(s *search, settled bool) (keys map[key]bool, broken string) {
 	return keys, broken
 }
 
-// What the reductions leave out is missed by nobody: within small bounds, the
-// search meets what a search without any of them meets, no less and no more.
+// The reductions miss nothing: within small bounds, the search visits exactly the keys that the
+// reference search visits.
 func TestReductionsMissNothing(t *testing.T) {
 	for _, tc := range []struct {
 		config  Config

@@ -6,8 +6,8 @@ import (
 	"raftkv/raft"
 )
 
-// renaming calls servers by other names: to[i] is the new name of server i; 0
-// stays nobody.
+// renaming is a permutation of the server IDs, for symmetry reduction. to[i] is the new ID of server
+// i. The ID 0, which means no server, stays 0.
 type renaming struct{ to [maxNodes + 1]raft.ServerID }
 
 func (r *renaming) of(id raft.ServerID) raft.ServerID { return r.to[id] }
@@ -47,32 +47,32 @@ func renamings(n int) (all []renaming) {
 	return all
 }
 
-// key is what the servers of a state are in, under the renaming that makes it
-// least. States that differ only in who is who have the same key: the core
-// compares ids with each other and does not care for their size.
+// key is the canonical form of the servers of a state: their states under the renaming that gives the
+// smallest key. States that differ only by a permutation of the IDs have the same key. They behave
+// alike, because the core compares IDs only for equality.
 type key [maxNodes]form
 
-// seen is a state that was visited, renamed as its key.
+// seen is a visited state, under the renaming that gives its key.
 type seen struct {
 	past     past
 	messages set
 	node     nodeID
 }
 
-// covers reports whether a state with a's servers, past and messages makes one
-// with b's superfluous. More messages never make less possible: they need not
-// arrive. Nor does pruning change that, because it looks at the servers only.
+// covers reports whether the search can skip b because it has a, given that both have the same
+// servers. Additional messages never rule out a behaviour, because they need not arrive. That also
+// holds with pruning, which depends only on the servers.
 func (a *seen) covers(b *seen) bool {
 	return a.past.covers(&b.past) && b.messages.within(a.messages)
 }
 
-// visit checks a state and puts it on the frontier, unless one that was visited
-// covers it. The error is a *Violation.
+// visit checks a state and puts it on the frontier, unless a visited state covers it. The error is a
+// *Violation.
 //
-// Of the states that the new one covers, those which still wait need not be
-// looked at when the search goes depth first. Breadth first they must, because
-// the new one may be farther away, and so would be what is found behind it. That
-// a state found earlier covers a later one costs no shortest path: it is as near.
+// A depth-first search skips the states on the frontier that the new state covers. A breadth-first
+// search must still expand them, because the new state can be deeper, and a path through it would not
+// be the shortest. Skipping a new state that an earlier state covers loses no shortest path, because
+// the earlier state is not deeper.
 func (s *search) visit(st *state, how node) error {
 	k, ties := s.key(st.servers)
 	list := s.visited[k]

@@ -1,8 +1,8 @@
-// Package model is what the keys of the store must hold, written as plainly as possible: a map.
-// It imports nothing of the store, so a bug there cannot also be here.
+// Package model is a reference implementation of the store's keys, written as plainly as possible: a
+// map. It imports none of the store's code, so it cannot share a bug with the store.
 //
-// There are four types here: a [Model] takes each [Operation] of a log, and returns the [Result]
-// that the store must give. It remembers every [Item] that a key has ever held.
+// A [Model] executes each [Operation] of a log, and returns the [Result] that the store must give. It
+// remembers every [Item] that a key has ever held.
 package model
 
 import (
@@ -15,7 +15,7 @@ import (
 // Kind says what an operation does.
 type Kind string
 
-// The kinds. Only a transaction has Operations, and only there a Check can stand.
+// The kinds of operations. Only a Txn has Operations, and a Check can occur only inside a Txn.
 const (
 	Get    Kind = "get"
 	Put    Kind = "put"
@@ -60,22 +60,22 @@ type Item struct {
 	Version    uint64
 }
 
-// change is what a key held from an index of the log on.
+// change records that a key got a new item at a log index.
 type change struct {
 	index uint64
 	item  Item
 }
 
-// Model is the keys after some entries of a log.
+// Model is the state of the keys after a prefix of the log.
 type Model struct {
 	// MaxValueBytes limits a value.
 	MaxValueBytes uint64
 
 	items     map[string]Item
 	deadlines map[string]uint64 // in log time
-	writes    uint64            // gives the versions
+	writes    uint64            // counts the writes; a key's version is the count at its last write
 	now       uint64            // the log time
-	index     uint64            // of the present entry
+	index     uint64            // the index of the current entry
 
 	names []string // of all keys that were ever written, sorted
 	past  map[string][]change
@@ -86,11 +86,11 @@ func New() *Model {
 	return &Model{items: map[string]Item{}, deadlines: map[string]uint64{}, past: map[string][]change{}}
 }
 
-// expiriesPerEntry is how many keys expire before one command.
+// expiriesPerEntry is the maximum number of keys that expire before one command.
 const expiriesPerEntry = 256
 
-// Begin begins the command at an index, which the leader has stamped with a log time. It
-// returns the keys that expire before the command.
+// Begin starts the entry at an index. stamp is the log time that the leader has put into the entry.
+// Begin deletes and returns the keys that expire before the entry's command is executed.
 func (m *Model) Begin(index, stamp uint64) (expired []string) {
 	m.index, m.now = index, max(m.now, stamp)
 	for key, deadline := range m.deadlines {
@@ -108,7 +108,7 @@ func (m *Model) Begin(index, stamp uint64) (expired []string) {
 	return expired
 }
 
-// Execute executes an operation of the present entry.
+// Execute executes an operation of the current entry.
 func (m *Model) Execute(o Operation) Result {
 	operations := o.Operations
 	if o.Kind != Txn {
@@ -118,7 +118,7 @@ func (m *Model) Execute(o Operation) Result {
 	next := make([]Item, len(operations))
 	for i, each := range operations {
 		var status string
-		if next[i], status = m.after(each); status == ok {
+		if next[i], status = m.evaluate(each); status == ok {
 			continue
 		}
 		if o.Kind == Txn {
@@ -142,8 +142,9 @@ func (m *Model) Execute(o Operation) Result {
 	return result
 }
 
-// after returns what the key of an operation would hold after it, or why it is refused.
-func (m *Model) after(o Operation) (item Item, status string) {
+// evaluate returns the item that an operation would leave in its key, and the operation's status. It
+// changes nothing.
+func (m *Model) evaluate(o Operation) (item Item, status string) {
 	old, found := m.items[o.Key]
 	if o.IfVersion != nil && *o.IfVersion != old.Version {
 		return old, "ConditionFailed"
@@ -172,7 +173,7 @@ func (m *Model) after(o Operation) (item Item, status string) {
 	return item, ok
 }
 
-// add returns the sum of an Add, or why there is none.
+// add returns the new value of an Add, or the status with which the Add is refused.
 func add(old Item, o Operation) (value, status string) {
 	sum := new(big.Int)
 	if old.Version != 0 {
@@ -189,7 +190,8 @@ func add(old Item, o Operation) (value, status string) {
 	return sum.String(), ok
 }
 
-// write gives the key of an operation its deadline and its item. It reports whether the item is new.
+// write stores the item in the operation's key, and updates the key's deadline. It reports whether
+// the item has changed.
 func (m *Model) write(o Operation, item Item) (changed bool) {
 	switch {
 	case o.TTLMillis > 0:

@@ -13,15 +13,17 @@ import (
 	"raftkv/internal/bench/peers/internal/requests"
 )
 
-// distance is what lies between the servers of a cluster. The zero value is loopback.
+// distance is the network latency between the servers of a cluster. The zero value means loopback
+// without added latency.
 type distance struct {
-	roundTrip time.Duration // as asked for
-	measured  time.Duration // through the relay, before the servers start
+	roundTrip time.Duration // the requested round-trip time
+	measured  time.Duration // the round-trip time through the relay, measured before the servers start
 	relay     *fleet.Fleet  // empty on loopback
 }
 
-// separate starts a relay, and makes its addresses those under which the nodes know each other.
-// The relay is a process of its own, so that it does not wait behind the goroutines of the clients.
+// separate adds network latency between the servers: it starts a relay, and makes the servers reach
+// each other through it. The relay is a separate process, so that the goroutines of the clients do
+// not delay it.
 func (c *cluster) separate(ctx context.Context, roundTrip time.Duration) error {
 	addresses, err := fleet.Addresses(nodes + 1)
 	if err != nil {
@@ -38,7 +40,7 @@ func (c *cluster) separate(ctx context.Context, roundTrip time.Duration) error {
 	for i, peer := range c.place.Peers {
 		command = append(command, peer+"="+c.place.Listens[i])
 	}
-	command = append(command, addresses[nodes]+"="+echo.Addr().String()) // last: when it answers, all listen
+	command = append(command, addresses[nodes]+"="+echo.Addr().String()) // this route comes last, so when it answers, all routes are listening
 	dir := filepath.Join(c.dir, "relay")
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return err
@@ -58,9 +60,9 @@ func (c *cluster) separate(ctx context.Context, roundTrip time.Duration) error {
 	}
 }
 
-// checkDistance fails if a write was answered in less than a round trip. Then the servers have
-// found a way around the relay, or have not waited for a majority. Reads prove nothing:
-// hashicorp/raft confirms a read with a heartbeat that can have left before the read came.
+// checkDistance fails if a write was answered in less than one round trip. That means that the
+// servers have bypassed the relay, or have not waited for a majority. Reads are not checked, because
+// hashicorp/raft can confirm a read with a heartbeat that was sent before the read arrived.
 func (c *cluster) checkDistance(k kind, times []requests.Times) error {
 	if c.roundTrip == 0 || k.op() == requests.Get {
 		return nil

@@ -8,10 +8,12 @@ import (
 	"time"
 )
 
-// pageDefaults are the flags whose defaults differ in page, so that it ends within 24 minutes.
+// pageDefaults are the flag defaults of the command page, which measures the figures for
+// docs/performance.md. They differ from the usual defaults so that the command ends within 24
+// minutes.
 var pageDefaults = map[string]string{
 	"contenders":   "etcd,hashi-wal-calm,dragon,raftkv,raftkv-tls",
-	"requests":     "put@1/64/256,get@64,shared@256,transfer@64,hot@64,batch@16", // batches last: their snapshots go on afterwards
+	"requests":     "put@1/64/256,get@64,shared@256,transfer@64,hot@64,batch@16", // batches come last, because the snapshots that they cause would slow the next measurement
 	"warm":         "400ms",
 	"seconds":      "1500ms",
 	"long-seconds": "15s",
@@ -22,14 +24,14 @@ var pageDefaults = map[string]string{
 	"limit":        "23m30s",
 }
 
-// part is one part of page.
+// part is one group of measurements of the command page.
 type part struct {
 	name    string
 	measure func(context.Context) error
 }
 
-// parts returns them in the order of the run. The largest store comes last, so that --limit takes
-// nothing else.
+// parts returns the parts in the order in which they run. The measurement of the largest store comes
+// last, so that it is the only one to be cut short if the time of --limit runs out.
 func (h *harness) parts() []part {
 	return []part{
 		{"disk", h.disk},
@@ -69,7 +71,7 @@ func (h *harness) page() ([]func(context.Context) error, error) {
 	return steps, nil
 }
 
-// libraries is pairs of raftkv and the libraries, on loopback.
+// libraries compares raftkv with each Raft library as pairs does, on loopback.
 func (h *harness) libraries(ctx context.Context) error {
 	h.pairsOf(ctx, race{
 		contenders: list("raftkv,hashi-wal-calm,dragon"),
@@ -78,7 +80,8 @@ func (h *harness) libraries(ctx context.Context) error {
 	return nil
 }
 
-// apart is rates of the four systems with a distance.
+// apart returns a part that measures the throughput of the four systems with this round-trip time
+// between their servers.
 func (h *harness) apart(roundTrip time.Duration) func(context.Context) error {
 	return func(ctx context.Context) error {
 		h.ratesOf(ctx, race{

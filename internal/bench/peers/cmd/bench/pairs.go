@@ -12,17 +12,20 @@ import (
 	"raftkv/kvclient/load"
 )
 
-// turn is how long one contender of a pair has the load. It is short, so that both meet the same
-// noise of the machine.
+// turn is how long one contender of a pair gets the load before the other contender does. It is
+// short, so that background noise on the machine affects both equally.
 const turn = 150 * time.Millisecond
 
-// turnTrips is how many round trips a turn has at least, so that its beginning and end weigh little.
+// turnTrips is the minimum length of a turn in round trips, so that ramping up and down is only a
+// small part of a turn.
 const turnTrips = 25
 
-// fewestSamples is how often both have their turns at least. One sample would show no margin.
+// fewestSamples is the minimum number of samples for a pair. A single sample would give no margin of
+// error.
 const fewestSamples = 3
 
-// pair is one contender divided by another, for one kind of requests.
+// pair has the results of the first contender divided by those of the second, for one kind of
+// request.
 type pair struct {
 	First, Second   string
 	Request         string
@@ -31,7 +34,7 @@ type pair struct {
 	RoundTripMillis float64
 	Turns           int
 	Latency         ratio // of the medians
-	Rate, CPU       ratio // CPU is that of the servers for a request
+	Rate, CPU       ratio // CPU is the servers' CPU time per request
 }
 
 func (p pair) kind() kind { return kind{p.Request, p.Clients, p.AtFollower} }
@@ -55,9 +58,10 @@ func ratioOf(samples []float64) ratio {
 	return ratio{math.Exp(mean), math.Exp(mean+margin) - math.Exp(mean)}
 }
 
-// pairs compares the first contender with each other one. Both clusters run, and get the load in
-// turns. That shows a difference of a few per cent, which rates cannot. What a cluster still does
-// after its turn, such as a snapshot, slows the other. So look at the CPU, too.
+// pairs compares the first contender with each of the others. Both clusters run at the same time, and
+// get the load in alternating turns. That resolves a difference of a few per cent, which the command
+// rates cannot. But work that a cluster does after its turn, such as a snapshot, slows the other
+// cluster, so compare the CPU time too.
 func (h *harness) pairs(ctx context.Context) error {
 	r, err := h.options.race()
 	if err != nil {
@@ -70,7 +74,7 @@ func (h *harness) pairs(ctx context.Context) error {
 	return nil
 }
 
-// pairsOf gives each pair each kind of requests for a time.
+// pairsOf measures each pair of contenders with each kind of request, for the duration each.
 func (h *harness) pairsOf(ctx context.Context, r race, each time.Duration) {
 	for _, other := range r.contenders[1:] {
 		h.attempt(ctx, "pairs with "+other, func() error { return h.pairsWith(ctx, [2]string{r.contenders[0], other}, r, each) })

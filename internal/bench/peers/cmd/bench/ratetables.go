@@ -8,7 +8,7 @@ import (
 	"raftkv/internal/bench/peers/internal/digits"
 )
 
-// rateTables are the runs over one distance. Each table has a row for each kind of requests.
+// rateTables are the runs with one round-trip time. Each table has a row for each kind of request.
 type rateTables struct {
 	roundTripMillis float64
 	runs            []rate
@@ -35,13 +35,13 @@ func byDistance(rates []rate) []*rateTables {
 	return all
 }
 
-// figure is one number of a run.
+// figure extracts one number from a run, such as its throughput.
 type figure func(rate) float64
 
 func perSecond(x rate) float64 { return x.PerSecond }
 func serverCPU(x rate) float64 { return x.ServerCPU }
 
-// of returns a figure of each round.
+// of returns a figure for each round of one contender and one kind of request.
 func (t *rateTables) of(name string, k kind, f figure) (rounds []float64) {
 	for _, x := range t.runs {
 		if x.Contender == name && x.kind() == k {
@@ -65,7 +65,7 @@ func (t *rateTables) write(b *strings.Builder, rounds int) {
 		measured := median(all) // one unit for all contenders
 		fmt.Fprintf(b, "\n## A round trip of %v ms between the servers (measured: %.2f ms), medians of %d rounds\n", t.roundTripMillis, measured, rounds)
 		format := hundredths
-		if t.roundTripMillis < 10 { // the noise of the machine is a large part of it
+		if t.roundTripMillis < 10 { // with such a short round trip, a further digit would only be noise
 			format = digits.Two
 		}
 		medians("Latency, median, in measured round trips", func(x rate) float64 { return x.P50Millis / measured }, format)

@@ -48,7 +48,7 @@ type rate struct {
 	Clients    int
 	AtFollower bool
 
-	RoundTripMillis float64 // between the servers, as asked for; 0 on loopback
+	RoundTripMillis float64 // the requested round-trip time
 	MeasuredMillis  float64 // what it really took, without load
 	RelayCores      float64 // that the delay cost
 

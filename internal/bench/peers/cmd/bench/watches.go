@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	betweenPuts = 100 * time.Millisecond // so that all watchers wait again
-	warmPuts    = 5                      // are not counted: the watchers are still connecting
+	betweenPuts = 100 * time.Millisecond // long enough for all watchers to be waiting again
+	warmPuts    = 5                      // the first puts are not counted, because the watchers are still connecting
 )
 
-// watches is how long watchers have waited for puts.
+// watches has the latencies from a put until its watchers are notified.
 type watches struct {
 	Contender string
 	Watchers  int
@@ -99,8 +99,8 @@ func (h *harness) watchesOf(ctx context.Context, name string, separate bool, dur
 	}, nil
 }
 
-// timeWatchers makes one put after the other for the duration. It returns how long each watcher has
-// waited for each put, and how long the last one has.
+// timeWatchers sends one put after another for the duration. It returns the latency of each watcher
+// for each put, and the latency of the slowest watcher for each put.
 func timeWatchers(ctx context.Context, writer contender.Watcher, watchers []contender.Watcher, duration time.Duration) (all, last []time.Duration, err error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)

@@ -1,5 +1,6 @@
-// Command plainnode has the state machine of package kv and the HTTP server of package front, but
-// no Raft and no disk. No replicated store with these parts can be faster. Only node 0 is asked.
+// Command plainnode has the state machine of package kv and the HTTP server of package front, but no
+// Raft and no disk. It gives an upper bound for any replicated store that is built from these two
+// packages. Clients use only node 0.
 package main
 
 import (

@@ -19,7 +19,7 @@ func main() {
 	if flag.NArg() == 0 {
 		log.Fatal("give one LISTEN=TARGET or more")
 	}
-	runtime.GOMAXPROCS(1) // further threads would look for work on the cores of the servers
+	runtime.GOMAXPROCS(1) // more threads would spin in search of work, and take CPU time from the servers
 	failed := make(chan error)
 	for _, route := range flag.Args() {
 		addr, target, ok := strings.Cut(route, "=")

@@ -58,14 +58,15 @@ func (c *cluster) large(ctx context.Context, n int) error {
 	return c.restart(ctx, "read the last key", func() error { return c.find(ctx, n-1) })
 }
 
-// load reports a load of the cheap clients, with its rate.
+// load runs a load with the lightweight clients of package requests, and prints its report and its
+// throughput.
 func (c *cluster) load(
 	ctx context.Context, what string, op requests.Op, clients, keys, valueBytes int, run func(*requests.Load) load.Report,
 ) error {
 	session := requests.NewSession(c.addrs, requests.Raftkv, clients, max(0, slices.Index(c.addrs, c.leader)), time.Minute)
 	defer session.Close()
 	l := requests.New(session, op, clients, keys, valueBytes)
-	l.WholeBatches = true // or the gaps would be those of this process
+	l.WholeBatches = true // otherwise pauses of this process would be measured as pauses of the servers
 	var result load.Report
 	err := c.report(ctx, what, func() error {
 		result = run(l)

@@ -1,5 +1,6 @@
-// Scale measures three servers of raftkv while they hold or drop very much at once: their memory,
-// and the longest time in which one more client gets no write through. It needs Linux.
+// Scale measures three raftkv servers while they hold a large amount of data, or expire much of it at
+// once. It reports their memory use, and the longest time that an additional client waits for one
+// write. It needs Linux.
 //
 //	go build -o out/raftkv ./cmd/raftkv
 //	go run -C internal/bench/peers ./cmd/scale --raftkv "$PWD/out/raftkv" growth large expiry idempotency
@@ -66,7 +67,7 @@ func main() {
 	}
 }
 
-// run takes the measures that the command line names. It goes on after one has failed.
+// run runs the measurements that the command line names. It continues after a measurement has failed.
 func run(ctx context.Context, program, data string, measures map[string][]func(*cluster) error) error {
 	if flag.NArg() == 0 || slices.ContainsFunc(flag.Args(), func(name string) bool { return measures[name] == nil }) {
 		return errors.New("name some of these measures: growth, large, expiry, idempotency")
@@ -129,7 +130,8 @@ func withCluster(ctx context.Context, program, data string, measure func(*cluste
 	return measure(c)
 }
 
-// report runs work beside a client that writes one key again and again, and prints what it saw.
+// report runs work while a probe client keeps writing one key. It prints the duration of work, the
+// probe's longest wait, and the servers' memory use.
 func (c *cluster) report(ctx context.Context, what string, work func() error) error {
 	probe := kvclient.New(c.addrs, kvclient.WithDefaultTimeout(time.Minute))
 	defer probe.Close()
@@ -152,7 +154,7 @@ func (c *cluster) report(ctx context.Context, what string, work func() error) er
 	return nil
 }
 
-// snapshots reports how long one server after the other takes for a snapshot.
+// snapshots reports how long it takes for all servers to write a snapshot, one after another.
 func (c *cluster) snapshots(ctx context.Context) error {
 	if err := c.settle(ctx); err != nil {
 		return err
@@ -160,7 +162,8 @@ func (c *cluster) snapshots(ctx context.Context) error {
 	return c.report(ctx, "a snapshot on each server", func() error { return c.takeSnapshots(ctx) })
 }
 
-// settle waits for the snapshots that the last measure has begun. They would slow the next one.
+// settle waits for the snapshots that the previous measurement has triggered, because they would slow
+// the next measurement.
 func (c *cluster) settle(ctx context.Context) error {
 	if err := c.takeSnapshots(ctx); err != nil {
 		return err

@@ -51,8 +51,9 @@ func (c *cluster) expiry(ctx context.Context, n int) error {
 	})
 }
 
-// idempotency sends n puts, each with an Idempotency-Key of 36 characters. Most replace a value,
-// which the store remembers with them. Then all servers take a snapshot, and are killed.
+// idempotency sends n puts, each with an Idempotency-Key of 36 characters. Most puts replace a value,
+// and the deduplication table keeps that old value as part of the result. Then all servers take a
+// snapshot and are killed.
 func (c *cluster) idempotency(ctx context.Context, n int) error {
 	if _, err := c.kv.RaiseLimits(ctx, api.LimitsRequest{Places: uint64(max(n, 100_000))}); err != nil {
 		return err
@@ -112,11 +113,11 @@ func retry(failures *atomic.Int64, try func() error) (err error) {
 	return err
 }
 
-// putWithKey sends request number i, and reports whether the store knew it.
+// putWithKey sends request number i, and reports whether the store recognized it as a duplicate.
 func putWithKey(conn *requests.Conn, i int) (repeated bool, err error) {
-	conn.Header = fmt.Sprintf("%s: %036x\r\n", api.HeaderIdempotencyKey, uint64(i)*0x9e3779b97f4a7c15) // in no order
+	conn.Header = fmt.Sprintf("%s: %036x\r\n", api.HeaderIdempotencyKey, uint64(i)*0x9e3779b97f4a7c15) // the multiplication scatters the keys, like random keys
 	status, answer, err := conn.Post(api.PathPut, fmt.Appendf(nil, `{"Key":"key/%d","Value":"%s"}`, i%1000, value))
-	repeated = bytes.Contains(answer, []byte("Duplicate")) // with its result, or without
+	repeated = bytes.Contains(answer, []byte("Duplicate")) // matches a duplicate with or without its cached result
 	if err == nil && !repeated && status != http.StatusOK {
 		err = fmt.Errorf("request %d: %s", i, answer)
 	}

@@ -11,8 +11,8 @@ import (
 	"raftkv/kvclient"
 )
 
-// etcdTransfer reads both accounts, and writes them if they are unchanged. A refusal brings the new
-// values, so each further try takes one request.
+// etcdTransfer reads both accounts, and writes them if they are unchanged. A transaction whose
+// condition fails returns the new values, so each retry takes only one request.
 func etcdTransfer(ctx context.Context, c *clientv3.Client, r requests.Request) error {
 	from, to := r.Accounts()
 	read := []clientv3.Op{clientv3.OpGet(from), clientv3.OpGet(to)}
@@ -28,7 +28,8 @@ func etcdTransfer(ctx context.Context, c *clientv3.Client, r requests.Request) e
 	return err
 }
 
-// etcdAdd returns the condition and the write that add to a key which was read.
+// etcdAdd returns the write that adds amount to the value that was read, and the condition that the
+// key has not changed since that read.
 func etcdAdd(key string, read *pb.RangeResponse, amount int64) (clientv3.Cmp, clientv3.Op) {
 	var balance, revision int64
 	for _, kv := range read.GetKvs() {

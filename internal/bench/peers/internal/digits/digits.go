@@ -1,4 +1,4 @@
-// Package digits writes measured numbers.
+// Package digits formats measured numbers.
 package digits
 
 import (

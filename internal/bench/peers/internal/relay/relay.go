@@ -1,8 +1,8 @@
-// Package relay puts a distance between programs on one machine. [Serve] forwards TCP connections
-// and delays their bytes, and [Measure] says how long a round trip really takes.
+// Package relay adds network latency between programs on one machine. [Serve] forwards TCP
+// connections and delays their bytes, and [Measure] says how long a round trip really takes.
 //
-// A relay loses nothing and does not limit the bandwidth. It knows no protocol, so it treats all
-// systems alike. Only the opening of a connection has no delay.
+// A relay loses nothing and does not limit the bandwidth. It does not parse any protocol, so it
+// treats all systems alike. Only the opening of a connection is not delayed.
 package relay
 
 import (
@@ -40,7 +40,7 @@ func connect(caller net.Conn, target string, delay time.Duration) {
 	both.Wait()
 }
 
-// piece is the bytes of one read, on their way.
+// piece is the data of one read, which waits until it is due.
 type piece struct {
 	due  time.Time
 	data []byte
@@ -48,11 +48,11 @@ type piece struct {
 
 const (
 	pieceBytes = 256 << 10
-	pieces     = 4096 // on their way in one direction; far more than a server sends in a round trip
+	pieces     = 4096 // the most pieces in flight in one direction; far more than a server sends in a round trip
 )
 
-// pass copies one direction until it ends, and then closes to. It reads on while earlier pieces
-// wait, so their delays do not add up.
+// pass copies one direction of a connection until it ends, and then closes the destination. It keeps
+// reading while earlier pieces wait, so that their delays do not add up.
 func pass(to, from net.Conn, delay time.Duration) {
 	queue := make(chan piece, pieces)
 	go func() {
@@ -67,7 +67,7 @@ func pass(to, from net.Conn, delay time.Duration) {
 		}
 	}()
 	deliver(to, queue)
-	to.Close() // which ends the other direction, and that closes from
+	to.Close() // this ends the pass of the other direction, which then closes from
 	for range queue {
 	}
 }

@@ -65,7 +65,7 @@ func TestATargetThatIsDownClosesTheConnection(t *testing.T) {
 	require.Error(t, err)
 }
 
-// BenchmarkRoundTrip shows how exact a distance of 1 ms is.
+// BenchmarkRoundTrip shows how accurate a round-trip time of 1 ms is.
 func BenchmarkRoundTrip(b *testing.B) {
 	addr := distantEcho(b, time.Millisecond)
 	for b.Loop() {
@@ -75,7 +75,7 @@ func BenchmarkRoundTrip(b *testing.B) {
 	}
 }
 
-// BenchmarkBandwidth sends a stream there and back over a distance of 20 ms.
+// BenchmarkBandwidth sends a stream there and back with a round-trip time of 20 ms.
 func BenchmarkBandwidth(b *testing.B) {
 	c, err := net.Dial("tcp", distantEcho(b, 20*time.Millisecond))
 	require.NoError(b, err)

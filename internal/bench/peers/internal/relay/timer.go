@@ -7,8 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// timer is a timerfd of Linux. time.Sleep is too coarse for half a millisecond: an idle Go program
-// waits for its timers in whole milliseconds. But it wakes at once for a file that can be read.
+// timer is a Linux timerfd. time.Sleep is too coarse for half a millisecond, because an idle Go
+// program waits for its timers in whole milliseconds. But it wakes up at once when a file becomes
+// readable.
 type timer struct {
 	*os.File
 	fd int
