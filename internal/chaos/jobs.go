@@ -11,7 +11,15 @@ import (
 	"raftkv/internal/chaos/app"
 )
 
-// The jobs of each application, and what must hold after them.
+// This file has the jobs of each application, and checks their results. If a client process is killed
+// during a job, the next process repeats the job with the same Idempotency-Key. This must hold:
+//
+//   - transfer: each account holds what the clients were told, and a watch always sees the same sum.
+//   - lock: no increment is lost. If a holder is paused until it has lost the lock, its write is refused.
+//   - configuration: a watch sees only whole configurations, never an older one after a newer one,
+//     and finally the newest one.
+//   - counter: each call counts exactly once, and no two calls get the same sum.
+//   - queue: each job is done exactly once.
 
 func jobID(w *worker, n int) string { return fmt.Sprint(w.name, "-", n) }
 

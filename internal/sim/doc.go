@@ -18,7 +18,22 @@
 // decisions of clients (kvclient/retry) are the code that users run. The clock, the links and
 // the checker of histories are those of package rafttest.
 //
-// The simulator imitates the code around them or leaves it out, so it cannot find bugs there.
+// The profiles Coordination and Limits add these checks. Each begins with the kind of its failure:
+//
+//   - accounts: the sum of all accounts stays the same, in every state that a watch sees.
+//   - early expiry: no key expires before its TTL has passed since the client first sent it.
+//   - late expiry: a key expires soon after its deadline. Each leader change can add about a second.
+//     Both expiry checks run only in seeds in which all clocks have the same speed.
+//   - lock: fencing tokens grow, and no holder writes after a later holder has written.
+//   - watch: a watch answers with the model's state, and does not keep waiting after a change.
+//   - format: before the upgrade, commands and snapshots have the old format.
+//   - honest refusal (Limits): if a write gets DiskFull and not_applied, no attempt of that write
+//     that reached a leader earlier is ever applied.
+//   - room (Limits): a leader refuses exactly those writes for which it, or a majority, lacks memory
+//     or disk space. While disk space is short, a retry gets its first result without a log entry.
+//   - liveness (Limits): at the end all sessions expire, although no client writes.
+//
+// The simulator imitates the rest of the store or leaves it out, so it cannot find bugs there.
 // For each such decision, these tests run real servers under faults:
 //
 //	How JSON becomes a command; the choice between reading, forwarding and writing
