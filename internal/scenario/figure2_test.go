@@ -40,21 +40,36 @@ func textOf(t testing.TB, file string) string {
 	return string(text)
 }
 
-// breakSection is a section: a heading, the change, and what fails.
-var breakSection = regexp.MustCompile("(?m)^### (\\S+) · (\\S+) · (.+)\n(?s:.*?)^```diff\n((?s:.*?))^```\n(?s:.*?)^```text\n((?s:.*?))^```$")
+// breakSection is a section: a heading, the change as a patch or as a link to a bug of the zoo, and what fails.
+var breakSection = regexp.MustCompile("(?m)^### (\\S+) · (\\S+) · (.+)\n(?s:.*?)" +
+	"^(?:```diff\n((?s:.*?))^```|The change is that of \\S+/zoo/(\\S+)\\.md\\)\\.)\n(?s:.*?)^```text\n((?s:.*?))^```$")
 
 func readBreaks(t testing.TB) (all []breakage) {
 	page := textOf(t, breaksFile)
+	zoo, err := bugs.Bugs(root(t))
+	require.NoError(t, err)
 	for _, at := range breakSection.FindAllStringSubmatchIndex(page, -1) {
 		part := func(n int) string { return page[at[2*n]:at[2*n+1]] }
-		b := breakage{line: 1 + strings.Count(page[:at[0]], "\n"), rule: part(1), story: part(2), title: part(3), red: part(5)}
-		var err error
-		b.change, err = bugs.ParseChange(part(4))
+		b := breakage{line: 1 + strings.Count(page[:at[0]], "\n"), rule: part(1), story: part(2), title: part(3), red: part(6)}
+		if hasPatch := at[2*4] >= 0; hasPatch {
+			b.change, err = bugs.ParseChange(part(4))
+		} else {
+			b.change, err = changeOfBug(zoo, part(5))
+		}
 		require.NoError(t, err, "%s:%d", breaksFile, b.line)
 		all = append(all, b)
 	}
 	require.Len(t, all, strings.Count(page, "\n### "), "%s has a section without a change or without the line that fails", breaksFile)
 	return all
+}
+
+// changeOfBug returns the patch of a bug of the zoo, without its changes to the parts of the course.
+func changeOfBug(zoo []bugs.Bug, name string) (bugs.Change, error) {
+	named, err := bugs.Named(zoo, []string{name})
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(slices.Clone(named[0].Change), func(h bugs.Hunk) bool { return strings.HasPrefix(h.File, "part") }), nil
 }
 
 // TestFigure2 compares docs/figure2.md with the code and with the stories.
