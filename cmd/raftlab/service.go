@@ -14,8 +14,8 @@ func isServiceStory(name string) bool {
 	return slices.ContainsFunc(drive.ServiceStories, func(s drive.Story) bool { return s.Name == name })
 }
 
-// testService runs after the stories of the Raft. A service that does not compile is a limit,
-// so the verdict on its Raft stays.
+// testService runs the service's stories, after those of the Raft. A service that does not compile is
+// reported as a limit, so that the verdict on its Raft is still given.
 func (f *folderTest) testService(ctx context.Context, service *anyraft.Raft) error {
 	if service == nil || f.Only != "" && !isServiceStory(f.Only) {
 		return nil
@@ -36,11 +36,11 @@ func (f *folderTest) testService(ctx context.Context, service *anyraft.Raft) err
 	if err != nil {
 		return err
 	}
-	var apart bool
+	var lateHeading bool
 	told := map[string]bool{}
 	return errors.Join(program.TestService(ctx, f.Options, f.calm, f.late, func(o anyraft.Outcome) {
-		if o.Story.Remark && !apart {
-			apart = true
+		if o.Story.Remark && !lateHeading {
+			lateHeading = true
 			fmt.Fprint(f.out, "\n  With requests that arrive after their call has returned. A real network does that, and the\n"+
 				"  course's network does not, so these stories count only with --late:\n\n")
 		}
@@ -48,8 +48,9 @@ func (f *folderTest) testService(ctx context.Context, service *anyraft.Raft) err
 	}), program.Close())
 }
 
-// printService prints an outcome. One bug often fails several stories, so it tells the story of a
-// request once for each rule.
+// printService prints the outcome of a service's story. One bug often fails several stories, so it
+// prints the details only for the first failure of each rule. told has the rules that have failed
+// before.
 func (f *folderTest) printService(o anyraft.Outcome, raftFails bool, told map[string]bool) {
 	f.outcomes[o.Status]++
 	f.clusters += o.Runs

@@ -14,14 +14,15 @@ import (
 	"raftkv/rafttest/lincheck"
 )
 
-// TestService runs the stories of a key/value service. below is the outcome of the first story
-// of its Raft. If late is set, the stories with late requests count, too.
+// TestService runs the stories of a key/value service. below is the outcome of the story Calm for the
+// service's Raft. If late is set, a failure of a story with late requests counts as a failure;
+// otherwise it is only a note.
 func (p *Program) TestService(ctx context.Context, o Options, below Outcome, late bool, report func(Outcome)) error {
 	stories := slices.DeleteFunc(slices.Clone(drive.ServiceStories), func(s drive.Story) bool { return o.Only != "" && s.Name != o.Only })
 	for i := range stories {
 		stories[i].Remark = stories[i].Remark && !late
 	}
-	// The fields of the Raft are not read: the rules for its log know only numbers as commands.
+	// The rules do not read the Raft's fields here, because they recognise only numbers as commands.
 	below.Found.Log, below.Found.Vote, below.Found.LastEntry = "", "", false
 	if len(stories) == 0 {
 		return nil
@@ -34,7 +35,7 @@ func (p *Program) TestService(ctx context.Context, o Options, below Outcome, lat
 		first.Status, first.Text = Skipped, "its clerk sends no requests"
 	}
 	if report(first); first.Status != OK {
-		return nil // all other stories begin as this one does
+		return nil // all other stories begin with the same calls, and would fail in the same way
 	}
 	return p.sideBySide(ctx, stories[1:], below, o, report)
 }
@@ -53,14 +54,15 @@ const (
 // Request is the call that a failure of a service is about.
 type Request struct {
 	Call    *drive.Call
-	Witness *drive.Call // the call that shows the failure; it can be the same
+	Witness *drive.Call // the call whose result shows the failure; it can be Call itself
 	Chapter string
 }
 
-// searchLimit is the most steps that the checker takes for a key.
+// searchLimit is the maximum number of steps that the linearizability checker takes for one key.
 const searchLimit = 5_000_000
 
-// judge checks the history of a run that has broken no other rule.
+// judge checks the clerks' history, unless the run has already broken another rule. It also
+// completes the report of such a run.
 func (o *Outcome) judge() {
 	h := history{o.History}
 	if h.Stuck != nil {
@@ -98,7 +100,8 @@ func (o *Outcome) checkLinearizable(h history) {
 	}
 }
 
-// operation returns a call as the checker needs it, or false if no clerk can return that.
+// operation converts a call for the linearizability checker. It returns false if the call has returned
+// an error that a clerk must never return.
 func operation(h drive.History, call *drive.Call) (lincheck.Operation, bool) {
 	kind := map[drive.Method]lincheck.Kind{drive.Get: lincheck.Get, drive.Put: lincheck.Put, drive.Append: lincheck.Append}[call.Method]
 	op := lincheck.Operation{Kind: kind, Key: call.Key, Value: call.Value, Call: call.Called, Return: call.Returned, Outcome: lincheck.Applied}
@@ -110,7 +113,7 @@ func operation(h drive.History, call *drive.Call) (lincheck.Operation, bool) {
 		op.Outcome, op.Return = lincheck.Unknown, math.MaxInt64
 	case kind == lincheck.Get && !h.Versions:
 		op.Answered, op.KeyFound, op.Before = true, call.Result != "", call.Result
-	case kind == lincheck.Get && call.Err == "OK": // for the checker, version 0 fits all
+	case kind == lincheck.Get && call.Err == "OK": // the checker takes version 0 as unknown, so pass an impossible version instead
 		op.Answered, op.KeyFound, op.Before, op.Version = true, true, call.Result, cmp.Or(call.Version, math.MaxUint64)
 	case kind == lincheck.Get:
 		op.Answered = true
@@ -125,6 +128,7 @@ func operation(h drive.History, call *drive.Call) (lincheck.Operation, bool) {
 
 func refused(call *drive.Call) bool { return call.Err == "ErrVersion" || call.Err == "ErrNoKey" }
 
+// confirmed reports whether a call is a write that has returned success.
 func confirmed(call *drive.Call) bool {
 	return call.Method != drive.Get && call.Returned > 0 && (call.Err == "" || call.Err == "OK")
 }
@@ -145,8 +149,9 @@ func (o *Outcome) blame(rule string, r Request, format string, args ...any) {
 	o.Rule, o.Request, o.Text = rule, r, fmt.Sprintf(format, args...)
 }
 
-// explain finds the request behind a call that no order of the history can explain. The checker
-// has decided that the run fails; this only chooses the words.
+// explain names the likely cause of a history that is not linearizable. witness is the first call that
+// the checker could not fit into any order. The run has already failed, so explain only chooses the
+// message and the call to show.
 func (o *Outcome) explain(h history, witness *drive.Call) {
 	key, remembers, lost := witness.Key, readRemembers, readNames
 	if o.Story.Needs == drive.NeedsSnapshots && o.Story.Name != "kv-chaos-snaps" {
@@ -162,7 +167,7 @@ func (o *Outcome) explain(h history, witness *drive.Call) {
 	for _, call := range h.Calls {
 		calls[call.Value]++
 	}
-	// base is the Put that the witness has read, or nil.
+	// base is the Put with which the witness's result begins, or nil.
 	base := h.find(key, func(c *drive.Call) bool { return c.Method == drive.Put && strings.HasPrefix(witness.Result, c.Value) })
 	missing := h.find(key, func(c *drive.Call) bool {
 		return witness.Method == drive.Get && confirmed(c) && c.Returned < witness.Called && (base == nil || c.Called > base.Returned) &&
@@ -175,7 +180,7 @@ func (o *Outcome) explain(h history, witness *drive.Call) {
 	denied := h.find(key, func(c *drive.Call) bool {
 		return c.Method == drive.Put && refused(c) && (h.find(key, shows(c)) != nil || c == witness && len(c.Entries) > 1)
 	})
-	logged := slices.ContainsFunc(h.Calls, func(c *drive.Call) bool { return len(c.Entries) > 0 }) // the values can be seen in commands
+	logged := slices.ContainsFunc(h.Calls, func(c *drive.Call) bool { return len(c.Entries) > 0 }) // false if the service encodes its commands so that raftlab cannot see the values
 	unlogged := h.find(key, func(c *drive.Call) bool {
 		return logged && confirmed(c) && len(c.Entries) == 0 && c.Called < witness.Returned && h.find(key, shows(c)) == nil
 	})
@@ -210,7 +215,8 @@ func (h history) repeats(call *drive.Call) bool {
 	return h.find(call.Key, func(c *drive.Call) bool { return c.Value == call.Value }) != call
 }
 
-// end is when a failure shows. The history is checked only after the run.
+// end returns the time at which the failure became visible. The history is checked only after the run,
+// so the report must cut off the later events.
 func (r Request) end() time.Duration {
 	if r.Call == nil || r.Witness.Returned == 0 {
 		return math.MaxInt64
@@ -218,8 +224,8 @@ func (r Request) end() time.Duration {
 	return max(r.Call.To, r.Witness.To)
 }
 
-// RequestStory returns what has happened to the call that a failure is about, among the faults
-// and elections of that time. It is empty if the failure is about no call.
+// RequestStory returns the lines that report what has happened to the failure's call, together with the
+// faults and elections of that time. It returns nil if the failure is not about a call.
 func (o Outcome) RequestStory() (texts []string) {
 	r, h := o.Request, history{o.History}
 	if r.Call == nil {
@@ -227,7 +233,7 @@ func (o Outcome) RequestStory() (texts []string) {
 	}
 	lines := slices.DeleteFunc(slices.Clone(r.Call.Lines), func(l drive.Line) bool { return l.At > r.end() })
 	if n := len(lines); r.Call.Returned > 0 && n > 1 {
-		lines[n-2].Dull = false // it can be the answer that the clerk has taken
+		lines[n-2].Dull = false // this line can have the response that the clerk has returned
 	}
 	all := len(lines)
 	lines = slices.DeleteFunc(lines, func(l drive.Line) bool { return l.Dull })

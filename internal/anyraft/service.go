@@ -14,8 +14,9 @@ import (
 	"strings"
 )
 
-// FindService returns the Raft below a key/value service of MIT's course in dir or below it.
-// [Raft.Build] then compiles the service, too. If there is no service, it returns nil.
+// FindService looks for a key/value service of MIT's course in dir and its subfolders, and returns the
+// Raft that the service uses. [Raft.Build] then compiles the service, too. If there is no service,
+// FindService returns nil.
 func FindService(dir string) (*Raft, error) {
 	top, err := filepath.EvalSymlinks(dir)
 	if err != nil {
@@ -49,7 +50,7 @@ func serviceIn(dir string) (*Raft, error) {
 		return nil, nil
 	}
 	raftDir := raftBelow(p, map[string]bool{})
-	if raftDir == "" { // the course also has a service on one server
+	if raftDir == "" { // the course also has a single-server service, which uses no Raft
 		return nil, nil
 	}
 	r, err := Find(raftDir)
@@ -64,8 +65,8 @@ func serviceIn(dir string) (*Raft, error) {
 	return r, err
 }
 
-// raftBelow returns the folder of the Raft that a package imports, also through others, or "".
-// It looks for the end of each import path in the folders above, so it needs no go.mod.
+// raftBelow returns the folder of the Raft that a package imports, directly or indirectly, or "" if
+// there is none.
 func raftBelow(p *pkg, seen map[string]bool) string {
 	if r := recognise(p, p.dir); r != nil && r.Style == Lab {
 		return p.dir
@@ -87,6 +88,8 @@ func raftBelow(p *pkg, seen map[string]bool) string {
 	return ""
 }
 
+// nearby returns the package that an import path names, or nil. It looks for each suffix of the path in
+// dir and in three folders above it, so it needs no go.mod.
 func nearby(dir, imported string) *pkg {
 	for rest, more := imported, true; more; _, rest, more = strings.Cut(rest, "/") {
 		for _, up := range []string{".", "..", "../..", "../../.."} {
@@ -117,13 +120,13 @@ func init() {
 }
 `
 
-// serviceMain returns the file of package main that names the service.
+// serviceMain returns the generated file of package main that passes the service to package drive.
 func (r *Raft) serviceMain() string {
 	return fmt.Sprintf(serviceMainText, path.Join(r.module, r.below(r.pkg)), path.Join(r.module, r.serviceFolder()))
 }
 
-// needService makes the copier take the service. In the copy, the service starts its Raft through
-// [drive.Watch].
+// needService adds the service to the copy. It also wraps the Raft's Make, so that the service starts
+// its Raft through [drive.Watch].
 func (c *copier) needService() error {
 	dir := c.r.serviceFolder()
 	if _, err := c.open(dir); err != nil {
@@ -131,7 +134,8 @@ func (c *copier) needService() error {
 	}
 	c.used[dir]["StartKVServer"], c.used[dir]["MakeClerk"] = true, true
 
-	// In 2026, NewServer connects the service with the tester's processes.
+	// In the lab of 2026, NewServer connects the service with the tester's processes. Remove it,
+	// because it would pull the whole tester into the copy.
 	if f, fn := c.pkgs[dir].method("", "NewServer"); fn != nil && slices.Contains(parameters(fn), "*tester.TesterClnt") {
 		f.replace(fn, strings.Repeat("\n", strings.Count(f.source(fn), "\n")))
 		f.syntax.Decls = slices.DeleteFunc(f.syntax.Decls, func(d ast.Decl) bool { return d == fn })
@@ -173,8 +177,9 @@ func (f *file) source(n ast.Node) string {
 	return string(f.text[n.Pos()-f.syntax.FileStart : n.End()-f.syntax.FileStart])
 }
 
-// splitTester makes a file of each declaration of the course's tester. A service needs a few of
-// its types, and their files import other modules.
+// splitTester splits the files of the course's tester into one file for each declaration, so that the
+// copier can take single declarations. A service needs a few of the tester's types, but the whole files
+// import other modules.
 func (p *pkg) splitTester() {
 	var files []*file
 	for _, f := range p.files {

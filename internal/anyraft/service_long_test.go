@@ -14,7 +14,8 @@ import (
 	"raftkv/internal/anyraft/drive"
 )
 
-// plantedInServices has the bugs of testdata/store, the story that must find each, and its words.
+// plantedInServices lists the bugs of testdata/store, the story that must find each, and a part of the
+// failure's text.
 var plantedInServices = map[string][]struct{ bug, story, says string }{
 	"kv": {
 		{"compares-content", "kv-calm", "never executed"},

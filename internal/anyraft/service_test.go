@@ -22,7 +22,8 @@ func builtService(t *testing.T, dir ...string) *Program {
 	return p
 }
 
-// serviceOutcomes tests a service of testdata with a bug or a habit.
+// serviceOutcomes tests a service of testdata. planted names a bug or a legal variation that the
+// service then has.
 func serviceOutcomes(t *testing.T, p *Program, planted string, o Options, late bool) (all []Outcome) {
 	t.Helper()
 	t.Setenv("PLANTED", planted)
@@ -49,7 +50,8 @@ func TestFindService(t *testing.T) {
 	require.Nil(t, r, "a service on one server has no Raft")
 }
 
-// The copy has only those declarations of the tester that the service needs, so no other module.
+// The copy has only those declarations of the tester that the service needs, so it needs no other
+// module.
 func TestServiceCopy(t *testing.T) {
 	r, err := FindService(filepath.Join(ours(t), "kv1"))
 	require.NoError(t, err)
@@ -61,7 +63,8 @@ func TestServiceCopy(t *testing.T) {
 	require.Equal(t, strings.Count(string(original), "\n"), strings.Count(files["kv1/kv1.go"], "\n"))
 }
 
-// Each history is one call after the other, and ends with a Get that is wrong.
+// In each history the calls run one after the other. If says is not empty, the history is wrong, and
+// the failure must name the call with the index blame.
 func TestWhichRequestIsToBlame(t *testing.T) {
 	write := func(method drive.Method, value, err string, version uint64, entries ...int) *drive.Call {
 		return &drive.Call{Method: method, Value: value, Err: err, Version: version, Entries: entries, Copies: 2, Answer: "ErrVersion"}

@@ -12,10 +12,11 @@ import (
 	"raftkv/rafttest"
 )
 
-// patience is how much real time a step can take. A step usually takes microseconds.
+// patience is how much real time a step can take before the test fails. A step usually takes
+// microseconds.
 var patience = time.Minute
 
-// live runs the bubble of a server.
+// live runs the server's synctest bubble, which executes the functions that are sent to s.do.
 func (s *Server) live(t *testing.T) {
 	defer close(s.gone)
 	defer func() {
@@ -34,8 +35,8 @@ func (s *Server) live(t *testing.T) {
 	})
 }
 
-// inside runs f in the bubble, and waits until all goroutines there wait. If they never do, or
-// if the Raft has panicked, it panics with a [rafttest.Failure].
+// inside runs f in the bubble, and waits until all goroutines there are blocked. If that never happens,
+// or if the Raft has panicked, inside panics with a [rafttest.Failure].
 func (s *Server) inside(f func()) {
 	done := make(chan struct{})
 	s.do <- func() {
@@ -71,7 +72,7 @@ func (s *Server) catch() {
 	}
 }
 
-// fail gives up the server, and shows its goroutines.
+// fail marks the server as stuck, and panics with a failure that shows the stacks of its goroutines.
 func (s *Server) fail(why string) {
 	s.stuck = true
 	all := make([]byte, 16<<20)

@@ -10,7 +10,8 @@ import (
 	"raftkv/rafttest"
 )
 
-// loop is no Raft. It has one goroutine that never ends, which answers Status over a channel.
+// loop is a stand-in for a Raft. It has one goroutine that never ends, which answers Status over a
+// channel.
 type loop struct {
 	s        *Server
 	asks     chan chan rafttest.Status

@@ -30,7 +30,7 @@ type SnapshotNode struct {
 	raft SnapshotRaft
 }
 
-// Snapshot is for rafttest.
+// Snapshot implements [rafttest.SnapshotNode].
 func (n *SnapshotNode) Snapshot() (index, term int) {
 	n.server.inside(func() { index, term = n.raft.Snapshot() })
 	return index, term

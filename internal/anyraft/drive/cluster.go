@@ -11,12 +11,13 @@ import (
 )
 
 const (
-	patience     = 30 * time.Second      // for a leader or a commit, among servers that reach each other
-	moment       = 50 * time.Millisecond // is enough for a request and its reply
+	patience     = 30 * time.Second      // how long connected servers can take to elect a leader or to commit
+	moment       = 50 * time.Millisecond // enough time for a request and its reply
 	firstCommand = 101                   // commands are numbers that do not look like an index or a term
 )
 
-// cluster is one run of a story.
+// cluster is the state of one run of a story. Its methods are the operations from which stories are
+// written.
 type cluster struct {
 	*process
 	rules
@@ -26,21 +27,21 @@ type cluster struct {
 	service service
 
 	now    time.Duration
-	events []event // the next one last
+	events []event // sorted by time, with the earliest at the end
 
 	side       map[*server]int // servers reach each other if they are on the same side
-	loss, late float64         // parts of all messages
+	loss, late float64         // the fractions of all messages that are lost, and that are delayed
 	rule       func(*message) fate
 	held       []*message
 	sent       int
 	inFlight   map[link]int // requests between servers that have not arrived yet
 
-	snapshotEvery int  // entries; 0 means no snapshots
-	slowService   bool // the service takes its time with an entry
+	snapshotEvery int  // the number of entries between snapshots; 0 means no snapshots
+	slowService   bool // the reader of applyCh sleeps after some entries
 
-	stepping *server
-	timer    bool       // the step has no line in the journal
-	spoken   []*message // sent in this step
+	stepping   *server
+	timer      bool       // the current step has no event of its own in the journal, like a clock tick
+	sentInStep []*message // the messages that the current step has sent
 }
 
 type event struct {
@@ -70,7 +71,7 @@ func newCluster(p *process, seed uint64, story Story) *cluster {
 
 func passAll(*message) fate { return pass }
 
-// failf ends the process.
+// failf records that a rule is broken, and ends the process.
 func (c *cluster) failf(rule, format string, args ...any) {
 	if c.stepping != nil {
 		c.stepping.show(c.timer)
@@ -80,17 +81,21 @@ func (c *cluster) failf(rule, format string, args ...any) {
 	c.exit()
 }
 
-func (c *cluster) upTo(limit time.Duration) time.Duration {
+// randomDuration returns a duration below limit, drawn from the seed.
+func (c *cluster) randomDuration(limit time.Duration) time.Duration {
 	return time.Duration(c.rng.Int64N(int64(limit)))
 }
 
+// after schedules do for a later virtual time. Events with the same time run in the order in which they
+// were scheduled.
 func (c *cluster) after(wait time.Duration, do func()) {
 	at := c.now + wait
 	i := sort.Search(len(c.events), func(i int) bool { return c.events[i].at <= at })
 	c.events = slices.Insert(c.events, i, event{at, do})
 }
 
-// until lets time pass until cond is true, but at most for limit.
+// until runs the cluster until cond is true, but at most for limit. It reports whether cond has become
+// true.
 func (c *cluster) until(limit time.Duration, cond func() bool) bool {
 	end := c.now + limit
 	for !cond() {
@@ -110,12 +115,13 @@ func (c *cluster) until(limit time.Duration, cond func() bool) bool {
 	return true
 }
 
+// pass runs the cluster for a span of virtual time.
 func (c *cluster) pass(span time.Duration) { c.until(span, func() bool { return false }) }
 
 func (c *cluster) connected(a, b *server) bool { return c.side[a] == c.side[b] }
 
-// only connects these servers with each other, and cuts off each of the others.
-func (c *cluster) only(group ...*server) {
+// connectOnly connects these servers with each other, and isolates each of the other servers.
+func (c *cluster) connectOnly(group ...*server) {
 	c.side = map[*server]int{}
 	for _, s := range without(c.servers, group...) {
 		c.side[s] = s.id + 1
@@ -136,9 +142,9 @@ func ids(group []*server) []int {
 	return list
 }
 
-// focus stops the clocks of all other servers, so that none of their timers fires. They still
-// answer. Raft must be safe however slow a clock is.
-func (c *cluster) focus(s *server) {
+// runOnlyClockOf stops the clocks of all servers except s, so that none of their timers fires. They
+// still handle messages. This is a legal fault, because Raft must be safe however slow a clock is.
+func (c *cluster) runOnlyClockOf(s *server) {
 	c.notef("only the clock of %v runs", s)
 	c.setPace(0)
 	s.pace = 1
@@ -150,16 +156,18 @@ func (c *cluster) setPace(pace int) {
 	}
 }
 
-// calm ends all that a story does to messages and clocks. The sides stay.
-func (c *cluster) calm() {
+// resetMessagesAndClocks stops dropping, delaying and holding messages, and lets all clocks run
+// normally. It does not repair partitions.
+func (c *cluster) resetMessagesAndClocks() {
 	c.rule, c.loss, c.late = passAll, 0, 0
 	c.setPace(1)
 }
 
-// heal ends all faults.
+// heal ends all faults: it repairs the network, restarts crashed servers, and delivers all held
+// messages.
 func (c *cluster) heal() {
 	c.notef("all servers run and reach each other")
-	c.calm()
+	c.resetMessagesAndClocks()
 	c.side = nil
 	for _, s := range c.servers {
 		if s.life == nil {
@@ -169,7 +177,8 @@ func (c *cluster) heal() {
 	c.release(func(*message) bool { return true })
 }
 
-// leader returns the server of the group that leads its highest term, or nil.
+// leader returns the server that is the leader of the highest term in the group, or nil if that term
+// has no leader in the group.
 func leader(group []*server) *server {
 	newest := slices.MaxFunc(group, func(a, b *server) int { return cmp.Compare(a.term, b.term) })
 	for _, s := range group {
@@ -180,15 +189,18 @@ func leader(group []*server) *server {
 	return nil
 }
 
-// waitLeader returns the leader of a majority that reaches each other.
+// waitLeader waits until the group has a leader, and returns it. The group must be a connected
+// majority, so the run fails if it elects none.
 func (c *cluster) waitLeader(group ...*server) *server {
 	if !c.until(patience, func() bool { return leader(group) != nil }) {
-		c.stuckf("servers %v reach each other, and elect no leader", ids(group))
+		c.failLivenessf("servers %v reach each other, and elect no leader", ids(group))
 	}
 	return leader(group)
 }
 
-func (c *cluster) stuckf(format string, args ...any) {
+// failLivenessf fails the run because the cluster has made no progress. If a server has not reported
+// its state for a long time, it reports a deadlock instead, which is the more likely cause.
+func (c *cluster) failLivenessf(format string, args ...any) {
 	for _, s := range c.servers {
 		if l := s.life; l != nil && l.asking && l.clock-l.asked > hangLimit/3 {
 			s.hangs()
@@ -197,7 +209,8 @@ func (c *cluster) stuckf(format string, args ...any) {
 	c.failf("Liveness", "%s in %v%s", fmt.Sprintf(format, args...), patience, c.floodHint())
 }
 
-// submit gives a new command to a server, and returns it.
+// submit gives a new command to a server, and returns the command's number. It does not wait for the
+// commit.
 func (c *cluster) submit(s *server) int {
 	number := firstCommand + c.commands
 	c.commands++
@@ -207,7 +220,7 @@ func (c *cluster) submit(s *server) int {
 				at, ok := l.raft.submit(number)
 				l.tell(func() {
 					if ok {
-						c.places[number] = at
+						c.positions[number] = at
 					}
 					if !ok || c.parts.Make != nil && at.index <= 0 {
 						c.refused++
@@ -219,8 +232,8 @@ func (c *cluster) submit(s *server) int {
 	return number
 }
 
-// tryCommit submits commands to the leader of the group, until all of the group have applied
-// one. It returns this leader, or nil after the limit.
+// tryCommit submits commands to the leader of the group, until all servers of the group have applied
+// one of them. It returns that leader, or nil if the limit has passed.
 func (c *cluster) tryCommit(limit time.Duration, group ...*server) *server {
 	for end := c.now + limit; c.until(end-c.now, func() bool { return leader(group) != nil }) && c.now < end; {
 		l := leader(group)
@@ -235,7 +248,8 @@ func (c *cluster) tryCommit(limit time.Duration, group ...*server) *server {
 	return nil
 }
 
-// commit is tryCommit for a majority that reaches each other, where it must work.
+// commit is like tryCommit, but fails the run if no command is applied. The group must be a connected
+// majority.
 func (c *cluster) commit(group ...*server) *server {
 	c.waitLeader(group...)
 	l := c.tryCommit(patience, group...)
@@ -244,24 +258,25 @@ func (c *cluster) commit(group ...*server) *server {
 		for _, s := range without(c.servers, without(c.servers, group...)...) {
 			applied = append(applied, s.applied)
 		}
-		c.stuckf("servers %v reach each other and have applied %v entries; no new command reaches all of them", ids(group), applied)
+		c.failLivenessf("servers %v reach each other and have applied %v entries; no new command reaches all of them", ids(group), applied)
 	}
 	return l
 }
 
-// campaign runs only the clock of s, until it begins a new term.
+// campaign runs only the clock of s, until s starts an election. It reports whether s has done so.
 func (c *cluster) campaign(s *server) bool {
-	c.focus(s)
+	c.runOnlyClockOf(s)
 	term := s.term
 	begun := c.until(5*time.Second, func() bool { return s.term > term })
 	c.pass(moment)
 	return begun
 }
 
-// elect lets only s ask these voters, and returns at the moment in which it wins a new term. It
-// gives up after some terms, because a right Raft refuses a candidate with an old log.
+// elect tries to make s the leader with the votes of these voters. It drops the requests of all other
+// servers, and returns true as soon as s wins a new term. It gives up after a few terms, because a
+// correct Raft rejects a candidate whose log is out of date.
 func (c *cluster) elect(s *server, voters ...*server) bool {
-	c.only(append(voters, s)...)
+	c.connectOnly(append(voters, s)...)
 	c.notef("only the requests of %v arrive", s)
 	c.rule = func(m *message) fate {
 		if m.isRequest() && m.from != s {
@@ -269,16 +284,17 @@ func (c *cluster) elect(s *server, voters ...*server) bool {
 		}
 		return pass
 	}
-	defer c.calm()
+	defer c.resetMessagesAndClocks()
 	term := s.term
 	for _, voter := range voters {
 		term = max(term, voter.term)
 	}
 	won := func() bool { return s.leads && s.term > term }
 	over := func() bool { return won() || s.term > term+3 }
-	c.focus(s)
+	c.runOnlyClockOf(s)
 	if !c.until(5*time.Second, over) {
-		// Some Rafts give no vote until their own timeout has passed.
+		// Some Rafts grant no vote until their own election timeout has passed, so the voters' clocks
+		// must run, too.
 		c.notef("all clocks run")
 		c.setPace(4)
 		s.pace = 1
@@ -287,8 +303,8 @@ func (c *cluster) elect(s *server, voters ...*server) bool {
 	return won()
 }
 
-// settle ends a story: after all faults, the cluster must work.
-func (c *cluster) settle() {
+// requireRecovery ends a story. It heals all faults, and fails the run unless the cluster works again.
+func (c *cluster) requireRecovery() {
 	c.heal()
 	if c.result.Found.Commands {
 		c.commit(c.servers...)

@@ -1,9 +1,10 @@
-// Package drive is the program that package anyraft compiles with someone's Raft. It runs clusters
-// of that Raft in virtual time. It imports only the standard library, so it compiles without a
+// Package drive is the program that package anyraft compiles together with a user's Raft. It runs
+// clusters of that Raft in virtual time. It imports only the standard library, so it compiles without a
 // network, and beside any version of any module.
 //
-// There are three types for the caller: a [Job] names a [Story] and its seeds, and a [Result]
-// says how they went. Each [Event] goes to a file before the Raft sees it, so a panic loses none.
+// The caller uses three main types. A [Job] names a [Story], which is a scripted test scenario, and the
+// seeds to run it with. A [Result] says whether those runs have passed. Each [Event] is written to a
+// file before the Raft sees it, so the events survive a panic. Start reading at [Main].
 //
 //	drive.go    Main, Job, Result
 //	styles.go   how each style of Raft is started and asked
@@ -47,38 +48,40 @@ const (
 	JournalFile = "journal.jsonl" // has the events of the latest seed
 )
 
-// Job is what one process does. It stops at the first seed that fails.
+// Job is the work of one process: one story with some seeds. The process stops at the first seed that
+// fails.
 type Job struct {
 	Story string
 	Seeds []uint64
-	Found Found // by the story Calm. For that story, Log and Vote are the user's names, or empty.
+	Found Found // what the story Calm has found. For Calm itself, only Log and Vote are set, from the user's flags.
 
 	Journal JournalOptions
 }
 
-// Found is what the story Calm has seen of a Raft. It decides which rules and stories apply.
+// Found is what the story Calm has found out about a Raft. It decides which rules and stories apply.
 type Found struct {
-	Leader, Commands, Disk, Snapshots bool // work
-	NoCommands                        bool // there is no method for them, or it takes none
+	Leader, Commands, Disk, Snapshots bool // whether each of these features works
+	NoCommands                        bool // the Raft has no method to submit commands, or that method rejects all
 
-	Log, Vote        string // paths of fields; empty if no field behaves like one
-	Dummies          int    // the length of a new log
-	LogAfterSnapshot bool   // the field Log also has the entries after a snapshot
-	LastEntry        bool   // a request for a vote names the last entry as Start does
+	Log, Vote        string // paths of the struct fields, such as "state.log"; empty if no field behaves that way
+	Dummies          int    // how many placeholder entries an empty log has
+	LogAfterSnapshot bool   // after a snapshot, the field Log still holds the later entries
+	LastEntry        bool   // RequestVote has the same index and term for the last entry as Start returned
 }
 
-// Result is how a job went. The process writes it before each seed and at its end.
+// Result is the outcome of a job. The process writes it before each seed, in case it dies, and again at
+// its end.
 type Result struct {
 	Done    bool // false if the process has died
 	Seed    uint64
 	Servers int // in the cluster of that seed
-	Runs    int // that have passed
-	Reached int // runs in which the story got the Raft into the situation that it is about
+	Runs    int // how many runs have passed
+	Reached int // how many runs got the Raft into the situation that the story is meant to test
 	Found   Found
 
 	Rule, Text string // what failed; empty if nothing did
-	Limit      bool   // virtual time cannot run the Raft; no rule is broken
-	Goroutines string // of the server, if it hangs
+	Limit      bool   // raftlab cannot run the code, so Rule names a limit instead of a broken rule
+	Goroutines string // the stacks of a server that hangs
 
 	History History // of the latest seed, if there is a service
 }
@@ -127,7 +130,8 @@ func must(err error) {
 	}
 }
 
-// Trouble begins the last line of a process that could not read or write its files.
+// Trouble is the prefix of the last line that a process prints if it cannot read or write its own
+// files.
 const Trouble = "raftlab has trouble with its files:"
 
 func (p *process) save() {

@@ -10,23 +10,25 @@ import (
 	"slices"
 )
 
-// Misfit begins a panic of this package about an interface that it cannot use. That is a limit,
-// and no fault of the Raft.
+// Misfit is the prefix of a panic with which this package reports a signature or a type that it cannot
+// use. The caller reports such a panic as a limit of raftlab, not as a bug of the Raft.
 const Misfit = "raftlab cannot use this interface: "
 
 func misfitf(format string, args ...any) { panic(Misfit + fmt.Sprintf(format, args...)) }
 
-// fixed returns how many arguments a function needs at least.
-func fixed(fn reflect.Type) int {
+// requiredParams returns how many arguments a call of the function needs. A variadic parameter needs
+// none.
+func requiredParams(fn reflect.Type) int {
 	if fn.IsVariadic() {
 		return fn.NumIn() - 1
 	}
 	return fn.NumIn()
 }
 
-// extra returns a value for a parameter that the style does not have. It makes none up: the Raft
-// would be blamed for what an empty one does.
-func extra(name string, fn reflect.Type, i int) reflect.Value {
+// extraArgument returns an argument for parameter i of a start function, if the handout does not have
+// that parameter. It knows only loggers, writers and contexts. For any other type it reports a limit,
+// because a zero value could make a correct Raft fail.
+func extraArgument(name string, fn reflect.Type, i int) reflect.Value {
 	switch fn.In(i) {
 	case reflect.TypeFor[*slog.Logger]():
 		return reflect.ValueOf(newSlog())
@@ -41,15 +43,17 @@ func extra(name string, fn reflect.Type, i int) reflect.Value {
 	return reflect.Value{}
 }
 
-// method returns a method that takes so many commands, and returns so many numbers and a bool.
-// The numbers can have any type. It returns nil if the Raft has no method of that name.
+// method returns a function that calls the named method of a Raft, or nil if the Raft has no such
+// method. The method must have the given number of command parameters (0 or 1), and must return the
+// given number of integers, of any integer type, followed by a bool. Otherwise method reports a limit,
+// and suggests the signature want.
 func method(of reflect.Value, name string, commands, numbers int, want string) func(...int) ([]int, bool) {
 	m := of.MethodByName(name)
 	if !m.IsValid() {
 		return nil
 	}
 	t := m.Type()
-	fits := fixed(t) == commands && t.NumOut() == numbers+1 && t.Out(numbers).Kind() == reflect.Bool
+	fits := requiredParams(t) == commands && t.NumOut() == numbers+1 && t.Out(numbers).Kind() == reflect.Bool
 	for i := 0; fits && i < numbers; i++ {
 		fits = isNumber(t.Out(i))
 	}
@@ -69,11 +73,14 @@ func method(of reflect.Value, name string, commands, numbers int, want string) f
 	}
 }
 
+// takesNumber reports whether the function can be called with one int, which is what raftlab uses as a
+// command.
 func takesNumber(fn reflect.Type) bool {
-	return fixed(fn) == 1 && reflect.TypeFor[int]().AssignableTo(fn.In(0))
+	return requiredParams(fn) == 1 && reflect.TypeFor[int]().AssignableTo(fn.In(0))
 }
 
-// stateMethod returns the method that says the term, as its last number, and who leads.
+// stateMethod wraps GetState or Report. Both return the term as their last integer, and then whether
+// the server is the leader.
 func stateMethod(of reflect.Value, name string, numbers int, want string) func() (int, bool) {
 	ask := method(of, name, 0, numbers, want)
 	if ask == nil {
@@ -85,8 +92,9 @@ func stateMethod(of reflect.Value, name string, numbers int, want string) func()
 	}
 }
 
-// started returns the Raft among the results of the function that starts it.
-func started(name string, out []reflect.Value) reflect.Value {
+// startedRaft returns the Raft from the results of its start function. If that function has also
+// returned an error, it reports a limit.
+func startedRaft(name string, out []reflect.Value) reflect.Value {
 	if len(out) == 0 {
 		misfitf("%s returns nothing; let it return the server", name)
 	}
@@ -96,7 +104,7 @@ func started(name string, out []reflect.Value) reflect.Value {
 	return reflect.ValueOf(out[0].Interface())
 }
 
-// fieldOf returns the first of these fields that a message to the service has, or "".
+// fieldOf returns the first of these names that is a field of the channel's messages, or "" if none is.
 func fieldOf(ch reflect.Type, names ...string) string {
 	t := pointee(ch.Elem())
 	i := slices.IndexFunc(names, func(name string) bool {
@@ -112,7 +120,7 @@ func fieldOf(ch reflect.Type, names ...string) string {
 	return names[i]
 }
 
-// neededField is fieldOf for a field that must be there.
+// neededField is like fieldOf, but reports a limit if the messages have none of the fields.
 func neededField(ch reflect.Type, names ...string) string {
 	name := fieldOf(ch, names...)
 	if name == "" {
@@ -121,7 +129,7 @@ func neededField(ch reflect.Type, names ...string) string {
 	return name
 }
 
-// isSet reports whether a message has this flag, and it is true.
+// isSet reports whether the message has a bool field with this name, and that field is true.
 func isSet(m reflect.Value, name string) bool {
 	flag := m.FieldByName(name)
 	return flag.Kind() == reflect.Bool && flag.Bool()

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// Names only suggest a field. playCalm uses a field if it behaves like a log or a vote.
+// A field's name only makes it a candidate. playCalm uses a field as the log or the vote only if the
+// field behaves like one.
 var (
 	voteName      = regexp.MustCompile(`(?i)(^|\.)(my)?vot(e|ed)_?(for|to)?(id)?$`)
 	termName      = regexp.MustCompile(`(?i)^(candidate|current|log|entry)?_?term$`)
@@ -17,7 +18,8 @@ var (
 	lastTermName  = regexp.MustCompile(`(?i)last.*term$`)
 )
 
-// paths returns the fields of a struct, and of the structs in it, whose type fits.
+// paths returns the dotted paths of all fields whose type fits, in a struct and in its nested structs
+// down to depth.
 func paths(t reflect.Type, depth int, fits func(reflect.Type) bool) (found []string) {
 	if t = pointee(t); t.Kind() != reflect.Struct || depth == 0 {
 		return nil
@@ -50,7 +52,8 @@ func isLog(t reflect.Type) bool {
 	return pointee(t).Kind() == reflect.Slice && len(paths(pointee(t).Elem(), 1, isCommand)) > 0
 }
 
-// field returns the field at a path. It is not valid if a pointer on the way is nil.
+// field returns the Raft's field at a dotted path. The result is invalid if a pointer on the path is
+// nil.
 func (s *server) field(path string) reflect.Value {
 	v := s.life.raft.value
 	for name := range strings.SplitSeq(path, ".") {
@@ -63,6 +66,7 @@ func (s *server) field(path string) reflect.Value {
 
 func (s *server) number(path string) int { return numberOf(s.field(path)) }
 
+// numberOf returns the value of an integer of any type, or -1 if v is not an integer.
 func numberOf(v reflect.Value) int {
 	switch v = reflect.Indirect(v); {
 	case v.CanInt():
@@ -73,8 +77,8 @@ func numberOf(v reflect.Value) int {
 	return -1
 }
 
-// entries reads a log. It leaves out the entries that a new log begins with, unless they have a
-// command: some logs have no such entry after a snapshot.
+// entries reads the log at a path. It skips the first dummies entries, which are placeholders, unless
+// they hold a command: after a snapshot, some logs have no placeholder.
 func (s *server) entries(path string, dummies int) (log []Entry) {
 	v := s.field(path)
 	if !v.IsValid() {
@@ -105,7 +109,7 @@ type search struct {
 	name *regexp.Regexp
 }
 
-// searched keeps the results of fieldsLike. Only the goroutine of the story uses it.
+// searched caches the results of fieldsLike. Only the story's goroutine uses it, so it needs no lock.
 var searched = map[search][]int{}
 
 // fieldsLike returns the indexes of the fields of a struct whose name and type fit.
@@ -122,7 +126,8 @@ func fieldsLike(t reflect.Type, name *regexp.Regexp, fits func(reflect.Type) boo
 	return found
 }
 
-// askedNumber returns the one number with such a name in a request for a vote.
+// askedNumber returns the integer field of a RequestVote whose name matches. It returns false for other
+// messages, including pre-votes, and unless exactly one field matches.
 func (m *message) askedNumber(name *regexp.Regexp) (int, bool) {
 	found := fieldsLike(m.body.Elem().Type(), name, isNumber)
 	if !m.isRequest() || !strings.Contains(m.method, "Vote") || strings.Contains(m.method, "Pre") || len(found) != 1 {
@@ -133,10 +138,10 @@ func (m *message) askedNumber(name *regexp.Regexp) (int, bool) {
 
 func (m *message) voteTerm() (int, bool) { return m.askedNumber(termName) }
 
-func (m *message) lastEntry() (place, bool) {
+func (m *message) lastEntry() (logPosition, bool) {
 	index, hasIndex := m.askedNumber(lastIndexName)
 	term, hasTerm := m.askedNumber(lastTermName)
-	return place{index, term}, hasIndex && hasTerm
+	return logPosition{index, term}, hasIndex && hasTerm
 }
 
 func (m *message) grants() bool {
@@ -144,16 +149,18 @@ func (m *message) grants() bool {
 	return len(found) == 1 && m.body.Elem().Field(found[0]).Bool()
 }
 
-// suspects returns the paths that fit, and end with the user's name if there is one.
-func suspects(s *server, named string, fits func(reflect.Type) bool) []string {
+// candidateFields returns the paths of the Raft's fields whose type fits. If the user has named a
+// field, it returns only the paths that end with that name.
+func candidateFields(s *server, named string, fits func(reflect.Type) bool) []string {
 	return slices.DeleteFunc(paths(s.life.raft.value.Type(), 4, fits), func(path string) bool {
 		return named != "" && path != named && !strings.HasSuffix(path, "."+named)
 	})
 }
 
-// single returns the only path, or the shortest one if the others lead to it through a field
-// that points back. Otherwise it returns "".
-func single(paths []string) string {
+// singlePath returns the only path. Several paths can lead to the same field through a back pointer,
+// such as "log" and "peer.raft.log"; then it returns the shortest. If there is no path, or the paths
+// are different fields, it returns "".
+func singlePath(paths []string) string {
 	if len(paths) == 0 {
 		return ""
 	}
@@ -164,7 +171,7 @@ func single(paths []string) string {
 	return shortest
 }
 
-// playCalm finds out what a Raft can do, and where its log and its vote are.
+// playCalm finds out which features a Raft has, and which of its fields hold the log and the vote.
 func playCalm(c *cluster) bool {
 	named, found := c.result.Found, &c.result.Found
 	*found = Found{}
@@ -172,7 +179,7 @@ func playCalm(c *cluster) bool {
 	if !c.until(patience, func() bool { return first.read }) {
 		first.hangs()
 	}
-	logs, dummies := suspects(first, named.Log, isLog), map[string]int{}
+	logs, dummies := candidateFields(first, named.Log, isLog), map[string]int{}
 	for _, path := range logs {
 		dummies[path] = len(first.entries(path, 0))
 	}
@@ -187,7 +194,7 @@ func playCalm(c *cluster) bool {
 	c.heal()
 	c.waitLeader(c.servers...)
 	if c.tryCommit(patience/3, c.servers...) == nil && c.refused == c.commands && len(c.indexOf) == 0 {
-		found.NoCommands = true // the method is still as it was handed out
+		found.NoCommands = true // the method is still the empty one of the handout
 		return true
 	}
 	for range 2 {
@@ -209,21 +216,21 @@ func (c *cluster) trySnapshots() {
 	found := &c.result.Found
 	log := found.Log
 	found.Log, c.snapshotEvery = "", 3
-	for n := 0; n < 12 && (c.compacted == 0 || len(c.needed()) == 0); n++ {
+	for n := 0; n < 12 && (c.compacted == 0 || len(c.uncompacted()) == 0); n++ {
 		c.commit(c.servers...)
 	}
 	c.pass(time.Second)
 	found.Snapshots = slices.ContainsFunc(c.servers, func(s *server) bool { return s.savedSnapshot() > 0 })
 	found.LogAfterSnapshot = log != "" && !slices.ContainsFunc(c.servers, func(s *server) bool {
-		return slices.ContainsFunc(c.needed(), func(e commit) bool { return !holds(s.entries(log, 0), e.command.number) })
+		return slices.ContainsFunc(c.uncompacted(), func(e commit) bool { return !holds(s.entries(log, 0), e.command.number) })
 	})
 	found.Log = log
 }
 
-// findVote returns the field that names the candidate on the server that grants the
-// vote, for two candidates.
+// findVote returns the path of the field that holds the vote, or "". It lets two different candidates
+// win, and looks for a field of the voter that holds the candidate's id both times.
 func (c *cluster) findVote(named string) string {
-	votes := slices.DeleteFunc(suspects(c.servers[0], named, isNumber), func(path string) bool { return named == "" && !voteName.MatchString(path) })
+	votes := slices.DeleteFunc(candidateFields(c.servers[0], named, isNumber), func(path string) bool { return named == "" && !voteName.MatchString(path) })
 	tried := map[*server]bool{}
 	for n := 0; n < 6 && len(tried) < 2; n++ {
 		candidate, voter := c.servers[n%3], c.servers[(n+1)%3]
@@ -237,16 +244,17 @@ func (c *cluster) findVote(named string) string {
 	if len(tried) < 2 {
 		return ""
 	}
-	return single(votes)
+	return singlePath(votes)
 }
 
-// findLog returns the field that has the applied commands in their order, has a command before
-// it is committed, and loses that command when another leader overwrites it.
+// findLog returns the path of the field that holds the log, or "". That field must have the applied
+// commands in order, must have a command before it is committed, and must lose that command when
+// another leader overwrites it.
 func (c *cluster) findLog(logs []string) string {
 	keep := func(s *server, more ...int) {
 		settled := c.until(time.Second, func() bool { return s.read })
 		var want []int
-		for _, e := range c.needed() {
+		for _, e := range c.uncompacted() {
 			want = append(want, e.command.number)
 		}
 		logs = slices.DeleteFunc(logs, func(path string) bool {
@@ -260,12 +268,12 @@ func (c *cluster) findLog(logs []string) string {
 		})
 	}
 	old := c.commit(c.servers...)
-	c.only(old.others()...)
+	c.connectOnly(old.others()...)
 	lost := []int{c.submit(old), c.submit(old), c.submit(old)}
 	c.pass(moment)
 	keep(old, lost...)
 
-	want, right, wrong := c.places[c.committed[len(c.committed)-1].command.number], false, false
+	want, right, wrong := c.positions[c.committed[len(c.committed)-1].command.number], false, false
 	c.rule = func(m *message) fate {
 		if last, ok := m.lastEntry(); ok && m.from != old {
 			right, wrong = right || last == want, wrong || last != want
@@ -273,12 +281,12 @@ func (c *cluster) findLog(logs []string) string {
 		return pass
 	}
 	c.waitLeader(old.others()...)
-	c.calm()
+	c.resetMessagesAndClocks()
 	c.result.Found.LastEntry = right && !wrong
 	c.commit(old.others()...)
-	c.settle()
+	c.requireRecovery()
 	for _, s := range c.servers {
 		keep(s)
 	}
-	return single(logs)
+	return singlePath(logs)
 }

@@ -7,7 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A new log can begin with an empty entry, and yet have none after a snapshot.
+// A Raft's log can begin with a placeholder entry when it is new, but with a real entry after a
+// snapshot.
 func TestFirstEntryCountsIfItHasACommand(t *testing.T) {
 	type entry struct {
 		Term    int

@@ -19,14 +19,14 @@ const (
 	Append Method = "Append"
 )
 
-// History is what the clerks of one run have done. The caller checks it for linearizability,
-// because that needs another module.
+// History is the record of all calls of the clerks in one run. Package anyraft checks it for
+// linearizability, because the checker needs a module that this package must not import.
 type History struct {
 	Calls     []*Call
-	Versions  bool   // the interface of 2025
-	Unwritten bool   // a clerk returns without a request, as the handout does
-	Stuck     *Call  `json:",omitempty"` // it has not returned
-	Below     string // the first fault of the Raft that was seen
+	Versions  bool   // the service has versions, as in the labs since 2025
+	Unwritten bool   // the clerk returns without sending a request, as the handout's empty clerk does
+	Stuck     *Call  `json:",omitempty"` // the call that has not returned in time, if any
+	Below     string // describes the first fault of the Raft below the service, if any
 
 	// Doubt describes two servers that have applied different commands at one index, if the
 	// service could have changed the command itself. Then the Raft can be at fault, but need not be.
@@ -38,14 +38,14 @@ type Call struct {
 	Clerk      string
 	Method     Method
 	Key, Value string
-	Version    uint64 // that a Put names, or that a Get returns
+	Version    uint64 // the version that a Put passes, or that a Get returns
 
-	Called, Returned int64 // their order; Returned is 0 until the call returns
+	Called, Returned int64 // positions in the order of all calls and returns; Returned is 0 until the call returns
 	From, To         time.Duration
 	Result, Err      string
 
-	Request string // the first that has arrived
-	Entries []int  // of the log that have its value
+	Request string // the text of the first request that has reached a server
+	Entries []int  // the indexes of the log entries that contain the call's value
 	Lines   []Line
 
 	Copies int    // how many requests the clerk has sent
@@ -57,14 +57,14 @@ type Call struct {
 	term      int // the highest in the cluster when the call began
 }
 
-// Line is a line in the story of a call.
+// Line is one line in the report of what has happened to a call.
 type Line struct {
 	At   time.Duration
 	Text string
-	Dull bool // a copy that was lost, or that a follower has answered at once
+	Dull bool // reports omit the line: the request was lost, or a follower has rejected it at once
 }
 
-// Text returns a call as it would stand in a program.
+// Text formats a call as Go source, such as `Get("x")`.
 func (h History) Text(call *Call) string {
 	switch {
 	case call.Method == Get:
@@ -94,7 +94,7 @@ func (c *cluster) line(call *Call, dull bool, format string, args ...any) {
 type clerk struct {
 	*server
 	letter string
-	call   *Call // the latest
+	call   *Call // the latest call
 
 	cutOff []*server
 	rule   func(*message) fate
@@ -103,13 +103,13 @@ type clerk struct {
 	sent   []*message
 }
 
-// ClerkNote begins each note of a call or its return.
+// ClerkNote is the prefix of each note in the journal about a clerk's call or its return.
 const ClerkNote = "clerk "
 
 func (c *cluster) newClerk(letter string) *clerk {
 	k := &clerk{letter: letter, rule: passAll, copies: map[*message]*requestCopy{}}
 	k.server = &server{c: c, id: -1, pace: 1, vote: -1, clerk: k}
-	k.call = &Call{Returned: -1} // for the requests of MakeClerk
+	k.call = &Call{Returned: -1} // a placeholder for requests that MakeClerk itself sends
 	c.service.clerks = append(c.service.clerks, k)
 	k.start()
 	if !c.until(patience, func() bool { return k.life.raft != nil }) {
@@ -118,7 +118,7 @@ func (c *cluster) newClerk(letter string) *clerk {
 	return k
 }
 
-// CallClnt is the method Call of a Clnt of the lab of 2025.
+// CallClnt replaces the method Call of tester.Clnt in the labs since 2025.
 func CallClnt(clnt any, server, method string, args, reply any) bool {
 	to, err := strconv.Atoi(server[strings.LastIndex(server, "-")+1:])
 	return err == nil && CallPeer(clnt, to, method, args, reply) == nil
@@ -142,20 +142,21 @@ func startClerk(l *life, mk reflect.Value) *raft {
 			}
 			args = append(args, reflect.ValueOf(names))
 		default:
-			l.differsf("MakeClerk takes a %v; give it the parameters of the handout", in)
+			l.interfaceLimitf("MakeClerk takes a %v; give it the parameters of the handout", in)
 		}
 	}
 	value := reflect.ValueOf(mk.Call(args)[0].Interface())
 	versions := shape(value, Put) == "ssn:s"
 	if versions && shape(value, Get) != "s:sns" || !versions && (!strings.HasPrefix(shape(value, Get), "s:s") ||
 		!strings.HasPrefix(shape(value, Put), "ss:") || !strings.HasPrefix(shape(value, Append), "ss:")) {
-		l.differsf("the methods Get, Put and Append of %v are not those of the handout; give them its parameters and results", value.Type())
+		l.interfaceLimitf("the methods Get, Put and Append of %v are not those of the handout; give them its parameters and results", value.Type())
 	}
 	l.tell(func() { l.server.c.result.History.Versions = versions })
 	return &raft{value: value, state: func() (int, bool) { return 0, false }}
 }
 
-// shape returns the parameters and results of a method, with s for a string and n for a number.
+// shape returns the signature of a clerk's method in short form, with s for a string and n for an
+// integer. For example, "ssn:s" takes two strings and an integer, and returns a string.
 func shape(clerk reflect.Value, name Method) (text string) {
 	method := clerk.MethodByName(string(name))
 	if !method.IsValid() {
@@ -182,7 +183,8 @@ func shape(clerk reflect.Value, name Method) (text string) {
 
 func (k *clerk) idle() bool { return k.call.Returned != 0 }
 
-// begin starts a call, with a value that no other call has. With versions, an Append is a Put.
+// begin starts a call, and does not wait for it. A write gets a value that no other call has. If the
+// service has versions, an Append becomes a Put with the latest known version.
 func (k *clerk) begin(method Method, key string) *Call {
 	if method == Get {
 		return k.beginWith(Get, key, "")
@@ -210,7 +212,7 @@ func (k *clerk) beginWith(method Method, key, value string) *Call {
 	for i := range args {
 		args[i] = args[i].Convert(fn.Type().In(i))
 	}
-	k.nudge(time.Millisecond)
+	k.advanceClock(time.Millisecond)
 	k.step(Event{}, func() {
 		go func() {
 			out := fn.Call(args)
@@ -244,7 +246,7 @@ func (k *clerk) returns(call *Call, out []reflect.Value) {
 	c.line(call, false, "the call %s", h.Returns(call))
 }
 
-// do makes a call that must return.
+// do makes a call, and waits until it returns.
 func (k *clerk) do(method Method, key string) *Call {
 	call := k.begin(method, key)
 	k.wait()
@@ -261,8 +263,9 @@ func (k *clerk) putWithVersion(key string, version uint64) {
 	k.wait()
 }
 
-// wait lets the call of a clerk that reaches a majority return. Meanwhile another clerk writes,
-// because a handler can wait until another entry takes its place.
+// wait runs the cluster until the clerk's call returns, and fails the run if that takes too long. The
+// clerk must be able to reach a majority. Meanwhile another clerk keeps writing, because a correct
+// handler can wait until another entry is committed at its index.
 func (k *clerk) wait() {
 	c := k.c
 	for end, span := c.now+patience, 2*time.Second; !c.until(span, k.idle); span = 5 * moment {
@@ -280,6 +283,7 @@ func (k *clerk) wait() {
 	}
 }
 
+// stuck fails the run because the clerk's call has not returned.
 func (k *clerk) stuck() {
 	c, h := k.c, &k.c.result.History
 	h.Stuck, c.result.Goroutines = k.call, k.life.goroutines()

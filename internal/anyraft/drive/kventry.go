@@ -100,7 +100,7 @@ func (s *server) compareEntry(index int, command content, first appliedEntry) {
 	}
 	text := fmt.Sprintf("applies %.200s as entry %d, where %v has applied %.200s", command.text, index, first.by, first.content.text)
 	if !command.shared && !first.content.shared {
-		s.belowf("%s", text)
+		s.noteRaftFaultf("%s", text)
 		s.c.failf("State machine safety", "%v %s", s, text)
 	}
 	if h := &s.c.result.History; h.Doubt == "" {

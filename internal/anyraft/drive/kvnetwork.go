@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-// requestCopy is one request that a clerk has sent for a call.
+// requestCopy is one of the requests that a clerk has sent for a call: the first, or a retry.
 type requestCopy struct {
 	call    *Call
 	number  int
 	arrived time.Duration
-	line    int  // of its arrival, in the story of the call
-	over    bool // the clerk does not wait for the answer
+	line    int  // the index of the line in call.Lines that reports its arrival
+	over    bool // the clerk's RPC has already failed, so the response is dropped
 }
 
-// carry is the network between a clerk and the servers. As in the course, a request arrives at
-// once or never. Only a story that holds or repeats a request makes it late.
+// carry transports a message between a clerk and a server. As in the course's network, a request never
+// arrives after its RPC has returned, unless a story holds or repeats it.
 func (k *clerk) carry(m *message) {
 	c := k.c
 	k.recordMessage(m)
@@ -30,7 +30,7 @@ func (k *clerk) carry(m *message) {
 		c.line(sent.call, false, "%v answers copy %d: %s", m.from, sent.number, m.text)
 	}
 	lost := c.rng.Float64() < c.loss
-	c.after(time.Millisecond+c.upTo(9*time.Millisecond), func() {
+	c.after(time.Millisecond+c.randomDuration(9*time.Millisecond), func() {
 		if m.isRequest() {
 			k.carryRequest(m, lost)
 		} else {
@@ -60,7 +60,7 @@ func (k *clerk) carryRequest(m *message, lost bool) {
 
 func (k *clerk) arrive(m *message, how string) {
 	c, sent := k.c, k.copies[m]
-	m.to.nudge(time.Microsecond)
+	m.to.advanceClock(time.Microsecond)
 	sent.arrived, sent.line = c.now, len(sent.call.Lines)
 	c.line(sent.call, false, "copy %d%s reaches %v", sent.number, how, m.to)
 	if sent.call.Request == "" {
@@ -82,13 +82,14 @@ func (k *clerk) carryAnswer(m *message, lost bool) {
 	}
 }
 
-// reach lets the clerk reach only these servers.
+// reach lets the clerk reach only these servers, and breaks its open RPCs to the others.
 func (k *clerk) reach(group ...*server) {
 	k.cutOff = without(k.c.servers, group...)
 	k.hangUp(k.cutOff...)
 }
 
-// hangUp lets the calls fail that wait in these servers. Their handlers go on, as in the course.
+// hangUp makes the clerk's open RPCs to these servers fail. Their handlers keep running, as in the
+// course's network.
 func (k *clerk) hangUp(group ...*server) {
 	for _, s := range group {
 		if s.life == nil {
@@ -107,7 +108,8 @@ func (k *clerk) hangUp(group ...*server) {
 	}
 }
 
-// repeat delivers a request of a call that has returned. The course's network never does that.
+// repeat delivers an old request after its call has returned. A real network can do that, but the
+// course's network never does.
 func (k *clerk) repeat(old *message, how string) {
 	if old.to.life == nil {
 		return
@@ -119,7 +121,7 @@ func (k *clerk) repeat(old *message, how string) {
 	k.arrive(&m, how)
 }
 
-// waitsIn reports whether a handler of s has a request of the clerk.
+// waitsIn reports whether the clerk is waiting for a handler that is running in s.
 func (k *clerk) waitsIn(s *server) bool {
 	return s.life != nil && slices.ContainsFunc(s.life.serving, func(m *message) bool { return m.from == k.server && !k.copies[m].over })
 }

@@ -91,7 +91,7 @@ func observeLock(change int, canPause bool) {
 	}
 	var span time.Duration
 	if canPause && c.rng.IntN(oneIn) == 0 {
-		span, pauses.allowed[l] = shortestPause+c.upTo(longestPause-shortestPause), false
+		span, pauses.allowed[l] = shortestPause+c.randomDuration(longestPause-shortestPause), false
 	}
 	pauses.Unlock()
 	if span > 0 {
@@ -139,12 +139,12 @@ func pauseHint(call *Call) string {
 
 // playPauses causes no fault, so no change of leader can wake a handler that has missed its entry.
 func playPauses(c *cluster) bool {
-	_, a, b := c.open()
+	_, a, b := c.beginService()
 	for round := range 12 {
 		clerks := []*clerk{a, b}[:1+round%2]
 		c.service.pausing = true
 		for _, k := range clerks {
-			c.pass(c.upTo(2 * moment)) // some Rafts send entries only with their heartbeats
+			c.pass(c.randomDuration(2 * moment)) // some Rafts send entries only with their heartbeats
 			k.begin([]Method{Append, Append, Get}[c.rng.IntN(3)], "x")
 		}
 		c.until(4*moment, func() bool { return a.idle() && b.idle() })

@@ -9,16 +9,18 @@ import (
 	"time"
 )
 
-// maxRaftState is the size of the log at which a service must take a snapshot, as in the course's tests.
+// maxRaftState is the size of the Raft's persistent state, in bytes, at which a service must take a
+// snapshot. The course's tests use the same number.
 const maxRaftState = 1000
 
-// service is what a cluster knows of a key/value service and its clerks.
+// service is the cluster's state for a key/value service and its clerks. A clerk is the course's word
+// for a client.
 type service struct {
 	clerks   []*clerk
 	writer   *clerk               // keeps the log growing while a call waits
-	moments  int64                // counts calls and returns
-	values   int                  // counts writes
-	versions map[string]uint64    // the highest that a clerk has learned, by key
+	moments  int64                // counts calls and returns, which gives them a total order
+	values   int                  // counts writes, which gives each write a unique value
+	versions map[string]uint64    // by key: the highest version that any clerk has learned
 	entries  map[int]appliedEntry // by index
 
 	faultless bool // the story has caused no fault so far, and causes none while this is set
@@ -26,7 +28,8 @@ type service struct {
 	paused    bool // at least one has been
 }
 
-// startService calls StartKVServer, which calls Make and so [Watch].
+// startService calls StartKVServer, and returns the Raft below the service. StartKVServer calls Make,
+// which the copy redirects to [Watch].
 func startService(l *life, start reflect.Value) *raft {
 	s, t := l.server, start.Type()
 	numbers := []int{s.id, -1}
@@ -41,12 +44,12 @@ func startService(l *life, start reflect.Value) *raft {
 			arg = l.ends(in)
 		case s.disk.Type().AssignableTo(in):
 			arg = s.disk
-		case in.Name() == "Tgid": // there is one group
+		case in.Name() == "Tgid": // the zero id is fine, because there is only one group of servers
 		case arg.CanInt() && len(numbers) > 0:
 			arg.SetInt(int64(numbers[0]))
 			numbers = numbers[1:]
 		default:
-			l.differsf("StartKVServer takes a %v; give it the parameters of the handout", in)
+			l.interfaceLimitf("StartKVServer takes a %v; give it the parameters of the handout", in)
 		}
 		args = append(args, arg)
 	}
@@ -61,7 +64,7 @@ func startService(l *life, start reflect.Value) *raft {
 	}
 	l.services = slices.DeleteFunc(l.services, func(v reflect.Value) bool { return !v.IsValid() })
 	if l.below == nil {
-		l.differsf("StartKVServer has not called Make of the Raft; start the Raft with that function")
+		l.interfaceLimitf("StartKVServer has not called Make of the Raft; start the Raft with that function")
 	}
 	return l.below
 }
@@ -80,8 +83,9 @@ func (l *life) ends(t reflect.Type) reflect.Value {
 	return ends
 }
 
-// differsf ends the run with a limit. It runs in the bubble, and does not return.
-func (l *life) differsf(format string, args ...any) {
+// interfaceLimitf ends the run with a limit, because the service's interface differs from the handout.
+// It runs in the bubble, and does not return.
+func (l *life) interfaceLimitf(format string, args ...any) {
 	l.tell(func() {
 		l.server.c.result.Limit = true
 		l.server.c.failf("The interface differs", format, args...)
@@ -100,7 +104,8 @@ func (l *life) handler(method string) reflect.Value {
 	return l.raft.value.MethodByName(method[dot+1:])
 }
 
-// Watch calls the function Make for a service. It passes on what the Raft applies, and notes it.
+// Watch calls the Raft's function Make on behalf of a service. It gives the Raft another applyCh, so
+// that raftlab sees each message before it forwards the message to the service.
 func Watch(mk any, params ...any) any {
 	var l *life
 	var to, from reflect.Value
@@ -123,12 +128,13 @@ func Watch(mk any, params ...any) any {
 	value := reflect.ValueOf(mk).Call(args)[0].Interface()
 	rf, ok := value.(interface{ GetState() (int, bool) })
 	if !ok {
-		l.differsf("Make returns a %T; give it the method GetState() (int, bool)", value)
+		l.interfaceLimitf("Make returns a %T; give it the method GetState() (int, bool)", value)
 	}
 	l.below = &raft{value: reflect.ValueOf(value), state: rf.GetState}
 	return value
 }
 
+// relay forwards the messages of the Raft's applyCh to the service's, and has each one checked.
 func (l *life) relay(from, to reflect.Value, hasSnapshot bool) {
 	last := 0 // the index of the last entry or snapshot
 	if hasSnapshot {
@@ -138,12 +144,12 @@ func (l *life) relay(from, to reflect.Value, hasSnapshot bool) {
 		s, before, body := l.server, last, reflect.Indirect(m)
 		if index, ok := flagged(body, "SnapshotValid", "SnapshotIndex"); ok && index > 0 {
 			last = index
-			l.tell(func() { s.handsSnapshot(index, before) })
+			l.tell(func() { s.checkHandedSnapshot(index, before) })
 		} else if index, ok := flagged(body, "CommandValid", "CommandIndex"); ok {
 			last = index
 			command := body.FieldByName("Command")
 			values, content := valuesIn(command, 0), contentOf(command)
-			l.tell(func() { s.handsEntry(index, before, values, content) })
+			l.tell(func() { s.checkHandedEntry(index, before, values, content) })
 		}
 		l.drawApplied(body)
 		to.Send(m)
@@ -154,7 +160,8 @@ func (l *life) relay(from, to reflect.Value, hasSnapshot bool) {
 // can decode that snapshot.
 const unknownIndex = -1
 
-// flagged returns a number in an ApplyMsg, if its flag is set.
+// flagged returns the named integer field of an ApplyMsg, and whether the message has that field and
+// the named flag is true.
 func flagged(m reflect.Value, flag, number string) (int, bool) {
 	if m.Kind() != reflect.Struct {
 		return 0, false
@@ -163,10 +170,11 @@ func flagged(m reflect.Value, flag, number string) (int, bool) {
 	return numberOf(n), set.Kind() == reflect.Bool && set.Bool() && n.IsValid()
 }
 
-// valueText is the form of each value that a clerk writes.
+// valueText matches the values that clerks write, such as "(a3)".
 var valueText = regexp.MustCompile(`\([a-z]\d+\)`)
 
-// valuesIn returns the values of clerks in a command. It reads only what package gob would send.
+// valuesIn returns the values written by clerks that occur anywhere in a command. Like package gob, it
+// reads only exported fields.
 func valuesIn(v reflect.Value, depth int) (values []string) {
 	switch kind := v.Kind(); {
 	case depth > 12:
@@ -190,32 +198,34 @@ func valuesIn(v reflect.Value, depth int) (values []string) {
 	return values
 }
 
-// belowf notes the first fault of the Raft. The run goes on, because a service can survive it.
-func (s *server) belowf(format string, args ...any) {
+// noteRaftFaultf records a fault of the Raft below a service, if it is the first. It does not end the
+// run, because a service can tolerate some faults, such as an entry that is applied twice.
+func (s *server) noteRaftFaultf(format string, args ...any) {
 	if h := &s.c.result.History; h.Below == "" {
 		h.Below = fmt.Sprintf("at %.3f s, %v ", s.c.now.Seconds(), s) + fmt.Sprintf(format, args...)
 		s.c.save() // the service can panic next
 	}
 }
 
-// asksToInstall reports whether the service decides on each snapshot, as in 2021 and 2022. Then
-// old snapshots and entries can come out of a right Raft.
+// asksToInstall reports whether the Raft has CondInstallSnapshot, as in the labs of 2021 and 2022.
+// There the service asks before it installs a snapshot, so a correct Raft can send outdated snapshots
+// and entries on applyCh.
 func (s *server) asksToInstall() bool {
 	return s.life.below != nil && s.life.below.value.MethodByName("CondInstallSnapshot").IsValid()
 }
 
-func (s *server) handsSnapshot(index, before int) {
+func (s *server) checkHandedSnapshot(index, before int) {
 	s.news = append(s.news, fmt.Sprint("hands over the snapshot up to ", index))
 	if index < before && !s.asksToInstall() {
-		s.belowf("hands its service the snapshot up to %d after entry %d", index, before)
+		s.noteRaftFaultf("hands its service the snapshot up to %d after entry %d", index, before)
 	}
 }
 
-func (s *server) handsEntry(index, before int, values []string, command content) {
+func (s *server) checkHandedEntry(index, before int, values []string, command content) {
 	c := s.c
 	s.news = append(s.news, strings.TrimSpace(fmt.Sprint("applies entry ", index, " ", strings.Join(values, ""))))
 	if before != unknownIndex && index != before+1 && (s.c.snapshotEvery == 0 || !s.asksToInstall()) {
-		s.belowf("hands its service entry %d after entry %d", index, before)
+		s.noteRaftFaultf("hands its service entry %d after entry %d", index, before)
 	}
 	if first, seen := c.service.entries[index]; seen {
 		s.compareEntry(index, command, first)
@@ -236,9 +246,9 @@ func (s *server) handsEntry(index, before int, values []string, command content)
 	}
 }
 
-// nudge moves the clock of a server or a clerk a little. Services take ids from the clock,
-// and a real clock does not show the same time for two requests.
-func (s *server) nudge(span time.Duration) { s.step(Event{}, func() { time.Sleep(span) }) }
+// advanceClock moves the clock of a server or a clerk a little. Some services use the time as a request
+// id, and a real clock would not show the same time for two requests.
+func (s *server) advanceClock(span time.Duration) { s.step(Event{}, func() { time.Sleep(span) }) }
 
 // snapshotBytes returns the snapshot on the disk.
 func (s *server) snapshotBytes() string {

@@ -45,8 +45,10 @@ func lateStory(name, title string, seeds int, play func(*cluster) bool) Story {
 	return story
 }
 
-// open returns a leader, and two clerks that have made the same number of calls.
-func (c *cluster) open() (l *server, a, b *clerk) {
+// beginService returns the leader and two clerks. Each clerk has made one write, so their next requests
+// have the same number, which finds handlers that compare only that number. If the clerk sends no
+// requests, beginService ends the process.
+func (c *cluster) beginService() (l *server, a, b *clerk) {
 	c.service.versions = map[string]uint64{}
 	c.waitLeader(c.servers...)
 	a, b = c.newClerk("A"), c.newClerk("B")
@@ -59,8 +61,8 @@ func (c *cluster) open() (l *server, a, b *clerk) {
 	return c.waitLeader(c.servers...), a, b
 }
 
-// mend ends all faults, and lets all calls return.
-func (c *cluster) mend() {
+// endFaults ends all faults and pauses, and waits until all calls have returned.
+func (c *cluster) endFaults() {
 	c.service.pausing = false
 	c.heal()
 	for _, k := range c.service.clerks {
@@ -73,19 +75,20 @@ func (c *cluster) mend() {
 	}
 }
 
-// readAll ends a story. Each server leads once and is read, because their states can differ.
+// readAll ends a story by reading these keys. It tries to make each server the leader in turn, because
+// a bug can leave the servers with different states.
 func (c *cluster) readAll(k *clerk, keys ...string) {
-	c.mend()
+	c.endFaults()
 	for _, s := range append([]*server{c.waitLeader(c.servers...)}, c.waitLeader(c.servers...).others()...) {
-		c.crown(s)
+		c.makeLeader(s)
 		for _, key := range keys {
 			k.do(Get, key)
 		}
 	}
 }
 
-// crown tries to make s the leader.
-func (c *cluster) crown(s *server) {
+// makeLeader tries to make s the leader.
+func (c *cluster) makeLeader(s *server) {
 	if leader(c.servers) != s {
 		c.pass(5 * moment)
 		c.elect(s, s.others()...)
@@ -93,14 +96,15 @@ func (c *cluster) crown(s *server) {
 	}
 }
 
-// depose cuts a leader off, and returns the next one. Clerk k stays with the majority.
+// depose isolates a leader from the other servers and from clerk k, and returns the next leader.
 func (c *cluster) depose(old *server, k *clerk) *server {
-	c.only(old.others()...)
+	c.connectOnly(old.others()...)
 	k.reach(old.others()...)
 	return c.waitLeader(old.others()...)
 }
 
-// loseAnswer makes a call whose answer from the leader is lost. The clerk then reaches no server.
+// loseAnswer starts a call, and drops the leader's response. The clerk then reaches no server, so it
+// cannot retry until the story allows it. loseAnswer reports whether a response was dropped.
 func (k *clerk) loseAnswer(method Method, key string) (lost bool) {
 	k.rule = func(m *message) fate {
 		if m.isRequest() || !m.from.leads {
@@ -117,7 +121,7 @@ func (k *clerk) loseAnswer(method Method, key string) (lost bool) {
 
 func playServiceCalm(c *cluster) bool {
 	c.service.faultless = true
-	_, a, b := c.open()
+	_, a, b := c.beginService()
 	a.do(Get, "y")
 	b.do(Get, "x")
 	a.beginWith(Append, "x", a.do(Append, "x").Value)
@@ -140,7 +144,7 @@ func playServiceCalm(c *cluster) bool {
 // Then a clerk cannot reach any server for a while, and must keep trying.
 func playResults(c *cluster) bool {
 	c.service.faultless = true
-	_, a, b := c.open()
+	_, a, b := c.beginService()
 	// The key never gets this version, so not even a delayed copy of such a Put can succeed.
 	const tooHigh = 10
 	wrongPuts := func(versions ...uint64) {
@@ -162,7 +166,7 @@ func playResults(c *cluster) bool {
 	a.reach()
 	a.begin(Append, "y")
 	c.pass(5 * time.Second)
-	c.mend()
+	c.endFaults()
 	b.do(Get, "y")
 	return true
 }
@@ -171,7 +175,7 @@ func playResults(c *cluster) bool {
 // Gets of y. There are several of each, so that two Gets meet however the service pairs entries
 // with handlers: by index, by a counter of the server, or by the clerk's request number.
 func playConcurrentGets(c *cluster) bool {
-	_, a, b := c.open()
+	_, a, b := c.beginService()
 	readers := []*clerk{a, c.newClerk("C"), c.newClerk("D")}
 	b.do(Append, "y")
 	for _, k := range slices.Concat(readers, readers[1:]) { // each clerk has then made two calls
@@ -196,7 +200,7 @@ func playConcurrentGets(c *cluster) bool {
 	var reached bool
 	switch c.seed % 3 {
 	case 0: // the handlers begin to wait before the election
-		c.only(old.others()...)
+		c.connectOnly(old.others()...)
 		reached = readX()
 		c.depose(old, b)
 		readY(12)
@@ -209,17 +213,18 @@ func playConcurrentGets(c *cluster) bool {
 		readY(1)
 		reached = readX()
 		c.heal()
-		c.crown(old)
+		c.makeLeader(old)
 		b.reach(c.servers...)
 		readY(3)
 	}
-	c.mend()
+	c.endFaults()
 	return reached
 }
 
-// playLostAnswer loses an answer. Before the retry, another clerk writes and the leader can change.
+// playLostAnswer drops a response. Before the clerk retries, another clerk writes, and in some runs the
+// leader changes.
 func playLostAnswer(c *cluster) bool {
-	l, a, b := c.open()
+	l, a, b := c.beginService()
 	method := []Method{Get, Append, Put}[c.seed%3]
 	reached := a.loseAnswer(method, "x")
 	if c.seed%2 == 0 {
@@ -233,7 +238,7 @@ func playLostAnswer(c *cluster) bool {
 
 // playTwoEntries lets a clerk retry while its first entry is on all servers, and not committed.
 func playTwoEntries(c *cluster) bool {
-	l, a, b := c.open()
+	l, a, b := c.beginService()
 	c.notef("no message of a follower reaches %v", l)
 	c.rule = func(m *message) fate {
 		if m.to == l {
@@ -244,10 +249,10 @@ func playTwoEntries(c *cluster) bool {
 	a.begin(Append, "x")
 	reached := c.until(2*time.Second, func() bool { return a.waitsIn(l) })
 	switch c.seed % 3 {
-	case 0: // at the same leader
+	case 0: // the retry goes to the same leader
 		a.hangUp(l)
 		reached = c.until(2*time.Second, func() bool { return a.waitsIn(l) }) && reached
-	case 1: // at the next one
+	case 1: // the retry goes to the next leader
 		c.pass(3 * moment)
 		a.reach()
 		c.depose(l, b)
@@ -261,10 +266,10 @@ func playTwoEntries(c *cluster) bool {
 	return reached
 }
 
-// playOverwritten gives a deposed leader a request. At once it learns that another clerk's entry
-// has that index.
+// playOverwritten gives a request to a deposed leader. While the handler waits, that server learns that
+// another clerk's entry is committed at the same index.
 func playOverwritten(c *cluster) bool {
-	old, a, b := c.open()
+	old, a, b := c.beginService()
 	c.depose(old, b)
 	method := []Method{Get, Append, Append}[c.seed%3]
 	if c.seed%2 == 0 {
@@ -280,7 +285,7 @@ func playOverwritten(c *cluster) bool {
 }
 
 func playOldRead(c *cluster) bool {
-	old, a, b := c.open()
+	old, a, b := c.beginService()
 	a.do(Get, "x")
 	c.depose(old, b)
 	b.do(Append, "x")
@@ -288,18 +293,18 @@ func playOldRead(c *cluster) bool {
 	a.begin(Get, "x")
 	reached := old.leads
 	c.pass(2 * time.Second)
-	c.mend()
+	c.endFaults()
 	b.do(Get, "x")
 	return reached
 }
 
 // playRestart restarts all servers, so that they apply their logs again while a request waits.
 func playRestart(c *cluster) bool {
-	l, a, b := c.open()
+	l, a, b := c.beginService()
 	reached := c.seed%2 == 0 || a.loseAnswer(Append, "x")
 	c.restartAll()
-	if c.seed%2 == 0 { // the old leader counts its requests from the start again
-		c.crown(l)
+	if c.seed%2 == 0 { // if the server numbers its requests, it begins again with numbers that are in its log
+		c.makeLeader(l)
 		a.reach(c.waitLeader(c.servers...))
 		a.begin([]Method{Get, Append}[c.seed/2%2], "y")
 		c.until(2*time.Second, a.idle)
@@ -315,8 +320,9 @@ func (c *cluster) restartAll() {
 	c.heal()
 }
 
-// fill writes until each of these servers has saved a new snapshot.
-func (c *cluster) fill(k *clerk, group ...*server) bool {
+// writeUntilSnapshot writes until each of these servers has saved a new snapshot, and reports whether
+// they all have.
+func (c *cluster) writeUntilSnapshot(k *clerk, group ...*server) bool {
 	c.pass(5 * moment)
 	before := map[*server]string{}
 	for _, s := range group {
@@ -332,24 +338,24 @@ func (c *cluster) fill(k *clerk, group ...*server) bool {
 
 // playServiceSnapshots retries a request whose entry is only in a snapshot.
 func playServiceSnapshots(c *cluster) (reached bool) {
-	l, a, b := c.open()
+	l, a, b := c.beginService()
 	switch behind := l.others()[0]; c.seed % 3 {
-	case 0: // all servers start from their own
-		reached = a.loseAnswer(Append, "x") && c.fill(b, c.servers...)
+	case 0: // all servers restart from their own snapshots
+		reached = a.loseAnswer(Append, "x") && c.writeUntilSnapshot(b, c.servers...)
 		c.restartAll()
-	case 1: // a server gets it from the leader, and then leads
-		c.only(behind.others()...)
+	case 1: // a server gets the snapshot from the leader, and then becomes the leader
+		c.connectOnly(behind.others()...)
 		b.reach(behind.others()...)
 		b.do(Append, "x")
-		reached = a.loseAnswer(Append, "x") && c.fill(b, behind.others()...)
+		reached = a.loseAnswer(Append, "x") && c.writeUntilSnapshot(b, behind.others()...)
 		b.reach(c.servers...)
 		c.heal()
 		b.do(Put, "y")
 		c.pass(time.Second)
-		c.crown(behind)
-	case 2: // it replaces the entry that a handler waits for
+		c.makeLeader(behind)
+	case 2: // the snapshot replaces the entry that a handler waits for
 		c.depose(l, b)
-		reached = c.fill(b, l.others()...)
+		reached = c.writeUntilSnapshot(b, l.others()...)
 		a.reach(l)
 		a.begin(Append, "x")
 		c.until(2*time.Second, func() bool { return a.waitsIn(l) })
@@ -371,12 +377,13 @@ func playLateChaos(c *cluster) bool {
 	})
 }
 
-// serviceChaos lets three clerks call while faults come and go. also can do more to a clerk.
+// serviceChaos lets three clerks make random calls while random faults begin and end. It calls also
+// each time that it has chosen a clerk.
 func (c *cluster) serviceChaos(also func(*clerk)) bool {
-	_, a, b := c.open()
+	_, a, b := c.beginService()
 	clerks := []*clerk{a, b, c.newClerk("C")}
 	for range 12 {
-		c.strike()
+		c.randomFault()
 		for range 2 + c.rng.IntN(12) {
 			k := clerks[c.rng.IntN(len(clerks))]
 			if also(k); k.idle() {
@@ -384,7 +391,7 @@ func (c *cluster) serviceChaos(also func(*clerk)) bool {
 			} else if c.rng.IntN(4) == 0 {
 				k.hangUp(c.servers...)
 			}
-			c.pass(c.upTo(3 * moment))
+			c.pass(c.randomDuration(3 * moment))
 		}
 	}
 	c.readAll(a, "x", "y")
@@ -413,7 +420,7 @@ func (k *clerk) releaseLate() bool {
 }
 
 func playLateWrite(c *cluster) bool {
-	_, a, b := c.open()
+	_, a, b := c.beginService()
 	a.delay([]Method{Put, Append}[c.seed%2], "x")
 	a.do(Append, "x")
 	a.do(Append, "x")
@@ -423,10 +430,10 @@ func playLateWrite(c *cluster) bool {
 }
 
 func playLateGet(c *cluster) bool {
-	_, a, b := c.open()
+	_, a, b := c.beginService()
 	a.delay(Get, "x")
 	reached := a.loseAnswer(Append, "x") && a.releaseLate()
-	c.mend()
+	c.endFaults()
 	b.do(Get, "x")
 	return reached
 }

@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// endpoints maps each ClientEnd or Server of a Raft to its endpoint.
+// endpoints maps each ClientEnd or Server value that raftlab has given to a Raft to its endpoint, which
+// says who calls through it and, for a ClientEnd, whom.
 var endpoints sync.Map
 
 type endpoint struct {
@@ -23,12 +24,13 @@ type endpoint struct {
 // ErrNoReply is the error of a call whose request or reply is lost.
 var ErrNoReply = errors.New("no reply")
 
-// CallEnd is the method Call of a ClientEnd of MIT's lab.
+// CallEnd replaces the method Call of labrpc.ClientEnd in MIT's lab.
 func CallEnd(end any, method string, args, reply any) bool {
 	return CallPeer(end, endpointOf(end).to, method, args, reply) == nil
 }
 
-// CallPeer is the method Call of a Server of the posts.
+// CallPeer replaces the method Call of the type Server in Bendersky's posts. It blocks until the reply
+// arrives or the call fails.
 func CallPeer(server any, to int, method string, args, reply any) error {
 	l := endpointOf(server).life
 	if to < 0 || to >= len(l.server.c.servers) {
@@ -58,9 +60,9 @@ type message struct {
 	number   int
 	from, to *server
 	method   string
-	body     reflect.Value // a pointer
+	body     reflect.Value // a pointer to a copy of the arguments or of the reply
 	text     string
-	request  *message // nil in a request
+	request  *message // the request that a reply answers; nil in a request
 
 	caller *life
 	result chan reflect.Value // belongs to the caller's bubble
@@ -74,7 +76,7 @@ type fate int
 const (
 	pass fate = iota
 	drop
-	hold // until the story releases it
+	hold // keep the message until the story releases it
 )
 
 // A livelock, such as a refused request that is sent again at once, often produces more and more
@@ -112,11 +114,11 @@ func (c *cluster) send(m *message) {
 		return
 	}
 	c.record(Event{Kind: Sent, Server: m.from.id, To: m.to.id, Message: m.number, Text: m.text})
-	c.spoken = append(c.spoken, m)
+	c.sentInStep = append(c.sentInStep, m)
 
-	wait := time.Millisecond + c.upTo(9*time.Millisecond)
+	wait := time.Millisecond + c.randomDuration(9*time.Millisecond)
 	if c.rng.Float64() < c.late {
-		wait += c.upTo(c.upTo(2*time.Second) + tick)
+		wait += c.randomDuration(c.randomDuration(2*time.Second) + tick)
 	}
 	lost := !c.connected(m.from, m.to) || c.rng.Float64() < c.loss
 	way, queued := link{m.from, m.to}, 0
@@ -139,7 +141,8 @@ func (c *cluster) send(m *message) {
 	})
 }
 
-// release delivers the held messages that match, whatever the network is like now.
+// release delivers the held messages that match, even across a partition. It reports whether there were
+// any.
 func (c *cluster) release(match func(*message) bool) (some bool) {
 	for _, m := range slices.Clone(c.held) {
 		if match(m) {
@@ -156,9 +159,10 @@ func (c *cluster) lose(m *message) {
 	c.giveUp(m)
 }
 
-// giveUp lets the call fail after a while. In both styles, each call returns.
+// giveUp makes the sender's call fail after a short random time. The networks of both MIT's lab and the
+// posts guarantee that each call returns.
 func (c *cluster) giveUp(m *message) {
-	c.after(c.upTo(100*time.Millisecond)+tick, func() {
+	c.after(c.randomDuration(100*time.Millisecond)+tick, func() {
 		if s := m.caller.server; s.life == m.caller {
 			s.step(Event{}, func() { m.result <- reflect.Value{} })
 		}
@@ -178,7 +182,7 @@ func (c *cluster) deliver(m *message) {
 	}
 	handler := l.handler(m.method)
 	if !handler.IsValid() || handler.Type().NumIn() != 2 || handler.Type().In(1).Kind() != reflect.Pointer {
-		if handler.IsValid() || c.parts.Make == nil { // in the posts, another type can have the handler
+		if handler.IsValid() || c.parts.Make == nil { // in the posts, the handler can be a method of another type
 			misfitf("%v calls %q; give %v a method of that name that takes the arguments and a pointer to the reply", m.from, m.method, l.raft.value.Type())
 		}
 		c.failf("Each call has a handler", "%v calls %q, but %v has no such method with arguments and a reply", m.from, m.method, l.raft.value.Type())
@@ -187,6 +191,7 @@ func (c *cluster) deliver(m *message) {
 	m.to.step(heard, func() { go l.answer(m, handler) })
 }
 
+// answer runs the handler of a request, and sends the reply. It runs in the bubble.
 func (l *life) answer(m *message, handler reflect.Value) {
 	args, reply := reflect.New(handler.Type().In(0)), reflect.New(handler.Type().In(1).Elem())
 	transfer(m.body.Interface(), args)
@@ -217,8 +222,8 @@ func clone(value any) reflect.Value {
 	return to
 }
 
-// wire is one stream of package gob for all messages. A stream for each would describe the
-// types again and again, which takes most of the time.
+// wire is a single gob stream that all messages share. A new stream for each message would encode the
+// type descriptions every time, which would take most of the run time.
 var wire struct {
 	sync.Mutex
 	buffer  bytes.Buffer
@@ -226,8 +231,8 @@ var wire struct {
 	decoder *gob.Decoder
 }
 
-// transfer copies a value as both styles do, with package gob. So fields in lower case get lost,
-// and a field that is zero does not overwrite one that is not.
+// transfer copies a value through package gob, as the real networks of both styles do. So unexported
+// fields are lost, and a zero field does not overwrite a non-zero field of the destination.
 func transfer(value any, to reflect.Value) {
 	wire.Lock()
 	defer wire.Unlock()

@@ -27,10 +27,10 @@ type DrawnEntry struct {
 
 // picture is what must be remembered between the events of one seed.
 type picture struct {
-	noted    bool                 // the story has made a note, so it may have changed the network
-	requests map[int]*Call        // by the number of the message
-	arrived  *Call                // whose request the current step has delivered, or nil
-	entries  map[place]DrawnEntry // an entry keeps its label when it is copied to other servers
+	noted    bool                       // the story has made a note, so it may have changed the network
+	requests map[int]*Call              // by the number of the message
+	arrived  *Call                      // whose request the current step has delivered, or nil
+	entries  map[logPosition]DrawnEntry // an entry keeps its label when it is copied to other servers
 	logs     map[*server]*drawnLog
 }
 
@@ -43,7 +43,7 @@ type drawnLog struct {
 }
 
 func newPicture() picture {
-	return picture{requests: map[int]*Call{}, entries: map[place]DrawnEntry{}, logs: map[*server]*drawnLog{}}
+	return picture{requests: map[int]*Call{}, entries: map[logPosition]DrawnEntry{}, logs: map[*server]*drawnLog{}}
 }
 
 func (p *picture) follow(e Event) {
@@ -187,7 +187,7 @@ func (s *server) drawnEntries() (entries []DrawnEntry) {
 	}
 	termField := fieldsLike(pointee(field.Type().Elem()), termName, isNumber)
 	for i := dummies; i < min(field.Len(), longestDrawnLog); i++ {
-		entry, at := reflect.Indirect(field.Index(i)), place{index: i - dummies + 1}
+		entry, at := reflect.Indirect(field.Index(i)), logPosition{index: i - dummies + 1}
 		if entry.IsValid() && len(termField) == 1 {
 			at.term = numberOf(entry.Field(termField[0]))
 		}

@@ -5,12 +5,13 @@ import (
 	"slices"
 )
 
-// rules remembers what the servers have said and done. Each command is submitted once, so it
-// names one entry. So no rule needs to know how a Raft counts in its log.
+// rules holds what the safety rules must remember about a run. Each command is submitted only once, so
+// its number identifies one log entry. That is why the rules do not need to know how a Raft maps
+// indexes to positions in its log.
 type rules struct {
-	commands int
-	refused  int           // of the commands, or they got no index
-	places   map[int]place // by command: what Start has returned
+	commands  int
+	refused   int                 // how many commands the Raft has rejected, or accepted without an index
+	positions map[int]logPosition // by command: the index and term that Start has returned
 
 	maxTerm  int
 	leaderOf map[int]*server
@@ -28,21 +29,21 @@ type ballot struct{ server, term int }
 type commit struct {
 	command command
 	by      *server
-	term    int // the highest of the cluster at that time
+	term    int // the highest term in the cluster when the command was first applied
 }
 
-// sighting is the command before another one, in the first log that had both.
+// sighting records which command preceded a command in the first log in which that command was seen.
 type sighting struct {
 	command int
 	in      *server
 }
 
 func newRules() rules {
-	return rules{places: map[int]place{}, leaderOf: map[int]*server{}, votes: map[ballot]int{}, indexOf: map[int]int{}, before: map[int]sighting{}}
+	return rules{positions: map[int]logPosition{}, leaderOf: map[int]*server{}, votes: map[ballot]int{}, indexOf: map[int]int{}, before: map[int]sighting{}}
 }
 
-// says checks the state that a server reports.
-func (s *server) says(term int, leads bool) {
+// checkState checks the term and the role that a server reports.
+func (s *server) checkState(term int, leads bool) {
 	c, was := s.c, s.term
 	s.term, s.leads, c.maxTerm = term, leads, max(c.maxTerm, term)
 	if term < was {
@@ -57,9 +58,9 @@ func (s *server) says(term int, leads bool) {
 	c.leaderOf[term] = s
 }
 
-// applies checks an entry that comes out of a server. If covered is true, the service has it
-// already, from a snapshot.
-func (s *server) applies(index int, what command, covered bool) {
+// checkApplied checks an entry that a server applies. If covered is true, a snapshot has already given
+// the entry to the service, so its index need not be the next one.
+func (s *server) checkApplied(index int, what command, covered bool) {
 	c := s.c
 	s.news = append(s.news, fmt.Sprint("applies ", what))
 	if !covered {
@@ -82,13 +83,13 @@ func (s *server) applies(index int, what command, covered bool) {
 		c.failf("State machine safety", "%v was submitted once, and %v applies it as its entries number %d and %d", what, s, at, index)
 	}
 	c.indexOf[what.number] = index
-	if at := c.places[what.number]; at.term > 0 && at.index != index {
+	if at := c.positions[what.number]; at.term > 0 && at.index != index {
 		c.failf("Start names the index", "Start has returned index %d for %v, but %v applies it with index %d", at.index, what, s, index)
 	}
 }
 
-// loads checks a snapshot that comes out of a server.
-func (s *server) loads(index int, data string) {
+// checkSnapshot checks a snapshot that a server hands to its service.
+func (s *server) checkSnapshot(index int, data string) {
 	s.news = append(s.news, fmt.Sprint("loads the snapshot up to ", index))
 	if data != fmt.Sprintf(snapshotFormat, index) {
 		s.c.failf("A snapshot keeps its index", "%v gives its service the snapshot %.40q with index %d", s, data, index)
@@ -96,18 +97,20 @@ func (s *server) loads(index int, data string) {
 	s.applied = index
 }
 
-// look reads the log and the vote, and checks the rules that need them.
-func (s *server) look(settled, busy bool) {
+// checkFields reads the Raft's log and vote, and checks the rules that need them. The fields can be
+// read only if the Raft has just reported its state (settled). If the step has done nothing (not busy),
+// the log is not read again.
+func (s *server) checkFields(settled, busy bool) {
 	c, found := s.c, &s.c.result.Found
-	spoken, wasRead := c.spoken, s.read
-	c.spoken, s.read = nil, settled
+	sentInStep, wasRead := c.sentInStep, s.read
+	c.sentInStep, s.read = nil, settled
 	if !settled {
 		return
 	}
 	if found.Vote != "" {
 		s.vote = s.number(found.Vote)
 	}
-	for _, m := range spoken {
+	for _, m := range sentInStep {
 		s.checkVote(m)
 		s.checkLastEntry(m)
 	}
@@ -129,8 +132,9 @@ func (s *server) look(settled, busy bool) {
 	}
 }
 
-// checkVote counts a vote when a message tells of it and the field agrees. The message alone
-// could belong to a pre-vote. The field alone can hold the leader.
+// checkVote checks that a server votes once in a term. It counts a vote only if both a message and the
+// vote field show it. A message alone could belong to a pre-vote, and some Rafts store the current
+// leader in the field.
 func (s *server) checkVote(m *message) {
 	candidate, request := s, m
 	if !m.isRequest() {
@@ -141,7 +145,7 @@ func (s *server) checkVote(m *message) {
 		return
 	}
 	if s.c.leaderOf[term] == candidate {
-		return // a vote for the winner changes nothing, and many Rafts give it after a heartbeat
+		return // a vote for the elected leader is harmless, and many Rafts grant it after a heartbeat
 	}
 	key := ballot{s.id, term}
 	if first, voted := s.c.votes[key]; voted && first != candidate.id {
@@ -150,7 +154,8 @@ func (s *server) checkVote(m *message) {
 	s.c.votes[key] = candidate.id
 }
 
-// checkLastEntry checks what a candidate says of a log that ends with its snapshot.
+// checkLastEntry checks the last log term in a RequestVote, if the candidate's last entry is the last
+// entry of its snapshot.
 func (s *server) checkLastEntry(m *message) {
 	c := s.c
 	if !c.result.Found.LastEntry || s.snapshot == 0 || s.snapshot > len(c.committed) {
@@ -158,22 +163,22 @@ func (s *server) checkLastEntry(m *message) {
 	}
 	term, _ := m.voteTerm()
 	last, ok := m.lastEntry()
-	if want := c.places[c.committed[s.snapshot-1].command.number]; ok && term > s.snapTerm && last.index == s.snapshot && want.index == last.index && want != last {
+	if want := c.positions[c.committed[s.snapshot-1].command.number]; ok && term > s.snapTerm && last.index == s.snapshot && want.index == last.index && want != last {
 		c.failf("A snapshot keeps its term", "%v asks for votes with a last entry %d of term %d, but that entry, the last of its snapshot, has term %d",
 			s, last.index, last.term, want.term)
 	}
 }
 
-// checkMatching checks that a command follows the same command in all logs.
+// checkMatching checks the Log Matching property: a command has the same predecessor in all logs.
 func (s *server) checkMatching() {
 	c := s.c
 	previous, known := 0, c.compacted == 0
 	for _, e := range s.log {
-		index := c.places[e.Command].index
+		index := c.positions[e.Command].index
 		switch {
 		case e.Command == 0:
 			continue
-		case c.compacted > 0 && index <= s.snapshot: // what stays here of a snapshot is the Raft's own matter
+		case c.compacted > 0 && index <= s.snapshot: // a Raft is free to keep entries that its snapshot covers
 			known = false
 			continue
 		case !known && index == s.snapshot+1 && s.snapshot > 0 && s.snapshot <= len(c.committed):
@@ -201,8 +206,9 @@ func commandText(number int) string {
 	return fmt.Sprint("command ", number)
 }
 
-// needed returns the committed entries that no snapshot can cover.
-func (c *cluster) needed() []commit {
+// uncompacted returns the committed commands that are in no snapshot yet, and so must still be in the
+// logs.
+func (c *cluster) uncompacted() []commit {
 	return slices.DeleteFunc(slices.Clone(c.committed[min(c.compacted, len(c.committed)):]), func(e commit) bool { return e.command.number == 0 })
 }
 
@@ -210,8 +216,10 @@ func holds(log []Entry, number int) bool {
 	return slices.ContainsFunc(log, func(e Entry) bool { return e.Command == number })
 }
 
+// checkComplete checks the Leader Completeness property: a new leader has all commands that were
+// applied in earlier terms.
 func (s *server) checkComplete() {
-	for _, e := range s.c.needed() {
+	for _, e := range s.c.uncompacted() {
 		if e.term < s.term && !holds(s.log, e.command.number) {
 			s.c.failf("Leader completeness", "%v leads term %d without %v, which %v has applied", s, s.term, e.command, e.by)
 		}
@@ -220,7 +228,7 @@ func (s *server) checkComplete() {
 
 // checkMajority checks that each applied command is in the logs of a majority, and stays there.
 func (c *cluster) checkMajority(stepped *server) {
-	for _, e := range c.needed() {
+	for _, e := range c.uncompacted() {
 		have := slices.DeleteFunc(slices.Clone(c.servers), func(s *server) bool { return s.read && !holds(s.log, e.command.number) })
 		switch {
 		case len(have) > len(c.servers)/2:

@@ -15,31 +15,34 @@ import (
 // tick is how far the clock of a server moves at a time.
 const tick = 10 * time.Millisecond
 
-// hangLimit is how long a server can take to say its state. A call under a lock takes less.
+// hangLimit is how long a server can take to report its state before it counts as deadlocked. It is
+// long, because a correct Raft can hold its lock during a slow RPC.
 const hangLimit = 15 * time.Second
 
-// server is what lasts through the crashes of a server.
+// server is the part of a server that survives its crashes: its disk, and what the rules have observed
+// of it.
 type server struct {
 	c    *cluster
 	id   int
 	disk reflect.Value
 	life *life // nil while it is down
-	pace int   // its clock moves at every pace-th tick; 0 stops it
+	pace int   // the server's clock advances at every pace-th tick; 0 stops the clock
 
 	clerk *clerk // nil unless this is a client of a service
 
 	term     int
 	leads    bool
-	applied  int // the index of the last entry
+	applied  int // the index of the last applied entry
 	snapshot int // the index of the snapshot on the disk
-	snapTerm int // its term when that snapshot came
+	snapTerm int // the cluster's highest term when that snapshot was saved
 
-	// Fields are read only when the Raft has just said its state, so that no update is half done.
+	// The Raft's vote and log are read from its fields only right after it has reported its state,
+	// because then no update is half done. read is true if vote and log are up to date.
 	read bool
 	vote int
 	log  []Entry
 
-	news  []string // what this step has changed
+	news  []string // descriptions of what the current step has changed
 	shown State
 }
 
@@ -56,9 +59,10 @@ func without(all []*server, some ...*server) []*server {
 	return slices.DeleteFunc(slices.Clone(all), func(s *server) bool { return slices.Contains(some, s) })
 }
 
-// life is a server from a start to a crash. It has a bubble of package synctest, whose clock
-// stands still while the bubble waits for do. A crash never sends to do again, so all goroutines
-// stop where they are, as in a real crash. Nothing calls Kill or Stop.
+// life is one incarnation of a server, from a start to the next crash. Its goroutines run in a bubble
+// of package synctest, which has a fake clock. That clock stands still while the bubble waits to
+// receive from do. After a crash, nothing is sent to do again, so all goroutines stop where they are,
+// as in a real crash. Nothing calls Kill or Stop.
 type life struct {
 	server *server
 	bubble string
@@ -69,25 +73,27 @@ type life struct {
 	raft *raft
 
 	services []reflect.Value // what StartKVServer has returned
-	below    *raft           // the Raft that it has made
+	below    *raft           // the Raft that StartKVServer has created
 
 	clock   time.Duration
-	asking  bool // a goroutine waits for the state, or for the start
+	asking  bool // a call of GetState, Report or the start function has not returned yet
 	asked   time.Duration
-	serving []*message // requests without a reply
+	serving []*message // the requests whose handlers have not returned yet
 
 	mu  sync.Mutex
 	did []func()
 }
 
-// tell lets f run outside of the bubble, at the end of the step.
+// tell queues f to run outside of the bubble, at the end of the step. Goroutines in the bubble use it
+// to change the cluster's state.
 func (l *life) tell(f func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.did = append(l.did, f)
 }
 
-// run runs f in the bubble, until all goroutines wait. It reports whether they did anything.
+// run runs f in the bubble, and waits until all goroutines there are blocked. Then it runs the
+// functions that they have queued with tell, and reports whether there were any.
 func (l *life) run(f func()) bool {
 	p := l.server.c.process
 	l.server.beforeRun()
@@ -119,7 +125,8 @@ func (s *server) start() {
 	})
 	s.life, s.term, s.leads, s.read = l, 0, false, false
 	s.applied = s.snapshot
-	// All bubbles begin at the same time, and many Rafts seed their timeouts with it.
+	// The clocks of all bubbles begin at the same time, and many Rafts seed their random timeouts with
+	// the time. The offset gives each server different timeouts.
 	offset := time.Duration(c.rng.Int64N(int64(time.Hour)))
 	s.step(Event{Text: "starts"}, func() {
 		time.Sleep(offset)
@@ -130,7 +137,7 @@ func (s *server) start() {
 			l.tell(func() { l.asking = false })
 		}()
 	})
-	c.after(c.upTo(tick), func() { s.tick(l, 0) })
+	c.after(c.randomDuration(tick), func() { s.tick(l, 0) })
 }
 
 func (s *server) tick(l *life, n int) {
@@ -162,7 +169,8 @@ func (s *server) restart() {
 	s.start()
 }
 
-// step runs f in the server, and checks the rules. An event without a text is not recorded.
+// step runs f in the server's bubble, asks the Raft for its state, and checks the rules. It records e
+// in the journal unless e has no text.
 func (s *server) step(e Event, f func()) {
 	c, l := s.c, s.life
 	if e.Kind, e.Server = Step, s.id; e.Text != "" {
@@ -175,7 +183,7 @@ func (s *server) step(e Event, f func()) {
 		l.run(func() {
 			go func() {
 				term, leads := l.raft.state()
-				l.tell(func() { l.asking = false; s.says(term, leads) })
+				l.tell(func() { l.asking = false; s.checkState(term, leads) })
 			}()
 		})
 	}
@@ -186,12 +194,13 @@ func (s *server) step(e Event, f func()) {
 		s.snapshot, s.snapTerm = s.savedSnapshot(), max(s.term, c.maxTerm)
 		s.news = append(s.news, fmt.Sprint("saves the snapshot up to ", s.snapshot))
 	}
-	s.look(!l.asking, busy)
+	s.checkFields(!l.asking, busy)
 	s.show(c.timer)
 	s.recordLog()
 	c.stepping = nil
 }
 
+// hangs fails the run because the server does not return from a call of raftlab.
 func (s *server) hangs() {
 	what := "GetState"
 	switch {
@@ -204,7 +213,7 @@ func (s *server) hangs() {
 	s.c.failf("No deadlock", "%v hangs: %s has not returned for %v", s, what, s.life.clock-s.life.asked)
 }
 
-// show records what has changed.
+// show writes an event to the journal if the server's state has changed since the last such event.
 func (s *server) show(timer bool) {
 	was := s.shown
 	now := State{Down: s.life == nil, Leads: s.leads, Term: s.term, Vote: s.vote, Applied: s.applied, Snapshot: s.snapshot, Log: s.log}
@@ -233,7 +242,7 @@ func (s *server) show(timer bool) {
 	}
 }
 
-// logText returns the commands at the end of a log.
+// logText formats the last few commands of a log.
 func logText(log []Entry) string {
 	const most = 8
 	var words []string

@@ -1,61 +1,63 @@
 package drive
 
-// These stories hold messages back for a long time. Some Rafts send nothing to a server while a
-// call to it is open, so none of them demands progress until the messages have arrived.
+// The stories in this file hold messages back for a long time. Some Rafts send nothing to a server
+// while an earlier RPC to it is in flight. So these stories require no progress until the held messages
+// have been delivered.
 
-// playSecondTerm makes a leader win again after its entries were overwritten. What it has heard
-// in its first term, in time or late, must not count in its second.
+// playSecondTerm makes a leader win again after its entries were overwritten. The replies to the
+// requests of its first term must not count in its second term, whether they arrive on time or late.
 func playSecondTerm(c *cluster) bool {
 	l, rest := c.begin()
 	follower, others := rest[0], rest[1:]
 	late, refusals := c.seed%3 != 0, c.seed%3 == 2
-	c.only()
+	c.connectOnly()
 	for range 8 { // more than the other leaders will add
 		c.submit(l)
 	}
-	if refusals { // their term is newer than the request, and older than the second term
-		c.only(rest...)
+	if refusals { // the term in these replies is newer than the request's, and older than the second term
+		c.connectOnly(rest...)
 		l.pace = 0
 		c.commit(rest...)
 	}
-	c.only(l, follower)
-	c.focus(l)
+	c.connectOnly(l, follower)
+	c.runOnlyClockOf(l)
 	if late {
 		c.holding("the messages of "+follower.String(), from(follower))
 	}
 	c.pass(10 * moment)
-	reached := !l.life.asking // it does not wait for the reply under its lock
+	reached := !l.life.asking // false if the leader holds its lock while it waits for the reply
 	if reached {
-		c.only(others...)
-		c.calm()
+		c.connectOnly(others...)
+		c.resetMessagesAndClocks()
 		l.pace, follower.pace = 0, 0
 		c.tryCommit(60*moment, others...)
-		c.only(c.servers...)
-		c.calm()
+		c.connectOnly(c.servers...)
+		c.resetMessagesAndClocks()
 		reached = c.tryCommit(60*moment, c.servers...) != nil && c.elect(l, others...)
 	}
 	if reached {
-		c.only(l, others[0])
-		c.focus(l)
+		c.connectOnly(l, others[0])
+		c.runOnlyClockOf(l)
 		c.submit(l)
 		c.pass(5 * moment)
 		reached = c.release(anyMessage) || !late
 		c.pass(5 * moment)
-		c.witness(others[1], others[2], follower)
+		c.electAndCommit(others[1], others[2], follower)
 	}
-	c.settle()
+	c.requireRecovery()
 	return reached
 }
 
-// playLateSnapshot delivers a snapshot when the follower has later entries or a later snapshot,
-// or the reply to it when the leader has a later snapshot.
+// playLateSnapshot delivers a snapshot when the follower already has later entries or a later snapshot.
+// Or it delivers the reply to a snapshot when the leader already has a later snapshot.
 func playLateSnapshot(c *cluster) bool {
 	l, rest := c.begin()
 	follower, other := rest[0], rest[1]
-	// grow commits at least n commands on l and s alone. The last one is in no snapshot.
+	// grow commits at least n commands with only l and s connected. It tries to end with a command that
+	// no snapshot covers.
 	grow := func(s *server, n int) bool {
-		c.only(l, s)
-		c.calm()
+		c.connectOnly(l, s)
+		c.resetMessagesAndClocks()
 		without(rest, s)[0].pace = 0
 		for i := 0; i < n || i < n+2 && len(c.committed)%c.snapshotEvery == 0; i++ {
 			if c.tryCommit(20*moment, l, s) != l {
@@ -73,18 +75,18 @@ func playLateSnapshot(c *cluster) bool {
 		case 2:
 			commands = 1
 		}
-		c.only(l, follower)
-		c.focus(l)
+		c.connectOnly(l, follower)
+		c.runOnlyClockOf(l)
 		c.holding("the messages of "+sender.String(), from(sender))
 		c.pass(10 * moment)
 		reached = !l.life.asking && grow(partner, commands)
-		c.only()
+		c.connectOnly()
 		reached = c.release(anyMessage) && reached
 		c.pass(5 * moment)
 		if partner == follower {
-			c.witness(follower, other)
+			c.electAndCommit(follower, other)
 		}
 	}
-	c.settle()
+	c.requireRecovery()
 	return reached
 }

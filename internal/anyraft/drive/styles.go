@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Parts are the functions of a Raft that the generated code names. All else is found by
-// reflection on them.
+// Parts are the functions of the tested code that the generated code passes to [Main]. Everything else
+// is found from them by reflection.
 type Parts struct {
 	Make any // of MIT's lab, or nil
 
@@ -17,15 +17,17 @@ type Parts struct {
 	StartKVServer, MakeClerk any // of a key/value service above Make, or nil
 }
 
-// raft is one running server of either style.
+// raft is a running Raft server. A style is one of the two interfaces that raftlab knows: that of MIT's
+// lab, and that of Bendersky's posts.
 type raft struct {
 	value  reflect.Value // a pointer to its struct
 	state  func() (term int, leads bool)
-	submit func(command int) (place place, ok bool) // nil if it takes no commands
+	submit func(command int) (logPosition logPosition, ok bool) // nil if it takes no commands
 }
 
-// place is where a command is in the log. It is zero if the style does not tell.
-type place struct{ index, term int }
+// logPosition is the index and the term of a log entry. It is zero in the style of the posts, whose
+// Submit returns neither.
+type logPosition struct{ index, term int }
 
 func (p Parts) newDisk() reflect.Value {
 	switch {
@@ -37,7 +39,7 @@ func (p Parts) newDisk() reflect.Value {
 	return reflect.Value{}
 }
 
-// start runs in the bubble.
+// start starts a clerk, a service with its Raft, or a Raft alone. It runs in the bubble.
 func (p Parts) start(l *life) *raft {
 	if l.server.clerk != nil {
 		return startClerk(l, reflect.ValueOf(p.MakeClerk))
@@ -58,16 +60,16 @@ func startLab(l *life, mk reflect.Value) *raft {
 	}
 	applyCh := makeChan(t.In(3))
 	args := []reflect.Value{l.ends(t.In(0)), reflect.ValueOf(s.id).Convert(t.In(1)), s.disk, applyCh}
-	for len(args) < fixed(t) {
-		args = append(args, extra("Make", t, len(args)))
+	for len(args) < requiredParams(t) {
+		args = append(args, extraArgument("Make", t, len(args)))
 	}
 	go l.serveLab(applyCh, s.snapshot)
-	value := started("Make", mk.Call(args))
+	value := startedRaft("Make", mk.Call(args))
 	r := &raft{value: value, state: stateMethod(value, "GetState", 1, "() (term int, isLeader bool)")}
 	if start := method(value, "Start", 1, 2, "(command interface{}) (index, term int, isLeader bool)"); start != nil {
-		r.submit = func(command int) (place, bool) {
+		r.submit = func(command int) (logPosition, bool) {
 			at, ok := start(command)
-			return place{at[0], at[1]}, ok
+			return logPosition{at[0], at[1]}, ok
 		}
 	}
 	return r
@@ -77,16 +79,19 @@ func makeChan(t reflect.Type) reflect.Value {
 	return reflect.MakeChan(reflect.ChanOf(reflect.BothDir, t.Elem()), 0)
 }
 
-// snapshotFormat is all that a snapshot holds, because the rules know the entries.
+// snapshotFormat is the whole content of a snapshot. The index is enough, because the rules know which
+// entries it covers.
 const snapshotFormat = "up to %d"
 
-// serveLab is the service above a Raft of the lab. As in the course's tests, it has read the
-// snapshot on the disk, and calls Snapshot before it takes the next message.
+// serveLab plays the service above a Raft of MIT's lab: it reads applyCh. As in the course's tests, it
+// starts from the snapshot on the disk, whose index is applied, and calls Snapshot before it receives
+// the next message.
 func (l *life) serveLab(applyCh reflect.Value, applied int) {
 	s, t := l.server, applyCh.Type()
 	indexField, commandField := neededField(t, "CommandIndex", "Index"), neededField(t, "Command")
-	flagged := fieldOf(t, "CommandValid") != "" // before 2018, all but a snapshot is a command
-	// Without these fields, a snapshot that the Raft hands over would look like a gap.
+	flagged := fieldOf(t, "CommandValid") != "" // before 2018, each message that is not a snapshot is a command
+	// Take snapshots only if the messages have these fields. Otherwise a snapshot from the leader would
+	// look like a gap in the applied entries.
 	snapshots := fieldOf(t, "SnapshotValid") != "" && fieldOf(t, "SnapshotIndex") != "" && fieldOf(t, "Snapshot") != ""
 	for m, open := applyCh.Recv(); open; m, open = applyCh.Recv() {
 		<-l.made
@@ -101,11 +106,11 @@ func (l *life) serveLab(applyCh reflect.Value, applied int) {
 			}
 			applied = index
 			text := string(data)
-			l.tell(func() { s.loads(index, text) })
+			l.tell(func() { s.checkSnapshot(index, text) })
 		case isSet(m, "CommandValid"), !flagged && !isSet(m, "UseSnapshot") && !isSet(m, "SnapshotValid"):
 			index, command := numberOf(m.FieldByName(indexField)), m.FieldByName(commandField).Interface()
 			covered := asks != nil && s.c.snapshotEvery > 0 && index >= 1 && index <= applied // the tests of 2021 allow that
-			l.tell(func() { s.applies(index, commandOf(command), covered) })
+			l.tell(func() { s.checkApplied(index, commandOf(command), covered) })
 			if covered {
 				continue
 			}
@@ -121,7 +126,8 @@ func (l *life) serveLab(applyCh reflect.Value, applied int) {
 	}
 }
 
-// command is what a Raft has applied: one of ours, or one of its own as text.
+// command is a command that a Raft has applied. It is either a number that raftlab has submitted, or
+// the text of a command that the Raft has added itself, such as a no-op.
 type command struct {
 	number int
 	other  string
@@ -168,12 +174,13 @@ func (s *server) hasSaved() bool {
 	return true
 }
 
-// startPosts gives each parameter what its type asks for, because the three parts differ.
+// startPosts calls NewConsensusModule. Its parameters differ between the three parts of the posts, so
+// each argument is chosen by the parameter's type.
 func startPosts(l *life, mk reflect.Value) *raft {
 	s := l.server
 	var args []reflect.Value
 	hasID, hasPeers := false, false
-	for i := range fixed(mk.Type()) {
+	for i := range requiredParams(mk.Type()) {
 		arg := reflect.New(mk.Type().In(i)).Elem()
 		switch t := arg.Type(); {
 		case !hasID && (arg.CanInt() || arg.CanUint()) && t != reflect.TypeFor[time.Duration]():
@@ -186,7 +193,7 @@ func startPosts(l *life, mk reflect.Value) *raft {
 		case t.Kind() == reflect.Chan && pointee(t.Elem()).Kind() == reflect.Struct && pointee(t.Elem()).NumField() > 0:
 			arg = makeChan(t)
 			go l.servePosts(arg)
-		case t.Kind() == reflect.Chan: // ready
+		case t.Kind() == reflect.Chan: // the channel that tells the Raft to begin
 			arg = makeChan(t)
 			arg.Close()
 		case s.disk.IsValid() && s.disk.Type().AssignableTo(t):
@@ -195,23 +202,23 @@ func startPosts(l *life, mk reflect.Value) *raft {
 			arg = reflect.New(t.Elem())
 			endpoints.Store(arg.Interface(), endpoint{life: l})
 		default:
-			arg = extra("NewConsensusModule", mk.Type(), i)
+			arg = extraArgument("NewConsensusModule", mk.Type(), i)
 		}
 		args = append(args, arg)
 	}
-	value := started("NewConsensusModule", mk.Call(args))
+	value := startedRaft("NewConsensusModule", mk.Call(args))
 	r := &raft{value: value, state: stateMethod(value, "Report", 2, "() (id, term int, isLeader bool)")}
 	if submit := value.MethodByName("Submit"); submit.IsValid() {
 		if !takesNumber(submit.Type()) {
 			misfitf("Submit is a %v. Rename it, and let a method Submit(command any) call it", submit.Type())
 		}
-		r.submit = func(command int) (place, bool) {
+		r.submit = func(command int) (logPosition, bool) {
 			for _, out := range submit.Call([]reflect.Value{reflect.ValueOf(command)}) {
 				if out.Kind() == reflect.Bool && !out.Bool() || out.CanInt() && out.Int() < 0 {
-					return place{}, false
+					return logPosition{}, false
 				}
 			}
-			return place{}, true
+			return logPosition{}, true
 		}
 	}
 	return r
@@ -221,6 +228,6 @@ func (l *life) servePosts(commits reflect.Value) {
 	field := neededField(commits.Type(), "Command")
 	for m, open := commits.Recv(); open; m, open = commits.Recv() {
 		command := commandOf(reflect.Indirect(m).FieldByName(field).Interface())
-		l.tell(func() { l.server.applies(l.server.applied+1, command, false) })
+		l.tell(func() { l.server.checkApplied(l.server.applied+1, command, false) })
 	}
 }

@@ -1,8 +1,8 @@
-// Package locks stands in for package sync in the copy of a Raft that is tested.
+// Package locks replaces package sync in the copy of the tested code.
 //
-// Virtual time passes only while all goroutines wait, and package synctest does not count
-// the wait for a sync.Mutex. So a sleep or a call under a lock would stop the clock for ever.
-// These locks wait on a channel, which counts.
+// Virtual time passes only while all goroutines are blocked, and package synctest does not count a
+// goroutine that waits for a sync.Mutex as blocked. So a sleep or an RPC under a contended lock would
+// stop the clock for ever. The locks of this package wait on a channel, which synctest does count.
 package locks
 
 import "sync"
@@ -16,8 +16,8 @@ type (
 	WaitGroup = sync.WaitGroup
 )
 
-// Pool is a [sync.Pool] that keeps nothing, which a pool is free to do. So no timer or channel
-// goes from one server to another.
+// Pool is a [sync.Pool] that keeps nothing, which the contract of a pool allows. A real pool could pass
+// a timer or a channel from one server's bubble to another, and then package synctest would panic.
 type Pool struct{ New func() any }
 
 // Get returns a new value, or nil without New.
@@ -67,14 +67,14 @@ func (m *Mutex) Unlock() { m.rw.Unlock() }
 // RWMutex is [sync.RWMutex]. Goroutines get the lock in the order in which they ask.
 type RWMutex struct {
 	guard   sync.Mutex
-	holders int // readers, or writer
+	holders int // the number of readers, or the constant writer
 	queue   []waiter
 }
 
 const writer = -1
 
 type waiter struct {
-	kind  int // writer, or 1
+	kind  int // the constant writer, or 1 for a reader
 	ready chan struct{}
 }
 
