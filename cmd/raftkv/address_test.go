@@ -1,7 +1,10 @@
 package main
 
 import (
+	"net"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,6 +13,7 @@ import (
 	"raftkv/api"
 	"raftkv/kvservice"
 	"raftkv/raft"
+	"raftkv/raft/certs"
 )
 
 func TestMalformedAddressIsNotStored(t *testing.T) {
@@ -22,6 +26,42 @@ func TestMalformedAddressIsNotStored(t *testing.T) {
 	require.Error(t, api.CheckAddress("user@host:9001"))
 	for _, e := range []string{"[fe80::1%eth0]:8080", "http://[fe80::1%25eth0]:8080", "[127.0.0.1]:8080"} {
 		require.True(t, isEndpoint(e), e)
+	}
+}
+
+func TestAddressWithAnIPv6Zone(t *testing.T) {
+	t.Parallel()
+	interfaces, err := net.Interfaces()
+	require.NoError(t, err)
+	loopback := slices.IndexFunc(interfaces, func(i net.Interface) bool { return i.Flags&net.FlagLoopback != 0 })
+	listener, err := net.Listen("tcp", "[::1]:0")
+	if err != nil {
+		t.Skip(err)
+	}
+	if loopback < 0 || strings.Contains(interfaces[loopback].Name, " ") {
+		require.NoError(t, listener.Close())
+		t.Skip("there is no loopback interface whose name an address can contain")
+	}
+	host := "::1%" + interfaces[loopback].Name
+	address := strings.Replace(listener.Addr().String(), "::1", host, 1)
+	require.True(t, onThisMachine(address), "it needs neither --certs nor --insecure")
+
+	s := newShell(t, address)
+	for _, args := range [][]string{{"ca"}, {"client"}, {"server", "1", host}} {
+		got := s.run(slices.Concat([]string{"cert"}, args, []string{"--certs", s.dir})...)
+		require.Zero(t, got.code, got.stderr)
+	}
+	security, err := certs.Load(s.dir, certs.Server(1))
+	require.NoError(t, err)
+	n, err := kvservice.Start(kvservice.NodeConfig{
+		ID: 1, Data: t.TempDir(), HTTPListener: listener, AdvertiseHTTP: address, RaftAddr: "127.0.0.1:0", TLS: security,
+		Members: map[raft.ServerID]string{1: "127.0.0.1:0"}, ElectionTimeout: 20 * time.Millisecond,
+	})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, n.Stop()) })
+	for _, args := range [][]string{{"put", "k", "v"}, {"health", "--live", address}} {
+		got := s.run(append(args, "--certs", s.dir)...)
+		require.Zero(t, got.code, got.stderr)
 	}
 }
 

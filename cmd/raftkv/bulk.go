@@ -38,7 +38,6 @@ func (b *bulkWrites) stopped(done string, err error) error {
 	if err == nil {
 		return nil
 	}
-	why := strings.ReplaceAll(err.Error(), "kvclient: ", "")
 	_, gaveUp := errors.AsType[*kvclient.GaveUpError](err)
 	gaveUp = gaveUp || errors.Is(err, errInterrupted) || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 	status, answered := errors.AsType[*kvclient.StatusError](err)
@@ -51,15 +50,17 @@ func (b *bulkWrites) stopped(done string, err error) error {
 			count = "at least " + count
 		}
 		if timedOut(err) {
-			next = "repeat the command to do the rest, with a longer --timeout if the link is slow"
+			next = "repeat the command to do the rest, " + timeoutAdvice(err)
 		} else if temporary {
 			next = "repeat the command to do the rest"
 		}
-		return unknown("stopped halfway, with %s %s: %s; %s", count, done, why, next)
+		return unknown("stopped halfway, with %s %s: %s; %s", count, done, err, next)
+	case timedOut(err):
+		return unavailable("nothing was %s (%s); try again later, %s", done, err, timeoutAdvice(err))
 	case temporary:
-		return unavailable("nothing was %s (%s); %s", done, why, tryLater)
+		return unavailable("nothing was %s (%s); %s", done, err, tryLater)
 	}
-	return refused("nothing was %s: %s", done, why)
+	return refused("nothing was %s: %s", done, err)
 }
 
 func keysText(n int) string {

@@ -92,7 +92,7 @@ func TestDeletePrefixOnAFullStore(t *testing.T) {
 	newShell(t, startLimitedNode(t, "", limit).HTTPAddr()).expect(
 		step{args: "import", stdin: numberedRecords(1001), stdout: "imported 1001 keys\n"},
 		step{args: "put k/large -", stdin: strings.Repeat("x", limit), stdout: "OK\n"}, // the last page frees the room
-		step{args: "put other v", code: api.ExitUnavailable, stderr: "bytes of memory"},
+		step{args: "put other v", code: api.ExitUnavailable, stderr: "memory is full"},
 		step{args: "delete --prefix k/", stdout: "deleted 1002 keys\n"},
 		step{args: "put other v", stdout: "OK\n"},
 		step{args: "scan --keys-only", stdout: "other\n"},

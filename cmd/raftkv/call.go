@@ -82,6 +82,9 @@ func (a action) failure(err error) *failure {
 			return refused("%s: %v", a.failed, status)
 		}
 	}
+	if a.later == "" && errors.Is(err, slowLinkError{}) {
+		a.later = "try again " + timeoutAdvice(err)
+	}
 	return unavailable("%s (%s); %s", a.failed, reason(err), cmp.Or(a.later, tryLater))
 }
 
@@ -103,11 +106,14 @@ func isInvalid(status *kvclient.StatusError) bool {
 func reason(err error) string {
 	gaveUp, ok := errors.AsType[*kvclient.GaveUpError](err)
 	if !ok {
-		return err.Error()
+		return message("%v", err)
 	}
 	text := "no result in time"
 	if errors.Is(gaveUp.Cause, context.Canceled) {
 		text = "interrupted"
+	}
+	if errors.Is(gaveUp.Cause, slowLinkError{}) {
+		text = gaveUp.Cause.Error()
 	}
 	if gaveUp.Last != nil {
 		text += "; last attempt: " + gaveUp.Last.Error()

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"net"
+	"net/http"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -19,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftkv/internal/kv/setting"
+	"raftkv/kvclient"
 	"raftkv/raft"
 	"raftkv/raft/certs"
 )
@@ -90,7 +92,7 @@ func (f *certFlags) watch(ctx context.Context, holder string, logger *slog.Logge
 // checkAdvertised logs if clients would refuse a server's certificate at the address that they are told.
 func checkAdvertised(config *tls.Config, address string, logger *slog.Logger) {
 	host, _, err := net.SplitHostPort(address)
-	if leaf := leafOf(config); err == nil && leaf != nil && leaf.VerifyHostname(host) != nil {
+	if leaf := leafOf(config); err == nil && leaf != nil && leaf.VerifyHostname(withoutZone(host)) != nil {
 		logger.Warn("the certificate of this server does not have the address that clients are told; "+
 			"make one that has it, or set --advertise-http", "host", host)
 	}
@@ -111,8 +113,26 @@ func onThisMachine(address string) bool {
 	if err != nil {
 		host = address
 	}
-	ip := net.ParseIP(host)
-	return strings.EqualFold(host, "localhost") || ip != nil && ip.IsLoopback()
+	return strings.EqualFold(host, "localhost") || net.ParseIP(withoutZone(host)).IsLoopback()
+}
+
+// withoutZone returns fe80::1 for fe80::1%eth0. The zone names a network interface of the machine that
+// dials, so it is not part of the address in a certificate.
+func withoutZone(host string) string {
+	host, _, _ = strings.Cut(host, "%")
+	return host
+}
+
+// verifyWithoutZone is an option that lets a client with certificates reach an address with an IPv6
+// zone. By itself, net/http looks for the address with its zone in the server's certificate.
+func verifyWithoutZone(_ *kvclient.KVClient, transport *http.Transport) {
+	transport.DialTLSContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		host, _, _ := net.SplitHostPort(address) // after an error, the dial fails too
+		config := transport.TLSClientConfig.Clone()
+		config.ServerName = withoutZone(host)
+		dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: transport.TLSHandshakeTimeout}, Config: config}
+		return dialer.DialContext(ctx, network, address)
+	}
 }
 
 func certCommand() *cobra.Command {
@@ -145,7 +165,7 @@ ca.key: with it, any machine can join the cluster.`,
 				}
 				for i, host := range hosts {
 					// A URL has an IPv6 address in brackets. Clients compare a name without its last dot.
-					hosts[i] = strings.TrimSuffix(strings.Trim(host, "[]"), ".")
+					hosts[i] = strings.TrimSuffix(withoutZone(strings.Trim(host, "[]")), ".")
 				}
 				return certs.MakeServer(dir, raft.ServerID(id), hosts, valid)
 			}),

@@ -145,5 +145,5 @@ func oneCluster(answered []nodeView) error {
 
 // warn prints a line that does not end the command.
 func warn(stderr io.Writer, format string, args ...any) {
-	fmt.Fprintf(stderr, "raftkv: warning: %s\n", oneLine(fmt.Sprintf(format, args...)))
+	fmt.Fprintf(stderr, "raftkv: warning: %s\n", oneLine(message(format, args...)))
 }

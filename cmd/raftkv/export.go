@@ -96,7 +96,7 @@ func exportStopped(file *newFile, keys int, err error) *failure {
 		a.failed = fmt.Sprintf("the export is incomplete, so %s was not written", file.path)
 	}
 	if timedOut(err) {
-		a.later += ", with a longer --timeout if the link is slow (`raftkv status` shows the servers)"
+		a.later += ", " + timeoutAdvice(err)
 	}
 	if status, ok := errors.AsType[*kvclient.StatusError](err); ok && status.Status == api.StatusScanExpired {
 		err = errors.New(whyExpired(status))

@@ -40,6 +40,8 @@ type clientFlags struct {
 	keepPending bool   // see deprecated.go
 	holder      string // of the certificate; "" means certs.Client
 
+	extra []kvclient.Option // options that only this command gives to its client
+
 	limits api.Limits // of the servers; zero until the command has asked
 
 	repeats string // the write that an earlier command can have applied; see stillOpen
@@ -132,7 +134,7 @@ func (f *clientFlags) client(stderr io.Writer) (*kvclient.KVClient, error) {
 	if err != nil {
 		return nil, err
 	}
-	return kvclient.New(f.list(), options...), nil
+	return kvclient.New(f.list(), append(options, f.extra...)...), nil
 }
 
 // options returns the options of all clients.
@@ -152,7 +154,11 @@ func (f *clientFlags) options(stderr io.Writer) ([]kvclient.Option, error) {
 			warn(stderr, "the servers will probably refuse the certificate: %v", err)
 		}
 	}
-	return []kvclient.Option{kvclient.WithTLS(config)}, nil
+	options := []kvclient.Option{kvclient.WithTLS(config)}
+	if strings.Contains(f.endpoints, "%") {
+		options = append(options, verifyWithoutZone)
+	}
+	return options, nil
 }
 
 // The output formats, -w.

@@ -14,7 +14,7 @@ import (
 )
 
 func importCommand() *cobra.Command {
-	var f clientFlags
+	f := clientFlags{extra: []kvclient.Option{discardUnsent}}
 	var overwrite bool
 	cmd := &cobra.Command{
 		Use:   "import [FILE]",
@@ -149,7 +149,9 @@ func (i *importer) compare(ctx context.Context, client *kvclient.KVClient, puts 
 	for n, put := range puts {
 		keys[n] = put.Key
 	}
-	results, err := inTime(ctx, i.f, func(ctx context.Context) ([]kvclient.GetResult, error) { return client.GetMany(ctx, keys...) })
+	results, err := runStep(ctx, i.f, len(keys), logProbe(client), func(ctx context.Context) ([]kvclient.GetResult, error) {
+		return client.GetMany(ctx, keys...)
+	})
 	if timedOut(err) && len(puts) > 1 {
 		for n := range puts {
 			if err := i.compare(ctx, client, puts[n:n+1]); err != nil {

@@ -1,45 +1,51 @@
 package main
 
 import (
+	"context"
 	"net/http"
-	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
 )
 
-// The gate stands for a slow link: an answer about several keys never arrives, although the
-// server has carried out the request.
-func TestBulkCommandsContinueWithSingleKeys(t *testing.T) {
-	t.Parallel()
-	records := numberedRecords(3)
+func TestStepWaitsForOneKeyWhileTheClusterAnswers(t *testing.T) {
+	const never = time.Hour
 	for name, c := range map[string]struct {
-		before string
-		step   step
+		keys               int
+		needs, silentAfter time.Duration
+		took               time.Duration
+		cause              error
 	}{
-		"import":  {"", step{args: "import", stdin: records, stdout: "imported 3 keys\n"}},
-		"compare": {records, step{args: "import", stdin: records, stdout: "imported 0 keys; 3 existed with the same value\n"}},
-		"export":  {records, step{args: "export", stdout: records}},
-		"delete":  {records, step{args: "delete --prefix k/", stdout: "deleted 3 keys\n"}},
+		"several keys":     {2, 25 * time.Second, never, 10 * time.Second, context.DeadlineExceeded},
+		"one slow key":     {1, 61 * time.Second, never, 61 * time.Second, nil},
+		"silent cluster":   {1, never, 0, 10 * time.Second, context.DeadlineExceeded},
+		"silent later":     {1, never, 21 * time.Second, 30 * time.Second, context.DeadlineExceeded},
+		"link is too slow": {1, never, never, 100 * time.Second, slowLinkError{}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			address := startNode(t).HTTPAddr()
-			require.Zero(t, newShell(t, address).runWith(c.before, "import").code)
-			g := newGate(t, address)
-			g.set(func(w http.ResponseWriter, r request, forward func() (int, []byte)) {
-				code, body := forward()
-				if strings.Count(string(body), `"RespStatus"`) > 2 || strings.Count(string(body), `"Key"`) > 2 {
-					<-t.Context().Done()
-					return
+			synctest.Test(t, func(t *testing.T) {
+				began := time.Now()
+				probe := func(ctx context.Context) error {
+					if time.Since(began) > c.silentAfter {
+						<-ctx.Done()
+					}
+					return context.Cause(ctx)
 				}
-				pass(w, func() (int, []byte) { return code, body })
+				_, err := runStep(t.Context(), &clientFlags{timeout: 10 * time.Second}, c.keys, probe, func(ctx context.Context) (struct{}, error) {
+					select {
+					case <-time.After(c.needs):
+					case <-ctx.Done():
+					}
+					return struct{}{}, context.Cause(ctx)
+				})
+				require.Equal(t, c.cause, err)
+				require.Equal(t, c.took, time.Since(began))
 			})
-			c.step.args += " --timeout 1s"
-			newShell(t, g.URL).expect(c.step)
 		})
 	}
 }
