@@ -21,8 +21,12 @@ func benchCommand() *cobra.Command {
 	var reads, html string
 	cmd := &cobra.Command{
 		Use:   "bench",
-		Short: "Load a cluster and measure what clients see",
-		Args:  cobra.NoArgs,
+		Short: "Measure the throughput and latency of a cluster",
+		Long: `Bench sends calls to a cluster and reports throughput and latency. The "longest gap" is the longest
+time without a successful call, for example while the leader changes. -w table shows every second.
+The keys that bench writes, bench000000000 and so on, stay in the store.`,
+		Example: examples("raftkv bench --calls 200 --clients 4", "raftkv bench --writes 0.1 --reads lease --duration 30s"),
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			w.Endpoints, w.CallTimeout, w.Consistency = f.list(), f.timeout, api.Consistency(reads)
 			if !cmd.Flags().Changed("duration") && w.Calls > 0 {
@@ -49,25 +53,27 @@ func benchCommand() *cobra.Command {
 	}
 	f.addTo(cmd)
 	flags := cmd.Flags()
-	flags.IntVar(&w.Clients, "clients", 64, "number of clients; each makes one call at a time")
+	flags.IntVar(&w.Clients, "clients", 64, "number of clients; each has its own session and makes one call at a time")
 	flags.BoolVar(&w.Shared, "shared-client", false,
 		"use one client for all calls, which sends writes in batches")
 	flags.DurationVar(&w.Duration, "duration", 10*time.Second, "how long to begin calls")
 	flags.IntVar(&w.Calls, "calls", 0, "stop after this many calls; 0 means no limit")
 	flags.Float64Var(&w.Rate, "rate", 0,
-		"begin this many calls a second, even if earlier ones have not ended; 0 means as fast as possible")
+		"begin this many calls a second, even if earlier ones have not ended; latency counts from the planned start; "+
+			"0 means as fast as possible")
 	flags.Float64Var(&w.Writes, "writes", 1, "share of puts, from 0 to 1; the rest are gets")
 	flags.IntVar(&w.Batch, "batch", 1, "puts in one call; the report counts each put")
 	flags.StringVar(&reads, "reads", "linearizable",
-		"consistency of the gets: linearizable, lease, log or stale")
+		"consistency `level` of the gets: linearizable, lease, log or stale")
 	flags.IntVar(&w.ValueBytes, "value-bytes", 100, "size of the values")
 	flags.IntVar(&w.Keys, "keys", 10_000, "number of keys")
 	flags.StringVar((*string)(&w.Distribution), "distribution", "uniform",
-		"how keys are chosen: uniform, zipf or sequential")
+		"`kind` of distribution of the keys: uniform, zipf or sequential")
 	flags.Uint64Var(&w.Seed, "seed", 1, "seed for the choice of keys")
 	flags.BoolVar(&w.Check, "check", false,
-		"append unique tokens and check at the end that none is lost or doubled")
-	flags.StringVar(&html, "html", "", "also write the report as an HTML page to this file")
+		"append unique tokens to keys that begin with check-, and read them at the end; "+
+			"the exit code is 5 if a token is missing or doubled, or cannot be read")
+	flags.StringVar(&html, "html", "", "also write the report as an HTML page to this `file`")
 	return cmd
 }
 

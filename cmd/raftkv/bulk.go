@@ -46,7 +46,9 @@ func (b *bulkWrites) stopped(done string, err error) error {
 	switch {
 	case b.open || b.applied > 0:
 		count, next := keysText(b.applied), "correct that, then repeat the command to do the rest"
-		if b.open {
+		if b.open && b.applied == 0 {
+			count = "an unknown number of keys"
+		} else if b.open {
 			count = "at least " + count
 		}
 		if timedOut(err) {

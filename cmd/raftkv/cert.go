@@ -35,7 +35,7 @@ type certFlags struct {
 }
 
 func (f *certFlags) addTo(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.dir, "certs", setting.Lookup("certs"), "directory with certificates, see raftkv cert; also "+certsEnv)
+	cmd.Flags().StringVar(&f.dir, "certs", setting.Lookup("certs"), "use TLS with the certificates in this directory (see raftkv cert); also "+certsEnv)
 	cmd.Flags().BoolVar(&f.insecure, "insecure", false, "talk to other machines without certificates")
 }
 
@@ -147,7 +147,11 @@ then a certificate for each server, and one for the clients:
   raftkv cert client
 
 Give each server ca.crt and its own file, and each client ca.crt and client.pem. Keep
-ca.key: with it, any machine can join the cluster.`,
+ca.key secret, because with it any machine can join the cluster.
+
+For a server, name its id and then all IP addresses and names that clients use. No certificate
+outlasts its CA, and no file is ever overwritten. Cert warns if a certificate cannot work, or if a
+host is not the address of a machine, such as 0.0.0.0.`,
 	}
 	isGroup(cmd)
 	cmd.AddCommand(
@@ -222,9 +226,9 @@ func makeCertCommand(use, short string, args cobra.PositionalArgs, days int, mak
 			file, err := make(dir, args, valid)
 			switch {
 			case errors.Is(err, fs.ErrExist):
-				return refused("no certificate was made: %v; to make it anew, remove that file first", err)
+				return refused("no certificate was made: %v; to make a new one, remove that file first", err)
 			case errors.Is(err, fs.ErrNotExist):
-				return refused("no certificate was made: %v; this needs the CA of raftkv cert ca", err)
+				return refused("no certificate was made: %v; first make the CA with `raftkv cert ca`", err)
 			case err != nil:
 				return refused("no certificate was made: %v", err)
 			}
@@ -241,6 +245,6 @@ func makeCertCommand(use, short string, args cobra.PositionalArgs, days int, mak
 		},
 	}
 	cmd.Flags().StringVar(&dir, "certs", "certs", "directory for the certificates, with the CA")
-	cmd.Flags().IntVar(&days, "days", days, "how long the certificate is valid")
+	cmd.Flags().IntVar(&days, "days", days, "number of days for which the certificate is valid")
 	return changing(cmd)
 }

@@ -28,7 +28,10 @@ func checkCommand() *cobra.Command {
 		Short: "Check that all servers have the same state",
 		Long: `Check writes a mark to the log and compares the hashes of all servers' states at the mark.
 You can run it while the cluster is in use. The exit code is 0 if all states are the same,
-1 if they differ, and 4 if a member does not answer.`,
+1 if they differ, and 4 if a member does not answer or there is no leader.
+
+Each server must read its whole store for the check. If a member does not answer at the address that
+it advertises, check tries --endpoints, provided that this flag names all servers.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a := action{failed: "cannot compare the servers", later: "try again later", inSteps: true}

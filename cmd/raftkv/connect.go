@@ -136,8 +136,8 @@ func survey(ctx context.Context, client *kvclient.KVClient, endpoints []string, 
 func oneCluster(answered []nodeView) error {
 	for _, v := range answered {
 		if first := answered[0]; v.Status.Cluster != first.Status.Cluster {
-			return refused("nothing was done: %s is of cluster %s, but %s is of cluster %s; set --endpoints to one "+
-				"cluster. Each `raftkv snapshot restore` makes a new one", first.Endpoint, first.Status.Cluster, v.Endpoint, v.Status.Cluster)
+			return refused("nothing was done: %s belongs to cluster %s, but %s belongs to cluster %s; set --endpoints to one "+
+				"cluster. Each `raftkv snapshot restore` makes a new cluster", first.Endpoint, first.Status.Cluster, v.Endpoint, v.Status.Cluster)
 		}
 	}
 	return nil

@@ -16,16 +16,17 @@ func (f *clientFlags) addDeletePrefix(cmd *cobra.Command) {
 	var prefix string
 	var all bool
 	cmd.Long = `Delete removes KEY. With --prefix it removes all keys that begin with PREFIX, page by page, and
-prints their number. That is not atomic. If it is interrupted, repeat it.`
-	cmd.Flags().StringVar(&prefix, "prefix", "", "remove all keys that begin with this, in place of KEY")
+prints their number. Deleting a prefix is not atomic: a key that another client writes meanwhile can
+stay. If the command is interrupted, repeat it. It also works on a full store.`
+	cmd.Flags().StringVar(&prefix, "prefix", "", "remove all keys that begin with PREFIX, in place of KEY")
 	cmd.Flags().BoolVar(&all, "all", false, "allow --prefix '', which removes every key of the store")
-	oneKey, deleteOne := cmd.Args, cmd.RunE
+	checkOneKey, deleteOne := cmd.Args, cmd.RunE
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		switch byPrefix := cmd.Flags().Changed("prefix"); {
 		case !byPrefix && all:
 			return refused("--all needs --prefix ''; together they remove every key of the store")
 		case !byPrefix:
-			return oneKey(cmd, args)
+			return checkOneKey(cmd, args)
 		case len(args) > 0:
 			return refused("give either a KEY or --prefix")
 		case prefix == "" && !all:

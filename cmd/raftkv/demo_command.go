@@ -18,10 +18,20 @@ func demoCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Run a whole cluster on this machine, for experiments",
-		Long: `Demo runs a cluster of real servers on this machine and shows what happens. Each server
-is a process with its own files. Open the page that it names, or type help to see the commands
-that harm and repair the servers.`,
-		Args: cobra.NoArgs,
+		Long: `Demo runs a cluster of real servers on this machine. Each server is a process with its own sockets
+and files. The client commands find these servers without a flag.
+
+Demo prints the address of a page that shows the leader, the messages and the logs. There you can
+crash servers, replay an election in slow motion, and try reads, writes, a transaction, a TTL, a lock
+and a watch. Each tab is a separate client. You can also type commands into the demo:
+
+  status               show all servers
+  crash 2, restart 2   kill server 2; start it again with its files
+  pause 2, resume 2    stop and continue its process (not on Windows)
+  cut 1 3, heal        break the connection between servers 1 and 3; repair all connections
+  help, quit           quit and Ctrl-C stop all servers`,
+		Example: examples("raftkv demo", "raftkv demo --nodes 5 --dir my-cluster"),
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := checkDuplicates(config.Duplicates); err != nil {
 				return err
@@ -34,10 +44,10 @@ that harm and repair the servers.`,
 	}
 	cmd.Flags().IntVar(&config.Nodes, "nodes", 3, "number of servers")
 	cmd.Flags().IntVar(&config.BasePort, "base-port", 8080,
-		"HTTP port of the first server; its raft port is 1000 higher")
+		"HTTP `port` of the first server; its raft port is 1000 higher")
 	cmd.Flags().IntVar(&config.PagePort, "page-port", 8000,
-		"port of the page that shows the cluster; 0 for no page; if it is in use, the page gets another one")
-	cmd.Flags().StringVar(&config.Dir, "dir", "", "folder for the servers' files; default: a temporary folder")
+		"`port` of the page that shows the cluster; 0 for no page; if it is in use, the page gets another one")
+	cmd.Flags().StringVar(&config.Dir, "dir", "", "folder for the servers' files; the default is a temporary folder, which is removed at the end")
 	cmd.Flags().StringVar(&config.Duplicates, "duplicates", "", duplicatesUsage)
 	return cmd
 }

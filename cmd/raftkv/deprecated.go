@@ -43,7 +43,7 @@ func (f *clientFlags) addKeepPending(cmd *cobra.Command) {
 
 // refuseWhilePending is the failure of --keep-pending.
 func refuseWhilePending(s *section) error {
-	return unknown("nothing was sent: it is not known how the %s before ended; run `raftkv session resume` to "+
+	return unknown("nothing was sent: the outcome of the earlier %s is unknown; run `raftkv session resume` to "+
 		"find out, or `raftkv session drop` to give it up", describe(*s.Pending))
 }
 
@@ -62,7 +62,7 @@ func sessionDropCommand() *cobra.Command {
 		Hidden: true,
 		Short:  "Give up the pending write: its outcome stays unknown",
 		Long: `Drop forgets the pending write. It talks to no server. A copy of the write that is still
-under way can be applied until the next write of this session file is applied.`,
+in flight can be applied until the next write of this session file is applied.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.needSessionFile(cmd); err != nil {

@@ -16,20 +16,28 @@ import (
 
 func exportCommand() *cobra.Command {
 	var f clientFlags
-	var path string
+	var path, prefix string
 	var noTTL bool
 	cmd := &cobra.Command{
 		Use:   "export [PREFIX]",
 		Short: "Write the keys with a prefix as lines of JSON",
-		Long: `Export writes one line of JSON for each key, with its value and its remaining TTL. All
-lines are from one state of the store. Without PREFIX it writes all keys. ` + "`raftkv import`" + `
-reads the lines.`,
+		Long: `Export writes one line of JSON for each key, with its value and its remaining TTL, for raftkv import.
+All lines are from one state of the store. Without PREFIX it writes all keys. Versions are not
+exported; for a backup, use raftkv snapshot save.
+
+The lines are pure ASCII, with \u escapes for other characters, so a terminal or PowerShell's > does
+not change them. In a pipe, check the exit code of export, too, because import cannot see that whole
+lines are missing.`,
+		Example: examples(
+			"raftkv export users/ --out users.json",
+			"raftkv export users/ | raftkv import --endpoints 127.0.0.1:8180",
+		),
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			scan := kvclient.Scan{Limit: api.MaxScanLimit, WithTTL: !noTTL}
-			if len(args) == 1 {
-				scan.Prefix = args[0]
+			if err := readPrefix(cmd, args, &prefix); err != nil {
+				return err
 			}
+			scan := kvclient.Scan{Prefix: prefix, Limit: api.MaxScanLimit, WithTTL: !noTTL}
 			if !cmd.Flags().Changed("out") || path == standardStream {
 				return f.export(cmd, scan, nil)
 			}
@@ -45,7 +53,8 @@ reads the lines.`,
 		},
 	}
 	f.addTo(cmd)
-	cmd.Flags().StringVarP(&path, "out", "o", "", "write this file, which appears only when it is complete; the default is standard output")
+	addPrefix(cmd, &prefix)
+	cmd.Flags().StringVarP(&path, "out", "o", "", "write this `file`, which appears only when it is complete; the default is standard output")
 	cmd.Flags().BoolVar(&noTTL, "no-ttl", false, "leave the TTLs out, so that the imported keys never expire")
 	return cmd
 }
@@ -94,6 +103,8 @@ func exportStopped(file *newFile, keys int, err error) *failure {
 	a := action{failed: "the export is incomplete, with only " + keysText(keys), later: "run it again from the beginning"}
 	if file != nil {
 		a.failed = fmt.Sprintf("the export is incomplete, so %s was not written", file.path)
+	} else if keys == 0 {
+		a.failed = "nothing was exported"
 	}
 	if timedOut(err) {
 		a.later += ", " + timeoutAdvice(err)

@@ -12,7 +12,7 @@ import (
 	"raftkv/internal/kv/disk"
 )
 
-var errNotPlain = errors.New("is not a plain file")
+var errNotPlain = errors.New("is not a regular file")
 
 // maxLinks ends a circle of symbolic links.
 const maxLinks = 40
@@ -41,7 +41,7 @@ func plainFile(path string) (string, error) {
 		}
 		path = target
 	}
-	return "", fmt.Errorf("%s has too many symbolic links", path)
+	return "", fmt.Errorf("%s leads through too many symbolic links; check whether they form a loop", path)
 }
 
 // newFile is a file that gets its name when it is complete. Each writer has its own temporary name,

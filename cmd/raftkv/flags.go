@@ -54,20 +54,22 @@ func (f *clientFlags) addTo(cmd *cobra.Command) {
 		defaults = defaultEndpoints
 	}
 	cmd.Flags().StringVar(&f.endpoints, "endpoints", defaults,
-		"HTTP addresses of the servers, separated by commas; also "+endpointsEnv)
-	cmd.Flags().DurationVar(&f.timeout, "timeout", defaultTimeout, "how long to retry")
+		"HTTP addresses of the servers, as `host:port,...`; name all servers, so that the command works if one is down; "+
+			"also "+endpointsEnv)
+	cmd.Flags().DurationVar(&f.timeout, "timeout", defaultTimeout, "how long to retry before giving up")
 	f.certs.addTo(cmd)
 	f.addFormat(cmd)
 }
 
 func (f *clientFlags) addFormat(cmd *cobra.Command) {
-	cmd.Flags().StringVarP(&f.format, "write-out", "w", formatSimple, "output format: simple, table or json")
+	cmd.Flags().StringVarP(&f.format, "write-out", "w", formatSimple, "output `format`: simple, table, or json with one object on one line")
 }
 
 // addSession adds the flag of the commands that write.
 func (f *clientFlags) addSession(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.session, "session", userSessionFile(),
-		"session file; \""+noSessionFile+"\" means none, and a retry can then apply a write twice")
+		"`file` that records each write before it is sent, so that a retry is safe; with --session "+noSessionFile+
+			", no file is used, and a write that may have been applied is not retried")
 }
 
 // check returns an error for the first invalid flag.

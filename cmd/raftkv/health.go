@@ -13,10 +13,11 @@ import (
 func healthCommand() *cobra.Command {
 	var probe daemon.Probe
 	cmd := &cobra.Command{
-		Use:   "health [ADDRESS]",
-		Short: "Ask one server whether it is ready, or live",
-		Long:  daemon.ProbeHelp,
-		Args:  cobra.MaximumNArgs(1),
+		Use:     "health [ADDRESS]",
+		Short:   "Ask one server whether it is ready, or live",
+		Long:    daemon.ProbeHelp,
+		Example: examples("raftkv health 127.0.0.1:8080"),
+		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := probe.Ask(cmd.Context(), strings.Join(args, "")); err != nil {
 				return refused("%v", err) // Docker knows only the exit codes 0 and 1

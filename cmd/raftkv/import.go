@@ -18,17 +18,25 @@ func importCommand() *cobra.Command {
 	var overwrite bool
 	cmd := &cobra.Command{
 		Use:   "import [FILE]",
-		Short: "Put the keys of `raftkv export`, or of a dump of etcd or Consul",
-		Long: `Import reads lines of JSON from FILE or standard input, and puts each key. A key that exists
-stays as it is, unless --overwrite is given; if it has another value, the exit code is 3.
-An import is not atomic. If it is interrupted, repeat it.
+		Short: "Put the keys of an export, or of a dump of etcd or Consul",
+		Long: `Import reads lines of JSON from FILE or standard input, and puts each key:
 
   {"Key":"a","Value":"text"}
   {"Key":"b","Value":"AP8=","Encoding":"base64","TTLMillis":60000}
 
-It also reads the output of "etcdctl get --prefix PREFIX -w json" and of "consul kv export",
+A TTL counts from the import, and is at least 100 ms. A key that exists keeps its value and its TTL,
+unless --overwrite is given; if it has another value, the exit code is 3. If a key is on two lines,
+the first line counts, or with --overwrite the last line. An import is not atomic. If it is
+interrupted, repeat it.
+
+Import checks a whole file before its first write, and names the line of an error. A pipe can be
+read only once, so the lines before an error in a pipe may have been written. The input is UTF-8,
+or UTF-16 with a byte order mark, with any line ends.
+
+It also reads the unchanged output of "etcdctl get --prefix PREFIX -w json" and of "consul kv export",
 and decodes their base64. Leases, revisions and flags are dropped.`,
-		Args: cobra.MaximumNArgs(1),
+		Example: examples("raftkv import users.json", "raftkv import users.json --overwrite"),
+		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.check(); err != nil {
 				return err

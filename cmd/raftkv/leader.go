@@ -13,14 +13,18 @@ import (
 func leaderCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "leader",
-		Short: "Move leadership",
+		Short: "Transfer the leadership to another server",
 	}
 	isGroup(cmd)
 	var f clientFlags
 	transfer := &cobra.Command{
 		Use:   "transfer [ID]",
-		Short: "Make a server the leader; without ID, the responding voter with the longest log",
-		Args:  cobra.MaximumNArgs(1),
+		Short: "Make another server the leader",
+		Long: `Transfer makes server ID the leader. Without ID, the leader chooses the voter with the longest log among
+the voters that have responded recently. It does not hand over to a server that does not respond.
+Writes wait for a few milliseconds.`,
+		Example: examples("raftkv leader transfer 2"),
+		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var to uint64
 			if len(args) > 0 {

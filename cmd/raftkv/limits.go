@@ -37,7 +37,7 @@ func (f *clientFlags) withinLimits(cmd *cobra.Command, check func(api.Limits) er
 // askForLimits sets f.limits to the highest limits of the servers that answer.
 func (f *clientFlags) askForLimits(cmd *cobra.Command) error {
 	f.noticeKey(cmd)
-	a := action{failed: "nothing was sent: the write is larger than the default limits, and no server has told its own"}
+	a := action{failed: "nothing was sent: the write is larger than the default limits, and no server has reported its own limits"}
 	client, err := f.connect(cmd.Context(), cmd.ErrOrStderr(), a)
 	if err != nil {
 		return err
@@ -84,7 +84,7 @@ func (f *clientFlags) checkWrite(cmd *cobra.Command, w kvclient.Write) error {
 	return f.withinLimits(cmd, func(l api.Limits) error {
 		switch value := max(len(w.Value), len(w.CompareValue)); {
 		case len(w.Key) > l.KeyBytes:
-			return tooLarge("the key has %d bytes, and the limit is %d", len(w.Key), l.KeyBytes)
+			return tooLarge("the key has %d bytes, and the limit is %d; use a shorter key", len(w.Key), l.KeyBytes)
 		case value > l.ValueBytes:
 			return tooLarge("the value has %d bytes, and the limit is %d; split it", value, l.ValueBytes)
 		}

@@ -36,10 +36,13 @@ func lockCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "lock KEY [flags] -- COMMAND…",
 		Short: "Run a command while holding a distributed lock",
-		Long: `Lock waits until KEY is absent, sets it, runs COMMAND, and deletes KEY. If raftkv dies, the
-key expires after --ttl. COMMAND gets the fencing token in ` + tokenEnv + `.
+		Long: `Lock waits until KEY is absent, sets it, runs COMMAND, and deletes KEY. It renews the key's TTL while
+COMMAND runs, so if raftkv dies, the key expires after --ttl. COMMAND gets the fencing token in
+` + tokenEnv + `.
 
-The exit code is that of COMMAND. If the lock may be lost, raftkv stops COMMAND and ends with 5.`,
+The exit code is that of COMMAND. If the lock may be lost, raftkv stops COMMAND and what it has
+started, and the exit code is 5. docs/cli.md#lock describes what each signal does.`,
+		Example: examples("raftkv lock backup -- ./make-backup.sh", "raftkv lock backup --try -- ./make-backup.sh"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case cmd.ArgsLenAtDash() != 1 || len(args) < 2:
@@ -80,10 +83,12 @@ The exit code is that of COMMAND. If the lock may be lost, raftkv stops COMMAND 
 	}
 	f.addTo(cmd)
 	host, _ := os.Hostname()
-	cmd.Flags().DurationVar(&o.ttl, ttlFlag, defaultLockTTL, "time to live: if raftkv dies, the lock is free after this time")
-	cmd.Flags().DurationVar(&o.wait, "wait", 0, "how long to wait for another holder (then exit code 3); 0 means no limit")
+	cmd.Flags().DurationVar(&o.ttl, ttlFlag, defaultLockTTL, "time to live: if raftkv dies, the lock is free after this time; at least 3s")
+	cmd.Flags().DurationVar(&o.wait, "wait", 0,
+		"end with exit code 3 if another holder keeps the lock for this time; a free lock is always taken; 0 means no limit")
 	cmd.Flags().BoolVar(&o.try, "try", false, "do not wait for another holder, but end with exit code 3")
-	cmd.Flags().StringVar(&o.value, "value", fmt.Sprintf("process %d on %s", os.Getpid(), host), "the value of the key, which names the holder")
+	cmd.Flags().StringVar(&o.value, "value", fmt.Sprintf("process %d on %s", os.Getpid(), host),
+		"the value of the key; the default names the process and the machine")
 	cmd.Flags().Lookup("value").DefValue = "" // the help is another process
 	return cmd
 }
@@ -111,7 +116,12 @@ func (f *clientFlags) takeLock(ctx context.Context, stderr io.Writer, client *kv
 		return nil, &failure{code: api.ExitNotSwapped, text: fmt.Sprintf("the lock %q has another holder; the command has not run", o.key)}
 	}
 	if held.KeyFound {
-		warn(stderr, "waiting for the lock %q, whose value is %.200q", o.key, held.Value)
+		var note string
+		// Servers before release 0.4 refuse this read; then the warning says nothing about the TTL.
+		if now, err := client.Get(readCtx, o.key, kvclient.WithTTL()); err == nil && now.KeyFound && now.TTL == 0 {
+			note = "; the key has no TTL, so it never expires, and the lock is free only when a client deletes the key"
+		}
+		warn(stderr, "waiting for the lock %q, whose value is %.200q%s", o.key, held.Value, note)
 	}
 	waitCtx := ctx
 	if o.wait > 0 {

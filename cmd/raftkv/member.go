@@ -19,12 +19,23 @@ func memberCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "member",
 		Short: "Show and change the members of the cluster",
+		Long: `Voters elect the leader and commit writes. Learners only receive the log. You can send these commands
+to any server. If a command is interrupted, repeat it: it continues where it stopped.
+
+A change is refused unless a majority of the new voters has responded to the leader within two
+election timeouts, because the cluster would stop. So remove dead or hung servers first.`,
+		Example: examples(
+			"raftkv member list",
+			"raftkv member add 4=127.0.0.1:9083",
+			"raftkv member replace 2=5@127.0.0.1:9084",
+			"raftkv member remove 3",
+		),
 	}
 	isGroup(cmd)
 	cmd.AddCommand(memberListCommand(), changing(memberAddCommand()), changing(memberReplaceCommand()),
-		memberChangeCommand("promote ID…", "Make learners voters, as soon as they have the whole log", promote),
-		memberChangeCommand("demote ID…", "Make voters learners", demote),
-		memberChangeCommand("remove ID…", "Remove servers from the cluster", remove))
+		memberChangeCommand("promote ID…", "Turn learners into voters, as soon as they have the whole log", promote),
+		memberChangeCommand("demote ID…", "Turn voters into learners", demote),
+		memberChangeCommand("remove ID…", "Remove servers from the cluster, including the leader if you name it", remove))
 	return cmd
 }
 
@@ -50,7 +61,7 @@ func memberAddCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "add ID=ADDR…",
 		Short: "Add servers",
-		Long: `Add makes servers learners, waits until they have the whole log, and makes them voters.
+		Long: `Add adds the servers as learners, waits until they have the whole log, and turns them into voters.
 ADDR is the server's --raft address. Start each server first, with raftkv serve --join.
 You can interrupt and repeat the command: it continues where it stopped.`,
 		Args: cobra.MinimumNArgs(1),
@@ -84,8 +95,9 @@ func memberReplaceCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "replace OLD=NEW@ADDR…",
 		Short: "Replace servers by new ones, all in one step",
-		Long: `Replace makes the new servers learners, waits until they have the whole log, and then
+		Long: `Replace adds the new servers as learners, waits until they have the whole log, and then
 changes the voters in one step. Start each new server first, with raftkv serve --join.
+OLD must be a member, unless NEW is a voter already.
 You can interrupt and repeat the command: it continues where it stopped.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -22,7 +22,8 @@ const (
 var errUnconfirmed = errors.New("no majority has confirmed the leader")
 
 func addForce(cmd *cobra.Command) {
-	cmd.Flags().Bool(forceFlag, false, "change the voters even if no majority of them is alive afterwards")
+	cmd.Flags().Bool(forceFlag, false,
+		"change the voters even if no majority of them is alive afterwards; such a change cannot be undone")
 }
 
 // responds reports whether the leader takes a follower to be alive. Of a leader that cannot report

@@ -135,7 +135,7 @@ func checkSize(put kvclient.Write, l api.Limits) error {
 	if len(put.Key) <= l.KeyBytes && len(put.Value) <= l.ValueBytes {
 		return nil
 	}
-	failed := refused("the key has %d bytes and the value %d; the limits are %d and %d", len(put.Key), len(put.Value), l.KeyBytes, l.ValueBytes)
+	failed := refused("the key has %d bytes and the value %d; the limits are %d and %d; shorten the key or split the value", len(put.Key), len(put.Value), l.KeyBytes, l.ValueBytes)
 	failed.tooLarge = true
 	return failed
 }
@@ -178,7 +178,7 @@ func explainRecord(text []byte, err error) error {
 	case text[0] == '[':
 		return errors.New("it begins a list, but " + form + "; " + dumpAdvice)
 	case text[0] != '{':
-		return errors.New("it is no JSON object; " + form)
+		return errors.New("it is not a JSON object; " + form)
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return errors.New("the object does not end on this line; if the file is complete, jq -c puts each object on one line")
 	case !isSemantic:

@@ -45,7 +45,7 @@ func snapshotRestoreCommand() *cobra.Command {
 		Long: `Restore creates the data directory of a new cluster with one server and the content of
 FILE. Start the server with raftkv serve and the same --data, --id and --raft. Add other
 servers with raftkv member add. The new cluster has a new id, so servers of the old
-cluster cannot join it by mistake.`,
+cluster cannot join it by mistake. If FILE is a pipe, restore holds it in memory.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.checkFormat(); err != nil {

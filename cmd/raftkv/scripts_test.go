@@ -142,7 +142,7 @@ func TestEndpointsOfTwoClustersAreRefused(t *testing.T) {
 		// On a busy machine one of the two can miss the survey.
 		require.Eventually(t, func() bool {
 			got := s.run(append(strings.Fields(args), "--timeout", "1s")...)
-			return got.code == api.ExitRefused && strings.Contains(got.stderr, "is of cluster 1")
+			return got.code == api.ExitRefused && strings.Contains(got.stderr, "belongs to cluster 1")
 		}, 30*time.Second, time.Millisecond, args)
 	}
 }

@@ -15,8 +15,9 @@ import (
 
 func sessionCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "session",
-		Short: "Finish a write with an unknown outcome, or manage the sessions of all clients",
+		Use:     "session",
+		Short:   "Finish a write with an unknown outcome, or manage the sessions of all clients",
+		Example: examples("raftkv session resume", "raftkv session list --limit 5"),
 	}
 	isGroup(cmd)
 	cmd.AddCommand(sessionShowCommand(), sessionResumeCommand(),
@@ -38,7 +39,7 @@ func sessionShowCommand() *cobra.Command {
 	var f clientFlags
 	cmd := &cobra.Command{
 		Use:   "show",
-		Short: "Print the session file",
+		Short: "Print the session file, with the pending write if there is one",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := f.checkFormat(); err != nil {
@@ -74,7 +75,7 @@ func sessionResumeCommand() *cobra.Command {
 	var f clientFlags
 	cmd := &cobra.Command{
 		Use:   "resume",
-		Short: "Send the pending write again, with the same number",
+		Short: "Retry the pending write, and print its result",
 		Long: `Resume sends the pending write again, with the same client ID and request number. If the
 write was applied, resume prints its result. If not, the cluster applies it now. It is never
 applied twice.`,

@@ -14,6 +14,9 @@ import (
 	"raftkv/kvservice/store"
 )
 
+// queryAsFlags rewrites the query parameters in a server's error as the flags of session list.
+var queryAsFlags = strings.NewReplacer("?kind=", "--kind", "?limit=", "--limit")
+
 func sessionListCommand() *cobra.Command {
 	var f clientFlags
 	var kind string
@@ -23,7 +26,14 @@ func sessionListCommand() *cobra.Command {
 		Short: "Show how full the session table for deduplication is, and its largest sessions",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return call(&f, cmd, action{failed: "cannot list the sessions"},
+			a := action{failed: "cannot list the sessions"}
+			a.refusal = func(status *kvclient.StatusError) *failure {
+				if !isInvalid(status) {
+					return nil
+				}
+				return refused("%s: %s", a.failed, queryAsFlags.Replace(status.Message))
+			}
+			return call(&f, cmd, a,
 				func(ctx context.Context, client *kvclient.KVClient) (*api.SessionsResponse, error) {
 					return client.Sessions(ctx, kind, limit)
 				}, f.printSessions)
@@ -31,7 +41,7 @@ func sessionListCommand() *cobra.Command {
 	}
 	f.addTo(cmd)
 	cmd.Flags().StringVar(&kind, "kind", "",
-		"list one kind: issued (IDs from the store), chosen (by clients) or key (Idempotency-Keys)")
+		"list only one `kind`: issued (IDs from the store), chosen (by clients) or key (Idempotency-Keys)")
 	cmd.Flags().IntVar(&limit, "limit", 20, "how many sessions to list")
 	return cmd
 }
@@ -65,9 +75,9 @@ func sessionCloseCommand() *cobra.Command {
 	var keys bool
 	cmd := &cobra.Command{
 		Use:   "close ID…",
-		Short: "Close sessions of other clients, to make room in the session table",
-		Long: `Close makes the cluster forget sessions. Writes with an issued ClientID are then refused.
-If the client has chosen its ClientID, or used an Idempotency-Key, a late copy of its first
+		Short: "Close sessions of other clients, to free slots in the session table",
+		Long: `Close makes the cluster forget sessions. If the store has issued the ID, the client's next write is
+refused. If the client has chosen its ID, or used an Idempotency-Key, a late copy of its first
 write would be applied again. So close such a session only if its program has ended.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -137,12 +147,12 @@ func sessionLimitsCommand() *cobra.Command {
 		Use:   "limits [--places N] [--retention DURATION]",
 		Short: "Show or raise the capacity and the retention of the session table",
 		Long: `Limits prints the capacity of the session table, and how long it keeps an unused session or
-Idempotency-Key. The capacity is counted in places: a client that sends one write at a time
-takes one. The flags raise these limits. They can never be lowered.`,
+Idempotency-Key. The capacity is counted in slots, which the output calls places: a client that
+sends one write at a time takes one slot. The flags raise these limits. They can never be lowered.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("places") && places == 0 {
-				return refused("invalid --places 0; use more than the cluster has")
+				return refused("invalid --places 0; use a higher number than `raftkv session limits` shows")
 			}
 			if cmd.Flags().Changed("retention") && retention < time.Millisecond {
 				return refused("invalid --retention %v; use for example 48h", retention)

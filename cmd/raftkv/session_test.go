@@ -387,7 +387,7 @@ func TestNewerSessionFile(t *testing.T) {
 	require.NoError(t, os.WriteFile(s.path(sessionName), []byte(`{"Format": 3, "Clusters": [], "More": 1}`), 0o600))
 	got := s.run("put", "k", "v")
 	require.Equal(t, 1, got.code)
-	require.Contains(t, got.stderr, "session: it was written by a newer raftkv: it has format 3, and this program knows format 2; use that raftkv, or another file with --session\n")
+	require.Contains(t, got.stderr, "session: it was written by a newer raftkv: it has format 3, and this version of raftkv knows format 2; use that raftkv, or another file with --session\n")
 }
 
 // Writes are pending for two other clusters.

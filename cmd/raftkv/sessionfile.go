@@ -79,11 +79,11 @@ func parseSections(data []byte) (sections, error) {
 		return nil, err
 	}
 	if head.Format > sessionFormat {
-		return nil, fmt.Errorf("%w: it has format %d, and this program knows format %d",
+		return nil, fmt.Errorf("%w: it has format %d, and this version of raftkv knows format %d",
 			errNewerSession, head.Format, sessionFormat)
 	}
 	if head.Format < firstSessionFormat {
-		return nil, fmt.Errorf("it has format %d, and this program knows format %d",
+		return nil, fmt.Errorf("it has format %d, and this version of raftkv knows format %d",
 			head.Format, sessionFormat)
 	}
 	var file struct {

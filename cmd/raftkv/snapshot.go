@@ -24,7 +24,12 @@ import (
 func snapshotCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "snapshot",
-		Short: "Take, save, inspect and restore snapshots of the store",
+		Short: "Back up and restore the store, or compact the log",
+		Example: examples(
+			"raftkv snapshot save backup.snap",
+			"raftkv snapshot inspect backup.snap",
+			"raftkv snapshot restore backup.snap --data node-1 --id 1 --raft 127.0.0.1:9080",
+		),
 	}
 	isGroup(cmd)
 	cmd.AddCommand(changing(snapshotTakeCommand()), changing(snapshotSaveCommand()), snapshotInspectCommand(),
@@ -47,7 +52,13 @@ func snapshotTakeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "take",
 		Short: "Make every server take a snapshot, for log compaction",
-		Args:  cobra.NoArgs,
+		Long: `Take makes every server at --endpoints store a snapshot, and prints a line for each endpoint.
+"0 bytes" means that the server already had a snapshot of its current state.
+
+If some servers store a snapshot, but another server refuses or does not answer in time, the exit code
+is 5. An endpoint at which no server runs does not count, unless no server stores a snapshot: then
+the exit code is 4.`,
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return call(&f, cmd, action{eachServer: true}, func(ctx context.Context, client *kvclient.KVClient) ([]taken, error) {
 				return atOnce(f.list(), func(endpoint string) taken {
@@ -128,13 +139,15 @@ func snapshotSaveCommand() *cobra.Command {
 	var level, data string
 	cmd := &cobra.Command{
 		Use:   "save FILE",
-		Short: "Save the store to a file",
-		Long: `Save downloads the store from a server to FILE. FILE has every write that was acknowledged
-before the command. It is replaced only when the download is complete. With --consistency
-stale, save needs no leader: it asks the server that has applied most.
+		Short: "Write a backup of the store to a file",
+		Long: `Save downloads the store from a server to FILE. FILE has every write that was acknowledged before the
+command. With --consistency stale, save needs no leader: it asks the server that has applied most.
 
-With --data, save reads the data directory of a server that does not run. The result can
-have last entries that were never committed.`,
+FILE is replaced only when the backup is complete and checked, also if two backups run at once. Save
+follows a symbolic link, and refuses a pipe, a device or -.
+
+With --data, save reads the data directory of a stopped server without changing it, and holds the
+store in memory. Such a backup can end with entries that were never committed.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if l := api.Consistency(level); l != api.ConsistencyLinearizable && l != api.ConsistencyStale {
@@ -160,7 +173,7 @@ have last entries that were never committed.`,
 	}
 	f.addTo(cmd)
 	cmd.Flags().StringVar(&level, "consistency", string(api.ConsistencyLinearizable),
-		"linearizable, or stale")
+		"consistency `level`: linearizable or stale")
 	cmd.Flags().StringVar(&data, "data", "", "read this data directory of a stopped server")
 	return cmd
 }

@@ -35,10 +35,19 @@ func statusCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the cluster as each server sees it",
-		Long: `Status asks the servers at --endpoints, and then the other members that these servers
-know. Each server answers for itself, so a server without connection to the others can
-still call itself leader; a warning says so. With -w table, a second table shows which servers see each other.`,
-		Args: cobra.NoArgs,
+		Long: `Status asks the servers at --endpoints, and then the other members that these servers know. It prints
+one line for each server, and then the newest configuration. If no server answers, the exit code is 4.
+
+Each server answers for itself, so a server without connection to the others can still call itself
+leader. A warning says so. Status also warns if there is no leader, if only followers have answered,
+which can happen behind a load balancer, and if the cluster needs raftkv upgrade.
+
+With -w table, LAG is how many entries a server is behind, DISK is the size of its log and of its
+snapshots, and FORMAT is the data format. A second table shows what each server sees of the others.
+There, "silent" in the leader's row means that a server is connected, but has not responded for two
+election timeouts.`,
+		Example: examples("raftkv status", "raftkv status -w table --endpoints 127.0.0.1:8080"),
+		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return call(&f, cmd, action{silent: true, eachServer: true}, func(ctx context.Context, client *kvclient.KVClient) ([]nodeView, error) {
 				return askCluster(ctx, client, f.list(), f.timeout/2), nil

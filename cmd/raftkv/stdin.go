@@ -20,7 +20,7 @@ func (f *clientFlags) readInput(cmd *cobra.Command, what string) (input []byte, 
 			return refused("nothing was sent: cannot read %s from standard input: %v", what, err)
 		}
 		if input = append(input, more...); len(input) > l.BodyBytes {
-			return tooLarge("%s on standard input has more than %d bytes, and a value can have %d; split it", what, l.BodyBytes, l.ValueBytes)
+			return tooLarge("%s on standard input has more than %d bytes, and the limit for a value is %d bytes; split it", what, l.BodyBytes, l.ValueBytes)
 		}
 		return nil
 	})
@@ -49,7 +49,7 @@ func (o *writeOptions) readValue(f *clientFlags, cmd *cobra.Command) (string, er
 	decoded, err := decodeBase64(value)
 	switch {
 	case o.stdin == stdinBase64 && err != nil:
-		return "", refused("nothing was sent: standard input is not base64 with padding")
+		return "", refused("nothing was sent: standard input is not base64 with padding; encode it, or omit --stdin base64")
 	case o.stdin == stdinBase64:
 		return decoded, nil
 	case err == nil && decoded != "": // it is no error, because "test\n" is text and base64

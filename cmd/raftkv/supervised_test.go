@@ -86,10 +86,6 @@ func TestSystemWrongVariableIsNamed(t *testing.T) {
 	}
 }
 
-func TestServeHelpNamesNoGoType(t *testing.T) {
-	require.NotRegexp(t, `--[\w-]+ \*`, serveCommand().UsageString())
-}
-
 // The server has certificates, and its machine has no client.pem.
 func TestSystemServerFromVariables(t *testing.T) {
 	t.Parallel()

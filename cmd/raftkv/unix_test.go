@@ -36,8 +36,8 @@ func TestLinksStayAndPipesAreRefused(t *testing.T) {
 	require.NoError(t, os.Symlink("real-backup", s.path("backup")))
 	require.NoError(t, syscall.Mkfifo(s.path("pipe"), 0o600))
 	s.expect(step{args: "put k v", stdout: "OK\n"},
-		step{args: "put k v --session " + s.path("pipe"), code: 1, stderr: "not a plain file"},
-		step{args: "snapshot save pipe", code: 1, stderr: "not a plain file"})
+		step{args: "put k v --session " + s.path("pipe"), code: 1, stderr: "not a regular file"},
+		step{args: "snapshot save pipe", code: 1, stderr: "not a regular file"})
 	require.Zero(t, s.run("snapshot", "save", "backup").code)
 	require.FileExists(t, s.path("real-session"))
 	require.FileExists(t, s.path("real-backup"))

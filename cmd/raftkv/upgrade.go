@@ -15,10 +15,10 @@ func upgradeCommand() *cobra.Command {
 	var f clientFlags
 	cmd := &cobra.Command{
 		Use:   "upgrade",
-		Short: "Switch on the new format, after all servers have the new program",
-		Long: `Upgrade switches the cluster to the newest format, if all members can read it. Transactions,
-add, TTLs and locks need it. Afterwards no server can go back to an older program.
-A new cluster needs no upgrade. Repeating the command does no harm.`,
+		Short: "Enable the newest data format, once all servers run the new release",
+		Long: `Upgrade switches a cluster that began with an older release to the newest data format, if all members
+can read that format. Transactions, add, TTLs and locks need it. Afterwards no server can go back to
+an older release. A new cluster needs no upgrade. Repeating the command does no harm.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a := repeatable("this command has not upgraded the cluster", "whether the cluster was upgraded")
@@ -27,7 +27,7 @@ A new cluster needs no upgrade. Repeating the command does no harm.`,
 				case api.StatusNotUpgraded:
 					return refused("%s: %s", a.failed, status.Message)
 				case api.StatusNotFound:
-					return refused("%s: a server has an older program; replace it on all servers first", a.failed)
+					return refused("%s: a server runs an older version of raftkv; install the new version on all servers first", a.failed)
 				default:
 					return nil
 				}

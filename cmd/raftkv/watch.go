@@ -20,10 +20,14 @@ func watchCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "watch KEY | --prefix PREFIX",
 		Short: "Print keys now, and again whenever they change",
-		Long: `Watch prints the keys as scan does, and then an empty line. It prints all of them again
-after each change, until a signal ends it. An absent key has no line. If the keys change
-faster than watch can print them, it skips states. --timeout limits only the first answer.`,
-		Args: cobra.MaximumNArgs(1),
+		Long: `Watch prints the keys as scan does, and then an empty line. It prints all of them again after each
+change, until a signal ends it with exit code 0. An absent key has no line. With -w json, each state
+is one line, {"Items":[...]}. If the keys change faster than watch can print them, it skips states.
+
+--timeout limits only the wait for the first state. After that, watch never gives up: if its server
+fails, it tries the other servers.`,
+		Example: examples("raftkv watch --prefix config/", "raftkv watch ready --count 2"),
+		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			byPrefix := cmd.Flags().Changed("prefix")
 			switch {
@@ -32,7 +36,7 @@ faster than watch can print them, it skips states. --timeout limits only the fir
 			case cmd.Flags().Changed("limit") && (!byPrefix || w.Limit < 1 || w.Limit > api.MaxScanLimit):
 				return refused("invalid --limit %d; use 1 to %d, with --prefix", w.Limit, api.MaxScanLimit)
 			case count < 0:
-				return refused("invalid --count %d; use 1 or more, or 0 for no end", count)
+				return refused("invalid --count %d; use 1 or more, or 0 for no limit", count)
 			case !byPrefix:
 				w.Key = args[0]
 			}
@@ -43,8 +47,8 @@ faster than watch can print them, it skips states. --timeout limits only the fir
 		},
 	}
 	f.addTo(cmd)
-	cmd.Flags().StringVar(&w.Prefix, "prefix", "", "watch all keys that begin with this")
-	cmd.Flags().IntVar(&w.Limit, "limit", 0, "with --prefix: watch only the first keys")
+	cmd.Flags().StringVar(&w.Prefix, "prefix", "", "watch all keys that begin with PREFIX")
+	cmd.Flags().IntVar(&w.Limit, "limit", 0, "with --prefix: watch only the first N keys")
 	cmd.Flags().IntVar(&count, "count", 0, "end after this many states; 2 waits for one change")
 	cmd.Flags().BoolVar(&inBase64, "base64", false, "print values in base64")
 	return cmd

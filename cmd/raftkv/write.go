@@ -172,7 +172,7 @@ func writeFailure(w kvclient.Write, err error) *failure {
 		a.failed += fmt.Sprintf(": operation %d, %s", txn.Failed, describe(w.Txn.Operations[txn.Failed]))
 	}
 	a.unknown = func(open *kvclient.UnknownError) *failure {
-		next := "run `raftkv session resume` to find out; the next write gives it up"
+		next := "run `raftkv session resume` to find out; any other write abandons this one"
 		switch {
 		case open.IdempotencyKey != "":
 			next = "to find out, repeat the command with the same --idempotency-key"

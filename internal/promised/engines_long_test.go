@@ -3,6 +3,7 @@
 package promised
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"path"
@@ -16,7 +17,14 @@ import (
 	"raftkv/internal/kv/promise"
 )
 
-var flagInHelp = regexp.MustCompile(`(?m)^  -(\S+)( \S+)?`)
+var flagInHelp = regexp.MustCompile(`(?m)^  --(\S+)( \S+)?`)
+
+// kindOfPlaceholder translates the placeholders of the help into the kinds of value that engines.txt lists.
+var kindOfPlaceholder = map[string]string{
+	" N": " uint", " DURATION": " duration", " FORMAT": " format", " LEVEL": " level", " NAME,...": " value",
+	" ADDR": " string", " ADDR,...": " string", " HTTPADDR": " string", " ID=ADDR,...": " string",
+	" DIR": " string", " NAME": " string", " PREFIX": " string", " SIZE": " string",
+}
 
 func TestPromisedEngines(t *testing.T) {
 	modules, err := filepath.Glob("../../engines/*/go.mod")
@@ -33,7 +41,7 @@ func TestPromisedEngines(t *testing.T) {
 			help, err := cmd.CombinedOutput()
 			require.NoError(t, err, string(help))
 			for _, m := range flagInHelp.FindAllStringSubmatch(string(help), -1) {
-				lines = append(lines, strings.TrimSuffix(name+" serve --"+m[1]+":"+m[2], ":"))
+				lines = append(lines, strings.TrimSuffix(name+" serve --"+m[1]+":"+cmp.Or(kindOfPlaceholder[m[2]], m[2]), ":"))
 			}
 		}
 	}

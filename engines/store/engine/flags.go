@@ -1,14 +1,18 @@
 package engine
 
 import (
+	"cmp"
+	"errors"
 	"flag"
 	"fmt"
+	"slices"
+	"strings"
 
 	"raftkv/internal/kv/daemon"
 	"raftkv/internal/kv/setting"
 )
 
-// typedValue gives a value of package flag the type that the help shows.
+// typedValue makes a value of package flag a setting.Value.
 type typedValue struct {
 	flag.Value
 	kind string
@@ -16,8 +20,31 @@ type typedValue struct {
 
 func (v typedValue) Type() string { return v.kind }
 
-// asTyped makes flags read their values as raftkv does, until restore is called. It adds text to
-// their help.
+func (v typedValue) Set(text string) error {
+	err := v.Value.Set(text)
+	if err != nil && v.kind == "uint" { // package flag says only "parse error"
+		return errors.New("must be a non-negative integer")
+	}
+	return err
+}
+
+// printHelp prints text and the flags in the form of raftkv's help, as in --id N. Package flag would
+// print -id uint.
+func printHelp(flags *flag.FlagSet, text string) {
+	out := flags.Output()
+	fmt.Fprintf(out, "%s\n\nFlags:\n", text)
+	flags.VisitAll(func(f *flag.Flag) {
+		kind, _ := flag.UnquoteUsage(f)
+		placeholder, usage := setting.Placeholder(f.Name, cmp.Or(kind, "bool"), f.Usage)
+		if !slices.Contains([]string{"", "0", "false"}, f.DefValue) {
+			usage += " (default " + f.DefValue + ")"
+		}
+		fmt.Fprintf(out, "  %s\n        %s\n", strings.TrimSpace("--"+f.Name+" "+placeholder), usage)
+	})
+}
+
+// asTyped makes flags read their values as raftkv does, until restore is called. Their help
+// begins with text.
 func asTyped(flags *flag.FlagSet, text string) (restore func()) {
 	own := map[*flag.Flag]flag.Value{}
 	flags.VisitAll(func(f *flag.Flag) {
@@ -30,18 +57,16 @@ func asTyped(flags *flag.FlagSet, text string) (restore func()) {
 			f.Value = value
 		}
 	}
-	usage := flags.Usage
 	flags.Usage = func() {
-		restore() // the help shows the type only for the values of package flag
-		usage()
-		_, _ = fmt.Fprintf(flags.Output(), "\n%s\n", text)
+		restore() // flag.UnquoteUsage knows the kind only of the values of package flag
+		printHelp(flags, text)
 	}
 	return restore
 }
 
 // readFlags reads the arguments of serve, and then the variables of the other flags.
 func readFlags(args []string) (setting.Variables, error) {
-	defer asTyped(flag.CommandLine, daemon.VariablesHelp)()
+	defer asTyped(flag.CommandLine, "Serve runs one server until SIGINT or SIGTERM.\n\n"+daemon.VariablesHelp)()
 	if err := flag.CommandLine.Parse(args); err != nil {
 		return nil, err
 	}

@@ -23,12 +23,30 @@ import (
 	"raftkv/raft/certs"
 )
 
+// help is the help of a program. The argument is the program's name.
+const help = `%[1]s runs a server of the raftkv store on another consensus engine.
+
+Commands:
+  serve     Run one server
+  health    Ask one server whether it is ready, or live
+  version   Print the version
+
+Use "%[1]s serve --help" for the flags. To read and write keys, use the program raftkv:
+
+  raftkv put greeting hello --endpoints 127.0.0.1:8080
+`
+
 // Main runs the command serve until SIGINT or SIGTERM, or the command health. Define the engine's
 // own flags before the call; each gets a RAFTKV_… variable. prepare completes config when the flags
 // have been read. Health checks are answered while it runs.
 func Main(config *kvservice.NodeConfig, prepare func(context.Context) error) {
+	program := strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")
 	if len(os.Args) == 2 && slices.Contains([]string{"--version", "-version", "-v", "version"}, os.Args[1]) {
-		fmt.Println(release.Line(strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")))
+		fmt.Println(release.Line(program))
+		return
+	}
+	if len(os.Args) == 2 && slices.Contains([]string{"--help", "-help", "-h", "help"}, os.Args[1]) {
+		fmt.Printf(help, program)
 		return
 	}
 	var f serveFlags

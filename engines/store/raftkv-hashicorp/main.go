@@ -30,8 +30,8 @@ func main() {
 	flag.DurationVar(&config.ElectionTimeout, "election-timeout", 500*time.Millisecond, "shortest time without a leader before an election")
 	data := flag.String("data", "", "data directory; created at the first start")
 	cluster := flag.String("cluster", "", "raft addresses of all servers: 1=ADDR,2=ADDR,…")
-	join := flag.String("join", "", "refused: the members are fixed")
-	flag.String("advertise-raft", "", "ignored: --cluster has the address")
+	join := flag.String("join", "", "not supported, because the members cannot change on this engine")
+	flag.String("advertise-raft", "", "ignored, because --cluster has the address")
 	engine.Main(&config, func(ctx context.Context) error {
 		if *join != "" {
 			return errors.New("the members cannot change on this engine; use --cluster, not --join")

@@ -50,6 +50,8 @@ func AsTyped(name string, v Value) Value {
 		return cleaned{v, Trim, checkFloat}
 	case kind == "duration":
 		return cleaned{v, Trim, checkDuration}
+	case kind == "bool":
+		return cleaned{v, Trim, checkBool}
 	case name == "log-level":
 		return cleaned{v, Trim, checkLogLevel}
 	case slices.Contains(addressFlags, name):
@@ -100,6 +102,13 @@ func checkDuration(s string) error {
 		return errors.New("use a number and its unit, such as 500ms, 1.5s, 10m or 48h")
 	case d < 0:
 		return errors.New("a duration cannot be negative")
+	}
+	return nil
+}
+
+func checkBool(s string) error {
+	if _, err := strconv.ParseBool(s); err != nil {
+		return errors.New("must be true or false")
 	}
 	return nil
 }

@@ -1,0 +1,91 @@
+package main
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+const rootHelp = `Raftkv runs and uses a replicated key/value store that is built on the Raft consensus algorithm.
+
+Exit codes:
+  0  done
+  1  refused, or a wrong command line; nothing was done
+  2  the key is absent
+  3  a condition failed
+  4  the cluster is unavailable; nothing was done, so try again later
+  5  the outcome is unknown, or the command stopped halfway; the message says how to go on
+  6  scan has more keys`
+
+// addGroup adds commands to root, and lists them under a title in the help.
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
+	for _, cmd := range commands {
+		cmd.GroupID = title
+	}
+	root.AddCommand(commands...)
+}
+
+// examples formats command lines for cobra.Command.Example.
+func examples(lines ...string) string { return "  " + strings.Join(lines, "\n  ") }
+
+// habits has advice for the commands and flags that users of etcdctl type out of habit. A key is the
+// command line up to the word that raftkv does not know, or a flag alone if the advice is for all commands.
+var habits = map[string]string{
+	"raftkv endpoint":        "use `raftkv status`, `raftkv health` or `raftkv check`",
+	"raftkv lease":           "a TTL belongs to a key here: use `raftkv put KEY VALUE --ttl 10s` and `raftkv renew`",
+	"raftkv elect":           "use `raftkv lock KEY -- COMMAND`",
+	"raftkv move-leader":     "use `raftkv leader transfer ID`",
+	"raftkv make-mirror":     "to copy keys once, use `raftkv export` and `raftkv import`",
+	"raftkv compaction":      "servers compact their logs themselves; `raftkv snapshot take` makes them take a snapshot now",
+	"raftkv defrag":          "servers need no defragmentation; `raftkv snapshot take` makes them take a snapshot now",
+	"raftkv alarm":           "use `raftkv status`",
+	"raftkv snapshot status": "use `raftkv snapshot inspect FILE`",
+
+	"raftkv get --prefix":                "use `raftkv scan PREFIX --all`",
+	"raftkv get --from-key":              "use `raftkv scan --after KEY`, which begins after KEY",
+	"raftkv get --keys-only":             "use `raftkv scan PREFIX --keys-only`",
+	"raftkv get --count-only":            "use `raftkv scan PREFIX --count`",
+	"raftkv get --limit":                 "use `raftkv scan PREFIX --limit N`",
+	"raftkv get --print-value-only":      "omit it, because get prints only the value",
+	"raftkv scan --count-only":           "use --count",
+	"raftkv put --lease":                 "use --ttl DURATION",
+	"raftkv delete --prefix":             "write the prefix after the flag: `raftkv delete --prefix PREFIX`",
+	"raftkv watch --prefix":              "write the prefix after the flag: `raftkv watch --prefix PREFIX`",
+	"raftkv member add --peer-urls":      "use `raftkv member add ID=ADDR`, with the new server's --raft address",
+	"raftkv snapshot restore --data-dir": "use --data",
+
+	"--rev":             "the store keeps only the current value of each key",
+	"--prev-kv":         "with -w json, a write prints the previous value",
+	"--cacert":          certsAdvice,
+	"--cert":            certsAdvice,
+	"--key":             certsAdvice,
+	"--command-timeout": "use --timeout",
+	"--dial-timeout":    "use --timeout",
+}
+
+const certsAdvice = "for TLS, use --certs DIR (see `raftkv cert --help`)"
+
+// usageAdvice says how to correct a command line that cobra has refused with err.
+func usageAdvice(cmd *cobra.Command, err error) string {
+	var word string // that cobra could not use
+	if missing, ok := errors.AsType[*pflag.NotExistError](err); ok {
+		word = "--" + missing.GetSpecifiedName()
+	} else if empty, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {
+		word = "--" + empty.GetSpecifiedName()
+	}
+	if cmd.HasSubCommands() && cmd.Flags().NArg() > 0 { // an unknown command, perhaps with flags of its own
+		word = cmd.Flags().Arg(0)
+	}
+	for _, key := range []string{cmd.CommandPath() + " " + word, word} {
+		if advice, ok := habits[key]; ok {
+			return advice
+		}
+	}
+	if cmd.HasSubCommands() {
+		return "see `" + cmd.CommandPath() + " --help`"
+	}
+	return "usage: " + cmd.UseLine()
+}
