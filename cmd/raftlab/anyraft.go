@@ -20,6 +20,9 @@ import (
 // tries is how often --seed runs its seed. The order of goroutines is left to chance.
 const tries = 20
 
+// clusterOfOne is the note for a Raft that fails only the story with a single server.
+const clusterOfOne = "a cluster of one does not work, which most courses do not ask for"
+
 // folderTest is raftlab test DIR.
 type folderTest struct {
 	anyraft.Options
@@ -114,7 +117,7 @@ func (f *folderTest) print(o anyraft.Outcome) {
 	case o.Status == anyraft.Skipped:
 		title = o.Text
 	case o.Status == anyraft.Remark:
-		title = "a cluster of one does not work, which neither style asks for"
+		title = clusterOfOne
 	case o.Status == anyraft.OK && o.Reached == 0:
 		title += " (this Raft never got into the situation)"
 	}
@@ -138,8 +141,8 @@ func (f *folderTest) indent(lines ...string) {
 func (f *folderTest) explain(o anyraft.Outcome) {
 	f.indent(fmt.Sprintf("%s: %s", o.Rule, o.Text), fmt.Sprintf("at %.3f s of seed %d, in a cluster of %d", o.Moment().Seconds(), o.Seed, o.Servers))
 	// One bug often fails several stories, so only the first failure shows its steps.
-	if steps := o.Steps(false); !f.Trace && f.outcomes[anyraft.Fail]+f.outcomes[anyraft.Limit] == 1 || !f.Trace && f.Only != "" {
-		f.indent(append([]string{"", "The last steps:"}, append(steps[max(0, len(steps)-20):], "")...)...)
+	if !f.Trace && (f.outcomes[anyraft.Fail]+f.outcomes[anyraft.Limit] == 1 || f.Only != "") {
+		f.printLastSteps(o)
 	}
 	if o.Goroutines != "" {
 		f.indent(o.Goroutines)
@@ -151,6 +154,10 @@ func (f *folderTest) explain(o anyraft.Outcome) {
 		}
 	}
 	f.offer(o, repeat)
+}
+
+func (f *folderTest) printLastSteps(o anyraft.Outcome) {
+	f.indent(slices.Concat([]string{"", "The last steps:"}, o.LastSteps(), []string{""})...)
 }
 
 // offer prints the commands that repeat a run and show it.

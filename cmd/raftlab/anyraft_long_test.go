@@ -32,3 +32,25 @@ func TestFolderWithABug(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, frames, "The run fails at “Leader completeness”")
 }
+
+// python returns the path of a copy of the Raft of docs/protocol in which old is replaced.
+func python(t *testing.T, old, replacement string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "protocol", "raft.py"))
+	require.NoError(t, err)
+	require.Contains(t, string(text), old)
+	name := filepath.Join(t.TempDir(), "raft.py")
+	require.NoError(t, os.WriteFile(name, []byte(strings.Replace(string(text), old, replacement, 1)), 0o600))
+	return name
+}
+
+func TestProgramThatAlwaysSaves(t *testing.T) {
+	out, err := lab(t, "test", "--only", "votes", "--seed", "1", "--", "python3", python(t, "if [term, voted_for, log] != saved:", "if True:"))
+	require.NoError(t, err, out)
+}
+
+func TestClusterOfOneIsANoteForAProgram(t *testing.T) {
+	out, err := lab(t, "test", "--only", "alone", "--", "python3", python(t, "    count_vote(me)\n", "    votes.add(me)\n"))
+	require.NoError(t, err, out)
+	require.Regexp(t, `note +alone +a cluster of one does not work`, out)
+}

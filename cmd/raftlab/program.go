@@ -12,6 +12,7 @@ import (
 
 	"raftkv/internal/anyraft"
 	"raftkv/internal/labs/judge"
+	"raftkv/rafttest"
 )
 
 func newTest() *cobra.Command {
@@ -71,8 +72,12 @@ input and writes answers to its standard output, as lines of JSON. docs/protocol
 		}
 		var found error
 		o.Report = func(r judge.Result) {
-			r.Replay = fmt.Sprintf("raftlab test --only %s --seed %d --trace -- %s", r.ID, r.Seed, strings.Join(program, " "))
+			r.Replay = fmt.Sprintf("raftlab test --only %s --seed %d --trace -- %s", r.ID, r.Seed, strings.Join(rafttest.Map(program, anyraft.Quote), " "))
 			r.Hint = ""
+			if r.ID == "alone" && r.Status == judge.Fail {
+				fmt.Fprintf(out, "  %-5s %-14s %s\n        replay  %s\n", anyraft.Remark, r.ID, clusterOfOne, r.Replay)
+				return
+			}
 			printResult(out, r)
 			if r.Status != judge.OK {
 				found = errNotAll

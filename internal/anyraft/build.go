@@ -104,14 +104,8 @@ func (r *Raft) workspace() (map[string]string, error) {
 }
 
 func (p *Program) compile(ctx context.Context, files map[string]string) error {
-	for name, text := range files {
-		to := filepath.Join(p.dir, filepath.FromSlash(name))
-		if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
-			return err
-		}
-		if err := os.WriteFile(to, []byte(text), 0o600); err != nil {
-			return err
-		}
+	if err := writeFiles(p.dir, files); err != nil {
+		return err
 	}
 	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", p.binary(), "./main")
 	cmd.Dir = p.dir

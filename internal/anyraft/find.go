@@ -52,6 +52,8 @@ type Raft struct {
 	pkg          *pkg
 	start        *ast.FuncDecl
 	startFile    *file
+
+	data map[string]string // the files that the code may open at run time; see dataFiles
 }
 
 // Find returns the Raft in dir or below it. If there are several, and none in dir itself, the

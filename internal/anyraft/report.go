@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"raftkv/internal/anyraft/drive"
 )
@@ -20,38 +21,112 @@ func (o Outcome) Moment() time.Duration {
 	return o.Events[len(o.Events)-1].At
 }
 
-// Steps returns the run as lines. If all is false, it leaves out lost messages, and the steps
-// before the last one that have changed nothing, such as most heartbeats.
-func (o Outcome) Steps(all bool) []string {
-	type line struct {
-		text string
-		dull bool
+// stepLine is a line of the report of a run.
+type stepLine struct {
+	text    string
+	routine bool // a lost message, or a step that has changed nothing
+	printed bool // by the tested code
+}
+
+// Steps returns the run as lines, with what the tested code has printed between them. If all is
+// false, it leaves out lost messages, and the steps before the last one that have changed nothing,
+// such as most heartbeats.
+func (o Outcome) Steps(all bool) (texts []string) {
+	for _, l := range o.stepLines(all) {
+		texts = append(texts, l.text)
 	}
-	var lines []line
-	step := -1 // the line of the latest step
+	return texts
+}
+
+// LastSteps returns the end of Steps(false). It shortens long stretches of prints, so that they
+// cannot push the steps off the screen.
+func (o Outcome) LastSteps() (texts []string) {
+	const mostSteps, mostPrints, mostFinalPrints, mostLetters = 20, 8, 30, 300
+	steps, prints, skipped, most := 0, 0, 0, mostFinalPrints
+	endStretch := func() {
+		if skipped > 0 {
+			texts = append(texts, fmt.Sprintf("           … %d more printed lines; add --trace to see them", skipped))
+		}
+		prints, skipped = 0, 0
+	}
+	for _, l := range slices.Backward(o.stepLines(false)) {
+		switch {
+		case l.printed && prints < most && steps < mostSteps:
+			if prints++; utf8.RuneCountInString(l.text) > mostLetters {
+				l.text = fmt.Sprintf("%.*s…", mostLetters, l.text)
+			}
+			texts = append(texts, l.text)
+		case l.printed:
+			skipped++
+		case steps < mostSteps:
+			if prints > 0 {
+				most = mostPrints
+			}
+			endStretch()
+			steps, texts = steps+1, append(texts, l.text)
+		}
+	}
+	endStretch()
+	slices.Reverse(texts)
+	return texts
+}
+
+func (o Outcome) stepLines(all bool) []stepLine {
+	var lines []stepLine
+	if o.printsLeftOut > 0 {
+		lines = append(lines, stepLine{text: fmt.Sprintf("(Your code has printed more than %d MB. The first %d bytes are left out.)", drive.OutputLimit>>20, o.printsLeftOut), printed: true})
+	}
+	step := -1 // the index in lines of the latest step
 	for _, e := range o.Events {
 		at := fmt.Sprintf("%7.3f s  ", e.At.Seconds())
 		switch {
 		case e.Kind == drive.Step:
 			step = len(lines)
-			lines = append(lines, line{fmt.Sprintf("%sserver %d: %s", at, e.Server, e.Text), true})
+			lines = append(lines, stepLine{text: fmt.Sprintf("%sserver %d: %s", at, e.Server, e.Text), routine: true})
 		case e.Kind == drive.Changed && !e.Timer && step >= 0:
-			lines[step] = line{text: lines[step].text + " => " + e.Text}
+			lines[step] = stepLine{text: lines[step].text + " => " + e.Text}
 		case e.Kind == drive.Changed:
-			lines = append(lines, line{text: fmt.Sprintf("%sserver %d => %s", at, e.Server, e.Text)})
+			lines = append(lines, stepLine{text: fmt.Sprintf("%sserver %d => %s", at, e.Server, e.Text)})
 		case e.Kind == drive.Note:
-			lines = append(lines, line{text: at + e.Text})
+			lines = append(lines, stepLine{text: at + e.Text})
 		case e.Kind == drive.Lost:
-			lines = append(lines, line{fmt.Sprintf("%slost from server %d to server %d: %s", at, e.Server, e.To, e.Text), true})
+			lines = append(lines, stepLine{text: fmt.Sprintf("%slost from server %d to server %d: %s", at, e.Server, e.To, e.Text), routine: true})
+		case e.Kind == drive.Printed:
+			prefix := at + "  " + printer(e) + " prints | "
+			for text := range strings.Lines(e.Text) {
+				if text = strings.TrimRight(text, " \r\n"); text != "" {
+					lines = append(lines, stepLine{text: prefix + strings.ToValidUTF8(text, "?"), printed: true})
+				}
+			}
 		}
 	}
-	var texts []string
-	for i, l := range lines {
-		if all || !l.dull || i == step || o.Rule == "Liveness" && i >= len(lines)-8 {
-			texts = append(texts, l.text)
+	// If the cluster makes no progress, its latest messages show why, although they change nothing.
+	keep := 0
+	if o.Rule == "Liveness" {
+		keep = 8
+	}
+	var kept []stepLine
+	for i, l := range slices.Backward(lines) {
+		if all || !l.routine || i == step || keep > 0 {
+			kept = append(kept, l)
+		}
+		if !l.printed {
+			keep--
 		}
 	}
-	return texts
+	slices.Reverse(kept)
+	return kept
+}
+
+// printer returns who has printed the text of an event.
+func printer(e drive.Event) string {
+	switch {
+	case e.Clerk != "":
+		return drive.ClerkNote + e.Clerk
+	case e.Server < 0:
+		return "your code"
+	}
+	return fmt.Sprint("server ", e.Server)
 }
 
 var (

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -39,11 +40,14 @@ type Outcome struct {
 	Events []drive.Event // of the run that failed, or of the last one if Options.Trace is set
 
 	Request Request // that a failure of a service is about
+
+	printsLeftOut int64  // bytes at the beginning of the tested code's output that Events lacks
+	logField      string // Found.Log of the first story; the stories of a service only draw this field
 }
 
 // Options are the settings of [Program.Test].
 type Options struct {
-	Only      string   // the name of a story; "" runs all
+	Only      string   // the name of a story; "" runs all. With a name, Outcome.Events also has what the tested code prints.
 	Seeds     []uint64 // nil means those of each story
 	Log, Vote string   // the names of these fields; "" searches them
 	Trace     bool
@@ -53,6 +57,7 @@ type Options struct {
 // report in the order of the stories. An error is never the fault of the Raft.
 func (p *Program) Test(ctx context.Context, o Options, report func(Outcome)) error {
 	job := drive.Job{Story: drive.Calm, Seeds: []uint64{1}, Found: drive.Found{Log: o.Log, Vote: o.Vote}}
+	job.Journal.Prints = o.Only != ""
 	if o.Only == drive.Calm && o.Seeds != nil {
 		job.Seeds = o.Seeds
 	}
@@ -63,6 +68,7 @@ func (p *Program) Test(ctx context.Context, o Options, report func(Outcome)) err
 	if !calm.Found.Leader {
 		calm.Found = drive.Found{} // it can still have the user's names
 	}
+	calm.logField = calm.Found.Log
 	report(calm)
 
 	stories := slices.DeleteFunc(slices.Clone(drive.Stories[1:]), func(s drive.Story) bool { return o.Only != "" && s.Name != o.Only })
@@ -133,7 +139,8 @@ func (p *Program) play(ctx context.Context, story drive.Story, calm Outcome, o O
 	for some := range slices.Chunk(seeds, together) {
 		before := out
 		var err error
-		out, err = p.run(ctx, story, drive.Job{Story: story.Name, Seeds: some, Found: calm.Found}, o.Trace)
+		journal := drive.JournalOptions{Prints: o.Only != "", Log: calm.logField}
+		out, err = p.run(ctx, story, drive.Job{Story: story.Name, Seeds: some, Found: calm.Found, Journal: journal}, o.Trace)
 		out.Runs, out.Reached = out.Runs+before.Runs, out.Reached+before.Reached
 		if err != nil || out.Status != OK {
 			return out, err
@@ -154,11 +161,15 @@ var limits = program.Limits{CPU: 5 * time.Minute, Memory: 4 << 30, FileSize: 1 <
 
 func (p *Program) run(ctx context.Context, story drive.Story, job drive.Job, trace bool) (Outcome, error) {
 	out := Outcome{Story: story, Status: OK}
-	dir, err := os.MkdirTemp(p.dir, "run-") // files that the Raft writes go here, too
+	top, err := os.MkdirTemp(p.dir, "run-") // files that the Raft writes go here, too
 	if err != nil {
 		return out, err
 	}
-	defer os.RemoveAll(dir)
+	defer os.RemoveAll(top)
+	dir, err := p.newWorkDir(top)
+	if err != nil {
+		return out, err
+	}
 	text, err := json.Marshal(job)
 	if err != nil {
 		return out, err
@@ -166,13 +177,13 @@ func (p *Program) run(ctx context.Context, story drive.Story, job drive.Job, tra
 	if err := os.WriteFile(filepath.Join(dir, drive.JobFile), text, 0o600); err != nil {
 		return out, err
 	}
-	printed, err := os.Create(filepath.Join(dir, "stderr")) // a pipe would cost a wake-up for each line
+	printed, err := os.Create(filepath.Join(dir, drive.OutputFile)) // a pipe would cost a wake-up for each line
 	if err != nil {
 		return out, err
 	}
 	defer printed.Close()
 	cmd := exec.CommandContext(ctx, p.binary())
-	cmd.Dir, cmd.Stderr = dir, printed
+	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, printed, printed
 	cmd.Env = append(cmd.Environ(), "GOTRACEBACK=single")
 	if err := limits.Start(cmd); err != nil {
 		return out, err
@@ -183,7 +194,8 @@ func (p *Program) run(ctx context.Context, story drive.Story, job drive.Job, tra
 	}
 	text, _ = os.ReadFile(filepath.Join(dir, drive.ResultFile)) // it is missing if the Raft dies in an init function
 	if json.Unmarshal(text, &out.Result) != nil || !out.Done {
-		if err := out.died(tail(printed), ended); err != nil {
+		exitStack, _ := os.ReadFile(filepath.Join(dir, drive.ExitFile)) // it is missing unless the code has called log.Fatal or the like
+		if err := out.died(tail(printed), string(exitStack), ended); err != nil {
 			return out, err
 		}
 		p.excuse(&out)
@@ -199,7 +211,7 @@ func (p *Program) run(ctx context.Context, story drive.Story, job drive.Job, tra
 		out.Status = Fail
 	}
 	if out.Status != OK || trace {
-		out.Events = readEvents(filepath.Join(dir, drive.JournalFile))
+		out.Events, out.printsLeftOut = withPrints(readEvents(filepath.Join(dir, drive.JournalFile)), printed, !out.Done && out.Rule != "No exit")
 		out.Events = slices.DeleteFunc(out.Events, func(e drive.Event) bool { return e.At > out.Request.end() })
 		out.Goroutines = p.ownFrames(out.Goroutines)
 	}
@@ -217,30 +229,45 @@ func tail(f *os.File) string {
 	return string(data[:n])
 }
 
-var lastWords = regexp.MustCompile(`(?s)\b(?:panic|fatal error): (.*?)\n(?:.*?\n)??(goroutine \d+ .*?)(?:\n\n|$)`)
+var lastWords = regexp.MustCompile(`(?s)^(?:panic|fatal error): (.*?)\n(?:.*?\n)??(goroutine \d+ .*?)(?:\n\n|$)`)
 
-// died fills in why a process has ended without a result.
-func (o *Outcome) died(printed string, ended error) error {
+// died fills in why a process has ended without a result. printed is the end of its output, and
+// exitStack is the content of [drive.ExitFile].
+func (o *Outcome) died(printed, exitStack string, ended error) error {
 	if _, why, ok := strings.Cut(printed, drive.Trouble); ok {
 		return fmt.Errorf("%s%s", drive.Trouble, why)
 	}
-	if m := lastWords.FindStringSubmatch(printed); m != nil {
+	var exit *exec.ExitError
+	failed := errors.As(ended, &exit)
+	// The runtime exits with 2 after a panic.
+	if m := lastWords.FindStringSubmatch(printed[crashDump(printed):]); m != nil && failed && exit.ExitCode() == 2 {
 		o.Rule, o.Text, o.Goroutines = "No panic", m[1], m[2]
 		return nil
 	}
-	lines := strings.Split(strings.TrimSpace(printed), "\n")
-	o.Rule, o.Text = "No exit", fmt.Sprintf("the process has ended (%v); the last that it printed: %.300s", ended, lines[len(lines)-1])
-	if exit, ok := ended.(*exec.ExitError); ok && !exit.Exited() { //nolint:errorlint // Wait does not wrap it
-		o.Rule, o.Limit = "Too much time or memory", true
+	o.Rule, o.Text, o.Goroutines = "No exit", "your code has ended the process", exitStack
+	if failed && !exit.Exited() {
+		o.Rule, o.Text, o.Limit = "Too much time or memory", "the process was ended", true
+	}
+	if ended != nil {
+		o.Text += fmt.Sprintf(" (%v)", ended)
+	}
+	if printed = strings.TrimSpace(printed); printed != "" {
+		o.Text += fmt.Sprintf("; the last line that it printed: %.300s", printed[strings.LastIndex(printed, "\n")+1:])
 	}
 	return nil
 }
+
+// missingFile matches the error of package os for a file that does not exist, on Unix and on Windows.
+var missingFile = regexp.MustCompile(`: (no such file or directory|The system cannot find the (file|path) specified)`)
 
 // sharing matches what the runtime says if a channel or a timer goes from one bubble to another.
 var sharing = regexp.MustCompile(`synctest|^(time went backwards|bad ts|timer data corruption|racy use of timers|ts set in timer|wrong timers)`)
 
 // excuse turns a panic into a limit if it comes from how raftlab runs the Raft.
 func (p *Program) excuse(o *Outcome) {
+	if missingFile.MatchString(o.Text) {
+		o.Rule, o.Text, o.Limit = "A file is missing", o.Text+"; "+whichFilesAreCopied, true
+	}
 	if o.Rule != "No panic" {
 		return
 	}

@@ -189,6 +189,13 @@ func (r *Raft) sources() (files map[string]string, outside bool, err error) {
 	if files, err = c.generate(storage); err != nil {
 		return nil, false, err
 	}
+	compiled, err := c.compilerFiles()
+	if err != nil {
+		return nil, false, err
+	}
+	r.data = c.dataFiles()
+	maps.Copy(files, r.data)
+	maps.Copy(files, compiled)
 	for dir, p := range c.pkgs {
 		for _, f := range p.files {
 			if c.taken[f] {
@@ -320,6 +327,11 @@ func (c *copier) generate(storage string) (map[string]string, error) {
 			add(dir, "call", uses+"func (s *%s) Call(to %s, method string, args, reply interface{}) error { return raftlab.CallPeer(s, int(to), method, args, reply) }", network, parameters(call)[0])
 			f.replace(call.Name, "replacedCall")
 			connected = true
+		}
+		for _, f := range p.files {
+			if c.taken[f] && f.noteExits() {
+				add(dir, "exit", uses+"func %s() { raftlab.NoteExit() }", noteExitFunction)
+			}
 		}
 		for name := range c.used[dir] {
 			if name, ok := strings.CutPrefix(name, "stub "); ok && !slices.ContainsFunc(p.files, func(f *file) bool { return c.taken[f] && f.provides(map[string]bool{name: true}) }) {

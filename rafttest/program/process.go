@@ -44,14 +44,19 @@ type Process struct {
 	out    *bufio.Reader
 	errors tail
 
+	program *Program
+	node    *Node      // nil if the process is not a server
+	pipe    *printPipe // nil unless the program keeps prints
+
 	asked, written int // so far: events, and bytes of answers
 }
 
-func startProcess(l Limits, args []string) *Process {
+func startProcess(program *Program) *Process {
+	l, args := program.Limits, program.Args
 	if l == (Limits{}) {
 		l = DefaultLimits()
 	}
-	p := &Process{cmd: exec.Command(args[0], args[1:]...), limits: l}
+	p := &Process{cmd: exec.Command(args[0], args[1:]...), limits: l, program: program}
 	p.cmd.Stderr = &p.errors
 	p.cmd.WaitDelay = time.Second // for the children that it may leave
 	in, err := p.cmd.StdinPipe()
@@ -61,10 +66,16 @@ func startProcess(l Limits, args []string) *Process {
 		out, err = p.cmd.StdoutPipe()
 		p.out = bufio.NewReaderSize(out, 64<<10)
 	}
+	if err == nil && program.KeepPrints {
+		if p.pipe, err = newPrintPipe(&p.errors); err == nil {
+			p.cmd.Stderr = p.pipe.w
+		}
+	}
 	if err == nil {
 		err = l.Start(p.cmd)
 	}
 	if err != nil {
+		p.closePrints()
 		panic(rafttest.Failure(fmt.Sprintf("does not start: %v", err)))
 	}
 	return p
@@ -88,7 +99,11 @@ func (p *Process) Ask(event, answer any) {
 	if err != nil {
 		p.fail("%s", p.ending())
 	}
+	p.collectPrints()
 	if err := json.Unmarshal(line, answer); err != nil {
+		if !json.Valid(line) {
+			p.fail("answers %q, which is not JSON; write your own prints to the standard error", shorten(string(line)))
+		}
 		p.fail("answers %q, which is no answer: %v", shorten(string(line)), err)
 	}
 }
@@ -120,12 +135,14 @@ func (p *Process) Stop() {
 	if p.cmd.ProcessState == nil {
 		kill(p.cmd)
 		p.cmd.Wait()
+		p.closePrints()
 	}
 }
 
 // ending says why a process has ended by itself.
 func (p *Process) ending() string {
 	p.cmd.Wait()
+	p.closePrints()
 	printed := p.errors.String()
 	_, panicked, found := strings.Cut(printed, "panic: ")
 	switch {

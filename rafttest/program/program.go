@@ -16,7 +16,11 @@ type Program struct {
 	// Read can be nil. It turns a message into a value that a trace shows better than JSON.
 	Read func(json.RawMessage) any
 
+	// KeepPrints makes the processes keep what they write to their standard error, for [Program.Prints].
+	KeepPrints bool
+
 	running []*Process
+	prints  []printed // that Prints has not returned yet
 }
 
 // Disk is what a server has saved.
@@ -25,6 +29,7 @@ type Disk struct{ Saved json.RawMessage }
 // Start starts a server. It is a [rafttest.Start].
 func (p *Program) Start(id uint64, peers []uint64, disk *Disk) (*Node, rafttest.Effects) {
 	n := &Node{program: p, process: p.Run(), disk: disk, id: int(id), servers: len(peers) + 1, results: map[int]rafttest.Answer{}}
+	n.process.node = n
 	for voter := 1; voter <= n.servers; voter++ {
 		n.configuration.Voters = append(n.configuration.Voters, voter)
 	}
@@ -33,7 +38,7 @@ func (p *Program) Start(id uint64, peers []uint64, disk *Disk) (*Node, rafttest.
 
 // Run starts a process.
 func (p *Program) Run() *Process {
-	process := startProcess(p.Limits, p.Args)
+	process := startProcess(p)
 	p.running = append(p.running, process)
 	return process
 }
@@ -60,6 +65,10 @@ type Node struct {
 	snapshotDue   bool
 	configuration rafttest.Configuration
 	refusal       string // of the latest event
+
+	saves       int  // how many answers in a row have had a save
+	sameSaves   int  // how many answers to the event Saved in a row have repeated what is on the disk
+	alwaysSaves bool // the program puts its state into each answer, whether it has changed or not
 
 	now     func() time.Duration // nil without a cluster
 	calls   int
@@ -94,9 +103,11 @@ func (n *Node) do(e Event) rafttest.Effects {
 		ContactTimer:   n.timer(a.ContactTimer),
 		Commit:         rafttest.Map(a.Apply, Entry.entry),
 	}
-	if a.Save != nil {
+	if n.mustSave(e, a.Save) {
 		effects.Save = func() rafttest.Effects {
-			n.disk.Saved = a.Save
+			if !isNull(a.Save) || n.disk.Saved == nil {
+				n.disk.Saved = a.Save
+			}
 			return n.do(Event{Kind: Saved})
 		}
 	}

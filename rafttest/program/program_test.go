@@ -34,10 +34,15 @@ var programs = map[string]func(){
 			return part1.NewNode(id, peers, disk)
 		})
 	},
-	"writes nonsense": func() { program.Loop(func([]byte) any { return "ok" }) },
-	"writes too much": func() { program.Loop(func([]byte) any { return strings.Repeat("x", 1<<17) }) },
-	"panics":          func() { program.Loop(func([]byte) any { panic("write me: RV-1") }) },
-	"exits":           func() { os.Exit(3) },
+	"talks":            answering(talks),
+	"saves the same":   answering(savesTheSame),
+	"saves null":       answering(savesNull),
+	"saves a counter":  answering(savesACounter),
+	"prints to stdout": func() { fmt.Println("my own line"); serve(part1.NewNode) },
+	"writes nonsense":  func() { program.Loop(func([]byte) any { return "ok" }) },
+	"writes too much":  func() { program.Loop(func([]byte) any { return strings.Repeat("x", 1<<17) }) },
+	"panics":           func() { program.Loop(func([]byte) any { panic("write me: RV-1") }) },
+	"exits":            func() { os.Exit(3) },
 	"loops": func() {
 		for {
 		}
@@ -126,6 +131,7 @@ func TestPrograms(t *testing.T) {
 		{"right", limits, ""},
 		{"prints", limits, ""}, // what it prints is not an answer
 		{"writes nonsense", limits, `server 1 answers "\"ok\"", which is no answer`},
+		{"prints to stdout", limits, `server 1 answers "my own line", which is not JSON; write your own prints to the standard error`},
 		{"writes too much", limits, "server 1 writes an answer of more than 64 kB"},
 		{"panics", limits, "server 1 has panicked: write me: RV-1"},
 		{"exits", limits, "server 1 has ended (exit status 3)"},

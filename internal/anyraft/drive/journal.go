@@ -118,6 +118,9 @@ func (c *cluster) record(e Event) {
 }
 
 func (c *cluster) write(e Event) {
+	if e.Kind != Printed {
+		c.journal.output.server = nil // later output must be shown after this event
+	}
 	e.At = c.now
 	must(c.journal.json.Encode(e))
 }

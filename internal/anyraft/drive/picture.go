@@ -1,6 +1,7 @@
 package drive
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"strings"
@@ -83,7 +84,8 @@ func (k *clerk) recordCall(call *Call) {
 	h := &k.c.result.History
 	e := Event{Kind: Called, Server: k.id, Clerk: k.letter, Text: h.Text(call)}
 	if call.Returned != 0 {
-		e.Kind, e.Text = Returned, strings.TrimPrefix(h.Returns(call), "returns ")
+		result := strings.TrimSpace(strings.TrimPrefix(h.Returns(call), "returns"))
+		e.Kind, e.Text = Returned, cmp.Or(result, "done")
 	}
 	k.c.write(e)
 }

@@ -18,10 +18,10 @@ import (
 const (
 	// OutputFile is in the working directory. The caller must create it, and pass it as the
 	// standard output and the standard error.
-	OutputFile = "output.txt"
+	OutputFile = "raftlab-output.txt"
 
 	// ExitFile has the stack of the goroutine that has called os.Exit, log.Fatal or the like.
-	ExitFile = "exit.txt"
+	ExitFile = "raftlab-exit.txt"
 
 	// OutputLimit is how many of the latest bytes of output are kept at least.
 	OutputLimit = 8 << 20
@@ -39,7 +39,7 @@ type output struct {
 	dropped int64
 	used    bool // a seed has begun
 
-	// The server and the time of the latest Printed event.
+	// The server and the time of the latest event, if it is of the kind Printed.
 	server *server
 	at     time.Duration
 }

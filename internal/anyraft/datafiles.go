@@ -1,0 +1,179 @@
+package anyraft
+
+import (
+	"bytes"
+	"fmt"
+	"go/ast"
+	"go/build"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// A Raft can read files, such as its configuration. Each run gets its own copy of them, so that
+// it cannot change the user's files or those of another run. Students also keep huge logs beside
+// their code, so the copy has limits.
+const (
+	namedBytes   = 16 << 20 // for all files whose name is in the source
+	smallBytes   = 64 << 10 // for each other file
+	mostUnnamed  = 100      // of those other files, and of folders
+	mostSearched = 20_000   // files and folders of the module
+)
+
+// whichFilesAreCopied explains these limits to a user whose code misses a file.
+var whichFilesAreCopied = fmt.Sprintf("raftlab runs a copy of your module, which has the files whose names are in your code (up to %d MB in all) "+
+	"and small files beside your code; move the file into the module, or use an absolute path or go:embed", namedBytes>>20)
+
+// compiledSuffixes are those of the files other than Go that the go command compiles or links.
+var compiledSuffixes = []string{".c", ".cc", ".cpp", ".cxx", ".m", ".f", ".F", ".f90", ".for", ".s", ".S", ".sx", ".swig", ".swigcxx", ".syso"}
+
+// dataFiles returns the files that the copied code may open at run time, by their path in the
+// module. A path that ends with a slash is a folder, in which the code may want to create a file.
+func (c *copier) dataFiles() map[string]string {
+	var source []byte
+	for f := range c.taken {
+		source = append(source, f.text...)
+	}
+	files, named, unnamed, searched := map[string]string{}, int64(0), 0, 0
+	module := os.DirFS(c.r.root)
+	// The code may not need a file that cannot be read, so errors are ignored.
+	_ = fs.WalkDir(module, ".", func(name string, e fs.DirEntry, err error) error {
+		if searched++; searched > mostSearched {
+			return fs.SkipAll
+		}
+		if err != nil || name == "." || isBuildInput(e.Name()) {
+			return nil //nolint:nilerr // see above
+		}
+		isNamed, hidden := bytes.Contains(source, []byte(e.Name())), e.Name()[0] == '.'
+		isNear := !hidden && unnamed < mostUnnamed && c.isNear(name)
+		if e.IsDir() {
+			if e.Name() == ".git" || e.Name() == "vendor" || e.Name() == "node_modules" || hidden && !isNamed {
+				return fs.SkipDir
+			}
+			if isNear || isNamed && unnamed < mostUnnamed {
+				files[name+"/"] = ""
+				unnamed++
+			}
+			return nil
+		}
+		info, err := fs.Stat(module, name) // it follows a symbolic link
+		switch {
+		case err != nil || !info.Mode().IsRegular():
+			return nil //nolint:nilerr // see above
+		case isNamed && named+info.Size() <= namedBytes:
+			named += info.Size()
+		case isNear && info.Size() <= smallBytes:
+			unnamed++
+		default:
+			return nil
+		}
+		if text, err := fs.ReadFile(module, name); err == nil {
+			files[name] = string(text)
+		}
+		return nil
+	})
+	return files
+}
+
+// isBuildInput reports whether a file with this name would change what the go command builds.
+func isBuildInput(name string) bool {
+	return path.Ext(name) == ".go" || slices.Contains(compiledSuffixes, path.Ext(name)) || slices.Contains([]string{"go.mod", "go.sum", "go.work"}, name)
+}
+
+// isNear reports whether a path is at the top of the module, or in or below a copied package.
+func (c *copier) isNear(name string) bool {
+	for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
+		if c.pkgs[dir] != nil {
+			return true
+		}
+	}
+	return path.Dir(name) == "." || c.pkgs["."] != nil
+}
+
+// compilerFiles returns the files other than Go that the compiler needs, whatever their size: those
+// that go:embed names, and the C and assembly files of a package whose copied code needs them.
+func (c *copier) compilerFiles() (map[string]string, error) {
+	files := map[string]string{}
+	for dir, p := range c.pkgs {
+		found, _ := build.Default.ImportDir(p.dir, 0) // the compiler reports what is wrong with a package
+		var patterns []string
+		for _, pattern := range found.EmbedPatterns {
+			patterns = append(patterns, strings.TrimPrefix(pattern, "all:"))
+		}
+		if slices.ContainsFunc(p.files, func(f *file) bool { return c.taken[f] && f.needsOtherLanguage() }) {
+			patterns = slices.Concat(patterns, found.CFiles, found.CXXFiles, found.HFiles, found.SFiles)
+		}
+		folder := os.DirFS(p.dir)
+		for _, pattern := range patterns {
+			matches, _ := fs.Glob(folder, pattern) // the compiler also reports a malformed pattern
+			for _, match := range matches {
+				err := fs.WalkDir(folder, match, func(name string, e fs.DirEntry, err error) error {
+					if err != nil || !e.Type().IsRegular() || path.Ext(name) == ".go" || e.Name() == "go.mod" {
+						return err
+					}
+					text, err := fs.ReadFile(folder, name)
+					files[path.Join(dir, name)] = string(text)
+					return err
+				})
+				if err != nil {
+					return nil, fmt.Errorf("cannot copy a file of %s: %w", p.dir, err)
+				}
+			}
+		}
+	}
+	return files, nil
+}
+
+// needsOtherLanguage reports whether the file uses cgo, or declares a function without a body.
+func (f *file) needsOtherLanguage() bool {
+	return slices.ContainsFunc(f.syntax.Imports, func(spec *ast.ImportSpec) bool { return spec.Path.Value == `"C"` }) ||
+		slices.ContainsFunc(f.functions(), func(fn *ast.FuncDecl) bool { return fn.Body == nil })
+}
+
+// newWorkDir fills the folder top with the data files, and returns the working directory for one run.
+// As with go test, that is the folder of the tested package. The user may also start the code in the
+// Raft's folder or at the top of the module, so paths that are relative to those work, too.
+func (p *Program) newWorkDir(top string) (string, error) {
+	r := p.raft
+	home := r.below(r.pkg)
+	work := home
+	if r.Service != "" {
+		work = r.serviceFolder()
+	}
+	files := map[string]string{work + "/": ""}
+	maps.Copy(files, r.data)
+	if err := writeFiles(top, files); err != nil {
+		return "", err
+	}
+	dir := filepath.Join(top, filepath.FromSlash(work))
+	for _, base := range []string{home + "/", ""} {
+		for name, text := range r.data {
+			rest, ok := strings.CutPrefix(name, base)
+			if _, err := os.Lstat(filepath.Join(dir, rest)); ok && err != nil {
+				_ = writeFiles(dir, map[string]string{rest: text}) // it fails if a file has the name of one of its folders
+			}
+		}
+	}
+	return dir, nil
+}
+
+// writeFiles writes files below a folder. A name that ends with a slash is a folder.
+func writeFiles(top string, files map[string]string) error {
+	for name, text := range files {
+		folder, file := path.Split(name)
+		if err := os.MkdirAll(filepath.Join(top, filepath.FromSlash(folder)), 0o700); err != nil {
+			return err
+		}
+		if file == "" {
+			continue
+		}
+		if err := os.WriteFile(filepath.Join(top, filepath.FromSlash(name)), []byte(text), 0o600); err != nil {
+			return err
+		}
+	}
+	return nil
+}
