@@ -193,6 +193,9 @@ var tooMuch = regexp.MustCompile(`out of memory|cannot allocate memory|signal: k
 // otherPackage matches what the go command prints if a student's file begins with "package main".
 var otherPackage = regexp.MustCompile(`found packages .*\)`)
 
+// partImport matches the import path of a part, or of a package in it.
+var partImport = regexp.MustCompile(`^raftkv/(part\d)-`)
+
 // checkImports returns an error if a student's file uses a package, or a part of one, that is
 // not allowed. A program that could open files or start others could change the marks.
 func (l Lab) checkImports(name string, text []byte) error {
@@ -209,6 +212,9 @@ func (l Lab) checkImports(name string, text []byte) error {
 		imported, _ := strconv.Unquote(spec.Path.Value)
 		if slices.Contains(l.Allowed, imported) {
 			continue
+		}
+		if m := partImport.FindStringSubmatch(imported); m != nil && m[1] > l.Part {
+			return ProblemError(fmt.Sprintf("%s: this file imports %s, so it belongs to the lab %s; use your folder of %s", fset.PositionFor(spec.Pos(), false), imported, m[1], l.Part))
 		}
 		if !slices.ContainsFunc(l.Allowed, func(a string) bool { return strings.HasPrefix(a, imported+".") }) || spec.Name != nil {
 			return refuse(spec.Pos(), imported)

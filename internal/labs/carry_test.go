@@ -294,3 +294,29 @@ func TestMerge(t *testing.T) {
 	require.Equal(t, "func f(me ID, founders []ID) {}",
 		withNewParameters("func f(id ID, peers []ID) {}", "func f(me ID, others []ID) {}", "func f(id ID, founders []ID) {}"))
 }
+
+func TestAddedImportJoinsItsGroup(t *testing.T) {
+	const api, errs, maps, raft = "\t\"raftkv/part5-dedup/api\"\n", "\t\"errors\"\n", "\t\"maps\"\n", "\traft \"raftkv/part3-persistence\"\n"
+	block := func(lines string) string { return "import (\n" + lines + ")\n" }
+	ours, err := parsePackage(module{"ours.go": []byte("package p\n" + block(api+errs+maps+raft))})
+	require.NoError(t, err)
+	for _, c := range []struct{ imports, uses, want string }{
+		{block(errs + "\n" + raft), "errors.A, raft.A, api.A", errs + "\n" + raft + api},
+		{block(errs), "errors.A, maps.A, api.A", errs + maps + "\n" + api},
+		{block(raft), "raft.A, errors.A, maps.A", errs + maps + "\n" + raft},
+		{"import \"errors\" // mine\n", "errors.A, api.A", "\t\"errors\" // mine\n\n" + api},
+		{"", "errors.A, maps.A, raft.A, api.A", errs + maps + "\n" + raft + api},
+	} {
+		code := "\nvar _ = f(" + c.uses + ")\n"
+		f, err := parseGoFile("mine.go", "package p\n\n"+c.imports+code)
+		require.NoError(t, err)
+		text, err := f.render("mine.go", ours)
+		require.NoError(t, err)
+		require.Equal(t, "package p\n\n"+block(c.want)+code, string(text))
+	}
+}
+
+func TestFileOfALaterLabIsNamed(t *testing.T) {
+	err := load(t, "part6").checkImports("kvservice/kvservice.go", []byte(`package kvservice; import raft "raftkv/part7-reads"`))
+	require.ErrorContains(t, err, "so it belongs to the lab part7; use your folder of part6")
+}

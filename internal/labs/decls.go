@@ -165,19 +165,43 @@ func (f *goFile) render(name string, ours goPackage) ([]byte, error) {
 		}
 	}
 	if len(missing) > 0 {
-		slices.Sort(missing)
-		specs := strings.Join(missing, "\n")
-		switch before, rest, found := strings.Cut(f.head, "\nimport "); {
-		case !found:
-			text = f.head + "\n\nimport (\n" + specs + "\n)" + text[len(f.head):]
-		case strings.HasPrefix(rest, "("):
-			text = before + "\nimport (\n" + specs + "\n" + strings.TrimPrefix(rest[1:], "\n") + text[len(f.head):]
-		default:
-			first, more, _ := strings.Cut(rest+text[len(f.head):], "\n")
-			text = before + "\nimport (\n" + specs + "\n" + first + "\n)\n" + more
-		}
+		text = withImports(text, len(f.head), fset.File(file.Package), file, missing)
 	}
 	return withoutUnusedImports(name, text)
+}
+
+// withImports adds specs to the first import declaration of a file, or to a new declaration at the offset
+// headEnd. Packages of the standard library go into the first group, and our packages into the last one.
+// The caller must format the result, which sorts each group.
+func withImports(text string, headEnd int, positions *token.File, file *ast.File, specs []string) string {
+	isOurs := func(spec string) bool { return strings.Contains(spec, `"raftkv/`) }
+	before, block, after := text[:headEnd]+"\n\n", "", text[headEnd:]
+	firstIsOurs, lastIsOurs := false, false
+	if d, ok := file.Decls[0].(*ast.GenDecl); ok && d.Tok == token.IMPORT {
+		from, to := positions.Offset(d.Pos()), positions.Offset(d.End())
+		if d.Lparen.IsValid() {
+			block = text[positions.Offset(d.Lparen)+1 : to-1]
+		} else {
+			if rest, _, _ := strings.Cut(text[to:], "\n"); strings.HasPrefix(strings.TrimSpace(rest), "//") {
+				to += len(rest)
+			}
+			block = text[from+len("import") : to]
+		}
+		before, block, after = text[:from], strings.TrimSpace(block), text[to:]
+		if n := len(d.Specs); n > 0 {
+			firstIsOurs, lastIsOurs = isOurs(file.Imports[0].Path.Value), isOurs(file.Imports[n-1].Path.Value)
+		}
+	}
+	separator := map[bool]string{false: "\n", true: "\n\n"} // by whether a new group begins
+	for _, spec := range specs {
+		if isOurs(spec) {
+			firstIsOurs = firstIsOurs || block == ""
+			block, lastIsOurs = block+separator[!lastIsOurs]+spec, true
+		} else {
+			block, firstIsOurs = spec+separator[firstIsOurs]+block, false
+		}
+	}
+	return before + "import (\n" + strings.TrimSpace(block) + "\n)" + after
 }
 
 // snippet is a parsed declaration. Its methods map positions to the declaration's text.
