@@ -55,6 +55,20 @@ func TestAutograder(t *testing.T) {
 	require.Contains(t, textOf(t, dir, "results", "results.json"), "Marking did not finish")
 }
 
+// The loop of docs/teaching.md makes a folder for each student, and so a row. That includes a student whose
+// repository cannot be cloned, and the last line of a file that Notepad has saved.
+func TestCollectingSkipsNoStudent(t *testing.T) {
+	loop := regexp.MustCompile(`(?m)^while .*git clone.*students\.txt$`).FindString(textOf(t, "..", "..", "docs", "teaching.md"))
+	require.NotEmpty(t, loop)
+	dir := t.TempDir()
+	students := strings.ReplaceAll("ada DIR/work\r\n\r\nbob\tDIR/missing\r\ncy, DIR/work", "DIR", "file://"+dir)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "students.txt"), []byte(students), 0o600))
+	bash(t, dir, "git init -q work; set +e; "+loop)
+	require.DirExists(t, filepath.Join(dir, "submissions", "ada", ".git"))
+	require.DirExists(t, filepath.Join(dir, "submissions", "bob"))
+	require.DirExists(t, filepath.Join(dir, "submissions", "cy", ".git"))
+}
+
 // The step of the workflow that marks writes the points into the summary of the run.
 func TestStarter(t *testing.T) {
 	dir := t.TempDir()

@@ -223,7 +223,7 @@ func (b *Book) Write(run Class, log io.Writer) error {
 // rename gives today's logins to the marks that are named after an earlier upload.
 func (b *Book) rename(logins []string) {
 	old := without(loginsOf(latest(b.Known())), logins)
-	loginOf, _ := pair(logins, old, func(login, name string) bool { return isFormer(name, login) })
+	loginOf, _ := pair(logins, old, func(login, name string) bool { return isFormerLogin(name, login) })
 	for _, marks := range append(slices.Collect(maps.Values(b.stores)), b.late) {
 		for i, m := range marks {
 			if login, ok := loginOf[m.Login]; ok {

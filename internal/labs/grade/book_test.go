@@ -4,6 +4,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -79,4 +81,42 @@ func TestInterruptedRunIsKnown(t *testing.T) {
 		require.NoError(t, b.Add(Mark{Login: "ada", Key: "k"}))
 		b.Close()
 	}
+}
+
+func TestEachOutputShowsALateUpload(t *testing.T) {
+	t.Chdir(t.TempDir())
+	late := Mark{Login: "ada", Late: true}
+	for _, o := range []Outputs{{Part: "part1", CSV: "m.csv", JSON: "m.json", HTML: "pages"}, {Part: "part1", JSON: "scope", Gradescope: true}} {
+		b, err := OpenBook(o)
+		require.NoError(t, err)
+		require.NoError(t, b.Write(Class{Part: "part1", Marks: []Mark{late, {Login: "007"}}}, io.Discard))
+	}
+	require.Regexp(t, `,remarks,exact login,late upload\n007,.*,id:007,\nada,.*,late\n$`, contents(t, "m.csv"))
+	require.Equal(t, 1, strings.Count(contents(t, "m.json"), `"late": true`))
+	require.Regexp(t, `<th>same as<th>late upload\n.*007.*<td>\n.*ada.*<td>late\n`, contents(t, "pages", "index.html"))
+	require.Contains(t, contents(t, "pages", "ada.html"), "The upload is late.")
+	require.Contains(t, contents(t, "scope", "ada.json"), "the upload is late")
+	require.Contains(t, late.Summary(), "late")
+
+	record(t, Outputs{Part: "part1", CSV: "m.csv"}, 22, "ada") // the teacher has extended the deadline
+	require.NotContains(t, contents(t, "m.csv"), ",late\n")
+}
+
+func TestNoFormulaAtAnySeparator(t *testing.T) {
+	formula := regexp.MustCompile(`[,;|\t\r\n][ "]*[-=+@]| "*[-=+@][1=+@-]`)
+	for _, separator := range []string{"", ",", ";", "|", "\t", "\r", "\n", " "} {
+		for _, start := range []string{"=", "+", "-", "@", " =", `"=`, "=;=", "= ="} {
+			for _, text := range []string{separator + start + "1", "a" + separator + start + "1"} {
+				if text == "a"+start+"1" && !strings.ContainsAny(start, "; ") {
+					require.Equal(t, text, cell(text))
+				}
+				var table strings.Builder
+				require.NoError(t, Class{Marks: []Mark{{Login: text, Notes: []string{text}, Remarks: []string{text, text}, SameAs: text}}}.WriteCSV(&table))
+				require.NotRegexp(t, formula, table.String())
+			}
+		}
+	}
+	require.Equal(t, "101-5001 - Ada L", cell("101-5001 - Ada L"))
+	table := markInto(t, markInto(t, "", "a;=1"), "a;=1", "b")
+	require.Regexp(t, `^.*\na;'=1,.*,id:a%3B%3D1\nb,.*\n$`, markInto(t, table, "b"))
 }

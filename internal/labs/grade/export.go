@@ -1,18 +1,23 @@
 package grade
 
 import (
+	"cmp"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
-	"time"
 )
 
-// exported is what the name says that a learning platform has given to a file or folder.
-type exported struct {
+// upload is the information in a name that a learning platform has given to a file or folder.
+type upload struct {
 	platform string
-	login    string // the same in each export
-	own      string // the name that the student has given; can be ""
-	when     int64  // is greater for a later upload of this student; 0 if the name does not say
+	login    string // identifies the student or team, and is the same in every export
+	own      string // the file name that the student chose; can be ""
+	late     bool   // the platform marks the upload as late; only Canvas does this
+
+	// A name has at most one of these two, which tell a student's uploads apart.
+	number int64  // Canvas numbers all uploads in ascending order
+	date   string // as the platform wrote it
 }
 
 const (
@@ -21,59 +26,93 @@ const (
 )
 
 var (
-	// Name_7_assignsubmission_file, as a folder or before each file. The default team has no number.
+	// Name_7_assignsubmission_file, as a folder or as a prefix of each file. Moodle's default team has no number.
 	moodleName = regexp.MustCompile(`^(.+?)_assignsubmission_(?:[a-z]+_?)?(.*)$`)
-	// Title_login_attempt_2026-12-01-10-00-00_file, and a receipt that ends in .txt.
-	blackboardName = regexp.MustCompile(`^(.+?)_attempt_(\d{4}(?:-\d\d){5})_?(.*)$`)
-	// 101-5001 - Name - Dec 1, 2026 959 AM, as a folder or before each file.
-	brightspaceName = regexp.MustCompile(`^(\d+-\d+ - .+?) - (.*?\d{4}.*?)(?: - (.*))?$`)
-	// name_LATE_user_upload_file. With anonymous marking, anon_aB3x9 stands for name and user.
-	canvasName = regexp.MustCompile(`^(?:(?:LATE_)?(anon_[[:alnum:]]{5})|(.+?)(?:_(?i:late))?(_\d{3,}))_(?:(\d{3,})_(.*)|((?:text|link)\.html))$`)
-	// canvasAgain matches the number that Canvas adds if a student uploads a name again.
+	// Title_login_attempt_2026-12-01-10-00-00_file, and a receipt that ends in .txt. Some translations of "attempt" match, too.
+	blackboardName = regexp.MustCompile(`^(.+?)_(?i:attempt|poging|intento|tentativ[aeo]|versuch)_(\d{4}(?:-\d\d){5})_?(.*)$`)
+	// 101-5001 - Name - Dec 1, 2026 959 AM, as a folder or as a prefix of each file. More names can stand before
+	// the date, such as that of a team's member. The date is the first part with a year and another number.
+	brightspaceName = regexp.MustCompile(`^(\d+-\d+ - .+?) - (.*\d{4}.*)$`)
+	brightspaceDate = regexp.MustCompile(`\d{4}\D+\d|\d\D+\d{4}`)
+	// name_LATE_user_upload_file. With anonymous marking, anon_aB3x9 replaces name and user.
+	canvasName = regexp.MustCompile(`^(?:(LATE_)?(anon_[[:alnum:]]{5})|(.+?)(_(?i:late))?(_\d{3,}))_(?:(\d{3,})_(.*)|((?:text|link)\.html))$`)
+	// canvasAgain matches the number that Canvas adds if a student uploads a file name again.
 	canvasAgain = regexp.MustCompile(`-\d+(\.[[:alnum:].]+)?$`)
-
-	clock = regexp.MustCompile(`(\d):?(\d\d [AP]M)`)
 )
 
-// parseExported reads a name. ok is false if no platform gives such names.
-func parseExported(name string) (e exported, ok bool) {
-	unix := func(layout, text string) int64 {
-		t, err := time.Parse(layout, text)
-		if err != nil {
-			return 0
-		}
-		return t.Unix()
-	}
+// parseUpload parses the name of a file or folder. ok is false if no platform writes such names.
+func parseUpload(name string) (u upload, ok bool) {
 	if m := moodleName.FindStringSubmatch(name); m != nil {
-		return exported{"Moodle", m[1], m[2], 0}, true
+		return upload{platform: "Moodle", login: m[1], own: m[2]}, true
 	}
 	if m := blackboardName.FindStringSubmatch(name); m != nil {
-		return exported{"Blackboard", m[1], m[3], unix("2006-01-02-15-04-05", m[2])}, true
+		return upload{platform: "Blackboard", login: m[1], own: m[3], date: m[2]}, true
 	}
 	if m := brightspaceName.FindStringSubmatch(name); m != nil {
-		return exported{brightspace, m[1], m[3], unix("Jan 2, 2006 3:04 PM", clock.ReplaceAllString(stem(m[2]), "$1:$2"))}, true
+		parts := strings.Split(m[2], " - ")
+		i := max(0, slices.IndexFunc(parts, brightspaceDate.MatchString))
+		return upload{platform: brightspace, login: m[1], own: strings.Join(parts[i+1:], " - "), date: stem(parts[i])}, true
 	}
 	if m := canvasName.FindStringSubmatch(name); m != nil {
-		upload, _ := strconv.ParseInt(m[4], 10, 64) // 0 for a text or a link
-		return exported{canvas, m[1] + m[2] + m[3], m[5] + m[6], upload}, true
+		number, _ := strconv.ParseInt(m[6], 10, 64) // 0 for a text or a link
+		return upload{platform: canvas, login: m[2] + m[3] + m[5], own: m[7] + m[8], late: m[1]+m[4] != "", number: number}, true
 	}
-	return exported{}, false
+	return upload{}, false
 }
 
-// first returns the name that the file had when the student uploaded it for the first time.
-func (e exported) first() string {
-	if e.platform == canvas {
-		return canvasAgain.ReplaceAllString(e.own, "$1")
+// originalName returns the student's file name without the number that Canvas adds to a repeated upload.
+func (u upload) originalName() string {
+	if u.platform == canvas {
+		return canvasAgain.ReplaceAllString(u.own, "$1")
 	}
-	return e.own
+	return u.own
+}
+
+// orderUploads sets the field when of one student's sources. It reports false, and sets nothing, if
+// the order is unknown: a date cannot be read, or the order depends on whether 01-02-2026 is in January.
+func orderUploads(sources []source) bool {
+	var readings [][]int64 // the time of each source, for each way in which all dates can be read
+	for _, dayFirst := range []bool{true, false} {
+		var times []int64
+		for _, s := range sources {
+			if s.upload.date == "" {
+				times = append(times, s.upload.number)
+			} else if t, ok := parseDate(s.upload.date, dayFirst); ok {
+				times = append(times, t.Unix())
+			}
+		}
+		if len(times) == len(sources) {
+			readings = append(readings, times)
+		}
+	}
+	if len(readings) == 0 { // the order does not matter if there is only one upload
+		return !slices.ContainsFunc(sources, func(s source) bool { return s.upload.date != sources[0].upload.date })
+	}
+	if !slices.Equal(sortedIndexes(readings[0]), sortedIndexes(readings[len(readings)-1])) {
+		return false
+	}
+	for i := range sources {
+		sources[i].when = readings[0][i]
+	}
+	return true
+}
+
+// sortedIndexes returns the indexes of times, from the earliest time to the latest.
+func sortedIndexes(times []int64) (indexes []int) {
+	for i := range times {
+		indexes = append(indexes, i)
+	}
+	slices.SortStableFunc(indexes, func(a, b int) int { return cmp.Compare(times[a], times[b]) })
+	return indexes
 }
 
 var lateLogin = regexp.MustCompile(`_(?i:late)(_\d{3,})$`)
 
-// isFormer reports whether old is a name of one upload of the student. Tables of 0.3 have such logins.
-func isFormer(old, login string) bool {
-	if e, ok := parseExported(old); ok {
-		return e.login == login
+// isFormerLogin reports whether old is the name of one of the student's uploads. Tables that release 0.3
+// wrote have such names as logins.
+func isFormerLogin(old, login string) bool {
+	if u, ok := parseUpload(old); ok {
+		return u.login == login
 	}
 	return old != login && lateLogin.ReplaceAllString(strings.TrimSpace(old), "$1") == login
 }

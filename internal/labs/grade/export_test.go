@@ -20,11 +20,11 @@ func TestEachExportGivesTheSameLogin(t *testing.T) {
 		"anon_aB3x9":     {"anon_aB3x9_5001_lab.zip", "LATE_anon_aB3x9_5002_lab.zip"},
 		"A O'B_7":        {"A O'B_7_assignsubmission_file", "A O'B_7_assignsubmission_file_", "A O'B_7_assignsubmission_onlinetext", "A O'B_7_assignsubmission_file_log.go"},
 		"Default team":   {"Default team_assignsubmission_file_log.go"},
-		"Lab 2_ada":      {"Lab 2_ada_attempt_2026-12-01-10-00-00.txt", "Lab 2_ada_attempt_2026-12-02-10-00-00_lab.zip"},
+		"Lab 2_ada":      {"Lab 2_ada_attempt_2026-12-01-10-00-00.txt", "Lab 2_ada_attempt_2026-12-02-10-00-00_lab.zip", "Lab 2_ada_poging_2026-12-02-10-00-00_lab.zip"},
 		"101-5001 - A L": {"101-5001 - A L - Dec 1, 2026 959 AM", "101-5001 - A L - Dec 1, 2026 1059 PM - log - Copy.go"},
 	} {
 		for _, name := range names {
-			e, _ := parseExported(name)
+			e, _ := parseUpload(name)
 			assert.Equal(t, login, e.login, name)
 		}
 	}
@@ -63,6 +63,7 @@ func TestContentDecides(t *testing.T) {
 		remark string
 	}{
 		"name of a copy":         {skeleton.and(mine.in("a/Lab 2/" + dir)), "", "Lab 2/part2-commands were marked"},
+		"dated backup":           {mine.in("a/" + dir).and(older.in("a/backup_2026_1130_raft/")), "", "part2-commands were marked"},
 		"outside of the part":    {skeleton.and(mine.in("a/solution/")), "", "solution were marked"},
 		"renamed files":          {skeleton.and(mine.renamed(ending("_ada.go")).in("a/x/")), "", "x/log_ada.go was taken for log.go"},
 		"begun twice":            {older.and(tree{"commit.go": given["commit.go"]}).in("a/" + dir).and(mine.in("a/x - Copy/")), "", "a guess: part2-commands has another"},
@@ -99,4 +100,108 @@ func TestGradescopeShowsText(t *testing.T) {
 	var out strings.Builder
 	require.NoError(t, Mark{Notes: []string{"a <b> c"}}.WriteGradescope(&out))
 	require.Regexp(t, `"a <b> c",\s+"output_format": "text",\s+"test_output_format": "text"`, out.String())
+}
+
+func TestEachStudentGetsOneRow(t *testing.T) {
+	work := tree{"raft.go": nil}.zip(t)
+	for want, class := range map[string]tree{
+		"ada_1001":                               {"ada_1001_5001_lab.zip": work, "ada_LATE_1001_5009_final.zip": work},
+		"ada_1001|b_102|c_103|d_104":             {"ada_1001_5001_lab.zip": work, "ada_1001_5009_final.zip": work, "b_102_502_l.zip": work, "c_103_503_l.zip": work, "d_104_504_l.zip": work},
+		"cs_101_2001_ada|cs_101_2002_bob|cs_102": {"cs_101_2001_ada.zip": work, "cs_101_2002_bob.zip": work, "cs_102_2003_cy.zip": work},
+		". Singh_7":                              {". Singh_7_assignsubmission_file/lab.zip": work, "._Li_8_assignsubmission_file": nil},
+		"bob_1002":                               {"bob_1002_5002_raft.go~": nil},
+		"ada .zip|ada.zip":                       {"ada.zip": work, "ada .zip": work},
+		"9-5001 - Team 3":                        {"9-5001 - Team 3 - Ada L - Dec 1, 2026 959 AM/l.zip": work, "9-5001 - Team 3 - Bob M - Dec 2, 2026 959 AM/l.zip": work},
+	} {
+		var logins []string
+		for _, s := range findIn(t, class) {
+			logins = append(logins, s.Login)
+		}
+		assert.Equal(t, want, strings.Join(logins, "|"))
+	}
+}
+
+// An export that is not unpacked looks like the submission of one student. It must not be marked as one.
+func TestExportInsideTheClassFolder(t *testing.T) {
+	tk := takerOf(t, "part1")
+	mine := signed(tk, "mine")
+	for _, class := range []tree{
+		{"export.zip": tree{"ada_1001_5001_lab.zip": mine.zip(t), "bob_1002_5002_lab.zip": mine.zip(t)}.zip(t)},
+		mine.in("export/A_7_assignsubmission_file/").and(mine.in("export/B_8_assignsubmission_file/")),
+		mine.in("export/ada_1001_5001_").and(mine.in("export/bob_1002_5002_")),
+	} {
+		_, err := takeOnly(t, tk, class)
+		assert.ErrorContains(t, err, "an export with the uploads of 2 students")
+	}
+}
+
+func TestDatesInEachLocale(t *testing.T) {
+	for want, dates := range map[string][]string{
+		"2026-12-01 09:59": {"Dec 1, 2026 959 AM", "1 December, 2026 959 AM", "01 December 2026 0959", "1 déc. 2026 à 9 h 59", "mar. 1 de\u0301cembre 2026 09_59", "2026-12-01-09-59-00"},
+		"2026-03-02 23:30": {"Monday, March 2, 2026 1130\u202fPM", "2 de marzo de 2026 1130 p.\u00a0m.", "2. März 2026 um 2330 Uhr", "2 mrt 2026 23.30", "2.3.2026 2330", "2026年3月2日 下午 1130", "2026년 3월 2일 오후 1130"},
+		"2026-06-13 00:05": {"Jun 13, 2026 1205 AM", "13 juin 2026 005", "13-06-2026 0005", "Jun 13, 2026 1205 AM (1)"},
+		"2026-07-13 20:26": {"13 juil. 2026 2026"},
+		"unknown":          {"1 marraskuuta 2026 959", "Dec 1, 2026 959 μμ", "31 April 2026 959", "Dec 1, 2026"},
+	} {
+		for _, text := range dates {
+			got := "unknown"
+			if date, ok := parseDate(text, true); ok {
+				got = date.Format("2006-01-02 15:04")
+			}
+			assert.Equal(t, want, got, text)
+		}
+	}
+}
+
+func TestLatestUploadIsMarked(t *testing.T) {
+	tk := takerOf(t, "part1")
+	mine, older := signed(tk, "mine"), signed(tk, "older")
+	take := func(first, second string) (work, error) {
+		return takeOnly(t, tk, older.in("1-5 - A - "+first+"/").and(mine.in("1-5 - A - "+second+"/")))
+	}
+	for first, second := range map[string]string{
+		"30 November, 2026 959 AM":       "2 December, 2026 1130 PM",
+		"11-30-2026 959 AM":              "12-01-2026 900 AM", // the first date shows that the month comes first
+		"01-12-2026 959":                 "02-12-2026 900",    // both readings give the same order
+		"Fall 2026 - Dec 9, 2026 959 AM": "Fall 2026 - Dec 10, 2026 900 AM",
+	} {
+		w, err := take(first, second)
+		require.NoError(t, err, first)
+		require.Equal(t, map[string][]byte(mine), w.files, first)
+	}
+	for first, second := range map[string]string{"02-01-2026 959": "01-02-2026 959", "30 April 2026 959": "1 toukokuuta 2026 959"} {
+		w, err := take(first, second)
+		require.ErrorContains(t, err, "is there 2 times", first)
+		require.Contains(t, strings.Join(w.remarks, "; "), "do not tell which upload is the latest")
+	}
+}
+
+func TestLateUpload(t *testing.T) {
+	tk := takerOf(t, "part1")
+	mine, older := signed(tk, "mine").zip(t), signed(tk, "older").zip(t)
+	for form, c := range map[string]struct {
+		class tree
+		late  bool
+	}{
+		"on time":            {tree{"a_101_501_late.zip": mine}, false},
+		"late":               {tree{"a_LATE_101_501_lab.zip": mine}, true},
+		"anonymous":          {tree{"LATE_anon_aB3x9_501_lab.zip": mine}, true},
+		"loose files":        {signed(tk, "mine").in("a_late_101_501_"), true},
+		"second upload":      {tree{"a_101_501_lab.zip": older, "a_LATE_101_502_lab-1.zip": mine}, true},
+		"only a report late": {tree{"a_101_501_lab.zip": mine, "a_LATE_101_502_report.pdf": nil}, false},
+		"no program":         {tree{"a_LATE_101_502_report.pdf": nil}, true},
+	} {
+		w, _ := takeOnly(t, tk, c.class)
+		assert.Equal(t, c.late, w.late, form)
+	}
+}
+
+// A mark is reused for the same files, from another student or an earlier run. Its lateness is not.
+func TestLatenessIsNotReused(t *testing.T) {
+	work := tree{"election.go": []byte("package raft\nimport \"os\"\n")}.zip(t) // is refused before it is compiled
+	first, err := Run(t.Context(), Options{Part: "part1"}, findIn(t, tree{"a_101_501_l.zip": work, "b_LATE_102_502_l.zip": work}))
+	require.NoError(t, err)
+	second, err := Run(t.Context(), Options{Part: "part1", Known: first.Marks}, findIn(t, tree{"a_LATE_101_503_l.zip": work, "b_102_502_l.zip": work}))
+	require.NoError(t, err)
+	require.Equal(t, []bool{false, true, true, false}, []bool{first.Marks[0].Late, first.Marks[1].Late, second.Marks[0].Late, second.Marks[1].Late})
 }

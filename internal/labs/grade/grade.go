@@ -46,6 +46,9 @@ type Mark struct {
 	// SameAs names those whose functions are like this student's. It changes no points.
 	SameAs string `json:"same_as,omitempty"`
 
+	// Late reports that the learning platform marks the upload as late. It changes no points.
+	Late bool `json:"late,omitempty"`
+
 	// Key is a hash of everything that the mark depends on. If it has not changed, the
 	// submission does not need to be marked again.
 	Key string `json:"key"`
@@ -175,7 +178,7 @@ func (g *grader) grade(ctx context.Context, binary string, s Submission) (Mark, 
 	if s.remark != "" {
 		w.remarks = append(w.remarks, s.remark)
 	}
-	mark.Remarks = w.remarks
+	mark.Remarks, mark.Late = w.remarks, w.late
 	if files := w.files; err == nil {
 		mark.Key = g.key(files)
 		g.mu.Lock()
@@ -183,11 +186,11 @@ func (g *grader) grade(ctx context.Context, binary string, s Submission) (Mark, 
 		twin, same := g.marked[mark.Key]
 		g.mu.Unlock()
 		if known, ok := g.known[s.Login+" "+mark.Key]; ok {
-			known.Remarks = w.remarks
+			known.Remarks, known.Late = w.remarks, w.late
 			return known, g.tell(known, false)
 		}
 		if same {
-			twin.Login, twin.Remarks = s.Login, w.remarks
+			twin.Login, twin.Remarks, twin.Late = s.Login, w.remarks, w.late
 			return twin, g.tell(twin, true)
 		}
 		err = g.lab.Build(ctx, files, binary)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 
 	"raftkv/internal/labs"
 )
@@ -39,9 +40,10 @@ func (c Class) WriteHTML(dir string) error {
 	}
 	matrix := struct {
 		Class
-		Rows  []row
-		Lost  []int // by check: how many have not all of its points
-		Names []labs.Result
+		Rows    []row
+		Lost    []int // by check: how many have not all of its points
+		Names   []labs.Result
+		AnyLate bool
 	}{Class: c}
 	if len(c.Marks) > 0 {
 		matrix.Names = c.Marks[0].Checks
@@ -49,10 +51,11 @@ func (c Class) WriteHTML(dir string) error {
 	}
 	for i, m := range c.Marks {
 		r := row{m, m.Login + ".html"}
-		if !plainLogin.MatchString(m.Login) || m.Login == "index" {
+		if !plainLogin.MatchString(m.Login) || strings.EqualFold(m.Login, "index") {
 			r.Page = fmt.Sprintf("student %d.html", i+1)
 		}
 		matrix.Rows = append(matrix.Rows, r)
+		matrix.AnyLate = matrix.AnyLate || m.Late
 		for n, check := range m.Checks {
 			if check.Points < check.Max && n < len(matrix.Lost) {
 				matrix.Lost[n]++

@@ -1,6 +1,7 @@
 package grade
 
 import (
+	"bytes"
 	"maps"
 	"path"
 	"slices"
@@ -33,6 +34,55 @@ func laterLabs(lab labs.Lab, solution map[string][]byte) (later []laterLab, err 
 	return later, nil
 }
 
+// introducedBy returns, for each file of a lab's solution, the declarations that no earlier lab has.
+func introducedBy(lab labs.Lab, solution map[string][]byte) (map[string][]string, error) {
+	earlier, err := lab.Earlier()
+	if err != nil {
+		return nil, err
+	}
+	var known []string
+	for _, l := range earlier {
+		files, err := l.Solution()
+		if err != nil {
+			return nil, err
+		}
+		known = append(known, allDeclarations(files)...)
+	}
+	introduced := map[string][]string{}
+	for name, text := range solution {
+		if slices.ContainsFunc(earlier, func(l labs.Lab) bool { return slices.Contains(l.Files, name) }) {
+			introduced[name] = without(declarations(text), known)
+		}
+	}
+	return introduced, nil
+}
+
+// isEarlierLab reports whether a folder has the code of an earlier lab: it has none of the declarations
+// that the marked lab adds to the folder's files. Such a folder can have more of the marked lab's holes
+// filled than the real work has, because labs share the names of functions.
+func (t *taker) isEarlierLab(f *folder) bool {
+	var expected []string
+	for name, s := range f.files {
+		if _, shared := t.introduced[name]; !shared || s.broken() {
+			return false
+		}
+		expected = append(expected, t.introduced[name]...)
+	}
+	return len(expected) > 0 && len(without(expected, f.declarations())) == len(expected)
+}
+
+// sources returns the lab's files in the folder, and its other Go files apart from tests.
+func (f *folder) sources() []source {
+	return slices.Concat(slices.Collect(maps.Values(f.files)), f.rest)
+}
+
+func (f *folder) declarations() (names []string) {
+	for _, s := range f.sources() {
+		names = append(names, declarations(s.text)...)
+	}
+	return names
+}
+
 func allDeclarations(files map[string][]byte) (names []string) {
 	for _, text := range files {
 		names = append(names, declarations(text)...)
@@ -41,15 +91,17 @@ func allDeclarations(files map[string][]byte) (names []string) {
 }
 
 // laterCode returns the later lab whose code a folder has, or "". The code decides, because students
-// rename folders. But a folder with the name of the marked lab always counts as that lab.
+// rename folders. But a student can work ahead in the folder of the marked lab. So a folder with that lab's
+// name counts as that lab, unless its path or one of its imports names a later lab.
 func (t *taker) laterCode(f *folder) (part string) {
-	if t.inLab(f) {
+	namesLab := func(l laterLab) bool {
+		imports := func(s source) bool { return bytes.Contains(s.text, []byte(`"raftkv/`+l.Dir+`"`)) }
+		return strings.Contains(f.name, l.Dir) || slices.ContainsFunc(f.sources(), imports)
+	}
+	if t.inLab(f) && !slices.ContainsFunc(t.later, namesLab) {
 		return ""
 	}
-	var declared []string
-	for _, s := range slices.Concat(slices.Collect(maps.Values(f.files)), f.rest) {
-		declared = append(declared, declarations(s.text)...)
-	}
+	declared := f.declarations()
 	var known []string
 	for _, l := range t.later {
 		if mostlyIn(without(l.added, known), declared) {
@@ -68,18 +120,17 @@ func (t *taker) besideLater(f *folder, sources []source) bool {
 	})
 }
 
-// withoutLater leaves out the folders of later labs. If no other is left, the error says so.
-func (t *taker) withoutLater(all []*folder, sources []source) ([]*folder, error) {
+// withoutOtherLabs leaves out the folders of other labs. It returns an error if all folders are of later labs.
+func (t *taker) withoutOtherLabs(all []*folder, sources []source) ([]*folder, error) {
 	left := slices.DeleteFunc(slices.Clone(all), func(f *folder) bool { return t.laterCode(f) != "" })
 	if len(left) == 0 {
 		return nil, refusef("%v has the code of %s; hand in your folder of %s", all[0], t.laterCode(all[0]), t.lab.Part)
 	}
-	// Such a folder still counts if the others are not the student's work.
-	isWork := func(f *folder) bool {
-		return !t.besideLater(f, sources) && !t.unwritten(f.files) && !f.equals(t.solution)
-	}
+	// These two kinds of folder still count if no other folder has work of the student.
+	otherLab := func(f *folder) bool { return t.besideLater(f, sources) || t.isEarlierLab(f) }
+	isWork := func(f *folder) bool { return !otherLab(f) && !t.unwritten(f.files) && !f.equals(t.solution) }
 	if slices.ContainsFunc(left, isWork) {
-		left = slices.DeleteFunc(left, func(f *folder) bool { return t.besideLater(f, sources) })
+		left = slices.DeleteFunc(left, otherLab)
 	}
 	return left, nil
 }

@@ -1,11 +1,16 @@
 package grade
 
 import (
+	"bytes"
+	"maps"
 	"path/filepath"
 	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/labs"
 )
 
 // signed returns our solution of a lab, with a comment at the end of each file.
@@ -61,4 +66,42 @@ func TestCarriedCodeIsNoCopy(t *testing.T) {
 	solution, err := three.Solution()
 	require.NoError(t, err)
 	require.Equal(t, form(three, solution), ownForms(three, solution, given), "a copy of this lab is still found")
+}
+
+// Work with a single function written is found beside the skeleton or a solution of any other lab. The
+// folders have names that do not tell the labs apart.
+func TestOtherLabBesideTheWork(t *testing.T) {
+	parts := labs.Parts()
+	if !all {
+		parts = parts[:3]
+	}
+	takers := map[string]*taker{}
+	for _, part := range parts {
+		takers[part] = takerOf(t, part)
+	}
+	for part, tk := range takers {
+		mine := tree(maps.Clone(tk.given))
+		first := tk.lab.Files[slices.IndexFunc(tk.lab.Files, func(name string) bool { return bytes.Contains(mine[name], []byte(`panic("write me`)) })]
+		mine[first] = bytes.Replace(mine[first], []byte(`panic("write me`), []byte(`panic("mine`), 1)
+		for otherPart, other := range takers {
+			if otherPart == part {
+				continue
+			}
+			for kind, files := range map[string]tree{"skeleton": other.given, "solution": signed(other, "other")} {
+				w, err := takeOnly(t, tk, mine.in("ada/week8/").and(files.in("ada/week9/")))
+				assert.True(t, err == nil && maps.EqualFunc(mine, w.files, bytes.Equal), "%s beside the %s of %s: %v %v", part, kind, otherPart, err, w.remarks)
+			}
+		}
+	}
+}
+
+func TestWrongLabIsNamed(t *testing.T) {
+	six, seven := takerOf(t, "part6"), takerOf(t, "part7")
+	for _, folder := range []string{"ada/part7-reads/", "ada/part6-snapshots/"} {
+		_, err := takeOnly(t, six, signed(seven, "mine").in(folder))
+		require.ErrorContains(t, err, "has the code of part7; hand in your folder of part6")
+	}
+	w, err := takeOnly(t, seven, signed(six, "mine").in("ada/"))
+	require.NoError(t, err)
+	require.Contains(t, w.remarks, "a guess: the top folder has the code of an earlier lab; hand in your folder of part7")
 }

@@ -38,9 +38,10 @@ func bare(text string) string {
 
 // canBecome reports whether a spreadsheet can make this cell of a login.
 func canBecome(login, text string) bool {
+	guarded := bare(cell(login))
 	login, text = bare(login), bare(text)
 	switch {
-	case login == text:
+	case text == login, text == guarded:
 		return true
 	case truth.MatchString(login):
 		return strings.EqualFold(login, text)

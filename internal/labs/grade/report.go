@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -35,13 +36,17 @@ func (c Class) WriteCSV(w io.Writer) error {
 	return t.Write(w)
 }
 
-// cell returns a text that a spreadsheet does not read as a formula. Students can choose
-// some of the texts.
+// A spreadsheet can split a line at another separator than the table's, and then ignores the table's
+// quotes. So a formula can begin at the start of a text, and after each separator in it.
+var (
+	formulaAfterSeparator = regexp.MustCompile(`((?:^|[,;|\t\r\n])[\s\pZ"]*)([-=+@－＝＋＠])`)
+	formulaAfterSpace     = regexp.MustCompile(`( "*)([-=+@－＝＋＠][^ ])`) // a sign alone, as in "101 - Ada", is no formula
+)
+
+// cell returns text with an apostrophe wherever a spreadsheet could begin a formula. Students choose
+// some of the texts, such as the names of their files.
 func cell(text string) string {
-	if text != "" && strings.ContainsRune("=+-@\t\r", rune(text[0])) {
-		return "'" + text
-	}
-	return text
+	return formulaAfterSpace.ReplaceAllString(formulaAfterSeparator.ReplaceAllString(text, "$1'$2"), "$1'$2")
 }
 
 // FirstFailure returns the first check that has failed.
@@ -76,6 +81,9 @@ type gradescopeTest struct {
 // WriteGradescope writes a mark as the results.json of Gradescope's autograders.
 func (m Mark) WriteGradescope(w io.Writer) error {
 	g := gradescope{Score: m.Points, Output: strings.Join(slices.Concat(m.Notes, m.Remarks), "\n"), Tests: []gradescopeTest{}}
+	if m.Late {
+		g.Output = strings.TrimSpace("the upload is late\n" + g.Output)
+	}
 	g.Format, g.TestFormat, g.NameFormat = "text", "text", "text" // lines of the compiler can have < and >
 	for _, r := range m.Checks {
 		t := gradescopeTest{Name: r.Title, Number: r.ID, Score: r.Points, MaxScore: r.Max, Status: "failed"}
@@ -107,6 +115,9 @@ func words(r labs.Result) []string {
 // Summary returns one line about a mark, for a terminal.
 func (m Mark) Summary() string {
 	line := fmt.Sprintf("%-28s %3d / %d", m.Login, m.Points, m.Max)
+	if m.Late {
+		line += "  late"
+	}
 	if f, ok := m.FirstFailure(); ok {
 		return line + "  " + f.ID + ": " + f.Property
 	}

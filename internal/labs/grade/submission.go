@@ -1,6 +1,7 @@
 package grade
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -22,8 +23,9 @@ type Submission struct {
 	remark string // if it is a guess whose files these are
 }
 
-// litter matches the names of what file managers and editors leave in a folder.
-var litter = regexp.MustCompile(`(?i)^(\..*|__MACOSX|Thumbs\.db|desktop\.ini|~\$.*|#.*#|.*~|Icon\r)$`)
+// litter matches the names of what file managers and editors leave in a folder. A name that begins
+// with ". " does not match, because rosters give the first name "." to a student who has only one name.
+var litter = regexp.MustCompile(`(?i)^(\.[^ ].*|__MACOSX|Thumbs\.db|desktop\.ini|~\$.*|#.*#|.*~|Icon\r)$`)
 
 // Find returns the submissions in a folder, in the order of their logins. Each entry of the
 // folder belongs to one of them, also if it cannot be marked. Find leaves out only what file
@@ -34,25 +36,32 @@ func Find(dir string, skip ...string) ([]Submission, error) {
 		return nil, err
 	}
 	var found []Submission
-	groups := map[exported][]string{}
+	groups := map[upload][]string{}
 	for _, e := range entries {
 		file := filepath.Join(dir, e.Name())
-		if litter.MatchString(e.Name()) || slices.ContainsFunc(skip, func(other string) bool { return sameFile(file, other) }) {
+		x, exported := parseUpload(e.Name())
+		// A student whose only upload is an editor's backup file still gets a row.
+		if litter.MatchString(cmp.Or(x.login, e.Name())) || slices.ContainsFunc(skip, func(other string) bool { return sameFile(file, other) }) {
 			continue
 		}
-		if x, ok := parseExported(e.Name()); ok {
-			group := exported{platform: x.platform, login: x.login}
+		if exported {
+			group := upload{platform: x.platform, login: x.login}
 			groups[group] = append(groups[group], file)
 		} else {
 			found = append(found, alone(file))
 		}
 	}
+	doubtful, fromCanvas := doubtfulGroups(groups)
 	for group, files := range groups {
 		if group.platform == brightspace { // its list of the submissions
 			found = slices.DeleteFunc(found, func(s Submission) bool { return s.Login == "index.html" })
 		}
-		if group.platform != canvas || oneStudent(files) {
-			found = append(found, Submission{Login: group.login, Path: files[0], More: files[1:]})
+		if !doubtful[group] || fromCanvas {
+			s := Submission{Login: group.login, Path: files[0], More: files[1:]}
+			if doubtful[group] {
+				s.remark = "a guess: the names that begin with " + group.login + " are of one student"
+			}
+			found = append(found, s)
 			continue
 		}
 		for _, file := range files {
@@ -63,11 +72,15 @@ func Find(dir string, skip ...string) ([]Submission, error) {
 	}
 	count := map[string]int{}
 	for _, s := range found {
-		count[s.Login]++
+		count[strings.TrimSpace(s.Login)]++ // a table does not tell "ada" from "ada "
 	}
 	for i, s := range found {
-		if count[s.Login] > 1 { // such as ada and ada.zip
-			found[i].Login = filepath.Base(s.Path)
+		if count[strings.TrimSpace(s.Login)] > 1 { // such as ada and ada.zip
+			name := filepath.Base(s.Path)
+			if name != strings.TrimSpace(name) {
+				name = "(" + name + ")"
+			}
+			found[i].Login = name
 		}
 	}
 	slices.SortFunc(found, func(a, b Submission) int { return strings.Compare(a.Login, b.Login) })
@@ -81,18 +94,38 @@ func alone(file string) Submission {
 	return Submission{Login: stem(filepath.Base(file)), Path: file}
 }
 
+// doubtfulGroups returns the groups of files that are named as Canvas names one student's uploads, but
+// that could also be the work of several students. fromCanvas reports whether the folder as a whole
+// is an export of Canvas: a name says LATE, or the clear groups outnumber the doubtful files.
+func doubtfulGroups(groups map[upload][]string) (doubtful map[upload]bool, fromCanvas bool) {
+	doubtful = map[upload]bool{}
+	clearGroups, doubtfulFiles := 0, 0
+	for group, files := range groups {
+		if group.platform != canvas {
+			continue
+		}
+		if doubtful[group] = !oneStudent(files); doubtful[group] {
+			doubtfulFiles += len(files)
+		} else {
+			clearGroups++
+		}
+		fromCanvas = fromCanvas || slices.ContainsFunc(files, func(file string) bool { return strings.Contains(filepath.Base(file), "_LATE_") })
+	}
+	return doubtful, fromCanvas || clearGroups > doubtfulFiles
+}
+
 // oneStudent reports whether files with names like those of Canvas are of one student.
 // cs_101_2001_ada.zip and cs_101_2002_bob.zip are not. Two archives or folders with sources are
 // one student's only if one is the same upload, or has the number of a repeated one.
 func oneStudent(files []string) bool {
-	var seen []exported
+	var seen []upload
 	for _, file := range files {
 		if len(files) == 1 || goEnding.MatchString(file) || len(Submission{Path: file}.unpack().sources) == 0 {
 			continue
 		}
-		e, _ := parseExported(filepath.Base(file))
+		e, _ := parseUpload(filepath.Base(file))
 		for _, other := range seen {
-			if e.when != other.when && (e.own == other.own || stem(e.first()) != stem(other.first())) {
+			if e.number != other.number && (e.own == other.own || stem(e.originalName()) != stem(other.originalName())) {
 				return false
 			}
 		}
@@ -102,7 +135,7 @@ func oneStudent(files []string) bool {
 }
 
 // Is reports whether a name stands for this student: the login, or the name of an upload.
-func (s Submission) Is(name string) bool { return name == s.Login || isFormer(name, s.Login) }
+func (s Submission) Is(name string) bool { return name == s.Login || isFormerLogin(name, s.Login) }
 
 // stem returns a name without the ending of an archive.
 func stem(name string) string { return archiveEnding.ReplaceAllString(name, "") }

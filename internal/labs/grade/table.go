@@ -25,6 +25,10 @@ type Table struct {
 // is fragile has a cell there.
 const exactLogin = "exact login"
 
+// lateUpload is the column that says "late" for a late upload. A table gets it with its first late upload,
+// after all other columns. The name is not "late", because teachers add such a column themselves.
+const lateUpload = "late upload"
+
 // ReadTable reads what [Table.Write] has written, also after a spreadsheet has saved it. It
 // returns an error if the text is not the marks of this part.
 func ReadTable(text []byte, part string) (Table, error) {
@@ -119,7 +123,7 @@ func (t *Table) adopt(class []string) {
 		}
 	}
 	loginOf, unsure := pair(homeless, names, func(login, name string) bool {
-		return isFormer(name, login) || bare(name) == bare(login) || !sure[name] && canBecome(login, name)
+		return isFormerLogin(name, login) || bare(name) == bare(login) || !sure[name] && canBecome(login, name)
 	})
 	t.remarks = map[string][]string{}
 	for _, row := range t.rows {
@@ -176,6 +180,10 @@ func (t *Table) Set(part string, m Mark) {
 	set("seed", seed)
 	set("same as", cell(m.SameAs))
 	set("remarks", cell(strings.Join(slices.Concat(m.Remarks, t.remarks[m.Login]), "; ")))
+	delete(t.rows[i], lateUpload)
+	if m.Late {
+		t.rows[i][lateUpload] = "late" // Write adds the column
+	}
 	if fragile(m.Login) {
 		set(exactLogin, "id:"+url.QueryEscape(m.Login))
 	} else {
@@ -185,6 +193,9 @@ func (t *Table) Set(part string, m Mark) {
 
 // Write writes the table as CSV. Each student has a line, and each check has a column.
 func (t *Table) Write(w io.Writer) error {
+	if !t.has(lateUpload) && slices.ContainsFunc(t.rows, func(row map[string]string) bool { return row[lateUpload] != "" }) {
+		t.columns = append(t.columns, lateUpload)
+	}
 	lines := append(slices.Clone(t.above), t.columns)
 	for _, row := range t.rows {
 		var line []string

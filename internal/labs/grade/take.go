@@ -25,6 +25,7 @@ type work struct {
 	files   map[string][]byte // by their names in the lab
 	remarks []string          // what was left out, renamed or added
 	told    map[string]bool   // the sources that are compiled, or that a remark names
+	late    bool              // one of the files comes from an upload that the platform marks as late
 }
 
 // taker finds the files of a lab in submissions.
@@ -34,6 +35,7 @@ type taker struct {
 	given, solution map[string][]byte
 	functions       map[string][]string // of each of lab.Files
 	later           []laterLab
+	introduced      map[string][]string // for each of lab.Files, its declarations that no earlier lab has
 }
 
 func newTaker(lab labs.Lab) (*taker, error) {
@@ -49,6 +51,9 @@ func newTaker(lab labs.Lab) (*taker, error) {
 		t.functions[name] = functions(text)
 	}
 	if t.later, err = laterLabs(lab, t.solution); err != nil {
+		return nil, err
+	}
+	if t.introduced, err = introducedBy(lab, t.solution); err != nil {
 		return nil, err
 	}
 	t.given, err = lab.Given()
@@ -69,12 +74,27 @@ type folder struct {
 // skeleton. An error is a [labs.ProblemError].
 func (t *taker) take(s Submission) (work, error) {
 	u := s.unpack()
+	w, err := t.findWork(u)
+	if err != nil {
+		w.late = u.late
+	}
+	if u.unordered {
+		w.remarkf("a guess: the dates in the names do not tell which upload is the latest; delete the older uploads, or write their dates as 2026-12-01 0959")
+	}
+	return w, err
+}
+
+// findWork selects the files to compile from an unpacked submission.
+func (t *taker) findWork(u *unpacker) (work, error) {
 	all := t.folders(u.sources)
 	if len(all) == 0 {
 		return work{}, t.whyNothing(u)
 	}
+	if logins := uploaders(all); len(logins) > 1 {
+		return work{}, refusef("this is an export with the uploads of %d students, such as %s and %s; unpack it directly into the folder of the class", len(logins), logins[0], logins[1])
+	}
 	several := len(all) > 1
-	all, err := t.withoutLater(all, u.sources)
+	all, err := t.withoutOtherLabs(all, u.sources)
 	if err != nil {
 		return work{}, err
 	}
@@ -86,6 +106,9 @@ func (t *taker) take(s Submission) (work, error) {
 	w := work{files: map[string][]byte{}, remarks: u.broken, told: map[string]bool{}}
 	if several {
 		w.remarkf("the files in %v were marked", chosen)
+	}
+	if t.isEarlierLab(chosen) {
+		w.remarkf("a guess: %v has the code of an earlier lab; hand in your folder of %s", chosen, t.lab.Part)
 	}
 	for _, f := range candidates {
 		if slices.ContainsFunc(t.lab.Files, func(name string) bool {
@@ -129,12 +152,26 @@ func (t *taker) take(s Submission) (work, error) {
 			}
 		}
 		w.files[name], w.told[file.name] = file.text, true
+		w.late = w.late || file.upload.late
 	}
 	if err := t.addNew(&w, rest); err != nil {
 		return work{}, err
 	}
 	t.tellLeftOut(&w, u)
 	return w, nil
+}
+
+// uploaders returns the logins in the names that a platform has given to the lab's files in these folders.
+func uploaders(folders []*folder) (logins []string) {
+	for _, f := range folders {
+		for name, s := range f.files {
+			for _, version := range append([]source{s}, f.passed[name]...) {
+				logins = append(logins, version.upload.login)
+			}
+		}
+	}
+	slices.Sort(logins)
+	return without(slices.Compact(logins), []string{""})
 }
 
 func (w *work) remarkf(format string, args ...any) {
@@ -359,6 +396,7 @@ func (t *taker) addNew(w *work, rest []source) error {
 				w.remarkf("%s was added as %s", s.name, name)
 			}
 			w.files[name], declared = s.text, append(declared, own...)
+			w.late = w.late || s.upload.late
 		}
 	}
 	if n := len(w.files) - len(t.lab.Files); n > maxAdded {

@@ -73,6 +73,14 @@ func (files tree) tgz(t *testing.T) []byte {
 // takeOnly takes the one submission of a class folder that has these files.
 func takeOnly(t *testing.T, tk *taker, class tree) (work, error) {
 	t.Helper()
+	found := findIn(t, class)
+	require.Len(t, found, 1)
+	return tk.take(found[0])
+}
+
+// findIn writes a class folder with these files, and returns its submissions.
+func findIn(t *testing.T, class tree) []Submission {
+	t.Helper()
 	dir := t.TempDir()
 	for name, text := range class {
 		file := filepath.Join(dir, filepath.FromSlash(name))
@@ -81,8 +89,7 @@ func takeOnly(t *testing.T, tk *taker, class tree) (work, error) {
 	}
 	found, err := Find(dir)
 	require.NoError(t, err)
-	require.Len(t, found, 1)
-	return tk.take(found[0])
+	return found
 }
 
 func takerOf(t *testing.T, part string) *taker {

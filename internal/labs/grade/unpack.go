@@ -41,9 +41,11 @@ type source struct {
 	name  string // with slashes; an archive counts as a folder
 	depth int    // how many archives it is in
 	own   string // its name without what a platform has added; "" if that is nothing
-	when  int64  // of the upload, see exported
+	when  int64  // is greater for a later upload; 0 if the order is unknown
 	text  []byte
 	err   error // why there is no text
+
+	upload upload // from the outermost name in the file's path that a platform has given; can be zero
 }
 
 // unpacker collects the Go files of a submission, in memory. It writes nothing, so no archive
@@ -52,6 +54,9 @@ type unpacker struct {
 	sources []source
 	broken  []string // a sentence for each archive or folder that could not be read
 	others  []string // the names of other files
+
+	late      bool // the platform marks at least one upload as late
+	unordered bool // the names of the uploads have dates, but these do not tell which upload is the latest
 
 	entries  int
 	unpacked int64
@@ -82,12 +87,14 @@ func (s Submission) unpack() *unpacker {
 			}
 		}
 		u.note(name, err)
-		if e, ok := parseExported(name); ok {
+		if e, ok := parseUpload(name); ok {
+			u.late = u.late || e.late
 			for i := before; i < len(u.sources); i++ {
-				u.sources[i].when = max(u.sources[i].when, e.when)
+				u.sources[i].upload = e
 			}
 		}
 	}
+	u.unordered = !orderUploads(u.sources)
 	return u
 }
 
@@ -173,8 +180,17 @@ func (u *unpacker) add(folder string, depth int, m member) error {
 	case slices.ContainsFunc(strings.Split(name, "/"), litter.MatchString):
 	case goEnding.MatchString(name):
 		s := source{name: name, depth: depth, err: errors.New("it is not a regular file")}
-		if e, ok := parseExported(path.Base(name)); ok && goEnding.MatchString(e.own) {
-			s.own, s.when = e.first(), e.when
+		if e, ok := parseUpload(path.Base(name)); ok && goEnding.MatchString(e.own) {
+			s.own = e.originalName()
+		}
+		for part := range strings.SplitSeq(name, "/") {
+			if e, ok := parseUpload(part); ok {
+				if part != path.Base(name) {
+					e.number = 0 // a student's backup_2026_1130_raft.zip only looks like a numbered upload
+				}
+				s.upload = e
+				break
+			}
 		}
 		if m.mode.IsRegular() {
 			s.text, s.err = u.read(m.open, maxFile)
