@@ -180,7 +180,7 @@ func (l Lab) build(ctx context.Context, files map[string][]byte, binary string) 
 	case len(lines) > 0:
 		return ProblemError(strings.Join(append(lines, l.explain(files, lines)...), "\n"))
 	case tooMuch.MatchString(printed):
-		return ProblemError("the compiler needs too much time or memory for it")
+		return ProblemError("the compiler needs too much time or memory for your code")
 	case otherPackage.MatchString(printed):
 		return ProblemError(otherPackage.FindString(printed))
 	}

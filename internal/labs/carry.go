@@ -131,7 +131,7 @@ func (c *carrier) read(dir string) error {
 		return err
 	})
 	if len(others) > 0 {
-		c.notef("These are no Go files or notes, so they stay in the old folder: %s.", strings.Join(others, ", "))
+		c.notef("These files are neither Go files nor notes, so they stay in the old folder: %s.", strings.Join(others, ", "))
 	}
 	return err
 }

@@ -21,7 +21,7 @@ import (
 var archiveEnding = regexp.MustCompile(`(?i)(\.(zip|7z|rar|tar|tgz|tbz2?|txz|gz|bz2|xz|zst))+$`)
 
 var (
-	errNoArchive = errors.New("it is no zip, tar, 7z or rar")
+	errNoArchive = errors.New("it is not a zip, tar, 7z or rar archive")
 	errPassword  = errors.New("it has a password")
 )
 

@@ -116,7 +116,7 @@ func (b *Book) readStore(path string) error {
 	case path != b.o.JSON:
 		b.aside = append(b.aside, path)
 	case err != nil:
-		return fmt.Errorf("%s is not a file of raftlab grade: %w", path, err)
+		return fmt.Errorf("%s was not written by raftlab grade, so choose another file: %w", path, err)
 	default:
 		return fmt.Errorf("%s has the marks of %s; choose another file", path, class.Part)
 	}

@@ -195,7 +195,7 @@ func (g *grader) grade(ctx context.Context, binary string, s Submission) (Mark, 
 		}
 		err = g.lab.Build(ctx, files, binary)
 		if err != nil && !errors.As(err, new(labs.ProblemError)) && ctx.Err() == nil && g.healthy() == nil {
-			err = refusef("the files do not compile with ours; keep the names that were there\n%v", err)
+			err = refusef("the files do not compile with the rest of the lab; do not rename or delete what the skeleton declares\n%v", err)
 		}
 	}
 	var problem labs.ProblemError

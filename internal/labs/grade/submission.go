@@ -59,14 +59,14 @@ func Find(dir string, skip ...string) ([]Submission, error) {
 		if !doubtful[group] || fromCanvas {
 			s := Submission{Login: group.login, Path: files[0], More: files[1:]}
 			if doubtful[group] {
-				s.remark = "a guess: the names that begin with " + group.login + " are of one student"
+				s.remark = "a guess: the names that begin with " + group.login + " belong to one student"
 			}
 			found = append(found, s)
 			continue
 		}
 		for _, file := range files {
 			s := alone(file)
-			s.remark = "a guess: the names that begin with " + group.login + " are of different students"
+			s.remark = "a guess: the names that begin with " + group.login + " belong to different students"
 			found = append(found, s)
 		}
 	}
@@ -114,7 +114,7 @@ func doubtfulGroups(groups map[upload][]string) (doubtful map[upload]bool, fromC
 	return doubtful, fromCanvas || clearGroups > doubtfulFiles
 }
 
-// oneStudent reports whether files with names like those of Canvas are of one student.
+// oneStudent reports whether files with names like those of Canvas belong to one student.
 // cs_101_2001_ada.zip and cs_101_2002_bob.zip are not. Two archives or folders with sources are
 // one student's only if one is the same upload, or has the number of a repeated one.
 func oneStudent(files []string) bool {

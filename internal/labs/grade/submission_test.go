@@ -90,7 +90,7 @@ func TestTake(t *testing.T) {
 		"top first":      {map[string]string{"raft.go": "ours", "old/raft.go": "theirs"}, "ours"},
 		"twice":          {map[string]string{"old/raft.go": "1", "new/raft.go": "2"}, "!raft.go is there 2 times: new/raft.go, old/raft.go"},
 		"missing":        {map[string]string{"draft.go": ""}, "!raft.go is missing"},
-		"huge":           {map[string]string{"raft.go": strings.Repeat("x", maxFile+1)}, "!at most 262144 are read"},
+		"huge":           {map[string]string{"raft.go": strings.Repeat("x", maxFile+1)}, "!at most 262144 bytes are read"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inFolder, errFolder := takeFolder(t, c.files)
@@ -173,5 +173,5 @@ func TestTakeIsNotFloodedByAZip(t *testing.T) {
 			require.NoError(t, err)
 		}
 	})
-	require.ErrorContains(t, err, "at most 262144 are read")
+	require.ErrorContains(t, err, "at most 262144 bytes are read")
 }

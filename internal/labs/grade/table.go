@@ -133,13 +133,13 @@ func (t *Table) adopt(class []string) {
 		case !ok:
 		case slices.Contains(class, name): // there are two rows of this name
 			unsure[login] = []string{name}
-			t.remarks[name] = []string{"a guess: this row can also be that of " + login}
+			t.remarks[name] = []string{"a guess: this row could also belong to " + login}
 		default:
 			row["login"], t.remarks[login] = cell(login), []string{"a guess: this row had the login " + name}
 		}
 	}
 	for login, names := range unsure {
-		t.remarks[login] = []string{"this row is new; an earlier one can be " + strings.Join(names, " or ")}
+		t.remarks[login] = []string{"this row is new; the student's earlier row could be " + strings.Join(names, " or ")}
 	}
 }
 

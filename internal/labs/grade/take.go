@@ -116,7 +116,7 @@ func (t *taker) findWork(u *unpacker) (work, error) {
 			ours, here := chosen.files[name]
 			return there && here && !bytes.Equal(theirs.text, ours.text)
 		}) {
-			w.remarkf("a guess: %v has another version, which was left out", f)
+			w.remarkf("a guess: %v has another version of the work, which was left out", f)
 		}
 	}
 	rest := slices.Clone(chosen.rest)
@@ -136,14 +136,14 @@ func (t *taker) findWork(u *unpacker) (work, error) {
 		switch _, here := chosen.files[name]; {
 		case !ok && slices.ContainsFunc(all, func(f *folder) bool { _, has := f.files[name]; return has }):
 			file.text = t.given[name]
-			w.remarkf("%s is not in %v, so it is the one of the skeleton", name, chosen)
+			w.remarkf("%s is not in %v, so the skeleton's version was used", name, chosen)
 		case !ok:
 			file.text = t.given[name]
-			w.remarkf("%s was not handed in, so it is the one of the skeleton", name)
+			w.remarkf("%s was not handed in, so the skeleton's version was used", name)
 		case file.err != nil:
 			return work{}, refusef("%s cannot be read: %v", file.name, file.err)
 		case !here || cmp.Or(file.own, path.Base(file.name)) != path.Base(name):
-			w.remarkf("%s was taken for %s", file.name, name)
+			w.remarkf("%s was used as %s", file.name, name)
 		}
 		for _, other := range chosen.passed[name] {
 			if !bytes.Equal(other.text, file.text) {

@@ -170,7 +170,7 @@ func TestOnlyTheChangedFiles(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, tk.solution["raft.go"], w.files["raft.go"])
 	require.Contains(t, string(w.files["replication.go"]), "write me")
-	require.Contains(t, w.remarks, "replication.go was not handed in, so it is the one of the skeleton")
+	require.Contains(t, w.remarks, "replication.go was not handed in, so the skeleton's version was used")
 }
 
 // The files in testdata have lab/raft.go with one line.
@@ -190,11 +190,11 @@ func TestWhatCannotBeMarkedSaysWhy(t *testing.T) {
 		deep = tree{"in.zip": deep}.zip(t)
 	}
 	for why, class := range map[string]tree{
-		"handed in: report.pdf":                {"report.pdf": []byte("%PDF")},
-		"handed in: nothing":                   {"a/.DS_Store": nil},
-		"a.zip cannot be read: it is no zip":   {"a.zip": nil},
-		"a.tgz cannot be read: unexpected EOF": {"a.tgz": whole[:len(whole)*3/4]},
-		"it is in 4 other archives":            {"a.zip": deep},
+		"handed in: report.pdf":                 {"report.pdf": []byte("%PDF")},
+		"handed in: nothing":                    {"a/.DS_Store": nil},
+		"a.zip cannot be read: it is not a zip": {"a.zip": nil},
+		"a.tgz cannot be read: unexpected EOF":  {"a.tgz": whole[:len(whole)*3/4]},
+		"it is nested in 4 other archives":      {"a.zip": deep},
 	} {
 		_, err := takeOnly(t, tk, class)
 		require.ErrorContains(t, err, why)

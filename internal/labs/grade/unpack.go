@@ -150,7 +150,7 @@ func (u *unpacker) folder(as, dir string) error {
 // added none, because a mark for a part of them would be wrong.
 func (u *unpacker) archive(folder string, depth int, open func() (io.ReadCloser, error)) error {
 	if depth > maxDepth {
-		return fmt.Errorf("it is in %d other archives", maxDepth)
+		return fmt.Errorf("it is nested in %d other archives", maxDepth)
 	}
 	data, err := u.read(open, maxArchive)
 	if err != nil {
@@ -217,7 +217,7 @@ func (u *unpacker) read(open func() (io.ReadCloser, error), most int) ([]byte, e
 	defer r.Close()
 	data, err := io.ReadAll(io.LimitReader(u.limit(r), int64(most)+1))
 	if len(data) > most {
-		return nil, fmt.Errorf("it has too many bytes; at most %d are read", most)
+		return nil, fmt.Errorf("it is too large; at most %d bytes are read", most)
 	}
 	return data, err
 }

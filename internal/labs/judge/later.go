@@ -103,7 +103,7 @@ func (s *later) observe(d did) {
 			continue
 		}
 		s.t.Logf("server 1: it delivers a snapshot up to entry %d", o.Index)
-		s.t.Want(o.Index >= s.applied, "State machine safety: a snapshot must not take the state machine back (SNAP-5)",
+		s.t.Want(o.Index >= s.applied, "State machine safety: a snapshot must not return the state machine to an earlier state (SNAP-5)",
 			"%s; the state machine has entry %d, and gets a snapshot that ends at entry %d", s.t.step, s.applied, o.Index)
 		if index, term := s.node.Snapshot(); index == o.Index {
 			s.t.Want(o.Term == term, "The state machine gets a snapshot with the index and the term of its last entry",

@@ -48,7 +48,7 @@ func (s *later) uses(want raft.Configuration, property, why string) {
 	s.t.Want(got == wanted, property, "%s; it uses %s, and not %s", why, got, wanted)
 }
 
-const latestInLog = "Configurations: a server uses the latest one in its log, committed or not (CONF-1)"
+const latestInLog = "Configurations: a server uses the latest configuration in its log, committed or not (CONF-1)"
 
 // indexOfConfiguration appends commands after a configuration. It overwrites nothing, so if the adapter
 // misses the entry of the configuration, the index is wrong.
@@ -74,7 +74,7 @@ func latestConfiguration(t *T) {
 	s.uses(voters(1, 4, 5), latestInLog, "server 1 has restarted")
 }
 
-const goesWithEntry = "Configurations: if the entry of a configuration is overwritten, the one before it is in force again (CONF-1)"
+const goesWithEntry = "Configurations: if the entry of a configuration is overwritten, the previous configuration applies again (CONF-1)"
 
 func truncatedConfiguration(t *T) {
 	s := t.member()
@@ -140,7 +140,7 @@ func ownCopyIsDurable(t *T) {
 	s := t.fresh(1)
 	s.timeOut()
 	before := s.submit("x=1").unsaved.CommitIndex
-	t.Want(before < s.last(), "Durability: the leader's own copy counts only when it is on its disk (LEAD-4)", "entry %d is not written yet, and server 1, the only voter, takes it for committed", s.last())
+	t.Want(before < s.last(), "Durability: the leader's own copy counts only when it is on its disk (LEAD-4)", "entry %d is not written yet, and server 1, the only voter, treats it as committed", s.last())
 }
 
 // campaigns lets the election timer fire, and reports whether the server asks for pre-votes.
@@ -152,12 +152,12 @@ func (s *later) campaigns() bool {
 }
 
 const (
-	onlyVoters        = "Elections: a server that is not a voter starts none (CONF-5, CONF-6)"
-	leadsUntilRemoved = "Elections: a server that has lost its vote can lead until that is committed, because it may be the only one with the longest log (CONF-6)"
+	onlyVoters        = "Elections: a server that is not a voter does not start an election (CONF-5, CONF-6)"
+	leadsUntilRemoved = "Elections: a removed server can be elected until its removal is committed, because it may be the only server with the longest log (CONF-6)"
 )
 
 func whoCampaigns(t *T) {
-	t.Want(t.member().campaigns(), "Elections: a voter starts one when its timer fires (FOL-2)", "server 1 is one of the first voters, and asks for no pre-vote")
+	t.Want(t.member().campaigns(), "Elections: a voter starts an election when its timer fires (FOL-2)", "server 1 is one of the first voters, and asks for no pre-vote")
 
 	t.arguments(false, 2, 3, 4)
 	s := t.fresh(5)
@@ -196,7 +196,7 @@ func campaignsAfterSecondChange(t *T) {
 		"one change has added server 1, and a second one removes it; server 1 restarts with the last entry of that change, and asks for no pre-vote; "+
 			"if server 2 lacks that entry, it needs the vote of server 1 and cannot get it, so no server can win")
 	t.Want(!restart([]raft.ServerID{1, 2}, []raft.ServerID{2}, []raft.ServerID{2, 3}).campaigns(), onlyVoters,
-		"server 1 was a founder, but is a voter neither in its latest configuration nor in the one before; it asks for pre-votes")
+		"server 1 was one of the first voters, but is a voter neither in its latest configuration nor in the one before; it asks for pre-votes")
 }
 
 // change asks the leader for other voters.
@@ -211,7 +211,7 @@ func (s *later) change(ids ...int) (err error) {
 // beginChange asks a leader that has committed its whole log for other voters.
 func (s *later) beginChange(ids ...int) {
 	err := s.change(ids...)
-	s.t.Want(err == nil, "Changes: a leader accepts one if none is under way", "server 1 leads and has committed its whole log; it refuses the voters %v: %v", ids, err)
+	s.t.Want(err == nil, "Changes: a leader accepts a change if no other change is in progress", "server 1 leads and has committed its whole log; it refuses the voters %v: %v", ids, err)
 }
 
 // joins returns a leader whose last entry is the joint configuration with these voters. It is not
@@ -250,7 +250,7 @@ func catchesUpFirst(t *T) {
 	s.lead(2)
 	s.beginChange(1, 2, 3, 5)
 	err := s.change(1, 2, 3, 4)
-	t.Want(err == nil, "Changes: a new request replaces one whose servers have not caught up (CONF-5)", "server 1 waits for server 5, which never answers, and refuses other voters: %v", err)
+	t.Want(err == nil, "Changes: a new request replaces an earlier request whose new servers have not caught up (CONF-5)", "server 1 waits for server 5, which never answers, and refuses other voters: %v", err)
 	s.answerRounds(1, 2, 4)
 	c := s.node.Configuration()
 	t.Want(slices.Contains(c.Voters, 4), "Changes: a leader waits only for the new servers (CONF-5)", "server 4 has caught up, server 3 is down, and server 1 still uses %s", describe(c.Voters, c.OldVoters))
@@ -262,7 +262,7 @@ func catchesUpUnderLoad(t *T) {
 		s.lead(2)
 		s.beginChange(1, 2, 3, 4)
 		for i := 0; !slices.Contains(s.node.Configuration().Voters, 4); i++ {
-			t.Want(i < 20, property, "%s, and server 4 always lacks only the newest entry; after 20 commands it is still no voter", why)
+			t.Want(i < 20, property, "%s, and server 4 always lacks only the newest entry; after 20 commands it is still not a voter", why)
 			before := s.last()
 			s.submit(fmt.Sprint("x=", i))
 			afterCommand(s)
@@ -288,7 +288,7 @@ func replacedChange(t *T) {
 	s.confirm(s.last(), 2)
 	s.beginChange(1, 2, 3, 4)
 	s.answerRounds(1, 4)
-	s.uses(voters(1, 2, 3), "Changes: a new server catches up to the log as it is when that server is asked for (CONF-5)",
+	s.uses(voters(1, 2, 3), "Changes: a new server must catch up to the end that the log had when the request named that server (CONF-5)",
 		"server 1 has waited for server 5 since entry 1, has committed entry 4, and is asked for server 4 instead, which has only entry 1")
 }
 
@@ -318,7 +318,7 @@ func cancelledChange(t *T) {
 		"server 1 was asked to add server 4, was deposed, and leads again")
 }
 
-const newAfterJoint = "Changes: the leader appends the new configuration when the joint one is committed, and no earlier (CONF-3)"
+const newAfterJoint = "Changes: the leader appends the new configuration when the joint configuration is committed, and no earlier (CONF-3)"
 
 func twoEntries(t *T) {
 	s := t.joins(1, 4, 5)
@@ -330,7 +330,7 @@ func twoEntries(t *T) {
 	s.uses(voters(1, 4, 5), newAfterJoint, "both majorities have the joint configuration of server 1")
 	s.answerRounds(joint+1, 5)
 	t.Want(s.commit() == joint+1, "Commit rule: the new configuration needs only a majority of the new voters (CONF-1)", "two of the three new voters have entry %d, and commitIndex is %d", joint+1, s.commit())
-	t.Want(s.last() == joint+1 && s.leads(), "Changes: a change has two entries, and a leader that is still a voter goes on (CONF-3)",
+	t.Want(s.last() == joint+1 && s.leads(), "Changes: a change has two entries, and a leader that is still a voter stays the leader (CONF-3)",
 		"the joint configuration is entry %d; after the change the log ends at %d, and server 1 is a %s", joint, s.last(), s.node.Status().State)
 }
 
@@ -344,7 +344,7 @@ func secondChange(t *T) {
 	s.refuse(2, late, 0)
 	s.beginChange(1, 3, 4)
 	s.answerRounds(s.last(), 4)
-	s.uses(voters(1, 4, 5), "Changes: a server that was removed catches up before it votes again (CONF-5)", "server 3 was a founder, was removed, and has only entry 1")
+	s.uses(voters(1, 4, 5), "Changes: a server that was removed catches up before it votes again (CONF-5)", "server 3 was one of the first voters, was removed, and has only entry 1")
 	s.answerRounds(s.last(), 3)
 	s.uses(raft.Configuration{Voters: []raft.ServerID{1, 3, 4}, OldVoters: []raft.ServerID{1, 4, 5}},
 		"Changes: the old voters of a joint configuration are those in force before it (CONF-2)", "server 1 has changed the voters to [1 4 5], and is asked for [1 3 4]")
@@ -376,7 +376,7 @@ func finishedByNextLeader(t *T) {
 		s.replicate(2, 1, 0, 0, known, configurationEntry(1, jointWith(1, 4, 5)))
 		s.win(3, 4)
 		s.answerRounds(2, 3, 4)
-		s.uses(voters(1, 4, 5), "Changes: a new leader finishes the change of an old one (CONF-3)", "server 1 has become the leader in a joint configuration, and has committed it")
+		s.uses(voters(1, 4, 5), "Changes: a new leader finishes a change that an earlier leader began (CONF-3)", "server 1 has become the leader in a joint configuration, and has committed it")
 	}
 }
 
@@ -387,14 +387,14 @@ func oneChangeAtATime(t *T) {
 		t.Want(err != nil && s.last() == last, property, "%s; asked for the voters %v, it returns the error %v and appends %d entries", why, ids, err, s.last()-last)
 	}
 	s := t.member()
-	refuses(s, "Changes: only the leader makes one", "server 1 is a follower", 1, 2)
+	refuses(s, "Changes: only the leader can change the voters", "server 1 is a follower", 1, 2)
 	err := s.change(1, 2)
 	t.Want(strings.Contains(fmt.Sprint(err), "not the leader"), "Changes: a follower returns a *NotLeaderError, so that the operator asks another server", "server 1 is a follower, and returns the error: %v", err)
 	s.lead(2)
 	refuses(s, "Changes: a cluster needs a voter", "server 1 leads")
 	refuses(s, "Changes: ids begin at 1", "server 1 leads", 1, 0)
 
-	const property = "Changes: one at a time; the next one begins when the new configuration is committed (CONF-4)"
+	const property = "Changes: only one change runs at a time; the next change begins when the new configuration is committed (CONF-4)"
 	s = t.joins(1, 4, 5)
 	refuses(s, property, "the joint configuration of server 1 is not committed", 1, 2)
 	s.answerRounds(s.last(), 2, 4)
@@ -405,7 +405,7 @@ func oneChangeAtATime(t *T) {
 	s = t.member()
 	s.append(2, 1, 0, 0, 1, 1)
 	s.win(2)
-	refuses(s, "Changes: a new leader makes none before an entry of its own term is committed (CONF-4)",
+	refuses(s, "Changes: a new leader accepts no change before an entry of its own term is committed (CONF-4)",
 		"server 1 leads term 2, and only an entry of term 1 is committed", 1, 2)
 	s.confirm(s.last(), 2)
 	s.beginChange(1, 2)

@@ -41,7 +41,7 @@ func changesAreSaved(t *T) {
 	s.append(2, 6, 0, 0, 0, 6, 6, 6)
 	s.durable("three entries")
 	s.append(2, 6, 3, 6, 0, 6)
-	s.durable("an entry more in the same term")
+	s.durable("one more entry in the same term")
 	s.electionTimeout()
 	s.durable("becoming a candidate")
 	s.granted(2, s.term())
@@ -57,7 +57,7 @@ func storage(t *T) {
 	s.receive(3, raft.RequestVoteReply{Term: 2, AskedTerm: 1})
 	s.durable("three entries and then a new term (FirstIndex 0 means that the log has not changed)")
 	s.append(2, 3, 1, 1, 0, 3)
-	s.durable("an entry in the place of two others (entries replace everything from FirstIndex on)")
+	s.durable("an entry that replaces two others (entries replace everything from FirstIndex on)")
 	s.append(2, 3, 2, 3, 0, 3, 3)
 	s.durable("two entries more")
 }
@@ -65,7 +65,7 @@ func storage(t *T) {
 func promisesWait(t *T) {
 	early := func(what string, d did) {
 		for _, m := range d.early {
-			t.Want(false, "Durability: no promise is sent before it is on the disk (§5.1)", "%s: %s stands in Send and not in SendAfter; a crash now takes back what it says", what, rafttest.Describe(m.Body))
+			t.Want(false, "Durability: no promise is sent before it is on the disk (§5.1)", "%s: %s stands in Send and not in SendAfter; after a crash the server would not have the snapshot that it has confirmed", what, rafttest.Describe(m.Body))
 		}
 	}
 	s := t.start(3)
@@ -80,7 +80,7 @@ func ownCopyWaits(t *T) {
 	s := t.start(1)
 	t.Want(s.electionTimeout().unsaved.State != "leader", "Durability: a candidate's own vote counts only when it is on its disk", "server 1, alone, leads before its vote is written")
 	before := s.submit("x=1").unsaved.CommitIndex
-	t.Want(before < s.last() || s.last() == 0, "Durability: the leader's own copy counts only when it is on its disk (LEAD-4)", "entry %d is not written yet, and server 1, alone, takes it for committed", s.last())
+	t.Want(before < s.last() || s.last() == 0, "Durability: the leader's own copy counts only when it is on its disk (LEAD-4)", "entry %d is not written yet, and server 1, alone, treats it as committed", s.last())
 }
 
 func restored(t *T) {
@@ -91,7 +91,7 @@ func restored(t *T) {
 	t.Want(now.State == "follower" && now.CommitIndex == 0, "Restart: a server begins as a follower and knows no committed entry", "the server starts as a %s with commitIndex %d; what is committed it learns from a leader", now.State, now.CommitIndex)
 	s.voteFor(3, 7, 9, 7, false)
 	s.append(2, 8, 3, 7, 0, 8)
-	s.durable("a restart and an entry more")
+	s.durable("a restart and one more entry")
 }
 
 // conflictSearch connects a leader and a follower with other entries, until their logs are
@@ -110,7 +110,7 @@ func conflictSearch(t *T) {
 		leader.electionTimeout()
 		waiting := leader.granted(3, leader.term()).SendAfter
 		for rounds := 0; len(waiting) > 0; rounds++ {
-			t.Want(rounds < 50, "Liveness: after every refusal the leader goes back", "the leader has entries of terms %v, the follower had %v; after 50 messages the follower has %v", leader.log(), had, follower.log())
+			t.Want(rounds < 50, "Liveness: after every refusal the leader tries an earlier index", "the leader has entries of terms %v, the follower had %v; after 50 messages the follower has %v", leader.log(), had, follower.log())
 			var replies []rafttest.Message
 			for _, m := range waiting {
 				if args, ok := bodyOf(m).(raft.AppendEntriesArgs); ok && m.To == 2 {

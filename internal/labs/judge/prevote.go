@@ -15,7 +15,7 @@ func asksFirst(t *T) {
 	for range 2 {
 		d := s.timeOut()
 		now := s.node.Status()
-		t.Want(now.Term == 4 && now.VotedFor == 3, "Pre-vote: term and vote stay until a majority has said yes (PV-1)",
+		t.Want(now.Term == 4 && now.VotedFor == 3, "Pre-vote: the term and the vote do not change until a majority has said yes (PV-1)",
 			"server 1 was in term 4 and had voted for server 3; after its election timeout it is in term %d and has voted for %s", now.Term, who(now.VotedFor))
 		t.Want(d.ElectionTimer == rafttest.RestartTimer, "Election timer: a pre-vote restarts it (CAN-4)", "server 1 asks for pre-votes without a timer: if they get lost, nothing will ever happen")
 		for to := 2; to <= 3; to++ {
@@ -51,7 +51,7 @@ func answersPreVotes(t *T) {
 		s.contactTimeout()
 		for _, from := range []int{2, 3} {
 			reply, d := s.preVoteFor(from, 4, 2, 2)
-			t.Want(reply.VoteGranted, "Pre-vote: it is about the next term, in which the vote is still free (PV-1)",
+			t.Want(reply.VoteGranted, "Pre-vote: a pre-vote is for the next term, in which the server has not voted yet (PV-1)",
 				"server 1 is in term 4, has voted for %s and hears no leader; server %d has the same term and log, and gets no yes%s", who(int(votedFor)), from, cause)
 			t.Want(reply.Term == 4 && reply.AskedTerm == 4 && reply.Attempt == 7, "Pre-vote: a reply has your term, and the Term and Attempt of its request",
 				"server 1 is in term 4, is asked with Term=4 Attempt=7, and replies %s", rafttest.Describe(reply))
@@ -83,7 +83,7 @@ func countsPreVotes(t *T) {
 	first := s.preVote
 	s.answerPreVote(2, first, true)
 	s.answerPreVote(2, first, true)
-	s.staysInTerm(0, property, "two of five have said yes; a doubled reply is one yes")
+	s.staysInTerm(0, property, "two of five have said yes; a duplicate reply counts once")
 	s.answerPreVote(3, first, false)
 	s.staysInTerm(0, property, "two of five have said yes; server 3 has said no")
 	s.timeOut()
@@ -95,7 +95,7 @@ func countsPreVotes(t *T) {
 	s.is("candidate", "three of five have said yes to this attempt")
 	s.answerPreVote(5, s.preVote, true)
 	s.granted(2, s.term())
-	s.isNotLeader("two of five have voted for it; a yes to a pre-vote is no vote")
+	s.isNotLeader("two of five have voted for it; a yes to a pre-vote is not a vote")
 
 	s = t.later(3, raft.PersistentState{CurrentTerm: 4})
 	s.timeOut()
@@ -180,7 +180,7 @@ func sticksAfterRestart(t *T) {
 func (s *later) keepsLeading(why string, answer func()) {
 	for range 3 {
 		answer()
-		s.t.Want(s.contactRuns, "Quorum check: a leader repeats it after each election timeout (PV-3)", "server 1 leads, and its contact timer does not run")
+		s.t.Want(s.contactRuns, "Quorum check: a leader repeats the check after each election timeout (PV-3)", "server 1 leads, and its contact timer does not run")
 		s.contactTimeout()
 		s.t.Want(s.leads(), "Quorum check: a leader that a majority answers stays the leader (PV-3)", "%s, and server 1 steps down", why)
 	}
@@ -208,7 +208,7 @@ func checksQuorum(t *T) {
 		"only server 2 of four followers still answers, each time twice", func() { s.confirm(s.last(), 2, 2) })
 	now := s.node.Status()
 	t.Want(now.Term == term && now.VotedFor == 1 && now.LeaderID != 1, "Quorum check: a leader that steps down keeps its term and its vote, and knows no leader (PV-3)",
-		"server 1 led term %d; now it is in term %d, has voted for %s, and takes %s for the leader", term, now.Term, who(now.VotedFor), who(now.LeaderID))
+		"server 1 led term %d; now it is in term %d, has voted for %s, and treats %s as the leader", term, now.Term, who(now.VotedFor), who(now.LeaderID))
 	s.hasStoppedHeartbeats()
 	t.Want(s.electionRuns, "Timers: a leader that steps down starts its election timer, as becomeFollower does", "server 1 has stepped down without an election timer, so it starts no election")
 

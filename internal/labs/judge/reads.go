@@ -29,7 +29,7 @@ func readsWithMajority(t *T) {
 	s.confirm(s.last(), 2, 3)
 	last := s.last()
 	one, two := s.read(), s.read()
-	t.Want(s.last() == last, "Reads skip the log", "two reads have arrived, and the log has grown from %d entries to %d", last, s.last())
+	t.Want(s.last() == last, "Reads add no entry to the log", "two reads have arrived, and the log has grown from %d entries to %d", last, s.last())
 	t.Want(!s.allowed(one), property, "no follower has answered since read %d arrived, and it has its read index", one)
 	s.answerRounds(last, 2, 2)
 	t.Want(!s.allowed(one), property, "one of four followers has answered, several times, and read %d has its read index", one)
@@ -86,7 +86,7 @@ func snapshotConfirmsRound(t *T) {
 		}
 		return s.allowed(read)
 	}
-	t.Want(!confirmed(false) || confirmed(true), "Reads: a snapshot has the round, too, and its reply counts like that to a heartbeat (READ-2)",
+	t.Want(!confirmed(false) || confirmed(true), "Reads: InstallSnapshot carries the round, too, and its reply counts like the reply to a heartbeat (READ-2)",
 		"server 2 of three has answered a snapshot that left after a read arrived, and the read still waits")
 }
 
@@ -124,7 +124,7 @@ func roundOfEarlierTerm(t *T) {
 	for _, term := range []raft.Term{4, raft.Term(s.term())} { // the follower can be in the new term when the old request arrives
 		s.deliver(2, raft.AppendEntriesReply{Term: term, AskedTerm: 4, Round: 99})
 		s.deliver(3, raft.InstallSnapshotReply{Term: term, AskedTerm: 4, Round: 99})
-		t.Want(!s.allowed(read), "Reads: the answers to an earlier leadership confirm nothing (READ-2)",
+		t.Want(!s.allowed(read), "Reads: replies to requests of an earlier term do not confirm a read (READ-2)",
 			"server 1 led term 4, has restarted, and leads term %d; late replies to round 99 of term 4 arrive, and read %d has its read index", s.term(), read)
 	}
 }
@@ -186,7 +186,7 @@ func readsAfterOwnEntry(t *T) {
 		}
 		// The read can wait, or be refused, or get the index of the leader's empty entry.
 		tooEarly := func() {
-			t.Want(!s.allowed(read) || s.reads[read].Index >= 2, "Reads: a new leader does not know what is committed before an entry of its own term is (READ-1)",
+			t.Want(!s.allowed(read) || s.reads[read].Index >= 2, "Reads: a new leader does not know what is committed until it has committed an entry of its own term (READ-1)",
 				"the old leader may have committed entry 2; server 1 had commitIndex %d when it became the leader, and gives a read the read index %d", known, s.reads[read].Index)
 		}
 		tooEarly()
@@ -229,7 +229,7 @@ func readsOfNoLeader(t *T) {
 
 	s.lead(3) // it must not answer these two again
 	read := s.read()
-	t.Want(!s.allowed(read), "Reads: the answers to an earlier leadership confirm nothing (READ-2)", "server 1 leads again; no follower has answered since read %d arrived, and it has its read index", read)
+	t.Want(!s.allowed(read), "Reads: replies to requests of an earlier term do not confirm a read (READ-2)", "server 1 leads again; no follower has answered since read %d arrived, and it has its read index", read)
 	s.stopsLeading("Quorum check: a leader that hears no server steps down (PV-3)", "no follower answers", func() {})
 	s.refuses("server 1 has failed its quorum check", read)
 }

@@ -128,7 +128,7 @@ func majority(t *T) {
 	s.receive(3, raft.AppendEntriesReply{Term: term, Success: true, AskedTerm: term - 1, MatchIndex: raft.Index(last)})
 	t.Want(s.commit() < last, "Commit rule: replies to an earlier leadership do not count", "server 3 has confirmed entry %d of another term's leader; it may have lost it since, and it is committed", last)
 	s.receive(3, raft.AppendEntriesReply{Term: term, AskedTerm: term, PrevLogIndex: raft.Index(last)})
-	t.Want(s.commit() < last, "Commit rule: a refusal is no confirmation", "server 3 has refused, and entry %d is committed", last)
+	t.Want(s.commit() < last, "Commit rule: a refusal does not confirm an entry", "server 3 has refused, and entry %d is committed", last)
 	s.ack(4, last)
 	t.Want(s.commit() == last, "Commit rule: a majority is enough (LEAD-4)", "three of five servers have entry %d, and commitIndex is %d", last, s.commit())
 
@@ -143,7 +143,7 @@ func majority(t *T) {
 	s.elect(2)
 	s.submit("x=1")
 	s.ack(2, s.last())
-	t.Want(s.commit() < s.last(), "Commit rule: half is no majority (LEAD-4)", "two of four servers have entry %d, and it is committed", s.last())
+	t.Want(s.commit() < s.last(), "Commit rule: half of the servers are not a majority (LEAD-4)", "two of four servers have entry %d, and it is committed", s.last())
 }
 
 func figure8(t *T) {

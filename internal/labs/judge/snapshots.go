@@ -154,11 +154,11 @@ func snapshotStored(t *T) {
 	s.compact(2)
 	s.stored("a snapshot")
 	s.append(2, 1, 5, 1, 3, 1)
-	s.stored("a snapshot and an entry more")
+	s.stored("a snapshot and one more entry")
 	s.heartbeat(3, 2)
 	s.stored("a new term (Snapshot.Index 0 means that the snapshot has not changed)")
 	s.append(3, 2, 4, 1, 5, 2)
-	s.stored("an entry in the place of two others (FirstIndex counts from the beginning of the whole log)")
+	s.stored("an entry that replaces two others (FirstIndex counts from the beginning of the whole log)")
 	s.compact(5)
 	s.stored("a second snapshot, of the whole log")
 }
@@ -170,7 +170,7 @@ func startsFromSnapshot(t *T) {
 		"the disk has a snapshot up to entry 4 and two entries; the state machine starts with everything up to entry %d, and commitIndex is %d", s.applied, s.commit())
 	s.append(2, 4, 6, 4, 7, 4)
 	s.hasApplied(7, "the leader has committed entry 7")
-	s.stored("a restart and an entry more")
+	s.stored("a restart and one more entry")
 
 	s = t.later(3, raft.PersistentState{CurrentTerm: 4, Entries: commands(3, 4)})
 	s.has("Restart: without a snapshot, the whole log comes back", "server 1 starts", 0, 0, 3, 4)

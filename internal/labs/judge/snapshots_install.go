@@ -82,7 +82,7 @@ func sendsSnapshot(t *T) {
 func (s *later) keepsNewerData() {
 	s.compact(2)
 	if args, ok := s.nextFor(0).(raft.InstallSnapshotArgs); ok {
-		s.t.Want(string(args.Data) == string(snapshotOf(4, 2).Data), "Log compaction: an older snapshot replaces nothing of a newer one, also not its data (SNAP-5)",
+		s.t.Want(string(args.Data) == string(snapshotOf(4, 2).Data), "Log compaction: an older snapshot replaces neither the index nor the data of a newer snapshot (SNAP-5)",
 			"server 1 has a snapshot up to entry 4 and is asked to compact up to entry 2; then it sends %s", rafttest.Describe(args))
 	}
 }
@@ -94,11 +94,11 @@ func installs(t *T) {
 	d := s.install(2, term, snapshotOf(5, 1))
 	s.is("follower", "the leader of its term has sent it a snapshot (CAN-3)")
 	t.Want(d.ElectionTimer == rafttest.RestartTimer && s.node.Status().LeaderID == 2, "A snapshot is a message of the leader, like AppendEntries (FOL-2)",
-		"server 1 gets a snapshot from server 2; it must restart its election timer, and take server 2 for the leader")
-	s.has("A follower goes on from the leader's snapshot (SNAP-4)", "server 1 has no entries and gets a snapshot", 5, 1)
+		"server 1 gets a snapshot from server 2; it must restart its election timer, and treat server 2 as the leader")
+	s.has("A follower continues from the leader's snapshot (SNAP-4)", "server 1 has no entries and gets a snapshot", 5, 1)
 	s.hasApplied(5, "server 1 has installed a snapshot up to entry 5")
 	s.stored("a snapshot of the leader")
-	t.Want(len(d.early) == 0, "Durability: no promise is sent before it is on the disk", "server 1 confirms a snapshot in Send and not in SendAfter; a crash now takes back what it says")
+	t.Want(len(d.early) == 0, "Durability: no promise is sent before it is on the disk", "server 1 confirms a snapshot in Send and not in SendAfter; after a crash the server would not have the snapshot that it has confirmed")
 	reply, _ := sent[raft.InstallSnapshotReply](d, 2)
 	t.Want(int(reply.Term) == term && int(reply.AskedTerm) == term && reply.MatchIndex == 5, "The reply to a snapshot has Term, AskedTerm, and the snapshot's index as MatchIndex",
 		"server 1 installs a snapshot up to entry 5 in term %d, and replies %s", term, rafttest.Describe(reply))
@@ -134,7 +134,7 @@ func keepsOnlyWhatFollows(t *T) {
 		s.append(2, 1, 0, 0, 1, 1, 1, 1, 1, 1)
 		s.install(3, 3, snapshotOf(index, 2))
 		why := fmt.Sprintf("server 1 has five entries of term 1 and gets a snapshot up to entry %d of term 2", index)
-		s.has("If the log does not have the last entry of a snapshot, with its term, the whole log goes (SNAP-4)", why, index, 2)
+		s.has("If the log does not have the last entry of a snapshot, with its term, the follower discards the whole log (SNAP-4)", why, index, 2)
 		s.hasApplied(index, why)
 		s.stored("a snapshot that replaces the whole log")
 	}
@@ -214,7 +214,7 @@ func lateSnapshotReply(t *T) {
 	s.ack(2, last)
 	s.accept(2, snapshot, 0)
 	s.ack(3, last)
-	t.Want(s.commit() == last, "matchIndex never goes back, also not for the reply to a snapshot",
+	t.Want(s.commit() == last, "matchIndex never decreases, not even after a late reply to a snapshot",
 		"server 2 has confirmed entry %d and, in an older reply, the snapshot; server 3 has confirmed entry %d, so three of five have it, and commitIndex is %d", last, last, s.commit())
 }
 

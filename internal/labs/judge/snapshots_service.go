@@ -54,7 +54,7 @@ func snapshotsAreTaken(t *T) {
 	s := t.fresh(3)
 	s.install(2, 1, empty)
 	s.replicate(2, 1, int(empty.Index), 1, int(empty.Index)+1, putEntry(1, 1))
-	t.Want(s.node.Data()["x"] == "1", "A service goes on from the snapshot of an empty store", "x=1 is committed after the snapshot, and the store holds %v", s.node.Data())
+	t.Want(s.node.Data()["x"] == "1", "A service continues from the snapshot of an empty store", "x=1 is committed after the snapshot, and the store holds %v", s.node.Data())
 }
 
 // compactAll writes until the snapshots of all servers cover what is committed now.
@@ -139,7 +139,7 @@ func coveredRequest(t *T) {
 	answer := s.call(rafttest.Request{Op: "put", Key: "x", Value: "2", ClientID: 1, RequestID: 2})
 	s.install(2, term+1, t.takeSnapshots(term, 8, putEntry)[0])
 	a, ok := answer()
-	t.Want(ok && (a.Result == rafttest.FailedCommit || a.Result == rafttest.Duplicate), "Waiting: it ends when a snapshot covers the entry, and the result is unknown",
+	t.Want(ok && (a.Result == rafttest.FailedCommit || a.Result == rafttest.Duplicate), "Waiting: a request stops waiting when a snapshot covers its entry, and its result is unknown",
 		"a request waits for entry 2 of term %d; a snapshot up to entry %d of the same term arrives; answered: %t, %s (wanted: %s)", term, s.covered(), ok, a.Result, rafttest.FailedCommit)
 	t.explain("close of closed channel", "Waiting: dropCoveredSubscriptions must delete the subscription that it has closed",
 		"a snapshot has ended the wait of a request; an entry of a newer term is applied, and the service closes the same channel again",

@@ -103,7 +103,7 @@ func lostCommands(t *T) {
 	t.Want(!ok, "Waiting: an entry of an older term does not end the wait", "x=1 waits for an entry of term 3; one of term 2 is committed, and x=1 is answered")
 	s.commit(s.next(4, raft.EntryEmpty))
 	status, _, ok := lost()
-	t.Want(ok && status == rafttest.FailedCommit, "Waiting: it ends when the leadership is over", "x=1 waits for an entry of term 3; an empty entry of term 4 is committed; answered: %t, %s (wanted: %s)", ok, status, rafttest.FailedCommit)
+	t.Want(ok && status == rafttest.FailedCommit, "Waiting: a request stops waiting when the server is no longer the leader", "x=1 waits for an entry of term 3; an empty entry of term 4 is committed; answered: %t, %s (wanted: %s)", ok, status, rafttest.FailedCommit)
 }
 
 // fastCommit commits an entry before Submit returns. A fast cluster can do that.

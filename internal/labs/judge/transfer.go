@@ -35,7 +35,7 @@ func handsOver(t *T) {
 	told = s.transfer(3)
 	s.confirm(1, 3)
 	t.Want(!told(), "Transfer: the other server must have the whole log first (HAND-1)", "server 3 has one of %d entries, and is sent TimeoutNow", s.last())
-	t.Want(s.submit("x=2").Index == 0, "Transfer: the leader takes no commands meanwhile (HAND-1)", "server 1 hands over to server 3, and takes a command")
+	t.Want(s.submit("x=2").Index == 0, "Transfer: the leader accepts no commands during a transfer (HAND-1)", "server 1 hands over to server 3, and takes a command")
 	s.answerRounds(s.last(), 3)
 	t.Want(told(), "Transfer: when the other server has the whole log, the leader sends it TimeoutNow (HAND-1)", "server 3 has all %d entries, and gets no TimeoutNow with the leader's term", s.last())
 	s.keepsLeading("TimeoutNow is lost, server 2 answers", func() { s.confirm(s.last(), 2) })
@@ -56,7 +56,7 @@ func takesOver(t *T) {
 	s.is("candidate", "its leader has sent TimeoutNow, and that needs no pre-vote (HAND-2)")
 	t.Want(asksForTransfer(d), "Transfer: the requests for votes say that the leader has asked for them (HAND-2)", "server 1 takes over, and its RequestVoteArgs have Transfer=false")
 	s.timeOut()
-	t.Want(!asksForTransfer(s.answerPreVote(2, s.preVote, true)), "Transfer: only the first election passes the stickiness (HAND-2)",
+	t.Want(!asksForTransfer(s.answerPreVote(2, s.preVote, true)), "Transfer: only the first election can bypass leader stickiness (HAND-2)",
 		"server 1 has not won its election and begins an ordinary one; its RequestVoteArgs have Transfer=true")
 
 	s = t.member()
