@@ -36,20 +36,25 @@ func newCheck() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "check [DIR]",
 		Short: "Check a part that you have written",
-		Long: `Run the checks of a part on the code in DIR, or in the current folder. If a check fails,
-the checks that need it do not run. The same code has the same result on every machine.
+		Long: `Run the checks of a lab on the code in DIR, or in the current folder. If a check fails,
+the checks that depend on it do not run. The same code has the same result on every machine.
+The exit code is 0 if all checks pass.
 
-A failed check prints two commands that repeat the run that failed. The one with --trace
-prints each step. The one with --explore opens the run in a browser, at the failure.`,
+A failed check prints two commands that repeat the failed run. The command with --trace
+prints each step. The command with --explore opens the run in a browser, at the failure.`,
+		Example: `  raftlab check
+  raftlab check mine2 --watch
+  raftlab check --only replication/3 --seed 1 --trace
+  raftlab check --only extra/1`,
 		Args: cobra.MaximumNArgs(1),
 	}
-	c.Flags().StringVar(&f.part, "part", "", "part1 to part8 (default: the part whose folder is there)")
-	c.Flags().StringVar(&f.only, "only", "", "run this check and those that it needs")
+	c.Flags().StringVar(&f.part, "part", "", "part1 to part8 (default: the part that DIR contains)")
+	c.Flags().StringVar(&f.only, "only", "", "run only this check and the checks that it depends on")
 	c.Flags().Uint64Var(&f.seed, "seed", 0, "with --only: use this seed")
 	c.Flags().BoolVar(&f.trace, "trace", false, "with --only: print every step of the run")
 	c.Flags().BoolVar(&f.explore, "explore", false, "with --only: show the run in a browser; reload the page after a change")
-	c.Flags().IntVar(&f.port, "port", explorePort, "with --explore: port of the page; 0 for any")
-	c.Flags().StringVarP(&f.format, "write-out", "w", "text", "text or json")
+	c.Flags().IntVar(&f.port, "port", explorePort, "with --explore: port of the page; 0 picks a free port")
+	c.Flags().StringVarP(&f.format, "write-out", "w", "text", "output format: text or json")
 	c.Flags().BoolVar(&f.watch, "watch", false, "check again each time you save a file")
 	c.MarkFlagsMutuallyExclusive("explore", "trace")
 	c.MarkFlagsMutuallyExclusive("explore", "watch")

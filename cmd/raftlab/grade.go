@@ -30,21 +30,53 @@ func newGrade() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "grade SUBMISSIONS --part PART",
 		Short: "Mark a folder of submissions",
-		Long: `Mark a folder of submissions: one folder or archive for each student, named by login.
-Each server of a student runs as a process of its own, with limits. It sees no result, so
-it cannot print one.
+		Long: `Mark a folder that has one folder or archive for each student, named by login, or the unpacked
+export of a learning platform. docs/teaching.md explains the results and the limits.
 
-Each output keeps the marks of students that this run does not mark. With --json or --html,
-you can interrupt the command and run it again. It then marks only what is new or has
-changed. docs/teaching.md says more.`,
+A run updates its outputs, and keeps the marks of the students whom it does not mark. To start
+over, delete the outputs. With --json or --html, a run marks only what is new or has changed, so
+you can interrupt it and run it again. An output folder keeps the marks of the whole class in
+its file .raftlab-marks.
+
+You can edit the table in a spreadsheet, and later runs keep the columns that you add. A
+spreadsheet can change a login, such as 007 to 7, so grade restores it from the column "exact
+login". Without that column, a changed row goes to a student only if it fits no other student.
+
+Logins in the export of a platform (each export gives the same login):
+  Canvas        ada_1001_5001_lab2.zip                          ada_1001
+                ada_LATE_1001_5901_lab2-1.zip                   ada_1001
+                anon_aB3x9_5001_lab2.zip                        anon_aB3x9
+  Moodle        Ada L_7_assignsubmission_file                   Ada L_7
+  Blackboard    Lab 2_ada_attempt_2026-12-01-10-00-00_lab2.zip  Lab 2_ada
+  Brightspace   101-5001 - Ada L - Dec 1, 2026 959 AM           101-5001 - Ada L
+Brightspace's index.html gets no row. Names that only look like those of Canvas, such as
+cs_101_2001_ada.zip and cs_101_2002_bob.zip, get a row each, and so do ada and ada.zip.
+
+How grade finds the work in a submission:
+  - It reads zip, tar (also with gzip, bzip2, xz or zstd), 7z and rar, also inside each other.
+    It unpacks them in memory and writes nothing to the disk.
+  - It accepts ELECTION.GO, election.go.txt or election-1.go as election.go, and it accepts
+    UTF-16 and Windows line endings.
+  - It takes missing files from the usual skeleton. So if you have used --drop, or students
+    have used --from, ask for all files.
+  - It ignores an untouched skeleton, the published solution, a clone of raftkv and the folders
+    of other labs beside the work, whatever their names are. The Raft in a folder of lab 4 or 5
+    counts for lab 3 only if lab 3 itself is missing.
+  - It ignores .DS_Store, __MACOSX, Thumbs.db and the backup files of editors.
+  - It ignores copies such as "mine - Copy" or "election (1).go". A copied folder counts if it
+    has more functions written, and a copied file counts if the original has none written.
+  - Of two versions, it marks the later upload, or else the version with more functions
+    written. If nothing tells them apart, it marks neither, and the row names both.`,
+		Example: `  raftlab grade submissions --part part2 --csv marks.csv --html marks
+  raftlab grade submissions --part part2 --csv marks.csv --only ada`,
 		Args: cobra.ExactArgs(1),
 	}
-	c.Flags().StringVar(&f.part, "part", "", "part1 to part8")
+	c.Flags().StringVar(&f.part, "part", "", "the lab to mark: part1 to part8")
 	c.Flags().StringVar(&f.csv, "csv", "", "write the marks to this file, as a table")
 	c.Flags().StringVar(&f.json, "json", "", "write all results to this file; with --format gradescope, to one file for each student in this folder")
 	c.Flags().StringVar(&f.html, "html", "", "write pages to this folder: one for the class and one for each student")
-	c.Flags().StringVar(&f.seeds, "seeds", "", "use the seeds in this file in place of the published ones")
-	c.Flags().StringVar(&f.only, "only", "", "mark this student only")
+	c.Flags().StringVar(&f.seeds, "seeds", "", "use the seeds (whole numbers) in this file instead of the published seeds")
+	c.Flags().StringVar(&f.only, "only", "", "mark only the student with this login")
 	c.Flags().StringVar(&f.format, "format", "raftlab", "format of --json: raftlab or gradescope")
 	c.Flags().IntVar(&f.jobs, "jobs", runtime.NumCPU(), "how many students to mark at the same time")
 	c.Flags().Uint32Var(&f.memory, "memory", 0, "lower the limits, so that marking one student fits into this many MB (at least 768)")
@@ -63,10 +95,10 @@ func (f gradeFlags) run(ctx context.Context, dir string, out, progress io.Writer
 		return fmt.Errorf("unknown format %q; use raftlab or gradescope", f.format)
 	}
 	if f.memory != 0 && f.memory < 768 {
-		return fmt.Errorf("--memory %d is too little for right work; it must be at least 768", f.memory)
+		return fmt.Errorf("--memory %d is too low, because correct solutions would fail; use at least 768", f.memory)
 	}
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
-		return fmt.Errorf("%s is a file; unpack it, or put it into a folder, and name the folder", dir)
+		return fmt.Errorf("%s is a file, but grade needs a folder; unpack an export into a folder, or put one student's archive into a folder", dir)
 	}
 	submissions, err := grade.Find(dir, f.csv, f.json, f.json+".progress", f.html, f.seeds)
 	if err != nil {

@@ -17,7 +17,10 @@ func newHint() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "hint CHECK | --take FUNCTION",
 		Short: "Print a hint for a check, or take our version of one function",
-		Args:  cobra.MaximumNArgs(1),
+		Example: `  raftlab hint replication/3
+  raftlab hint replication/3 --level 2
+  raftlab hint --take sendEntries`,
+		Args: cobra.MaximumNArgs(1),
 	}
 	level := c.Flags().Int("level", 1, "1 asks a question, 2 says where to look, 3 says what to write")
 	part := c.Flags().String("part", "", "part1 to part8 (default: the part in the current folder, or the first that has the check)")
@@ -60,7 +63,7 @@ func newHint() *cobra.Command {
 			}
 			return nil
 		}
-		return fmt.Errorf("unknown check %q in %v", args[0], parts)
+		return fmt.Errorf("there is no check %q in %s; raftlab check lists the checks of a lab", args[0], strings.Join(parts, ", "))
 	}
 	return c
 }
@@ -74,7 +77,7 @@ func takeFunction(out io.Writer, part, function string) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "%s has our %s. If you had written one, it stands above ours as a comment.\n", filepath.ToSlash(file), function)
+	fmt.Fprintf(out, "%s now has our version of %s. If you had written the function, your version is above it as a comment.\n", filepath.ToSlash(file), function)
 	return nil
 }
 

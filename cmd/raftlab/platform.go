@@ -18,13 +18,15 @@ func newAutograder() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "autograder part1|part2|…",
 		Short: "Write an autograder for Gradescope",
-		Long: `Write the zip that Gradescope wants for a programming assignment. It has the solutions, so
-do not give it to students. docs/teaching.md says more.`,
+		Long: `Write the zip that Gradescope needs as the autograder of a programming assignment. The zip
+contains the solutions, so do not give it to students. Its setup.sh installs Go if it is missing,
+builds raftlab, and checks the published solution. After that, marking needs no network.`,
+		Example:   `  raftlab autograder part2 --out autograder.zip`,
 		Args:      cobra.ExactArgs(1),
 		ValidArgs: labs.Parts(),
 	}
 	out := c.Flags().StringP("out", "o", "autograder.zip", "the file to write")
-	seedsFile := c.Flags().String("seeds", "", "use the seeds in this file in place of the published ones")
+	seedsFile := c.Flags().String("seeds", "", "use the seeds (whole numbers) in this file instead of the published seeds")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		lab, err := labs.Load(args[0])
 		if err != nil {
@@ -80,13 +82,16 @@ func newStarter() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "starter part1|part2|… --out DIR --from OWNER/NAME[@VERSION]",
 		Short: "Write a template repository whose workflow marks each push",
-		Long: `Write a part with holes, and a workflow that marks each push. The folder has no solution
-of the part. The workflow takes raftlab from the public repository that --from names.
-docs/teaching.md says more.`,
+		Long: `Write a part with holes, and a GitHub workflow that marks each push. The summary of a run shows
+the points, and the run is green if all checks pass. The folder has no solution of the part.
+The workflow takes raftlab from the public repository that --from names, such as your fork.
+Students who carry their code copy the part's folder from raftlab skeleton --from into their
+repository. docs/teaching.md says how to collect the work.`,
+		Example:   `  raftlab starter part2 --out lab2 --from OWNER/raftkv`,
 		Args:      cobra.ExactArgs(1),
 		ValidArgs: labs.Parts(),
 	}
-	out := c.Flags().StringP("out", "o", "starter", "a new folder")
+	out := c.Flags().StringP("out", "o", "starter", "the folder to write; it must be new or empty")
 	from := c.Flags().String("from", "", "raftkv on GitHub, such as your fork: OWNER/NAME or OWNER/NAME@VERSION")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		lab, err := labs.Load(args[0])

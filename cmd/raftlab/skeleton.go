@@ -13,17 +13,29 @@ func newSkeleton() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "skeleton part1|part2|… --out DIR",
 		Short: "Write a part with holes, for a student to fill",
-		Long: `Writes a Go module of its own that compiles: the part with the bodies of some
-functions left out, its tests, and the packages that they import. It needs no
-network.
+		Long: `Write a lab as a Go module of its own: the part with the bodies of some functions left out
+(the holes), its tests, and the packages that they import. This needs no network.
 
-With --from, the module has your own code from the lab before. Its README lists the new
-holes, and your functions that must change. The old folder does not change.`,
+With --from, the module has your own code from the previous lab. Its README lists the new
+holes, and your functions that must change. The old folder does not change. If your code and
+the new lab conflict, the command does the following, and reports it:
+  - If the new lab uses one of your names or file names, yours is renamed: majority becomes
+    majorityMine, and read.go becomes my_read.go.
+  - If both you and the new lab have changed a given function, the changes are merged. If they
+    touch the same lines, your version stays, with our version above it in a TODO comment.
+  - If the new lab removes a function that you wrote, your function stays as a comment.
+  - If you have deleted a function that the new lab uses, you get our version.
+  - If you have edited a file that the README does not list as yours, such as server.go, you
+    get the new lab's file. Your version stays in the old folder.
+  - Files other than .go, .md and .txt, such as .git or a server's data, stay in the old folder.`,
+		Example: `  raftlab skeleton part1 --out mine
+  raftlab skeleton part2 --from mine --out mine2
+  raftlab skeleton part2 --out mine2 --drop handleAppendEntries,advanceCommitIndex`,
 		ValidArgs: labs.Parts(),
 	}
-	out := c.Flags().StringP("out", "o", "", "a new folder")
-	drop := c.Flags().StringSlice("drop", nil, "leave out these functions, instead of the usual ones")
-	from := c.Flags().String("from", "", "your folder of the lab before; its code is carried into the new one")
+	out := c.Flags().StringP("out", "o", "", "the folder to write; it must be new or empty")
+	drop := c.Flags().StringSlice("drop", nil, "leave out these functions, instead of the usual holes")
+	from := c.Flags().String("from", "", "your folder of the previous lab; its code is carried into the new folder")
 	c.MarkFlagsMutuallyExclusive("from", "drop")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) != 1 || *out == "" {
