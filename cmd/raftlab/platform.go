@@ -59,8 +59,9 @@ builds raftlab, and checks the published solution. After that, marking needs no 
 	return c
 }
 
-// sourceNames returns the files of a clone that raftlab is built from. It leaves out what a teacher
-// keeps beside them, such as submissions and marks.
+// sourceNames returns the paths of the files in a clone from which raftlab is built. It leaves out
+// top-level files and folders that are not part of raftkv, such as the submissions and marks that a
+// teacher keeps there.
 func sourceNames(clone fs.FS) (names []string, err error) {
 	err = fs.WalkDir(clone, ".", func(name string, e fs.DirEntry, err error) error {
 		if err != nil {

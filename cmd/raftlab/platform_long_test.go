@@ -30,8 +30,8 @@ func textOf(t *testing.T, path ...string) string {
 	return string(text)
 }
 
-// The scripts run in the folders that Gradescope documents. Marking has no network and no
-// environment.
+// The autograder's scripts run in the folders that Gradescope documents. Marking must work without a
+// network and without environment variables.
 func TestAutograder(t *testing.T) {
 	dir := t.TempDir()
 	_, err := lab(t, "autograder", "part1", "--out", filepath.Join(dir, "a.zip"))
@@ -69,7 +69,7 @@ func TestCollectingSkipsNoStudent(t *testing.T) {
 	require.DirExists(t, filepath.Join(dir, "submissions", "cy", ".git"))
 }
 
-// The step of the workflow that marks writes the points into the summary of the run.
+// The workflow's marking step writes the points into the summary of the run.
 func TestStarter(t *testing.T) {
 	dir := t.TempDir()
 	student := filepath.Join(dir, "class", "student")

@@ -16,9 +16,9 @@ import (
 	"strings"
 )
 
-// Carry is like [Lab.Skeleton], but the module has the student's own code from fromDir, the folder
-// of the lab before. fromDir does not change. The notes tell the student what was renamed, merged or
-// left behind; the README has them, too.
+// Carry is like [Lab.Skeleton], but the new module contains the student's own code from fromDir, the
+// folder of the previous lab. fromDir does not change. The notes tell the student what was renamed,
+// merged or left in the old folder; the README repeats them.
 func (l Lab) Carry(fromDir, outDir string) (notes []string, err error) {
 	earlier, err := l.Earlier()
 	if err != nil {
@@ -55,7 +55,7 @@ func (l Lab) Earlier() (earlier []Lab, err error) {
 	return earlier, nil
 }
 
-// carrier is one call of Carry.
+// carrier holds the state of one call of Carry.
 type carrier struct {
 	lab     Lab
 	earlier []Lab
@@ -69,8 +69,9 @@ type carrier struct {
 	notes    []string
 }
 
-// move says to which folder the code of an earlier lab goes. Labs 4 and 5 use the Raft of lab 3, so
-// that code stays in its folder until lab 6 takes it up again.
+// move names the folder of the new module that gets the code of an earlier lab. Usually this is the new
+// lab's folder. But labs 4 and 5 import the Raft of lab 3, so that code stays in its own folder until
+// lab 6.
 type move struct {
 	from Lab
 	to   string
@@ -82,14 +83,16 @@ func (c *carrier) notef(format string, args ...any) {
 	c.notes = append(c.notes, fmt.Sprintf(format, args...))
 }
 
-// isStudents reports whether one of our declarations is a hole in the new lab or in an earlier one.
+// isStudents reports whether students write this declaration, that is, whether it is a hole in the new
+// lab or in an earlier lab.
 func (c *carrier) isStudents(d *decl) bool {
 	return slices.ContainsFunc(append(slices.Clone(c.earlier), c.lab), func(l Lab) bool {
 		return slices.ContainsFunc(l.drops, func(hole drop) bool { return d.is(hole.name) })
 	})
 }
 
-// moduleRoot checks the two folders, and returns the root of the old module.
+// moduleRoot checks that fromDir holds the previous lab and that outDir is outside it. It returns the
+// root of the old module; fromDir can also name the part's folder in that module.
 func (c *carrier) moduleRoot(fromDir, outDir string) (string, error) {
 	from, errFrom := filepath.Abs(fromDir)
 	out, errOut := filepath.Abs(outDir)
@@ -111,8 +114,8 @@ func (c *carrier) moduleRoot(fromDir, outDir string) (string, error) {
 	return fromDir, nil
 }
 
-// read reads the sources and notes in the student's folder. Other files, such as programs and the
-// data of servers, stay behind.
+// read reads the Go and text files of the student's folder into c.old. Other files, such as binaries and
+// the data of servers, are not carried.
 func (c *carrier) read(dir string) error {
 	c.old = module{}
 	var others []string
@@ -138,6 +141,8 @@ func (c *carrier) read(dir string) error {
 
 func unixLines(text []byte) []byte { return bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")) }
 
+// carry builds the new module in c.out: it starts from the new skeleton, adds the student's files, and
+// merges each package.
 func (c *carrier) carry() (err error) {
 	if c.out, _, err = c.lab.skeleton(nil); err != nil {
 		return err
@@ -181,10 +186,11 @@ func (c *carrier) carry() (err error) {
 	return nil
 }
 
-// sortFiles returns the student's files and our old ones, by their paths in the new module.
+// sortFiles decides which of the student's files are carried, and under which names. It returns these
+// files as mine, and our solution of the old lab as base. Both use the paths of the new module.
 func (c *carrier) sortFiles() (mine, base module, err error) {
 	mine, base = module{}, module{}
-	students := map[string]bool{} // the files of ours that a student can change
+	students := map[string]bool{} // the skeleton's files that a student can change
 	for _, m := range c.moves {
 		for _, file := range m.from.Files {
 			name := path.Join(m.from.Dir, file)
@@ -210,7 +216,8 @@ func (c *carrier) sortFiles() (mine, base module, err error) {
 		switch {
 		case students[name]:
 		case given && to == name && c.out[name] == nil && strings.HasSuffix(name, "_test.go"):
-			// Labs 4 and 5 do not have the tests of lab 3, but the student's Raft keeps them.
+			// The skeletons of labs 4 and 5 do not include the tests of lab 3. Carry them with the
+			// student's Raft.
 		case given:
 			if !bytes.Equal(text, ours) {
 				changed = append(changed, name)
@@ -259,7 +266,7 @@ func (c *carrier) newPath(name string) string {
 
 var ourImport = regexp.MustCompile(`"raftkv/[^"\n]+"`)
 
-// withNewImports makes a file import the packages of the new lab.
+// withNewImports rewrites a file's imports of the old lab's packages to their paths in the new module.
 func (c *carrier) withNewImports(text []byte) []byte {
 	return ourImport.ReplaceAllFunc(text, func(quoted []byte) []byte {
 		old := strings.TrimPrefix(strings.Trim(string(quoted), `"`), "raftkv/")
@@ -271,7 +278,8 @@ func (c *carrier) withNewImports(text []byte) []byte {
 	})
 }
 
-// fitsPackage reports whether a file of the student can join our files in its new folder.
+// fitsPackage reports whether a student's file has the same package name as our files in its new folder.
+// It also reports true if we have no files there.
 func (c *carrier) fitsPackage(name string, text []byte) bool {
 	packageOf := func(text []byte) string {
 		file, _ := parser.ParseFile(token.NewFileSet(), "", text, parser.PackageClauseOnly)

@@ -31,7 +31,8 @@ func carry(t *testing.T, part, from string) (dir string, notes []string) {
 	return dir, notes
 }
 
-// finish takes our version of each hole and of each function that must change, except one.
+// finish completes a lab with our version of each hole and of each function that must change, apart from
+// the function named except.
 func finish(t *testing.T, l Lab, dir, except string) {
 	t.Helper()
 	functions := map[string]bool{}
@@ -63,7 +64,8 @@ func edit(t *testing.T, dir, name, old, changed string) {
 	require.NoError(t, module{name: []byte(strings.Replace(text, old, changed, 1))}.write(dir))
 }
 
-// restyle gives the methods in a student's files other receivers, and some parameters other names.
+// restyle renames the receivers and some parameters in a student's files, as a student with another
+// style would.
 func restyle(t *testing.T, l Lab, dir string) {
 	t.Helper()
 	ours := regexp.MustCompile(`\b(cm|kvs|event|peerID)\b`)
@@ -95,12 +97,12 @@ func snapshotOf(t *testing.T, dir string) map[string]string {
 // codeOf returns the tokens of each declaration, by its package and name.
 func codeOf(files module) map[string][]string {
 	code := map[string][]string{}
-	eachDecl(files, func(file string, _ int, d *decl) { code[path.Dir(file)+" "+d.names[0]] = words(d.code) })
+	eachDecl(files, func(file string, _ int, d *decl) { code[path.Dir(file)+" "+d.names[0]] = tokens(d.code) })
 	return code
 }
 
-// cut.txt must ask about exactly those functions of the student that differ in our next part. If the
-// student then writes these functions and the holes as we do, the code is ours.
+// cut.txt must have a change line for exactly those carried functions that differ in our next part. If
+// the student then writes these functions and the holes as we do, the result must equal our solution.
 func TestCarryOurSolution(t *testing.T) {
 	for i, part := range Parts()[1:] {
 		l := load(t, part)
@@ -139,7 +141,8 @@ func TestCarryOurSolution(t *testing.T) {
 	}
 }
 
-// Otherwise a check would compile our file in place of the student's, or refuse carried code.
+// Each lab must list the files and allow the imports of the earlier labs. Otherwise a check would
+// compile our file instead of the student's, or refuse carried code.
 func TestLabsAcceptEarlierFilesAndImports(t *testing.T) {
 	for _, part := range Parts() {
 		l := load(t, part)

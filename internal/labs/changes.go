@@ -12,8 +12,8 @@ import (
 // Change is a function that a student has from an earlier lab, and must change in this one.
 type Change struct {
 	Function string
-	Checks   []string // those that can fail while this change is missing
-	Question string   // leads to the change, but does not give it away
+	Checks   []string // the checks that can fail until the student makes this change
+	Question string   // a hint that leads to the change without giving the solution
 }
 
 // breakage explains why code of an earlier lab does not compile in this one.
@@ -22,10 +22,10 @@ type breakage struct {
 	why    string
 }
 
-// todo begins the comment above a function that must change.
+// todo returns the prefix of the comment above a function that must change.
 func (l Lab) todo() string { return "TODO(" + l.Part + "): " }
 
-// ChangesFor returns the changes that a check can need.
+// ChangesFor returns the changes without which a check can fail.
 func (l Lab) ChangesFor(check string) []Change {
 	return slices.DeleteFunc(slices.Clone(l.changes), func(c Change) bool { return !slices.Contains(c.Checks, check) })
 }
@@ -36,7 +36,8 @@ type Todo struct {
 	Where  string // file and line
 }
 
-// Todos returns the TODO comments that are left in the student's folder. Files that do not parse have none.
+// Todos returns the TODO comments that are left in the student's folder. It skips files with syntax
+// errors.
 func (l Lab) Todos(dir string) (todos []Todo) {
 	files, _ := l.Read(dir)
 	eachDecl(files, func(file string, line int, d *decl) {
@@ -71,7 +72,8 @@ func eachDecl(files module, do func(file string, line int, d *decl)) {
 
 var compilerLine = regexp.MustCompile(`^(.+?):(\d+):\d+: (.*)`)
 
-// explain returns what this lab has changed, as far as that accounts for the compiler's messages.
+// explain returns the reasons from cut.txt that match the compiler's messages. Each reason names a
+// change of this lab that breaks code from the previous lab.
 func (l Lab) explain(files module, messages []string) (reasons []string) {
 	for _, message := range messages {
 		m := compilerLine.FindStringSubmatch(message)

@@ -12,10 +12,10 @@ import (
 	"strings"
 )
 
-// goFile is the text of a Go file, cut at its declarations. The pieces add up to the whole text, so
-// a change of one declaration leaves all other code and all comments as the student wrote them.
+// goFile is the text of a Go file, split at its declarations. The pieces add up to the whole text, so a
+// change to one declaration leaves all other code and all comments as the student wrote them.
 type goFile struct {
-	head    string // up to the last import
+	head    string // the text up to the end of the last import
 	decls   []*decl
 	tail    string            // comments after the last declaration
 	imports map[string]string // the text of each import, by the name that it declares
@@ -28,7 +28,7 @@ type decl struct {
 
 	lead string // blank lines and comments since the declaration before
 	doc  string
-	code string // with a comment at the end of its last line
+	code string // includes a comment at the end of its last line
 }
 
 // goPackage has the files of one folder, by their paths in a module.
@@ -111,7 +111,8 @@ func declaredNames(node ast.Decl) (names []string) {
 	return slices.DeleteFunc(names, func(name string) bool { return name == "_" || name == "init" })
 }
 
-// find returns the declaration of one of the names, and its file. It returns nil if there is none.
+// find returns the first declaration that declares any of the names, and the path of its file. It
+// returns nil if there is none.
 func (p goPackage) find(names ...string) (*decl, string) {
 	for _, file := range slices.Sorted(maps.Keys(p)) {
 		for _, d := range p[file].decls {
@@ -123,12 +124,13 @@ func (p goPackage) find(names ...string) (*decl, string) {
 	return nil, ""
 }
 
-// is reports whether d is the function with this name in cut.txt, where a method's type can be left out.
+// is reports whether d is the function that cut.txt calls name. cut.txt can omit a method's receiver
+// type.
 func (d *decl) is(name string) bool {
 	return d.isFunc && len(d.names) == 1 && (d.names[0] == name || strings.HasSuffix(d.names[0], "."+name))
 }
 
-// shortName returns the name of a function without its type.
+// shortName returns the declared name without a receiver type.
 func (d *decl) shortName() string { return d.names[0][strings.Index(d.names[0], ".")+1:] }
 
 // isHole reports whether d is a function whose body is only the panic of the skeleton.
@@ -145,8 +147,8 @@ func (f *goFile) String() string {
 	return b.String() + f.tail
 }
 
-// render returns the formatted file. If its code needs an import that one of the files in ours has,
-// render adds the import.
+// render returns the formatted file. It removes unused imports. If the code uses a package that the file
+// does not import, render copies the import from one of the files in ours.
 func (f *goFile) render(name string, ours goPackage) ([]byte, error) {
 	text := f.String()
 	fset := token.NewFileSet()
@@ -227,8 +229,8 @@ func (s snippet) offset(p token.Pos) int { return int(p) - 1 - len(snippetHead) 
 
 func (s snippet) text(from, to token.Pos) string { return s.code[s.offset(from):s.offset(to)] }
 
-// words returns the tokens of Go code, without comments and layout.
-func words(code string) (all []string) {
+// tokens returns the tokens of Go code, without comments and layout.
+func tokens(code string) (all []string) {
 	var s scanner.Scanner
 	s.Init(token.NewFileSet().AddFile("", -1, len(code)), []byte(code), nil, 0)
 	for _, tok, text := s.Scan(); tok != token.EOF; _, tok, text = s.Scan() {
@@ -247,7 +249,7 @@ func commentOut(title, code string) string {
 	return comment(title) + "//\n//\t" + strings.ReplaceAll(code, "\n", "\n//\t") + "\n"
 }
 
-// comment returns a text as lines of a comment.
+// comment wraps a text into the lines of a Go comment.
 func comment(text string) string {
 	lines, width := "//", 0
 	for word := range strings.FieldsSeq(text) {

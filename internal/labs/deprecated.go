@@ -15,7 +15,8 @@ import (
 	"raftkv/internal/labs/judge"
 )
 
-// outcomes has the function outcome of each part that has one, under a name that no student uses.
+// outcomes holds the source of the function outcome for parts 4 and 5, renamed so that it cannot collide
+// with a student's names.
 var outcomes = map[string]string{
 	"part4": `
 func outcomeFor88035eb(result Result, known bool) (Result, error) {
@@ -38,9 +39,10 @@ func outcomeFor88035eb(result Result, known bool) (Result, error) {
 `,
 }
 
-// completeOlder lets a student's files of the release 88035eb compile. Our virtual.go calls the
-// function outcome, which that release's skeleton did not have. files are the student's, by their
-// paths in the repository.
+// completeOlder makes solutions that were written for release 88035eb compile. Our virtual.go calls the
+// function outcome, which that release's skeleton did not have. If the student's files lack it,
+// completeOlder adds a version of virtual.go that brings its own. files maps paths in the repository to
+// the student's texts.
 func (l Lab) completeOlder(files bugs.Files) error {
 	function, needed := outcomes[l.Part]
 	if !needed || declaresOutcome(files) {
@@ -52,7 +54,8 @@ func (l Lab) completeOlder(files bugs.Files) error {
 	return err
 }
 
-// declaresOutcome reports whether files have our function outcome, and not something else of this name.
+// declaresOutcome reports whether files declare a function outcome with two parameters and two results,
+// as ours has. A student of the old release can have used the name for something else.
 func declaresOutcome(files bugs.Files) bool {
 	for name, text := range files {
 		file, err := parser.ParseFile(token.NewFileSet(), name, text, parser.SkipObjectResolution)
@@ -69,8 +72,8 @@ func declaresOutcome(files bugs.Files) bool {
 	return false
 }
 
-// Verify is for `raftlab skeleton --verify`. It returns an error unless each hole of the skeleton has
-// only its panic, the skeleton compiles and gets no point, and the solution gets all points.
+// Verify implements `raftlab skeleton --verify`. It checks that each hole of the skeleton contains only
+// its panic, that the skeleton compiles and gets no points, and that the solution gets all points.
 func (l Lab) Verify(ctx context.Context) error {
 	dir, err := os.MkdirTemp("", "raftlab-")
 	if err != nil {

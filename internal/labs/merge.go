@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// The functions of this file merge three versions of one declaration: base is ours in the old lab,
-// next is ours in the new lab, and mine is the student's in the old lab.
+// The functions in this file do a three-way merge of one declaration. base is our version in the old
+// lab, next is our version in the new lab, and mine is the student's version in the old lab.
 
 // mergeCode applies our change from base to next to the student's version. ok is false if the
 // student has changed the same lines.
@@ -27,23 +27,24 @@ func mergeCode(base, mine, next string) (merged string, ok bool) {
 			return merged, true
 		}
 	}
-	if slices.Equal(words(base), words(next)) {
+	if slices.Equal(tokens(base), tokens(next)) {
 		return mine, true // we have changed only comments
 	}
 	return withNewFields(base, mine, next)
 }
 
-// mergeDoc is mergeCode for a doc comment. If both sides have changed the same lines, it keeps both.
+// mergeDoc is like mergeCode, but for a doc comment. If we and the student have changed the same lines,
+// it keeps both comments.
 func mergeDoc(base, mine, next string) string {
 	lines := strings.Split(base, "\n")
 	if merged, ok := applyBoth(lines, diff(lines, strings.Split(mine, "\n")), diff(lines, strings.Split(next, "\n"))); ok {
 		return merged
 	}
-	return paragraphs(next, mine)
+	return joinComments(next, mine)
 }
 
-// paragraphs joins two comments.
-func paragraphs(first, second string) string {
+// joinComments joins two comments as two paragraphs. Either comment can be empty.
+func joinComments(first, second string) string {
 	if first == "" || second == "" {
 		return first + second
 	}
@@ -57,9 +58,9 @@ type hunk struct {
 }
 
 // asComments turns a hunk that changes only comments into an insertion of these comments, so that it
-// does not conflict with a change of the code. It returns any other hunk as it is.
+// does not conflict with our change to the code on the same lines. It returns any other hunk unchanged.
 func asComments(lines []string, h hunk) hunk {
-	if !slices.Equal(words(strings.Join(lines[h.from:h.to], "\n")), words(strings.Join(h.lines, "\n"))) ||
+	if !slices.Equal(tokens(strings.Join(lines[h.from:h.to], "\n")), tokens(strings.Join(h.lines, "\n"))) ||
 		strings.Contains(strings.Join(h.lines, ""), "/*") {
 		return h
 	}
@@ -72,8 +73,8 @@ func asComments(lines []string, h hunk) hunk {
 	return comments
 }
 
-// applyBoth applies the hunks of both sides; ok is false if they overlap. If both sides insert at the
-// same line, it keeps both insertions.
+// applyBoth applies the student's hunks (theirs) and our hunks to lines; ok is false if they overlap. If
+// both insert at the same line, it keeps both insertions.
 func applyBoth(lines []string, theirs, ours []hunk) (merged string, ok bool) {
 	hunks := slices.Concat(theirs, ours)
 	slices.SortStableFunc(hunks, func(a, b hunk) int { return cmp.Or(a.from-b.from, a.to-b.to) })
@@ -91,7 +92,8 @@ func applyBoth(lines []string, theirs, ours []hunk) (merged string, ok bool) {
 	return strings.Join(append(out, lines[done:]...), "\n"), true
 }
 
-// sameLine ignores spaces, because gofmt aligns a line with its neighbours.
+// sameLine compares two lines and ignores their spacing, because gofmt realigns a line when its
+// neighbours change.
 func sameLine(a, b string) bool { return slices.Equal(strings.Fields(a), strings.Fields(b)) }
 
 // diff returns the hunks that turn a into b.
@@ -139,7 +141,8 @@ func structOf(code string) (snippet, *ast.FieldList) {
 	return s, nil
 }
 
-// withNewFields adds our new fields at the end of the student's struct. ok is false for other declarations.
+// withNewFields appends the fields that next adds to base to the student's struct. ok is false if the
+// declaration is not a struct.
 func withNewFields(base, mine, next string) (merged string, ok bool) {
 	_, old := structOf(base)
 	m, theirs := structOf(mine)
@@ -195,8 +198,9 @@ func funcOf(code string) (snippet, *ast.FuncDecl) {
 	return s, f
 }
 
-// withNamesOf gives the receiver and the parameters in our code the names that the student has
-// chosen for those of base. Otherwise a renamed receiver would conflict with every change of ours.
+// withNamesOf renames the receiver and the parameters in code, which is one of our versions, in the same
+// way as the student has renamed them from base to mine. Otherwise a renamed receiver would conflict
+// with every change of ours.
 func withNamesOf(mine, base, code string) string {
 	_, m := funcOf(mine)
 	_, b := funcOf(base)
@@ -205,7 +209,7 @@ func withNamesOf(mine, base, code string) string {
 		return code
 	}
 	var uses []*ast.Ident
-	members := map[ast.Node]bool{f.Name: true} // these can have the name of a parameter
+	members := map[ast.Node]bool{f.Name: true} // names of fields and methods, which can equal a parameter's name
 	ast.Inspect(f, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.SelectorExpr:
@@ -234,8 +238,8 @@ func withNamesOf(mine, base, code string) string {
 	return code
 }
 
-// withNewParameters gives the student's function the parameters that our new code passes to it. A
-// parameter that the old lab also had keeps the student's name.
+// withNewParameters changes the parameter list of the student's function to that of next, because the
+// new lab's code calls it that way. A parameter that base also has keeps the student's name.
 func withNewParameters(base, mine, next string) string {
 	_, b := funcOf(base)
 	s, m := funcOf(mine)
@@ -245,7 +249,7 @@ func withNewParameters(base, mine, next string) string {
 	}
 	old, theirs, ours := variables(b.Type.Params), variables(m.Type.Params), variables(n.Type.Params)
 	if slices.Equal(old, ours) || len(theirs) != len(old) || strings.Contains(s.text(m.Type.Params.Pos(), m.Type.Params.End()), "/") {
-		return mine // if the student has other parameters or comments there, the compiler names the difference
+		return mine // if the student has changed the list, the compiler reports the mismatch
 	}
 	var list []string
 	for _, v := range ours {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// readme returns the README of a skeleton. files has the file of each function to write.
+// readme returns the README of a skeleton. files maps each hole to the name of its file.
 func (l Lab) readme(files map[string]string) []byte {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# Your %s: %s\n\nWrite these functions in `%s/`. Each says what it must do, and names its rule if the paper has one:\n\n", l.Part, l.Work, l.Dir)

@@ -14,7 +14,7 @@ import (
 )
 
 // testdata/solved-COMMIT.zip has the files that a student of that release hands in, with all holes
-// filled. Add one for each release, and never change the others.
+// filled. Add an archive for each release, and never change the existing archives.
 func TestSolutionsOfEveryReleaseGetAllPoints(t *testing.T) {
 	points := map[string]int{
 		"part1": 50, "part2": 100, "part3": 100, "part4": 100, "part5": 100, "part6": 100, "part7": 100, "part8": 100,

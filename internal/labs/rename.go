@@ -12,8 +12,8 @@ import (
 	"strings"
 )
 
-// checked is a package whose identifiers are resolved, apart from imported ones.
-type checked struct {
+// typedPackage is a type-checked package. Identifiers from imported packages are not resolved.
+type typedPackage struct {
 	fset *token.FileSet
 	pkg  *types.Package
 	info types.Info
@@ -21,8 +21,8 @@ type checked struct {
 
 // resolve type-checks the files of one folder. It ignores type errors, so it needs no imported
 // package, and the student's code does not have to compile. It skips external test packages.
-func resolve(files module) (checked, error) {
-	c := checked{fset: token.NewFileSet(), info: types.Info{Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{}}}
+func resolve(files module) (typedPackage, error) {
+	c := typedPackage{fset: token.NewFileSet(), info: types.Info{Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{}}}
 	var parsed []*ast.File
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		file, err := parser.ParseFile(c.fset, name, files[name], parser.SkipObjectResolution)
@@ -38,7 +38,7 @@ func resolve(files module) (checked, error) {
 }
 
 // lookup returns the object "name", or the field or method "Type.name". It returns nil if there is none.
-func (c checked) lookup(name string) types.Object {
+func (c typedPackage) lookup(name string) types.Object {
 	outer, member, isMember := strings.Cut(name, ".")
 	obj := c.pkg.Scope().Lookup(outer)
 	if obj != nil && isMember {
@@ -48,7 +48,7 @@ func (c checked) lookup(name string) types.Object {
 }
 
 // names returns all names that lookup finds.
-func (c checked) names() (all []string) {
+func (c typedPackage) names() (all []string) {
 	for _, name := range c.pkg.Scope().Names() {
 		all = append(all, name)
 		named, ok := c.lookup(name).Type().(*types.Named)
@@ -67,19 +67,19 @@ func (c checked) names() (all []string) {
 	return all
 }
 
-// renameCollisions renames, in mine, whatever the student has added under a name that our next lab
-// introduces: majority becomes majorityMine. base and next are all our files of the folder, in the old
-// and the new lab. It returns a sentence for each name.
+// renameCollisions renames each declaration in mine that the student has added under a name that the
+// next lab also introduces: majority becomes majorityMine, at every use. base and next are all our files
+// of the package in the old and the new lab. It returns a note for each renamed name.
 func renameCollisions(base, mine, next module) (notes []string, err error) {
 	whole := maps.Clone(base)
 	maps.Copy(whole, mine)
-	var before, theirs, after checked
-	for c, files := range map[*checked]module{&before: base, &theirs: whole, &after: next} {
+	var before, theirs, after typedPackage
+	for c, files := range map[*typedPackage]module{&before: base, &theirs: whole, &after: next} {
 		if *c, err = resolve(files); err != nil {
 			return nil, err
 		}
 	}
-	renamed := map[token.Pos]string{} // by the position of the declaration
+	renamed := map[token.Pos]string{} // the suffix to add, by the position of the declaration
 	for _, name := range after.names() {
 		obj := theirs.lookup(name)
 		outer, _, isMember := strings.Cut(name, ".")
@@ -98,7 +98,7 @@ func renameCollisions(base, mine, next module) (notes []string, err error) {
 			renamed[obj.Pos()] = renamed[typ.Pos()]
 		}
 	}
-	suffixes := map[token.Pos]string{} // by the end of the identifier
+	suffixes := map[token.Pos]string{} // the suffix to insert, by the end position of each identifier
 	for _, objects := range []map[*ast.Ident]types.Object{theirs.info.Defs, theirs.info.Uses} {
 		for id, obj := range objects {
 			if obj != nil && renamed[obj.Pos()] != "" {

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Points come in steps: a student who fills the holes in the order of the chapter has the points
-// that cut.txt names, and has some before the last hole. Only the long run marks the steps.
+// A student who fills the holes in the order of the chapter gets the points that cut.txt names after
+// each step, and gets some points before the last hole. Only the long run compiles and checks each step.
 func TestPointsComeInSteps(t *testing.T) {
 	for _, part := range Parts() {
 		l := load(t, part)
@@ -34,8 +34,8 @@ func TestPointsComeInSteps(t *testing.T) {
 	}
 }
 
-// markWithHoles checks the points of the solution with these holes. A check that fails
-// must name a hole, so that a student does not look for a mistake in right code.
+// markWithHoles checks the points that our solution gets if these functions are still holes. A check
+// that fails must name a hole, so that a student does not look for a mistake in correct code.
 func (l Lab) markWithHoles(t *testing.T, holes []drop, points int) {
 	var names []string
 	for _, d := range holes {
@@ -53,7 +53,7 @@ func (l Lab) markWithHoles(t *testing.T, holes []drop, points int) {
 	}
 }
 
-// The order of cut.txt is the one in which a chapter asks for the functions.
+// cut.txt lists the holes in the order in which the chapter asks for them.
 func TestHolesAreInTheOrderOfTheChapter(t *testing.T) {
 	tryIt := regexp.MustCompile(`(?m)^> \*\*Try it first\.\*\*.*\n(>.*\n)*`)
 	for part, number := range map[string]string{

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// Take puts our version of one function into the student's folder. The student's version stays above
-// it as a comment. Take returns the file that it has changed.
+// Take puts our version of one function into the student's folder. The student's version stays above it
+// as a comment. Take returns the path of the file that it has changed.
 func (l Lab) Take(dir, function string) (file string, err error) {
 	solution, err := l.Solution()
 	if err != nil {
@@ -69,7 +69,7 @@ func (l Lab) Take(dir, function string) (file string, err error) {
 	return file, replaceFile(file, text)
 }
 
-// replaceFile leaves the old file whole if the write fails.
+// replaceFile replaces the contents of a file. If the write fails, the old file is unchanged.
 func replaceFile(name string, text []byte) error {
 	info, err := os.Stat(name)
 	if err != nil {

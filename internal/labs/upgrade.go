@@ -13,7 +13,7 @@ import (
 //   - A function that is or was a hole belongs to the student. It keeps its body. If it must
 //     change, it gets the question from cut.txt.
 //   - Any other declaration gets our changes, merged with those of the student.
-//   - A declaration that we have removed goes. If the student has worked on it, it stays as a comment.
+//   - A declaration that we have removed is deleted. If the student has changed it, it stays as a comment.
 //
 // All three packages have only the files that a student can change, by their paths in the new module.
 type upgrade struct {
@@ -21,10 +21,11 @@ type upgrade struct {
 	base, mine, next goPackage
 }
 
-// mergeByHand stands above our version of a declaration that could not be merged. It fits on one line.
+// mergeByHand is the title of the comment that holds our version of a declaration that could not be
+// merged. It must fit on one line, because Take searches for it.
 const mergeByHand = "This lab changes the same lines as you. Merge its version into yours:"
 
-// run changes u.mine. fixed are our other files of the package.
+// run applies the upgrade to u.mine. fixed holds our files of the package that students cannot change.
 func (u upgrade) run(fixed module) {
 	for _, file := range slices.Sorted(maps.Keys(u.base)) {
 		for _, base := range u.base[file].decls {
@@ -52,7 +53,8 @@ func (u upgrade) run(fixed module) {
 	}
 }
 
-// insert adds one of our declarations, after the nearest one that stands before it in our file.
+// insert adds one of our declarations to the student's file. To keep our order, it goes after the
+// closest preceding declaration of our file that the student's file also has.
 func (u upgrade) insert(file string, next *decl) {
 	f, at := u.mine[file], 0
 	for _, ours := range u.next[file].decls {
@@ -66,15 +68,15 @@ func (u upgrade) insert(file string, next *decl) {
 	f.decls = slices.Insert(f.decls, at, new(*next))
 }
 
-// restoreOne inserts a declaration that the student has deleted, if the new code refers to it.
-// It reports whether there was one.
+// restoreOne finds one of our declarations that the student has deleted but that the code refers to, and
+// inserts it. It reports whether it found one. The inserted code can refer to further declarations.
 func (u upgrade) restoreOne(fixed module) bool {
 	var used []string
 	for _, f := range u.mine {
-		used = append(used, words(f.String())...)
+		used = append(used, tokens(f.String())...)
 	}
 	for _, text := range fixed {
-		used = append(used, words(string(text))...)
+		used = append(used, tokens(string(text))...)
 	}
 	for _, file := range slices.Sorted(maps.Keys(u.next)) {
 		for _, next := range u.next[file].decls {
@@ -88,6 +90,7 @@ func (u upgrade) restoreOne(fixed module) bool {
 	return false
 }
 
+// update brings a declaration that exists in all three versions up to date, by changing mine.
 func (u upgrade) update(base, mine, next *decl) {
 	mine.doc = mergeDoc(base.doc, mine.doc, next.doc)
 	switch {
@@ -99,14 +102,14 @@ func (u upgrade) update(base, mine, next *decl) {
 			u.notef("`%s` is still a hole of an earlier lab.", next.shortName())
 		}
 		if i := slices.IndexFunc(u.lab.changes, func(c Change) bool { return next.is(c.Function) }); i >= 0 {
-			mine.doc = paragraphs(mine.doc, comment(u.lab.todo()+u.lab.changes[i].Question))
+			mine.doc = joinComments(mine.doc, comment(u.lab.todo()+u.lab.changes[i].Question))
 		}
 	case mine.code == base.code:
 		mine.code = next.code
 	case base.code != next.code:
 		merged, ok := mergeCode(base.code, mine.code, next.code)
 		if mine.code = merged; !ok {
-			mine.doc = paragraphs(mine.doc, commentOut(u.lab.todo()+mergeByHand, next.code))
+			mine.doc = joinComments(mine.doc, commentOut(u.lab.todo()+mergeByHand, next.code))
 			u.notef("You must merge `%s` by hand: this lab changes lines that you have changed, too. Its version is in a TODO comment above yours.", next.names[0])
 		} else if next.isFunc {
 			u.notef("`%s` has both your changes and those of this lab. Read it once.", next.names[0])
@@ -114,9 +117,11 @@ func (u upgrade) update(base, mine, next *decl) {
 	}
 }
 
+// remove removes the student's version of a declaration that the new lab does not have. If the student
+// wrote or changed it, it stays as a comment.
 func (u upgrade) remove(base *decl) {
 	mine, _ := u.mine.find(base.names...)
-	if mine == nil || len(mine.names) > len(base.names) { // the student has put more into this group
+	if mine == nil || len(mine.names) > len(base.names) { // the student has added names to this var, const or type group
 		return
 	}
 	if u.isStudents(base) || mine.doc+mine.code != base.doc+base.code {

@@ -17,7 +17,8 @@ import (
 	"github.com/ulikunitz/xz"
 )
 
-// archiveEnding matches the end of the name of an archive. Its first bytes decide on the format.
+// archiveEnding matches the file extension of an archive. The extension only says that a file is an
+// archive; the file's first bytes determine the format.
 var archiveEnding = regexp.MustCompile(`(?i)(\.(zip|7z|rar|tar|tgz|tbz2?|txz|gz|bz2|xz|zst))+$`)
 
 var (
@@ -32,8 +33,8 @@ type member struct {
 	open func() (io.ReadCloser, error)
 }
 
-// eachMember calls visit with each file of an archive. The caller must put limit around all
-// that it reads of a file.
+// eachMember calls visit with each file of an archive. limit wraps a reader so that its bytes count
+// against the submission's size limit. visit must also read each file through limit.
 func eachMember(data []byte, limit func(io.Reader) io.Reader, visit func(member) error) error {
 	begins := func(magic string) bool { return bytes.HasPrefix(data, []byte(magic)) }
 	packed := bytes.NewReader(data)
@@ -91,7 +92,8 @@ func eachOf7z(packed *bytes.Reader, visit func(member) error) error {
 	if err != nil {
 		return err
 	}
-	// To reach a file, the reader unpacks those before it, where no limit sees it.
+	// To reach a file, the 7z reader decompresses the files before it, and limit does not count those
+	// bytes. So check the declared sizes instead.
 	left := uint64(maxUnpacked)
 	for _, f := range z.File {
 		if f.UncompressedSize > left {

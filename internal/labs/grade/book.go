@@ -22,20 +22,22 @@ type Outputs struct {
 	Logins          []string // of all submissions, also those that the run does not mark
 }
 
-// memory is the file in a folder of outputs that has its marks as JSON.
-const memory = ".raftlab-marks"
+// marksFile is the name of the file, in an output folder, that stores the marks of the whole class as
+// JSON. The HTML and Gradescope outputs cannot be read back, so a later run reads this file.
+const marksFile = ".raftlab-marks"
 
-// Book is the outputs with the marks of earlier runs. No run removes a mark from an output.
+// Book merges the marks of a run into the output files, which can hold the marks of earlier runs. No run
+// removes a student's mark from an output.
 type Book struct {
-	o        Outputs
-	table    Table
-	stores   map[string][]Mark // by the path of a file with a Class
-	late     []Mark            // of a run that was interrupted
-	aside    []string          // files that have something else than marks of this part
-	progress *os.File          // has a line for each mark of this run; nil without stores
+	o           Outputs
+	table       Table
+	stores      map[string][]Mark // the marks in each JSON file, by the file's path
+	interrupted []Mark            // marks from the progress file of an interrupted run
+	toRename    []string          // outputs that do not hold this part's marks; Write renames them
+	progress    *os.File          // gets a line for each mark of this run; nil if there is no JSON file
 }
 
-// OpenBook reads the outputs that are there.
+// OpenBook reads the outputs that already exist.
 func OpenBook(o Outputs) (*Book, error) {
 	b := &Book{o: o, stores: map[string][]Mark{}}
 	if err := b.readTable(); err != nil {
@@ -46,7 +48,7 @@ func OpenBook(o Outputs) (*Book, error) {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return nil, err
 		}
-		paths = append(paths, filepath.Join(dir, memory))
+		paths = append(paths, filepath.Join(dir, marksFile))
 	}
 	if o.JSON != "" && !o.Gradescope {
 		paths = slices.Insert(paths, 0, o.JSON)
@@ -91,14 +93,14 @@ func (b *Book) readTable() error {
 		return nil
 	}
 	if _, err := os.Stat(filepath.Dir(b.o.CSV)); err != nil {
-		return err // now, and not after all are marked
+		return err // report a missing folder before the class is marked
 	}
 	text, err := readIfThere(b.o.CSV)
 	if err != nil {
 		return err
 	}
 	if b.table, err = ReadTable(text, b.o.Part); err != nil {
-		b.aside = append(b.aside, b.o.CSV)
+		b.toRename = append(b.toRename, b.o.CSV)
 	}
 	return nil
 }
@@ -114,7 +116,7 @@ func (b *Book) readStore(path string) error {
 	case err == nil && class.Part == b.o.Part:
 		b.stores[path] = class.Marks
 	case path != b.o.JSON:
-		b.aside = append(b.aside, path)
+		b.toRename = append(b.toRename, path)
 	case err != nil:
 		return fmt.Errorf("%s was not written by raftlab grade, so choose another file: %w", path, err)
 	default:
@@ -131,7 +133,7 @@ func (b *Book) openProgress(path string) error {
 	for line := range bytes.Lines(text) {
 		var m progressLine
 		if json.Unmarshal(line, &m) == nil && (m.Part == "" || m.Part == b.o.Part) { // the last line can be incomplete
-			b.late = append(b.late, m.Mark)
+			b.interrupted = append(b.interrupted, m.Mark)
 		}
 	}
 	b.progress, err = os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
@@ -143,16 +145,16 @@ type progressLine struct {
 	Part string `json:"part"`
 }
 
-// Known returns the marks of earlier runs. A student can have several.
+// Known returns the marks of earlier runs. A student can appear several times, once for each JSON file.
 func (b *Book) Known() []Mark {
 	var all []Mark
 	for _, path := range slices.Sorted(maps.Keys(b.stores)) {
 		all = append(all, b.stores[path]...)
 	}
-	return append(all, b.late...)
+	return append(all, b.interrupted...)
 }
 
-// Add notes a mark, so that it is known if this run is interrupted.
+// Add appends a mark to the progress file, so that the next run can reuse it if this run is interrupted.
 func (b *Book) Add(m Mark) error {
 	if b.progress == nil {
 		return nil
@@ -163,12 +165,13 @@ func (b *Book) Add(m Mark) error {
 // Close closes the book. It writes no output.
 func (b *Book) Close() {
 	if b.progress != nil {
-		_ = b.progress.Close() // Write can have closed it
+		_ = b.progress.Close() // Write may have closed it already
 	}
 }
 
-// latest returns the last mark of each student, in the order of the logins.
-func latest(lists ...[]Mark) []Mark {
+// latestMarks returns one mark for each student, sorted by login. A mark in a later list replaces a mark
+// in an earlier list.
+func latestMarks(lists ...[]Mark) []Mark {
 	byLogin := map[string]Mark{}
 	for _, m := range slices.Concat(lists...) {
 		byLogin[m.Login] = m
@@ -180,9 +183,10 @@ func latest(lists ...[]Mark) []Mark {
 	return marks
 }
 
-// Write adds the marks of a run to all outputs. It tells log of each file that it moves aside.
+// Write adds the marks of a run to all outputs. If an output holds something other than this part's
+// marks, Write renames that file to NAME.old and reports this to log.
 func (b *Book) Write(run Class, log io.Writer) error {
-	for _, path := range b.aside {
+	for _, path := range b.toRename {
 		old := path + ".old"
 		for n := 2; exists(old); n++ {
 			old = fmt.Sprint(path, ".old", n)
@@ -194,11 +198,11 @@ func (b *Book) Write(run Class, log io.Writer) error {
 	}
 	logins := slices.Compact(slices.Sorted(slices.Values(slices.Concat(b.o.Logins, loginsOf(run.Marks)))))
 	b.rename(logins)
-	b.table.adopt(slices.Concat(logins, without(loginsOf(latest(b.Known())), logins)))
+	b.table.adopt(slices.Concat(logins, without(loginsOf(latestMarks(b.Known())), logins)))
 	all := map[string]Class{}
 	for path, own := range b.stores {
 		class := run
-		class.Marks = latest(b.Known(), own, b.late, run.Marks)
+		class.Marks = latestMarks(b.Known(), own, b.interrupted, run.Marks)
 		all[path] = class
 		if err := replaceFile(path, class.WriteJSON); err != nil {
 			return err
@@ -206,10 +210,10 @@ func (b *Book) Write(run Class, log io.Writer) error {
 	}
 	err := b.writeTable(run)
 	if b.o.HTML != "" {
-		err = errors.Join(err, all[filepath.Join(b.o.HTML, memory)].WriteHTML(b.o.HTML))
+		err = errors.Join(err, all[filepath.Join(b.o.HTML, marksFile)].WriteHTML(b.o.HTML))
 	}
 	if b.o.Gradescope && b.o.JSON != "" {
-		for _, m := range latest(b.late, run.Marks) {
+		for _, m := range latestMarks(b.interrupted, run.Marks) {
 			err = errors.Join(err, replaceFile(filepath.Join(b.o.JSON, m.Login+".json"), m.WriteGradescope))
 		}
 	}
@@ -220,11 +224,12 @@ func (b *Book) Write(run Class, log io.Writer) error {
 	return os.Remove(b.progress.Name())
 }
 
-// rename gives today's logins to the marks that are named after an earlier upload.
+// rename updates the stored marks whose login is the file name of an upload, as release 0.3 wrote it, to
+// the student's current login.
 func (b *Book) rename(logins []string) {
-	old := without(loginsOf(latest(b.Known())), logins)
-	loginOf, _ := pair(logins, old, func(login, name string) bool { return isFormerLogin(name, login) })
-	for _, marks := range append(slices.Collect(maps.Values(b.stores)), b.late) {
+	old := without(loginsOf(latestMarks(b.Known())), logins)
+	loginOf, _ := matchLogins(logins, old, func(login, name string) bool { return isFormerLogin(name, login) })
+	for _, marks := range append(slices.Collect(maps.Values(b.stores)), b.interrupted) {
 		for i, m := range marks {
 			if login, ok := loginOf[m.Login]; ok {
 				marks[i].Login = login
@@ -238,19 +243,19 @@ func (b *Book) writeTable(run Class) error {
 		return nil
 	}
 	missing := slices.DeleteFunc(b.Known(), func(m Mark) bool { return b.table.Has(m.Login) })
-	for _, m := range latest(missing, b.late, run.Marks) {
+	for _, m := range latestMarks(missing, b.interrupted, run.Marks) {
 		b.table.Set(b.o.Part, m)
 	}
 	return replaceFile(b.o.CSV, b.table.Write)
 }
 
-// replaceFile writes a file in one step: a reader sees the old file or the new one.
+// replaceFile writes a file atomically: a reader sees either the old file or the new file.
 func replaceFile(path string, write func(io.Writer) error) error {
 	file, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-")
 	if err != nil {
 		return err
 	}
-	defer os.Remove(file.Name()) // fails if all went well
+	defer os.Remove(file.Name()) // the file is gone if the rename has succeeded
 	if err := errors.Join(write(file), file.Chmod(0o644), file.Close()); err != nil {
 		return err
 	}

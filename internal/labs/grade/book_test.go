@@ -30,17 +30,18 @@ func contents(t *testing.T, path ...string) string {
 	return string(text)
 }
 
-// Each output keeps the other students, also if it is the only output.
+// Marking one student keeps the marks of the other students in each output, even if it is the only
+// output.
 func TestMarkingOneKeepsTheOthers(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for file, c := range map[string]struct {
 		o    Outputs
 		want string
 	}{
-		"m.csv":            {Outputs{CSV: "m.csv"}, `(?s)ada,part1,11,.*bob,part1,22,.*cy,part1,11,`},
-		"m.json":           {Outputs{JSON: "m.json"}, `(?s)ada.*: 11.*bob.*: 22.*cy.*: 11`},
-		"pages/index.html": {Outputs{HTML: "pages"}, `(?s)ada.*>11.*bob.*>22.*cy.*>11`},
-		"scope/" + memory:  {Outputs{JSON: "scope", Gradescope: true}, `(?s)ada.*: 11.*bob.*: 22.*cy.*: 11`},
+		"m.csv":              {Outputs{CSV: "m.csv"}, `(?s)ada,part1,11,.*bob,part1,22,.*cy,part1,11,`},
+		"m.json":             {Outputs{JSON: "m.json"}, `(?s)ada.*: 11.*bob.*: 22.*cy.*: 11`},
+		"pages/index.html":   {Outputs{HTML: "pages"}, `(?s)ada.*>11.*bob.*>22.*cy.*>11`},
+		"scope/" + marksFile: {Outputs{JSON: "scope", Gradescope: true}, `(?s)ada.*: 11.*bob.*: 22.*cy.*: 11`},
 	} {
 		c.o.Part = "part1"
 		record(t, c.o, 11, "ada", "bob", "cy")

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// prefer returns those that are wanted, or all if none is.
+// prefer returns the elements for which wanted is true. If there are none, it returns all elements.
 func prefer[T any](all []T, wanted func(T) bool) []T {
 	if some := slices.DeleteFunc(slices.Clone(all), func(x T) bool { return !wanted(x) }); len(some) > 0 {
 		return some
@@ -16,8 +16,8 @@ func prefer[T any](all []T, wanted func(T) bool) []T {
 	return all
 }
 
-// most returns those with the greatest measure.
-func most[T any](all []T, measure func(T) int64) (best []T) {
+// maxBy returns all elements that have the greatest measure.
+func maxBy[T any](all []T, measure func(T) int64) (best []T) {
 	var top int64
 	for _, x := range all {
 		switch m := measure(x); {
@@ -39,8 +39,9 @@ var (
 	emptyHole  = regexp.MustCompile(`^\{\s*panic\("write me: .*"\)\s*$`)
 )
 
-// holes counts the functions of the lab that are in the files, and how many of them are written.
-func (t *taker) holes(files map[string]source) (all, written int64) {
+// countHoles returns how many of the lab's holes (the functions that a student must write) the files
+// declare, and how many of these the student has written.
+func (t *taker) countHoles(files map[string]source) (all, written int64) {
 	texts := map[string][]byte{}
 	for name, s := range files {
 		texts[name] = s.text
@@ -53,17 +54,18 @@ func (t *taker) holes(files map[string]source) (all, written int64) {
 	return all, written
 }
 
-// unwritten reports whether the files have holes, and none is filled. The skeleton of an earlier
-// release is so, although it differs from today's.
-func (t *taker) unwritten(files map[string]source) bool {
-	all, written := t.holes(files)
-	return all > 0 && written == 0 && !slices.ContainsFunc(t.lab.Files, func(name string) bool { return files[name].broken() })
+// isSkeleton reports whether the files have holes and none of them is filled. This also recognises the
+// skeleton of an earlier release, whose text differs from the current skeleton.
+func (t *taker) isSkeleton(files map[string]source) bool {
+	all, written := t.countHoles(files)
+	return all > 0 && written == 0 && !slices.ContainsFunc(t.lab.Files, func(name string) bool { return files[name].isInvalid() })
 }
 
-// candidates returns the folders that can be the work. It leaves out the skeleton, the published
-// solution and the rest of a clone of raftkv, whatever their names, unless there is nothing else.
+// candidates returns the folders that could be the student's work. It leaves out the skeleton, the
+// published solution and the other folders of a clone of raftkv, whatever their names. Each of these
+// filters is skipped if it would leave no folder.
 func (t *taker) candidates(all []*folder) []*folder {
-	others := map[string]int{} // how many other parts there are, by the folder that has them
+	others := map[string]int{} // for each parent folder, how many other parts of raftkv it contains
 	for _, f := range all {
 		if m := partFolder.FindStringSubmatch(f.name); m != nil && m[2] != t.lab.Dir {
 			others[m[1]]++
@@ -79,53 +81,57 @@ func (t *taker) candidates(all []*folder) []*folder {
 	}
 	left := prefer(all, func(f *folder) bool { return t.inLab(f) || !besideParts(f, 1) })
 	left = prefer(left, func(f *folder) bool {
-		n, _ := t.holes(f.files)
-		return n > 0 || slices.ContainsFunc(t.lab.Files, func(name string) bool { return f.files[name].broken() })
+		n, _ := t.countHoles(f.files)
+		return n > 0 || slices.ContainsFunc(t.lab.Files, func(name string) bool { return f.files[name].isInvalid() })
 	})
-	left = prefer(left, func(f *folder) bool { return !f.equals(t.given) && !t.unwritten(f.files) })
+	left = prefer(left, func(f *folder) bool { return !f.equals(t.given) && !t.isSkeleton(f.files) })
 	left = prefer(left, func(f *folder) bool { return !f.equals(t.solution) })
 	return prefer(left, func(f *folder) bool { return !besideParts(f, 2) })
 }
 
+// inLab reports whether the folder's path contains the name of the lab's folder, such as part2-commands.
 func (t *taker) inLab(f *folder) bool {
 	return strings.Contains("/"+strings.ToLower(f.name)+"/", "/"+t.lab.Dir+"/")
 }
 
-// choose returns the one of the candidates that is marked: the last upload, or the one with most
-// functions written. Names decide only after that. If nothing tells two apart, it refuses.
+// choose returns the candidate to mark: the latest upload, or else the folder with the most functions
+// written. Only then do the folders' names and nesting decide. If several candidates remain and their
+// files differ, choose returns an error that names them.
 func (t *taker) choose(left []*folder) (*folder, error) {
 	top := func(f *folder) bool { return f.name == "" || f.name == path.Dir(t.lab.Files[0]) }
-	left = most(left, (*folder).when)
-	left = most(left, func(f *folder) int64 { _, written := t.holes(f.files); return written })
+	left = maxBy(left, (*folder).when)
+	left = maxBy(left, func(f *folder) int64 { _, written := t.countHoles(f.files); return written })
 	left = prefer(left, func(f *folder) bool { return t.inLab(f) || top(f) })
 	left = prefer(left, func(f *folder) bool { return !slices.ContainsFunc(strings.Split(f.name, "/"), copyName.MatchString) })
 	left = prefer(left, top)
 	left = prefer(left, func(f *folder) bool { return f.name == path.Dir(path.Join(t.lab.Dir, t.lab.Files[0])) })
-	left = most(left, func(f *folder) int64 { return -int64(f.depth) })
+	left = maxBy(left, func(f *folder) int64 { return -int64(f.depth) })
 	for _, name := range t.lab.Files {
 		var versions []source
 		for _, f := range left {
 			if s, ok := f.files[name]; ok {
 				versions = append(versions, s)
 			}
-			versions = append(versions, f.rivals[name]...)
+			versions = append(versions, f.tiedVersions[name]...)
 		}
-		if differ(versions) {
+		if textsDiffer(versions) {
 			return nil, refusef("%s is there %d times: %s", name, len(versions), strings.Join(namesOf(versions), ", "))
 		}
 	}
 	return slices.MaxFunc(left, func(a, b *folder) int { return len(a.files) - len(b.files) }), nil
 }
 
-// chooseFile returns the best versions of one of lab.Files in a folder.
+// chooseFile returns the versions of one of lab.Files, all from one folder, that are most likely to be
+// the student's work. It returns several if nothing tells them apart.
 func (t *taker) chooseFile(name string, versions []source) []source {
-	left := prefer(versions, func(s source) bool { return !t.unwritten(map[string]source{name: s}) })
+	left := prefer(versions, func(s source) bool { return !t.isSkeleton(map[string]source{name: s}) })
 	left = prefer(left, func(s source) bool { return t.byName(s) == name })
-	left = most(left, func(s source) int64 { return s.when })
+	left = maxBy(left, func(s source) int64 { return s.when })
 	left = prefer(left, func(s source) bool { return path.Base(s.name) == path.Base(name) })
 	return prefer(left, func(s source) bool { return !copyName.MatchString(strings.TrimSuffix(goName(s), ".go")) })
 }
 
+// when returns the position of the folder's latest upload in the order of uploads; see source.when.
 func (f *folder) when() (last int64) {
 	for _, s := range f.files {
 		last = max(last, s.when)
@@ -135,7 +141,7 @@ func (f *folder) when() (last int64) {
 
 func (f *folder) String() string { return cmp.Or(f.name, "the top folder") }
 
-func differ(versions []source) bool {
+func textsDiffer(versions []source) bool {
 	return slices.ContainsFunc(versions, func(s source) bool { return string(s.text) != string(versions[0].text) })
 }
 

@@ -69,7 +69,7 @@ func TestContentDecides(t *testing.T) {
 		"begun twice":            {older.and(tree{"commit.go": given["commit.go"]}).in("a/" + dir).and(mine.in("a/x - Copy/")), "", "a guess: part2-commands has another"},
 		"work in a copied file":  {mine.and(tree{"commit.go": given["commit.go"], "commit (1).go": mine["commit.go"]}).in("a/"), "", "commit (1).go was used"},
 		"tests and a report":     {mine.and(tree{"my_test.go": []byte("package raft"), "a.pdf": nil}).in("a/"), "", "left out: my_test.go, a.pdf"},
-		"our file with a prefix": {mine.and(tree{"server-1.go": tk.ours(dir + "server.go")}).in("a_101_501_"), "", ""},
+		"our file with a prefix": {mine.and(tree{"server-1.go": tk.repositoryFile(dir + "server.go")}).in("a_101_501_"), "", ""},
 		"file twice on Canvas":   {mine.and(tree{"commit.go": older["commit.go"]}).in("a_101_999_").and(commit.renamed(ending("-1.go")).in("a_101_1000_")), "", "and not a_101_999_commit.go"},
 		"zip twice on Canvas":    {tree{"a_101_999_lab.zip": older.zip(t), "a_LATE_101_1000_lab-1.zip": mine.zip(t)}, "", "a guess: a_101_999_lab.zip"},
 		"report on Canvas":       {tree{"a_101_501_lab.zip": mine.zip(t), "a_101_502_doc.zip": tree{"a.pdf": nil}.zip(t)}, "", "left out: a_101_502_doc.zip/a.pdf"},

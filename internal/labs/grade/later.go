@@ -10,8 +10,8 @@ import (
 	"raftkv/internal/labs"
 )
 
-// laterLab is a lab after the one that is marked. Students carry their code into it, so its folder
-// also has all functions of the marked lab, and they are all written.
+// laterLab is a lab that follows the marked lab. Its folder is easily mistaken for the work to mark,
+// because it also has the marked lab's functions, and they are all written.
 type laterLab struct {
 	labs.Lab
 	added []string // the declarations that it adds to the packages of the marked lab
@@ -63,7 +63,7 @@ func introducedBy(lab labs.Lab, solution map[string][]byte) (map[string][]string
 func (t *taker) isEarlierLab(f *folder) bool {
 	var expected []string
 	for name, s := range f.files {
-		if _, shared := t.introduced[name]; !shared || s.broken() {
+		if _, shared := t.introduced[name]; !shared || s.isInvalid() {
 			return false
 		}
 		expected = append(expected, t.introduced[name]...)
@@ -90,9 +90,10 @@ func allDeclarations(files map[string][]byte) (names []string) {
 	return names
 }
 
-// laterCode returns the later lab whose code a folder has, or "". The code decides, because students
-// rename folders. But a student can work ahead in the folder of the marked lab. So a folder with that lab's
-// name counts as that lab, unless its path or one of its imports names a later lab.
+// laterCode returns the name of the later lab whose code a folder contains, or "". It looks at the
+// declarations, because students rename folders. But a student can work ahead in the folder of the
+// marked lab. So a folder with that lab's name counts as that lab, unless its path or one of its imports
+// names a later lab.
 func (t *taker) laterCode(f *folder) (part string) {
 	namesLab := func(l laterLab) bool {
 		imports := func(s source) bool { return bytes.Contains(s.text, []byte(`"raftkv/`+l.Dir+`"`)) }
@@ -112,7 +113,8 @@ func (t *taker) laterCode(f *folder) (part string) {
 	return part
 }
 
-// besideLater reports whether a folder is in the module of a later lab, as the Raft of lab 3 is in labs 4 and 5.
+// besideLater reports whether a folder is only a dependency in the module of a later lab. For example,
+// the modules of labs 4 and 5 contain a copy of the Raft of lab 3.
 func (t *taker) besideLater(f *folder, sources []source) bool {
 	root, found := strings.CutSuffix(f.name, t.lab.Dir)
 	return found && slices.ContainsFunc(t.later, func(l laterLab) bool {
@@ -128,7 +130,7 @@ func (t *taker) withoutOtherLabs(all []*folder, sources []source) ([]*folder, er
 	}
 	// These two kinds of folder still count if no other folder has work of the student.
 	otherLab := func(f *folder) bool { return t.besideLater(f, sources) || t.isEarlierLab(f) }
-	isWork := func(f *folder) bool { return !otherLab(f) && !t.unwritten(f.files) && !f.equals(t.solution) }
+	isWork := func(f *folder) bool { return !otherLab(f) && !t.isSkeleton(f.files) && !f.equals(t.solution) }
 	if slices.ContainsFunc(left, isWork) {
 		left = slices.DeleteFunc(left, otherLab)
 	}

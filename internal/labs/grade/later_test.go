@@ -13,7 +13,8 @@ import (
 	"raftkv/internal/labs"
 )
 
-// signed returns our solution of a lab, with a comment at the end of each file.
+// signed returns our solution of a lab with a comment at the end of each file, so that it differs from
+// the published files.
 func signed(tk *taker, comment string) tree {
 	files := tree{}
 	for name, text := range tk.solution {
@@ -22,7 +23,8 @@ func signed(tk *taker, comment string) tree {
 	return files
 }
 
-// The next lab has all functions of this one. It is not this lab's work, whatever its folder is called.
+// The next lab contains all functions of the marked lab. Its folder must not be marked, whatever its
+// name is.
 func TestNextLabIsNotThisLabsWork(t *testing.T) {
 	for part, nextPart := range map[string]string{"part1": "part2", "part3": "part6", "part4": "part5", "part5": "part6", "part7": "part8"} {
 		tk := takerOf(t, part)
@@ -48,8 +50,8 @@ func TestRaftInLab4(t *testing.T) {
 	require.Equal(t, map[string][]byte(copied), w.files)
 }
 
-// A student carries a solved lab 2 into lab 3 and hands it in untouched. Step and other holes of lab 3
-// then have the bodies that we gave them.
+// A student carries a solved lab 2 into lab 3 and hands it in unchanged. Step and other holes of lab 3
+// then have the bodies that we gave them in lab 2, which must not count as copying.
 func TestCarriedCodeIsNoCopy(t *testing.T) {
 	two, three := takerOf(t, "part2").lab, takerOf(t, "part3").lab
 	dir := t.TempDir()

@@ -22,13 +22,15 @@ var (
 	garbled    = regexp.MustCompile(`[?\x{FFFD}\x{80}-\x{BF}]|[ÃÄÅÐÑ][^ -~]`)
 )
 
-// fragile reports whether a spreadsheet can change a login.
-func fragile(login string) bool {
+// spreadsheetCanChange reports whether a spreadsheet could change a login when it saves the table, for
+// example by reading the login as a number or a date.
+func spreadsheetCanChange(login string) bool {
 	return !word.MatchString(login) || date.MatchString(login) || truth.MatchString(login)
 }
 
-// bare returns a cell without what only says that it is text.
-func bare(text string) string {
+// plainCell returns the text of a cell without the markers that make a spreadsheet treat it as text: a
+// leading apostrophe, or ="...". It also normalises spaces and Unicode.
+func plainCell(text string) string {
 	text = strings.TrimSpace(strings.NewReplacer("\u00a0", " ", "\u202f", " ", "\u200b", "", "’", "'").Replace(text))
 	if inner, ok := strings.CutPrefix(text, `="`); ok {
 		text = strings.TrimSuffix(inner, `"`)
@@ -36,10 +38,11 @@ func bare(text string) string {
 	return norm.NFC.String(strings.TrimPrefix(text, "'"))
 }
 
-// canBecome reports whether a spreadsheet can make this cell of a login.
+// canBecome reports whether a spreadsheet could have turned login into text, as it turns 007 into 7,
+// mar1 into 1-Mar, or Müller into MÃ¼ller.
 func canBecome(login, text string) bool {
-	guarded := bare(cell(login))
-	login, text = bare(login), bare(text)
+	guarded := plainCell(cell(login))
+	login, text = plainCell(login), plainCell(text)
 	switch {
 	case text == login, text == guarded:
 		return true
@@ -55,7 +58,7 @@ func canBecome(login, text string) bool {
 
 var digits = regexp.MustCompile(`\d+`)
 
-// sameDate reports whether text has each part of the date, in any order.
+// sameDate reports whether text contains every part (day, month, year) that login has, in any order.
 func sameDate(login, text string) bool {
 	left := dateParts(text)
 	for _, part := range dateParts(login) {
@@ -81,7 +84,8 @@ func dateParts(text string) (parts []string) {
 	return parts
 }
 
-// sameNumber reports whether text shows the number, as exactly as it has digits.
+// sameNumber reports whether text is the number login as a spreadsheet can display it: with thousands
+// separators, or rounded in scientific notation.
 func sameNumber(login, text string) bool {
 	if m := thousands.FindStringSubmatch(text); m != nil {
 		text = strings.Join(digits.FindAllString(m[1], -1), "")
@@ -101,9 +105,10 @@ func sameNumber(login, text string) bool {
 	return a == b
 }
 
-// pair finds the old names of logins. It pairs two only if neither fits another. unsure has the
-// names that fit a login without a pair.
-func pair(logins, names []string, fits func(login, name string) bool) (loginOf map[string]string, unsure map[string][]string) {
+// matchLogins matches logins with the names that they had in an earlier table. It matches a login and a
+// name only if neither fits anything else. loginOf maps each matched name to its login. unsure maps each
+// login with an ambiguous match to the names that fit it.
+func matchLogins(logins, names []string, fits func(login, name string) bool) (loginOf map[string]string, unsure map[string][]string) {
 	loginOf, unsure = map[string]string{}, map[string][]string{}
 	claims := map[string]int{}
 	for _, login := range logins {

@@ -12,17 +12,17 @@ import (
 	"strings"
 )
 
-// Table is the marks as a spreadsheet has them. A teacher can have added columns and rows.
+// Table is the CSV output. It keeps the columns and rows that a teacher has added in a spreadsheet.
 type Table struct {
 	columns []string
 	rows    []map[string]string
 	comma   rune
-	above   [][]string          // the lines before the head, such as a title
-	remarks map[string][]string // by login: why a row was taken, or was not
+	above   [][]string          // the lines above the header row, such as a title
+	remarks map[string][]string // by login: why an old row was, or was not, assigned to the student
 }
 
-// exactLogin is a column with the login in a form that no spreadsheet changes. Only a login that
-// is fragile has a cell there.
+// exactLogin is the column that holds a copy of the login in a form that no spreadsheet changes. Its
+// cell is empty unless spreadsheetCanChange reports true for the login.
 const exactLogin = "exact login"
 
 // lateUpload is the column that says "late" for a late upload. A table gets it with its first late upload,
@@ -95,7 +95,7 @@ func (t *Table) has(name string) bool {
 	return slices.ContainsFunc(t.columns, func(other string) bool { return column(other) == column(name) })
 }
 
-// find returns the row of a student, or -1.
+// find returns the index of a student's row, or -1.
 func (t *Table) find(login string) int {
 	return slices.IndexFunc(t.rows, func(row map[string]string) bool {
 		name := strings.TrimSpace(row["login"])
@@ -103,16 +103,17 @@ func (t *Table) find(login string) int {
 	})
 }
 
-// adopt gives the students of a class the rows that have their logins in another form: as a
-// spreadsheet or an earlier export has left them. No row of one student goes to another.
+// adopt finds the rows of students whose login is spelled differently in the table, because a
+// spreadsheet has changed it or because it is the name of an earlier upload. adopt restores the login in
+// such a row, but only if the row fits exactly one student.
 func (t *Table) adopt(class []string) {
-	var homeless, names []string
+	var withoutRow, names []string
 	owned := map[int]bool{}
 	for _, login := range class {
 		if i := t.find(login); i >= 0 {
 			owned[i] = true
 		} else {
-			homeless = append(homeless, login)
+			withoutRow = append(withoutRow, login)
 		}
 	}
 	sure := map[string]bool{}
@@ -122,8 +123,8 @@ func (t *Table) adopt(class []string) {
 			sure[row["login"]] = row[exactLogin] != ""
 		}
 	}
-	loginOf, unsure := pair(homeless, names, func(login, name string) bool {
-		return isFormerLogin(name, login) || bare(name) == bare(login) || !sure[name] && canBecome(login, name)
+	loginOf, unsure := matchLogins(withoutRow, names, func(login, name string) bool {
+		return isFormerLogin(name, login) || plainCell(name) == plainCell(login) || !sure[name] && canBecome(login, name)
 	})
 	t.remarks = map[string][]string{}
 	for _, row := range t.rows {
@@ -184,7 +185,7 @@ func (t *Table) Set(part string, m Mark) {
 	if m.Late {
 		t.rows[i][lateUpload] = "late" // Write adds the column
 	}
-	if fragile(m.Login) {
+	if spreadsheetCanChange(m.Login) {
 		set(exactLogin, "id:"+url.QueryEscape(m.Login))
 	} else {
 		delete(t.rows[i], exactLogin)

@@ -22,18 +22,19 @@ import (
 
 // work is the files of a submission that are compiled.
 type work struct {
-	files   map[string][]byte // by their names in the lab
-	remarks []string          // what was left out, renamed or added
-	told    map[string]bool   // the sources that are compiled, or that a remark names
-	late    bool              // one of the files comes from an upload that the platform marks as late
+	files     map[string][]byte // by their names in the lab
+	remarks   []string          // what was left out, renamed or added
+	mentioned map[string]bool   // names of the sources that are compiled or that a remark mentions
+	late      bool              // one of the files comes from an upload that the platform marks as late
 }
 
-// taker finds the files of a lab in submissions.
+// taker finds the files of one lab in submissions, which can also contain copies, skeletons and other
+// labs.
 type taker struct {
 	lab             labs.Lab
 	root            string // of the repository
 	given, solution map[string][]byte
-	functions       map[string][]string // of each of lab.Files
+	functions       map[string][]string // for each of lab.Files, the names of its functions in our solution
 	later           []laterLab
 	introduced      map[string][]string // for each of lab.Files, its declarations that no earlier lab has
 }
@@ -62,16 +63,17 @@ func newTaker(lab labs.Lab) (*taker, error) {
 
 // folder is a folder of a submission that has at least one of lab.Files.
 type folder struct {
-	name   string
-	depth  int
-	files  map[string]source   // by their names in the lab
-	rivals map[string][]source // other versions that are as likely as those in files
-	passed map[string][]source // other versions that are less likely
-	rest   []source
+	name          string
+	depth         int
+	files         map[string]source   // by their names in the lab
+	tiedVersions  map[string][]source // other versions that chooseFile cannot tell from those in files
+	otherVersions map[string][]source // all versions other than those in files
+	// The folder's other Go files, apart from tests.
+	rest []source
 }
 
-// take finds the student's work in a submission. A file that is not there is the one of the
-// skeleton. An error is a [labs.ProblemError].
+// take finds the student's work in a submission. A missing file is taken from the skeleton. An error is
+// a [labs.ProblemError]; the result then still has the remarks and says whether the upload is late.
 func (t *taker) take(s Submission) (work, error) {
 	u := s.unpack()
 	w, err := t.findWork(u)
@@ -103,7 +105,7 @@ func (t *taker) findWork(u *unpacker) (work, error) {
 	if err != nil {
 		return work{}, err
 	}
-	w := work{files: map[string][]byte{}, remarks: u.broken, told: map[string]bool{}}
+	w := work{files: map[string][]byte{}, remarks: u.broken, mentioned: map[string]bool{}}
 	if several {
 		w.remarkf("the files in %v were marked", chosen)
 	}
@@ -120,7 +122,7 @@ func (t *taker) findWork(u *unpacker) (work, error) {
 		}
 	}
 	rest := slices.Clone(chosen.rest)
-	for _, f := range candidates { // a later upload can have only what has changed
+	for _, f := range candidates { // a later upload may contain only the changed files
 		if f.when() < chosen.when() && len(chosen.files) < len(f.files) {
 			rest = append(rest, f.rest...)
 		}
@@ -128,10 +130,10 @@ func (t *taker) findWork(u *unpacker) (work, error) {
 	for _, name := range t.lab.Files {
 		file, ok := chosen.files[name]
 		if !ok {
-			file, ok = elsewhere(candidates, name)
+			file, ok = latestVersion(candidates, name)
 		}
 		if !ok {
-			file, ok = elsewhere(t.apart(all, chosen), name)
+			file, ok = latestVersion(t.disjointFolders(all, chosen), name)
 		}
 		switch _, here := chosen.files[name]; {
 		case !ok && slices.ContainsFunc(all, func(f *folder) bool { _, has := f.files[name]; return has }):
@@ -145,13 +147,13 @@ func (t *taker) findWork(u *unpacker) (work, error) {
 		case !here || cmp.Or(file.own, path.Base(file.name)) != path.Base(name):
 			w.remarkf("%s was used as %s", file.name, name)
 		}
-		for _, other := range chosen.passed[name] {
+		for _, other := range chosen.otherVersions[name] {
 			if !bytes.Equal(other.text, file.text) {
 				w.remarkf("a guess: %s was marked, and not %s", file.name, other.name)
-				w.told[other.name] = true
+				w.mentioned[other.name] = true
 			}
 		}
-		w.files[name], w.told[file.name] = file.text, true
+		w.files[name], w.mentioned[file.name] = file.text, true
 		w.late = w.late || file.upload.late
 	}
 	if err := t.addNew(&w, rest); err != nil {
@@ -165,7 +167,7 @@ func (t *taker) findWork(u *unpacker) (work, error) {
 func uploaders(folders []*folder) (logins []string) {
 	for _, f := range folders {
 		for name, s := range f.files {
-			for _, version := range append([]source{s}, f.passed[name]...) {
+			for _, version := range append([]source{s}, f.otherVersions[name]...) {
 				logins = append(logins, version.upload.login)
 			}
 		}
@@ -178,18 +180,19 @@ func (w *work) remarkf(format string, args ...any) {
 	w.remarks = append(w.remarks, fmt.Sprintf(format, args...))
 }
 
-// tellLeftOut names the files that no remark names yet, but not those that we have handed out.
+// tellLeftOut adds a remark that lists the files that are neither compiled nor mentioned in another
+// remark. It omits the files that we have handed out.
 func (t *taker) tellLeftOut(w *work, u *unpacker) {
 	var names []string
 	for _, s := range u.sources {
 		same := func(text []byte) bool { return text != nil && bytes.Equal(text, s.text) }
 		name := path.Join(t.folderOf(s), goName(s))
-		if !w.told[s.name] && !same(t.given[name]) && !same(t.ours(t.lab.Dir+"/"+name)) && !same(t.ours(s.name)) {
+		if !w.mentioned[s.name] && !same(t.given[name]) && !same(t.repositoryFile(t.lab.Dir+"/"+name)) && !same(t.repositoryFile(s.name)) {
 			names = append(names, s.name)
 		}
 	}
 	for _, name := range u.others {
-		if t.ours(name) == nil {
+		if t.repositoryFile(name) == nil {
 			names = append(names, name)
 		}
 	}
@@ -201,8 +204,9 @@ func (t *taker) tellLeftOut(w *work, u *unpacker) {
 	}
 }
 
-// ours returns the file of the repository whose path is the longest end of name, or nil.
-func (t *taker) ours(name string) []byte {
+// repositoryFile returns the text of the repository's file whose path is the longest suffix of name, or
+// nil. For example, "ada/lab/rafttest/kv.go" finds "rafttest/kv.go".
+func (t *taker) repositoryFile(name string) []byte {
 	for more := true; more; _, name, more = strings.Cut(name, "/") {
 		if text, err := os.ReadFile(filepath.Join(t.root, filepath.FromSlash(name))); err == nil {
 			return text
@@ -211,6 +215,7 @@ func (t *taker) ours(name string) []byte {
 	return nil
 }
 
+// whyNothing returns the error for a submission that contains no file of the lab.
 func (t *taker) whyNothing(u *unpacker) error {
 	if len(u.broken) > 0 {
 		return refusef("%s", strings.Join(u.broken, "\n"))
@@ -225,7 +230,7 @@ func (t *taker) whyNothing(u *unpacker) error {
 	return refusef("%s is missing, and so are the other files of the lab; handed in: %s", t.lab.Files[0], cmp.Or(strings.Join(there, ", "), "nothing"))
 }
 
-// byName returns the one of lab.Files whose name a file has, or "".
+// byName returns the entry of lab.Files that has the same name and package as s, or "".
 func (t *taker) byName(s source) string {
 	for _, name := range t.lab.Files {
 		if strings.EqualFold(goName(s), path.Base(name)) && path.Dir(name) == t.folderOf(s) {
@@ -235,8 +240,8 @@ func (t *taker) byName(s source) string {
 	return ""
 }
 
-// folderOf returns the one of lab.Folders to which a file belongs. The file's package decides,
-// because loose files come without their folders.
+// folderOf returns the entry of lab.Folders to which a file belongs. The file's package clause decides,
+// because a platform can deliver files without their folders.
 func (t *taker) folderOf(s source) string {
 	name := path.Base(path.Dir(s.name))
 	if file, err := parser.ParseFile(token.NewFileSet(), "", string(s.text), parser.PackageClauseOnly); err == nil {
@@ -246,8 +251,8 @@ func (t *taker) folderOf(s source) string {
 	return folders[max(0, slices.IndexFunc(folders, func(folder string) bool { return strings.EqualFold(folder, name) }))]
 }
 
-// homeOf returns the folder of the submission to which a file counts. The files of a lab's second
-// folder count to the first one, which is above it.
+// homeOf returns the folder of the submission under which a file is grouped. If the lab has a second
+// package in a subfolder (kvservice), that package's files are grouped under the parent folder.
 func (t *taker) homeOf(s source) string {
 	dir := path.Dir(s.name)
 	if folder := t.folderOf(s); folder != t.lab.Folders()[0] && strings.EqualFold(path.Base(dir), folder) {
@@ -261,14 +266,14 @@ func goName(s source) string {
 	return goEnding.ReplaceAllString(cmp.Or(s.own, path.Base(s.name)), ".go")
 }
 
-// folders returns the folders that have files of the lab. A file with another name counts if it
-// has most functions of one.
+// folders returns the folders of a submission that contain files of the lab. A file with another name
+// counts as a lab's file if it declares most of that file's functions.
 func (t *taker) folders(sources []source) []*folder {
 	byName := map[string]*folder{}
 	for _, s := range sources {
 		dir := t.homeOf(s)
 		if byName[dir] == nil {
-			byName[dir] = &folder{name: dir, depth: s.depth, files: map[string]source{}, rivals: map[string][]source{}, passed: map[string][]source{}}
+			byName[dir] = &folder{name: dir, depth: s.depth, files: map[string]source{}, tiedVersions: map[string][]source{}, otherVersions: map[string][]source{}}
 		}
 		if !strings.HasSuffix(strings.ToLower(goName(s)), "_test.go") {
 			byName[dir].rest = append(byName[dir].rest, s)
@@ -284,7 +289,7 @@ func (t *taker) folders(sources []source) []*folder {
 	return found
 }
 
-// findFiles moves the versions of lab.Files out of f.rest.
+// findFiles finds the versions of lab.Files in f.rest, and moves them into the folder's other fields.
 func (t *taker) findFiles(f *folder) {
 	versions, has := map[string][]source{}, map[string][]string{}
 	f.rest = slices.DeleteFunc(f.rest, func(s source) bool {
@@ -297,7 +302,9 @@ func (t *taker) findFiles(f *folder) {
 	f.rest = slices.DeleteFunc(f.rest, func(s source) bool {
 		own := functions(s.text)
 		for _, name := range t.lab.Files {
-			// Beside the file of that name it is a version only if the functions were not moved.
+			// If the folder also has a file with the right name, s is another version of that file only
+			// if both declare the same functions. Otherwise the student has moved functions into s, and
+			// s is an added file.
 			if named, beside := has[name]; mostlyIn(t.functions[name], own) && (!beside || mostlyIn(named, own)) {
 				versions[name] = append(versions[name], s)
 				return true
@@ -307,12 +314,12 @@ func (t *taker) findFiles(f *folder) {
 	})
 	for name, all := range versions {
 		best := t.chooseFile(name, all)
-		f.files[name], f.rivals[name] = best[0], best[1:]
-		f.passed[name] = slices.DeleteFunc(slices.Clone(all), func(s source) bool { return s.name == best[0].name })
+		f.files[name], f.tiedVersions[name] = best[0], best[1:]
+		f.otherVersions[name] = slices.DeleteFunc(slices.Clone(all), func(s source) bool { return s.name == best[0].name })
 	}
 }
 
-// equals reports whether the folder's files are the same as these.
+// equals reports whether each of the lab's files in the folder has the same text as in files.
 func (f *folder) equals(files map[string][]byte) bool {
 	for name, s := range f.files {
 		if !bytes.Equal(s.text, files[name]) {
@@ -322,9 +329,9 @@ func (f *folder) equals(files map[string][]byte) bool {
 	return true
 }
 
-// apart returns the folders that share no file with the chosen one, and so are no other version
-// of it. They must have functions of the lab.
-func (t *taker) apart(all []*folder, chosen *folder) []*folder {
+// disjointFolders returns the folders that have none of the chosen folder's files, and whose functions
+// are mostly the lab's. Such a folder is the rest of the work, and not another version of it.
+func (t *taker) disjointFolders(all []*folder, chosen *folder) []*folder {
 	return slices.DeleteFunc(slices.Clone(all), func(f *folder) bool {
 		for name := range f.files {
 			if _, both := chosen.files[name]; both {
@@ -342,30 +349,33 @@ func (f *folder) functions() (names []string) {
 	return names
 }
 
-// elsewhere returns the last upload of a file in these folders, if there is no doubt which it is.
-func elsewhere(folders []*folder, name string) (source, bool) {
+// latestVersion returns the most recently uploaded version of a file in these folders. It reports false
+// if there is no version, or if the latest versions differ.
+func latestVersion(folders []*folder, name string) (source, bool) {
 	var found []source
 	for _, f := range folders {
 		if s, ok := f.files[name]; ok {
-			found = append(append(found, s), f.rivals[name]...)
+			found = append(append(found, s), f.tiedVersions[name]...)
 		}
 	}
-	if found = most(found, func(s source) int64 { return s.when }); len(found) == 0 || differ(found) {
+	if found = maxBy(found, func(s source) int64 { return s.when }); len(found) == 0 || textsDiffer(found) {
 		return source{}, false
 	}
 	return found[0], true
 }
 
-// oddInName matches what the go command does not accept in a name on all systems.
+// oddInName matches the characters of a file name that the go command rejects on some system.
 var oddInName = regexp.MustCompile(`^[^\pL\pN]+|[^\pL\pN ._-]`)
 
-// addNew adds the files that the student has added, but no copies of other files.
+// addNew adds the student's own Go files from rest to w. It leaves out copies of other files, and
+// renames a file if its name is already in use or is not valid for the go command.
 func (t *taker) addNew(w *work, rest []source) error {
 	var declared []string
 	for _, text := range w.files {
 		declared = append(declared, declarations(text)...)
 	}
-	// Of two versions the first one counts. A copy has a longer name than its original.
+	// If two files declare the same names, the first file is kept. Sort short names first, because a
+	// copy has a longer name than its original, and then the latest upload first.
 	slices.SortStableFunc(rest, func(a, b source) int {
 		return cmp.Or(len(goName(a))-len(goName(b)), cmp.Compare(b.when, a.when))
 	})
@@ -377,14 +387,14 @@ func (t *taker) addNew(w *work, rest []source) error {
 		original := copyName.ReplaceAllString(base, "")
 		_, taken := w.files[name]
 		if !t.lab.Added(name) || !t.lab.Added(strings.ToLower(name)) {
-			if taken = true; len(own) == 0 || clashes(declarations(t.ours(t.lab.Dir+"/"+strings.ToLower(name)))) {
-				continue // we have this file, and ours counts
+			if taken = true; len(own) == 0 || clashes(declarations(t.repositoryFile(t.lab.Dir+"/"+strings.ToLower(name)))) {
+				continue // this is a version of one of our files, and we compile our own
 			}
 		}
-		w.told[s.name] = true
+		w.mentioned[s.name] = true
 		switch {
 		case mostlyIn(own, declared), (taken || original != base) && (len(own) == 0 || clashes(declared)),
-			original != base && clashes(declarations(t.ours(path.Join(t.lab.Dir, t.folderOf(s), original+".go")))):
+			original != base && clashes(declarations(t.repositoryFile(path.Join(t.lab.Dir, t.folderOf(s), original+".go")))):
 			w.remarkf("%s is a copy of another file and was left out", s.name)
 		case s.err != nil:
 			return refusef("%s cannot be read: %v", s.name, s.err)
@@ -405,7 +415,7 @@ func (t *taker) addNew(w *work, rest []source) error {
 	return nil
 }
 
-// declarations returns all names that a file declares, each after the name of its package.
+// declarations returns the top-level names that a file declares, in the form "package.name".
 func declarations(text []byte) []string {
 	file, _ := parser.ParseFile(token.NewFileSet(), "", string(text), parser.SkipObjectResolution)
 	names := functions(text)
@@ -430,8 +440,9 @@ func declarations(text []byte) []string {
 	return names
 }
 
-// broken reports whether a file cannot be read or parsed. It can be work all the same.
-func (s source) broken() bool {
+// isInvalid reports whether a file cannot be read or has a syntax error. Such a file can still be the
+// student's work. The zero source, which stands for a missing file, is not invalid.
+func (s source) isInvalid() bool {
 	if s.name == "" {
 		return false
 	}

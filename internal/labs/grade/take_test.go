@@ -20,7 +20,7 @@ import (
 	"raftkv/internal/labs"
 )
 
-// tree is files by their names.
+// tree maps the paths of files to their contents.
 type tree map[string][]byte
 
 func (files tree) renamed(name func(string) string) tree {
@@ -70,7 +70,7 @@ func (files tree) tgz(t *testing.T) []byte {
 	return data.Bytes()
 }
 
-// takeOnly takes the one submission of a class folder that has these files.
+// takeOnly writes a class folder with these files, and returns the work in its only submission.
 func takeOnly(t *testing.T, tk *taker, class tree) (work, error) {
 	t.Helper()
 	found := findIn(t, class)
@@ -101,7 +101,7 @@ func takerOf(t *testing.T, part string) *taker {
 	return tk
 }
 
-// The skeleton of an earlier release had other holes than today's. It is left out, too.
+// The skeleton of an earlier release has different holes from the current skeleton. It is left out, too.
 func TestOlderSkeletonBesideTheWork(t *testing.T) {
 	tk := takerOf(t, "part2")
 	dir := t.TempDir()
@@ -173,7 +173,7 @@ func TestOnlyTheChangedFiles(t *testing.T) {
 	require.Contains(t, w.remarks, "replication.go was not handed in, so the skeleton's version was used")
 }
 
-// The files in testdata have lab/raft.go with one line.
+// Each archive in testdata contains lab/raft.go, with one line.
 func TestFormatsOfArchives(t *testing.T) {
 	for _, ending := range []string{"7z", "rar", "tar.bz2", "tar.xz", "tar.zst"} {
 		files, err := takeSmall(t, filepath.Join("testdata", "lab."+ending))

@@ -38,9 +38,9 @@ var goEnding = regexp.MustCompile(`(?i)\.go(\.txt)?$`)
 
 // source is a Go file of a submission.
 type source struct {
-	name  string // with slashes; an archive counts as a folder
-	depth int    // how many archives it is in
-	own   string // its name without what a platform has added; "" if that is nothing
+	name  string // its path, with slashes; an archive counts as a folder
+	depth int    // how many archives it is nested in
+	own   string // the name that the student chose, if a platform has added a prefix; otherwise ""
 	when  int64  // is greater for a later upload; 0 if the order is unknown
 	text  []byte
 	err   error // why there is no text
@@ -62,7 +62,8 @@ type unpacker struct {
 	unpacked int64
 }
 
-// unpack reads a submission. If the result has no sources, broken or others say why.
+// unpack reads a submission. If the result has no sources, its fields broken and others say what was
+// there.
 func (s Submission) unpack() *unpacker {
 	u := &unpacker{}
 	for _, file := range append([]string{s.Path}, s.More...) {
@@ -100,7 +101,7 @@ func (s Submission) unpack() *unpacker {
 
 func (u *unpacker) note(name string, err error) {
 	if failed, ok := errors.AsType[*fs.PathError](err); ok {
-		err = failed.Err // the path is one of this machine
+		err = failed.Err // leave out the path, so that marks do not depend on the machine
 	}
 	if err != nil {
 		u.broken = append(u.broken, fmt.Sprintf("%s cannot be read: %v", name, err))
@@ -108,7 +109,7 @@ func (u *unpacker) note(name string, err error) {
 }
 
 func (u *unpacker) folder(as, dir string) error {
-	root, err := os.OpenRoot(dir) // no symbolic link leads out of it
+	root, err := os.OpenRoot(dir) // symbolic links cannot escape from a root
 	if err != nil {
 		return err
 	}
@@ -146,8 +147,8 @@ func (u *unpacker) folder(as, dir string) error {
 	return err
 }
 
-// archive adds the files of an archive as if they were in a folder. After an error it has
-// added none, because a mark for a part of them would be wrong.
+// archive adds the files of an archive as if they were in a folder. After an error it adds no file,
+// because a mark for only some of the files would be wrong.
 func (u *unpacker) archive(folder string, depth int, open func() (io.ReadCloser, error)) error {
 	if depth > maxDepth {
 		return fmt.Errorf("it is nested in %d other archives", maxDepth)
@@ -163,7 +164,8 @@ func (u *unpacker) archive(folder string, depth int, open func() (io.ReadCloser,
 	return err
 }
 
-// add takes one file.
+// add records one file of a folder or archive. It reads Go files, unpacks nested archives, and keeps
+// only the names of other files. depth is the number of archives around the file.
 func (u *unpacker) add(folder string, depth int, m member) error {
 	if u.entries++; u.entries > maxEntries {
 		return errTooMany
@@ -208,16 +210,17 @@ func (u *unpacker) add(folder string, depth int, m member) error {
 	return nil
 }
 
-// read reads a file. It does not believe the size that an archive names.
-func (u *unpacker) read(open func() (io.ReadCloser, error), most int) ([]byte, error) {
+// read reads a file of at most maxBytes bytes. It counts the bytes itself, because the size that an
+// archive declares can be false.
+func (u *unpacker) read(open func() (io.ReadCloser, error), maxBytes int) ([]byte, error) {
 	r, err := open()
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
-	data, err := io.ReadAll(io.LimitReader(u.limit(r), int64(most)+1))
-	if len(data) > most {
-		return nil, fmt.Errorf("it is too large; at most %d bytes are read", most)
+	data, err := io.ReadAll(io.LimitReader(u.limit(r), int64(maxBytes)+1))
+	if len(data) > maxBytes {
+		return nil, fmt.Errorf("it is too large; at most %d bytes are read", maxBytes)
 	}
 	return data, err
 }
@@ -239,8 +242,8 @@ func (l limited) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// plainText returns a text as UTF-8, without a byte order mark and with the line ends of Unix.
-// It reads UTF-16 if there is such a mark, and takes what is not UTF-8 for Latin-1.
+// plainText converts a text to UTF-8 with Unix line endings and no byte order mark. It decodes UTF-16 if
+// the text begins with a byte order mark, and treats any other invalid UTF-8 as Latin-1.
 func plainText(data []byte) []byte {
 	var runes []rune
 	switch little := bytes.HasPrefix(data, []byte("\xff\xfe")); {

@@ -6,10 +6,11 @@ import (
 	"raftkv/rafttest"
 )
 
-// The checks of part 8 for the five decisions that need a majority. The old voters are 1, 2 and 3,
-// and the new ones are 1, 4 and 5. Each side with server 1 is three of the five servers.
+// The checks of part 8 for the five decisions that need a majority: pre-vote, election, quorum check,
+// commit and read. The old voters are 1, 2 and 3, and the new voters are 1, 4 and 5. Either group is a
+// majority of all five servers, but a joint configuration needs a majority of each group.
 
-// sides are the other old voters and the other new ones.
+// sides lists the old voters and the new voters, each without server 1.
 var sides = [][]int{{2, 3}, {4, 5}}
 
 func bothMajorities(decision string) string {
@@ -20,12 +21,14 @@ func onlySide(side []int, did string) string {
 	return fmt.Sprintf("the old voters are 1 2 3 and the new ones 1 4 5; besides server 1, only the servers %v %s", side, did)
 }
 
-// inJoint returns a follower with a joint configuration that is not committed.
-func (t *T) inJoint() *later { return t.member(configurationEntry(1, jointWith(1, 4, 5))) }
+// followerInJoint returns a follower whose log has an uncommitted joint configuration.
+func (t *T) followerInJoint() *scriptedServer {
+	return t.startMember(configurationEntry(1, jointWith(1, 4, 5)))
+}
 
 func jointPreVote(t *T) {
 	for i, side := range sides {
-		s := t.inJoint()
+		s := t.followerInJoint()
 		s.timeOut()
 		for _, from := range side {
 			s.answerPreVote(from, s.preVote, true)
@@ -35,7 +38,7 @@ func jointPreVote(t *T) {
 		s.is("candidate", "both majorities have said yes to its pre-vote")
 	}
 
-	s := t.member(configurationEntry(1, jointWith(1, 2, 3, 4)), configurationEntry(1, voters(1, 2, 3, 4)))
+	s := t.startMember(configurationEntry(1, jointWith(1, 2, 3, 4)), configurationEntry(1, voters(1, 2, 3, 4)))
 	s.timeOut()
 	s.answerPreVote(2, s.preVote, true)
 	s.answerPreVote(5, s.preVote, true)
@@ -44,7 +47,7 @@ func jointPreVote(t *T) {
 
 func jointVotes(t *T) {
 	for i, side := range sides {
-		s := t.inJoint()
+		s := t.followerInJoint()
 		s.campaign(2, 4)
 		for _, from := range side {
 			s.granted(from, s.term())
@@ -57,16 +60,16 @@ func jointVotes(t *T) {
 
 func jointQuorumCheck(t *T) {
 	for _, side := range sides {
-		s := t.inJoint()
+		s := t.followerInJoint()
 		s.win(2, 4)
-		s.keepsLeading("both majorities answer", func() { s.confirm(1, 2, 4) }) // which commits nothing
+		s.keepsLeading("both majorities answer", func() { s.confirm(1, 2, 4) }) // entry 1 is of an older term, so this commits nothing
 		s.stopsLeading(bothMajorities("the quorum check"), onlySide(side, "answer"), func() { s.confirm(1, side...) })
 	}
 }
 
 func jointCommit(t *T) {
 	for i, side := range sides {
-		s := t.inJoint()
+		s := t.followerInJoint()
 		s.win(2, 4)
 		last := s.last()
 		s.confirm(last, side...)
@@ -75,7 +78,7 @@ func jointCommit(t *T) {
 		t.Want(s.commit() == last, "Commit rule: both majorities are enough (CONF-2)", "both majorities have entry %d, and commitIndex is %d", last, s.commit())
 	}
 
-	s := t.inJoint()
+	s := t.followerInJoint()
 	s.win(2, 4)
 	s.confirm(1, 2, 4)
 	t.Want(s.commit() == 0, "Commit rule: copies of an older term's entry commit nothing (§5.4.2, Figure 8)",
@@ -84,17 +87,18 @@ func jointCommit(t *T) {
 
 func jointReads(t *T) {
 	for i, side := range sides {
-		s := t.joins(1, 4, 5)
+		s := t.leaderInJoint(1, 4, 5)
 		read := s.read()
-		s.answerRounds(1, side...) // which does not commit the joint configuration
-		t.Want(!s.allowed(read), bothMajorities("a read"), "%s, and the read has its read index", onlySide(side, "have answered"))
+		s.answerRounds(1, side...) // the joint configuration is after entry 1, so it stays uncommitted
+		t.Want(!s.readAllowed(read), bothMajorities("a read"), "%s, and the read has its read index", onlySide(side, "have answered"))
 		s.answerRounds(1, side[0], sides[1-i][0])
 		s.hasReadIndex(read, 1, "both majorities have answered")
 	}
 }
 
-// changeInPartition cuts off the leader with two new servers, and asks it to replace the other two
-// voters with them. Those two elect a leader and commit, so the other side must commit nothing.
+// changeInPartition puts the leader and two new servers on one side of a partition, and asks the leader
+// to replace the other two voters with the new servers. The other two voters elect a leader and commit a
+// write, so the old leader's side must commit nothing.
 func changeInPartition(t *T) {
 	c := t.services(5, 1, 2, 3)
 	a, b := c.Client(), c.Client()
@@ -109,7 +113,7 @@ func changeInPartition(t *T) {
 			c.Cut(s, c.Server(5))
 		}
 	}
-	_ = old.ChangeConfiguration(old.ID(), 4, 5) // other checks see a refusal
+	_ = old.ChangeConfiguration(old.ID(), 4, 5) // other checks test whether the leader accepts
 	c.RunUntil(func() bool { return left[0].Status().State == "leader" || left[1].Status().State == "leader" })
 	b.AskFirst(left[0])
 	b.Put("x", "new")

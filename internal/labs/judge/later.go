@@ -14,16 +14,16 @@ import (
 	"raftkv/rafttest/program"
 )
 
-// laterBodies are the messages of parts 6 to 8. Parts 6 and 7 have some of them. Votes keep the
-// types of part 3, so that the checks of the earlier parts can read them.
+// laterBodies are the message types of parts 6 to 8; parts 6 and 7 use only some of them. Vote messages
+// are decoded into the types of part 3, so that the helpers for the earlier parts can read them.
 var laterBodies = []any{
 	part3.RequestVoteArgs{}, part3.RequestVoteReply{}, raft.PreVoteArgs{}, raft.PreVoteReply{},
 	raft.AppendEntriesArgs{}, raft.AppendEntriesReply{}, raft.InstallSnapshotArgs{}, raft.InstallSnapshotReply{},
 	raft.TimeoutNowArgs{},
 }
 
-// arguments says what the servers are that start from now on: with a key/value service or
-// without, and who the first voters are. Without founders, all servers vote.
+// arguments configures the servers that the check starts after this call. service says whether they run
+// the key/value service. founders are the first voters; if there are none, all servers are voters.
 func (t *T) arguments(service bool, founders ...int) {
 	t.withService = service
 	t.program.Args = slices.Concat(t.args, rafttest.Map(founders, func(id int) string { return fmt.Sprint(id) }))
@@ -38,38 +38,40 @@ func (t *T) services(n int, founders ...int) *rafttest.KV {
 	return rafttest.NewKVSeed(t, t.seed, n, t.program.Start)
 }
 
-// later is a single server of part 6, 7 or 8. It plays the state machine, and remembers what the
-// server has asked, so that a check can answer as a follower would.
-type later struct {
+// scriptedServer is a single server of part 6, 7 or 8, for which the check plays the rest of the
+// cluster. It tracks what a state machine would have applied. It also remembers the server's latest
+// requests, so that a check can answer them as a follower would.
+type scriptedServer struct {
 	*server
-	applied                     int              // the state machine has everything up to here
-	held                        []rafttest.Entry // committed, and not yet given to the service
-	holds                       bool             // committed entries wait in held
+	applied                     int              // the last index that the state machine has applied
+	delayedEntries              []rafttest.Entry // committed, and not yet given to the service
+	delayEntries                bool             // delay committed entries until releaseEntries is called
 	contactRuns                 bool             // the contact timer runs
 	heartbeatRuns, electionRuns bool
 
-	preVote  raft.PreVoteArgs        // the latest that it has sent
+	preVote  raft.PreVoteArgs        // the latest pre-vote request that the server has sent
 	requests map[int]raft.Body       // by follower: the latest AppendEntries or InstallSnapshot
 	reads    map[int]raftwire.Output // the answers, by the number of the read
 	lastRead int
 }
 
-// later starts server 1 of n with something on its disk.
-func (t *T) later(n int, saved raft.PersistentState) *later {
-	s := &later{server: &server{t: t}, requests: map[int]raft.Body{}, reads: map[int]raftwire.Output{}}
+// startFromDisk starts server 1 of n with saved on its disk.
+func (t *T) startFromDisk(n int, saved raft.PersistentState) *scriptedServer {
+	s := &scriptedServer{server: &server{t: t}, requests: map[int]raft.Body{}, reads: map[int]raftwire.Output{}}
 	if saved.CurrentTerm != 0 {
-		s.disk.Saved, _ = json.Marshal(saved) // numbers and bytes
+		s.disk.Saved, _ = json.Marshal(saved) // cannot fail for numbers and bytes
 	}
 	s.after = s.observe
 	s.begin(n)
 	return s
 }
 
-// fresh starts server 1 of n with an empty disk.
-func (t *T) fresh(n int) *later { return t.later(n, raft.PersistentState{}) }
+// startEmpty starts server 1 of n with an empty disk.
+func (t *T) startEmpty(n int) *scriptedServer { return t.startFromDisk(n, raft.PersistentState{}) }
 
-// observe follows what the server did after an event.
-func (s *later) observe(d did) {
+// observe is called after each event. It records the server's timers and requests, and checks what the
+// server delivers to its state machine.
+func (s *scriptedServer) observe(d did) {
 	if d.ContactTimer != rafttest.LeaveTimer {
 		s.contactRuns = d.ContactTimer == rafttest.RestartTimer
 	}
@@ -88,8 +90,8 @@ func (s *later) observe(d did) {
 		}
 	}
 	if s.t.withService {
-		if s.held = append(s.held, d.Commit...); !s.holds {
-			s.release()
+		if s.delayedEntries = append(s.delayedEntries, d.Commit...); !s.delayEntries {
+			s.releaseEntries()
 		}
 		return
 	}
@@ -118,23 +120,23 @@ func (s *later) observe(d did) {
 	}
 }
 
-// release gives the service the committed entries that it has not got yet.
-func (s *later) release() {
-	for _, e := range s.held {
+// releaseEntries gives the service the committed entries that were delayed.
+func (s *scriptedServer) releaseEntries() {
+	for _, e := range s.delayedEntries {
 		s.t.Logf("server 1: the service applies entry %d", e.Index)
 		s.node.Apply(e)
 	}
-	s.held = nil
+	s.delayedEntries = nil
 }
 
-// event gives the module an event that no cluster can give it.
-func (s *later) event(what string, event raft.Event) did {
-	data, _ := json.Marshal(program.EncodeBody(event)) // numbers and bytes
+// event gives the consensus module an event that package rafttest cannot send, such as Compact or Read.
+func (s *scriptedServer) event(what string, event raft.Event) did {
+	data, _ := json.Marshal(program.EncodeBody(event)) // cannot fail for numbers and bytes
 	return s.do(what, func() rafttest.Effects { return s.node.Input(data) })
 }
 
 // call gives the service a request. It returns a function that returns the answer.
-func (s *later) call(r rafttest.Request) (answer func() (rafttest.Answer, bool)) {
+func (s *scriptedServer) call(r rafttest.Request) (answer func() (rafttest.Answer, bool)) {
 	s.recordCall(r, &answer)
 	s.do(fmt.Sprint("a client asks: ", r), func() (e rafttest.Effects) {
 		answer, e = s.node.Call(r)
@@ -143,8 +145,8 @@ func (s *later) call(r rafttest.Request) (answer func() (rafttest.Answer, bool))
 	return answer
 }
 
-// sent returns the latest message of type B to a server.
-func sent[B any](d did, to int) (body B, ok bool) {
+// lastSent returns the last message of type B that was sent to the server to during an event.
+func lastSent[B any](d did, to int) (body B, ok bool) {
 	for _, m := range slices.Backward(d.SendAfter) {
 		if body, ok = bodyOf(m).(B); ok && m.To == to {
 			return body, true
@@ -153,8 +155,9 @@ func sent[B any](d did, to int) (body B, ok bool) {
 	return body, false
 }
 
-// replicate sends entries that follow the entry prev of term prevTerm.
-func (s *later) replicate(from, term, prev, prevTerm, commit int, list ...raft.LogEntry) did {
+// replicate delivers an AppendEntries with these entries, which follow the entry at index prev with term
+// prevTerm.
+func (s *scriptedServer) replicate(from, term, prev, prevTerm, commit int, list ...raft.LogEntry) did {
 	return s.deliver(from, raft.AppendEntriesArgs{
 		Term: raft.Term(term), LeaderID: raft.ServerID(from), PrevLogIndex: raft.Index(prev), PrevLogTerm: raft.Term(prevTerm),
 		Entries: list, LeaderCommit: raft.Index(commit),
@@ -169,13 +172,13 @@ func commands(terms ...raft.Term) []raft.LogEntry {
 }
 
 // request returns the latest request to a follower.
-func (s *later) request(to int) raft.Body {
+func (s *scriptedServer) request(to int) raft.Body {
 	s.t.Want(s.requests[to] != nil, "Heartbeats: a leader sends to every voter, and to every server that catches up (LEAD-1)", "server 1 leads, and has sent nothing to server %d", to)
 	return s.requests[to]
 }
 
 // accept answers a request as a follower that has the leader's log up to match.
-func (s *later) accept(from int, request raft.Body, match int) did {
+func (s *scriptedServer) accept(from int, request raft.Body, match int) did {
 	term := request.SenderTerm()
 	if args, ok := request.(raft.InstallSnapshotArgs); ok {
 		return s.deliver(from, raft.InstallSnapshotReply{Term: term, AskedTerm: term, MatchIndex: args.LastIncludedIndex, Round: args.Round})
@@ -187,15 +190,16 @@ func (s *later) accept(from int, request raft.Body, match int) did {
 }
 
 // refuse answers an AppendEntries as a follower whose log ends at last.
-func (s *later) refuse(from int, request raft.Body, last int) did {
+func (s *scriptedServer) refuse(from int, request raft.Body, last int) did {
 	args, _ := request.(raft.AppendEntriesArgs)
 	return s.deliver(from, raft.AppendEntriesReply{
 		Term: args.Term, AskedTerm: args.Term, PrevLogIndex: args.PrevLogIndex, ConflictIndex: raft.Index(last + 1), Round: args.Round,
 	})
 }
 
-// confirm lets the leader send a heartbeat. The followers answer that they have its log up to match.
-func (s *later) confirm(match int, followers ...int) {
+// confirm fires the leader's heartbeat timer. The given followers then reply that they have its log up
+// to index match.
+func (s *scriptedServer) confirm(match int, followers ...int) {
 	s.heartbeatTimeout()
 	for _, from := range followers {
 		if args, ok := s.request(from).(raft.InstallSnapshotArgs); ok && int(args.LastIncludedIndex) < match {
@@ -207,26 +211,26 @@ func (s *later) confirm(match int, followers ...int) {
 }
 
 // contactTimeout lets the minimum election timeout pass. If the contact timer runs, it fires.
-func (s *later) contactTimeout() {
+func (s *scriptedServer) contactTimeout() {
 	if s.contactRuns {
 		s.contactRuns = false
 		s.do("its contact timer fires", func() rafttest.Effects { return s.node.ContactTimeout() })
 	}
 }
 
-// timeOut lets so much time pass without a leader that the election timer fires.
-func (s *later) timeOut() did {
+// timeOut fires the contact timer and then the election timer, as if no leader had been heard.
+func (s *scriptedServer) timeOut() did {
 	s.contactTimeout()
 	return s.electionTimeout()
 }
 
 // answerPreVote answers a pre-vote.
-func (s *later) answerPreVote(from int, args raft.PreVoteArgs, yes bool) did {
+func (s *scriptedServer) answerPreVote(from int, args raft.PreVoteArgs, yes bool) did {
 	return s.deliver(from, raft.PreVoteReply{Term: args.Term, VoteGranted: yes, AskedTerm: args.Term, Attempt: args.Attempt})
 }
 
 // campaign makes the server a candidate, with the pre-votes of these servers.
-func (s *later) campaign(voters ...int) {
+func (s *scriptedServer) campaign(voters ...int) {
 	s.timeOut()
 	for _, from := range voters {
 		s.answerPreVote(from, s.preVote, true)
@@ -235,7 +239,7 @@ func (s *later) campaign(voters ...int) {
 }
 
 // win makes the server a leader, with the pre-votes and votes of these servers.
-func (s *later) win(voters ...int) {
+func (s *scriptedServer) win(voters ...int) {
 	s.campaign(voters...)
 	for _, from := range voters {
 		s.granted(from, s.term())
@@ -243,25 +247,25 @@ func (s *later) win(voters ...int) {
 	s.is("leader", fmt.Sprintf("the servers %v have voted for it", voters))
 }
 
-// lead is win. The same servers then confirm the leader's first entry.
-func (s *later) lead(voters ...int) {
+// lead is like win, but the same servers then confirm the leader's first entry, which commits it.
+func (s *scriptedServer) lead(voters ...int) {
 	s.win(voters...)
 	s.confirm(s.last(), voters...)
 }
 
-func (s *later) leads() bool { return s.node.Status().State == "leader" }
+func (s *scriptedServer) leads() bool { return s.node.Status().State == "leader" }
 
-// hasStoppedHeartbeats checks a server that has just stepped down.
-func (s *later) hasStoppedHeartbeats() {
+// hasStoppedHeartbeats checks that a leader that has just stepped down sends no more heartbeats.
+func (s *scriptedServer) hasStoppedHeartbeats() {
 	const property = "Timers: a leader that steps down stops its heartbeat timer, as becomeFollower does"
-	if s.heartbeatRuns { // that does no harm if the server ignores the timer
+	if s.heartbeatRuns { // a running timer is harmless if the server ignores it
 		const event = "server 1 has stepped down, but its heartbeat timer still runs, and it tries to send entries"
 		s.t.explain("sends entries", property, event, func() { s.t.Want(len(s.heartbeatTimeout().SendAfter) == 0, property, event) })
 	}
 }
 
-// explain runs a part of a check. If the program ends with a message that contains symptom, the
-// check knows the cause better than the program does, and fails with property and event instead.
+// explain runs a part of a check. If the student's program fails with a message that contains
+// symptom, the check reports property and event instead, because they name the likely cause.
 func (t *T) explain(symptom, property, event string, part func()) {
 	defer func() {
 		if broken := recover(); broken != nil {
@@ -273,32 +277,34 @@ func (t *T) explain(symptom, property, event string, part func()) {
 	part()
 }
 
-// read begins a read and returns its number. It is so long after the read before that no lease holds.
-func (s *later) read() int { return s.readAt(time.Duration(s.lastRead+1) * time.Minute) }
+// read begins a read and returns its number. Reads are a minute apart on the server's clock, so no lease
+// from an earlier read is still valid.
+func (s *scriptedServer) read() int { return s.readAt(time.Duration(s.lastRead+1) * time.Minute) }
 
 // leaseTime is the time from a read to its LeaseEnd.
 const leaseTime = 100 * time.Millisecond
 
 // readAt begins a read at this time of the server's clock.
-func (s *later) readAt(now time.Duration) int {
+func (s *scriptedServer) readAt(now time.Duration) int {
 	s.lastRead++
 	s.recordRead(s.lastRead)
 	s.event(fmt.Sprintf("read %d arrives at %v", s.lastRead, now), raft.Read{ID: raft.ReadID(s.lastRead), Now: now, LeaseEnd: now + leaseTime})
 	return s.lastRead
 }
 
-// allowed reports whether the server has given a read its read index.
-func (s *later) allowed(read int) bool {
+// readAllowed reports whether the server has given a read its read index.
+func (s *scriptedServer) readAllowed(read int) bool {
 	answer, ok := s.reads[read]
 	return ok && !answer.Refused
 }
 
-// rounds is how many heartbeats a read can wait. A leader can let several reads share a round.
-const rounds = 3
+// maxRounds is how many heartbeats a check waits for a read or a change to make progress. One is not
+// enough, because a correct leader can batch reads into a later round.
+const maxRounds = 3
 
-// answerRounds lets these followers answer some heartbeats, with the leader's log up to match.
-func (s *later) answerRounds(match int, followers ...int) {
-	for range rounds {
+// answerRounds calls confirm maxRounds times.
+func (s *scriptedServer) answerRounds(match int, followers ...int) {
+	for range maxRounds {
 		s.confirm(match, followers...)
 	}
 }

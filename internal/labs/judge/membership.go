@@ -16,7 +16,7 @@ import (
 // voters returns a configuration that is not joint.
 func voters(ids ...raft.ServerID) raft.Configuration { return raft.Configuration{Voters: ids} }
 
-// jointWith returns the configuration on the way from 1, 2 and 3 to these voters.
+// jointWith returns the joint configuration of the old voters 1, 2 and 3 and the new voters ids.
 func jointWith(ids ...raft.ServerID) raft.Configuration {
 	return raft.Configuration{Voters: ids, OldVoters: []raft.ServerID{1, 2, 3}}
 }
@@ -25,94 +25,96 @@ func configurationEntry(term int, c raft.Configuration) raft.LogEntry {
 	return raft.LogEntry{Term: raft.Term(term), Kind: raft.EntryConfiguration, Configuration: c}
 }
 
-// member starts server 1 with these entries on its disk.
-func (t *T) member(entries ...raft.LogEntry) *later {
+// startMember starts server 1 of five, whose first voters are 1, 2 and 3, with these entries on its
+// disk.
+func (t *T) startMember(entries ...raft.LogEntry) *scriptedServer {
 	t.arguments(false, 1, 2, 3)
 	if len(entries) == 0 {
-		return t.fresh(5)
+		return t.startEmpty(5)
 	}
-	return t.later(5, raft.PersistentState{CurrentTerm: entries[len(entries)-1].Term, Entries: entries})
+	return t.startFromDisk(5, raft.PersistentState{CurrentTerm: entries[len(entries)-1].Term, Entries: entries})
 }
 
-func describe[ID int | raft.ServerID](now, old []ID) string {
+func describeVoters[ID int | raft.ServerID](now, old []ID) string {
 	if len(old) == 0 {
 		return fmt.Sprint("the voters ", now)
 	}
 	return fmt.Sprint("the joint configuration of ", old, " and ", now)
 }
 
-// uses checks the configuration in force.
-func (s *later) uses(want raft.Configuration, property, why string) {
+// wantConfiguration checks that the server uses the configuration want.
+func (s *scriptedServer) wantConfiguration(want raft.Configuration, property, why string) {
 	c := s.node.Configuration()
-	got, wanted := describe(c.Voters, c.OldVoters), describe(want.Voters, want.OldVoters)
+	got, wanted := describeVoters(c.Voters, c.OldVoters), describeVoters(want.Voters, want.OldVoters)
 	s.t.Want(got == wanted, property, "%s; it uses %s, and not %s", why, got, wanted)
 }
 
 const latestInLog = "Configurations: a server uses the latest configuration in its log, committed or not (CONF-1)"
 
-// indexOfConfiguration appends commands after a configuration. It overwrites nothing, so if the adapter
-// misses the entry of the configuration, the index is wrong.
+// indexOfConfiguration sends a configuration that is followed by a command. The test adapter looks up
+// the entry at configurationIndex, and fails if it is not a configuration. This check overwrites no
+// entry, so that failure can only mean a wrong index.
 func indexOfConfiguration(t *T) {
 	t.explain("has no such entry", "Configurations: configurationIndex is the index of the entry",
 		"server 1 gets a command, and its configurationIndex points to that command; configurationAt must return the index at which it has found the configuration, or that of the snapshot", func() {
-			s := t.member()
+			s := t.startMember()
 			s.append(2, 1, 0, 0, 0, 1)
 			s.replicate(2, 1, 1, 1, 0, configurationEntry(1, jointWith(1, 4, 5)), commands(1)[0])
 		})
 }
 
 func latestConfiguration(t *T) {
-	s := t.member()
-	s.uses(voters(1, 2, 3), latestInLog, "server 1 has an empty log")
+	s := t.startMember()
+	s.wantConfiguration(voters(1, 2, 3), latestInLog, "server 1 has an empty log")
 	s.replicate(2, 1, 0, 0, 0, append(commands(1), configurationEntry(1, jointWith(1, 4, 5)))...)
-	s.uses(jointWith(1, 4, 5), latestInLog, "server 1 has got a configuration that is not committed")
+	s.wantConfiguration(jointWith(1, 4, 5), latestInLog, "server 1 has got a configuration that is not committed")
 	s.replicate(2, 1, 2, 1, 2, append([]raft.LogEntry{configurationEntry(1, voters(1, 4, 5))}, commands(1)...)...)
-	s.uses(voters(1, 4, 5), latestInLog, "server 1 has got a second configuration and a command")
+	s.wantConfiguration(voters(1, 4, 5), latestInLog, "server 1 has got a second configuration and a command")
 	index := s.node.Configuration().Index
 	t.Want(index == 3, "Configurations: configurationIndex is the index of the entry", "the latest configuration is entry 3, and configurationIndex is %d", index)
-	s = t.later(5, s.onDisk())
-	s.uses(voters(1, 4, 5), latestInLog, "server 1 has restarted")
+	s = t.startFromDisk(5, s.onDisk())
+	s.wantConfiguration(voters(1, 4, 5), latestInLog, "server 1 has restarted")
 }
 
-const goesWithEntry = "Configurations: if the entry of a configuration is overwritten, the previous configuration applies again (CONF-1)"
+const overwrittenConfiguration = "Configurations: if the entry of a configuration is overwritten, the previous configuration applies again (CONF-1)"
 
 func truncatedConfiguration(t *T) {
-	s := t.member()
+	s := t.startMember()
 	s.replicate(2, 1, 0, 0, 0, configurationEntry(1, jointWith(1, 4, 5)))
 	s.append(3, 2, 0, 0, 0, 2)
-	s.uses(voters(1, 2, 3), goesWithEntry, "a new leader has overwritten the only configuration in the log of server 1")
+	s.wantConfiguration(voters(1, 2, 3), overwrittenConfiguration, "a new leader has overwritten the only configuration in the log of server 1")
 	s.replicate(3, 2, 1, 2, 2, configurationEntry(2, jointWith(1, 2, 4)), configurationEntry(2, voters(1, 2, 4)))
 	s.append(2, 3, 2, 2, 2, 3)
-	s.uses(jointWith(1, 2, 4), goesWithEntry, "a new leader has overwritten the second of two configurations")
+	s.wantConfiguration(jointWith(1, 2, 4), overwrittenConfiguration, "a new leader has overwritten the second of two configurations")
 	s.replicate(2, 3, 3, 3, 3, configurationEntry(3, voters(1, 2, 4)))
 	s.append(2, 3, 2, 2, 2, 3)
-	s.uses(voters(1, 2, 4), latestInLog, "a late message with fewer entries has arrived, and has cut nothing off")
+	s.wantConfiguration(voters(1, 2, 4), latestInLog, "a late message with fewer entries has arrived, and has cut nothing off")
 
-	s = t.member()
+	s = t.startMember()
 	s.replicate(2, 1, 0, 0, 0, configurationEntry(1, jointWith(1, 4, 5)))
 	s.replicate(3, 2, 0, 0, 0, configurationEntry(2, jointWith(1, 2, 4)))
-	s.uses(jointWith(1, 2, 4), latestInLog, "a new leader has overwritten a configuration with another one at the same index")
+	s.wantConfiguration(jointWith(1, 2, 4), latestInLog, "a new leader has overwritten a configuration with another one at the same index")
 }
 
 func configurationInSnapshot(t *T) {
 	const property = "A snapshot has the configuration that was in force at its last entry (CONF-1)"
-	s := t.member()
+	s := t.startMember()
 	s.replicate(2, 1, 0, 0, 2, configurationEntry(1, jointWith(1, 4, 5)), commands(1)[0], configurationEntry(1, voters(1, 4, 5)))
 	s.compact(2)
-	s.uses(voters(1, 4, 5), latestInLog, "server 1 has compacted its log up to the entry before its latest configuration")
+	s.wantConfiguration(voters(1, 4, 5), latestInLog, "server 1 has compacted its log up to the entry before its latest configuration")
 	saved := s.onDisk().Snapshot.Configuration
-	got, want := describe(saved.Voters, saved.OldVoters), describe(jointWith(1, 4, 5).Voters, jointWith().OldVoters)
+	got, want := describeVoters(saved.Voters, saved.OldVoters), describeVoters(jointWith(1, 4, 5).Voters, jointWith().OldVoters)
 	t.Want(got == want, property, "entry 1 has %s, and entry 3 has a later one that can still be lost; the snapshot up to entry 2 has %s", want, got)
 	s.append(3, 2, 2, 1, 3, 2)
-	s.uses(jointWith(1, 4, 5), goesWithEntry, "a new leader has overwritten the only configuration after the snapshot")
+	s.wantConfiguration(jointWith(1, 4, 5), overwrittenConfiguration, "a new leader has overwritten the only configuration after the snapshot")
 	s.compact(3)
-	s = t.later(5, s.onDisk())
-	s.uses(jointWith(1, 4, 5), property, "server 1 has compacted its log a second time, and has restarted")
+	s = t.startFromDisk(5, s.onDisk())
+	s.wantConfiguration(jointWith(1, 4, 5), property, "server 1 has compacted its log a second time, and has restarted")
 
 	snapshot := snapshotOf(9, 3)
 	snapshot.Configuration = voters(1, 2, 5)
 	s.install(2, 3, snapshot)
-	s.uses(voters(1, 2, 5), property, "server 1 has installed the leader's snapshot")
+	s.wantConfiguration(voters(1, 2, 5), property, "server 1 has installed the leader's snapshot")
 }
 
 // lateCompaction repeats checks of part 6, because handleCompact is written anew in part 8.
@@ -121,30 +123,31 @@ func lateCompaction(t *T) {
 	compactsOnlyForward(t)
 }
 
-// sendsNewerData is the rest of lateCompaction. It needs a leader, and so the lab's last holes.
+// sendsNewerData continues lateCompaction. It is a separate check because it needs a leader, which works
+// only when the lab's last holes are filled.
 func sendsNewerData(t *T) {
 	t.arguments(false, 1, 2, 3)
 	snapshot := snapshotOf(4, 2)
 	snapshot.Configuration = voters(1, 2, 3)
-	s := t.later(3, raft.PersistentState{CurrentTerm: 3, Snapshot: snapshot})
+	s := t.startFromDisk(3, raft.PersistentState{CurrentTerm: 3, Snapshot: snapshot})
 	s.win(3)
 	s.keepsNewerData()
 	c := s.snapshotFor(0).Configuration
 	t.Want(slices.Equal(c.Voters, snapshot.Configuration.Voters), "InstallSnapshot has the configuration of the snapshot (CONF-1)",
-		"the snapshot of server 1 has the voters [1 2 3], and its message has %s", describe(c.Voters, c.OldVoters))
+		"the snapshot of server 1 has the voters [1 2 3], and its message has %s", describeVoters(c.Voters, c.OldVoters))
 }
 
 // ownCopyIsDurable repeats a check of part 3, because advanceCommitIndex changes in part 8.
 func ownCopyIsDurable(t *T) {
 	t.arguments(false, 1)
-	s := t.fresh(1)
+	s := t.startEmpty(1)
 	s.timeOut()
 	before := s.submit("x=1").unsaved.CommitIndex
 	t.Want(before < s.last(), "Durability: the leader's own copy counts only when it is on its disk (LEAD-4)", "entry %d is not written yet, and server 1, the only voter, treats it as committed", s.last())
 }
 
 // campaigns lets the election timer fire, and reports whether the server asks for pre-votes.
-func (s *later) campaigns() bool {
+func (s *scriptedServer) campaigns() bool {
 	return slices.ContainsFunc(s.timeOut().SendAfter, func(m rafttest.Message) bool {
 		_, ok := bodyOf(m).(raft.PreVoteArgs)
 		return ok
@@ -157,10 +160,10 @@ const (
 )
 
 func whoCampaigns(t *T) {
-	t.Want(t.member().campaigns(), "Elections: a voter starts an election when its timer fires (FOL-2)", "server 1 is one of the first voters, and asks for no pre-vote")
+	t.Want(t.startMember().campaigns(), "Elections: a voter starts an election when its timer fires (FOL-2)", "server 1 is one of the first voters, and asks for no pre-vote")
 
 	t.arguments(false, 2, 3, 4)
-	s := t.fresh(5)
+	s := t.startEmpty(5)
 	s.append(2, 1, 0, 0, 1, 1)
 	t.Want(!s.campaigns(), onlyVoters, "server 1 is new and still catches up; it asks for pre-votes")
 	founders := []raft.ServerID{2, 3, 4}
@@ -169,7 +172,7 @@ func whoCampaigns(t *T) {
 	s.replicate(3, 2, 1, 1, 1, configurationEntry(2, raft.Configuration{Voters: []raft.ServerID{1, 2}, OldVoters: founders}))
 	t.Want(s.campaigns(), latestInLog, "server 1 is a voter in the joint configuration at the end of its log, and asks for no pre-vote")
 
-	s = t.member()
+	s = t.startMember()
 	s.replicate(2, 1, 0, 0, 1, configurationEntry(1, jointWith(4, 5)))
 	t.Want(s.campaigns(), "Elections: in a joint configuration, the old voters can lead, too (CONF-2)", "server 1 is an old voter, and asks for no pre-vote")
 	s.replicate(2, 1, 1, 1, 1, configurationEntry(1, voters(4, 5)))
@@ -181,16 +184,17 @@ func whoCampaigns(t *T) {
 	t.Want(!s.campaigns(), onlyVoters, "the configuration without server 1 is committed, and server 1 asks for pre-votes")
 }
 
-// campaignsAfterSecondChange looks at a server that two changes have added and removed, or removed for
-// good. It has restarted, so it does not know that the first change is committed.
+// campaignsAfterSecondChange restarts a server whose log has two changes, so it does not know that they
+// are committed. If only the second change removed the server, it must still campaign. If the first
+// change removed it, it must not.
 func campaignsAfterSecondChange(t *T) {
-	restart := func(steps ...[]raft.ServerID) *later {
+	restart := func(steps ...[]raft.ServerID) *scriptedServer {
 		t.arguments(false, rafttest.Map(steps[0], func(id raft.ServerID) int { return int(id) })...)
 		var log []raft.LogEntry
 		for i, ids := range steps[1:] {
 			log = append(log, configurationEntry(1, raft.Configuration{Voters: ids, OldVoters: steps[i]}), configurationEntry(1, voters(ids...)))
 		}
-		return t.later(5, raft.PersistentState{CurrentTerm: 1, Entries: log})
+		return t.startFromDisk(5, raft.PersistentState{CurrentTerm: 1, Entries: log})
 	}
 	t.Want(restart([]raft.ServerID{2}, []raft.ServerID{1, 2}, []raft.ServerID{2}).campaigns(), leadsUntilRemoved,
 		"one change has added server 1, and a second one removes it; server 1 restarts with the last entry of that change, and asks for no pre-vote; "+
@@ -199,8 +203,8 @@ func campaignsAfterSecondChange(t *T) {
 		"server 1 was one of the first voters, but is a voter neither in its latest configuration nor in the one before; it asks for pre-votes")
 }
 
-// change asks the leader for other voters.
-func (s *later) change(ids ...int) (err error) {
+// change asks the server to change the voters to ids, and returns the server's error.
+func (s *scriptedServer) change(ids ...int) (err error) {
 	s.do(fmt.Sprint("an operator asks for the voters ", ids), func() (e rafttest.Effects) {
 		e, err = s.node.ChangeConfiguration(ids)
 		return e
@@ -208,35 +212,36 @@ func (s *later) change(ids ...int) (err error) {
 	return err
 }
 
-// beginChange asks a leader that has committed its whole log for other voters.
-func (s *later) beginChange(ids ...int) {
+// beginChange is like change, but the check fails if the server refuses. The server must be a leader
+// that has committed its whole log.
+func (s *scriptedServer) beginChange(ids ...int) {
 	err := s.change(ids...)
 	s.t.Want(err == nil, "Changes: a leader accepts a change if no other change is in progress", "server 1 leads and has committed its whole log; it refuses the voters %v: %v", ids, err)
 }
 
-// joins returns a leader whose last entry is the joint configuration with these voters. It is not
-// committed. The new servers are 4 and 5.
-func (t *T) joins(ids ...raft.ServerID) *later {
-	s := t.member()
+// leaderInJoint returns a leader whose last entry is the uncommitted joint configuration with the new
+// voters ids. Servers 4 and 5 have caught up.
+func (t *T) leaderInJoint(ids ...raft.ServerID) *scriptedServer {
+	s := t.startMember()
 	s.lead(2)
 	before := s.last()
 	s.beginChange(rafttest.Map(ids, func(id raft.ServerID) int { return int(id) })...)
 	s.answerRounds(before, 4, 5)
-	s.uses(jointWith(ids...), "Changes: when the new servers have caught up, the leader appends the joint configuration and uses it at once (CONF-1, CONF-5)", "servers 4 and 5 have the whole log of server 1")
+	s.wantConfiguration(jointWith(ids...), "Changes: when the new servers have caught up, the leader appends the joint configuration and uses it at once (CONF-1, CONF-5)", "servers 4 and 5 have the whole log of server 1")
 	return s
 }
 
 func catchesUpFirst(t *T) {
 	const property = "Changes: a new server catches up before it votes (CONF-5)"
-	s := t.member()
+	s := t.startMember()
 	s.lead(2)
 	s.submit("x=1")
 	s.confirm(s.last(), 2)
 	s.beginChange(5, 1, 4, 4) // a voter that is named twice has one vote
-	s.uses(voters(1, 2, 3), property, "server 1 is asked for two new voters, which have no entry yet")
+	s.wantConfiguration(voters(1, 2, 3), property, "server 1 is asked for two new voters, which have no entry yet")
 	s.answerRounds(s.last(), 4)
 	s.confirm(1, 5)
-	s.uses(voters(1, 2, 3), property, "server 4 has the whole log of server 1, and server 5 only the first entry")
+	s.wantConfiguration(voters(1, 2, 3), property, "server 4 has the whole log of server 1, and server 5 only the first entry")
 	s.submit("x=2")
 	last := s.last()
 	s.confirm(last, 4)
@@ -244,21 +249,21 @@ func catchesUpFirst(t *T) {
 	s.confirm(last, 2)
 	t.Want(s.commit() == last, "Changes: while new servers catch up, the old voters commit (CONF-5)", "two of three voters have entry %d, and commitIndex is %d", last, s.commit())
 	s.answerRounds(last, 4, 5)
-	s.uses(jointWith(1, 4, 5), "Changes: when the new servers have caught up, the leader appends the joint configuration (CONF-5)", "server 1 was asked for the voters 5, 1, 4 and 4, and servers 4 and 5 have its whole log")
+	s.wantConfiguration(jointWith(1, 4, 5), "Changes: when the new servers have caught up, the leader appends the joint configuration (CONF-5)", "server 1 was asked for the voters 5, 1, 4 and 4, and servers 4 and 5 have its whole log")
 
-	s = t.member()
+	s = t.startMember()
 	s.lead(2)
 	s.beginChange(1, 2, 3, 5)
 	err := s.change(1, 2, 3, 4)
 	t.Want(err == nil, "Changes: a new request replaces an earlier request whose new servers have not caught up (CONF-5)", "server 1 waits for server 5, which never answers, and refuses other voters: %v", err)
 	s.answerRounds(1, 2, 4)
 	c := s.node.Configuration()
-	t.Want(slices.Contains(c.Voters, 4), "Changes: a leader waits only for the new servers (CONF-5)", "server 4 has caught up, server 3 is down, and server 1 still uses %s", describe(c.Voters, c.OldVoters))
+	t.Want(slices.Contains(c.Voters, 4), "Changes: a leader waits only for the new servers (CONF-5)", "server 4 has caught up, server 3 is down, and server 1 still uses %s", describeVoters(c.Voters, c.OldVoters))
 }
 
 func catchesUpUnderLoad(t *T) {
-	joins := func(property, why string, afterCommand func(*later)) {
-		s := t.member()
+	joins := func(property, why string, afterCommand func(*scriptedServer)) {
+		s := t.startMember()
 		s.lead(2)
 		s.beginChange(1, 2, 3, 4)
 		for i := 0; !slices.Contains(s.node.Configuration().Voters, 4); i++ {
@@ -270,16 +275,17 @@ func catchesUpUnderLoad(t *T) {
 			s.confirm(before+1, 2)
 		}
 	}
-	joins("Liveness: a new server need not reach the end of a log that keeps growing (CONF-5)", "clients keep writing", func(*later) {})
+	joins("Liveness: a new server need not reach the end of a log that keeps growing (CONF-5)", "clients keep writing", func(*scriptedServer) {})
 	joins("Liveness: a repeated request does not move the index that a new server must reach (CONF-5)",
-		"clients keep writing, an operator keeps asking for the same voters", func(s *later) {
-			_ = s.change(1, 2, 3, 4) // it can refuse, if it goes on with the first request
+		"clients keep writing, an operator keeps asking for the same voters", func(s *scriptedServer) {
+			_ = s.change(1, 2, 3, 4) // the leader can refuse, provided that it continues with the first request
 		})
 }
 
-// replacedChange asks for other voters when the log has grown since the first request.
+// replacedChange replaces a pending change after the log has grown. The new server must catch up to the
+// longer log.
 func replacedChange(t *T) {
-	s := t.member()
+	s := t.startMember()
 	s.lead(2)
 	s.beginChange(1, 2, 3, 5)
 	for i := range 3 {
@@ -288,13 +294,14 @@ func replacedChange(t *T) {
 	s.confirm(s.last(), 2)
 	s.beginChange(1, 2, 3, 4)
 	s.answerRounds(1, 4)
-	s.uses(voters(1, 2, 3), "Changes: a new server must catch up to the end that the log had when the request named that server (CONF-5)",
+	s.wantConfiguration(voters(1, 2, 3), "Changes: a new server must catch up to the end that the log had when the request named that server (CONF-5)",
 		"server 1 has waited for server 5 since entry 1, has committed entry 4, and is asked for server 4 instead, which has only entry 1")
 }
 
-// cancelledChange takes a change back before the new server has answered.
+// cancelledChange cancels a change before the new server has answered: first by a request, and then by
+// deposing the leader.
 func cancelledChange(t *T) {
-	s := t.member()
+	s := t.startMember()
 	s.lead(2)
 	s.beginChange(1, 2, 3, 4)
 	s.heartbeatTimeout()
@@ -304,39 +311,40 @@ func cancelledChange(t *T) {
 	s.answerRounds(s.last(), 2, 3)
 	c := s.node.Configuration()
 	t.Want(!slices.Contains(c.Voters, 4), "Changes: a request for the present voters cancels a change whose servers have not caught up (CONF-5)",
-		"an operator has asked for the voters [1 2 3 4], and then for [1 2 3] again; server 4 catches up, and server 1 uses %s", describe(c.Voters, c.OldVoters))
+		"an operator has asked for the voters [1 2 3 4], and then for [1 2 3] again; server 4 catches up, and server 1 uses %s", describeVoters(c.Voters, c.OldVoters))
 
-	s = t.member()
+	s = t.startMember()
 	s.lead(2)
 	s.beginChange(1, 2, 3, 4)
 	s.heartbeat(2, s.term()+1)
 	s.win(2)
 	s.heartbeatTimeout()
-	s.accept(4, s.request(2), s.last()) // it has the log, if it was sent any
+	s.accept(4, s.request(2), s.last()) // server 4 claims the whole log, even if it was sent nothing
 	s.answerRounds(s.last(), 2)
-	s.uses(voters(1, 2, 3), "Changes: a leader that steps down forgets a change that is not in its log, because the next leader can make another one (CONF-4)",
+	s.wantConfiguration(voters(1, 2, 3), "Changes: a leader that steps down forgets a change that is not in its log, because the next leader can make another one (CONF-4)",
 		"server 1 was asked to add server 4, was deposed, and leads again")
 }
 
 const newAfterJoint = "Changes: the leader appends the new configuration when the joint configuration is committed, and no earlier (CONF-3)"
 
 func twoEntries(t *T) {
-	s := t.joins(1, 4, 5)
+	s := t.leaderInJoint(1, 4, 5)
 	joint := s.last()
 	s.answerRounds(joint, 4)
-	s.uses(jointWith(1, 4, 5), newAfterJoint, "no other old voter has the joint configuration of server 1")
+	s.wantConfiguration(jointWith(1, 4, 5), newAfterJoint, "no other old voter has the joint configuration of server 1")
 	s.confirm(joint, 2)
 	s.heartbeatTimeout()
-	s.uses(voters(1, 4, 5), newAfterJoint, "both majorities have the joint configuration of server 1")
+	s.wantConfiguration(voters(1, 4, 5), newAfterJoint, "both majorities have the joint configuration of server 1")
 	s.answerRounds(joint+1, 5)
 	t.Want(s.commit() == joint+1, "Commit rule: the new configuration needs only a majority of the new voters (CONF-1)", "two of the three new voters have entry %d, and commitIndex is %d", joint+1, s.commit())
 	t.Want(s.last() == joint+1 && s.leads(), "Changes: a change has two entries, and a leader that is still a voter stays the leader (CONF-3)",
 		"the joint configuration is entry %d; after the change the log ends at %d, and server 1 is a %s", joint, s.last(), s.node.Status().State)
 }
 
-// secondChange makes two changes in one leadership. The second brings back a server that the first has removed.
+// secondChange makes two changes in one term. The second change adds a server that the first change has
+// removed.
 func secondChange(t *T) {
-	s := t.joins(1, 4, 5)
+	s := t.leaderInJoint(1, 4, 5)
 	late := s.request(3)
 	s.answerRounds(s.last(), 2, 4)
 	s.answerRounds(s.last(), 4)
@@ -344,15 +352,16 @@ func secondChange(t *T) {
 	s.refuse(2, late, 0)
 	s.beginChange(1, 3, 4)
 	s.answerRounds(s.last(), 4)
-	s.uses(voters(1, 4, 5), "Changes: a server that was removed catches up before it votes again (CONF-5)", "server 3 was one of the first voters, was removed, and has only entry 1")
+	s.wantConfiguration(voters(1, 4, 5), "Changes: a server that was removed catches up before it votes again (CONF-5)", "server 3 was one of the first voters, was removed, and has only entry 1")
 	s.answerRounds(s.last(), 3)
-	s.uses(raft.Configuration{Voters: []raft.ServerID{1, 3, 4}, OldVoters: []raft.ServerID{1, 4, 5}},
+	s.wantConfiguration(raft.Configuration{Voters: []raft.ServerID{1, 3, 4}, OldVoters: []raft.ServerID{1, 4, 5}},
 		"Changes: the old voters of a joint configuration are those in force before it (CONF-2)", "server 1 has changed the voters to [1 4 5], and is asked for [1 3 4]")
 }
 
-// changesUnderLoad makes a whole change while the last command is never committed.
+// changesUnderLoad checks that a change completes although there is always an uncommitted command at the
+// end of the log.
 func changesUnderLoad(t *T) {
-	s := t.member()
+	s := t.startMember()
 	s.lead(2)
 	s.submit("x=0")
 	err := s.change(1, 2)
@@ -363,7 +372,7 @@ func changesUnderLoad(t *T) {
 			return
 		}
 		t.Want(i < 10, "Liveness: a change waits for its own entries, and not for the end of a log that keeps growing (CONF-3)",
-			"clients keep writing, and server 2 always lacks only the newest entry; after ten commands server 1 still uses %s", describe(c.Voters, c.OldVoters))
+			"clients keep writing, and server 2 always lacks only the newest entry; after ten commands server 1 still uses %s", describeVoters(c.Voters, c.OldVoters))
 		before := s.last()
 		s.submit(fmt.Sprint("x=", i+1))
 		s.confirm(before, 2)
@@ -371,22 +380,22 @@ func changesUnderLoad(t *T) {
 }
 
 func finishedByNextLeader(t *T) {
-	for known := range 2 { // whether the old leader has said that it is committed
-		s := t.member()
+	for known := range 2 { // 1 if the old leader has said that the joint configuration is committed
+		s := t.startMember()
 		s.replicate(2, 1, 0, 0, known, configurationEntry(1, jointWith(1, 4, 5)))
 		s.win(3, 4)
 		s.answerRounds(2, 3, 4)
-		s.uses(voters(1, 4, 5), "Changes: a new leader finishes a change that an earlier leader began (CONF-3)", "server 1 has become the leader in a joint configuration, and has committed it")
+		s.wantConfiguration(voters(1, 4, 5), "Changes: a new leader finishes a change that an earlier leader began (CONF-3)", "server 1 has become the leader in a joint configuration, and has committed it")
 	}
 }
 
 func oneChangeAtATime(t *T) {
-	refuses := func(s *later, property, why string, ids ...int) {
+	refuses := func(s *scriptedServer, property, why string, ids ...int) {
 		last := s.last()
 		err := s.change(ids...)
 		t.Want(err != nil && s.last() == last, property, "%s; asked for the voters %v, it returns the error %v and appends %d entries", why, ids, err, s.last()-last)
 	}
-	s := t.member()
+	s := t.startMember()
 	refuses(s, "Changes: only the leader can change the voters", "server 1 is a follower", 1, 2)
 	err := s.change(1, 2)
 	t.Want(strings.Contains(fmt.Sprint(err), "not the leader"), "Changes: a follower returns a *NotLeaderError, so that the operator asks another server", "server 1 is a follower, and returns the error: %v", err)
@@ -395,14 +404,14 @@ func oneChangeAtATime(t *T) {
 	refuses(s, "Changes: ids begin at 1", "server 1 leads", 1, 0)
 
 	const property = "Changes: only one change runs at a time; the next change begins when the new configuration is committed (CONF-4)"
-	s = t.joins(1, 4, 5)
+	s = t.leaderInJoint(1, 4, 5)
 	refuses(s, property, "the joint configuration of server 1 is not committed", 1, 2)
 	s.answerRounds(s.last(), 2, 4)
 	refuses(s, property, "the new configuration of server 1 is not committed", 1, 4)
 	s.confirm(s.last(), 4)
 	s.beginChange(1, 4)
 
-	s = t.member()
+	s = t.startMember()
 	s.append(2, 1, 0, 0, 1, 1)
 	s.win(2)
 	refuses(s, "Changes: a new leader accepts no change before an entry of its own term is committed (CONF-4)",
@@ -413,7 +422,7 @@ func oneChangeAtATime(t *T) {
 
 func leaderLeaves(t *T) {
 	const property = "Changes: a leader that removes itself leads until the new configuration is committed, and then steps down (CONF-6)"
-	s := t.joins(2, 4, 5)
+	s := t.leaderInJoint(2, 4, 5)
 	joint := s.last()
 	s.confirm(joint, 2)
 	t.Want(s.commit() < joint, "Majorities: a leader counts itself only where it is a voter (CONF-2)", "of the new voters 2, 4 and 5 only server 2 has entry %d, and it is committed", joint)
@@ -425,8 +434,8 @@ func leaderLeaves(t *T) {
 	t.Want(s.leads(), property, "the new configuration is not committed, and server 1 has stepped down")
 	term := s.term()
 	s.confirm(s.last(), 4)
-	for i := 0; s.leads(); i++ { // it can tell the others first
-		t.Want(i < rounds, property, "the voters 2, 4 and 5 are committed, and server 1 still leads")
+	for i := 0; s.leads(); i++ { // the leader can announce the commit before it steps down
+		t.Want(i < maxRounds, property, "the voters 2, 4 and 5 are committed, and server 1 still leads")
 		s.confirm(s.last(), 2)
 	}
 	s.hasStoppedHeartbeats()
@@ -453,7 +462,7 @@ func changesInChaos(t *T) {
 	c := t.services(5, 1, 2, 3)
 	c.StartChaos(4 * time.Second)
 	wanted := [][]int{{3, 4, 5}, {1, 2, 3, 4, 5}, {1, 2}, {2, 4, 5}}
-	work(c, func(step int) {
+	runWorkload(c, func(step int) {
 		if leader := c.Leader(); leader != nil {
 			_ = leader.ChangeConfiguration(wanted[step/3]...) // it can refuse
 		}

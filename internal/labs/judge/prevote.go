@@ -8,10 +8,11 @@ import (
 	"raftkv/rafttest"
 )
 
-// The checks of part 7 for pre-vote, stickiness and the quorum check.
+// The checks of part 7 for pre-vote, the quorum check and leader stickiness: a server that has recently
+// heard a leader ignores requests for votes.
 
 func asksFirst(t *T) {
-	s := t.later(3, raft.PersistentState{CurrentTerm: 4, VotedFor: 3, Entries: commands(1, 2, 2)})
+	s := t.startFromDisk(3, raft.PersistentState{CurrentTerm: 4, VotedFor: 3, Entries: commands(1, 2, 2)})
 	for range 2 {
 		d := s.timeOut()
 		now := s.node.Status()
@@ -19,7 +20,7 @@ func asksFirst(t *T) {
 			"server 1 was in term 4 and had voted for server 3; after its election timeout it is in term %d and has voted for %s", now.Term, who(now.VotedFor))
 		t.Want(d.ElectionTimer == rafttest.RestartTimer, "Election timer: a pre-vote restarts it (CAN-4)", "server 1 asks for pre-votes without a timer: if they get lost, nothing will ever happen")
 		for to := 2; to <= 3; to++ {
-			args, _ := sent[raft.PreVoteArgs](d, to)
+			args, _ := lastSent[raft.PreVoteArgs](d, to)
 			t.Want(args.Term == 4 && args.LastLogIndex == 3 && args.LastLogTerm == 2, "Pre-vote: ask all others, with your present term and the end of your log (PV-1)",
 				"server 1 is in term 4, and its log ends with entry 3 of term 2; server %d is sent %s", to, rafttest.Describe(args))
 		}
@@ -27,23 +28,23 @@ func asksFirst(t *T) {
 	s.answerPreVote(2, s.preVote, true)
 	s.is("candidate", "two of three have said yes to its pre-vote")
 
-	s = t.fresh(1)
+	s = t.startEmpty(1)
 	s.timeOut()
 	s.is("leader", "it is alone, and its own yes is a majority")
 }
 
 // preVoteFor asks the server for its pre-vote, and returns its reply; the zero value if there is none.
-func (s *later) preVoteFor(from, term, lastIndex, lastTerm int) (raft.PreVoteReply, did) {
+func (s *scriptedServer) preVoteFor(from, term, lastIndex, lastTerm int) (raft.PreVoteReply, did) {
 	d := s.deliver(from, raft.PreVoteArgs{
 		Term: raft.Term(term), CandidateID: raft.ServerID(from), Attempt: 7, LastLogIndex: raft.Index(lastIndex), LastLogTerm: raft.Term(lastTerm),
 	})
-	reply, _ := sent[raft.PreVoteReply](d, from)
+	reply, _ := lastSent[raft.PreVoteReply](d, from)
 	return reply, d
 }
 
 func answersPreVotes(t *T) {
 	for _, votedFor := range []raft.ServerID{raft.None, 3} {
-		s := t.later(3, raft.PersistentState{CurrentTerm: 4, VotedFor: votedFor, Entries: commands(1, 2)})
+		s := t.startFromDisk(3, raft.PersistentState{CurrentTerm: 4, VotedFor: votedFor, Entries: commands(1, 2)})
 		cause := ""
 		if !s.contactRuns {
 			cause = "; server 1 has restarted without a contact timer: if startContact sets leaderContact, nothing clears it"
@@ -72,13 +73,13 @@ func answersPreVotes(t *T) {
 }
 
 // staysInTerm checks that the server has begun no election.
-func (s *later) staysInTerm(term int, property, why string) {
+func (s *scriptedServer) staysInTerm(term int, property, why string) {
 	s.t.Want(s.term() == term, property, "server 1 has begun an election for term %d, but %s", s.term(), why)
 }
 
 func countsPreVotes(t *T) {
 	const property = "Pre-vote: an election needs the yes of a majority, for the present attempt (PV-1)"
-	s := t.fresh(5)
+	s := t.startEmpty(5)
 	s.timeOut()
 	first := s.preVote
 	s.answerPreVote(2, first, true)
@@ -97,7 +98,7 @@ func countsPreVotes(t *T) {
 	s.granted(2, s.term())
 	s.isNotLeader("two of five have voted for it; a yes to a pre-vote is not a vote")
 
-	s = t.later(3, raft.PersistentState{CurrentTerm: 4})
+	s = t.startFromDisk(3, raft.PersistentState{CurrentTerm: 4})
 	s.timeOut()
 	old := s.preVote
 	old.Term--
@@ -108,14 +109,14 @@ func countsPreVotes(t *T) {
 	s.answerPreVote(2, old, true)
 	s.staysInTerm(4, property, "the yes is for an attempt before its restart, which had a higher number")
 
-	s = t.fresh(4)
+	s = t.startEmpty(4)
 	s.timeOut()
 	s.answerPreVote(2, s.preVote, true)
 	s.staysInTerm(0, property, "two of four have said yes, and half is not a majority")
 	s.answerPreVote(3, s.preVote, true)
 	s.is("candidate", "three of four have said yes to its pre-vote")
 
-	s = t.fresh(3)
+	s = t.startEmpty(3)
 	s.heartbeat(2, 1)
 	s.timeOut()
 	s.heartbeat(2, 1)
@@ -123,20 +124,21 @@ func countsPreVotes(t *T) {
 	s.staysInTerm(1, property, "it has heard its leader again, so its pre-vote is over")
 }
 
-// ignoresVotes checks that the server gives a candidate with a better log nothing.
-func (s *later) ignoresVotes(property, why string) {
+// ignoresVotes checks that the server grants neither a pre-vote nor a vote, and keeps its term, although
+// the candidate has a longer log.
+func (s *scriptedServer) ignoresVotes(property, why string) {
 	before := s.node.Status()
 	reply, _ := s.preVoteFor(3, before.Term, 99, before.Term)
 	s.t.Want(!reply.VoteGranted, property, "%s, and says yes to a pre-vote", why)
-	vote, _ := sent[part3.RequestVoteReply](s.receive(3, part3.RequestVoteArgs{
+	vote, _ := lastSent[part3.RequestVoteReply](s.receive(3, part3.RequestVoteArgs{
 		Term: part3.Term(before.Term + 1), CandidateID: 3, LastLogIndex: 99, LastLogTerm: part3.Term(before.Term),
 	}), 3)
 	s.t.Want(!vote.VoteGranted && s.term() == before.Term, property,
 		"%s, in term %d; a candidate asks for its vote; vote given: %t, and the term is %d", why, before.Term, vote.VoteGranted, s.term())
 }
 
-// votesAgain checks that the contact timer ends the stickiness.
-func (s *later) votesAgain(why string) {
+// votesAgain checks that the server grants votes again after its contact timer has fired.
+func (s *scriptedServer) votesAgain(why string) {
 	const property = "Stickiness ends with the contact timer, after the minimum election timeout (PV-2)"
 	s.t.Want(s.contactRuns, property, "%s, and its contact timer does not run", why)
 	s.contactTimeout()
@@ -147,7 +149,7 @@ func (s *later) votesAgain(why string) {
 
 func sticksToLeader(t *T) {
 	const property = "Stickiness: a server that leads, or hears a leader, ignores requests for votes and their term (PV-2)"
-	s := t.fresh(3)
+	s := t.startEmpty(3)
 	for range 2 {
 		d := s.heartbeat(2, 1)
 		t.Want(d.ElectionTimer == rafttest.RestartTimer && d.ContactTimer == rafttest.RestartTimer, "Timers: each message of the leader restarts the election timer and the contact timer (FOL-2, PV-2)",
@@ -158,26 +160,27 @@ func sticksToLeader(t *T) {
 	t.Want(s.term() == 2, "Stickiness is only about requests for votes: a newer leader is followed (ALL-2)", "server 1 hears the leader of term 1, then that of term 2, and is in term %d", s.term())
 	s.votesAgain("server 1 has heard a leader")
 
-	s = t.fresh(3)
+	s = t.startEmpty(3)
 	s.install(2, 1, snapshotOf(5, 1))
 	s.ignoresVotes(property, "server 1 has just got a snapshot from its leader")
 	s.votesAgain("server 1 has got a snapshot from its leader")
 
-	s = t.fresh(3)
+	s = t.startEmpty(3)
 	s.win(2)
 	s.ignoresVotes(property, "server 1 leads")
 }
 
 func sticksAfterRestart(t *T) {
 	for _, votedFor := range []raft.ServerID{2, raft.None} {
-		s := t.later(3, raft.PersistentState{CurrentTerm: 4, VotedFor: votedFor})
+		s := t.startFromDisk(3, raft.PersistentState{CurrentTerm: 4, VotedFor: votedFor})
 		s.ignoresVotes("A server that has restarted gives no vote for an election timeout: it may have answered a leader just before (LEASE-2)", "server 1 has just restarted")
 		s.votesAgain("server 1 has restarted")
 	}
 }
 
-// keepsLeading checks that the leader passes some quorum checks. answer runs before each.
-func (s *later) keepsLeading(why string, answer func()) {
+// keepsLeading checks that the leader passes three quorum checks. Before each quorum check, it calls
+// answer, which delivers the followers' replies.
+func (s *scriptedServer) keepsLeading(why string, answer func()) {
 	for range 3 {
 		answer()
 		s.t.Want(s.contactRuns, "Quorum check: a leader repeats the check after each election timeout (PV-3)", "server 1 leads, and its contact timer does not run")
@@ -186,8 +189,9 @@ func (s *later) keepsLeading(why string, answer func()) {
 	}
 }
 
-// stopsLeading checks that the leader soon fails a quorum check. answer runs before each.
-func (s *later) stopsLeading(property, why string, answer func()) {
+// stopsLeading checks that the leader steps down within three quorum checks. Before each quorum check,
+// it calls answer, which delivers the followers' replies.
+func (s *scriptedServer) stopsLeading(property, why string, answer func()) {
 	for i := 0; s.leads(); i++ {
 		s.t.Want(i < 3, property, "%s, and after three election timeouts server 1 still leads", why)
 		answer()
@@ -196,7 +200,7 @@ func (s *later) stopsLeading(property, why string, answer func()) {
 }
 
 func checksQuorum(t *T) {
-	s := t.fresh(5)
+	s := t.startEmpty(5)
 	s.win(2, 3)
 	term := s.term()
 	s.keepsLeading("two of four followers answer", func() { s.confirm(s.last(), 2, 3) })
@@ -212,12 +216,12 @@ func checksQuorum(t *T) {
 	s.hasStoppedHeartbeats()
 	t.Want(s.electionRuns, "Timers: a leader that steps down starts its election timer, as becomeFollower does", "server 1 has stepped down without an election timer, so it starts no election")
 
-	s = t.fresh(4)
+	s = t.startEmpty(4)
 	s.win(2, 3)
 	s.keepsLeading("three of four servers answer, with the leader", func() { s.confirm(s.last(), 2, 3) })
 	s.stopsLeading("Quorum check: half of the servers are not a majority (PV-3)", "only server 2 of three followers still answers", func() { s.confirm(s.last(), 2) })
 
-	s = t.fresh(1)
+	s = t.startEmpty(1)
 	s.timeOut()
 	s.keepsLeading("it is the only server", func() {})
 }
@@ -237,7 +241,8 @@ func returnsQuietly(t *T) {
 	}
 }
 
-// deafLeader is a leader that the others hear, and protect, although it hears nobody.
+// deafLeader checks a leader that can send but not receive. Its heartbeats keep the followers from
+// electing another leader, so the cluster recovers only if this leader steps down.
 func deafLeader(t *T) {
 	c := t.Cluster(3)
 	old := c.CheckSingleLeader()

@@ -13,9 +13,9 @@ import (
 
 // The checks of part 7 for reads.
 
-// hasReadIndex checks that a read is allowed, with an index that covers the entry atLeast.
-func (s *later) hasReadIndex(read, atLeast int, why string) {
-	s.t.Want(s.allowed(read), "Reads: a leader that a majority answers gives the read its read index (READ-2)", "%s, and read %d has no read index", why, read)
+// hasReadIndex checks that a read has got a read index between atLeast and the end of the log.
+func (s *scriptedServer) hasReadIndex(read, atLeast int, why string) {
+	s.t.Want(s.readAllowed(read), "Reads: a leader that a majority answers gives the read its read index (READ-2)", "%s, and read %d has no read index", why, read)
 	index := s.reads[read].Index
 	s.t.Want(atLeast <= index && index <= s.last(), "Reads: the read index covers every entry that was committed when the read arrived (READ-1, READ-2)",
 		"entry %d was committed before read %d arrived, and the log ends at %d; the read index is %d", atLeast, read, s.last(), index)
@@ -23,59 +23,61 @@ func (s *later) hasReadIndex(read, atLeast int, why string) {
 
 func readsWithMajority(t *T) {
 	const property = "Reads: a leader can be deposed and not know it, so a majority must answer first (READ-2)"
-	s := t.fresh(5)
+	s := t.startEmpty(5)
 	s.lead(2, 3)
 	s.submit("x=1")
 	s.confirm(s.last(), 2, 3)
 	last := s.last()
 	one, two := s.read(), s.read()
 	t.Want(s.last() == last, "Reads add no entry to the log", "two reads have arrived, and the log has grown from %d entries to %d", last, s.last())
-	t.Want(!s.allowed(one), property, "no follower has answered since read %d arrived, and it has its read index", one)
+	t.Want(!s.readAllowed(one), property, "no follower has answered since read %d arrived, and it has its read index", one)
 	s.answerRounds(last, 2, 2)
-	t.Want(!s.allowed(one), property, "one of four followers has answered, several times, and read %d has its read index", one)
+	t.Want(!s.readAllowed(one), property, "one of four followers has answered, several times, and read %d has its read index", one)
 	s.answerRounds(last, 4, 2)
 	s.hasReadIndex(one, last, "three of five servers have answered")
 	s.hasReadIndex(two, last, "three of five servers have answered")
 
-	s = t.fresh(4)
+	s = t.startEmpty(4)
 	s.lead(2, 3)
 	read := s.read()
 	s.answerRounds(s.last(), 2)
-	t.Want(!s.allowed(read), property, "two of four servers have answered, with the leader; half is not a majority, and read %d has its read index", read)
+	t.Want(!s.readAllowed(read), property, "two of four servers have answered, with the leader; half is not a majority, and read %d has its read index", read)
 	s.answerRounds(s.last(), 2, 3)
 	s.hasReadIndex(read, 1, "three of four servers have answered")
 
-	s = t.fresh(1)
+	s = t.startEmpty(1)
 	s.timeOut()
 	read = s.read()
 	s.answerRounds(s.last())
 	s.hasReadIndex(read, 1, "server 1 is alone, and so a majority")
 }
 
-// repliesRepeatRound checks the follower's side of a round.
+// repliesRepeatRound checks that a follower copies the Round of a request into its reply. The leader
+// uses that number to tell which reads the reply confirms.
 func repliesRepeatRound(t *T) {
 	const property = "Reads: every reply of a follower repeats the Round of its request (READ-2)"
-	s := t.fresh(3)
+	s := t.startEmpty(3)
 	for prev := range raft.Index(2) { // it accepts the first request, and refuses the second
-		reply, _ := sent[raft.AppendEntriesReply](s.deliver(2, raft.AppendEntriesArgs{Term: 2, LeaderID: 2, PrevLogIndex: prev, Round: 7}), 2)
+		reply, _ := lastSent[raft.AppendEntriesReply](s.deliver(2, raft.AppendEntriesArgs{Term: 2, LeaderID: 2, PrevLogIndex: prev, Round: 7}), 2)
 		t.Want(reply.Round == 7, property, "%s, and replies %s", t.step, rafttest.Describe(reply))
 	}
 	args := raft.InstallSnapshotArgs{Term: 2, LeaderID: 2, LastIncludedIndex: 5, LastIncludedTerm: 1, Data: snapshotOf(5, 1).Data, Round: 8}
-	reply, _ := sent[raft.InstallSnapshotReply](s.deliver(2, args), 2)
+	reply, _ := lastSent[raft.InstallSnapshotReply](s.deliver(2, args), 2)
 	t.Want(reply.Round == 8, property, "%s, and replies %s", t.step, rafttest.Describe(reply))
 
 	const oldRound = "Reads: the refusal of an old request must not confirm a round of the present term (READ-2)"
 	args.Term = 1
-	reply, _ = sent[raft.InstallSnapshotReply](s.deliver(2, args), 2)
+	reply, _ = lastSent[raft.InstallSnapshotReply](s.deliver(2, args), 2)
 	t.Want(reply.AskedTerm != 2 || reply.Round == 0, oldRound, "%s, and replies %s", t.step, rafttest.Describe(reply))
-	refusal, _ := sent[raft.AppendEntriesReply](s.deliver(2, raft.AppendEntriesArgs{Term: 1, LeaderID: 2, Round: 9}), 2)
+	refusal, _ := lastSent[raft.AppendEntriesReply](s.deliver(2, raft.AppendEntriesArgs{Term: 1, LeaderID: 2, Round: 9}), 2)
 	t.Want(refusal.AskedTerm != 2 || refusal.Round == 0, oldRound, "%s, and replies %s", t.step, rafttest.Describe(refusal))
 }
 
-// snapshotConfirmsRound plays one round twice: the reply is to entries, and then to a snapshot.
+// snapshotConfirmsRound runs the same read twice. If a reply to AppendEntries confirms the read, a reply
+// to InstallSnapshot must confirm it, too.
 func snapshotConfirmsRound(t *T) {
 	confirmed := func(bySnapshot bool) bool {
-		s := t.later(3, raft.PersistentState{CurrentTerm: 3, Snapshot: snapshotOf(4, 2)})
+		s := t.startFromDisk(3, raft.PersistentState{CurrentTerm: 3, Snapshot: snapshotOf(4, 2)})
 		s.lead(3)
 		s.snapshotFor(0)
 		read := s.read()
@@ -84,7 +86,7 @@ func snapshotConfirmsRound(t *T) {
 		} else {
 			s.accept(3, s.request(3), s.last())
 		}
-		return s.allowed(read)
+		return s.readAllowed(read)
 	}
 	t.Want(!confirmed(false) || confirmed(true), "Reads: InstallSnapshot carries the round, too, and its reply counts like the reply to a heartbeat (READ-2)",
 		"server 2 of three has answered a snapshot that left after a read arrived, and the read still waits")
@@ -94,16 +96,16 @@ func snapshotConfirmsRound(t *T) {
 func readsUnderLoad(t *T) {
 	for _, load := range []struct {
 		why  string
-		next func(*later)
+		next func(*scriptedServer)
 	}{
-		{"clients keep writing", func(s *later) { s.submit("x=1") }},
-		{"clients keep reading", func(s *later) { s.read() }},
+		{"clients keep writing", func(s *scriptedServer) { s.submit("x=1") }},
+		{"clients keep reading", func(s *scriptedServer) { s.read() }},
 	} {
-		s := t.fresh(3)
+		s := t.startEmpty(3)
 		s.lead(2)
 		s.submit("x=1")
 		read := s.read()
-		for i := 0; !s.allowed(read); i++ {
+		for i := 0; !s.readAllowed(read); i++ {
 			t.Want(i < 10, "Liveness: a read waits only for its own round, and not for later commands or reads (READ-2)",
 				"%s; server 2 of three has answered ten heartbeats that left after read %d arrived, and the read still waits", load.why, read)
 			s.heartbeatTimeout()
@@ -114,24 +116,24 @@ func readsUnderLoad(t *T) {
 	}
 }
 
-// roundOfEarlierTerm delivers the replies to requests that the leader sent before its restart. Their
-// rounds are high, because each leadership counts from 0.
+// roundOfEarlierTerm delivers replies to requests that the leader sent before it restarted. Their round
+// numbers are higher than the current round, because a leader counts from 0 in each term.
 func roundOfEarlierTerm(t *T) {
-	s := t.later(3, raft.PersistentState{CurrentTerm: 4, VotedFor: 1})
+	s := t.startFromDisk(3, raft.PersistentState{CurrentTerm: 4, VotedFor: 1})
 	s.lead(2)
 	read := s.read()
 	s.heartbeatTimeout()
 	for _, term := range []raft.Term{4, raft.Term(s.term())} { // the follower can be in the new term when the old request arrives
 		s.deliver(2, raft.AppendEntriesReply{Term: term, AskedTerm: 4, Round: 99})
 		s.deliver(3, raft.InstallSnapshotReply{Term: term, AskedTerm: 4, Round: 99})
-		t.Want(!s.allowed(read), "Reads: replies to requests of an earlier term do not confirm a read (READ-2)",
+		t.Want(!s.readAllowed(read), "Reads: replies to requests of an earlier term do not confirm a read (READ-2)",
 			"server 1 led term 4, has restarted, and leads term %d; late replies to round 99 of term 4 arrive, and read %d has its read index", s.term(), read)
 	}
 }
 
 func olderHeartbeat(t *T) {
 	const property = "Reads: only the answers to messages that were sent after a read arrived confirm it (READ-2)"
-	s := t.fresh(3)
+	s := t.startEmpty(3)
 	s.lead(2)
 	for range 2 { // before the first read, and after one
 		s.heartbeatTimeout()
@@ -139,7 +141,7 @@ func olderHeartbeat(t *T) {
 		read := s.read()
 		s.accept(2, before[2], s.last())
 		s.accept(3, before[3], s.last())
-		t.Want(!s.allowed(read), property, "both followers answer a heartbeat that left before read %d arrived; they may have elected a new leader since, and the read has its read index", read)
+		t.Want(!s.readAllowed(read), property, "both followers answer a heartbeat that left before read %d arrived; they may have elected a new leader since, and the read has its read index", read)
 		s.answerRounds(s.last(), 2)
 		s.hasReadIndex(read, 1, "server 2 has answered later heartbeats")
 	}
@@ -149,16 +151,17 @@ func olderHeartbeat(t *T) {
 	between := s.request(2)
 	second := s.read()
 	s.accept(2, between, s.last())
-	t.Want(!s.allowed(second), property, "server 2 answers a heartbeat that left after read %d and before read %d, and read %d has its read index", first, second, second)
+	t.Want(!s.readAllowed(second), property, "server 2 answers a heartbeat that left after read %d and before read %d, and read %d has its read index", first, second, second)
 	s.answerRounds(s.last(), 3)
 	s.hasReadIndex(first, 1, "server 3 has answered later heartbeats")
 	s.hasReadIndex(second, 1, "server 3 has answered later heartbeats")
 }
 
-// overtakenReply plays the same answers twice, the second time with an old reply among them.
+// overtakenReply delivers the same replies twice, the second time with a delayed older reply among them.
+// The older reply must not change the result.
 func overtakenReply(t *T) {
 	confirmed := func(withOld bool) bool {
-		s := t.fresh(5)
+		s := t.startEmpty(5)
 		s.lead(2, 3)
 		old := s.request(2)
 		read := s.read()
@@ -167,7 +170,7 @@ func overtakenReply(t *T) {
 			s.accept(2, old, s.last())
 		}
 		s.accept(3, s.request(3), s.last())
-		return s.allowed(read)
+		return s.readAllowed(read)
 	}
 	t.Want(!confirmed(false) || confirmed(true), "Reads: a late reply does not take back a follower's answer to a later round (READ-2)",
 		"servers 2 and 3 of five have answered the round of a read; an older reply of server 2 came in between, and the read still waits")
@@ -175,18 +178,18 @@ func overtakenReply(t *T) {
 
 func readsAfterOwnEntry(t *T) {
 	for _, known := range []int{0, 1} {
-		s := t.fresh(3)
+		s := t.startEmpty(3)
 		s.append(2, 1, 0, 0, known, 1, 1) // server 2 has committed entry 2, and has not said so
 		s.win(3)
 		read := s.read()
-		for range rounds {
+		for range maxRounds {
 			s.heartbeatTimeout()
 			s.refuse(3, s.request(3), 0)
 			s.refuse(2, s.request(2), 0)
 		}
 		// The read can wait, or be refused, or get the index of the leader's empty entry.
 		tooEarly := func() {
-			t.Want(!s.allowed(read) || s.reads[read].Index >= 2, "Reads: a new leader does not know what is committed until it has committed an entry of its own term (READ-1)",
+			t.Want(!s.readAllowed(read) || s.reads[read].Index >= 2, "Reads: a new leader does not know what is committed until it has committed an entry of its own term (READ-1)",
 				"the old leader may have committed entry 2; server 1 had commitIndex %d when it became the leader, and gives a read the read index %d", known, s.reads[read].Index)
 		}
 		tooEarly()
@@ -202,8 +205,8 @@ func readsAfterOwnEntry(t *T) {
 	}
 }
 
-// refuses checks that the reads have an error.
-func (s *later) refuses(why string, reads ...int) {
+// wantReadsRefused checks that each of the reads has got a NotLeaderError that does not name server 1.
+func (s *scriptedServer) wantReadsRefused(why string, reads ...int) {
 	for _, read := range reads {
 		answer, ok := s.reads[read]
 		s.t.Want(ok && answer.Refused, "Reads: a server that does not lead, or no longer does, answers each read with an error (READ-4)",
@@ -214,38 +217,39 @@ func (s *later) refuses(why string, reads ...int) {
 }
 
 func readsOfNoLeader(t *T) {
-	s := t.fresh(3)
+	s := t.startEmpty(3)
 	s.append(2, 1, 0, 0, 1, 1)
-	s.refuses("server 1 is a follower", s.read())
+	s.wantReadsRefused("server 1 is a follower", s.read())
 	named := *s.reads[s.lastRead].Leader
 	t.Want(named == 2, "Reads: a follower names its leader in the error (READ-4)", "server 1 follows server 2, and names %s", who(named))
 	s.campaign(3)
-	s.refuses("server 1 is a candidate", s.read())
+	s.wantReadsRefused("server 1 is a candidate", s.read())
 
 	s.lead(3)
 	one, two := s.read(), s.read()
 	s.heartbeat(2, s.term()+1)
-	s.refuses("server 1 has heard a newer leader", one, two)
+	s.wantReadsRefused("server 1 has heard a newer leader", one, two)
 
-	s.lead(3) // it must not answer these two again
+	s.lead(3) // it must not answer the two refused reads again
 	read := s.read()
-	t.Want(!s.allowed(read), "Reads: replies to requests of an earlier term do not confirm a read (READ-2)", "server 1 leads again; no follower has answered since read %d arrived, and it has its read index", read)
+	t.Want(!s.readAllowed(read), "Reads: replies to requests of an earlier term do not confirm a read (READ-2)", "server 1 leads again; no follower has answered since read %d arrived, and it has its read index", read)
 	s.stopsLeading("Quorum check: a leader that hears no server steps down (PV-3)", "no follower answers", func() {})
-	s.refuses("server 1 has failed its quorum check", read)
+	s.wantReadsRefused("server 1 has failed its quorum check", read)
 }
 
 // get asks the service for x.
-func (s *later) get() func() (rafttest.Answer, bool) {
+func (s *scriptedServer) get() func() (rafttest.Answer, bool) {
 	return s.call(rafttest.Request{Op: "get", Key: "x", ClientID: 2, RequestID: 1})
 }
 
-// slowStore returns a leader that has committed x=1 as entry 2, but its service has not applied it.
-// A get has its read index.
-func (t *T) slowStore() (*later, func() (rafttest.Answer, bool)) {
+// slowStore returns a leader that has committed x=1 as entry 2, although its service has not applied
+// that entry yet. It also returns the answer function of a get that has its read index and waits for the
+// entry.
+func (t *T) slowStore() (*scriptedServer, func() (rafttest.Answer, bool)) {
 	t.arguments(true)
-	s := t.fresh(3)
+	s := t.startEmpty(3)
 	s.lead(2)
-	s.holds = true
+	s.delayEntries = true
 	s.call(rafttest.Request{Op: "put", Key: "x", Value: "1", ClientID: 1, RequestID: 1})
 	s.confirm(s.last(), 2)
 	answer := s.get()
@@ -266,7 +270,7 @@ func getWaitsForStore(t *T) {
 	two := s.get()
 	s.answerRounds(s.last(), 2)
 	t.explain("waits for ever", "Termination: answerReads must not block",
-		"the store applies the read index of a get, and the service waits for ever: answerReads locks kvs.mu, which its caller holds, or it sends on a channel without a buffer", s.release)
+		"the store applies the read index of a get, and the service waits for ever: answerReads locks kvs.mu, which its caller holds, or it sends on a channel without a buffer", s.releaseEntries)
 	t.wantValue(one, "1", "the store has applied the read index")
 	t.wantValue(two, "1", "the store has applied the read index of two gets")
 	t.explain("waits for ever", "Termination: answerReads must delete the subscription that it has answered",
@@ -274,7 +278,7 @@ func getWaitsForStore(t *T) {
 			three := s.get()
 			s.answerRounds(s.last(), 2)
 			t.wantValue(three, "1", "the store had applied the read index before the get came, and no other entry follows")
-			s.holds = false
+			s.delayEntries = false
 			for request := 2; request <= 3; request++ {
 				s.call(rafttest.Request{Op: "put", Key: "x", Value: "2", ClientID: 1, RequestID: request})
 				s.confirm(s.last(), 2)
@@ -285,7 +289,7 @@ func getWaitsForStore(t *T) {
 // getFindsEmptyValue reads a key before it exists, and when its value is empty.
 func getFindsEmptyValue(t *T) {
 	t.arguments(true)
-	s := t.fresh(3)
+	s := t.startEmpty(3)
 	s.lead(2)
 	want := func(found bool, why string) {
 		answer := s.get()
@@ -318,7 +322,8 @@ func getAfterSnapshot(t *T) {
 	t.wantValue(answer, fmt.Sprint(snapshot.Index), "a snapshot has taken the store past the read index")
 }
 
-// cutOffLeaderReads lets the others elect a leader before the old one has failed its quorum check.
+// cutOffLeaderReads isolates the leader, and lets the other servers elect a new leader before the old
+// leader fails its quorum check. The old leader must not answer a get with its stale value.
 func cutOffLeaderReads(t *T) {
 	c := t.services(3)
 	a, b := c.Client(), c.Client()
@@ -327,7 +332,7 @@ func cutOffLeaderReads(t *T) {
 	old := c.WaitForLeader()
 	for _, w := range c.Waiting() {
 		if w.From == old.ID() && w.Text == "contact timer" {
-			c.RunFor(w.At - c.Now()) // with the replies to the next put, it passes one more check
+			c.RunFor(w.At - c.Now()) // just after a quorum check, so the next put's replies let it pass one more
 		}
 	}
 	a.Put("x", "old")
@@ -343,29 +348,30 @@ func cutOffLeaderReads(t *T) {
 	c.Expect("x", "new")
 }
 
-// lease is beyond the part: a read needs no round while an earlier one holds the followers back.
+// lease is the extra check of part 7. After a majority has confirmed a read, the followers grant no
+// votes for a while, so further reads during that time need no round of heartbeats.
 func lease(t *T) {
 	const start = time.Second
-	s := t.fresh(3)
+	s := t.startEmpty(3)
 	s.lead(2)
 	s.readAt(start)
 	read := s.readAt(start + leaseTime/10)
-	t.Want(!s.allowed(read), "Lease: it begins only when a majority has answered (LEASE-1)", "no follower has answered the round of the first read, and the second read has its read index")
+	t.Want(!s.readAllowed(read), "Lease: it begins only when a majority has answered (LEASE-1)", "no follower has answered the round of the first read, and the second read has its read index")
 	s.answerRounds(s.last(), 2)
 	s.submit("x=1")
 	s.confirm(s.last(), 2)
 	read = s.readAt(start + leaseTime*9/10)
-	t.Want(s.allowed(read), "Lease: while it lasts, a read needs no round (LEASE-1)", "a majority has confirmed a read; read %d arrives before the LeaseEnd of that one, and must wait", read)
+	t.Want(s.readAllowed(read), "Lease: while it lasts, a read needs no round (LEASE-1)", "a majority has confirmed a read; read %d arrives before the LeaseEnd of that one, and must wait", read)
 	s.hasReadIndex(read, s.last(), "the lease lasts")
 	read = s.readAt(start + leaseTime*12/10)
-	t.Want(!s.allowed(read), "Lease: it ends with the LeaseEnd of the latest read that a majority has confirmed (LEASE-1)",
+	t.Want(!s.readAllowed(read), "Lease: it ends with the LeaseEnd of the latest read that a majority has confirmed (LEASE-1)",
 		"read %d arrives after that time, and has its read index at once; a read under the lease does not make the lease longer", read)
 	s.answerRounds(s.last(), 2)
 	s.hasReadIndex(read, s.last(), "a majority has answered")
 
 	s.deliver(2, raft.AppendEntriesReply{Term: raft.Term(s.term() + 1)})
-	s.refuses("server 1 had a lease, and is deposed", s.readAt(start+leaseTime*13/10))
+	s.wantReadsRefused("server 1 had a lease, and is deposed", s.readAt(start+leaseTime*13/10))
 	s.win(2)
 	read = s.readAt(start + leaseTime*14/10)
-	t.Want(!s.allowed(read), "Lease: it ends with the leadership (LEASE-1)", "server 1 leads a new term and has committed nothing in it; read %d has its read index from the old lease", read)
+	t.Want(!s.readAllowed(read), "Lease: it ends with the leadership (LEASE-1)", "server 1 leads a new term and has committed nothing in it; read %d has its read index from the old lease", read)
 }

@@ -14,9 +14,9 @@ import (
 	"raftkv/rafttest"
 )
 
-// Record runs a check of a lab with one seed, and returns the run as a trace for package viewer.
-// A check can start several clusters or single servers. The trace has the one in which the last
-// event happened.
+// Record runs a check of a lab with one seed, and returns the run as a trace for package viewer. A check
+// can start several clusters or single servers, and each is recorded as a scene. The trace contains only
+// the scene in which the last event happened.
 func Record(args []string, part string, c Check, seed uint64) []trace.Line {
 	t := newT(args, part, seed, 0)
 	t.recorded = true
@@ -61,12 +61,12 @@ type scene struct {
 	lines   []trace.Line
 	now     time.Duration
 
-	steps, messages uint64 // how many there have been
+	steps, messages uint64 // counters that number the steps and the messages
 	calls           int
 	arrived         uint64 // the message that the next step handles; 0 if there is none
 
 	logs           map[int][]trace.Entry // by server
-	configurations map[entryID]string    // what entries without a command hold, as far as that is known
+	configurations map[entryID]string    // the voters in each configuration entry seen so far, as text
 }
 
 // entryID names an entry. Two logs that have an entry with the same index and term have the same entry.
@@ -87,7 +87,8 @@ type serverState struct {
 	data          map[string]string
 }
 
-// step records a step of a server. step has the event, and now is the state after it.
+// step records a step of a server. step describes the event, and now is the server's state after the
+// event.
 func (s *scene) step(id int, step trace.Step, now serverState) {
 	s.steps++
 	step.At, step.Number, step.Server, step.Message = s.now, s.steps, toID(id), s.arrived
@@ -105,8 +106,8 @@ func (s *scene) step(id int, step trace.Step, now serverState) {
 	s.log(id, now.log)
 }
 
-// drawLastStep gives the last step a box in the picture, unless an arrow shows it. The picture leaves
-// out timers and starts, but the server can have failed in one.
+// drawLastStep makes the picture draw the last step as a box, unless a message's arrow already shows it.
+// The picture usually omits timeouts and starts, but the last step is where the server failed.
 func (s *scene) drawLastStep() {
 	for i, line := range slices.Backward(s.lines) {
 		if step, ok := line.(trace.Step); ok {
@@ -146,7 +147,7 @@ func (s *scene) send(m trace.Send) uint64 {
 	return m.Message
 }
 
-// between returns the line for a message between two servers. body is a program.Packet, or a
+// between returns the trace line for a message between two servers. body is a program.Packet, or a
 // message of a published part.
 func (s *scene) between(from, to int, body any) trace.Send {
 	paper := explore.PaperBody(body)
@@ -164,7 +165,8 @@ func (s *scene) call(client int, name, text string) int {
 	return s.calls
 }
 
-// clientName returns the letter by which rafttest and the entries of a log name a client.
+// clientName returns the letter that stands for a client in rafttest's output and in the picture's log
+// entries.
 func clientName(client int) string { return string(rune('A' + client - 1)) }
 
 // A student's code can report any number, so these conversions treat a negative one as 0.

@@ -14,10 +14,10 @@ import (
 type clusterScene struct {
 	*scene
 	c        *rafttest.Cluster
-	numbers  map[int]uint64    // of the messages in the trace, by rafttest.Waiting.Number
-	fields   map[uint64]string // of the messages between servers, by their numbers in the trace
-	open     map[int]int       // the latest call of each client
-	snapshot map[int]int       // of each server, when it last ran
+	numbers  map[int]uint64    // the trace's number of each message, by rafttest.Waiting.Number
+	fields   map[uint64]string // the text of each message between servers, by its number in the trace
+	open     map[int]int       // the number of each client's latest call
+	snapshot map[int]int       // the last known snapshot index of each server, which a crashed server cannot report
 }
 
 // Observe makes T a [rafttest.Observer].
@@ -28,6 +28,7 @@ func (t *T) Observe(c *rafttest.Cluster) func(rafttest.Event) {
 	return clusterScene{t.newScene(len(c.Servers())), c, map[int]uint64{}, map[uint64]string{}, map[int]int{}, map[int]int{}}.take
 }
 
+// take records one event of the cluster.
 func (s clusterScene) take(e rafttest.Event) {
 	s.now = s.c.Now()
 	switch e.Kind {
@@ -59,7 +60,8 @@ func (s clusterScene) take(e rafttest.Event) {
 	}
 }
 
-// sent records a message of any kind. lost says why it is lost at once, or is "".
+// sent records a message of any kind. If the network drops the message immediately, lost says why;
+// otherwise lost is "".
 func (s clusterScene) sent(w rafttest.Waiting, lost string) {
 	_, said, _ := strings.Cut(w.Text, ": ")
 	var m trace.Send
@@ -91,6 +93,7 @@ func (s clusterScene) state(server *rafttest.Server) serverState {
 	return now
 }
 
+// cut returns the pairs of servers whose connection is cut in at least one direction.
 func (s clusterScene) cut() (pairs [][2]int) {
 	for _, a := range s.c.Servers() {
 		for _, b := range s.c.Servers()[a.ID():] {

@@ -17,8 +17,8 @@ import (
 	"raftkv/rafttest/program"
 )
 
-// script records a single server, for which the check plays the other servers and the clients.
-// The methods that the checks call do nothing if the script is nil.
+// script records a single server, for which the check plays the other servers and the clients. A nil
+// script means that the run is not recorded; receive, stepped and catchUp then do nothing.
 type script struct {
 	*scene
 	state   func() serverState
@@ -45,7 +45,8 @@ func (t *T) newScript(n int, state func() serverState) *script {
 // eventTime is the time between two events in the picture. A script has no clock.
 const eventTime = 2 * time.Millisecond
 
-// deliver records messages that leave together and then arrive. It returns the number of the last one.
+// deliver records that the messages are sent together and then arrive one by one. It returns the number
+// of the last message.
 func (s *script) deliver(messages ...trace.Send) uint64 {
 	numbers := rafttest.Map(messages, s.send)
 	for i, m := range messages {
@@ -120,7 +121,8 @@ func (s *script) catchUp() {
 	})
 }
 
-// remark records a line that a check logs about its single server, unless the line names the step.
+// remark adds a line that the check has logged about its single server to the trace, as a note. It skips
+// the line that describes the current step, because the trace already has the step.
 func (s *scene) remark(line string) {
 	if text, ok := strings.CutPrefix(line, "server 1: "); ok && s.script != nil && line != s.t.step {
 		s.script.catchUp()
@@ -128,12 +130,13 @@ func (s *scene) remark(line string) {
 	}
 }
 
-// maxCovered limits the entries that the picture assumes below a snapshot. Wrong code can report any index.
+// maxCovered limits the placeholder entries that stand for a snapshot in the picture's log. Without a
+// limit, a student's wrong snapshot index could exhaust the memory.
 const maxCovered = 10_000
 
 // state returns what the picture shows of a single server.
 func (s *server) state() serverState {
-	if s.node == nil { // it has failed in its start
+	if s.node == nil { // the server failed while it was starting
 		return serverState{}
 	}
 	covered := min(max(s.covered(), 0), maxCovered)
@@ -144,7 +147,7 @@ func (s *server) state() serverState {
 }
 
 // recordCall records a request that the next step gives to the service. That step sets *answer.
-func (s *later) recordCall(r rafttest.Request, answer *func() (rafttest.Answer, bool)) {
+func (s *scriptedServer) recordCall(r rafttest.Request, answer *func() (rafttest.Answer, bool)) {
 	if s.script == nil {
 		return
 	}
@@ -158,7 +161,7 @@ func (s *later) recordCall(r rafttest.Request, answer *func() (rafttest.Answer, 
 }
 
 // recordRead records a read that the next step begins.
-func (s *later) recordRead(read int) {
+func (s *scriptedServer) recordRead(read int) {
 	if s.script == nil {
 		return
 	}
@@ -171,8 +174,8 @@ func (s *later) recordRead(read int) {
 	})
 }
 
-// serviceScript records a single service. The service has no log, so the picture shows the entries
-// that the check has placed and committed.
+// serviceScript records a single service. The service runs without Raft and has no log, so the picture
+// shows the entries that the check has appended and committed in Raft's place.
 type serviceScript struct {
 	*script
 	shown   serverState
@@ -230,7 +233,7 @@ func (s *serviceScript) exchange(q kvwire.Request, w *kvwire.Response) {
 // put puts an entry into the log that the picture shows.
 func (s *serviceScript) put(e rafttest.Entry, committed bool) {
 	for len(s.shown.log) < e.Index {
-		s.shown.log = append(s.shown.log, rafttest.Entry{Command: []byte("…")}) // the check skips these
+		s.shown.log = append(s.shown.log, rafttest.Entry{Command: []byte("…")}) // a placeholder for an index that the check skips
 	}
 	s.shown.log[e.Index-1] = e
 	if committed {

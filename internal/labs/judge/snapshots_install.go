@@ -10,16 +10,17 @@ import (
 
 // The checks of part 6 for InstallSnapshot.
 
-// compactedLeader returns a leader with a snapshot up to entry 4, an entry 5, and its empty entry.
-func (t *T) compactedLeader() *later {
-	s := t.later(3, raft.PersistentState{CurrentTerm: 3, Snapshot: snapshotOf(4, 2), Entries: commands(3)})
+// compactedLeader returns a leader whose snapshot ends at entry 4. Its log has entry 5, and the empty
+// entry that a new leader appends.
+func (t *T) compactedLeader() *scriptedServer {
+	s := t.startFromDisk(3, raft.PersistentState{CurrentTerm: 3, Snapshot: snapshotOf(4, 2), Entries: commands(3)})
 	s.elect(1)
 	return s
 }
 
-// nextFor plays server 2, whose log ends at last. It returns the first request that brings
-// that server forward.
-func (s *later) nextFor(last int) raft.Body {
+// nextUsefulRequest plays server 2, whose log ends at index last, and fires heartbeats. It returns the
+// first request that gives server 2 something new. The check fails if there is none after 50 heartbeats.
+func (s *scriptedServer) nextUsefulRequest(last int) raft.Body {
 	cause := ""
 	for range 50 {
 		cause = ""
@@ -49,10 +50,11 @@ func (s *later) nextFor(last int) raft.Body {
 	return nil
 }
 
-// snapshotFor is nextFor for a follower that needs the snapshot.
-func (s *later) snapshotFor(last int) raft.InstallSnapshotArgs {
+// snapshotFor is like nextUsefulRequest, but also checks that the request is an InstallSnapshot with the
+// leader's snapshot.
+func (s *scriptedServer) snapshotFor(last int) raft.InstallSnapshotArgs {
 	want := snapshotOf(s.node.Snapshot())
-	args, ok := s.nextFor(last).(raft.InstallSnapshotArgs)
+	args, ok := s.nextUsefulRequest(last).(raft.InstallSnapshotArgs)
 	s.t.Want(ok, "A follower gets the snapshot if its next entry is no longer in the log (SNAP-2)",
 		"server 1 has a snapshot up to entry %d; the log of server 2 ends at %d, and it is sent entries", want.Index, last)
 	s.t.Want(int(args.Term) == s.term() && args.LastIncludedIndex == want.Index && args.LastIncludedTerm == want.Term && string(args.Data) == string(want.Data),
@@ -77,37 +79,37 @@ func sendsSnapshot(t *T) {
 	s.snapshotFor(0)
 }
 
-// keepsNewerData gives a leader that has a snapshot up to entry 4 an older one. Only what the
-// leader sends shows the data that it keeps.
-func (s *later) keepsNewerData() {
+// keepsNewerData asks a leader whose snapshot ends at entry 4 to compact up to entry 2. The leader must
+// keep the newer snapshot's data, which the check can see only in the leader's next InstallSnapshot.
+func (s *scriptedServer) keepsNewerData() {
 	s.compact(2)
-	if args, ok := s.nextFor(0).(raft.InstallSnapshotArgs); ok {
+	if args, ok := s.nextUsefulRequest(0).(raft.InstallSnapshotArgs); ok {
 		s.t.Want(string(args.Data) == string(snapshotOf(4, 2).Data), "Log compaction: an older snapshot replaces neither the index nor the data of a newer snapshot (SNAP-5)",
 			"server 1 has a snapshot up to entry 4 and is asked to compact up to entry 2; then it sends %s", rafttest.Describe(args))
 	}
 }
 
 func installs(t *T) {
-	s := t.fresh(3)
+	s := t.startEmpty(3)
 	s.electionTimeout()
 	term := s.term()
 	d := s.install(2, term, snapshotOf(5, 1))
 	s.is("follower", "the leader of its term has sent it a snapshot (CAN-3)")
 	t.Want(d.ElectionTimer == rafttest.RestartTimer && s.node.Status().LeaderID == 2, "A snapshot is a message of the leader, like AppendEntries (FOL-2)",
 		"server 1 gets a snapshot from server 2; it must restart its election timer, and treat server 2 as the leader")
-	s.has("A follower continues from the leader's snapshot (SNAP-4)", "server 1 has no entries and gets a snapshot", 5, 1)
+	s.wantLog("A follower continues from the leader's snapshot (SNAP-4)", "server 1 has no entries and gets a snapshot", 5, 1)
 	s.hasApplied(5, "server 1 has installed a snapshot up to entry 5")
-	s.stored("a snapshot of the leader")
+	s.wantStored("a snapshot of the leader")
 	t.Want(len(d.early) == 0, "Durability: no promise is sent before it is on the disk", "server 1 confirms a snapshot in Send and not in SendAfter; after a crash the server would not have the snapshot that it has confirmed")
-	reply, _ := sent[raft.InstallSnapshotReply](d, 2)
+	reply, _ := lastSent[raft.InstallSnapshotReply](d, 2)
 	t.Want(int(reply.Term) == term && int(reply.AskedTerm) == term && reply.MatchIndex == 5, "The reply to a snapshot has Term, AskedTerm, and the snapshot's index as MatchIndex",
 		"server 1 installs a snapshot up to entry 5 in term %d, and replies %s", term, rafttest.Describe(reply))
 	s.append(2, term+2, 5, 1, 6, 1)
 	s.hasApplied(6, "an entry after the snapshot is committed")
 
 	d = s.install(3, term+1, snapshotOf(9, 1))
-	s.has("Old leaders are refused (Figure 13, rule 1)", "the leader of a term that is over sends server 1 a snapshot", 5, 1, 1)
-	reply, _ = sent[raft.InstallSnapshotReply](d, 3)
+	s.wantLog("Old leaders are refused (Figure 13, rule 1)", "the leader of a term that is over sends server 1 a snapshot", 5, 1, 1)
+	reply, _ = lastSent[raft.InstallSnapshotReply](d, 3)
 	t.Want(int(reply.Term) == s.term() && d.ElectionTimer != rafttest.RestartTimer && s.node.Status().LeaderID == 2,
 		"An old leader gets a reply with the newer term, and changes nothing (Figure 13, rule 1)",
 		"server 1 is in term %d and gets a snapshot of term %d; it must reply with its term, keep its leader, and leave its election timer", s.term(), term+1)
@@ -116,57 +118,57 @@ func installs(t *T) {
 }
 
 func keepsOnlyWhatFollows(t *T) {
-	s := t.fresh(3)
+	s := t.startEmpty(3)
 	s.append(2, 2, 0, 0, 0, 1, 1, 2, 2, 2)
 	d := s.install(2, 2, snapshotOf(3, 2)) // the server can also apply its own entries up to there
 	t.Want(s.last() == 5, "If the log has the last entry of a snapshot, the entries after it stay: the leader may have counted them (SNAP-3)",
 		"server 1 has entries of terms 1 1 2 2 2 and gets a snapshot up to entry 3 of term 2; now its log ends at %d", s.last())
-	reply, _ := sent[raft.InstallSnapshotReply](d, 2)
+	reply, _ := lastSent[raft.InstallSnapshotReply](d, 2)
 	t.Want(reply.MatchIndex == 3, "A reply names the last index that is known to match, and no higher one",
 		"server 1 gets a snapshot up to entry 3 and replies that it matches up to %d: its later entries may be from a dead leader", reply.MatchIndex)
 	t.Want(s.commit() <= 3, "Commit rule: a snapshot commits only what it covers", "server 1 gets a snapshot up to entry 3, and commitIndex is %d", s.commit())
-	s.stored("a snapshot that ends in the log")
+	s.wantStored("a snapshot that ends in the log")
 	s.append(2, 2, 5, 2, 5)
 	s.hasApplied(5, "the leader has committed entry 5")
 
 	for _, index := range []int{3, 5, 7} {
-		s = t.fresh(3)
+		s = t.startEmpty(3)
 		s.append(2, 1, 0, 0, 1, 1, 1, 1, 1, 1)
 		s.install(3, 3, snapshotOf(index, 2))
 		why := fmt.Sprintf("server 1 has five entries of term 1 and gets a snapshot up to entry %d of term 2", index)
-		s.has("If the log does not have the last entry of a snapshot, with its term, the follower discards the whole log (SNAP-4)", why, index, 2)
+		s.wantLog("If the log does not have the last entry of a snapshot, with its term, the follower discards the whole log (SNAP-4)", why, index, 2)
 		s.hasApplied(index, why)
-		s.stored("a snapshot that replaces the whole log")
+		s.wantStored("a snapshot that replaces the whole log")
 	}
 }
 
 func olderSnapshot(t *T) {
-	for _, prepare := range []func() *later{
-		func() *later {
-			s := t.fresh(3)
+	for _, prepare := range []func() *scriptedServer{
+		func() *scriptedServer {
+			s := t.startEmpty(3)
 			s.install(2, 1, snapshotOf(6, 1))
 			s.append(2, 1, 6, 1, 6, 1)
 			return s
 		},
-		func() *later { // it has no snapshot, but has applied more
-			s := t.fresh(3)
+		func() *scriptedServer { // it has no snapshot, but has applied more
+			s := t.startEmpty(3)
 			s.append(2, 1, 0, 0, 6, 1, 1, 1, 1, 1, 1, 1)
 			return s
 		},
-		func() *later {
-			return t.later(3, raft.PersistentState{CurrentTerm: 1, Snapshot: snapshotOf(6, 1), Entries: commands(1)})
+		func() *scriptedServer {
+			return t.startFromDisk(3, raft.PersistentState{CurrentTerm: 1, Snapshot: snapshotOf(6, 1), Entries: commands(1)})
 		},
 	} {
 		s := prepare()
 		for _, index := range []int{3, 6} {
 			covered, commit := s.covered(), s.commit()
-			reply, _ := sent[raft.InstallSnapshotReply](s.install(2, 1, snapshotOf(index, 1)), 2)
+			reply, _ := lastSent[raft.InstallSnapshotReply](s.install(2, 1, snapshotOf(index, 1)), 2)
 			t.Want(s.covered() >= covered && s.commit() >= commit && s.last() == 7, "An older snapshot does not replace a newer state (SNAP-5)",
 				"server 1 has a snapshot up to entry %d, commitIndex %d and a log up to 7; a late snapshot up to entry %d makes that %d, %d and %d",
 				covered, commit, index, s.covered(), s.commit(), s.last())
 			t.Want(index <= int(reply.MatchIndex) && reply.MatchIndex <= 6, "An old snapshot is confirmed, too; otherwise the leader sends it for ever",
 				"server 1 has applied entry 6 and gets a snapshot up to entry %d; its reply has MatchIndex %d", index, reply.MatchIndex)
-			s.stored("an old snapshot")
+			s.wantStored("an old snapshot")
 		}
 		s.append(2, 1, 7, 1, 7)
 		s.hasApplied(7, "the leader has committed entry 7")
@@ -178,7 +180,7 @@ func snapshotReply(t *T) {
 	s.accept(2, s.snapshotFor(0), 0)
 	t.Want(s.commit() <= 4, "Commit rule: the reply to a snapshot confirms only the snapshot (LEAD-4)",
 		"server 2 has confirmed a snapshot up to entry 4, no follower has the entries after it, and commitIndex is %d", s.commit())
-	s.nextFor(4)
+	s.nextUsefulRequest(4)
 
 	s = t.compactedLeader()
 	first := s.snapshotFor(0)
@@ -189,7 +191,7 @@ func snapshotReply(t *T) {
 
 	s.deliver(2, raft.InstallSnapshotReply{Term: first.Term + 1, AskedTerm: first.Term})
 	s.is("follower", "a reply to its snapshot has a newer term (ALL-2)")
-	s.accept(2, first, 0) // a follower has no nextIndex
+	s.accept(2, first, 0) // a late reply must not crash the follower, which has no nextIndex
 }
 
 // oldSnapshotReply compares two equal leaders, of which one gets a reply from an earlier term.
@@ -207,7 +209,7 @@ func oldSnapshotReply(t *T) {
 
 // lateSnapshotReply delivers the reply to a snapshot again, after a reply to later entries.
 func lateSnapshotReply(t *T) {
-	s := t.later(5, raft.PersistentState{CurrentTerm: 3, Snapshot: snapshotOf(4, 2)})
+	s := t.startFromDisk(5, raft.PersistentState{CurrentTerm: 3, Snapshot: snapshotOf(4, 2)})
 	s.elect(2)
 	snapshot, last := s.snapshotFor(0), s.last()
 	s.accept(2, snapshot, 0)
@@ -218,10 +220,12 @@ func lateSnapshotReply(t *T) {
 		"server 2 has confirmed entry %d and, in an older reply, the snapshot; server 3 has confirmed entry %d, so three of five have it, and commitIndex is %d", last, last, s.commit())
 }
 
-// sentEntriesStayAfterSnapshot looks at the log that a snapshot has shortened, and that was saved with it.
+// sentEntriesStayAfterSnapshot checks that entries in a sent message are not overwritten after a
+// compaction. That can happen if the shortened log shares its array with the message or with the
+// storage.
 func sentEntriesStayAfterSnapshot(t *T) {
 	t.keepingSent(func() {
-		s := t.fresh(3)
+		s := t.startEmpty(3)
 		s.losesSentEntries("MapStorage.Save must copy s.Entries and not keep that slice, and appendAfter must cut the log with slices.Clip", func() { s.compact(1) })
 	})
 }
@@ -229,7 +233,7 @@ func sentEntriesStayAfterSnapshot(t *T) {
 // compactedFollower connects a leader with a follower whose replies were lost. So the leader
 // sends entries again that the follower has only in its snapshot.
 func compactedFollower(t *T) {
-	leader, follower := t.fresh(3), t.fresh(3)
+	leader, follower := t.startEmpty(3), t.startEmpty(3)
 	leader.elect(1)
 	// The follower gets every request, because a leader need not repeat its entries with each heartbeat.
 	inFlight := []any{leader.request(2)}

@@ -11,15 +11,16 @@ import (
 	"raftkv/rafttest/program"
 )
 
-// The checks of part 6 for the service. Its adapter asks for a snapshot after every five entries.
+// The checks of part 6 for the service. The test adapter configures it to take a snapshot after every
+// five entries.
 
-// putEntry returns the entry of a client's request that sets x to the request's number.
+// putEntry returns the log entry of a put by client 1. The request number is also the value that x gets.
 func putEntry(term, request int) raft.LogEntry {
-	data, _ := json.Marshal(put(1, int64(request), "x", fmt.Sprint(request))) // texts and numbers
+	data, _ := json.Marshal(put(1, int64(request), "x", fmt.Sprint(request))) // cannot fail for strings and numbers
 	return raft.LogEntry{Term: raft.Term(term), Command: data}
 }
 
-// emptyEntry returns the entry of a new leader.
+// emptyEntry returns the empty entry that a new leader appends.
 func emptyEntry(term, _ int) raft.LogEntry {
 	return raft.LogEntry{Term: raft.Term(term), Kind: raft.EntryEmpty}
 }
@@ -28,7 +29,7 @@ func emptyEntry(term, _ int) raft.LogEntry {
 // that the follower has saved.
 func (t *T) takeSnapshots(term, n int, entry func(term, index int) raft.LogEntry) (snapshots []raft.Snapshot) {
 	t.arguments(true)
-	s := t.fresh(3)
+	s := t.startEmpty(3)
 	for i := range n {
 		s.replicate(2, term, i, min(i, 1)*term, i+1, entry(term, i+1))
 		if s.node.SnapshotDue() {
@@ -43,7 +44,7 @@ func (t *T) takeSnapshots(term, n int, entry func(term, index int) raft.LogEntry
 
 func snapshotsAreTaken(t *T) {
 	for _, snapshot := range t.takeSnapshots(1, 16, putEntry) {
-		s := t.fresh(3)
+		s := t.startEmpty(3)
 		s.install(2, 1, snapshot)
 		got, want := s.node.Data()["x"], fmt.Sprint(snapshot.Index)
 		t.Want(got == want, "A snapshot has the data as they were right after its last entry",
@@ -51,7 +52,7 @@ func snapshotsAreTaken(t *T) {
 	}
 
 	empty := t.takeSnapshots(1, 8, emptyEntry)[0]
-	s := t.fresh(3)
+	s := t.startEmpty(3)
 	s.install(2, 1, empty)
 	s.replicate(2, 1, int(empty.Index), 1, int(empty.Index)+1, putEntry(1, 1))
 	t.Want(s.node.Data()["x"] == "1", "A service continues from the snapshot of an empty store", "x=1 is committed after the snapshot, and the store holds %v", s.node.Data())
@@ -109,7 +110,7 @@ func retryAfterSnapshot(t *T) {
 // retryAfterInstall gives the snapshot to a follower that has kept running, and has a state of its own.
 func retryAfterInstall(t *T) {
 	appendEntry := func(term, request int) raft.LogEntry {
-		data, _ := json.Marshal(command("append", 1, int64(request), "x", fmt.Sprint(request, " "))) // texts and numbers
+		data, _ := json.Marshal(command("append", 1, int64(request), "x", fmt.Sprint(request, " "))) // cannot fail for strings and numbers
 		return raft.LogEntry{Term: raft.Term(term), Command: data}
 	}
 	snapshot := t.takeSnapshots(1, 8, appendEntry)[0]
@@ -117,7 +118,7 @@ func retryAfterInstall(t *T) {
 	for request := range last {
 		want += fmt.Sprint(request+1, " ")
 	}
-	s := t.fresh(3)
+	s := t.startEmpty(3)
 	s.replicate(2, 1, 0, 0, 1, appendEntry(1, 1))
 	s.install(2, 1, snapshot)
 	t.Want(s.node.Data()["x"] == want, "A snapshot replaces the data of a running server",
@@ -133,7 +134,7 @@ func retryAfterInstall(t *T) {
 
 func coveredRequest(t *T) {
 	t.arguments(true)
-	s := t.fresh(3)
+	s := t.startEmpty(3)
 	s.elect(1)
 	term := s.term()
 	answer := s.call(rafttest.Request{Op: "put", Key: "x", Value: "2", ClientID: 1, RequestID: 2})
@@ -146,15 +147,16 @@ func coveredRequest(t *T) {
 		func() { s.replicate(2, term+1, s.covered(), term, s.covered()+1, emptyEntry(term+1, 0)) })
 }
 
-// serviceInChaos lets two clients append and one read, whatever fails.
+// serviceInChaos runs the workload during random crashes and network faults.
 func serviceInChaos(t *T) {
 	c := t.services(3)
 	c.StartChaos(4 * time.Second)
-	work(c, func(int) {})
+	runWorkload(c, func(int) {})
 }
 
-// work lets two clients append and one read, and checks the answers. It calls between after each step.
-func work(c *rafttest.KV, between func(step int)) {
+// runWorkload lets two clients append and a third client read, and checks the final values. It calls
+// between after each of the twelve steps.
+func runWorkload(c *rafttest.KV, between func(step int)) {
 	a, b, reader := c.Client(), c.Client(), c.Client()
 	want := ""
 	for i := range 12 {

@@ -12,13 +12,13 @@ import (
 
 // The extra check of part 8: leadership transfer.
 
-// transfer asks the leader to hand over. It returns a function that reports whether the leader
-// has sent that server TimeoutNow since.
-func (s *later) transfer(to int) (told func() bool) {
+// transfer asks the leader to transfer its leadership to the server to. It returns a function that
+// reports whether the leader has sent TimeoutNow to that server since this call.
+func (s *scriptedServer) transfer(to int) (told func() bool) {
 	sentNow, observe := false, s.after
 	s.after = func(d did) {
 		observe(d)
-		args, ok := sent[raft.TimeoutNowArgs](d, to)
+		args, ok := lastSent[raft.TimeoutNowArgs](d, to)
 		sentNow = sentNow || ok && int(args.Term) == s.term()
 	}
 	s.event(fmt.Sprint("an operator asks it to hand over to server ", to), raft.TransferLeadership{To: raft.ServerID(to)})
@@ -26,7 +26,7 @@ func (s *later) transfer(to int) (told func() bool) {
 }
 
 func handsOver(t *T) {
-	s := t.member()
+	s := t.startMember()
 	s.lead(2)
 	told := s.transfer(4)
 	t.Want(s.submit("x=1").Index != 0 && !told(), "Transfer: only a voter can take over (HAND-1)", "server 4 is not a voter, and server 1 has begun to hand over to it")
@@ -48,7 +48,7 @@ func handsOver(t *T) {
 }
 
 func takesOver(t *T) {
-	s := t.member()
+	s := t.startMember()
 	s.heartbeat(2, 2)
 	s.deliver(3, raft.TimeoutNowArgs{Term: 1, LeaderID: 3})
 	s.staysInTerm(2, "Transfer: a late TimeoutNow is ignored (HAND-4)", "the TimeoutNow is from a term that is over")
@@ -59,10 +59,10 @@ func takesOver(t *T) {
 	t.Want(!asksForTransfer(s.answerPreVote(2, s.preVote, true)), "Transfer: only the first election can bypass leader stickiness (HAND-2)",
 		"server 1 has not won its election and begins an ordinary one; its RequestVoteArgs have Transfer=true")
 
-	s = t.member()
+	s = t.startMember()
 	s.heartbeat(2, 2)
 	s.ignoresVotes("Stickiness still holds for ordinary elections (PV-2)", "server 1 has just heard its leader")
-	vote, _ := sent[part3.RequestVoteReply](s.deliver(3, raft.RequestVoteArgs{Term: 3, CandidateID: 3, Transfer: true}), 3)
+	vote, _ := lastSent[part3.RequestVoteReply](s.deliver(3, raft.RequestVoteArgs{Term: 3, CandidateID: 3, Transfer: true}), 3)
 	t.Want(vote.VoteGranted, "Transfer: stickiness does not stop it (HAND-2)", "server 1 hears its leader, and gives no vote to a request with Transfer=true")
 }
 
@@ -76,21 +76,22 @@ func asksForTransfer(d did) bool {
 	return false
 }
 
-// transferEndsLease is for a student who has brought the lease along from part 7.
+// transferEndsLease checks that a transfer ends the leader's lease. It matters only if the student has
+// implemented leases, the extra step of part 7.
 func transferEndsLease(t *T) {
 	const property = "Transfer: it ends the lease for the rest of the term, because the voters no longer wait (LEASE-3)"
-	s := t.member()
+	s := t.startMember()
 	s.lead(2)
 	s.readAt(time.Second)
 	s.answerRounds(s.last(), 2)
 	s.transfer(2)
 	s.answerRounds(s.last(), 2)
 	read := s.readAt(time.Second + leaseTime/2)
-	t.Want(!s.allowed(read), property, "server 1 has sent TimeoutNow, and gives read %d its read index without a round", read)
+	t.Want(!s.readAllowed(read), property, "server 1 has sent TimeoutNow, and gives read %d its read index without a round", read)
 	s.keepsLeading("TimeoutNow is late, server 3 answers", func() { s.confirm(s.last(), 3) })
 	later := time.Second + 4*rafttest.ElectionTimeout
 	s.readAt(later)
 	s.answerRounds(s.last(), 3)
 	read = s.readAt(later + leaseTime/2)
-	t.Want(!s.allowed(read), property, "the transfer has ended, but TimeoutNow can still arrive; server 1 gives read %d its read index without a round", read)
+	t.Want(!s.readAllowed(read), property, "the transfer has ended, but TimeoutNow can still arrive; server 1 gives read %d its read index without a round", read)
 }

@@ -1,5 +1,5 @@
-// Package platform packs a lab for a learning platform: [Autograder] for Gradescope, and [Starter]
-// for a template repository on GitHub. The files beside this one are the scripts that the platforms run.
+// Package platform packs a lab for a learning platform: [Autograder] for Gradescope, and [Starter] for a
+// template repository on GitHub. The other files in this folder are the scripts that the platforms run.
 package platform
 
 import (
@@ -27,8 +27,9 @@ var (
 	workflow string
 )
 
-// Autograder returns the zip that Gradescope wants. It has the files and folders of sources that
-// names lists, and so it has the solutions. seeds can be nil.
+// Autograder returns the zip that Gradescope needs. It contains the named files of sources, from which
+// Gradescope builds raftlab, so it also contains the solutions. If seeds is nil, the autograder uses the
+// published seeds.
 func Autograder(lab labs.Lab, sources fs.FS, names []string, seeds []uint64) ([]byte, error) {
 	var data bytes.Buffer
 	z := zip.NewWriter(&data)

@@ -1,9 +1,9 @@
-// Package raftwire runs a student's part 6, 7 or 8 as a program. The checks give a single server
-// events that no cluster gives it, and look at effects that no cluster sees. Parts 2 and 3 use
-// only [GuardSent].
+// Package raftwire runs a student's part 6, 7 or 8 as a program that the checks control. It extends
+// package program with what a check of a single server needs: extra events as input, such as Compact and
+// Read, and delivered snapshots and read results as output. Parts 2 and 3 use only [GuardSent].
 //
-// There are three types here: a [Part] says how to start a server, and gets a [Start] for that.
-// The server reports each [Output].
+// A [Part] says how to start a server. Its function Start gets the program's arguments as a [Start], and
+// reports each [Output] through it.
 package raftwire
 
 import (
@@ -15,8 +15,8 @@ import (
 	"raftkv/rafttest/program"
 )
 
-// Service is the argument that makes the program run the key/value service, too. Its other
-// arguments are the first voters of the cluster. Without them, all servers vote.
+// Service is the argument that makes the program run the key/value service on top of Raft. Numeric
+// arguments are the IDs of the cluster's first voters. Without them, all servers are voters.
 const Service = "service"
 
 // Overlap is the argument that makes the program of part 7 run only its service. It answers a line
@@ -32,17 +32,18 @@ type Output struct {
 	Term    int `json:",omitempty"` // of the snapshot
 }
 
-// Start is what the arguments of the program ask for.
+// Start holds the program's parsed arguments, and the function that sends an Output to the check.
 type Start[ID ~uint64] struct {
 	Service  bool
 	Founders []ID
 	Report   func(Output)
 }
 
-// Part is one part. E is its type Event.
+// Part describes one part of the course. ID is its type ServerID, D is its storage, and E is its type
+// Event.
 type Part[ID ~uint64, D, E any] struct {
 	Format program.Format[D]
-	Events []E // what [program.Node.Input] can send; the node's Receive must take them
+	Events []E // the types of event that [program.Node.Input] can send; the node's Receive must accept them
 	Start  func(id ID, peers []ID, disk *D, s Start[ID]) (rafttest.Node, rafttest.Effects)
 }
 
@@ -51,7 +52,7 @@ func (p Part[ID, D, E]) Serve() {
 	var node rafttest.Node
 	var output []json.RawMessage
 	s := Start[ID]{Report: func(o Output) {
-		data, _ := json.Marshal(o) // numbers
+		data, _ := json.Marshal(o) // cannot fail: o has only numbers and booleans
 		output = append(output, data)
 	}}
 	for _, arg := range os.Args[1:] {

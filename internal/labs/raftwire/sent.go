@@ -9,19 +9,20 @@ import (
 	"raftkv/rafttest/program"
 )
 
-// KeepSent is the argument that makes a program keep the messages that it has sent.
+// KeepSent is the argument that switches on the check of [GuardSent].
 const KeepSent = "keep-sent"
 
-// GuardSent returns f. With the argument KeepSent, the result ends the program if a message has
-// changed since it was sent. A real server queues its messages, so they must not share memory that
-// is written later. A program encodes each message at once, and would not notice.
+// GuardSent returns f, with a check added if the program has the argument KeepSent: the program fails if
+// a message changes after it was sent. A real server queues its messages, so a message must not share
+// memory that the server overwrites later. The program encodes each message immediately, so without this
+// check the bug would go unnoticed.
 func GuardSent[D any](f program.Format[D]) program.Format[D] {
 	if !slices.Contains(os.Args[1:], KeepSent) {
 		return f
 	}
 	encode := f.Encode
 	text := func(message any) string {
-		data, _ := json.Marshal(encode(message)) // numbers and bytes
+		data, _ := json.Marshal(encode(message)) // cannot fail: a message has only numbers and bytes
 		return string(data)
 	}
 	var unchanged []func() bool

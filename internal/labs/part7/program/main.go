@@ -67,7 +67,8 @@ func start(id raft.ServerID, peers []raft.ServerID, disk *raft.MapStorage, s raf
 			s.Report(o)
 		}
 	}
-	// Watch comes too late for the effects of the start. A second module has the same ones.
+	// Watch can be called only after the node has started, so it misses the effects of the start. Start
+	// a second module from the same state, and report its effects instead.
 	saved, _ := disk.Load() // never fails
 	_, out := raft.NewConsensusModule(id, peers, saved)
 	report(out)

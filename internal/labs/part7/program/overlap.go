@@ -8,13 +8,15 @@ import (
 	"raftkv/part7-reads/kvservice"
 )
 
-// getOverlapsApply reports whether a get can run in the middle of apply, without its lock. That is a
-// data race. To find it in every run, the get starts while apply is stopped in its call of Compact.
+// getOverlapsApply reports whether a get can finish while apply holds the service's lock, which would be
+// a data race. To detect this in every run, it starts the get while apply is paused in its call of
+// Compact.
 func getOverlapsApply() (overlaps bool) {
 	rs := &stoppingRaft{}
 	kvs := kvservice.NewVirtual(1, rs, 1)
 	rs.inCompact = func() {
-		// A service can release its lock before it calls Compact. Then a put gets through, too.
+		// A correct service can release its lock before it calls Compact. In that case a put finishes,
+		// too, so only a get that finishes without the put shows the bug.
 		put := kvwire.Meanwhile(func() { kvs.Start(kvservice.Command{Kind: kvservice.CommandPut, Key: "x"}) })
 		get := kvwire.Meanwhile(func() { kvs.Start(kvservice.Command{Kind: kvservice.CommandGet, Key: "x"})() })
 		overlaps = overlaps || closed(get) && !closed(put)

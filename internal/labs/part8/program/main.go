@@ -70,7 +70,8 @@ func start(id raft.ServerID, peers []raft.ServerID, disk *raft.MapStorage, s raf
 			s.Report(o)
 		}
 	}
-	// Watch comes too late for the effects of the start. A second module has the same ones.
+	// Watch can be called only after the node has started, so it misses the effects of the start. Start
+	// a second module from the same state, and report its effects instead.
 	saved, _ := disk.Load() // never fails
 	_, out := raft.NewConsensusModule(id, s.Founders, saved)
 	report(out)
@@ -79,8 +80,9 @@ func start(id raft.ServerID, peers []raft.ServerID, disk *raft.MapStorage, s raf
 	return node, effects
 }
 
-// endlessChangeGuard returns a function that ends the program if step after step appends a
-// configuration. Each disk write causes one more step, so the event would never end.
+// endlessChangeGuard returns a function that fails the program if more than ten steps in a row append a
+// configuration. Each disk write causes another step, so code with this bug would never finish its
+// event.
 func endlessChangeGuard() func(raft.Effects) {
 	inARow := 0
 	return func(out raft.Effects) {
