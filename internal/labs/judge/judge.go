@@ -83,13 +83,15 @@ func (c Check) run(args []string, part string, seeds []uint64, memory uint64) (t
 	return t
 }
 
-// Show runs a check with one seed and writes every event and the result to w.
+// Show runs a check with one seed and writes every event, what the program prints, and the result to w.
 func Show(args []string, part string, c Check, seed uint64, w io.Writer) error {
 	flag.Set("rafttest.trace", "true")
 	fmt.Fprintf(w, "%s  %s, seed %d\n\n", c.ID, c.Title, seed)
 	t := newT(args, part, seed, 0)
-	t.trace = w
-	if !t.run(part, c.ID).failed {
+	t.trace, t.program.KeepPrints = w, true
+	t.run(part, c.ID)
+	t.showPrints()
+	if !t.failed {
 		_, err := fmt.Fprintln(w, "\nThis run is ok.")
 		return err
 	}

@@ -75,6 +75,7 @@ func (s *server) do(what string, event func() rafttest.Effects) (all did) {
 	s.t.step = "server 1: " + what
 	s.t.Logf("%s", s.t.step)
 	all = s.carryOut(what, event)
+	s.t.showPrints()
 	if s.after != nil {
 		s.after(all)
 	}

@@ -41,6 +41,14 @@ func (t *T) Logf(format string, args ...any) {
 	}
 	if t.trace != nil {
 		fmt.Fprintf(t.trace, format+"\n", args...)
+		t.showPrints()
+	}
+}
+
+// showPrints adds to the trace what the program has printed since the last call.
+func (t *T) showPrints() {
+	for _, line := range t.program.Prints() { // there are none without a trace
+		fmt.Fprintln(t.trace, line)
 	}
 }
 
