@@ -14,6 +14,7 @@ import (
 
 	"raftkv/api"
 	"raftkv/raft"
+	"raftkv/raft/loop"
 )
 
 // The examples of docs/http.md, played in their order, get the answers that
@@ -68,6 +69,7 @@ func TestLimitsOfTheOperatePage(t *testing.T) {
 		fmt.Sprintf("| idle time between two requests | %d min |", p.idle/time.Minute),
 		fmt.Sprintf("| downloads of the store (`GET /admin/snapshot`) | %d |", maxDownloads),
 		fmt.Sprintf("| committed entries that wait for the store | %d |", raft.MaxUnapplied),
+		fmt.Sprintf("wait for Raft | %d of each, and %d MiB of commands |", loop.MaxWaiting, loop.MaxWaitingBytes>>20),
 	} {
 		require.Contains(t, limits, want)
 	}
