@@ -76,8 +76,9 @@ type Save struct {
 	VotedFor    ServerID
 
 	// If Snapshot.Index is not 0, Snapshot replaces the old snapshot and the whole log,
-	// and FirstIndex is the index after it. This must be one write with Entries. Otherwise
-	// a crash could leave a snapshot and a log that do not fit together.
+	// and FirstIndex is Snapshot.Index+1. The snapshot and Entries must be saved in one
+	// atomic write. Otherwise a crash could leave a snapshot and a log that do not fit
+	// together.
 	Snapshot Snapshot
 
 	// Entries replace everything in the log from FirstIndex on. If the log has

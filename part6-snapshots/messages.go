@@ -74,9 +74,9 @@ type AppendEntriesReply struct {
 	ConflictTerm  Term
 }
 
-// InstallSnapshotArgs brings a follower the leader's snapshot, because the entries that it
-// needs are no longer in the leader's log (Figure 13). The snapshot is one message, so there
-// is no offset and no done.
+// InstallSnapshotArgs brings a follower the leader's snapshot, because the entries that
+// the follower needs are no longer in the leader's log (Figure 13). The whole snapshot is
+// one message, so the fields "offset" and "done" of Figure 13 are not needed.
 type InstallSnapshotArgs struct {
 	Term     Term // the leader's term
 	LeaderID ServerID

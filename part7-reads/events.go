@@ -27,9 +27,10 @@ type Submit struct{ Command []byte }
 type Read struct {
 	ID ReadID
 
-	// These two are for a lease, which is the extra step of the lab. This part ignores
-	// them. Now is the server's monotonic clock. If a follower gets a message after Now, it
-	// refuses votes at least until LeaseEnd.
+	// The fields Now and LeaseEnd are for lease reads, which are the extra step of the
+	// lab. This part ignores them. The field Now is the server's monotonic clock. A
+	// follower that gets a leader's message after that time refuses votes at least until
+	// LeaseEnd.
 	Now, LeaseEnd time.Duration
 }
 
@@ -84,7 +85,7 @@ type Effects struct {
 	// Commit is the newly committed entries for the state machine, in order.
 	Commit []CommitEntry
 
-	// Reads answers Read events. Each gets one answer.
+	// Reads has the answers to Read events. Each Read gets exactly one answer.
 	Reads []ReadResult
 
 	// Timers says what to do with each timer.
@@ -101,8 +102,9 @@ type Save struct {
 	VotedFor    ServerID
 
 	// If Snapshot.Index is not 0, Snapshot replaces the old snapshot and the whole log,
-	// and FirstIndex is the index after it. This must be one write with Entries. Otherwise
-	// a crash could leave a snapshot and a log that do not fit together.
+	// and FirstIndex is Snapshot.Index+1. The snapshot and Entries must be saved in one
+	// atomic write. Otherwise a crash could leave a snapshot and a log that do not fit
+	// together.
 	Snapshot Snapshot
 
 	// Entries replace everything in the log from FirstIndex on. If the log has

@@ -130,9 +130,10 @@ func (s *Server) Submit(command []byte) (Index, Term, error) {
 	}
 }
 
-// ReadIndex begins a linearizable read that skips the log, and does not wait for it. The
-// channel gets one result. When the state machine has applied its Index, the caller can
-// read the state machine. The error is a *NotLeaderError or ErrStopped.
+// ReadIndex begins a linearizable read that skips the log, and does not wait for the
+// result. The channel gets one result. When the state machine has applied the entry at
+// the result's Index, the caller can read the state machine. The result's Err is nil, a
+// *NotLeaderError or ErrStopped.
 func (s *Server) ReadIndex() <-chan ReadResult {
 	answer := make(chan ReadResult, 1)
 	select {
@@ -216,7 +217,8 @@ func (s *Server) run() {
 		case answer := <-s.reads:
 			lastRead++
 			reading[lastRead] = answer
-			// A tenth less than the followers wait, because clocks differ in speed.
+			// The lease is a tenth shorter than the time for which the followers refuse
+			// votes, because clocks differ in speed.
 			now := time.Since(started)
 			s.step(Read{ID: lastRead, Now: now, LeaseEnd: now + s.ElectionTimeout*9/10})
 		case compact := <-s.compacts:

@@ -30,7 +30,7 @@
 //
 //   - Each read costs a round of messages. Reads do not share a round, and there is no lease.
 //   - Every server needs the addresses of all servers that will ever join.
-//   - A server that was removed does not learn it. It asks for pre-votes until it is shut down.
+//   - A follower that was removed is not told so. It asks for pre-votes until it is shut down.
 //   - After a leader has removed itself, the cluster waits for an election timeout.
 //   - Until a follower answers, the leader sends it the same entries again with each
 //     command: window.txt.

@@ -19,7 +19,7 @@ func (m Message) Term() Term { return m.Body.SenderTerm() }
 
 // PreVoteArgs asks whether the sender could win an election in term Term+1 (thesis 9.6).
 type PreVoteArgs struct {
-	Term        Term // the sender's current term; it has not raised it
+	Term        Term // the sender's current term, which a pre-vote does not raise
 	CandidateID ServerID
 	Attempt     uint64 // counts the sender's pre-votes, because many can have the same term
 
@@ -101,9 +101,9 @@ type AppendEntriesReply struct {
 	Round Round // of the request
 }
 
-// InstallSnapshotArgs brings a follower the leader's snapshot, because the entries that it
-// needs are no longer in the leader's log (Figure 13). The snapshot is one message, so there
-// is no offset and no done.
+// InstallSnapshotArgs brings a follower the leader's snapshot, because the entries that
+// the follower needs are no longer in the leader's log (Figure 13). The whole snapshot is
+// one message, so the fields "offset" and "done" of Figure 13 are not needed.
 type InstallSnapshotArgs struct {
 	Term     Term // the leader's term
 	LeaderID ServerID

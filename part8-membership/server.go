@@ -143,9 +143,10 @@ func (s *Server) Submit(command []byte) (Index, Term, error) {
 	}
 }
 
-// ReadIndex begins a linearizable read that skips the log, and does not wait for it. The
-// channel gets one result. When the state machine has applied its Index, the caller can
-// read the state machine. The error is a *NotLeaderError or ErrStopped.
+// ReadIndex begins a linearizable read that skips the log, and does not wait for the
+// result. The channel gets one result. When the state machine has applied the entry at
+// the result's Index, the caller can read the state machine. The result's Err is nil, a
+// *NotLeaderError or ErrStopped.
 func (s *Server) ReadIndex() <-chan ReadResult {
 	answer := make(chan ReadResult, 1)
 	select {
@@ -156,13 +157,15 @@ func (s *Server) ReadIndex() <-chan ReadResult {
 	return answer
 }
 
-// ChangeConfiguration begins to make these servers the voters, and does not wait for the end.
-// The change is done when a server's Status has them in a committed configuration without
-// OldVoters. If the leader changes before that, ask the next leader. Then shut down the
-// servers that were removed.
+// ChangeConfiguration begins to make these servers the voters, and does not wait for the
+// change to finish. The change is done when a server's Status has these voters in a
+// committed configuration without OldVoters. If the leader changes before that, call
+// ChangeConfiguration on the next leader. When the change is done, shut down the servers
+// that were removed.
 //
-// It fails if a server has no address, with ErrStopped, or with Effects.ChangeErr. Then
-// nothing has changed.
+// It returns an error if this server does not know the address of one of the voters. It
+// can also return ErrStopped, or any error of Effects.ChangeErr. After an error nothing
+// has changed.
 func (s *Server) ChangeConfiguration(voters ...ServerID) error {
 	for _, id := range voters {
 		if _, known := s.peers[id]; !known && id != s.Status().ID {
@@ -251,7 +254,8 @@ func (s *Server) run() {
 		case answer := <-s.reads:
 			lastRead++
 			reading[lastRead] = answer
-			// A tenth less than the followers wait, because clocks differ in speed.
+			// The lease is a tenth shorter than the time for which the followers refuse
+			// votes, because clocks differ in speed.
 			now := time.Since(started)
 			s.step(Read{ID: lastRead, Now: now, LeaseEnd: now + s.ElectionTimeout*9/10})
 		case call := <-s.changes:

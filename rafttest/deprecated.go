@@ -13,11 +13,11 @@ type Happened struct {
 	At      time.Duration
 	Server  *Server // nil if the event is about the network or a client
 	What    string
-	Body    any    // of the message that What is about; nil if it is about none
-	Changes string // what is different after the event; "" if nothing is
+	Body    any    // the body of the message that the field What describes; nil if the event has no message
+	Changes string // what the event has changed; "" if it has changed nothing
 }
 
-// Happened returns the latest n events. There are at most 40.
+// Happened returns the latest n events, but at most 40.
 //
 // Deprecated: use [Cluster.Trace].
 func (c *Cluster) Happened(n int) []Happened {

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A MemberNode is a LogNode whose cluster can change its voters (§6). An entry with a
-// configuration has no command.
+// A MemberNode is a LogNode whose cluster can change its voters (§6 of the Raft paper). In its log,
+// a configuration entry appears as an entry without a command.
 type MemberNode interface {
 	LogNode
 
@@ -30,8 +30,8 @@ type Configuration struct {
 // [MemberNode], all servers are voters.
 func (s *Server) Configuration() Configuration { return s.configuration }
 
-// ChangeConfiguration asks this server to change the voters, whether or not it leads, and
-// returns at once. The error is the server's refusal.
+// ChangeConfiguration asks this server to change the voters, whether or not it is the leader. It
+// does not wait for the change to finish. It returns an error if the server refuses.
 func (s *Server) ChangeConfiguration(voters ...int) (err error) {
 	s.c.t.Helper()
 	node, ok := s.node.(MemberNode)
@@ -48,8 +48,9 @@ func (s *Server) ChangeConfiguration(voters ...int) (err error) {
 	return err
 }
 
-// ChangeConfiguration asks the leader again and again to change the voters, until a leader
-// has committed the new configuration. After a minute, the test fails.
+// ChangeConfiguration asks the leader again and again to change the voters, until a leader has
+// committed the new configuration. If that takes more than a minute of virtual time, the test
+// fails.
 func (c *Cluster) ChangeConfiguration(voters ...int) {
 	c.t.Helper()
 	voters = slices.Compact(slices.Sorted(slices.Values(voters)))
@@ -73,8 +74,8 @@ func (c *Cluster) members() []*Server {
 	})
 }
 
-// quorum reports whether yes is true for a majority of the voters and, in a joint
-// configuration, for a majority of the old voters.
+// quorum reports whether the function yes returns true for a majority of the voters and, in a joint
+// configuration, also for a majority of the old voters.
 func (c *Cluster) quorum(configuration Configuration, yes func(*Server) bool) bool {
 	return c.majority(configuration.Voters, yes) && (len(configuration.OldVoters) == 0 || c.majority(configuration.OldVoters, yes))
 }

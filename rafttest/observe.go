@@ -49,7 +49,8 @@ func (c *Cluster) emitStep(s *Server, what string) {
 	c.duringStep = nil
 }
 
-// emitArrival reports the message that [Cluster.Step] delivers. lost says why it is lost, or is "".
+// emitArrival reports the message that [Cluster.Step] delivers. The argument is the reason why the
+// message is lost, or "" if it arrives.
 func (c *Cluster) emitArrival(lost string) {
 	c.emit(Event{Kind: "arrive", Message: c.due, Text: lost})
 }

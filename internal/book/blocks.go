@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// copyAttribute tells site.js what the button of a block copies. Without the attribute it copies the
-// whole block. If the attribute is empty, the block has no button: it shows output or a drawing.
+// copyAttribute returns the HTML attribute that tells site.js what the copy button of a code block
+// copies. Without the attribute, the button copies the whole block. An empty attribute means that
+// the block gets no button, because it shows output or a drawing.
 func copyAttribute(language, text string) string {
 	if typed := commands(text); typed != "" || language == "text" {
 		return ` data-copy="` + html.EscapeString(typed) + `"`
@@ -18,7 +19,7 @@ func copyAttribute(language, text string) string {
 // output. It returns "" if no line has the prompt "$ ".
 func commands(transcript string) string {
 	var typed []string
-	inCommand := false // the line before was typed
+	inCommand := false // whether the previous line belongs to a typed command
 	for line := range strings.SplitSeq(transcript, "\n") {
 		switch {
 		case strings.HasPrefix(line, "$ "), inCommand && strings.HasPrefix(line, "> "):

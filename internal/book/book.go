@@ -1,8 +1,8 @@
 // Package book turns the pages of a repository into a site that reads like a book.
 //
-// A [Book] has a front page, README.md, and every file that can be reached from there by links. A
-// document is one of its pages: a Markdown page, a source file, or the listing of a folder. [Options]
-// are the inputs that do not come from the repository's files.
+// A [Book] has a front page, README.md, and every file that can be reached from README.md by links.
+// Each page of the site is a document: a Markdown page, a source file, or the listing of a folder.
+// [Options] are the inputs that do not come from the repository's files.
 //
 //	book.go      which files the site has, and where
 //	front.go     the front page
@@ -46,19 +46,20 @@ var formerAddresses = map[string]string{
 
 // Options are the inputs of a book other than the files of the repository. Each field can be empty.
 type Options struct {
-	Runs       map[string]string // the link of each picture that shows a run, by the picture's path
+	Runs       map[string]string // for each picture of a recorded cluster run, by its path: the link that opens the run in the player
 	Repository string            // the web address of the repository
 	Notices    []byte            // the licences of the code that the site runs; every page links to them
 
-	// Election is the run that the front page animates, as JSON frames of package page. ElectionLink
-	// opens the same run in the player.
+	// The field Election holds the run that the front page animates, as JSON frames of package page.
+	// ElectionLink opens the same run in the player, which is the page of `raftlab explore`.
 	Election     []byte
 	ElectionLink string
 }
 
-// Book is a site. It expects the page of raftlab explore in its folder explore.
+// Book is a static web site. Its pages link to the player, which is the page of `raftlab explore`,
+// so the caller must put the player into the site's folder "explore".
 type Book struct {
-	Files map[string][]byte // by their paths in the site
+	Files map[string][]byte // the contents of each file, by its path in the site
 
 	// Missing are the files that a page links to but that the repository does not have. For example,
 	// the sources that are embedded in raftlab do not include the engines. A link to such a file is
@@ -79,7 +80,7 @@ type document struct {
 	IsSource bool
 	IsFront  bool
 
-	declared map[string]int // in Go code: the line of each name
+	declared map[string]int // for a Go file: the line number of each declared name
 }
 
 // New renders the front page, README.md, and every file that can be reached from there by links.
@@ -140,7 +141,7 @@ func (b *Book) add(name string) *document {
 		b.Missing = append(b.Missing, name)
 		return nil
 	}
-	// GitHub Pages publishes no name that begins with a dot.
+	// GitHub Pages does not publish files or folders whose names begin with a dot.
 	address := strings.ReplaceAll("/"+name, "/.", "/dot-")[1:]
 	d := &document{Address: address + ".html", Title: name}
 	b.documents[name] = d
@@ -155,7 +156,7 @@ func (b *Book) add(name string) *document {
 	case ".md":
 		d.Address = strings.NewReplacer("README.md", "index.html", ".md", ".html").Replace(address)
 		if name == "README.md" {
-			d.Address = "readme.html" // index.html is the first page
+			d.Address = "readme.html" // index.html is taken by the front page
 		}
 		b.markdown(d, name, data)
 	case ".png", ".svg":
@@ -175,7 +176,8 @@ func (b *Book) list(d *document, folder string) {
 	for _, e := range entries {
 		name := path.Join(folder, e.Name())
 		text := "<code>" + html.EscapeString(e.Name()) + "</code>"
-		// Tests and deeper folders would bring the whole repository into the site.
+		// Do not link to tests, or to folders without a README.md: following those links would bring
+		// the whole repository into the site.
 		if e.IsDir() && b.exists(name+"/README.md") || !e.IsDir() && !strings.HasSuffix(name, "_test.go") {
 			text = fmt.Sprintf(`<a href="%s">%s</a>`, d.pathToRoot()+b.add(name).Address, text)
 		}

@@ -8,13 +8,14 @@ import (
 	"strings"
 )
 
-// group is a part of the table of contents. Previous and Next stay inside a group.
+// group is a section of the table of contents. The links to the previous and the next page never
+// leave a group.
 type group struct {
 	Title string
 	Pages []*document
 }
 
-const bookTitle = "The book" // of the group that has the chapters
+const bookTitle = "The book" // the title of the group that has the chapters
 
 var headingOrLink = regexp.MustCompile(`(?m)^## (.+)$|\]\(([^):#\s]+\.md)\)`)
 

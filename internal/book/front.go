@@ -13,9 +13,9 @@ func (b *Book) addFront(groups []group) {
 	type chapter struct{ Number, Title, Address string }
 	view := struct {
 		Repository string
-		Player     template.URL // the election in the player; "" if there is no election
+		Player     template.URL // the link that opens Options.Election in the player; "" if there is no election
 		Chapters   []chapter
-		Pages      map[string]string // the addresses, by the paths in the repository
+		Pages      map[string]string // each document's address in the site, by its path in the repository
 	}{Repository: b.options.Repository, Pages: map[string]string{}}
 	if groups[0].Title == bookTitle {
 		for _, d := range groups[0].Pages {

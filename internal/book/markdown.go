@@ -85,8 +85,9 @@ func (b *Book) markdown(d *document, name string, source []byte) {
 // last, so that those links are not mistaken for links to files of the repository.
 const rootPlaceholder = "\x00:"
 
-// play returns a link that opens a run in the player. It returns "" for a run that a static site
-// cannot play: a seed of the simulator, or a run with a planted bug.
+// play returns an HTML link that opens a cluster run in the player, which is the page of `raftlab
+// explore`. It returns "" for a run that a static site cannot play: a replay of a simulator seed,
+// or a run with a deliberately injected bug.
 func play(link string) string {
 	if strings.Contains(link, "replay=") || strings.Contains(link, "bug=") {
 		return ""
@@ -95,8 +96,9 @@ func play(link string) string {
 }
 
 // linkToSource wraps text in a link to reference, which is file.go or file.go#Name. The path is
-// relative to the folder of the page or to the root of the repository. If there is no such file, the
-// page means a file that the reader writes, and the text gets no link.
+// relative to the folder of the page or, if it contains a slash, it can be relative to the root of
+// the repository. If there is no such file, the page means a file that the reader writes, and the
+// text gets no link.
 func (b *Book) linkToSource(d *document, folder, reference, text string) string {
 	file, name, _ := strings.Cut(reference, "#")
 	for _, candidate := range []string{path.Join(folder, file), file} {
@@ -117,7 +119,7 @@ func (d *document) at(fragment string) string {
 	return d.Address + strings.TrimSuffix(fragment, "#")
 }
 
-// section is a heading, and the text up to the next one.
+// section is a heading, and the text up to the next heading.
 type section struct {
 	Level       int
 	Name, Title string

@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// searchEntry is a section as files/search.js gets it.
+// searchEntry is one section of a page, in the form in which files/search.js reads it.
 type searchEntry struct {
 	Page, Title, Address string
-	Kind                 string   // "chapter"; "manual" for another page of the contents; or "other"
-	IsTop                bool     `json:",omitzero"` // its heading is the title of the page
+	Kind                 string   // "chapter", "manual" for any other page in the table of contents, or "other"
+	IsTop                bool     `json:",omitzero"` // whether the section's heading is the title of the page
 	Text                 string   // the prose: a line for each paragraph, item or row of a table
 	Code                 string   `json:",omitzero"`
 	Terms                []string `json:",omitzero"` // the words in bold, which is how a page marks a term that it defines

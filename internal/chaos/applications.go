@@ -26,16 +26,17 @@ const (
 	finishWithin = time.Minute           // how long the applications can take to finish after all faults have ended
 )
 
-// ApplicationReport says what the applications have done. All of it was checked.
+// ApplicationReport counts what the applications have done. A report exists only if all checks have
+// passed.
 type ApplicationReport struct {
 	Transfers, Overdrafts, Audits int // Overdrafts are the transfers that were refused
-	Increments, Stalls, Refused   int // writes under the lock; paused holders; refused writes of former holders
+	Increments, Stalls, Refused   int // applied writes under the lock; pauses of a holder; refused writes of former holders
 	Configurations, StatesSeen    int
 	Counted                       int
-	Jobs                          int // through the queue
-	Repeated                      int // jobs that an earlier attempt had done
+	Jobs                          int // jobs that went through the queue
+	Repeated                      int // retried jobs that an earlier attempt had already done
 
-	Kills map[string]int // of clients, by application
+	Kills map[string]int // how many client processes were killed, by application
 }
 
 func (r *ApplicationReport) String() string {
@@ -70,8 +71,8 @@ type applications struct {
 	report            ApplicationReport
 	balances          map[string]int64
 	sums              map[int64]bool   // the sums that the counter has returned
-	produced          []string         // jobs in the queue
-	followed          map[string]int64 // the last configuration that each follower has seen
+	produced          []string         // the IDs of all jobs that were ever put into the queue
+	followed          map[string]int64 // the number of the last configuration that each watching worker has seen
 	token             int64            // the highest fencing token so far
 	unknownIncrements int              // increments with an unknown outcome, because their process was killed
 	stallAt           time.Time        // when the next holder is paused

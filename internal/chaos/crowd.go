@@ -25,13 +25,13 @@ import (
 )
 
 // The crowd is a set of clients that each drive a server to one of its memory limits. Most of them
-// need little CPU time: they make a server allocate something, and then wait. The ballast is the set
-// of large values that fills the store.
+// need little CPU time: they make a server allocate something, and then wait. The ballast is the
+// set of large values with which the crowd fills the store.
 const (
-	ballastBytes = 500_000 // of each value that fills the store
+	ballastBytes = 500_000 // the size of each ballast value
 	crowdWriters = 24      // concurrent writers in each round
-	slowReaders  = 12      // at each server
-	idleWatchers = 600     // at each server; more than a server with 512 MiB accepts
+	slowReaders  = 12      // connections to each server that do not read their responses
+	idleWatchers = 600     // waiting watches at each server; more than a server with 512 MiB accepts
 )
 
 // CrowdReport counts the answers that the crowd got.
@@ -94,7 +94,8 @@ type crowd struct {
 	failed  error
 }
 
-// fill writes the ballast until the store is full.
+// fill writes ballast values until the store is full. It then sets c.keys to a quarter more than
+// the number of values that fit.
 func (c *crowd) fill(ctx context.Context) error {
 	for n := range c.keys {
 		_, err := c.operator.Put(ctx, ballastKey(n), strings.Repeat("v", ballastBytes))
@@ -174,8 +175,9 @@ func (c *crowd) rewrite(ctx context.Context) {
 	c.ask(ctx, c.servers[0], api.PathTxn, c.batchOf(c.keys/4, `{"Append":{"Key":"%s","Value":"x"}}`))
 }
 
-// scan begins more scans than a server keeps views for, one each second. Then it continues the first
-// scan, which must either fail or still see its original state.
+// scan begins a new scan each second, until it has begun more scans than the server keeps
+// point-in-time views for. Then it asks for the second page of the first scan. That request must
+// either fail or still see the state of the first page.
 func (c *crowd) scan(ctx context.Context, s *server) {
 	const request = `{"Prefix":"ballast/","Limit":1,"After":%q,"At":%d}`
 	first := c.ask(ctx, s, api.PathScan, fmt.Sprintf(request, "", 0))
@@ -215,7 +217,7 @@ func (c *crowd) stall(ctx context.Context, s *server, n int, path, body string) 
 		_, _ = fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s",
 			path, len(body), body) // the server can close the connection
 	}
-	_ = sleep(ctx, 5*time.Second) // the caller sees the end of ctx
+	_ = sleep(ctx, 5*time.Second) // the caller notices by itself if ctx has ended
 }
 
 // backUp downloads a backup, with a long pause after the header. The server can abort the download,
@@ -248,7 +250,8 @@ type crowdAnswer struct {
 	AppliedIndex uint64
 }
 
-// ask makes one attempt, and counts its status. Without an answer the result is empty.
+// ask sends a request once, and counts the status of the answer. If no answer comes, it returns the
+// zero value.
 func (c *crowd) ask(ctx context.Context, s *server, path, body string) (a crowdAnswer) {
 	request, _ := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.http.target()+path, strings.NewReader(body))
 	request.Header.Set("Content-Type", "application/json")

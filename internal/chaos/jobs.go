@@ -11,8 +11,10 @@ import (
 	"raftkv/internal/chaos/app"
 )
 
-// This file has the jobs of each application, and checks their results. If a client process is killed
-// during a job, the next process repeats the job with the same Idempotency-Key. This must hold:
+// This file has the jobs of each application, and checks their results. If a client process is
+// killed during a job, the next process repeats the job, with the same Idempotency-Key if the job
+// has one. Only an increment under the lock is not repeated; its outcome is unknown. This must
+// hold:
 //
 //   - transfer: each account holds what the clients were told, and a watch always sees the same sum.
 //   - lock: no increment is lost. If a holder is paused until it has lost the lock, its write is refused.
@@ -23,8 +25,8 @@ import (
 
 func jobID(w *worker, n int) string { return fmt.Sprint(w.name, "-", n) }
 
-// record returns err if the job has failed. Otherwise it counts a duplicate reply, and calls write
-// while it holds a.mu.
+// record returns err if the job has failed. Otherwise it counts the reply if it is a duplicate, and
+// calls the function write while it holds a.mu.
 func (a *applications) record(reply app.Reply, err error, write func() error) error {
 	if err != nil {
 		return err
@@ -76,7 +78,8 @@ func (a *applications) audit(ctx context.Context, w *worker, _ int) error {
 	})
 }
 
-// increment takes the lock, reads a number and writes the next one.
+// increment lets a worker take the lock, read a number, and write that number plus 1. From time to
+// time it pauses the worker after the read, so that the worker loses the lock before it writes.
 func (a *applications) increment(ctx context.Context, w *worker, n int) error {
 	before := a.highestToken()
 	held, err := w.do(ctx, app.Job{Task: app.Lock, ID: jobID(w, n)})
@@ -121,7 +124,7 @@ func (a *applications) highestToken() int64 {
 	return a.token
 }
 
-// stall pauses the holder of the lock until another client has it.
+// stall pauses the process that holds the lock until another client has taken the lock.
 func (a *applications) stall(ctx context.Context, w *worker, token int64) error {
 	began := time.Now()
 	if err := stopProcess(w.process.Process); err != nil {
@@ -190,8 +193,8 @@ func (a *applications) consume(ctx context.Context, w *worker, _ int) error {
 	return err
 }
 
-// check compares the store with the replies, after the writers have ended. done is false while
-// the queue has jobs, or a watch has not seen the last configuration.
+// check compares the store with the replies, after the writers have ended. It returns done == false
+// while the queue still has jobs, or while a watch has not seen the last configuration.
 func (a *applications) check(store map[string]string) (report *ApplicationReport, done bool, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

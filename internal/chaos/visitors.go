@@ -22,9 +22,10 @@ const (
 	visitTimeout = time.Second
 	visitPause   = 20 * time.Millisecond
 	scanEvery    = 8 // every eighth read is a scan
-	pagesOfScan  = 4 // if all keys exist
+	pagesOfScan  = 4 // the number of pages in a scan, if all keys exist
 
-	// Each write with an unknown outcome makes the history harder to check.
+	// Each write with an unknown outcome makes the history slower to check, so a visitor pauses
+	// after such a write.
 	pauseAfterUnknown = 500 * time.Millisecond
 )
 
@@ -100,7 +101,7 @@ func (v visitor) write(ctx context.Context, n int) {
 	v.visits.Writes++
 	v.mu.Unlock()
 	if op.Outcome == lincheck.Unknown {
-		_ = sleep(ctx, pauseAfterUnknown) // the caller sees the end of ctx
+		_ = sleep(ctx, pauseAfterUnknown) // the caller notices by itself if ctx has ended
 	}
 }
 

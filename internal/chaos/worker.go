@@ -14,8 +14,8 @@ import (
 	"raftkv/internal/chaos/app"
 )
 
-// worker runs jobs in a process of package app. It repeatedly kills the process, always in the middle
-// of a job, and starts a new one. Only one goroutine can use a worker.
+// worker runs jobs in a process of package app. It repeatedly kills the process, always in the
+// middle of a job, and starts a new process. Only one goroutine can use a worker.
 type worker struct {
 	name        string
 	binary      string
@@ -25,7 +25,7 @@ type worker struct {
 	kills       *atomic.Int64
 	stopKilling *atomic.Bool // set at the end of the run, so that a slow machine can finish the last jobs
 
-	process *exec.Cmd // nil if none runs
+	process *exec.Cmd // nil if no process is running
 	jobs    io.Writer
 	replies chan app.Reply // closed when the process has ended
 	diesAt  time.Time
@@ -46,7 +46,7 @@ func (w *worker) start() error {
 	if err := process.Start(); err != nil {
 		return err
 	}
-	replies := make(chan app.Reply, 1) // there is one job at a time
+	replies := make(chan app.Reply, 1) // a buffer of 1 is enough, because the process has one job at a time
 	go func() {
 		defer close(replies)
 		for lines := json.NewDecoder(out); ; {
@@ -67,7 +67,7 @@ func (w *worker) kill() {
 	if w.process == nil {
 		return
 	}
-	_ = w.process.Process.Kill() // it can have ended by itself
+	_ = w.process.Process.Kill() // ignore the error, because the process can have ended by itself
 	_ = w.process.Wait()         // the error is "killed"
 	w.process = nil
 }

@@ -21,7 +21,8 @@ import (
 
 var programs = []string{"./cmd/raftkv", "./cmd/raftlab"}
 
-// The README of the repository links to files that no archive has, so an archive has its own.
+// The README of the repository links to files that are not in an archive, so the archives have a
+// README of their own.
 //
 //go:embed readme.txt
 var readme string
@@ -78,7 +79,7 @@ func contents(s system, commit string) ([]file, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(bin)
-	// -buildvcs gives --version the commit to print.
+	// -buildvcs records the commit in the programs, so that --version can print it.
 	if _, err := s.goCommand(append([]string{"build", "-trimpath", "-buildvcs=true", "-ldflags=-s -w", "-o", bin}, programs...)...); err != nil {
 		return nil, err
 	}
@@ -130,7 +131,7 @@ func refuseIgnoredSources() error {
 		return fmt.Errorf("raftlab would contain these files, which git ignores; move or delete them:\n%s", strings.TrimSpace(string(ignored)))
 	}
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 1 {
-		return nil // git ignores none
+		return nil // git ignores none of the files
 	}
 	return fmt.Errorf("git check-ignore: %w", err)
 }

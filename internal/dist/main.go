@@ -2,9 +2,9 @@
 //
 //	go run ./internal/dist [-out FOLDER] [linux/amd64 …]
 //
-// Each archive has raftkv, raftlab, a README, the licence, and the notices of all that the programs
-// contain. Those for Linux also have the unit for systemd. The file SHA256SUMS has their checksums.
-// The same commit and the same version of Go give the same bytes.
+// Each archive has raftkv, raftlab, a README, the licence, and the notices of all third-party code
+// in the programs. The archives for Linux also have the systemd unit. The file SHA256SUMS has the
+// checksums of the archives. The same commit and the same version of Go give the same bytes.
 package main
 
 import (
@@ -77,7 +77,7 @@ func run(out string, systems []string) error {
 	return os.WriteFile(filepath.Join(out, "SHA256SUMS"), sums.Bytes(), 0o644)
 }
 
-// commit returns the name and the date of the commit that is checked out.
+// commit returns the abbreviated hash and the date of the commit that is checked out.
 func commit() (id string, date time.Time, err error) {
 	name, err := exec.Command("git", "describe", "--exclude=*", "--always", "--abbrev=12", "--dirty").Output()
 	if err != nil {

@@ -2,10 +2,10 @@
 // gives the rows of the same diagram to the player, which is the page that steps through a run in a
 // browser.
 //
-// A run is a list of frames, one for each step. A selection says which frames and servers the picture
-// shows. A [Row] is one thing that happens in those frames: a message arrives, or a server changes.
-// [Draw] puts the rows below each other, with a column for each client and server. The player gets
-// the rows from [Rows].
+// A run is a list of frames, and a frame is the state of the cluster after one step. A selection
+// says which frames and servers the picture shows. A [Row] is one thing that happens in those
+// frames: a message arrives, or a server changes. [Draw] puts the rows below each other, with a
+// column for each client and server. The player gets the rows from [Rows].
 //
 //	figure.go  the selection, and the fields of a link that set it
 //	rows.go    what happens in a frame
@@ -24,9 +24,9 @@ import (
 	"raftkv/cmd/raftkv/page"
 )
 
-// Draw returns a picture of a run as SVG. fields are the parameters of the run's link;
-// docs/explore.md lists those that select what the picture shows. recorded says that the frames come
-// from a trace, where each frame has only the server that has changed.
+// Draw returns a picture of a run as SVG. The url.Values are the parameters of the run's link;
+// docs/explore.md lists the parameters that select what the picture shows. Set recorded to true if
+// the frames come from a trace, where each frame has only the server that has changed.
 func Draw(frames []page.Frame, recorded bool, fields url.Values) ([]byte, error) {
 	s := selectAll(frames, recorded)
 	if err := s.narrow(fields); err != nil {
@@ -45,12 +45,12 @@ func Rows(frames []page.Frame, recorded bool) []Row { return selectAll(frames, r
 // selection is the part of a run that a picture shows.
 type selection struct {
 	frames      []page.Frame // each frame has all servers
-	statements  map[int]bool // the frames in which no server takes a step, such as a line of a story
+	statements  map[int]bool // the frames in which no server takes a step, such as those for a line of a story (a script in docs/stories)
 	recorded    bool
-	first, last int // the picture begins with the state before first
+	first, last int // the range of frames; the picture begins with the state in frame first-1
 
 	servers string       // the IDs of the servers to show, one digit each; "" means all
-	hidden  []string     // kinds of messages, "lost", "logs" or "before"
+	hidden  []string     // what to leave out: kinds of messages, "lost" messages, all "logs", or the logs "before" the first frame
 	skipped map[int]bool // the frames to leave out
 }
 
@@ -128,8 +128,8 @@ func (s *selection) shows(id int) bool {
 	return id < 0 || s.servers == "" || strings.Contains(s.servers, strconv.Itoa(id))
 }
 
-// server returns a server as it is in a frame. A trace file can name a server that takes no step; then
-// the result is empty.
+// server returns the state of a server in a frame. It returns the zero value for a server that
+// never takes a step, which a trace file can still name.
 func (s *selection) server(frame, id int) page.Server {
 	servers := s.frames[frame].World.Servers
 	if i, known := findServer(servers, id); known {
@@ -159,8 +159,8 @@ func expandFrames(recorded []page.Frame) (frames []page.Frame, statements map[in
 		servers = slices.Clone(servers)
 		for _, s := range f.World.Servers {
 			j, _ := findServer(servers, s.ID)
-			// A simulated run has very many frames, so they share a log's array as long as the log
-			// only grows.
+			// A simulated run has very many frames. To save memory, the frames share the array of a
+			// server's log for as long as that log only grows.
 			kept := servers[j].Log
 			if s.Kept = max(s.Kept, 0); s.Kept < len(kept) {
 				kept = slices.Clone(kept[:s.Kept])

@@ -11,17 +11,18 @@ import (
 	"raftkv/cmd/raftkv/page"
 )
 
-// The sizes are in pixels. The picture is narrow, so that a phone can show its words.
+// The sizes are in pixels. The picture is narrow, so that its text is readable on a phone.
 const (
 	narrow     = 480
 	columnMin  = 112
 	letter     = 7 // the width of a letter, on average
 	lineHeight = 16
 	header     = 50
-	margin     = 80 // left of the logs
+	margin     = 80 // the space for the servers' names, left of the logs
 )
 
-// style has the colours of the page: one for each term.
+// style is the style sheet of a picture. The classes t1 to t6 are the colours of the terms, which
+// repeat after six terms.
 const style = `<style>
 svg{--paper:#fff;--ink:#1c1b22;--soft:#625f6b;--line:#e3e0d6;--bad:#b3261e;font:13px system-ui,"Segoe UI",Roboto,Helvetica,Arial,sans-serif}
 .t0{--c:var(--ink)}.t1{--c:#2563c9}.t2{--c:#b45309}.t3{--c:#0f766e}.t4{--c:#a8328f}.t5{--c:#66660f}.t6{--c:#5b46c9}
@@ -42,7 +43,7 @@ type drawing struct {
 	strings.Builder
 	lines    strings.Builder // the arrows of the messages, which are drawn behind the text
 	width, y int
-	columns  []int // numbered as in page.Message
+	columns  []int // from left to right: a server's ID, or a negative number for a client
 }
 
 func (d *drawing) add(format string, args ...any) { fmt.Fprintf(d, format+"\n", args...) }
@@ -71,7 +72,7 @@ func colour(term int) string {
 // number matches the space before a number. wrap does not break a line there.
 var number = regexp.MustCompile(` (\d)`)
 
-// wrap breaks texts into lines, and returns the width of the longest.
+// wrap breaks texts into lines that fit a width, and also returns the width of the longest line.
 func wrap(width int, texts ...string) (lines []string, widest int) {
 	size := func(text string) int { return letter * utf8.RuneCountInString(text) }
 	for _, text := range texts {
@@ -110,8 +111,9 @@ func (s *selection) svg(rows []Row) []byte {
 	}
 	d.names(before)
 
-	// The lanes must be drawn first, behind the rows, but the heights at which a lane changes are
-	// known only after the rows are laid out. So the rows go into a separate drawing.
+	// The lanes, which are the vertical lines of the columns, must be drawn first, behind the rows.
+	// But the heights at which a lane changes its look are known only after the rows are laid out.
+	// So the rows go into a separate drawing, which is added after the lanes.
 	above := &drawing{width: d.width, y: d.y, columns: d.columns}
 	top, heights := d.y, map[int]int{} // heights has the y coordinate of each frame's last row
 	for _, r := range rows {
@@ -141,8 +143,8 @@ func (s *selection) shown(frame int) []page.Server {
 	return slices.DeleteFunc(slices.Clone(s.frames[frame].World.Servers), func(o page.Server) bool { return !s.shows(o.ID) })
 }
 
-// leftAt returns the y coordinate at which a message was sent: that of the last row up to the frame
-// that sent it.
+// leftAt returns the y coordinate at which a message leaves its sender. That is the y coordinate of
+// the last row that was drawn for the sending frame or an earlier frame.
 func (s *selection) leftAt(r Row, heights map[int]int, top int) int {
 	for i := r.SentIn; i >= s.first; i-- {
 		if y, ok := heights[i]; ok {
@@ -169,7 +171,8 @@ func (d *drawing) names(servers []page.Server) {
 	d.y += header
 }
 
-// lanes draws a line for each column. Its colour is the term, and its thickness is the role.
+// lanes draws a vertical line for each column. For a server, the line's colour shows the term, and
+// its thickness shows the role.
 func (s *selection) lanes(d *drawing, heights map[int]int, top int) {
 	for _, column := range d.columns {
 		look, from, y := "t0", top, top
@@ -187,8 +190,9 @@ func (s *selection) lanes(d *drawing, heights map[int]int, top int) {
 	}
 }
 
-// arrow draws a message that was sent at the y coordinate left, and returns the y coordinate just
-// below its arrow. While the message is in flight, its line runs down beside the lane of its sender.
+// arrow draws a message, and returns the y coordinate just below its arrow. The second argument is
+// the y coordinate at which the message left its sender. While the message is in flight, its line
+// runs down beside the lane of its sender.
 func (d *drawing) arrow(m page.Message, left int) int {
 	from, to, way := d.x(m.From), d.x(m.To), 1
 	if to < from {
@@ -215,7 +219,7 @@ func (d *drawing) arrow(m page.Message, left int) int {
 	return d.y
 }
 
-// note draws a box, and returns the height of its lower edge.
+// note draws a box with the notes of a row, and returns the y coordinate of the box's lower edge.
 func (d *drawing) note(r Row, server page.Server) int {
 	maxWidth, look := 170, "t0"
 	if r.Column == 0 {

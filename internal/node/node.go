@@ -1,5 +1,6 @@
-// Package node has what the programs of the eight parts share: the command line, the ports,
-// the terminal, and a storage in a file. Each program is the folder serve of its part.
+// Package node has what the programs of the tutorial's eight parts share: the command line, the
+// ports, terminal input and output, and storage in a file. The program of a part is in that part's
+// folder serve.
 //
 // Start reading at [Start], then read [Storage]. Each part declares its own types, such as
 // ServerID, so this package takes them as type parameters and imports no part.
@@ -18,7 +19,8 @@ import (
 	"time"
 )
 
-// The first part that has each of these features. They change the flags and the requests.
+// The number of the first part that has each feature. The features determine which flags a program
+// has and which fields its requests have.
 const (
 	firstWithHTTP       = 4
 	firstWithIdentity   = 5
@@ -34,7 +36,7 @@ type Node[ID ~uint64] struct {
 	HTTPListener    net.Listener // for clients; nil before part 4
 
 	part     int
-	ports    []int // for Raft, of the servers 1, 2 and so on
+	ports    []int // the Raft ports of servers 1, 2 and so on
 	httpPort int
 }
 

@@ -14,8 +14,8 @@ import (
 	"strings"
 )
 
-// Changes prints a line only if it differs from the line before. The zero value is ready
-// for use by one goroutine.
+// Changes is a logger that prints a line only if it differs from the previous line. The zero value
+// is ready for use by one goroutine.
 type Changes struct{ last string }
 
 // Printf is like log.Printf, but does not repeat the last line.
@@ -26,8 +26,9 @@ func (c *Changes) Printf(format string, args ...any) {
 	}
 }
 
-// ReadLines calls do with each line that the user types, except empty lines, and prints the
-// errors of do. It never returns, because a server must keep running after the end of its input.
+// ReadLines calls the function do with each non-empty line that the user types, and prints any
+// error that the function returns. ReadLines never returns, because a server must keep running
+// after the end of its input.
 func ReadLines(do func(line string) error) {
 	input := bufio.NewReader(os.Stdin)
 	for {

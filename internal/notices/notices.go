@@ -52,7 +52,8 @@ func Text(introduction string, goCommand GoCommand, programs ...string) ([]byte,
 	return text.Bytes(), nil
 }
 
-// linked returns Go, and then the other modules that the programs import.
+// linked returns a component for Go itself, and then one for each third-party module that the
+// programs import.
 func linked(goCommand GoCommand, programs []string) ([]*component, error) {
 	env, err := goCommand("env", "GOVERSION", "GOROOT")
 	if err != nil {
@@ -60,7 +61,7 @@ func linked(goCommand GoCommand, programs []string) ([]*component, error) {
 	}
 	version, root, _ := strings.Cut(strings.TrimSpace(string(env)), "\n")
 	if filepath.Base(root) == "libexec" {
-		root = filepath.Dir(root) // Homebrew moves the licence there
+		root = filepath.Dir(root) // Homebrew puts the licence into the parent folder of GOROOT
 	}
 	golang := &component{title: "Go " + version, source: "https://go.dev/dl", root: root}
 

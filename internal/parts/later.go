@@ -74,7 +74,7 @@ type partAdapter struct {
 	config raft.Config
 	cm     module8
 	status part.Status // after the latest step
-	round  raft.Round  // the latest heartbeat round that the server has sent as this term's leader
+	round  raft.Round  // the latest heartbeat round that the server has sent as leader; 0 if it is not the leader
 	timers timers
 
 	snapshot        raft.Snapshot  // the part's current snapshot
@@ -156,8 +156,9 @@ func (n *partAdapter) receive(m raft.Message) (effects raft.Effects) {
 	return effects
 }
 
-// skipPreVote lets a precandidate win its pre-vote at once, if the story or the seed runs without
-// pre-votes. Parts 7 and 8 have no switch for that.
+// skipPreVote lets a precandidate win its pre-vote at once, if the test has set
+// Config.DisablePreVote. Parts 7 and 8 have no such option, so the adapter answers the pre-vote
+// requests itself.
 func (n *partAdapter) skipPreVote(effects raft.Effects) raft.Effects {
 	if !n.config.DisablePreVote || n.status.State != part.PreCandidate {
 		return effects
@@ -172,10 +173,11 @@ func (n *partAdapter) skipPreVote(effects raft.Effects) raft.Effects {
 	return effects
 }
 
-// skipStickiness makes a server consider a vote request even if it has recently heard from a leader.
-// This is for stories and seeds that run without the quorum check. Parts 7 and 8 have no switch for
-// that, so the adapter never starts their contact timer, and fires it here instead. It fires twice,
-// because a leader steps down only after a whole period without replies.
+// skipStickiness makes a server consider a vote request even if it has recently heard from a
+// leader. (Ignoring such requests is called leader stickiness.) This is for tests that set
+// Config.DisableQuorumCheck. Parts 7 and 8 have no such option, so the adapter never starts their
+// contact timer, and fires the timer here instead. It fires the timer twice, because a leader steps
+// down only after a whole period without replies.
 func (n *partAdapter) skipStickiness(m raft.Message) (effects raft.Effects) {
 	if n.config.DisableQuorumCheck && n.number >= 7 && (n.status.State != part.Leader || m.Term() > raft.Term(n.status.Term)) {
 		effects = n.step(part.ContactTimeout{})
@@ -208,8 +210,8 @@ func (n *partAdapter) notLeader() error {
 	return &raft.NotLeaderError{Leader: raft.ServerID(n.status.LeaderID), Term: raft.Term(n.status.Term)}
 }
 
-// effects translates the effects of one step of the part into those of package raft. reset says that
-// a snapshot in out.Save replaces the whole log.
+// effects translates the effects of one step of the part into those of package raft. If reset is
+// true, a snapshot in out.Save replaces the whole log.
 func (n *partAdapter) effects(out part.Effects, reset bool) (effects raft.Effects) {
 	if s := out.Submitted; s.Index != 0 {
 		effects.Submitted = []raft.Submitted{{FirstIndex: raft.Index(s.Index), Term: raft.Term(s.Term)}}

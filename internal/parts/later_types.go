@@ -61,7 +61,8 @@ func decodeLabel(data []byte) (label raft.Snapshot) {
 	return label
 }
 
-// must panics if err is not nil. The stories and the simulator report a panic as a failure.
+// must panics if err is not nil. The simulator and the scripted tests in docs/stories report a
+// panic as a test failure.
 func must(err error) {
 	if err != nil {
 		panic(err)

@@ -41,7 +41,7 @@ func copyByName(to, from reflect.Value) {
 		for i := range min(from.Len(), to.Len()) {
 			copyByName(to.Index(i), from.Index(i))
 		}
-	case from.Type().Name() == "CMState": // part 6 has no precandidate, so its numbers differ
+	case from.Type().Name() == "CMState": // part 6 has no precandidate, so its states have other numbers; match them by name
 		for fmt.Sprint(to) != fmt.Sprint(from) {
 			to.SetUint(to.Uint() + 1)
 		}

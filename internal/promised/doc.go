@@ -6,8 +6,9 @@
 //	http.txt                 routes and metrics
 //	raftkv.txt, raftlab.txt  commands and flags; their tests are beside the programs
 //
-// Before a release, `make promise` adds what is new. Nothing removes a line. To replace a name, keep
-// it in a file deprecated.go, and mark it "Deprecated:".
+// Before a release, `make promise` adds the new names to the lists. Lines are never removed. To
+// replace a name, keep the old name in a file deprecated.go, and mark it "Deprecated:".
 //
-// testdata/COMMIT has programs that were written against that release. Add more, and never change them.
+// Each folder testdata/COMMIT has programs that were written against the release with that commit.
+// You can add programs, but never change the existing programs.
 package promised

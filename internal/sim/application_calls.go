@@ -8,12 +8,13 @@ import (
 	"raftkv/rafttest/lincheck"
 )
 
-// The calls of applications take the same path through the simulated network as all other calls. But
-// they are not simple operations on one key, so the model checks them (data.go), and they are left
-// out of the history that is checked for linearizability.
+// This file sends the calls of the workloads in applications.go. They take the same path through
+// the simulated network as all other calls. But they are not simple operations on one key, so they
+// are left out of the history that is checked for linearizability. Instead, data.go compares them
+// with a reference implementation of the store.
 
-// write sends a command, and passes its result to the callback then. The result is empty if the
-// client gave up before it got an answer.
+// write sends a command. When the call ends, write passes the result to the callback. The result is
+// empty if the client gave up before it got an answer.
 func (p *program) write(command store.Command, then func(store.Result)) {
 	call := p.newCall(lincheck.Put)
 	call.command = command
@@ -34,8 +35,8 @@ func (p *program) write(command store.Command, then func(store.Result)) {
 	}
 }
 
-// wait sends a watch. When the call ends, the callback then gets the watch that waits for the next
-// change.
+// wait sends a watch request. When the call ends, wait passes to the callback the request with
+// which the client can wait for the next change.
 func (p *program) wait(w *watchCall, then func(next *watchCall)) {
 	call := p.newCall(lincheck.Get)
 	call.watch, call.consistency = w, linearizable
@@ -66,7 +67,8 @@ func (p *program) begin(call *clientCall) {
 // transactions can read.
 const oldFormat = 1
 
-// checkFormat checks that the first entry in a newer format is the operator's upgrade.
+// checkFormat checks that the first log entry in a newer format than oldFormat is the entry with
+// which the simulated operator upgrades the cluster.
 func (s *simulation) checkFormat(e raft.CommitEntry, c *store.Command) {
 	switch {
 	case s.upgradedAt != 0 || e.Command[0] == oldFormat:

@@ -14,7 +14,8 @@ import (
 )
 
 // application is a kind of client workload that uses transactions, TTLs or watches
-// (Profile.Coordination). It repeats one round of work until all faults end.
+// (Profile.Coordination). A client repeats rounds of its workload until the simulator stops
+// injecting faults.
 type application int
 
 const (
@@ -34,7 +35,7 @@ const (
 	leasePrefix   = "lease/"
 	tempPrefix    = "temp/"
 	lockKey       = "lock"
-	fencedKey     = "fenced" // each holder of the lock appends its token
+	fencedKey     = "fenced" // each holder of the lock appends its fencing token to this key
 
 	accounts  = 4
 	overdraft = -100 // the lowest balance; an absent account holds 0
@@ -51,7 +52,8 @@ type program struct {
 	watched *watchCall // the current watch, if the application is watches
 }
 
-// startApplications starts the programs of the plan, and the operator who upgrades the cluster.
+// startApplications starts a client for each application that was drawn for this run, and a further
+// client that acts as the operator and upgrades the cluster.
 func (s *simulation) startApplications() {
 	number := s.plan.clients + 2 + len(s.plan.oddClients)
 	operator := &program{client: s.newClient(number, anonymous), s: s}
@@ -158,12 +160,13 @@ func (p *program) lock(done func()) {
 }
 
 // hold renews the lock and writes under it, until the client loses the lock or unlocks. It checks
-// that the client really holds the lock for as long as kvclient's lease says so.
+// that the lock's key still has the client's token for as long as the client believes that it holds
+// the lock, which is until lease.EndsAt.
 func (p *program) hold(token, ttlMillis uint64, lease retry.Lease, done func()) {
 	s, ttl := p.s, time.Duration(ttlMillis)*time.Millisecond
 	pause := p.random.span(0, ttl/2)
 	if p.random.oneIn(6) {
-		pause += 2 * ttl // the process is stopped, and does not notice
+		pause += 2 * ttl // simulates a process that is paused for longer than the TTL without noticing
 	}
 	s.after(min(pause, max(0, s.healAt-s.now())), func() {
 		if now := s.data.At(math.MaxUint64, lockKey); now.Version != token && s.now() < lease.EndsAt() && s.plan.clockSpeed == nil {
@@ -194,8 +197,9 @@ func (p *program) hold(token, ttlMillis uint64, lease retry.Lease, done func()) 
 	})
 }
 
-// checkApplications checks the final state: the accounts must balance, and no holder of the lock can
-// have written after a later holder.
+// checkApplications checks the final state: the sum of all accounts must be 0, and the fencing
+// tokens in fencedKey must never decrease. A lower token after a higher token would mean that a
+// former holder of the lock has written.
 func (s *simulation) checkApplications() {
 	var accounts []model.Item
 	items, _ := s.finalMembers()[0].store().View().Scan(accountPrefix, "", api.MaxScanLimit, api.MaxScanBytes)
@@ -233,9 +237,10 @@ func (p *program) anyTxn(done func()) {
 	p.write(txn(operations...), func(store.Result) { done() })
 }
 
-// drawWrite returns a random write. also is one more kind to choose from; the caller passes a kind
-// that is allowed only outside a transaction, or only inside one. The conditions use the model's
-// current values, so that most of them hold.
+// drawWrite returns a random write. The last argument adds a kind of write to choose from: the
+// caller passes CAS, which is allowed only outside a transaction, or Check, which is allowed only
+// inside a transaction. The conditions use the keys' current values and versions, so that most of
+// the conditions hold.
 func (p *program) drawWrite(key int, also store.Kind) store.Command {
 	c := store.Command{
 		Kind: pick(p.random, store.KindPut, store.KindPutTTL, store.KindPutTTL, store.KindAppend, store.KindDelete,

@@ -10,17 +10,18 @@ import (
 	"raftkv/rafttest/lincheck"
 )
 
-// The linearizability checker looks at each key separately, so it cannot detect a transaction that is
-// only half applied. This file therefore feeds the servers' log to package model, and checks that
-// each result, each state and each read equals the model's. If the log also respects the real-time
-// order of the calls, the store as a whole is linearizable.
+// The linearizability checker looks at each key separately, so it cannot detect a transaction that
+// is only half applied. This file therefore feeds the servers' log to package model, which is a
+// reference implementation of the store, and checks that each result, each state and each read
+// equals the model's. If the log also respects the real-time order of the calls, the store as a
+// whole is linearizable.
 
 // modelRequest identifies an operation that must be executed at most once in its session.
 type modelRequest struct {
 	client     api.ClientID
-	generation int // of the client's session
+	generation int // distinguishes successive sessions with the same client ID
 	number     uint64
-	position   int // in a batch with an Idempotency-Key
+	position   int // the operation's position in a batch that has one Idempotency-Key for all operations
 }
 
 var modelKinds = map[store.Kind]model.Kind{
@@ -53,8 +54,8 @@ var sessionRefusals = []api.Status{
 	api.StatusSessionExpired, api.StatusBusy, api.StatusStaleRequest, api.StatusWindowExceeded, api.StatusRequestMismatch,
 }
 
-// checkData is called when the first server has applied a command. It applies the command to the
-// model, and compares the results and all keys.
+// checkData is called once for each command, when the first of the servers has applied it. It
+// applies the command to the model, and compares the server's results and keys with the model's.
 func (s *simulation) checkData(n *node, at raft.Index, c *store.Command, a *store.Applied) {
 	for _, key := range s.data.Begin(uint64(at), uint64(c.Stamp)) {
 		s.checkEarlyExpiry(at, key)

@@ -12,8 +12,10 @@ import (
 	"raftkv/raft"
 )
 
-// The model knows only the log time, which comes from the leaders' timestamps. This file compares
-// each expiry with the simulator's true time: a key must expire neither early nor late.
+// Keys expire by the log time, which is a clock that advances with the timestamps that the leaders
+// put into log entries. If no client writes, the leader appends ticks: entries that only advance
+// the log time. Package model knows only the log time. This file compares each expiry with the
+// simulator's true time: a key must expire neither early nor late.
 //
 // A key can expire only while a leader works. So the check for late expiry counts only the time under
 // a steady leader: a leader that is running, has applied all committed entries, and applies new
@@ -28,8 +30,9 @@ const (
 	// the leader still counts as steady.
 	lateByTicks = 100*time.Millisecond + 4*pollInterval
 
-	// lateByChange is the extra delay allowed for each leader change. The log time loses up to a
-	// second since the old leader's last tick, and the new leader must commit a tick of its own.
+	// lateByChange is the extra delay allowed for each leader change. A new leader continues the log
+	// time from the last timestamp in the log, which can be up to a second old, and the new leader
+	// must commit a tick of its own.
 	lateByChange = time.Second + replica.TickInterval + 2*pollInterval
 
 	// lateByRefusal is the extra delay allowed for each tick that Raft refuses: the time until the
@@ -52,7 +55,7 @@ type steadiness struct {
 	refusals int           // how many ticks Raft has refused
 }
 
-// firstSend is when a client first sent a write, and what it asked for.
+// firstSend records when a client first sent a write, and a description of that write.
 type firstSend struct {
 	at   time.Duration
 	text string
@@ -124,8 +127,8 @@ func (s *simulation) checkEarlyExpiry(at raft.Index, key string) {
 }
 
 // pollForLateExpiry runs once per pollInterval. If the leader was steady for the whole interval, it
-// adds the interval to the steady time, and checks that no key has outlived its TTL. term is the term
-// of the last steady leader.
+// adds the interval to the steady time, and checks that no key has outlived its TTL by more than
+// the allowed delay. The argument is the term of the last steady leader.
 func (s *simulation) pollForLateExpiry(term raft.Term) {
 	began, leader := s.now(), s.latestLeader()
 	if leader == nil || !leader.service.replica.Ready() || int(leader.store().AppliedIndex()) < len(s.applied)-1 {

@@ -12,8 +12,8 @@ func ForPart(part int) Profile {
 	return Profile{Name: fmt.Sprint("part", part), Clients: true, Crashes: true, Part: part}
 }
 
-// drawPart is drawFeatures for a part of the tutorial. Each seed uses every feature that the part
-// has.
+// drawPart chooses the random settings of a run for a part of the tutorial, in place of
+// drawFeatures. Every run uses all features that the part has.
 func (d *plan) drawPart(s *rng, part int) {
 	const ms = time.Millisecond
 	d.snapshotBytes = pick(s, 100, 300, 1000, 3000)
@@ -36,8 +36,9 @@ func (d *plan) drawPart(s *rng, part int) {
 	}
 }
 
-// changeVoters is changeMembers for part 8, where one request can make any set of servers the voters.
-// There are no learners: the leader itself waits until the new servers have caught up.
+// changeVoters asks a leader of part 8 to make a random set of servers the voters. It takes the
+// place of changeMembers, because part 8 can switch to any set of voters with one request, and has
+// no learners: the leader itself waits until the new servers have caught up.
 func (s *simulation) changeVoters(leader *node, random *rng) {
 	var all []raft.ServerID
 	for _, n := range s.nodes {

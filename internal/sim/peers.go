@@ -29,7 +29,8 @@ type diskReport struct {
 	full    bool
 }
 
-// drawTimeouts gives the servers different election timeouts, in half of the seeds with leases.
+// drawTimeouts gives the servers different election timeouts, in half of the runs that use lease
+// reads.
 func (d *plan) drawTimeouts(s *rng) {
 	if d.readMix[underLease] > 0 && s.oneIn(2) {
 		for i := range d.clockRate {
@@ -38,9 +39,10 @@ func (d *plan) drawTimeouts(s *rng) {
 	}
 }
 
-// viewOf returns the view of a server's loop. When the faults end, the simulator resets all timers to
-// the same length without restarting the servers. A real server's timeout cannot change while it
-// runs, so the view reports the shorter of the old and the new timeout.
+// viewOf returns the status that a server's Raft loop publishes. When the simulator stops injecting
+// faults, it gives all servers the same election timeout without restarting them. A real server's
+// timeout cannot change while it runs, so viewOf reports the shorter of the old and the new
+// timeout.
 func (s *simulation) viewOf(n *node) *loop.View {
 	view := n.view
 	view.ElectionTimeout = min(view.ElectionTimeout, s.plan.electionTimeout*time.Duration(s.plan.clockRate[n.index])/1000)
@@ -82,10 +84,11 @@ func (s *simulation) pollPeers(n *node) {
 	})
 }
 
-// updateRefusalRules sets canRefuse and mustRefuse by the rule in docs/operate.md. In a joint
-// configuration the rule applies to the old and the new voters separately. The leader must refuse if
-// recent reports show that no majority has free disk space. It can refuse only if some voter has
-// reported a full disk, and the voters that are neither full nor silent are not a majority.
+// updateRefusalRules sets canRefuse and mustRefuse by the rule in docs/operate.md. The leader must
+// refuse if recent reports show that no majority has free disk space. It can refuse only if some
+// voter has reported a full disk, and the voters that have free disk space and still answer the
+// leader are not a majority. In a joint configuration the rule applies to the old and the new
+// voters separately.
 func (l *peerLedger) updateRefusalRules(view *loop.View, now time.Duration) {
 	l.canRefuse, l.mustRefuse = false, false
 	if view.Status.State != raft.Leader {

@@ -20,21 +20,21 @@ import (
 type limitsLedger struct {
 	submitted    map[string]submittedAttempt        // by the encoded command
 	executed     map[store.Identity]executedAttempt // the latest execution of each write
-	notAppliedAt map[store.Identity]int64           // for each write, when its latest attempt that got DiskFull and not_applied arrived
+	notAppliedAt map[store.Identity]int64           // for each write: the latest arrival time of an attempt that was answered with DiskFull and not_applied
 	memory       store.Memory                       // the memory in use after the last applied entry
 	refusal      *fullRefusal                       // the latest refusal; nil once a leader accepts a growing write again
 }
 
 // submittedAttempt is a command that a leader has given to Raft.
 type submittedAttempt struct {
-	arrived int64    // when the leader got the request, which can be long before it submits the command
-	short   shortage // what the leader lacked then; if anything, the command must not grow the store
+	arrived int64    // the logical time (simulation.tick) at which the leader got the request; it can submit the command much later
+	short   shortage // what the leader was short of when it submitted the command; with a shortage, the command must not grow the store
 }
 
 type executedAttempt struct {
 	index      raft.Index
 	arrived    int64 // see submittedAttempt
-	generation int   // of its session
+	generation int   // distinguishes successive sessions with the same client ID
 }
 
 type fullRefusal struct {
@@ -64,8 +64,8 @@ func (d *plan) drawLimits(s *rng) {
 	d.drawTimeouts(s)
 }
 
-// roomOf returns a server's memory limit and free disk space. After all faults have ended it returns
-// the zero value, which means no limits.
+// roomOf returns a server's memory limit and free disk space. It returns the zero value, which
+// means no limits, without Profile.Limits and after the simulator has stopped injecting faults.
 func (s *simulation) roomOf(n *node) replica.Room {
 	if !s.profile.Limits || s.healed {
 		return replica.Room{}
@@ -137,9 +137,10 @@ func writesOf(c *store.Command) []store.Command {
 	return []store.Command{*c}
 }
 
-// noteSubmitted records a command that a leader submits to Raft for a request. It returns false if
-// the command is not the request's own command, but the read that the leader submits in order to wait
-// for earlier attempts that are still in flight.
+// noteSubmitted records a command that a leader submits to Raft for a request. Before a leader
+// refuses a write, it can submit a read in order to wait for earlier attempts of that write that
+// are still in flight. noteSubmitted returns false for such a read, and true for the request's own
+// command.
 func (s *simulation) noteSubmitted(n *node, r *request, command []byte) (own bool) {
 	if !s.profile.Limits {
 		return true
@@ -225,9 +226,9 @@ func (s *simulation) countAdmitted(n *node, short shortage) {
 	}
 }
 
-// checkRefusal checks a DiskFull answer. The leader must really be short of memory or disk space, and
-// the command must be able to grow the store. If the outcome is not_applied, that must also be true
-// of every attempt of the same write that reached a leader before this attempt.
+// checkRefusal checks a DiskFull answer. The leader must really be short of memory or disk space,
+// and the command must be able to grow the store. The outcome not_applied is correct only if no
+// attempt of the same write that reached a leader before this attempt has been applied.
 func (s *simulation) checkRefusal(n *node, r *request, outcome api.Outcome) {
 	short := s.shortageOf(n)
 	switch {
@@ -266,8 +267,9 @@ func (s *simulation) checkRefusal(n *node, r *request, outcome api.Outcome) {
 	}
 }
 
-// allowedWhenFull reports whether a full store must accept a command. Renewing a key can add a TTL,
-// which takes memory. But the lock's key always has a TTL already, so its renewal is allowed.
+// allowedWhenFull reports whether a full store must accept a command. In general a full store can
+// refuse a renewal, because renewing a key without a TTL adds a TTL, which takes memory. But
+// lockKey always has a TTL already, so a full store must accept its renewal.
 func allowedWhenFull(c store.Command) bool {
 	switch c.Kind {
 	case store.KindBatch, store.KindTxn:
@@ -279,10 +281,10 @@ func allowedWhenFull(c store.Command) bool {
 	}
 }
 
-// checkStored checks an entry when the first server applies it. If the leader was short of memory or
-// disk space when it submitted the entry, the entry must not add keys, and with a shortage of memory
-// it must not add TTLs either. Also, no later attempt of the same write can have been answered with
-// not_applied.
+// checkStored checks an entry when the first of the servers applies it. If the leader was short of
+// memory or disk space when it submitted the entry, the entry must not add keys, and with a
+// shortage of memory it must not add TTLs either. It is also a failure if a later attempt of the
+// same write was answered with not_applied, because this entry makes that answer wrong.
 func (s *simulation) checkStored(n *node, e raft.CommitEntry, c *store.Command, result *store.Applied) {
 	before, now := s.room.memory, n.store().Memory()
 	s.room.memory = now

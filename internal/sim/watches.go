@@ -15,7 +15,7 @@ import (
 // watchCall is a client's watch request, with the state that the client has last seen.
 type watchCall struct {
 	request api.WatchRequest
-	items   []model.Item // the state that request.Tag identifies
+	items   []model.Item // the items in the previous response, whose tag is request.Tag
 }
 
 func (c *watchCall) String() string {
@@ -50,7 +50,7 @@ type serverWatch struct {
 	reading        bool
 	woken          bool
 	timeIsUp       bool
-	minAnswerIndex raft.Index // the highest index in any client's answer when the wait timed out; 0 before that
+	minAnswerIndex raft.Index // the highest index at which any call was answered before the wait timed out; 0 until the timeout
 }
 
 // handleWatch is called when a watch reaches a server.

@@ -18,9 +18,9 @@ type snapshot struct {
 	LastRequestIDPerClient map[int64]int64
 }
 
-// compactIfDue gives Raft a snapshot if there are enough entries since the last one. index
-// is the entry that was applied last. The caller holds kvs.mu, so the state is exactly that
-// of this index.
+// compactIfDue gives Raft a snapshot if enough entries were applied since the last
+// snapshot. index is the entry that was applied last. The caller holds kvs.mu, so the
+// snapshot has exactly the state after that entry.
 func (kvs *KVService) compactIfDue(index raft.Index) {
 	if index >= kvs.snapshotIndex+max(kvs.SnapshotEvery, 1) {
 		kvs.kvlog("takes a snapshot up to entry %d", index)
@@ -41,8 +41,8 @@ func (kvs *KVService) takeSnapshot() []byte {
 	return data
 }
 
-// restoreSnapshot replaces the state with that of a snapshot. Like decodeCommand, it panics
-// if it cannot read it.
+// restoreSnapshot replaces the state with that of a snapshot. Like decodeCommand, it
+// panics if it cannot decode the data.
 func (kvs *KVService) restoreSnapshot(entry raft.CommitEntry) {
 	var s snapshot
 	if err := json.Unmarshal(entry.Command, &s); err != nil {
@@ -55,9 +55,10 @@ func (kvs *KVService) restoreSnapshot(entry raft.CommitEntry) {
 	maps.Copy(kvs.lastRequestIDPerClient, s.LastRequestIDPerClient)
 }
 
-// dropCoveredSubscriptions ends the wait for entries that a snapshot can cover. term is that
-// of the snapshot's last entry. This server will never see those entries, so it cannot know
-// their results. The client asks again, and carryOutOnce recognises the retry.
+// dropCoveredSubscriptions ends the wait for entries that a snapshot can cover. The
+// argument is the term of the snapshot's last entry. This server will never see the
+// covered entries, so it cannot know their results. The client asks again, and
+// carryOutOnce recognises the retry.
 func (kvs *KVService) dropCoveredSubscriptions(term raft.Term) {
 	for sub := range kvs.commitSubs {
 		if sub.term <= term {

@@ -47,8 +47,9 @@ func (kvs *KVService) createReadSubscription(key string, index raft.Index) *read
 	return sub
 }
 
-// answerReads answers the gets whose read index the store has applied (READ-3). A snapshot
-// can jump over that index. The caller holds kvs.mu.
+// answerReads answers the gets whose read index the store has applied (READ-3). A
+// snapshot can take lastApplied past a read index, so the test is not for equality. The
+// caller holds kvs.mu.
 func (kvs *KVService) answerReads() {
 	for sub := range kvs.readSubs {
 		if sub.index <= kvs.lastApplied {

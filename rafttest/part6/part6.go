@@ -8,8 +8,8 @@ import (
 	"raftkv/rafttest"
 )
 
-// snapshotEvery is the number of entries between two snapshots. It is small, so that short
-// stories have snapshots too.
+// snapshotEvery is the number of entries between two snapshots. It is small, so that even short
+// tests take snapshots.
 const snapshotEvery = 5
 
 // Node is one server, and the disk that survives its crashes.
@@ -22,15 +22,16 @@ type Node struct {
 
 // machine is the part of a Node's state machine that makes and restores snapshots.
 type machine interface {
-	// due returns the snapshot with which the log should be compacted next. Its Index is 0 if there
-	// is none.
+	// due returns the snapshot with which the log should be compacted next. The result's Index is 0
+	// if no snapshot is due.
 	due(now raft.Status) raft.Compact
 
 	// restore replaces the state with a snapshot.
 	restore(snapshot raft.CommitEntry)
 }
 
-// counter is the machine of a Node without a service. Its state is the number of entries.
+// counter is the state machine of a Node that has no key/value service. Its state is the number of
+// applied entries.
 type counter struct{}
 
 func (counter) state(index raft.Index) []byte { return fmt.Appendf(nil, "%d entries", index) }
@@ -122,7 +123,7 @@ func (n Node) effects(out raft.Effects) rafttest.Effects {
 	}
 	for _, entry := range out.Commit {
 		if entry.Kind == raft.EntrySnapshot {
-			n.machine.restore(entry) // rafttest has applied all entries of earlier steps
+			n.machine.restore(entry) // safe here, because rafttest has already applied all entries of earlier steps
 		} else {
 			e.Commit = append(e.Commit, rafttest.At(entry.Index, entry.Term, entry.Command))
 		}

@@ -13,9 +13,9 @@ type Service struct {
 	link *link
 }
 
-// link connects a service to its Node. To the service it is the Raft, and to the Node it is the state
-// machine. The service calls its Raft in the middle of a request, so link keeps the effects of that
-// call until Service.Call can return them.
+// link connects a key/value service to its Node. The service uses link as its Raft, and the Node
+// uses link as its state machine. The service calls its Raft in the middle of a request, so link
+// keeps the effects of that call until Service.Call can return them.
 type link struct {
 	node     Node
 	kvs      kvservice.Virtual

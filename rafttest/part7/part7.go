@@ -9,8 +9,8 @@ import (
 	"raftkv/rafttest"
 )
 
-// snapshotEvery is the number of entries between two snapshots. It is small, so that short
-// stories have snapshots too.
+// snapshotEvery is the number of entries between two snapshots. It is small, so that even short
+// tests take snapshots.
 const snapshotEvery = 5
 
 // Node is one server, and the disk that survives its crashes.
@@ -22,7 +22,7 @@ type Node struct {
 	reads   *reads
 }
 
-// reads are the reads of a Node that have no answer yet.
+// reads tracks the read requests of a Node that have no answer yet.
 type reads struct {
 	now     func() time.Duration
 	last    raft.ReadID
@@ -31,15 +31,16 @@ type reads struct {
 
 // machine is the part of a Node's state machine that makes and restores snapshots.
 type machine interface {
-	// due returns the snapshot with which the log should be compacted next. Its Index is 0 if there
-	// is none.
+	// due returns the snapshot with which the log should be compacted next. The result's Index is 0
+	// if no snapshot is due.
 	due(now raft.Status) raft.Compact
 
 	// restore replaces the state with a snapshot.
 	restore(snapshot raft.CommitEntry)
 }
 
-// counter is the machine of a Node without a service. Its state is the number of entries.
+// counter is the state machine of a Node that has no key/value service. Its state is the number of
+// applied entries.
 type counter struct{}
 
 func (counter) state(index raft.Index) []byte { return fmt.Appendf(nil, "%d entries", index) }
@@ -68,7 +69,7 @@ func start(id raft.ServerID, peerIDs []raft.ServerID, disk *raft.MapStorage, m m
 	cm, out := raft.NewConsensusModule(id, peerIDs, saved)
 	n := Node{cm: cm, disk: disk, machine: m, watch: new(func(raft.Effects))}
 	n.reads = &reads{
-		now:     func() time.Duration { return 0 }, // until UseClock
+		now:     func() time.Duration { return 0 }, // until UseClock sets the real function
 		waiting: map[raft.ReadID]chan raft.ReadResult{},
 	}
 	return n, n.effects(out)
@@ -150,7 +151,7 @@ func (n Node) effects(out raft.Effects) rafttest.Effects {
 	}
 	for _, entry := range out.Commit {
 		if entry.Kind == raft.EntrySnapshot {
-			n.machine.restore(entry) // rafttest has applied all entries of earlier steps
+			n.machine.restore(entry) // safe here, because rafttest has already applied all entries of earlier steps
 		} else {
 			e.Commit = append(e.Commit, rafttest.At(entry.Index, entry.Term, entry.Command))
 		}

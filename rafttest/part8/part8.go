@@ -10,8 +10,8 @@ import (
 	"raftkv/rafttest"
 )
 
-// snapshotEvery is the number of entries between two snapshots. It is small, so that short
-// stories have snapshots too.
+// snapshotEvery is the number of entries between two snapshots. It is small, so that even short
+// tests take snapshots.
 const snapshotEvery = 5
 
 // Node is one server, and the disk that survives its crashes.
@@ -23,7 +23,7 @@ type Node struct {
 	reads   *reads
 }
 
-// reads are the reads of a Node that have no answer yet.
+// reads tracks the read requests of a Node that have no answer yet.
 type reads struct {
 	now     func() time.Duration
 	last    raft.ReadID
@@ -32,15 +32,16 @@ type reads struct {
 
 // machine is the part of a Node's state machine that makes and restores snapshots.
 type machine interface {
-	// due returns the snapshot with which the log should be compacted next. Its Index is 0 if there
-	// is none.
+	// due returns the snapshot with which the log should be compacted next. The result's Index is 0
+	// if no snapshot is due.
 	due(now raft.Status) raft.Compact
 
 	// restore replaces the state with a snapshot.
 	restore(snapshot raft.CommitEntry)
 }
 
-// counter is the machine of a Node without a service. Its state is the number of entries.
+// counter is the state machine of a Node that has no key/value service. Its state is the number of
+// applied entries.
 type counter struct{}
 
 func (counter) state(index raft.Index) []byte { return fmt.Appendf(nil, "%d entries", index) }
@@ -64,8 +65,8 @@ func NewNode(id raft.ServerID, peerIDs []raft.ServerID, disk *raft.MapStorage) (
 	return start(id, append([]raft.ServerID{id}, peerIDs...), disk, counter{})
 }
 
-// NewNodeOf is NewNode, but only the founders are voters at first. The other servers wait
-// until they are added: rafttest.New(t, 5, part8.NewNodeOf(1, 2, 3)).
+// NewNodeOf is like NewNode, but only the servers named in founders are voters at first. The other
+// servers wait until they are added: rafttest.New(t, 5, part8.NewNodeOf(1, 2, 3)).
 func NewNodeOf(founders ...raft.ServerID) rafttest.Start[raft.ServerID, raft.MapStorage, Node] {
 	return func(id raft.ServerID, _ []raft.ServerID, disk *raft.MapStorage) (Node, rafttest.Effects) {
 		return start(id, founders, disk, counter{})
@@ -77,7 +78,7 @@ func start(id raft.ServerID, founders []raft.ServerID, disk *raft.MapStorage, m 
 	cm, out := raft.NewConsensusModule(id, founders, saved)
 	n := Node{cm: cm, disk: disk, machine: m, watch: new(func(raft.Effects))}
 	n.reads = &reads{
-		now:     func() time.Duration { return 0 }, // until UseClock
+		now:     func() time.Duration { return 0 }, // until UseClock sets the real function
 		waiting: map[raft.ReadID]chan raft.ReadResult{},
 	}
 	return n, n.effects(out)
@@ -112,8 +113,8 @@ func (n Node) ChangeConfiguration(voters []int) (rafttest.Effects, error) {
 	return n.effects(out), out.ChangeErr
 }
 
-// Configuration returns the configuration that the server uses. If the log has a later one,
-// or no longer has this one, the test fails (CONF-1).
+// Configuration returns the configuration that the server uses. The test fails if that is not the
+// latest configuration in the server's log (rule CONF-1 in docs/figure2.md).
 func (n Node) Configuration() rafttest.Configuration {
 	s := n.cm.Status()
 	for i := s.LastIndex; i > s.SnapshotIndex && i >= s.ConfigurationIndex; i-- {
@@ -202,7 +203,7 @@ func (n Node) effects(out raft.Effects) rafttest.Effects {
 	}
 	for _, entry := range out.Commit {
 		if entry.Kind == raft.EntrySnapshot {
-			n.machine.restore(entry) // rafttest has applied all entries of earlier steps
+			n.machine.restore(entry) // safe here, because rafttest has already applied all entries of earlier steps
 		} else {
 			e.Commit = append(e.Commit, rafttest.At(entry.Index, entry.Term, entry.Command))
 		}

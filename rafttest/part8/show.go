@@ -5,7 +5,8 @@ import (
 	"raftkv/rafttest"
 )
 
-// ConfigurationAt returns the configuration in an entry of the log. ok is false if there is none.
+// ConfigurationAt returns the configuration in the log entry at an index. ok is false if the log
+// has no configuration entry at that index.
 func (n Node) ConfigurationAt(index int) (c rafttest.Configuration, ok bool) {
 	e, _ := n.cm.Entry(raft.Index(index))
 	c = rafttest.Configuration{Index: index, Voters: convert[int](e.Configuration.Voters), OldVoters: convert[int](e.Configuration.OldVoters)}

@@ -1,6 +1,8 @@
 // Package app implements the applications of docs/recipes.md as a client process that can be killed
-// at any time. The process reads a [Job] from each line of its input, and writes a [Reply] for it. It
-// keeps no state across a restart: package chaos gives the same job to the next process.
+// at any time. The process reads a [Job] from each line of its input, and writes a [Reply] for it.
+// It keeps no state across a restart: package chaos gives an interrupted job to the next process.
+// The exception is an Increment, which is not repeated, because the next process does not hold the
+// lock.
 package app
 
 import (
@@ -23,21 +25,21 @@ type Task string
 const (
 	Transfer  Task = "transfer"  // move Amount from the account From to the account To
 	Audit     Task = "audit"     // wait for the next state of the accounts
-	Count     Task = "count"     // add 1 to the counter; Number is the sum
-	Lock      Task = "lock"      // take the lock and read the guarded number; Number is the token
-	Increment Task = "increment" // write the guarded number plus 1, and unlock
+	Count     Task = "count"     // add 1 to the counter; Reply.Number is the new value
+	Lock      Task = "lock"      // take the lock and read the key Guarded; Reply.Number is the fencing token
+	Increment Task = "increment" // write the number that Lock has read, plus 1, to the key Guarded, and unlock
 	Configure Task = "configure" // set all keys of the configuration to Amount
 	Follow    Task = "follow"    // wait for the next state of the configuration
 	Produce   Task = "produce"   // put ID into the queue
-	Consume   Task = "consume"   // take the head of the queue, and add 1 to its result
+	Consume   Task = "consume"   // remove the head of the queue, and add 1 to that job's key under Results
 )
 
 // The keys, and the prefixes of keys.
 const (
 	Accounts   = "app/account/"
 	Counter    = "app/counter"
-	Guarded    = "app/locked/number"     // read and written again under the lock
-	Increments = "app/locked/increments" // counts these writes
+	Guarded    = "app/locked/number"     // a number that only the holder of the lock reads and increments
+	Increments = "app/locked/increments" // counts the writes to Guarded
 	Settings   = "app/config/"
 	Queue      = "app/queue/"
 	Results    = "app/result/"
@@ -70,11 +72,11 @@ type Reply struct {
 type process struct {
 	kv      *kvclient.KVClient
 	lock    *kvclient.Lock
-	guarded int64 // as read under the lock
+	guarded int64 // the value of the key Guarded when this process took the lock
 	watch   func() ([]api.Item, error, bool)
 }
 
-// Serve does jobs until in ends.
+// Serve reads jobs from the reader and writes a reply for each, until the input ends.
 func Serve(endpoints []string, in io.Reader, out io.Writer) error {
 	p := process{kv: kvclient.New(endpoints)}
 	defer p.kv.Close()
@@ -108,7 +110,8 @@ func Serve(endpoints []string, in io.Reader, out io.Writer) error {
 func (p *process) do(ctx context.Context, job Job) (Reply, error) {
 	switch job.Task {
 	case Transfer:
-		// The debit comes last, so that a refusal must also stop the credit.
+		// The debit comes last in order to test atomicity: if the debit is refused, the credit before
+		// it must not be applied either.
 		result, err := p.kv.Txn(ctx, []kvclient.Write{
 			{Op: kvclient.OpAdd, Key: job.To, Amount: job.Amount},
 			{Op: kvclient.OpAdd, Key: job.From, Amount: -job.Amount, Min: new(int64(0))},

@@ -27,17 +27,17 @@ type cluster struct {
 	err     error // the first thing that went wrong
 }
 
-// server is one machine. disk and snapshot survive a crash.
+// server is one machine. The fields disk and snapshot survive a crash.
 type server struct {
 	id       raft.ServerID
 	disk     *storage.MapStorage
-	snapshot []byte        // of the store; nil if there is none
+	snapshot []byte        // the latest snapshot of the store; nil if there is none
 	offset   time.Duration // how far its clock has jumped
 
 	module *raft.ConsensusModule // nil while it is down
 	store  *store.Store
 	stamps once.Clock
-	leads  raft.Term // the term in which it has applied its own first entry
+	leads  raft.Term // the latest term in which the server, as leader, has applied an entry of that term
 }
 
 func newCluster() *cluster {
@@ -59,7 +59,7 @@ func (c *cluster) failed(err error) bool {
 
 func (c *cluster) after(d time.Duration, f func()) { c.clock.Schedule(c.clock.Now()+d, f) }
 
-// runUntil runs events until done is true or something has gone wrong.
+// runUntil runs events until the condition is true or an error was recorded.
 func (c *cluster) runUntil(done func() bool) {
 	for c.err == nil && !done() {
 		c.clock.Step()()
@@ -166,7 +166,9 @@ func (c *cluster) leader() *server {
 	return nil
 }
 
-// logTime returns the time of the log as the leader knows it, and 0 without a leader.
+// logTime returns the log time as the leader knows it, or 0 if there is no leader. The log time is
+// the clock by which sessions expire; it advances with the timestamps that leaders put into
+// commands.
 func (c *cluster) logTime() time.Duration {
 	s := c.leader()
 	if s == nil {

@@ -15,11 +15,11 @@ import (
 	"raftkv/once"
 )
 
-// play is one run of the script.
+// play is one run of the script in [Play].
 type play struct {
 	*cluster
 	w      io.Writer
-	first  map[string]store.Command // the write of each client
+	first  map[string]store.Command // each client's only write, which the client later retries
 	nonces uint64
 }
 
@@ -36,7 +36,7 @@ func Play(w io.Writer) error {
 	const h, m = time.Hour, time.Minute
 	const ok, expired = api.StatusOK, api.StatusSessionExpired
 	for _, step := range []struct {
-		at time.Duration // in log time
+		at time.Duration // in log time, see cluster.logTime
 		do func()
 	}{
 		{0, func() { p.write("anna", "an issued id", store.NewIssuedID(strings.Repeat("A", 26))) }},
@@ -84,7 +84,7 @@ func (p *play) others() {
 	})
 }
 
-// write lets a client write for the first time.
+// write sends a client's write for the first time.
 func (p *play) write(who, with string, id api.ClientID) {
 	if store.IsIssued(id) {
 		p.execute(store.Command{Kind: store.KindOpenSession, ClientID: id, Nonce: p.nonce()})
@@ -93,7 +93,8 @@ func (p *play) write(who, with string, id api.ClientID) {
 	p.ask(who, fmt.Sprintf("%s, %s, appends", who, with), api.StatusOK, false)
 }
 
-// again lets a client send its write once more.
+// again returns a function that retries a client's write, and expects this status and this value of
+// Duplicate.
 func (p *play) again(who string, status api.Status, duplicate bool) func() {
 	return func() { p.ask(who, who+" asks again", status, duplicate) }
 }
@@ -151,7 +152,8 @@ func (p *play) clockBack() {
 	p.line(fmt.Sprintf("the clock of server %d, which leads, goes back an hour", s.id), "")
 }
 
-// line prints a row when all servers have applied the same entries, and compares their states.
+// line waits until all servers have applied the same entries. Then it checks that their states are
+// equal, and prints a row of the table.
 func (p *play) line(what, answer string) {
 	p.runUntil(func() bool {
 		leader := p.leader()

@@ -1,6 +1,6 @@
-// Package mutants grades students' own tests. It runs them against a part with
-// bugs in it, of which they should find many, and against correct variants of
-// the part, on which they must not fail.
+// Package mutants grades the tests that students write. It runs the tests against a part of the
+// tutorial with injected bugs, of which the tests should find many. It also runs them against
+// correct variants of the part, on which the tests must pass.
 //
 //	student.go  the tests and stories of a folder
 //	gate.go     what they must not contain

@@ -16,8 +16,8 @@ import (
 // there is none. It skips a file with a syntax error, because the compiler reports that better.
 //
 // It refuses everything that could act outside the package: access to the operating system or the
-// network, unsafe pointers, and code that runs before the first check. A part of the course is only
-// an algorithm, so it needs none of these.
+// network, unsafe pointers, and code that runs before the first test. The submission tests an
+// algorithm in virtual time, so it needs none of these.
 func inspect(files map[string][]byte, imports []string) string {
 	var names []string
 	for name := range files {
@@ -112,8 +112,8 @@ func (i *inspector) comment(c *ast.Comment) {
 }
 
 // initialValues refuses initializers of package-level variables that could run the student's code,
-// because they run before the first check, like init. A call is allowed only if it calls an imported
-// package or a builtin, and passes nothing through which that could call back.
+// because they run before the first test, like init. A call is allowed only if it calls an imported
+// package or a builtin, and if no argument lets the callee run the student's code.
 func (i *inspector) initialValues(f *ast.File) {
 	imported := map[string]bool{}
 	for _, spec := range f.Imports {
@@ -151,8 +151,8 @@ func calls(e ast.Expr) bool {
 	return found
 }
 
-// harmless are the names that a call in an initial value may use: they run
-// nothing of the student's.
+// harmless lists the names that a call in an initializer can use, because they cannot run the
+// student's code.
 var harmless = []string{
 	"make", "new", "len", "cap", "append", "min", "max", "nil", "true", "false", "string", "byte", "rune", "bool", "any", "error",
 	"int", "int8", "int16", "int32", "int64", "uint", "uint8", "uint16", "uint32", "uint64", "float64",

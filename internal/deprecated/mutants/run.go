@@ -20,23 +20,24 @@ import (
 
 // Options say what to run.
 type Options struct {
-	Root string   // of the repository
+	Root string   // the root folder of the repository
 	Part string   // "part1" to "part5"
-	Dir  string   // of the student's tests
-	Bugs []string // only these, by name; nil for all that apply to the part
-	Jobs int      // how many at the same time; at least 1
+	Dir  string   // the folder with the student's tests
+	Bugs []string // the names of the bugs to try; nil means all bugs that apply to the part
+	Jobs int      // how many targets are built and tested at the same time; 0 means 1
 }
 
-// Target is something that the tests were run against.
+// Target is a version of a part that the tests are run against: the solution, a correct variant, or
+// the solution with a bug.
 type Target struct {
 	Name  string `json:"name"`
 	Title string `json:"title"`
 
-	// Failed are the tests that failed, with the first line of why.
+	// Failed lists the tests that failed, each with the first line of its failure message.
 	Failed []Failure `json:"failed,omitempty"`
 
 	right   bool // a correct variant, or the solution itself
-	letter  bool // follows Figure 2 exactly, which stories need because they name terms and indexes
+	letter  bool // true if the target follows Figure 2 exactly; stories (scripted runs) need that, because they name terms and indexes
 	changed map[string]string
 }
 
@@ -59,12 +60,12 @@ type Result struct {
 	// Alarms are the correct variants on which tests failed.
 	Alarms []Target `json:"false_alarms"`
 
-	Variants int `json:"variants"` // how many correct ones there were, the solution among them
+	Variants int `json:"variants"` // the number of correct variants, including the solution
 }
 
-// Run runs a student's tests against everything that Targets returns. It needs
-// the sources of the repository and the go command. The error is a sentence for
-// the student if the tests cannot be run on the solution at all.
+// Run runs a student's tests against everything that Targets returns. It needs the sources of the
+// repository and the go command. If the tests cannot be run on the solution at all, the error tells
+// the student why.
 func Run(ctx context.Context, o Options) (Result, error) {
 	targets, err := Targets(o.Root, o.Part)
 	if err != nil {
@@ -95,7 +96,8 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	defer cancel(nil)
 
 	r := runner{o: o, p: p, s: s, dir: dir}
-	// The solution first: if the tests do not compile, one message is enough.
+	// Run the solution first, so that tests that do not compile give one error and not one for each
+	// target.
 	if err := r.run(ctx, &targets[0]); err != nil {
 		return Result{}, err
 	}
@@ -167,7 +169,7 @@ func sum(part string, tests []string, targets []Target) Result {
 	return r
 }
 
-// runner is one call of Run.
+// runner holds the state of one call of Run.
 type runner struct {
 	o   Options
 	p   part

@@ -25,7 +25,8 @@ var testImports = []string{
 	"raftkv/rafttest",
 }
 
-// A skeleton of the release 88035eb has a small stand-in for testify. Here its tests get the real one.
+// The lab skeletons of release 0.1 (commit 88035eb) have a small substitute for testify. The
+// function read replaces its import with the real testify.
 const (
 	shippedRequire = `"raftkv/internal/require"`
 	testify        = `"github.com/stretchr/testify/require"`
@@ -34,16 +35,16 @@ const (
 // student is a student's submission.
 type student struct {
 	files   map[string][]byte // test files, by name
-	stories map[string]string // scenarios, by name
-	tests   []string          // the names of all tests, the stories' among them
+	stories map[string]string // scripted runs in the format of package scenario, by name
+	tests   []string          // the names of all tests, including a subtest for each story
 }
 
 // storyTest is the name of the generated test that plays the student's stories.
 const storyTest = "TestStudentStory"
 
-// read takes the tests (*_test.go) and the scenarios (*.txt) of a folder, and of
-// a folder scenarios in it. Files with the names of the part's own tests are
-// ours and are left out.
+// read reads the tests (*_test.go) and the stories (*.txt) in a folder, and the stories in its
+// subfolder "scenarios". It skips files that have the name of one of the part's own tests, because
+// the student has not written those.
 func read(dir string, p part) (student, error) {
 	s := student{files: map[string][]byte{}, stories: map[string]string{}}
 	for _, pattern := range []string{"*_test.go", "*.txt", "scenarios/*.txt"} {

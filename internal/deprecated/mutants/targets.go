@@ -16,8 +16,8 @@ import (
 type part struct {
 	dir, pkg string
 	imports  []string // what its tests can import besides testImports
-	core     string   // its function in package parts; "" for a service
-	volatile bool     // nothing survives a crash
+	core     string   // the name of its constructor in package parts; "" if the part is a key/value service
+	volatile bool     // true if the part saves nothing, so no state survives a crash
 	variants []string // correct changes: PART/NAME for internal/labs/PART/variants/NAME.txt
 	ownTests []string // the names of its own test files
 }
@@ -50,22 +50,24 @@ var parts = map[string]part{
 	},
 }
 
-// The tests of a student are in the part's package. Its adapter gives them NewNode or NewService.
+// A student's tests are compiled in the part's package. An adapter file for each part gives them
+// the function NewNode or NewService.
 //
 //go:embed adapters
 var adapters embed.FS
 
 const adapterFile = "adapter_rafttest_test.go"
 
-// formerTests are our files in a skeleton of the release 88035eb.
+// formerTests are the test files that came with the lab skeletons of release 0.1 (commit 88035eb).
 var formerTests = []string{adapterFile, "adapter_test.go"}
 
-// withoutStories are the variants that stories cannot judge, because stories name terms and entries
-// by their numbers.
+// withoutStories lists the correct variants on which a student's stories (scripted runs) are not
+// played. A story names terms and entries by their numbers, and these variants choose other terms
+// or send other entries.
 var withoutStories = []string{"terms-skip-numbers", "begins-at-the-beginning"}
 
-// unseen are the files of the parts that rafttest does not run: goroutines, the clock, HTTP and
-// the real client. No test in virtual time can find a bug in them.
+// unseen lists the files of the parts that rafttest does not run, because they use goroutines, the
+// clock, HTTP or the real client. No test in virtual time can find a bug in these files.
 var unseen = []string{"/server.go", "/handlers.go", "/api/api.go", "/kvclient/kvclient.go"}
 
 // unseenBugs are in files that rafttest runs, but they show only with concurrent goroutines.
@@ -112,7 +114,8 @@ func Targets(root, name string) ([]Target, error) {
 	if p.core != "" {
 		return targets, nil
 	}
-	// Few of the zoo's bugs of services show in virtual time. The wrong submissions add more.
+	// Few of the service bugs in docs/zoo can be found in virtual time, so also use the lab's
+	// examples of wrong submissions.
 	wrong, err := filepath.Glob(filepath.Join(root, "internal", "labs", name, "wrong", "*.txt"))
 	if err != nil {
 		return nil, err

@@ -16,7 +16,7 @@ import (
 type past struct {
 	entries, crashes uint8
 
-	leaderOf [maxTerm + 1]uint8  // by term: who has led it; 0 if nobody
+	leaderOf [maxTerm + 1]uint8  // by term: the ID of that term's leader; 0 if there was none
 	applied  [maxIndex + 1]uint8 // by index: the term of the entry that was applied there; 0 if none
 }
 
@@ -50,10 +50,11 @@ func (s *search) recordPast(p *past, now serverID, applied []raft.CommitEntry) s
 	return ""
 }
 
-// covers reports whether every violation that is reachable with history b is also reachable with
-// history a, or has already occurred there, given the same servers and messages. That is so if a has
-// at least as many commands and crashes left, and records all leaders and applied entries that b
-// records.
+// covers compares two histories, as in first.covers(second). It reports whether every violation
+// that is reachable with the second history is also reachable with the first history, or has
+// already occurred there, given the same servers and messages. That is so if the first history has
+// at least as many commands and crashes left, and records all leaders and applied entries that the
+// second history records.
 func (a *past) covers(b *past) bool {
 	if a.entries > b.entries || a.crashes > b.crashes {
 		return false
@@ -106,8 +107,9 @@ func logMatching(a, b *serverState) string {
 	return ""
 }
 
-// leaderCompleteness checks that a has all entries that b knows to be committed, if a leads b's term
-// or a later term. Those entries were committed in b's term or earlier, so every such leader must
+// leaderCompleteness checks that the first server has all entries that the second server knows to
+// be committed, if the first server is the leader of the second server's term or of a later term.
+// Those entries were committed in the second server's term or earlier, so every such leader must
 // have them.
 func leaderCompleteness(a, b *serverState) string {
 	if a.status.State != raft.Leader || a.status.Term < b.status.Term {

@@ -11,7 +11,7 @@ import (
 // state is a state of the cluster.
 type state struct {
 	servers  [maxNodes]serverID
-	messages set // not changed once the state is kept
+	messages set // all messages sent so far; must not change after the state was visited
 	past     past
 	node     nodeID
 }
@@ -22,8 +22,8 @@ type node struct {
 	depth   int32
 	event   event
 	server  int8 // index of the server at which the event happened
-	cut     bool // the server crashed before all was saved
-	covered bool // another state makes this one superfluous, see visit
+	cut     bool // true if the server crashed during the event, before a save
+	covered bool // true if another state makes this state superfluous, see visit
 }
 
 type nodeID int32
@@ -101,13 +101,13 @@ func (s *search) take(now *state, i int, ev event) error {
 	return nil
 }
 
-// settle returns the set of messages after server i has changed its state and sent the messages in
-// sent. It also adds all messages from events that change no server: heartbeats, and replies to
+// settle returns the set of messages after server i has changed its state and sent some messages.
+// It also adds all messages from events that change no server: heartbeats, and replies to
 // duplicates. Taking those events at once misses nothing, because an additional message never rules
 // out a behaviour: it need not arrive.
 //
-// With Prune, settle drops messages from terms below their receiver's term, and spent messages (see
-// spent.go).
+// With Config.Prune, settle drops messages from terms below their receiver's term, and messages
+// that can have no further effect (see spent.go).
 func (s *search) settle(st *state, i int, have set, sent []messageID) set {
 	all := slices.Clone(have)
 	var fresh []messageID

@@ -17,15 +17,15 @@ type messageID int32
 // message is a distinct message.
 type message struct {
 	raft.Message
-	slot    int         // counts the messages to the same receiver
-	renamed []messageID // the ID of this message under each renaming of the servers
+	slot    int         // the message's number among all messages to the same receiver
+	renamed []messageID // the ID of this message under each permutation of the server IDs, see renaming
 }
 
 func (s *search) messageAt(i, slot int) messageID {
 	return messageID((slot/64*s.config.Nodes+i)*64 + slot%64)
 }
 
-// to yields the messages of a set that are addressed to the server with index i.
+// to yields those messages of a set that are addressed to the server with index i.
 func (s *search) to(i int, messages set) iter.Seq[messageID] {
 	return func(yield func(messageID) bool) {
 		for w := i; w < len(messages); w += s.config.Nodes {
@@ -125,8 +125,8 @@ func appendMessage(b []byte, m raft.Message) []byte {
 	return b
 }
 
-// set is a set of messages, a bit for each. A set may be shorter than another;
-// what lies beyond its end is not in it.
+// set is a bit set of messages. Sets can have different lengths; a message whose bit would lie
+// beyond the end of the slice is not in the set.
 type set []uint64
 
 func (s set) has(m messageID) bool { return s.word(int(m>>6))&(1<<(m&63)) != 0 }
@@ -138,7 +138,7 @@ func (s set) word(w int) uint64 {
 	return 0
 }
 
-// add puts m into the set, which may grow and move as a slice does.
+// add puts m into the set. Like append, it can reallocate the slice.
 func (s *set) add(m messageID) {
 	w := int(m >> 6)
 	if w >= len(*s) {

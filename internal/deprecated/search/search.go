@@ -45,8 +45,9 @@ type Config struct {
 	// enough to finish, but it cannot find bugs in the handling of such messages.
 	Prune bool
 
-	// Single makes every message carry at most one entry. Otherwise a message carries all entries
-	// that its receiver lacks, so older entries always arrive together with the leader's empty entry.
+	// If Single is true, every message carries at most one entry. Otherwise a message carries all
+	// entries that its receiver lacks, so older entries always arrive together with the leader's
+	// empty entry.
 	Single bool
 
 	// MaxStates and MaxDepth stop a search after this many states or steps. Zero means 4 million
@@ -58,13 +59,13 @@ type Config struct {
 
 // Report tells what a search has seen.
 type Report struct {
-	States   int  // states of the cluster that had to be looked at
-	Clusters int  // of these, how many differ in a server and not only in messages
+	States   int  // states of the cluster that the search has visited
+	Clusters int  // distinct combinations of server states among those states, ignoring the messages
 	Servers  int  // distinct states of a server
 	Messages int  // distinct messages
 	Steps    int  // distinct pairs of server state and event: steps of the core
-	Depth    int  // steps of the longest path looked at
-	Complete bool // nothing within Nodes, Terms, Entries and Crashes was left out
+	Depth    int  // the number of steps in the longest path that the search has followed
+	Complete bool // true if the search has covered everything within the bounds Nodes, Terms, Entries and Crashes
 	Deposed  int  // states with two leaders, of different terms
 	Commits  int  // states in which something was applied
 }
@@ -92,10 +93,10 @@ func (v *Violation) Error() string {
 // fails, and another error if the bounds are invalid.
 //
 // A search that is expected to finish goes depth first. It takes the states with the most messages
-// first, because those cover other states, which can then be skipped. A search that is expected to
-// stop early (with MaxDepth, or with MaxStates and without Prune) goes breadth first. If a
-// depth-first search finds a violation, a second, breadth-first search looks for the shortest path to
-// one.
+// first, because such a state makes the states with the same servers and a subset of its messages
+// superfluous. A search that is expected to stop early (with MaxDepth, or with MaxStates and
+// without Prune) goes breadth first. If a depth-first search finds a violation, a second,
+// breadth-first search looks for the shortest path to a violation.
 func Run(config Config) (Report, error) { return run(config, newModule) }
 
 func run(config Config, start newModuleFunc) (Report, error) {
@@ -204,7 +205,7 @@ func (s *search) all() (complete bool, err error) {
 	if err := s.visit(&first, node{parent: -1}); err != nil {
 		return false, err
 	}
-	next := 0 // breadth first, the frontier is a queue that is read from here
+	next := 0 // in a breadth-first search the frontier is a queue, and this is the index of its head
 	for done := 1; next < len(s.frontier) && !s.refuted; done++ {
 		var now state
 		if s.deep {

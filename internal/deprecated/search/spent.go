@@ -24,7 +24,7 @@ import (
 // are kept separately for each number of crashes that are left.
 
 // ledger records, for one state of a server, which messages isSpent has examined, and which of them
-// are claimed to be spent. Both sets contain the messages' slots.
+// are claimed to be spent. Both sets contain message.slot values and not message IDs.
 type ledger struct{ judged, spent set }
 
 // dropSpent takes out the messages that are spent in a state.
@@ -48,8 +48,9 @@ func (s *search) ledger(left int, server serverID) *ledger {
 	return &st.ledgers[left]
 }
 
-// isSpent reports whether a message is claimed to be spent in a state of its receiver, and caches the
-// result. A new claim is checked against all known successors of that state.
+// isSpent reports whether a message is claimed to be spent in a state of its receiver, and caches
+// the result. A new claim is checked against all known successors of that state. Here and in the
+// rest of the file, the parameter "left" is the number of crashes that can still happen.
 func (s *search) isSpent(left int, server serverID, m messageID) bool {
 	slot := messageID(s.messages[m].slot)
 	if l := s.ledger(left, server); l.judged.has(slot) {
@@ -76,11 +77,11 @@ func (s *search) isSpent(left int, server serverID, m messageID) bool {
 	return true
 }
 
-// staysSpent reports whether a message that is spent in the state server is still spent in the
-// successor state next.
+// staysSpent reports whether a message that is spent in one state of a server is still spent in the
+// given successor of that state.
 func (s *search) staysSpent(left int, server, next serverID, m messageID) bool {
 	if s.messages[m].Term() < s.servers[next].status.Term {
-		return true // it is pruned there
+		return true // in the successor the message is from an older term, so Config.Prune drops it
 	}
 	if !s.looksSpent(next, m) {
 		return false

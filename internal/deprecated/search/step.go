@@ -8,9 +8,9 @@ import (
 )
 
 type (
-	serverID  int32 // a distinct state of a server
-	outcomeID int32 // what an event does to a server; 0 is not known yet
-	form      int32 // a distinct packed state of a server, under some renaming
+	serverID  int32 // identifies a distinct state of a server, not a server
+	outcomeID int32 // an index into search.outcomes; 0 means not computed yet
+	form      int32 // identifies a distinct encoding of a server's state after a permutation of the server IDs
 )
 
 // serverState is a state of one server, with everything that is needed to compute its successors.
@@ -18,13 +18,13 @@ type serverState struct {
 	module   module
 	status   raft.Status
 	log      []raft.LogEntry
-	saved    raft.PersistentState // what a crash leaves
+	saved    raft.PersistentState // the state that survives a crash
 	election raft.TimerNumber     // the number that the next timeout of this timer must carry
 	beat     raft.TimerNumber
-	forms    []form // under each renaming
+	forms    []form // this state under each permutation of the server IDs, see renaming
 
-	own      [receives]outcomeID // what its own events do
-	received []outcomeID         // what each message to it does, by slot
+	own      [receives]outcomeID // the outcome of each event other than receiving a message, by eventKind
+	received []outcomeID         // the outcome of receiving each message, by message.slot
 
 	// For spent.go: the known successors of this state without and with a crash, and a ledger for
 	// each number of crashes that are left.
@@ -32,7 +32,7 @@ type serverState struct {
 	ledgers                     []ledger
 }
 
-// module is a *raft.ConsensusModule, or in tests a broken one.
+// module is a *raft.ConsensusModule, or in tests a module with a deliberate bug.
 type module interface {
 	Step(raft.Event) raft.Effects
 	Status() raft.Status
@@ -100,7 +100,7 @@ func (s *search) outcome(server serverID, ev event) *outcome {
 	out := s.step(server, ev)
 	id := outcomeID(len(s.outcomes))
 	s.outcomes = append(s.outcomes, out)
-	*s.outcomeOf(server, ev) = id // looked up again: the step may have moved it
+	*s.outcomeOf(server, ev) = id // look the pointer up again, because the step can have reallocated the slices
 	s.noteEdges(server, ev, out)
 	return &s.outcomes[id]
 }
@@ -152,10 +152,11 @@ func (s *search) step(server serverID, ev event) (out outcome) {
 	return out
 }
 
-// carryOut carries out all effects of an event as one atomic step. That misses nothing, because an
-// event at another server in between has the same result as before or after the step. Only a crash in
-// between is different, so carryOut records a cut before each save. It needs no cut before the first
-// save if nothing was sent yet, because that equals a crash before the event.
+// carryOut carries out all effects of an event as one atomic step. That misses nothing: an event at
+// another server in the middle of the step has the same result as the same event before or after
+// the step. Only a crash in the middle is different, so carryOut records a cut before each save. It
+// needs no cut before the first save if nothing was sent yet, because that equals a crash before
+// the event.
 func (s *search) carryOut(st *serverState, effects raft.Effects, out *outcome) {
 	for saves := 0; saves < 100; {
 		s.send(out, effects.Send)
@@ -224,7 +225,7 @@ func (s *search) startServer(id raft.ServerID, saved raft.PersistentState) serve
 		DisableQuorumCheck: true,
 	}
 	if s.config.Single {
-		config.MaxBatchBytes = 1 // a larger entry travels alone
+		config.MaxBatchBytes = 1 // an entry that exceeds this limit is sent in a message of its own
 	}
 	m, effects, err := s.start(config, saved)
 	if err != nil {

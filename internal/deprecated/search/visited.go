@@ -59,9 +59,10 @@ type seen struct {
 	node     nodeID
 }
 
-// covers reports whether the search can skip b because it has a, given that both have the same
-// servers. Additional messages never rule out a behaviour, because they need not arrive. That also
-// holds with pruning, which depends only on the servers.
+// covers compares two states with the same servers, as in first.covers(second). It reports whether
+// the search can skip the second state because it has visited the first state. Additional messages
+// never rule out a behaviour, because they need not arrive. That also holds with pruning, which
+// depends only on the servers.
 func (a *seen) covers(b *seen) bool {
 	return a.past.covers(&b.past) && b.messages.within(a.messages)
 }
@@ -121,8 +122,8 @@ func (s *search) count(st *state, how node) {
 	}
 }
 
-// key returns the key of servers and the renamings that lead to it: several if
-// some servers are alike.
+// key returns the canonical form of the servers' states, and the indexes of the renamings that give
+// this form. There are several such renamings if some servers are in equivalent states.
 func (s *search) key(servers [maxNodes]serverID) (least key, ties []int) {
 	for r := range s.renamings {
 		var k key

@@ -49,7 +49,7 @@ type Result struct {
 	Value    string // before the operation
 	Version  uint64 // after the operation
 	Swapped  bool
-	Failed   int // the operation for which a transaction was refused, counted from 1
+	Failed   int // for a refused transaction: the position of the operation that failed, counted from 1
 }
 
 const ok = "OK"
@@ -68,16 +68,16 @@ type change struct {
 
 // Model is the state of the keys after a prefix of the log.
 type Model struct {
-	// MaxValueBytes limits a value.
+	// MaxValueBytes is the maximum size of a value.
 	MaxValueBytes uint64
 
 	items     map[string]Item
-	deadlines map[string]uint64 // in log time
+	deadlines map[string]uint64 // the log time after which each key with a TTL expires
 	writes    uint64            // counts the writes; a key's version is the count at its last write
-	now       uint64            // the log time
+	now       uint64            // the log time: the highest timestamp in the entries so far
 	index     uint64            // the index of the current entry
 
-	names []string // of all keys that were ever written, sorted
+	names []string // all keys that were ever written, sorted
 	past  map[string][]change
 }
 
@@ -89,8 +89,8 @@ func New() *Model {
 // expiriesPerEntry is the maximum number of keys that expire before one command.
 const expiriesPerEntry = 256
 
-// Begin starts the entry at an index. stamp is the log time that the leader has put into the entry.
-// Begin deletes and returns the keys that expire before the entry's command is executed.
+// Begin starts the log entry at an index. stamp is the timestamp that the leader has put into the
+// entry. Begin deletes and returns the keys that expire before the entry's command is executed.
 func (m *Model) Begin(index, stamp uint64) (expired []string) {
 	m.index, m.now = index, max(m.now, stamp)
 	for key, deadline := range m.deadlines {
@@ -114,7 +114,7 @@ func (m *Model) Execute(o Operation) Result {
 	if o.Kind != Txn {
 		operations = []Operation{o}
 	}
-	// Nothing is written before all operations have passed.
+	// First evaluate all operations, because nothing must be written if any of them fails.
 	next := make([]Item, len(operations))
 	for i, each := range operations {
 		var status string
@@ -225,7 +225,8 @@ func (m *Model) At(index uint64, key string) Item {
 	return Item{}
 }
 
-// ScanAt returns the keys with a prefix after the entry at an index, in their order.
+// ScanAt returns the items whose keys have a prefix, as they were after the entry at an index. The
+// items are sorted by key.
 func (m *Model) ScanAt(index uint64, prefix string) (items []Item) {
 	for _, key := range m.names {
 		if item := m.At(index, key); item.Version != 0 && strings.HasPrefix(key, prefix) {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// pageDefaults are the flag defaults of the command page, which measures the figures for
+// pageDefaults are the flag defaults of the command `bench page`, which measures the figures for
 // docs/performance.md. They differ from the usual defaults so that the command ends within 24
 // minutes.
 var pageDefaults = map[string]string{
@@ -24,7 +24,7 @@ var pageDefaults = map[string]string{
 	"limit":        "23m30s",
 }
 
-// part is one group of measurements of the command page.
+// part is one group of measurements of `bench page`.
 type part struct {
 	name    string
 	measure func(context.Context) error
@@ -45,7 +45,7 @@ func (h *harness) parts() []part {
 	}
 }
 
-// page returns the steps that --parts names; all if it is empty.
+// page returns a function for each part that --parts names, or for all parts if the flag is empty.
 func (h *harness) page() ([]func(context.Context) error, error) {
 	var known []string
 	for _, p := range h.parts() {
@@ -71,7 +71,8 @@ func (h *harness) page() ([]func(context.Context) error, error) {
 	return steps, nil
 }
 
-// libraries compares raftkv with each Raft library as pairs does, on loopback.
+// libraries compares raftkv with each Raft library on loopback, in alternating turns as in
+// pairs.go.
 func (h *harness) libraries(ctx context.Context) error {
 	h.pairsOf(ctx, race{
 		contenders: list("raftkv,hashi-wal-calm,dragon"),

@@ -12,8 +12,9 @@ import (
 	"raftkv/kvclient/load"
 )
 
-// turn is how long one contender of a pair gets the load before the other contender does. It is
-// short, so that background noise on the machine affects both equally.
+// turn is how long one contender (a system under comparison) gets the load before the other
+// contender of the pair gets it. A turn is short, so that background noise on the machine affects
+// both equally.
 const turn = 150 * time.Millisecond
 
 // turnTrips is the minimum length of a turn in round trips, so that ramping up and down is only a
@@ -33,7 +34,7 @@ type pair struct {
 	AtFollower      bool
 	RoundTripMillis float64
 	Turns           int
-	Latency         ratio // of the medians
+	Latency         ratio // the ratio of the median latencies
 	Rate, CPU       ratio // CPU is the servers' CPU time per request
 }
 
@@ -58,9 +59,9 @@ func ratioOf(samples []float64) ratio {
 	return ratio{math.Exp(mean), math.Exp(mean+margin) - math.Exp(mean)}
 }
 
-// pairs compares the first contender with each of the others. Both clusters run at the same time, and
-// get the load in alternating turns. That resolves a difference of a few per cent, which the command
-// rates cannot. But work that a cluster does after its turn, such as a snapshot, slows the other
+// pairs compares the first contender with each of the others. Both clusters run at the same time,
+// and get the load in alternating turns. That can show a difference of a few per cent, which `bench
+// rates` cannot. But work that a cluster does after its turn, such as a snapshot, slows the other
 // cluster, so compare the CPU time too.
 func (h *harness) pairs(ctx context.Context) error {
 	r, err := h.options.race()
@@ -74,7 +75,8 @@ func (h *harness) pairs(ctx context.Context) error {
 	return nil
 }
 
-// pairsOf measures each pair of contenders with each kind of request, for the duration each.
+// pairsOf compares the first contender with each of the others, for each kind of request. The last
+// argument is the duration of one such comparison.
 func (h *harness) pairsOf(ctx context.Context, r race, each time.Duration) {
 	for _, other := range r.contenders[1:] {
 		h.attempt(ctx, "pairs with "+other, func() error { return h.pairsWith(ctx, [2]string{r.contenders[0], other}, r, each) })

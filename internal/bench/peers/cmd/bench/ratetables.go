@@ -8,7 +8,9 @@ import (
 	"raftkv/internal/bench/peers/internal/digits"
 )
 
-// rateTables are the runs with one round-trip time. Each table has a row for each kind of request.
+// rateTables has the throughput measurements that were made with one round-trip time between the
+// servers, and prints them as tables. Each table has a row for each kind of request, and a column
+// for each contender (a system under comparison).
 type rateTables struct {
 	roundTripMillis float64
 	runs            []rate
@@ -41,7 +43,8 @@ type figure func(rate) float64
 func perSecond(x rate) float64 { return x.PerSecond }
 func serverCPU(x rate) float64 { return x.ServerCPU }
 
-// of returns a figure for each round of one contender and one kind of request.
+// of returns one number for each round in which a contender was measured with a kind of request.
+// The function f says which number.
 func (t *rateTables) of(name string, k kind, f figure) (rounds []float64) {
 	for _, x := range t.runs {
 		if x.Contender == name && x.kind() == k {
@@ -62,7 +65,7 @@ func (t *rateTables) write(b *strings.Builder, rounds int) {
 		for _, x := range t.runs {
 			all = append(all, x.MeasuredMillis)
 		}
-		measured := median(all) // one unit for all contenders
+		measured := median(all) // divide all contenders' latencies by the same round-trip time
 		fmt.Fprintf(b, "\n## A round trip of %v ms between the servers (measured: %.2f ms), medians of %d rounds\n", t.roundTripMillis, measured, rounds)
 		format := hundredths
 		if t.roundTripMillis < 10 { // with such a short round trip, a further digit would only be noise
@@ -95,7 +98,8 @@ func (t *rateTables) write(b *strings.Builder, rounds int) {
 	}
 }
 
-// ratios divides a figure of own by that of each other contender.
+// ratios writes a table that divides a figure of one named contender by the same figure of each
+// other contender.
 func (t *rateTables) ratios(b *strings.Builder, own, title string, f figure) {
 	others := slices.DeleteFunc(slices.Clone(t.contenders), func(name string) bool { return name == own })
 	if len(others) == 0 || len(others) == len(t.contenders) {
@@ -110,7 +114,8 @@ func (t *rateTables) ratios(b *strings.Builder, own, title string, f figure) {
 	})
 }
 
-// table has a column for each name. A cell without a run stays empty.
+// table writes a table with a column for each name. A cell stays empty if there is no measurement
+// for it.
 func (t *rateTables) table(b *strings.Builder, title string, names []string, cell func(name string, k kind) string) {
 	fmt.Fprintf(b, "\n%s.\n\n", title)
 	table(b, append([]string{"request", "clients"}, names...), func(row func(...any)) {

@@ -20,11 +20,11 @@ const (
 type watches struct {
 	Contender string
 	Watchers  int
-	Separate  bool // each watcher has a client of its own; else all share one
+	Separate  bool // true if each watcher has its own client; false if all share one client
 	Puts      int
 
-	P50Millis     float64 // of all watchers
-	LastP50Millis float64 // of the last watcher of each put
+	P50Millis     float64 // the median over all watchers and all puts
+	LastP50Millis float64 // the median, over all puts, of the latency of the slowest watcher
 	LastP99Millis float64
 }
 

@@ -12,8 +12,8 @@ import (
 	"raftkv/kvclient/load"
 )
 
-// growth fills the store with n keys. Then clients overwrite random ones, all servers take a
-// snapshot, and all are killed.
+// growth fills the store with n keys. Then clients overwrite and read random keys. Finally all
+// servers take a snapshot, and are killed and restarted.
 func (c *cluster) growth(ctx context.Context, n int, duration time.Duration) error {
 	before := c.Written()
 	err := c.load(ctx, fmt.Sprintf("fill in %d keys, in batches", n), requests.Batch, 16, n, len(value),
@@ -48,7 +48,7 @@ func (c *cluster) reportWritten(before []int, n int) {
 	fmt.Printf("  bytes to the disk for each key, by server: %v; a key and its value have %d\n", each, len(requests.Key(0))+len(value))
 }
 
-// large writes n values of 1 MiB, and then each of them again.
+// large writes n values of 1 MiB, overwrites each of them, and then kills and restarts all servers.
 func (c *cluster) large(ctx context.Context, n int) error {
 	for _, what := range []string{fmt.Sprintf("put %d values of 1 MiB", n), "overwrite them"} {
 		if err := c.load(ctx, what, requests.Put, 4, n, 1<<20, func(l *requests.Load) load.Report { return l.Fill(ctx) }); err != nil {

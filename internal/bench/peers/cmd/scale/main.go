@@ -87,7 +87,7 @@ func run(ctx context.Context, program, data string, measures map[string][]func(*
 	return errors.Join(failures...)
 }
 
-// cluster is three processes, and a client of theirs.
+// cluster is three server processes, and a client that is connected to them.
 type cluster struct {
 	*fleet.Fleet
 	addrs  []string
@@ -119,7 +119,7 @@ func withCluster(ctx context.Context, program, data string, measure func(*cluste
 	}
 	defer c.KillAll()
 	defer c.kv.Close()
-	if _, err := c.kv.Add(ctx, "probe", 0); err != nil { // waits for the newest format
+	if _, err := c.kv.Add(ctx, "probe", 0); err != nil { // Add succeeds only after the new cluster has upgraded to the newest format
 		return err
 	}
 	status, err := c.kv.Status(ctx, addrs[0])
@@ -181,7 +181,8 @@ func (c *cluster) takeSnapshots(ctx context.Context) error {
 	return nil
 }
 
-// restart kills all servers, starts them, and reports how long it takes until check has passed.
+// restart kills all servers, starts them again, and reports how long it takes until the function
+// check has succeeded.
 func (c *cluster) restart(ctx context.Context, what string, check func() error) error {
 	c.KillAll()
 	if err := c.StartAll(); err != nil {

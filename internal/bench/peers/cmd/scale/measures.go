@@ -18,7 +18,8 @@ import (
 
 var value = strings.Repeat("v", 100)
 
-// expiry writes n keys with one deadline, and waits until they are gone.
+// expiry writes n keys whose TTLs all end at the same moment, and waits until the keys have
+// expired.
 func (c *cluster) expiry(ctx context.Context, n int) error {
 	deadline := time.Now().Add(time.Second + time.Duration(n)*100*time.Microsecond)
 	err := c.report(ctx, fmt.Sprintf("write %d keys with a lifetime", n), func() error {
@@ -51,9 +52,9 @@ func (c *cluster) expiry(ctx context.Context, n int) error {
 	})
 }
 
-// idempotency sends n puts, each with an Idempotency-Key of 36 characters. Most puts replace a value,
-// and the deduplication table keeps that old value as part of the result. Then all servers take a
-// snapshot and are killed.
+// idempotency sends n puts, each with an Idempotency-Key of 36 characters. Most puts replace a
+// value, and the deduplication table keeps that old value as part of the result. Then all servers
+// take a snapshot, and are killed and restarted.
 func (c *cluster) idempotency(ctx context.Context, n int) error {
 	if _, err := c.kv.RaiseLimits(ctx, api.LimitsRequest{Places: uint64(max(n, 100_000))}); err != nil {
 		return err
@@ -66,7 +67,7 @@ func (c *cluster) idempotency(ctx context.Context, n int) error {
 		var all sync.WaitGroup
 		for s := range senders {
 			all.Go(func() {
-				conn := requests.Dial(c.leader, time.Minute) // if it loses the leadership, it forwards
+				conn := requests.Dial(c.leader, time.Minute) // if this server loses the leadership, it forwards the requests to the new leader
 				defer conn.Close()
 				for i := s; i < n && ctx.Err() == nil; i += senders {
 					if err := retry(&failures, func() error { _, err := putWithKey(conn, i); return err }); err != nil {
@@ -101,7 +102,7 @@ func (c *cluster) idempotency(ctx context.Context, n int) error {
 	})
 }
 
-// retry calls try until it succeeds, for about five seconds, and counts the failures.
+// retry calls the function until it succeeds, at most 100 times, and counts the failures.
 func retry(failures *atomic.Int64, try func() error) (err error) {
 	for range 100 {
 		if err = try(); err == nil {

@@ -33,7 +33,7 @@ func etcdTransfer(ctx context.Context, c *clientv3.Client, r requests.Request) e
 func etcdAdd(key string, read *pb.RangeResponse, amount int64) (clientv3.Cmp, clientv3.Op) {
 	var balance, revision int64
 	for _, kv := range read.GetKvs() {
-		balance, _ = strconv.ParseInt(string(kv.GetValue()), 10, 64) // only this function writes it
+		balance, _ = strconv.ParseInt(string(kv.GetValue()), 10, 64) // cannot fail, because only this function writes the value
 		revision = kv.GetModRevision()
 	}
 	return clientv3.Compare(clientv3.ModRevision(key), "=", revision), clientv3.OpPut(key, strconv.FormatInt(balance+amount, 10))
@@ -43,7 +43,7 @@ func etcdAdd(key string, read *pb.RangeResponse, amount int64) (clientv3.Cmp, cl
 type Watcher interface {
 	Put(ctx context.Context, value string) error
 
-	// Watch calls seen with the values of the key, until ctx ends or the watch fails.
+	// Watch calls the callback with each new value of the key, until ctx ends or the watch fails.
 	Watch(ctx context.Context, seen func(value string)) error
 
 	Close() error
@@ -64,7 +64,7 @@ func (w etcdWatcher) Put(ctx context.Context, value string) error {
 }
 
 func (w etcdWatcher) Watch(ctx context.Context, seen func(string)) error {
-	for r := range w.Client.Watch(ctx, watchedKey, clientv3.WithRev(1)) { // from 1, so that it misses no put
+	for r := range w.Client.Watch(ctx, watchedKey, clientv3.WithRev(1)) { // from revision 1, so that the watch misses no put
 		if err := r.Err(); err != nil {
 			return err
 		}

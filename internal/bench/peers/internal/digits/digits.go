@@ -6,7 +6,7 @@ import (
 	"math"
 )
 
-// Two rounds to two significant digits. A third would be noise.
+// Two rounds x to two significant digits. In a measurement, a third digit would only be noise.
 func Two(x float64) string {
 	if x <= 0 {
 		return "0"

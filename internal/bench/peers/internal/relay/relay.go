@@ -2,7 +2,8 @@
 // connections and delays their bytes, and [Measure] says how long a round trip really takes.
 //
 // A relay loses nothing and does not limit the bandwidth. It does not parse any protocol, so it
-// treats all systems alike. Only the opening of a connection is not delayed.
+// treats all systems alike. It delays only the data, and not the opening or the closing of a
+// connection.
 package relay
 
 import (
@@ -67,7 +68,7 @@ func pass(to, from net.Conn, delay time.Duration) {
 		}
 	}()
 	deliver(to, queue)
-	to.Close() // this ends the pass of the other direction, which then closes from
+	to.Close() // this ends the copy in the other direction, which then closes the other connection
 	for range queue {
 	}
 }

@@ -8,8 +8,8 @@ import (
 )
 
 // timer is a Linux timerfd. time.Sleep is too coarse for half a millisecond, because an idle Go
-// program waits for its timers in whole milliseconds. But it wakes up at once when a file becomes
-// readable.
+// program waits for its timers in whole milliseconds. A timerfd is more precise, because the
+// program wakes up at once when a file descriptor becomes readable.
 type timer struct {
 	*os.File
 	fd int
