@@ -14,26 +14,27 @@ import (
 	"raftkv/kvclient"
 )
 
-// bulkWrites is what a command with many writes has done so far.
+// bulkWrites counts what the writes of import or delete --prefix have done so far.
 type bulkWrites struct {
-	applied int
-	open    bool // the outcome of a write is unknown
+	applied   int
+	uncertain bool // the outcome of at least one write is unknown
 }
 
-// count notes the result of a write, and reports whether the write was applied.
+// count records the result of a write, and reports whether the write was applied.
 func (b *bulkWrites) count(result kvclient.BatchResult) bool {
 	if result.Err == nil || errors.Is(result.Err, kvclient.ErrDuplicate) {
 		b.applied++
 		return true
 	}
 	if _, open := errors.AsType[*kvclient.UnknownError](result.Err); open {
-		b.open = true
+		b.uncertain = true
 	}
 	return false
 }
 
-// stopped returns the failure of a command that err has ended, or nil. Its exit code says that
-// nothing was done only if that is so. done is what the command does to a key: "deleted".
+// stopped returns the failure of a command that has ended with err, or nil if err is nil. The exit codes 1
+// and 4 promise that nothing was done, so the code is 5 as soon as a write was or may have been applied.
+// done is the verb for the message, such as "deleted".
 func (b *bulkWrites) stopped(done string, err error) error {
 	if err == nil {
 		return nil
@@ -44,11 +45,11 @@ func (b *bulkWrites) stopped(done string, err error) error {
 	ready, isReady := errors.AsType[*failure](err)
 	temporary := gaveUp || answered && !isInvalid(status) || isReady && ready.code == api.ExitUnavailable
 	switch {
-	case b.open || b.applied > 0:
+	case b.uncertain || b.applied > 0:
 		count, next := keysText(b.applied), "correct that, then repeat the command to do the rest"
-		if b.open && b.applied == 0 {
+		if b.uncertain && b.applied == 0 {
 			count = "an unknown number of keys"
-		} else if b.open {
+		} else if b.uncertain {
 			count = "at least " + count
 		}
 		if timedOut(err) {
@@ -84,9 +85,10 @@ func (f *clientFlags) printNumber(out io.Writer, name string, n uint64, simple s
 	return err
 }
 
-// meter shows on a terminal how many keys a command has handled, in one line that it overwrites.
+// meter is a progress line. It shows on a terminal how many keys a command has handled, and overwrites the
+// line with each update.
 type meter struct {
-	terminal io.Writer // nil if standard error is none
+	terminal io.Writer // nil if standard error is not a terminal
 	verb     string
 	shownAt  time.Time
 	width    int

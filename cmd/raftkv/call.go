@@ -14,22 +14,24 @@ import (
 
 // action describes what a command asks of the cluster, for [call].
 type action struct {
-	failed string // says that this command did nothing: "leadership has not moved"
+	failed string // says that this command did nothing, such as "leadership has not moved"
 	later  string // what to do if the cluster is unavailable; "" means tryLater
 
-	// unknown is the failure if the outcome is unknown. It is nil if a repetition does no harm.
+	// unknown returns the failure for an unknown outcome. It is nil if the request changes nothing, so
+	// that an unknown outcome only means that the cluster is unavailable.
 	unknown func(*kvclient.UnknownError) *failure
 
-	// refusal can return a failure in the command's own words, or nil.
+	// refusal, if set, can describe a server's refusal in the command's own words. If it returns nil, the
+	// default message is used.
 	refusal func(*kvclient.StatusError) *failure
 
-	inSteps    bool // --timeout is not for the whole call; ask applies it to each step
-	eachServer bool // the command reports on each endpoint, so they need not be one cluster
-	silent     bool // the command itself says if no server runs
+	inSteps    bool // --timeout does not limit the whole call, because ask applies it to each step
+	eachServer bool // the command reports on each endpoint, so the endpoints need not belong to one cluster
+	silent     bool // print no warning while waiting, because the command itself reports unreachable servers
 }
 
-// repeatable returns the action of a change that can be repeated without harm. An earlier
-// command can have made the change, so failed must speak only of this one.
+// repeatable returns the action of an idempotent change. An earlier command may have made the same change,
+// so the text in failed must only say that this command has not made it.
 func repeatable(failed, whether string) action {
 	return action{failed: failed, unknown: func(open *kvclient.UnknownError) *failure {
 		return unknown("unknown %s (%s); repeat the command", whether, reason(open.Err))
@@ -38,8 +40,8 @@ func repeatable(failed, whether string) action {
 
 const tryLater = "try again later (`raftkv status` shows the servers)"
 
-// call is the course of every command that asks a cluster: connect, ask, turn an error into an
-// exit code, print.
+// call runs the steps that all client commands share: it connects, calls ask, turns an error into a
+// message and an exit code, and otherwise prints the result with show.
 func call[R any](
 	f *clientFlags, cmd *cobra.Command, a action,
 	ask func(context.Context, *kvclient.KVClient) (R, error), show func(io.Writer, R) error,
@@ -64,7 +66,7 @@ func call[R any](
 	return show(cmd.OutOrStdout(), result)
 }
 
-// failure returns the line and the exit code for an error of kvclient.
+// failure returns the message and the exit code for an error of kvclient.
 func (a action) failure(err error) *failure {
 	if ready, ok := errors.AsType[*failure](err); ok {
 		return ready
@@ -88,9 +90,9 @@ func (a action) failure(err error) *failure {
 	return unavailable("%s (%s); %s", a.failed, reason(err), cmp.Or(a.later, tryLater))
 }
 
-// stillOpen returns the failure of a command that has sent nothing. If the command repeats a write, an
-// earlier command can have applied it, so the exit code must not promise that nothing was done.
-func (f *clientFlags) stillOpen(err error) error {
+// stillUnknown returns the failure of a command that has sent nothing. If the command retries a write, an
+// earlier command may have applied that write, so the exit code must not promise that nothing was done.
+func (f *clientFlags) stillUnknown(err error) error {
 	if f.repeats == "" {
 		return err
 	}
@@ -124,8 +126,8 @@ func reason(err error) string {
 	return text
 }
 
-// explain also prints a failure as a JSON object if the output format is json. It returns the
-// failure.
+// explain returns err. If the output format is json and err is a failure, explain first prints it as a
+// JSON object on standard output.
 func (f *clientFlags) explain(cmd *cobra.Command, err error) error {
 	failed, ok := errors.AsType[*failure](err)
 	if f.format != formatJSON || !ok {

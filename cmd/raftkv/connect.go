@@ -18,10 +18,11 @@ const (
 	// noticeTimeout limits how long a command looks for a server before it says that there is none.
 	noticeTimeout = 700 * time.Millisecond
 
-	// surveyGrace is how long a command waits for the other endpoints when one has answered.
+	// surveyGrace is how much longer a command waits for the other endpoints after the first endpoint has
+	// answered.
 	surveyGrace = 100 * time.Millisecond
 
-	// waitingNotice is how often a command that has no result yet looks at the servers.
+	// waitingNotice is how often a command that has no result yet asks the servers for their status.
 	waitingNotice = 3 * time.Second
 )
 
@@ -41,19 +42,19 @@ func (f *clientFlags) connect(ctx context.Context, stderr io.Writer, a action) (
 	ctx, cancel := context.WithTimeout(ctx, min(f.timeout, noticeTimeout))
 	defer cancel()
 	if err := oneCluster(survey(ctx, client, f.list(), surveyGrace)); err != nil {
-		return nil, errors.Join(f.stillOpen(err), client.Close())
+		return nil, errors.Join(f.stillUnknown(err), client.Close())
 	}
 	return client, nil
 }
 
-// noticeNoServer prints one line if no server can be reached. Then the command goes on trying,
-// because a server can be starting.
+// noticeNoServer reports whether any endpoint accepts a connection, and prints a warning if none does. The
+// command then keeps trying, because a server may be starting.
 func (f *clientFlags) noticeNoServer(ctx context.Context, stderr io.Writer) (found bool) {
 	ctx, cancel := context.WithTimeout(ctx, min(f.timeout, noticeTimeout))
 	defer cancel()
 	reached := make(chan bool, len(f.list()))
 	for _, e := range f.list() {
-		u, _ := parseEndpoint(e) // it is valid
+		u, _ := parseEndpoint(e) // check has validated it
 		go func() {
 			address := net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), u.Scheme))
 			conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
@@ -88,19 +89,19 @@ func (f *clientFlags) noticeWaiting(ctx context.Context, stderr io.Writer, clien
 			case <-time.After(waitingNotice):
 			}
 			limited, cancel := context.WithTimeout(ctx, waitingNotice)
-			lack := lackOf(survey(limited, client, f.list(), noticeTimeout))
+			problem := whyUnavailable(survey(limited, client, f.list(), noticeTimeout))
 			cancel()
-			if lack != "" && lack != said && ctx.Err() == nil {
-				warn(stderr, "waiting: %s at %s", lack, f.endpoints)
+			if problem != "" && problem != said && ctx.Err() == nil {
+				warn(stderr, "waiting: %s at %s", problem, f.endpoints)
 			}
-			said = lack
+			said = problem
 		}
 	})
 	return func() { cancel(); wg.Wait() }
 }
 
-// lackOf says why the servers that have answered cannot serve, or returns "".
-func lackOf(answered []nodeView) string {
+// whyUnavailable says why the servers that have answered cannot serve requests, or returns "" if they can.
+func whyUnavailable(answered []nodeView) string {
 	switch {
 	case len(answered) == 0:
 		return "no server answers"
@@ -110,8 +111,9 @@ func lackOf(answered []nodeView) string {
 	return ""
 }
 
-// survey returns the endpoints that answer. After the first answer, the others get as much time
-// again, and grace. So a server that hangs does not hold up the command.
+// survey asks all endpoints for their status, and returns those that answer. If the first answer takes the
+// time d, the other endpoints get a further d plus grace. So a server that hangs does not delay the
+// command for long.
 func survey(ctx context.Context, client *kvclient.KVClient, endpoints []string, grace time.Duration) (answered []nodeView) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -131,8 +133,8 @@ func survey(ctx context.Context, client *kvclient.KVClient, endpoints []string, 
 	return answered
 }
 
-// oneCluster refuses servers of different clusters. A client would write to one and read from
-// another.
+// oneCluster returns an error if the servers belong to different clusters. A client could otherwise write
+// to one cluster and read from another.
 func oneCluster(answered []nodeView) error {
 	for _, v := range answered {
 		if first := answered[0]; v.Status.Cluster != first.Status.Cluster {

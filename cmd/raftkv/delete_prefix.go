@@ -57,8 +57,9 @@ stay. If the command is interrupted, repeat it. It also works on a full store.`
 	}
 }
 
-// deletePages reads each page from the newest state. A server that is short of memory gives old
-// states up, so a scan of one state could not finish there.
+// deletePages deletes the keys page by page. It reads each page from the newest state, not from one
+// point-in-time view: a server that is short of memory drops such views, so the command could not finish
+// on a full store.
 func (f *clientFlags) deletePages(ctx context.Context, client *kvclient.KVClient, prefix string, deleted *bulkWrites, meter *meter) error {
 	pages := pager{f: f, client: client}
 	for scan := (kvclient.Scan{Prefix: prefix, Limit: api.MaxScanLimit, KeysOnly: true}); ; {

@@ -1,6 +1,7 @@
 package main
 
-// This file has what scripts for the release 88035eb need. None of it is in the help.
+// This file keeps the flags and commands that scripts written for the release 88035eb need. The help does
+// not show them.
 
 import (
 	"fmt"
@@ -13,11 +14,12 @@ import (
 // localSessionFile is the session file of 88035eb, in the working directory.
 const localSessionFile = ".raftkv-session"
 
-// useLocalSessionFile chooses the session file of 88035eb, if the working directory has one and
-// --session is not given. The exception: a write is pending in the user's file, and none here.
+// useLocalSessionFile chooses localSessionFile if it exists in the working directory and --session is not
+// given. But if only the user's default session file has a pending write, that file stays in use.
 func (f *clientFlags) useLocalSessionFile(cmd *cobra.Command) {
 	info, err := os.Lstat(localSessionFile)
-	// In a shared directory another user could leave a write for `session resume` to send.
+	// The file must belong to this user. In a shared directory, another user could otherwise plant a write
+	// that `session resume` would send.
 	if cmd.Flags().Changed("session") || err != nil || !info.Mode().IsRegular() || !ownedByUser(info) {
 		return
 	}
@@ -36,7 +38,8 @@ func hiddenBool(cmd *cobra.Command, to *bool, name, usage string) {
 	cmd.Flags().Lookup(name).Hidden = true
 }
 
-// addKeepPending adds the flag with which a write does not give up a pending one.
+// addKeepPending adds the flag that makes a write fail if an earlier write is pending, in place of
+// abandoning the earlier write.
 func (f *clientFlags) addKeepPending(cmd *cobra.Command) {
 	hiddenBool(cmd, &f.keepPending, "keep-pending", "if an earlier write is pending, send nothing and end with exit code 5")
 }
@@ -92,7 +95,8 @@ in flight can be applied until the next write of this session file is applied.`,
 	return changing(cmd)
 }
 
-// choose returns the section whose pending write is meant.
+// choose returns the section with the pending write that session drop must drop. args can name its
+// cluster.
 func (s sections) choose(args []string, path string) (*section, error) {
 	pending := s.pending()
 	switch {

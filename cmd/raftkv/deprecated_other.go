@@ -4,5 +4,5 @@ package main
 
 import "io/fs"
 
-// ownedByUser trusts the access lists of the system.
+// ownedByUser always returns true, because these systems protect files with access control lists.
 func ownedByUser(fs.FileInfo) bool { return true }

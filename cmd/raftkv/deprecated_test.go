@@ -29,7 +29,7 @@ func TestScriptsFor88035eb(t *testing.T) {
 	}
 }
 
-// leavePending adds a write to a session file, as a command does that dies before it sends.
+// leavePending adds a pending write to a session file, as if a command had died just before sending it.
 func (s *shell) leavePending(path string) {
 	s.t.Helper()
 	file, err := openSessionFile(s.t.Context(), path, defaultTimeout)

@@ -16,15 +16,16 @@ import (
 	"raftkv/kvclient"
 )
 
-// dumpAdvice ends an error about input that looks like a part of a dump. A user who only removed the
-// unknown fields would store base64 text.
+// dumpAdvice is the end of an error message about input that looks like a part of a dump. Without this
+// advice, a user might just remove the unknown fields, and import would then store the base64 text as the
+// value.
 const dumpAdvice = "import decodes the base64 of etcd and Consul only in the unchanged output of " +
 	"`etcdctl get --prefix -w json` or `consul kv export`"
 
 // dumpFields are the fields, in lower case, that show that a line comes from etcd or Consul.
 var dumpFields = []string{"header", "kvs", "create_revision", "mod_revision", "lease", "flags", "lockindex", "createindex"}
 
-// The beginnings of the two dumps. No line of raftkv export begins like one of them.
+// These match the first bytes of the two kinds of dump. No line of raftkv export matches either.
 var (
 	etcdBeginning   = regexp.MustCompile(`^\s*\{\s*"(header|kvs|count|more)"\s*:`)
 	consulBeginning = regexp.MustCompile(`^\s*\[`)
@@ -40,9 +41,9 @@ type dumpReader struct {
 	etcd bool
 
 	entries int // in all dumps so far
-	missing int // the count of the present etcd dump, less its entries so far
+	missing int // the field "count" of the current etcd dump, minus the entries read from that dump
 
-	leases, flags, values int // how many entries have one
+	leases, flags, values int // how many entries have a lease, flags, or a value that is not empty
 }
 
 // newDumpReader returns nil if the input, which starts with beginning, is not a dump.
@@ -110,7 +111,8 @@ func (d *dumpReader) findEntry() error {
 	}
 }
 
-// etcdField reads the value of a field of etcd's outer object. Of the list of entries it reads only the bracket.
+// etcdField reads the value of a field of etcd's outer object. For "kvs", the list of entries, it reads
+// only the opening bracket.
 func (d *dumpReader) etcdField(name string) error {
 	switch name {
 	case "header", "more":
@@ -162,7 +164,8 @@ func (d *dumpReader) consulEntry() (kvclient.Write, error) {
 	if err := json.UnmarshalDecode(d.json, &e, json.RejectUnknownMembers(true)); err != nil {
 		return kvclient.Write{}, err
 	}
-	// Only the flags show that the list is from Consul. In another list, a value can be plain text.
+	// Only the field "flags" shows that the list comes from Consul. In a list from another source, the
+	// values could be plain text.
 	if e.Flags == nil || e.Value == nil {
 		return kvclient.Write{}, errors.New(`"flags" or "value" is missing; ` + dumpAdvice + "; other input must have one object on each line")
 	}
@@ -199,7 +202,7 @@ func explainDump(err error) error {
 	return err
 }
 
-// warnOfLosses says what the dump has and the imported keys lack.
+// warnOfLosses prints a warning for each kind of data in the dump that the import has dropped.
 func (d *dumpReader) warnOfLosses(stderr io.Writer) {
 	if d.leases > 0 {
 		warn(stderr, "dropped the lease of %s: a dump of etcd has no TTLs, so the imported keys never expire", keysText(d.leases))

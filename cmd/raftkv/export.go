@@ -77,7 +77,7 @@ func (f *clientFlags) export(cmd *cobra.Command, scan kvclient.Scan, file *newFi
 			return writeRecords(out, items)
 		})
 		if status, ok := errors.AsType[*kvclient.StatusError](err); ok && scan.WithTTL && status.Status == api.StatusBadRequest {
-			// Only a scan without lifetimes shows whether they are the cause.
+			// The server may be too old to report TTLs. If so, the same scan succeeds without them.
 			if f.answersWithoutTTL(ctx, client, scan) {
 				return 0, refused("cannot export: %s, or use --no-ttl: then the imported keys never expire", status.Message)
 			}
@@ -97,8 +97,8 @@ func (f *clientFlags) export(cmd *cobra.Command, scan kvclient.Scan, file *newFi
 	})
 }
 
-// exportStopped returns the failure of an export that err has ended after so many keys. An export is one
-// state of the store, so it cannot be continued.
+// exportStopped returns the failure of an export that has ended with err after writing the given number of
+// keys. All keys of an export come from one state of the store, so it cannot be continued later.
 func exportStopped(file *newFile, keys int, err error) *failure {
 	a := action{failed: "the export is incomplete, with only " + keysText(keys), later: "run it again from the beginning"}
 	if file != nil {
@@ -141,9 +141,10 @@ func writeRecords(out io.Writer, items []api.Item) error {
 	return nil
 }
 
-// asASCII replaces DEL and all characters outside ASCII in JSON text by escapes; they can only be in
-// strings. A terminal would get some of them in Go's notation, which is not JSON, and PowerShell's >
-// can garble all that are outside ASCII.
+// asASCII replaces DEL and all characters outside ASCII in JSON text by \u escapes. This is safe because
+// such characters can only occur inside strings. It is needed for two reasons: on a terminal, raftkv would
+// escape some of them in Go's notation, which is not valid JSON; and PowerShell's > can garble every
+// character outside ASCII.
 func asASCII(text []byte) []byte {
 	const del = 0x7f
 	ascii := make([]byte, 0, len(text))

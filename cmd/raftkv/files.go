@@ -14,14 +14,14 @@ import (
 
 var errNotPlain = errors.New("is not a regular file")
 
-// maxLinks ends a circle of symbolic links.
+// maxLinks limits how many symbolic links are followed, because links can form a loop.
 const maxLinks = 40
 
-// plainFile returns the name behind all symbolic links. The file need not exist. A rename to that
-// name replaces the content and keeps the links. For a directory, a pipe or a device the error is
-// errNotPlain.
+// plainFile follows all symbolic links in the last element of path, and returns the resulting name. The
+// file need not exist. A rename to that name replaces the content and keeps the links. For a directory, a
+// pipe or a device the error is errNotPlain.
 func plainFile(path string) (string, error) {
-	if path == "" { // as from a variable that is not set
+	if path == "" { // for example from a shell variable that is not set
 		return "", errors.New("the name of the file is empty")
 	}
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
@@ -30,7 +30,7 @@ func plainFile(path string) (string, error) {
 	for range maxLinks {
 		target, err := os.Readlink(path)
 		if err != nil {
-			return path, nil // it is no link; whatever else is wrong shows at its use
+			return path, nil // not a link; any other problem is reported when the file is opened
 		}
 		if !filepath.IsAbs(target) {
 			dir, err := filepath.EvalSymlinks(filepath.Dir(path))
@@ -44,8 +44,9 @@ func plainFile(path string) (string, error) {
 	return "", fmt.Errorf("%s leads through too many symbolic links; check whether they form a loop", path)
 }
 
-// newFile is a file that gets its name when it is complete. Each writer has its own temporary name,
-// so after a crash or with two writers the file is still that of one writer, and whole.
+// newFile is a file that is written under a temporary name, and renamed when it is complete. Each writer
+// has its own temporary name. So even after a crash, or with two concurrent writers, the final file is the
+// complete output of one writer.
 type newFile struct {
 	*os.File
 	path string // the final name
@@ -54,11 +55,12 @@ type newFile struct {
 const (
 	tempMark = ".raftkv-tmp-"
 
-	// A temporary file that has not changed for so long was left by a crash.
+	// A temporary file that has not changed for this long is taken to be left over from a crash.
 	abandonedAfter = 24 * time.Hour
 )
 
-// createFile begins a new content of path. Only the owner can read it. Call discard in the end.
+// createFile creates the temporary file that will replace path. Only the owner can read it. The caller
+// must call discard at the end, also after publish.
 func createFile(path string) (*newFile, error) {
 	path, err := plainFile(path)
 	if err != nil {
@@ -68,12 +70,13 @@ func createFile(path string) (*newFile, error) {
 	removeAbandoned(dir, prefix)
 	file, err := os.CreateTemp(dir, prefix+"*")
 	if failed, ok := errors.AsType[*fs.PathError](err); ok {
-		failed.Path = path // the user does not know the other name
+		failed.Path = path // the temporary name would confuse the user
 	}
 	return &newFile{file, path}, err
 }
 
-// removeAbandoned only frees space, so it ignores errors.
+// removeAbandoned deletes the temporary files that crashed commands have left in dir. This only frees disk
+// space, so errors are ignored.
 func removeAbandoned(dir, prefix string) {
 	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {
@@ -86,7 +89,7 @@ func removeAbandoned(dir, prefix string) {
 	}
 }
 
-// publish gives the file its name, and returns when that is durable.
+// publish renames the file to its final name, and returns when the content and the name are on disk.
 func (f *newFile) publish() error {
 	if err := errors.Join(f.Sync(), f.Close()); err != nil {
 		return err
@@ -97,7 +100,7 @@ func (f *newFile) publish() error {
 	return syncDir(filepath.Dir(f.path))
 }
 
-// discard removes the file, unless it was published. Then both calls fail and do nothing.
+// discard closes and removes the temporary file. After publish, both calls fail harmlessly.
 func (f *newFile) discard() {
 	_ = f.Close()
 	_ = os.Remove(f.Name())

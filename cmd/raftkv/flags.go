@@ -44,7 +44,7 @@ type clientFlags struct {
 
 	limits api.Limits // of the servers; zero until the command has asked
 
-	repeats string // the write that an earlier command can have applied; see stillOpen
+	repeats string // the write that an earlier command can have applied; see stillUnknown
 }
 
 // addTo adds the flags that every such command has.

@@ -76,12 +76,12 @@ type importer struct {
 	overwrite bool
 
 	written        bulkWrites
-	same, differ   int         // keys that existed, with the value of their line or another one
+	same, differ   int         // keys that existed, with the same value as in the input or with a different value
 	firstDifferent numberedPut // valid if differ > 0
 }
 
-// checkFile reads a plain file to its end and goes back, so that a bad line stops the import before
-// its first write. A pipe can be read only once.
+// checkFile parses a regular file to its end and then rewinds it, so that a bad line stops the import
+// before its first write. It skips a pipe, which can be read only once.
 func (i *importer) checkFile(in io.Reader) error {
 	file, ok := in.(*os.File)
 	if !ok || canBlock(file) {
@@ -131,7 +131,7 @@ func (i *importer) put(ctx context.Context, client *kvclient.KVClient, puts []nu
 	for n, result := range i.f.batch(ctx, client, writes) {
 		switch {
 		case i.written.count(result):
-		case !i.overwrite && foundKey(result.Err):
+		case !i.overwrite && keyMayExist(result.Err):
 			existing = append(existing, puts[n])
 		case first == nil:
 			first = fmt.Errorf("%s: %w", puts[n].position(), result.Err)
@@ -143,15 +143,16 @@ func (i *importer) put(ctx context.Context, client *kvclient.KVClient, puts []nu
 	return i.compare(ctx, client, existing)
 }
 
-// foundKey reports whether a put with IfVersion 0 can have failed because its key exists. A repeated
-// attempt can have lost the reason; then compare finds out.
-func foundKey(err error) bool {
+// keyMayExist reports whether a put with IfVersion 0 may have failed because its key exists. The answer to
+// a retry can say that the put was refused without saying why; then compare reads the key to find out.
+func keyMayExist(err error) bool {
 	status, ok := errors.AsType[*kvclient.StatusError](err)
 	return ok && (status.Status == api.StatusConditionFailed ||
 		status.Status == api.StatusDuplicateRequest && status.Outcome == api.OutcomeNotApplied)
 }
 
-// compare counts the existing keys that have the value of their line, and the others.
+// compare reads the keys that the import has found to exist, and counts how many have the same value as in
+// the input and how many differ. If the answer is too slow or too large, it splits the request.
 func (i *importer) compare(ctx context.Context, client *kvclient.KVClient, puts []numberedPut) error {
 	keys := make([]string, len(puts))
 	for n, put := range puts {
@@ -189,7 +190,7 @@ func (i *importer) compare(ctx context.Context, client *kvclient.KVClient, puts 
 	return err
 }
 
-// stopped returns the failure of an import that err has ended, or nil.
+// stopped returns the failure of an import that has ended with err, or nil if err is nil.
 func (i *importer) stopped(err error) error { return i.written.stopped("imported", err) }
 
 func (i *importer) report(out io.Writer) (err error) {

@@ -14,7 +14,7 @@ import (
 	"raftkv/kvclient"
 )
 
-// itemPrinter prints a list of keys and values piece by piece, for scan and watch.
+// itemPrinter prints a list of keys and values incrementally, page by page, for scan and watch.
 type itemPrinter struct {
 	out, stderr io.Writer
 	format      string
@@ -22,8 +22,8 @@ type itemPrinter struct {
 
 	withTTL, keysOnly bool
 
-	begun  bool // the list has its beginning, and not its end
-	items  int  // in this list
+	begun  bool // the start of the list has been printed
+	items  int  // how many items of this list have been printed
 	warned bool
 }
 
@@ -31,7 +31,7 @@ func (f *clientFlags) itemPrinter(cmd *cobra.Command, inBase64 bool) *itemPrinte
 	return &itemPrinter{out: cmd.OutOrStdout(), stderr: cmd.ErrOrStderr(), format: f.format, encoding: wanted(inBase64)}
 }
 
-// print adds items to the list. The columns of a table fit each piece.
+// print adds items to the list. In a table, the column widths are computed for each call separately.
 func (p *itemPrinter) print(items []api.Item) error {
 	var text bytes.Buffer
 	var err error
@@ -79,7 +79,7 @@ func (p *itemPrinter) itemAsJSON(text *bytes.Buffer, item api.Item) error {
 	}{item.Key, item.Version, item.TTLMillis})
 }
 
-// lastColumns returns those of the lifetime and the value that are printed.
+// lastColumns returns the columns after the key: the TTL and the value, each only if the flags ask for it.
 func (p *itemPrinter) lastColumns(ttl, value string) (columns []any) {
 	if p.withTTL {
 		columns = append(columns, ttl)

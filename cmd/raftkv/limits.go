@@ -12,12 +12,14 @@ import (
 	"raftkv/kvclient"
 )
 
-// What is too large is refused before it is sent or remembered. Only a write above the default
-// limits makes the command ask for the limits of the servers: a Go program can have raised them.
+// A write that is too large is refused before it is sent or stored in the session file. The command asks
+// the servers for their limits only if a write exceeds defaultLimits, because a Go program that embeds the
+// server can raise the limits.
 var defaultLimits = api.Limits{}.WithDefaults()
 
-// untoldLimits stand for those of an older server, which does not tell them and must judge itself.
-var untoldLimits = api.Limits{KeyBytes: 1 << 30, ValueBytes: 1 << 30, BodyBytes: 1 << 30}
+// unreportedLimits are used for an older server that does not report its limits. They are so high that the
+// write is sent, and the server decides.
+var unreportedLimits = api.Limits{KeyBytes: 1 << 30, ValueBytes: 1 << 30, BodyBytes: 1 << 30}
 
 // withinLimits calls check with the default limits. If check finds something too large, it is
 // called again with the limits of the servers.
@@ -47,20 +49,20 @@ func (f *clientFlags) askForLimits(cmd *cobra.Command) error {
 	defer cancel()
 	var views []nodeView
 	for len(views) == 0 {
-		if _, err := client.ClusterID(ctx); err != nil { // it waits for a server
-			return f.stillOpen(a.failure(err))
+		if _, err := client.ClusterID(ctx); err != nil { // this call retries until a server answers
+			return f.stillUnknown(a.failure(err))
 		}
 		views = survey(ctx, client, f.list(), surveyGrace)
 	}
 	for _, v := range views {
-		told := v.Status.Limits
-		if told == (api.Limits{}) {
-			told = untoldLimits
+		reported := v.Status.Limits
+		if reported == (api.Limits{}) {
+			reported = unreportedLimits
 		}
 		f.limits = api.Limits{
-			KeyBytes:   max(f.limits.KeyBytes, told.KeyBytes),
-			ValueBytes: max(f.limits.ValueBytes, told.ValueBytes),
-			BodyBytes:  max(f.limits.BodyBytes, told.BodyBytes),
+			KeyBytes:   max(f.limits.KeyBytes, reported.KeyBytes),
+			ValueBytes: max(f.limits.ValueBytes, reported.ValueBytes),
+			BodyBytes:  max(f.limits.BodyBytes, reported.BodyBytes),
 		}
 	}
 	return nil
@@ -88,7 +90,7 @@ func (f *clientFlags) checkWrite(cmd *cobra.Command, w kvclient.Write) error {
 		case value > l.ValueBytes:
 			return tooLarge("the value has %d bytes, and the limit is %d; split it", value, l.ValueBytes)
 		}
-		// This is about the request. In JSON a control character takes six bytes.
+		// The limit for the whole request applies too. In JSON a control character takes six bytes.
 		if request, err := json.Marshal(w); err == nil && len(request) > l.BodyBytes {
 			return tooLarge("as JSON the request has %d bytes, and the limit is %d; split it", len(request), l.BodyBytes)
 		}

@@ -15,7 +15,7 @@ import (
 	"raftkv/api"
 )
 
-// The gate plays a server with other limits: it tells them in /status, and accepts every write.
+// The gate simulates a server with other limits: it reports them in /status, and accepts every write.
 func TestLimitsAreThoseOfTheServers(t *testing.T) {
 	t.Parallel()
 	told := regexp.MustCompile(`"Limits":\{[^}]*\},`)
@@ -61,7 +61,7 @@ func TestLimitsAreThoseOfTheServers(t *testing.T) {
 	}
 }
 
-// The input is below the limit, but the request that the client makes of it is not.
+// The input is below the size limit, but its JSON encoding in the request is above the limit.
 func TestRequestThatGrowsInJSONIsNotSent(t *testing.T) {
 	t.Parallel()
 	s := newShell(t, startNode(t).HTTPAddr())

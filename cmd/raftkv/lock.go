@@ -89,11 +89,11 @@ started, and the exit code is 5. docs/cli.md#lock describes what each signal doe
 	cmd.Flags().BoolVar(&o.try, "try", false, "do not wait for another holder, but end with exit code 3")
 	cmd.Flags().StringVar(&o.value, "value", fmt.Sprintf("process %d on %s", os.Getpid(), host),
 		"the value of the key; the default names the process and the machine")
-	cmd.Flags().Lookup("value").DefValue = "" // the help is another process
+	cmd.Flags().Lookup("value").DefValue = "" // the default contains this process's ID, which would mislead in the help
 	return cmd
 }
 
-// takeLock waits for the lock. --timeout is for the first answer of the cluster.
+// takeLock waits for the lock and takes it. --timeout limits only the wait for the cluster's first answer.
 func (f *clientFlags) takeLock(ctx context.Context, stderr io.Writer, client *kvclient.KVClient, o lockOptions) (*kvclient.Lock, error) {
 	readCtx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
@@ -101,11 +101,11 @@ func (f *clientFlags) takeLock(ctx context.Context, stderr io.Writer, client *kv
 	if err != nil {
 		return nil, err
 	}
-	if !held.KeyFound && (o.try || o.wait > 0) { // --wait is not for a free lock
+	if !held.KeyFound && (o.try || o.wait > 0) { // a free lock is taken however short --wait is
 		tryCtx, cancel := context.WithTimeout(ctx, max(f.timeout, o.wait))
 		defer cancel()
 		lock, err := client.TryLock(tryCtx, o.key, o.value, o.ttl)
-		if open, ok := errors.AsType[*kvclient.UnknownError](err); ok && f.takeBack(ctx, client, open) {
+		if open, ok := errors.AsType[*kvclient.UnknownError](err); ok && f.undoPut(ctx, client, open) {
 			return nil, unavailable("the lock %q was not taken (%s); %s", o.key, reason(open.Err), tryLater)
 		}
 		if !errors.Is(err, kvclient.ErrLockHeld) {
@@ -132,15 +132,16 @@ func (f *clientFlags) takeLock(ctx context.Context, stderr io.Writer, client *kv
 	if !errors.Is(err, context.DeadlineExceeded) {
 		return lock, err
 	}
-	if open, ok := errors.AsType[*kvclient.UnknownError](err); ok && !f.takeBack(ctx, client, open) {
+	if open, ok := errors.AsType[*kvclient.UnknownError](err); ok && !f.undoPut(ctx, client, open) {
 		return nil, err
 	}
 	return nil, &failure{code: api.ExitNotSwapped, text: fmt.Sprintf("the lock %q was not taken within %v; the command has not run", o.key, o.wait)}
 }
 
-// takeBack finishes the put of a lock that had no answer when --wait ended, and deletes the key if
-// the put has set it. It reports whether the put has certainly left nothing.
-func (f *clientFlags) takeBack(ctx context.Context, client *kvclient.KVClient, open *kvclient.UnknownError) bool {
+// undoPut handles a put of the lock's key whose outcome was unknown when the wait ended. It retries the
+// put to learn the outcome, and deletes the key if the put has set it. It reports whether the put has
+// certainly left no key behind.
+func (f *clientFlags) undoPut(ctx context.Context, client *kvclient.KVClient, open *kvclient.UnknownError) bool {
 	if open.ClientID == "" {
 		return false
 	}
@@ -160,7 +161,8 @@ func (f *clientFlags) takeBack(ctx context.Context, client *kvclient.KVClient, o
 // every other descendant that has not started a session of its own. If Ctrl-C ends the command,
 // raftkv frees the lock and then ends by SIGINT, so that the calling script ends too.
 func (f *clientFlags) runLocked(cmd *cobra.Command, client *kvclient.KVClient, lock *kvclient.Lock, o lockOptions, keyboard *ctrlC) error {
-	// Linux kills a child when the thread that started it ends.
+	// Linux sends the signal of dieWithParent when the thread that started the child ends, not only when
+	// the process ends. So this goroutine must keep its thread.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	child := exec.Command(o.command[0], o.command[1:]...)
@@ -173,7 +175,7 @@ func (f *clientFlags) runLocked(cmd *cobra.Command, client *kvclient.KVClient, l
 	defer lose(nil)
 	end, err := supervise(cmd.Context(), held, child, supervision{
 		afterSignal: f.timeout,
-		afterLoss:   o.ttl / 6, // a third of the lifetime is left
+		afterLoss:   o.ttl / 6, // the lock counts as lost while a third of its TTL is left
 		stderr:      cmd.ErrOrStderr(),
 		keyboard:    keyboard,
 		stillHeld: func() bool {
@@ -184,7 +186,8 @@ func (f *clientFlags) runLocked(cmd *cobra.Command, client *kvclient.KVClient, l
 		},
 	})
 
-	// Without an answer the key expires by itself, so a longer wait gains nothing.
+	// If the unlock gets no answer, the key expires after its TTL, so there is no point in waiting longer
+	// than the TTL.
 	timeout := min(f.timeout, o.ttl)
 	if cmd.Context().Err() != nil || lock.Context().Err() != nil {
 		timeout = min(timeout, time.Second)
@@ -216,10 +219,10 @@ func (f *clientFlags) runLocked(cmd *cobra.Command, client *kvclient.KVClient, l
 	return nil
 }
 
-// supervision is what supervise needs to know of the lock.
+// supervision is what supervise needs to know about the lock.
 type supervision struct {
-	afterSignal, afterLoss time.Duration // the time to clean up, before the job is killed
-	stillHeld              func() bool   // asks the cluster
+	afterSignal, afterLoss time.Duration // how long the job can clean up after SIGTERM, before it gets SIGKILL
+	stillHeld              func() bool   // asks the cluster whether raftkv still holds the lock
 	stderr                 io.Writer
 	keyboard               *ctrlC
 }

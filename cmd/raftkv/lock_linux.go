@@ -18,11 +18,11 @@ type descendants struct {
 	foreign map[int]bool
 }
 
-// adoptDescendants must be called before the command starts. It makes raftkv the parent of the job's
-// orphans, so they remain its descendants. Also, the first process of a container may never reap
-// them, and then the job would seem to run for ever.
+// adoptDescendants must be called before the command starts. It makes raftkv a subreaper: an orphaned
+// process of the job becomes a child of raftkv, and so can still be found. Otherwise the orphan would go
+// to init. In a container, init may never reap it, and then the job would seem to run for ever.
 func adoptDescendants() descendants {
-	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) // else init has them
+	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) // if this fails, init adopts the orphans
 	if self, err := procfs.Self(); err != nil || self.PID != os.Getpid() {
 		return descendants{} // /proc is missing, or shows another PID namespace
 	}
@@ -36,7 +36,7 @@ func adoptDescendants() descendants {
 func (d descendants) visible() bool { return d.foreign != nil }
 
 // outside lists the processes of the job that are not in the given process group. A process in
-// another session is a daemon, and no part of the job.
+// another session is a daemon, and not part of the job.
 func (d descendants) outside(group int) (found []descendant) {
 	session, err := unix.Getsid(0)
 	if err != nil || !d.visible() {
@@ -67,7 +67,7 @@ func processTree(skipped map[int]bool) []procfs.ProcStat {
 	return tree
 }
 
-// descendant is one process. The start time tells it from a later process with the same ID.
+// descendant is one process. Its start time distinguishes it from a later process with the same ID.
 type descendant struct {
 	pid     int
 	started uint64

@@ -33,8 +33,8 @@ func (t tty) belongsTo(group int) bool {
 	return err == nil && owner == group
 }
 
-// isFor reports whether child gets the terminal from the start. In a pipeline it gets it only when
-// it asks, because the other programs can need it too.
+// isFor reports whether child gets the terminal from the start. In a pipeline, child gets the terminal
+// only when it tries to use it, because the other programs of the pipeline may need it too.
 func (t tty) isFor(child *exec.Cmd) bool {
 	isTerminal := func(file *os.File) bool {
 		_, err := unix.IoctlGetWinsize(int(file.Fd()), unix.TIOCGWINSZ)
@@ -46,7 +46,7 @@ func (t tty) isFor(child *exec.Cmd) bool {
 }
 
 func (j *job) giveTerminal(group int) {
-	signal.Ignore(syscall.SIGTTOU) // or the call fails in the background
+	signal.Ignore(syscall.SIGTTOU) // otherwise the ioctl fails while raftkv is in the background
 	defer signal.Notify(j.pauses, syscall.SIGTTOU)
 	_ = unix.IoctlSetPointerInt(int(j.terminal), unix.TIOCSPGRP, group) // the terminal can be closed
 }
@@ -60,8 +60,10 @@ func (j *job) takeTerminal() bool {
 	return had
 }
 
-// commandStopped gives the terminal to a job that asks for it, or passes the stop on to the shell's
-// job, of which raftkv is a part.
+// commandStopped handles a signal that has suspended the command. SIGTTIN and SIGTTOU mean that the
+// command wants the terminal, so it gets the terminal if raftkv has it. If raftkv is in the background, or
+// the user has pressed Ctrl-Z, raftkv suspends its own process group too, so that the calling shell sees a
+// stopped job.
 func (j *job) commandStopped(by syscall.Signal) {
 	asks := by == syscall.SIGTTIN || by == syscall.SIGTTOU
 	switch {
@@ -73,10 +75,11 @@ func (j *job) commandStopped(by syscall.Signal) {
 	}
 }
 
-// pause handles a signal that would suspend raftkv. Then nothing renews the lock, so the job stands
-// still until the cluster has confirmed the lock.
+// pause handles a signal that would suspend raftkv. A suspended raftkv cannot renew the lock, so pause
+// suspends the job first, and continues it only after the cluster has confirmed that the lock is still
+// held.
 func (j *job) pause(by os.Signal) {
-	if by != syscall.SIGTSTP && j.takeTerminal() { // another program of the pipeline asks for it
+	if by != syscall.SIGTSTP && j.takeTerminal() { // another program of the pipeline wants the terminal
 		_ = syscall.Kill(0, syscall.SIGCONT)
 		return
 	}
@@ -91,7 +94,7 @@ func (j *job) pause(by os.Signal) {
 	<-j.continued
 	drain(j.pauses)
 	if !j.stillHeld() {
-		j.signal(syscall.SIGKILL) // even cleaning up would be work beside the next holder
+		j.signal(syscall.SIGKILL) // no SIGTERM, because even the cleanup would run concurrently with the next holder
 		j.killAt = time.Now()
 		return
 	}
@@ -111,7 +114,7 @@ func drain(c <-chan os.Signal) {
 // ctrlC passes Ctrl-C on to the script that has called raftkv. Bash ends a script only if it has
 // got SIGINT itself, and the program that it waits for has ended by that signal too.
 type ctrlC struct {
-	interrupts chan os.Signal // of raftkv
+	interrupts chan os.Signal // SIGINTs that raftkv itself receives
 	wentToJob  bool           // the command had the terminal and has ended by SIGINT
 }
 
@@ -121,7 +124,8 @@ func watchCtrlC() *ctrlC {
 	return c
 }
 
-// passOn returns only if there was no Ctrl-C. Otherwise it prints err and ends raftkv by SIGINT.
+// passOn does nothing if the user has not pressed Ctrl-C. Otherwise it prints err, and ends raftkv by
+// SIGINT.
 func (c *ctrlC) passOn(stderr io.Writer, err error) {
 	signal.Stop(c.interrupts)
 	terminal := openTTY()
@@ -140,6 +144,6 @@ func (c *ctrlC) passOn(stderr io.Writer, err error) {
 	}
 	signal.Reset(syscall.SIGINT)
 	_ = syscall.Kill(target, syscall.SIGINT) // cannot fail
-	time.Sleep(time.Second)                  // another thread can get the signal
+	time.Sleep(time.Second)                  // another thread may handle the signal, a moment later
 	os.Exit(128 + int(syscall.SIGINT))       // raftkv was started with SIGINT ignored
 }

@@ -14,11 +14,11 @@ import (
 	"time"
 )
 
-// jobPoll is how often raftkv looks whether what the command has started still runs.
+// jobPoll is how often raftkv checks whether any process of the job still runs.
 const jobPoll = 20 * time.Millisecond
 
-// killPolls is how many polls a process gets to end after SIGKILL. One that is left then belongs
-// to another user, or hangs in the kernel.
+// killPolls is how many polls a process gets to end after SIGKILL. A process that still exists after that
+// belongs to another user, or hangs in the kernel.
 const killPolls = int(time.Second / jobPoll)
 
 // job is the command of raftkv lock and all that it starts: the command's process group, and the
@@ -26,11 +26,11 @@ const killPolls = int(time.Second / jobPoll)
 type job struct {
 	supervision
 	group      int  // also the process ID of the command
-	groupEnded bool // from then on, the system can give the number to another group
+	groupEnded bool // once true, the group must get no signal, because the system can reuse its number
 	others     descendants
 	terminal   tty
 
-	pauses, continued, children chan os.Signal // of raftkv
+	pauses, continued, children chan os.Signal // signals that raftkv itself receives
 
 	ended  bool               // the command has ended
 	status syscall.WaitStatus // of the command, once it has ended
@@ -69,7 +69,7 @@ func supervise(interrupt, held context.Context, child *exec.Cmd, s supervision) 
 	}
 	j.group = child.Process.Pid
 	survived := j.follow(interrupt.Done(), held.Done(), fatal)
-	_ = child.Wait() // follow has the status; this ends the copying of the streams
+	_ = child.Wait() // follow has collected the status; this call only ends the copying of the streams
 	end := ending{code: j.status.ExitStatus(), text: fmt.Sprint("exit status ", j.status.ExitStatus()), survived: survived}
 	if j.status.Signaled() {
 		end.code, end.text = 128+int(j.status.Signal()), "signal: "+j.status.Signal().String()
@@ -83,7 +83,7 @@ func supervise(interrupt, held context.Context, child *exec.Cmd, s supervision) 
 	return end, nil
 }
 
-// catch leaves out the signals that are ignored, as SIGHUP is under nohup.
+// catch is like signal.Notify, but skips the signals that the process ignores, such as SIGHUP under nohup.
 func catch(c chan<- os.Signal, signals ...os.Signal) {
 	for _, s := range signals {
 		if !signal.Ignored(s) {
@@ -92,8 +92,9 @@ func catch(c chan<- os.Signal, signals ...os.Signal) {
 	}
 }
 
-// follow returns when the job has ended. It reports whether a process has survived SIGKILL; of such
-// processes it waits only for the command.
+// follow handles signals and the loss of the lock until the job has ended. It reports whether a process
+// has survived SIGKILL. It waits for the command in any case, but not for other processes that survive
+// SIGKILL.
 func (j *job) follow(interrupted, lost <-chan struct{}, fatal <-chan os.Signal) (survived bool) {
 	poll := time.NewTicker(jobPoll)
 	defer poll.Stop()
@@ -175,8 +176,9 @@ func (j *job) signal(s syscall.Signal) {
 	}
 }
 
-// freeze suspends the whole job. A process can start another just before it is suspended, so freeze
-// repeats until it finds no new one. The limit is for processes that raftkv may not signal.
+// freeze suspends the whole job. A process can start a child just before it is suspended, so freeze
+// repeats until it finds no new process. The number of rounds is limited because a process that raftkv is
+// not allowed to signal could start children for ever.
 func (j *job) freeze() {
 	j.signalGroup(syscall.SIGSTOP)
 	var frozen []descendant
@@ -194,9 +196,10 @@ func (j *job) freeze() {
 
 func (j *job) stopping() bool { return !j.killAt.IsZero() }
 
-// stop asks the job to end, once, and has it killed after patience at the latest.
-func (j *job) stop(patience time.Duration) {
-	at := time.Now().Add(patience)
+// stop sends SIGTERM to the job, unless an earlier call has done so, and schedules SIGKILL for the end of
+// the grace period. An earlier deadline stays in force.
+func (j *job) stop(grace time.Duration) {
+	at := time.Now().Add(grace)
 	if !j.stopping() {
 		j.signal(syscall.SIGTERM)
 		j.signal(syscall.SIGCONT)

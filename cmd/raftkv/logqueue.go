@@ -15,8 +15,8 @@ const (
 	flushTimeout = time.Second
 )
 
-// logQueue lets a server go on while the reader of its output stands still. Write never waits: if
-// the queue is full, it drops the line, and a later line says how many are missing.
+// logQueue keeps a server running while the program that reads its output is stalled. Write never blocks:
+// if the queue is full, it drops the line, and a later line says how many lines were dropped.
 type logQueue struct {
 	lines  chan []byte
 	ended  chan struct{}
@@ -27,8 +27,8 @@ type logQueue struct {
 	closed  bool
 }
 
-// queued returns a writer that never waits for another program, and a function that writes the last
-// lines. A plain file gets each line at once, so that it has the last ones after a crash.
+// queued returns a writer that never blocks on another program, and a function that writes the lines that
+// are still queued. A regular file gets no queue, so that it contains the last lines after a crash.
 func queued(out, raw io.Writer, format daemon.LogFormat) (_ io.Writer, flush func()) {
 	if !canBlock(raw) {
 		return out, func() {}
@@ -37,7 +37,7 @@ func queued(out, raw io.Writer, format daemon.LogFormat) (_ io.Writer, flush fun
 	go func() {
 		defer close(q.ended)
 		for line := range q.lines {
-			_, _ = out.Write(line) // there is no place to report an error, and a new reader can come
+			_, _ = out.Write(line) // an error cannot be reported anywhere, and the pipe may get a new reader
 		}
 	}()
 	return q, q.flush

@@ -15,8 +15,8 @@ import (
 const forceFlag = "force"
 
 const (
-	majorityPoll     = 100 * time.Millisecond // between two questions for the members
-	majorityPatience = time.Second            // see awaitMajority
+	majorityPoll = 100 * time.Millisecond // the pause between two requests for the members
+	majorityWait = time.Second            // see awaitMajority
 )
 
 var errUnconfirmed = errors.New("no majority has confirmed the leader")
@@ -26,12 +26,12 @@ func addForce(cmd *cobra.Command) {
 		"change the voters even if no majority of them is alive afterwards; such a change cannot be undone")
 }
 
-// responds reports whether the leader takes a follower to be alive. Of a leader that cannot report
-// Silent (an older release, another engine), only the connection is known.
+// responds reports whether the leader considers a follower alive. A leader of an older release or of
+// another engine never sets Silent; then only the connection counts.
 func responds(m api.Member) bool { return m.Connected && !m.Silent }
 
-// confirmedMembers returns the members as a leader sees them that a majority has just confirmed. A
-// leader that was deposed without noticing can have an old configuration.
+// confirmedMembers returns the members as the leader sees them, and retries until a majority has confirmed
+// that leader. A leader that was deposed without noticing could report an old configuration.
 func confirmedMembers(ctx context.Context, client *kvclient.KVClient) (*api.MembersResponse, error) {
 	for {
 		now, err := client.Members(ctx)
@@ -46,11 +46,11 @@ func confirmedMembers(ctx context.Context, client *kvclient.KVClient) (*api.Memb
 	}
 }
 
-// awaitMajority is checkMajority with a little patience, because a new leader has not heard from
-// all its followers yet.
+// awaitMajority retries checkMajority for a short time, because a new leader has not heard from all its
+// followers yet.
 func (m *memberCall) awaitMajority(ctx context.Context, now *api.MembersResponse, r api.MembersRequest) error {
 	refusal := checkMajority(now, r)
-	for end := time.Now().Add(majorityPatience); refusal != nil && time.Now().Before(end); {
+	for end := time.Now().Add(majorityWait); refusal != nil && time.Now().Before(end); {
 		time.Sleep(majorityPoll)
 		later, err := m.members(ctx)
 		if err != nil || later.Index != now.Index {
@@ -61,8 +61,8 @@ func (m *memberCall) awaitMajority(ctx context.Context, now *api.MembersResponse
 	return refusal
 }
 
-// checkMajority refuses a change after which the voters are known to lack a live majority. Such a
-// change cannot commit, and no other change can take it back.
+// checkMajority refuses a change after which no majority of the voters would be alive. Such a change
+// cannot commit, and no other change can undo it.
 func checkMajority(now *api.MembersResponse, r api.MembersRequest) error {
 	if len(r.Promote)+len(r.Demote)+len(r.Remove) == 0 {
 		return nil
@@ -74,7 +74,7 @@ func checkMajority(now *api.MembersResponse, r api.MembersRequest) error {
 			continue
 		}
 		voters = append(voters, m.ID)
-		starting := promoted && m.Match == 0 // the leader lets it vote only when it has answered
+		starting := promoted && m.Match == 0 // not counted as dead, because the leader promotes it only after it has answered
 		if m.ID != now.Leader && !responds(m) && !starting {
 			dead = append(dead, m.ID)
 		}

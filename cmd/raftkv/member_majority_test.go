@@ -38,7 +38,7 @@ func TestHungVoterIsNotAlive(t *testing.T) {
 	require.NoError(t, checkMajority(now, api.MembersRequest{Remove: []uint64{3}}))
 }
 
-// A deposed leader does not know that server 4 was added, and must not be believed.
+// A deposed leader does not know that server 4 was added, so no decision must rest on its list of members.
 func TestUnconfirmedMembersAreShownButNotBelieved(t *testing.T) {
 	t.Parallel()
 	const members = `"Members":[{"ID":1,"Raft":"a:1","HTTP":"","Role":"voter"}]`

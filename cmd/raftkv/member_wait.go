@@ -13,11 +13,11 @@ import (
 
 const (
 	catchUpPoll = 300 * time.Millisecond // how often the progress of a new server is checked
-	catchUpNote = time.Second            // the least time between two lines about it
+	catchUpNote = time.Second            // the minimum time between two progress lines
 )
 
-// settle makes ids voters as soon as they have the whole log, and removes other servers in the
-// same step. It waits as long as there is progress.
+// settle turns the servers in ids into voters as soon as they have the whole log, and removes the servers
+// in removed in the same step. It waits as long as the new servers make progress.
 func (m *memberCall) settle(ctx context.Context, ids, removed []uint64) (*api.MembersResponse, error) {
 	seen := learners{}
 	var note string
@@ -36,14 +36,14 @@ func (m *memberCall) settle(ctx context.Context, ids, removed []uint64) (*api.Me
 		if status, ok := errors.AsType[*kvclient.StatusError](err); !ok || status.Status != api.StatusNotCaughtUp {
 			return next, err
 		}
-		progress := lacking(now, r.Promote)
+		progress := describeCatchUp(now, r.Promote)
 		if progress != note && time.Since(noted) >= catchUpNote {
 			m.note("waiting: %s", progress)
 			note, noted = progress, time.Now()
 		}
 		if len(still) > 0 {
 			return nil, unavailable("no progress for %v: %s; check whether raftkv serve --join runs there, "+
-				"and repeat the command", m.flags.timeout, lacking(now, still))
+				"and repeat the command", m.flags.timeout, describeCatchUp(now, still))
 		}
 		select {
 		case <-time.After(catchUpPoll):
@@ -53,18 +53,19 @@ func (m *memberCall) settle(ctx context.Context, ids, removed []uint64) (*api.Me
 	}
 }
 
-// learners is what a command has seen of the servers that it waits for.
+// learners records the progress of each server that the command waits for.
 type learners map[uint64]learner
 
 type learner struct {
 	match, received uint64
-	moved           time.Time // when one of the two last changed
+	moved           time.Time // when match or received last changed
 	complete        time.Time // when it last had the leader's whole log
 }
 
-// standStill takes in the members at a time, and returns those of ids that have not moved for
-// longer than timeout. A server with the whole log cannot move, so it counts only if all stand
-// still. Smaller numbers are a move, too: a new leader or a newer snapshot begins at 0.
+// standStill records the members' progress at the given time, and returns the servers in ids that have
+// made no progress for longer than timeout. A server that has the whole log cannot make progress, so it is
+// returned only if no server makes progress and none is behind. A number that falls counts as progress
+// too, because a new leader or a newer snapshot starts counting at 0.
 func (l learners) standStill(at time.Time, now *api.MembersResponse, ids []uint64, timeout time.Duration) []uint64 {
 	leader := memberOf(now, now.Leader)
 	var still, behind []uint64
@@ -91,8 +92,8 @@ func (l learners) standStill(at time.Time, now *api.MembersResponse, ids []uint6
 	return behind
 }
 
-// lacking describes how much of the snapshot or of the log the servers have.
-func lacking(now *api.MembersResponse, ids []uint64) string {
+// describeCatchUp says how much of the snapshot or of the log each server has.
+func describeCatchUp(now *api.MembersResponse, ids []uint64) string {
 	leader := memberOf(now, now.Leader)
 	var words []string
 	for _, id := range ids {

@@ -45,7 +45,7 @@ func TestProgressOfASnapshotIsShown(t *testing.T) {
 	leader.Status.Members[2].Snapshot = api.SnapshotProgress{Index: 50, Bytes: 40 << 20, Received: 12 << 20, Restarts: 1}
 	const has = "server 3 has 12M of a snapshot of 40M (attempt 2: more was written than the leader's log can keep)"
 	require.Equal(t, []string{"catching up: " + has}, snapshotLines([]nodeView{{Error: "refused"}, leader, leader}))
-	require.Equal(t, has, lacking(&api.MembersResponse{Leader: 1, Members: leader.Status.Members}, []uint64{3}))
+	require.Equal(t, has, describeCatchUp(&api.MembersResponse{Leader: 1, Members: leader.Status.Members}, []uint64{3}))
 }
 
 func TestStatusThroughABalancerDoesNotDenyTheLeader(t *testing.T) {

@@ -9,7 +9,8 @@ import (
 	"raftkv/internal/kv/pages"
 )
 
-// Each raftkv command of each page, also in running text, has its subcommand, flags and arguments right.
+// Every raftkv command in the documentation, also in running text, has a valid subcommand, flags and
+// arguments.
 func TestCommandsOfThePages(t *testing.T) {
 	all, err := pages.Commands(os.DirFS("../.."))
 	require.NoError(t, err)

@@ -29,13 +29,13 @@ type record struct {
 	Encoding  api.Encoding `json:",omitzero"`
 	TTLMillis *float64     `json:",omitzero"` // some programs write 5000 as 5000.0
 
-	Version jsontext.Value `json:",omitzero"` // ignored; the items of a scan have it
+	Version jsontext.Value `json:",omitzero"` // ignored, but accepted because the JSON output of scan has it
 }
 
-// maxLineBytes limits the memory for a file without line ends.
+// maxLineBytes limits the memory that is used for a file without line ends.
 const maxLineBytes = 256 << 20
 
-// numberedPut is the put of a record, and where the input has it.
+// numberedPut is the put for a record, with the record's position in the input.
 type numberedPut struct {
 	kvclient.Write
 	line  int
@@ -80,7 +80,8 @@ func splitAtLineEnd(data []byte, atEOF bool) (advance int, line []byte, err erro
 	return advance, line, err
 }
 
-// batch returns the next puts, about as many as a page of a scan has. At the end it returns none.
+// batch returns the next puts, with about the same limits for their number and size as a page of a scan.
+// At the end of the input it returns no puts.
 func (r *recordReader) batch() (puts []numberedPut, _ error) {
 	for size := 0; len(puts) < api.MaxScanLimit && size < api.MaxScanBytes; {
 		put, err := r.next()
@@ -114,7 +115,8 @@ func (r *recordReader) next() (numberedPut, error) {
 	}
 	for r.lines.Scan() {
 		r.line++
-		// Files that were joined have byte order marks in the middle. DOS ends a file with Ctrl-Z.
+		// Concatenated files can have byte order marks in the middle, and DOS programs end a file with
+		// Ctrl-Z.
 		text := bytes.Trim(r.lines.Bytes(), " \t\r\uFEFF\x1a")
 		if len(text) == 0 {
 			continue
@@ -161,12 +163,12 @@ func parseRecord(text []byte) (put kvclient.Write, err error) {
 		if *ttl < 1 || *ttl > api.MaxTTLMillis || *ttl != math.Trunc(*ttl) {
 			return put, fmt.Errorf("TTLMillis %v must be a whole number from 1 to %d; leave it out for a key that does not expire", *ttl, uint64(api.MaxTTLMillis))
 		}
-		put.TTLMillis = max(uint64(*ttl), api.MinTTLMillis) // an exported key can be close to its end
+		put.TTLMillis = max(uint64(*ttl), api.MinTTLMillis) // an exported key may have been about to expire
 	}
 	return put, err
 }
 
-// explainRecord turns an error of the JSON decoder into one about the line.
+// explainRecord turns an error of the JSON decoder into a message that says how to correct the line.
 func explainRecord(text []byte, err error) error {
 	const form = `each line must be one object, such as {"Key":"k","Value":"v"}`
 	wrong, isSemantic := errors.AsType[*json.SemanticError](err)

@@ -16,7 +16,7 @@ import (
 	"raftkv/raft/storage"
 )
 
-// rescued is the state of a stopped server.
+// rescued is the state that was read from the data directory of a stopped server.
 type rescued struct {
 	store  *store.Store
 	header kvservice.SnapshotHeader
@@ -35,7 +35,7 @@ func saveDirectory(ctx context.Context, dir, path string) (*content, error) {
 	return saveFile(path, func(w io.Writer) error { return kvservice.WriteSnapshotFile(w, r.header, r.store.WriteSnapshot) })
 }
 
-// isIn reports whether path leads to a name in dir.
+// isIn reports whether path, after following symbolic links, names a file directly in dir.
 func isIn(dir, path string) bool {
 	path, pathErr := plainFile(path)
 	parent, parentErr := os.Stat(filepath.Dir(path))

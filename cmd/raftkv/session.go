@@ -98,7 +98,7 @@ applied twice.`,
 func (f *clientFlags) resume(ctx context.Context, stderr io.Writer, client *kvclient.KVClient) (written, error) {
 	file, err := openSessionFile(ctx, f.session, f.timeout)
 	if failed, ok := errors.AsType[*failure](err); ok && failed.code == api.ExitUnavailable {
-		return written{}, f.stillOpen(err)
+		return written{}, f.stillUnknown(err)
 	}
 	if err != nil {
 		return written{}, err

@@ -9,7 +9,8 @@ import (
 	"raftkv/api"
 )
 
-// readInput returns standard input, up to the size of a request. what names it in errors.
+// readInput reads standard input, up to the size limit of a request. Error messages call the input what,
+// such as "the value".
 func (f *clientFlags) readInput(cmd *cobra.Command, what string) (input []byte, _ error) {
 	err := f.withinLimits(cmd, func(l api.Limits) error {
 		left := int64(l.BodyBytes-len(input)) + 1
@@ -52,7 +53,7 @@ func (o *writeOptions) readValue(f *clientFlags, cmd *cobra.Command) (string, er
 		return "", refused("nothing was sent: standard input is not base64 with padding; encode it, or omit --stdin base64")
 	case o.stdin == stdinBase64:
 		return decoded, nil
-	case err == nil && decoded != "": // it is no error, because "test\n" is text and base64
+	case err == nil && decoded != "": // only a warning, because plain text such as "test\n" can be valid base64
 		warn(cmd.ErrOrStderr(), "standard input looks like base64, but is stored as it is: --base64 is only for arguments "+
 			"and output; add --stdin base64 to decode it, or --stdin raw to keep it")
 	}

@@ -115,14 +115,15 @@ func (f *clientFlags) batch(ctx context.Context, client *kvclient.KVClient, writ
 	if len(writes) == 1 {
 		return results
 	}
-	// Resume returns the true result of a write that was sent, but only before the next new write.
+	// First retry the writes whose outcome is unknown. Resume returns the original result of such a write,
+	// but only until the client sends its next new write.
 	for i := range results {
 		r := &results[i]
 		if open, ok := errors.AsType[*kvclient.UnknownError](r.Err); ok && timedOut(r.Err) {
 			r.WriteResult, r.Err = runStep(ctx, f, 1, logProbe(client), func(ctx context.Context) (kvclient.WriteResult, error) {
 				return client.Resume(ctx, open.Identity(), open.Write)
 			})
-			if _, stillOpen := errors.AsType[*kvclient.UnknownError](r.Err); stillOpen {
+			if _, stillUnknown := errors.AsType[*kvclient.UnknownError](r.Err); stillUnknown {
 				return results
 			}
 		}
@@ -137,12 +138,12 @@ func (f *clientFlags) batch(ctx context.Context, client *kvclient.KVClient, writ
 	return results
 }
 
-// pager reads the pages of one scan. After a page that ran out of time it asks for one key, and
-// doubles that number while the pages arrive quickly.
+// pager reads the pages of one scan. After a page has timed out, it asks for one key at a time, and then
+// doubles the page size while the pages arrive quickly.
 type pager struct {
 	f      *clientFlags
 	client *kvclient.KVClient
-	limit  int // 0 until a page has run out of time
+	limit  int // 0 until a page has timed out
 }
 
 func (p *pager) read(ctx context.Context, scan kvclient.Scan) (kvclient.ScanResult, error) {

@@ -15,8 +15,9 @@ import (
 
 var errInterrupted = errors.New("interrupted")
 
-// untilSignal returns what do returns, or errInterrupted if ctx ends first. It is for work that
-// no context can end, such as a read from a pipe. do then goes on until the process ends.
+// untilSignal returns the result of do. If ctx ends first, it waits a further grace period and then
+// returns errInterrupted. It is for work that a context cannot cancel, such as a read from a pipe; do then
+// keeps running until the process ends.
 func untilSignal[R any](ctx context.Context, grace time.Duration, do func() (R, error)) (R, error) {
 	type ended struct {
 		result R
@@ -40,8 +41,8 @@ func untilSignal[R any](ctx context.Context, grace time.Duration, do func() (R, 
 	}
 }
 
-// lastWords is how long a command waits for the reader of its output after a signal.
-const lastWords = 500 * time.Millisecond
+// outputGrace is how long a command still waits for the reader of its output after a signal.
+const outputGrace = 500 * time.Millisecond
 
 // canBlock reports whether a write to w can wait for another program.
 func canBlock(w io.Writer) bool {
@@ -53,11 +54,11 @@ func canBlock(w io.Writer) bool {
 	return err == nil && !info.Mode().IsRegular()
 }
 
-// stream is standard output or standard error. A terminal gets no control characters, and a signal
-// ends a write that waits for its reader.
+// stream wraps standard output or standard error. It escapes control characters on a terminal, and lets a
+// signal end a write that is blocked by a slow reader.
 type stream struct {
-	ctx context.Context // Write has no argument for it
-	raw io.Writer       // for the command of raftkv lock
+	ctx context.Context // stored here because Write takes no context
+	raw io.Writer       // the unwrapped stream, which raftkv lock passes to its command
 	to  io.Writer
 }
 
@@ -68,7 +69,7 @@ func (s stream) Write(b []byte) (int, error) {
 		return s.to.Write(b)
 	}
 	b = bytes.Clone(b) // the write can outlast this call
-	return untilSignal(s.ctx, lastWords, func() (int, error) { return s.to.Write(b) })
+	return untilSignal(s.ctx, outputGrace, func() (int, error) { return s.to.Write(b) })
 }
 
 // rawStream returns the file behind a command's output.
@@ -79,27 +80,27 @@ func rawStream(w io.Writer) io.Writer {
 	return w
 }
 
-// surviveBrokenPipes lets a write to a pipe without a reader fail. Otherwise it ends the process.
-// Unlike signal.Ignore, this does not reach the children.
+// surviveBrokenPipes makes a write to a pipe without a reader return an error. By default, SIGPIPE would
+// end the process. Unlike signal.Ignore, this setting is not inherited by child processes.
 func surviveBrokenPipes() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
 
-// changing marks a command that changes something. Its exit code tells what became of the change,
-// so an output that cannot be written is only a warning.
+// changing marks a command that changes something. Its exit code must report the outcome of the change, so
+// an error in writing its output is only a warning.
 func changing(cmd *cobra.Command) *cobra.Command {
 	cmd.PreRun = func(cmd *cobra.Command, _ []string) {
 		surviveBrokenPipes()
-		cmd.SetOut(&forgiving{out: cmd.OutOrStdout(), stderr: cmd.ErrOrStderr()})
+		cmd.SetOut(&bestEffortWriter{out: cmd.OutOrStdout(), stderr: cmd.ErrOrStderr()})
 	}
 	return cmd
 }
 
-// forgiving turns the first error of out into a warning, and drops all later output.
-type forgiving struct {
+// bestEffortWriter turns the first error of out into a warning, and drops all later output.
+type bestEffortWriter struct {
 	out, stderr io.Writer
 	failed      bool
 }
 
-func (f *forgiving) Write(b []byte) (int, error) {
+func (f *bestEffortWriter) Write(b []byte) (int, error) {
 	if !f.failed {
 		if _, err := f.out.Write(b); err != nil {
 			f.failed = true

@@ -70,7 +70,7 @@ func TestFailedOperationInJSON(t *testing.T) {
 	require.Regexp(t, `^\{"Outcome":"not_applied",.*"Failed":1\}\n$`, got.stdout)
 }
 
-// A watch sees a key come and expire, and leaves the session file to the writes.
+// A watch sees a key being created and expiring, and does not lock the session file that the writes need.
 func TestWatchSeesALifetimeEnd(t *testing.T) {
 	t.Parallel()
 	s := newShell(t, startNode(t).HTTPAddr())
@@ -104,7 +104,8 @@ func TestWatchSeesALifetimeEnd(t *testing.T) {
 	newShell(t, "127.0.0.1:1").expect(step{args: "watch k --timeout 100ms", code: 4})
 }
 
-// An older program can use the session file, except while a write is pending that it does not know.
+// An older release can use the session file, except while the pending write is of a kind that it does not
+// know.
 func TestSessionFileHasFormat2OnlyForNewWrites(t *testing.T) {
 	t.Parallel()
 	for _, write := range []step{{args: "txn", stdin: `[{"Add":{"Key":"k","Amount":1}}]`}, {args: "add k 1"}, {args: "put k 1 --ttl 1h"}} {

@@ -18,8 +18,8 @@ func trimmed(s string) string { return setting.Trim(s) }
 
 func splitList(list string) []string { return setting.List(list) }
 
-// withoutMark returns a text file without the byte order mark of UTF-8. It names UTF-16, which
-// PowerShell writes by default.
+// withoutMark removes the UTF-8 byte order mark from the content of a text file. For UTF-16, which Windows
+// PowerShell writes by default, it returns an error that says so.
 func withoutMark(text []byte) ([]byte, error) {
 	if bytes.HasPrefix(text, []byte{0xff, 0xfe}) || bytes.HasPrefix(text, []byte{0xfe, 0xff}) {
 		return nil, errors.New("it is UTF-16 text; save it as UTF-8")
@@ -29,7 +29,8 @@ func withoutMark(text []byte) ([]byte, error) {
 
 var plainWord = regexp.MustCompile(`^[\w./:@,+-]+$`)
 
-// shellWord returns s as one word for a POSIX shell, on one line. The shell runs nothing in it.
+// shellWord quotes s as one word for a POSIX shell, on one line. The shell expands and runs nothing in the
+// result.
 func shellWord(s string) string {
 	switch {
 	case plainWord.MatchString(s):

@@ -122,7 +122,8 @@ func TestLockRunsOneCommandAtATime(t *testing.T) {
 		step{args: "put l other", stdout: "OK\n"}, step{args: "lock l --wait 300ms -- echo ran", code: 3, stderr: `"other"`})
 }
 
-// The command and what it has started must end, although they ignore SIGTERM. Then the pipe ends.
+// The command and its child processes must end, although they ignore SIGTERM. The pipe is closed only when
+// all of them have ended.
 func TestSystemLockStopsItsCommand(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

@@ -10,8 +10,8 @@ import (
 	"raftkv/internal/kv/setting"
 )
 
-// readVariables sets the flags of serve that the command line has left out. Hidden flags have no
-// variable.
+// readVariables sets the flags of serve that are not on the command line from their RAFTKV_… variables.
+// Hidden flags have no variable.
 func (f *serveFlags) readVariables(cmd *cobra.Command) (err error) {
 	var names, given []string
 	cmd.Flags().VisitAll(func(flag *pflag.Flag) {
@@ -31,7 +31,8 @@ func (f *serveFlags) readVariables(cmd *cobra.Command) (err error) {
 	return nil
 }
 
-// explain makes a failure of serve name the variables behind it, in the format of the log.
+// explain adds to a failure of serve the names of the variables that supplied the wrong values, and makes
+// the failure print in the format of the log.
 func (f *serveFlags) explain(err error) error {
 	if failed, ok := errors.AsType[*failure](err); ok {
 		failed.text, failed.format = f.variables.Explain(failed.text), f.logFormat

@@ -26,7 +26,7 @@ func answerAt(t *testing.T, path string, status api.Status, text string) hook {
 	}
 }
 
-// An earlier command has applied the write. No repetition that fails can say that nothing was done.
+// An earlier command has applied the write. So a retry that fails must never report that nothing was done.
 func TestRepetitionThatFailsIsUnknown(t *testing.T) {
 	t.Parallel()
 	g := newGate(t, startNode(t).HTTPAddr())

@@ -54,7 +54,7 @@ fails, it tries the other servers.`,
 	return cmd
 }
 
-// watch prints count states, or all until ctx ends.
+// watch prints count states of the watched keys. If count is 0, it prints states until ctx ends.
 func (f *clientFlags) watch(ctx context.Context, client *kvclient.KVClient, w kvclient.Watch, count int, printer *itemPrinter) error {
 	watchCtx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -43,12 +43,12 @@ func printHelp(flags *flag.FlagSet, text string) {
 	})
 }
 
-// asTyped makes flags read their values as raftkv does, until restore is called. Their help
-// begins with text.
+// asTyped makes the flags parse their values as raftkv does, until restore is called. Their help begins
+// with text.
 func asTyped(flags *flag.FlagSet, text string) (restore func()) {
 	own := map[*flag.Flag]flag.Value{}
 	flags.VisitAll(func(f *flag.Flag) {
-		if kind, _ := flag.UnquoteUsage(f); kind != "" && kind != "value" { // those can be without an argument
+		if kind, _ := flag.UnquoteUsage(f); kind != "" && kind != "value" { // skip switches and custom values, which may take no argument
 			own[f], f.Value = f.Value, setting.AsTyped(f.Name, typedValue{f.Value, kind})
 		}
 	})

@@ -9,7 +9,7 @@ import (
 	"raftkv/raft"
 )
 
-// health is the command `raftkv health`, for an image that has only this program.
+// health implements `raftkv health` for a container image that contains only this program.
 func health(id raft.ServerID, args []string) error {
 	probe := daemon.Probe{ID: id}
 	flags := flag.NewFlagSet("health", flag.ExitOnError)

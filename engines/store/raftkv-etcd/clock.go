@@ -6,33 +6,35 @@ import (
 	"raftkv/once"
 )
 
-// maxSkew is how far the clocks of two gateways can differ while etcd is fast.
+// maxSkew is how far the clocks of two gateways are allowed to differ while etcd answers quickly.
 const maxSkew = time.Second
 
-// slowFor is how long a slow call counts. etcd can answer reads at once while its writes are slow.
+// slowFor is how long a gateway remembers its slowest call. It cannot use just the last call, because etcd
+// can answer reads at once while its writes are slow.
 var slowFor = 10 * time.Second
 
-// clock is the log time of one gateway. The gateways keep their clocks together by the stamps in the
-// log. Each now is the monotonic clock in milliseconds.
+// clock is the log time of one gateway: the time by which keys and sessions expire. The gateways
+// synchronize their clocks through the timestamps in the log. Every argument named now is a reading of the
+// monotonic clock, in milliseconds.
 type clock struct {
 	once.Clock
 	slowest   time.Duration // of the recent calls to etcd
 	slowestAt int64
 }
 
-// answered notes how long a call to etcd has taken.
+// answered records how long a call to etcd has taken.
 func (c *clock) answered(took time.Duration, now int64) {
 	if took >= c.slowest || now-c.slowestAt > slowFor.Milliseconds() {
 		c.slowest, c.slowestAt = min(took, callTimeout, slowFor), now // a process can be paused during a call
 	}
 }
 
-// follow takes the stamp of a batch that was just read.
+// follow adjusts the clock to the timestamp of a batch that was just read from the log.
 //
-// A clock that stayed hours ahead of another gateway's would end that gateway's fresh sessions and
-// keys with its next stamp, so it must go back. But a stamp is old when it is read: its write, the
-// reader's last call and this call lie in between. If that age set clocks back, log time would nearly
-// stand still while etcd is slow.
+// If this clock is behind, it jumps forward. If it is far ahead, it must go back: otherwise its next
+// timestamp would expire the new sessions and keys of the other gateways. But a timestamp is already old
+// when it is read, by up to three calls to etcd: the write, the reader's previous call, and this call.
+// That age must not set the clock back, or log time would nearly stand still while etcd is slow.
 func (c *clock) follow(stamp once.Time, now int64) {
 	age := 3 * c.slowest
 	tolerated := max(maxSkew, age)
@@ -40,8 +42,9 @@ func (c *clock) follow(stamp once.Time, now int64) {
 	case mine < stamp:
 		c.Start(stamp, now)
 	case mine > stamp+once.Time(tolerated.Milliseconds()):
-		// The writer will read this gateway's stamps as late. Go back only so far that it tolerates
-		// them, or the two would set each other back in turn.
+		// The other gateway will read this gateway's timestamps with the same delay. Set the clock back
+		// only so far that the other gateway still tolerates them, or the two would keep setting each
+		// other back.
 		c.Start(stamp+once.Time(max(0, 2*age-tolerated).Milliseconds()), now)
 	}
 }

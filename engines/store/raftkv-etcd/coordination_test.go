@@ -28,8 +28,8 @@ func TestSystemRecipes(t *testing.T) {
 	recipes.Run(t, serve(t, etcd).node.HTTPAddr(), serve(t, etcd).node.HTTPAddr())
 }
 
-// The clock of one gateway runs ahead while the store is idle. Then the other one takes a key with a
-// lifetime, and both write ticks.
+// The clock of one gateway runs ahead while the store is idle. Then the other gateway puts a key with a
+// TTL, and both gateways write ticks.
 func TestSystemLifetimeWithDifferentClocks(t *testing.T) {
 	set(t, &slowFor, 0) // the bound is that for a fast etcd, also on a busy machine
 	etcd := etcdtest.New(t, 1)
@@ -51,8 +51,8 @@ func TestSystemLifetimeWithDifferentClocks(t *testing.T) {
 	}
 }
 
-// An older program has founded the store. One gateway upgrades it, and the other one has not read
-// that yet.
+// An older release has created the store. One gateway upgrades the store, and the other gateway has not
+// read the upgrade from the log yet.
 func TestSystemLaggingGatewayAfterUpgrade(t *testing.T) {
 	set(t, &pollEvery, time.Hour)
 	etcd := etcdtest.New(t, 1)

@@ -49,9 +49,10 @@ func dial(endpoints []string, more ...grpc.DialOption) (*clientv3.Client, error)
 	return clientv3.New(*config)
 }
 
-// skipLeaderless makes a member without a leader refuse each call, and then sends the call again. The
-// client asks the members in turn, but keeps such a member among them, and repeats no transaction by
-// itself. All transactions of a gateway can be sent twice.
+// skipLeaderless asks an etcd member that has no leader to refuse each call, and then retries the call,
+// which goes to the next member. The etcd client uses the members round robin, but does not skip a member
+// without a leader, and never retries a transaction by itself. The retry is safe because all transactions
+// of a gateway are idempotent.
 func skipLeaderless(attempts int) grpc.UnaryClientInterceptor {
 	return func(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, call grpc.UnaryInvoker, options ...grpc.CallOption) (err error) {
 		ctx = clientv3.WithRequireLeader(ctx)
@@ -64,8 +65,8 @@ func skipLeaderless(attempts int) grpc.UnaryClientInterceptor {
 	}
 }
 
-// untilEtcdLeads calls try again while etcd answers that it cannot serve now, as it does during an
-// election. A gateway that starts at that moment must wait, not end. It says so once, in log.
+// untilEtcdLeads retries try while etcd answers that it is unavailable, as it does during an election. A
+// gateway that starts at that moment must wait, not exit. The first refusal is written to log.
 func untilEtcdLeads(ctx context.Context, log io.Writer, try func() error) error {
 	for first := true; ; first = false {
 		err := try()
@@ -84,11 +85,11 @@ func untilEtcdLeads(ctx context.Context, log io.Writer, try func() error) error 
 	}
 }
 
-// trouble keeps the last error of gRPC. At a deadline the client drops it, although only that error
-// tells a wrong certificate from a server that is down.
-type trouble struct{ last atomic.Pointer[error] }
+// lastCallError keeps the last error of a gRPC call. At a deadline the etcd client drops that error,
+// although only that error distinguishes a wrong certificate from a server that is down.
+type lastCallError struct{ last atomic.Pointer[error] }
 
-func (t *trouble) note(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, call grpc.UnaryInvoker, options ...grpc.CallOption) error {
+func (t *lastCallError) note(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, call grpc.UnaryInvoker, options ...grpc.CallOption) error {
 	err := call(ctx, method, request, reply, conn, options...)
 	if err != nil {
 		t.last.Store(&err)
@@ -97,7 +98,7 @@ func (t *trouble) note(ctx context.Context, method string, request, reply any, c
 }
 
 // explain adds the cause to a timeout.
-func (t *trouble) explain(err error) error {
+func (t *lastCallError) explain(err error) error {
 	if last := t.last.Load(); last != nil && errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("%w: %w", err, *last)
 	}

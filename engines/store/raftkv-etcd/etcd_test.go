@@ -45,7 +45,7 @@ func (s *served) awaitLog(text string) {
 	require.Eventually(s.t, func() bool { return s.log.count(text) > 0 }, time.Minute, 10*time.Millisecond, text)
 }
 
-// No request is repeated here, so each one must succeed at once.
+// The test retries no request, so each request must succeed at once.
 func TestSystemOneMemberCutOff(t *testing.T) {
 	// Elections that a busy machine causes would fail requests, too.
 	etcd := etcdtest.New(t, 3, "--election-timeout", "1500")
@@ -88,7 +88,8 @@ func TestSystemOneMemberHangs(t *testing.T) {
 	require.Greater(t, asked.Load(), before)
 }
 
-// Each answer of etcd takes longer than the clocks of two gateways can differ.
+// Each answer of etcd takes longer than maxSkew, the tolerated difference between the clocks of two
+// gateways.
 func TestSystemKeyExpiresWhileEtcdIsSlow(t *testing.T) {
 	var slow atomic.Bool
 	s := start(t, etcdtest.New(t, 1), grpc.WithChainUnaryInterceptor(
@@ -125,16 +126,16 @@ func TestSystemCausesAreNamed(t *testing.T) {
 	stranger.StartTLS()
 	defer stranger.Close()
 	set(t, &startTimeout, 2*time.Second)
-	var trouble trouble
-	client, err := dial(engine.List(" "+stranger.URL+",\n"), grpc.WithChainUnaryInterceptor(trouble.note))
+	var lastError lastCallError
+	client, err := dial(engine.List(" "+stranger.URL+",\n"), grpc.WithChainUnaryInterceptor(lastError.note))
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, client.Close()) })
-	err = trouble.explain(configure(t.Context(), new(kvservice.NodeConfig), client, "test/"))
+	err = lastError.explain(configure(t.Context(), new(kvservice.NodeConfig), client, "test/"))
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	require.ErrorContains(t, err, "certificate")
 }
 
-// fill writes keys of the size, named by their numbers.
+// fill writes keys with values of the given size. The keys are named by their numbers.
 func (s *served) fill(keys, size int) {
 	s.t.Helper()
 	for n := range keys {

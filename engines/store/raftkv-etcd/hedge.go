@@ -9,9 +9,10 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// hedge sends a call again while it has no answer, and takes the first answer. The client asks the
-// members in turn, and needs 12 s to notice that one hangs. A lock cannot wait so long. All calls of a
-// gateway can be sent twice.
+// hedge implements hedged requests: while a call has no answer, it sends further copies, and returns the
+// first answer. The etcd client uses the members round robin, and needs 12 s to notice that a member
+// hangs, which is too long for the renewal of a lock. All calls of a gateway are idempotent, so the copies
+// are safe.
 type hedge struct {
 	members int
 	usual   atomic.Int64 // how long the last answer has taken, as a time.Duration
@@ -31,7 +32,8 @@ func (h *hedge) intercept(ctx context.Context, method string, request, reply any
 		err   error
 	}
 	first := make(chan answer, 1)
-	// A call with much time is a large one. And if all members are slow, copies only add to their load.
+	// A call with a long deadline transfers much data, so wait longer before sending a copy. Also wait
+	// longer if the last answer was slow: if all members are slow, copies only add to their load.
 	limit := time.Until(deadline)
 	least := max(limit/16, 2*time.Duration(h.usual.Load()), time.Millisecond)
 	for wait := least; ; wait = max(least, min(2*wait, limit/4)) {

@@ -11,10 +11,11 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// login gives each call the token of a user, and gets a new token if etcd refuses the old one.
+// login adds a user's token to each call, and logs in again if etcd refuses the token.
 //
-// The etcd client can do that itself, but it sends the refused token with the new login, too. etcd 3.4
-// refuses such a login, so the client never recovers. login knows no streams; a gateway has none.
+// The etcd client can do that itself, but it also sends the refused token with the new login. etcd 3.4
+// refuses such a login, so the client never recovers. login does not handle streaming calls, because a
+// gateway makes none.
 type login struct {
 	user, password string
 	token          atomic.Pointer[string] // nil before the first login; "" if etcd has no users

@@ -11,7 +11,8 @@ import (
 	"raftkv/engines/etcd/etcdtest"
 )
 
-// etcd counts a write only when it has committed it to its file. That can be after the last look.
+// etcd counts a write only when it has committed the write to its file. That can be after the gateway's
+// last check of the quota.
 func TestSystemWarnsAlthoughEtcdCountsLate(t *testing.T) {
 	late := func(ctx context.Context, method string, q, r any, c *grpc.ClientConn, call grpc.UnaryInvoker, o ...grpc.CallOption) error {
 		err := call(ctx, method, q, r, c, o...)

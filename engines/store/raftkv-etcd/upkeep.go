@@ -16,11 +16,11 @@ import (
 
 const (
 	upkeepEvery  = 500 * time.Millisecond
-	defaultQuota = 2 << 30 // of etcd; versions before 3.6 do not tell theirs
+	defaultQuota = 2 << 30 // of etcd; versions before 3.6 do not report their quota
 	warnTenths   = 6       // of the quota
 )
 
-// leastLogBytes is the shortest log that a snapshot replaces.
+// leastLogBytes is the size that the log must reach before a gateway considers a snapshot.
 var leastLogBytes int64 = 16 << 20
 
 // upkeep keeps the store small in etcd, and warns before etcd is full.
@@ -29,8 +29,8 @@ type upkeep struct {
 	service *kvservice.KVService
 	client  *clientv3.Client
 
-	seen   raft.Index // what was delivered at the last run
-	tenths int64      // of the quota that were used then
+	seen   raft.Index // the last delivered index at the previous run
+	tenths int64      // how many tenths of the quota were in use at the previous run
 }
 
 func (u *upkeep) run() {
@@ -43,9 +43,9 @@ func (u *upkeep) run() {
 	}
 }
 
-// snapshotIfSmaller takes a snapshot if that halves what a new gateway must read. The service's own
-// rule is for a disk. etcd keeps each deleted snapshot until it compacts, so that rule would fill it
-// with copies of a growing store.
+// snapshotIfSmaller takes a snapshot if that halves what a new gateway must read. The service's own rule
+// for snapshots assumes a disk, where a deleted snapshot is gone at once. etcd keeps each deleted snapshot
+// until it compacts, so that rule would fill etcd with copies of a growing store.
 func (u *upkeep) snapshotIfSmaller() error {
 	logged := u.logBytes.Load()
 	if logged < leastLogBytes {
@@ -55,7 +55,7 @@ func (u *upkeep) snapshotIfSmaller() error {
 	if err != nil {
 		return err
 	}
-	size := int64(now.State.Bytes()) // more than the snapshot takes
+	size := int64(now.State.Bytes()) // an upper bound for the size of the snapshot
 	if u.snapshotBytes.Load()+logged < 2*size {
 		return nil
 	}
@@ -72,14 +72,15 @@ func (u *upkeep) snapshotIfSmaller() error {
 	return err
 }
 
-// checkQuota warns at each further tenth of the quota. If the user must not ask etcd for its status,
-// it counts only the store's own bytes.
+// checkQuota logs a warning each time the usage passes another tenth of etcd's quota, from warnTenths on.
+// If the etcd user is not allowed to read etcd's status, checkQuota counts only the store's own bytes.
 func (u *upkeep) checkQuota() {
 	used, quota := u.snapshotBytes.Load()+u.logBytes.Load(), int64(defaultQuota)
 	ctx, cancel := context.WithTimeout(u.Life, callTimeout)
 	defer cancel()
 	if status, err := pb.NewMaintenanceClient(u.client.ActiveConnection()).Status(ctx, &pb.StatusRequest{}); err == nil {
-		// etcd counts the last writes a little later, and no further run may come.
+		// etcd's figure can lack the latest writes, and if no more writes come, this is the last check. So
+		// use the larger of the two figures.
 		used, quota = max(used, status.GetDbSizeInUse()), cmp.Or(status.GetDbSizeQuota(), quota)
 	} else if !errors.Is(rpctypes.Error(err), rpctypes.ErrPermissionDenied) {
 		return

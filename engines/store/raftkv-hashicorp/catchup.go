@@ -6,13 +6,14 @@ import (
 	hraft "github.com/hashicorp/raft"
 )
 
-// trailingEntries is the least that stays in the log after a snapshot.
+// trailingEntries is the minimum number of entries that stay in the log after a snapshot.
 var trailingEntries uint64 = 1024
 
-// keepLog lets at least so many bytes of the log stay after the next snapshots. The caller passes
-// the size of a snapshot: while that travels to a follower on a link that is faster than the
-// writes, the log grows by less. With a fixed number of entries, the follower could finish each
-// snapshot only to need the next.
+// keepLog configures hashicorp/raft to keep at least this many bytes of the log after the next snapshots.
+// The caller passes the size of a snapshot. If the link to a follower is faster than the writes, the log
+// grows by less than that size while the follower receives the snapshot, so the follower can then continue
+// from the log. With a fixed number of entries, the follower could finish each snapshot only to need the
+// next snapshot.
 func (n *node) keepLog(bytes int) error {
 	var entries uint64
 	for index := n.raft.LastIndex(); index > 0 && bytes > 0; index-- {

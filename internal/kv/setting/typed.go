@@ -1,8 +1,10 @@
-// Package setting reads flags and variables as people type them. All programs use it, with package
-// flag or with pflag. There are two types here:
+// Package setting parses flags and RAFTKV_… variables tolerantly, as people type them. All programs use
+// it, with package flag or with pflag. These are its main parts:
 //
-//   - [Value] is the value of a flag. [AsTyped] makes it read what the text says, or refuse the text.
+//   - [AsTyped] wraps the [Value] of a flag. The wrapper removes stray spaces, and refuses text that
+//     would be misread.
 //   - [Variables] are the flags that a server has taken from RAFTKV_… variables.
+//   - [Placeholder] names the value of a flag in the help.
 package setting
 
 import (
@@ -17,7 +19,8 @@ import (
 	"unicode"
 )
 
-// isFiller reports whether r is what an editor or a shell leaves around a word.
+// isFiller reports whether r is white space or a byte order mark, which an editor or a shell can leave
+// around a value.
 func isFiller(r rune) bool { return unicode.IsSpace(r) || r == '\uFEFF' }
 
 // Trim removes spaces, line ends and byte order marks around s.
@@ -35,12 +38,12 @@ type Value interface {
 	Type() string
 }
 
-// addressFlags are the flags whose text cannot begin or end with a space.
+// addressFlags are the flags that hold addresses. Spaces around their values are removed.
 var addressFlags = []string{
 	"endpoints", "http", "raft", "advertise-http", "advertise-raft", "metrics-http", "cluster", "join", "pprof",
 }
 
-// AsTyped returns the value of the flag with this name. It reads numbers as decimal, refuses a
+// AsTyped wraps v, the value of the flag with this name. The result reads numbers as decimal, refuses a
 // negative duration, and ignores spaces and line ends around numbers, durations and addresses.
 func AsTyped(name string, v Value) Value {
 	switch kind := v.Type(); {
@@ -85,8 +88,8 @@ var leadingZeros = regexp.MustCompile(`^([+-]?)0[0_]*(\d)`)
 // Decimal removes leading zeros, which would make a number octal.
 func Decimal(s string) string { return leadingZeros.ReplaceAllString(Trim(s), "$1$2") }
 
-// SaysZero reports whether all digits in s are 0. If they are not, s must not be rounded to zero,
-// because zero often means "no limit".
+// SaysZero reports whether all digits in s are 0. Callers use it to refuse a tiny value that would be
+// rounded to zero, because zero often means "no limit".
 func SaysZero(s string) bool { return !strings.ContainsAny(s, "123456789") }
 
 func checkFloat(s string) error {

@@ -18,11 +18,11 @@ func Variable(flag string) string {
 	return prefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// textFlags have paths and names, in which a space counts.
+// textFlags hold paths and names. Spaces are part of such a value, so only line ends are removed.
 var textFlags = []string{"data", "certs", "cluster-name", "prefix"}
 
-// Lookup returns the value of a flag's variable, without what an editor has left around it. An
-// empty variable is the same as none.
+// Lookup returns the value of a flag's variable, without the white space that an editor may have left
+// around it. An empty variable counts as not set.
 func Lookup(flag string) string {
 	value := os.Getenv(Variable(flag))
 	if slices.Contains(textFlags, flag) {
@@ -31,15 +31,16 @@ func Lookup(flag string) string {
 	return Trim(value)
 }
 
-// opposite has the flags that exclude each other. One of them also wins over the other's variable.
+// opposite maps a flag to the flag that it excludes. If one flag of such a pair is on the command line,
+// the variable of the other flag is ignored.
 var opposite = map[string]string{"cluster": "join", "join": "cluster"}
 
 // Variables has the value of each flag that comes from a variable.
 type Variables map[string]string
 
-// Read calls set for each of flags that has a variable, unless the command line has given the flag.
-// It goes on after a wrong value, so that the caller can report it in the format of the log. The
-// error names the first such variable.
+// Read calls set for each of flags whose variable is set, unless the flag is in given, the flags of the
+// command line. It continues after an invalid value, so that --log-format is still set and the caller can
+// report the error in that format. The error names the first invalid variable.
 func Read(flags, given []string, set func(flag, value string) error) (read Variables, first error) {
 	read = Variables{}
 	for _, flag := range flags {
@@ -56,7 +57,8 @@ func Read(flags, given []string, set func(flag, value string) error) (read Varia
 	return read, first
 }
 
-// Explain adds to the text of an error the variables of the flags and values that it mentions.
+// Explain returns the text of an error with a note that names the variable behind each flag or value that
+// the text mentions.
 func (v Variables) Explain(text string) string {
 	var sources []string
 	for _, flag := range slices.Sorted(maps.Keys(v)) {
@@ -76,7 +78,7 @@ func mentionsValue(text, value string) bool {
 		return true
 	}
 	isNumber := !strings.ContainsFunc(value, func(r rune) bool { return !unicode.IsDigit(r) })
-	return !isNumber && mentions(text, value) // a number can stand for anything
+	return !isNumber && mentions(text, value) // a number in the text may be unrelated to this flag
 }
 
 // mentions reports whether text has word, and not only as a part of a longer word.

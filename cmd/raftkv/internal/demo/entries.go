@@ -18,8 +18,9 @@ const (
 	tickText     = "tick"
 )
 
-// showLog returns the end of a log as the page shows it, and the index at which that begins. Ticks
-// of one term that follow each other count as one entry, so they do not push the others out.
+// showLog returns the last entries of a log as the page shows them, and the index of the first of these
+// entries. Consecutive ticks of the same term are shown as one entry, so that they do not push the other
+// entries off the page.
 func showLog(log raft.PersistentState) (shown []page.Entry, first int) {
 	first = int(log.Start.Index) + len(log.Entries) + 1
 	for _, logged := range slices.Backward(log.Entries) {
@@ -56,7 +57,7 @@ func showEntry(e raft.LogEntry) page.Entry {
 	return shown
 }
 
-// tabID matches the ClientID of a tab of the page. Its end is random.
+// tabID matches the ClientID of a browser tab that shows the page. The last four characters are random.
 var tabID = regexp.MustCompile(`^(?:you|tab(\d+))-[0-9a-f]{4}$`)
 
 func showRequest(id api.ClientID, number uint64) string {

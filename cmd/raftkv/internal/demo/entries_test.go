@@ -54,7 +54,7 @@ func TestEachKindOfCommandHasWords(t *testing.T) {
 	}
 }
 
-// The page tells of an expiry when the entry that causes it is committed, and only once.
+// The page reports an expiry when the entry that causes it is committed, and only once.
 func TestRecorderTellsAnExpiry(t *testing.T) {
 	put := func(key string, ttl uint64) store.Command {
 		return store.Command{Kind: store.KindPutTTL, Stamp: 1, Key: key, Value: "v", TTLMillis: ttl}

@@ -8,17 +8,17 @@ import (
 	"raftkv/raft"
 )
 
-// namedKeys is how many expired keys a sentence names.
+// namedKeys is the maximum number of expired keys that the page lists by name.
 const namedKeys = 3
 
-// expiry is a committed entry at which the store has deleted keys, because their TTL was over.
+// expiry is a committed entry at which the store has deleted keys because their TTL had expired.
 type expiry struct {
 	index raft.Index
 	keys  []string
 }
 
-// tellExpiries makes a frame if keys have expired. All servers apply the same entries, so it tells
-// of each entry only once.
+// tellExpiries records a frame for the page if keys have expired. Every server applies the same entries
+// and reports the same expiries, so tellExpiries skips the log indexes that it has already reported.
 func (r *recorder) tellExpiries() {
 	var keys []string
 	for i := range r.disks {
@@ -30,7 +30,7 @@ func (r *recorder) tellExpiries() {
 		r.disks[i].expiries = nil
 	}
 	if len(keys) > 0 {
-		r.world.Now += 0.001 // the page finds a sentence by its time
+		r.world.Now += 0.001 // the page identifies a sentence by its time, so the time must be unique
 		since := r.world.Now - float64(2*frameEvery.Milliseconds())
 		r.frame(&page.Line{Text: expiryText(keys, r.toldUpTo), Turn: "expiry", Since: since})
 	}

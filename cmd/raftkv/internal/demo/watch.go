@@ -9,11 +9,12 @@ import (
 	"raftkv/api"
 )
 
-// watchTimeout is a little more than a server waits for a change.
+// watchTimeout is a little longer than the time for which a server holds a watch without a change.
 const watchTimeout = 7 * time.Second
 
-// serveWatch makes one attempt of a watch, at any server. The page repeats it with the tag of the last
-// answer. A watch is no write, so it waits beside the visitor's other requests.
+// serveWatch sends one watch request to a random server. The page then repeats the call with the tag of
+// the last answer. A watch needs no request number, so it can wait concurrently with the visitor's other
+// requests.
 func (v *visitor) serveWatch(w http.ResponseWriter, req *http.Request) {
 	var want struct{ Key, Tag string }
 	err := json.NewDecoder(http.MaxBytesReader(w, req.Body, 1<<16)).Decode(&want)
@@ -29,5 +30,5 @@ func (v *visitor) serveWatch(w http.ResponseWriter, req *http.Request) {
 	a := attempt{Server: server + 1, URL: v.endpoints[server] + api.PathWatch, Request: string(body)}
 	a.send(req.Context(), watchTimeout)
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(a) // the page has gone
+	_ = json.NewEncoder(w).Encode(a) // an error means that the page was closed
 }

@@ -9,7 +9,7 @@ import (
 	"raftkv/api"
 )
 
-// The wishes that are not simply a path of the API.
+// These values of wish.Path are operations of the page that have no path of their own in the HTTP API.
 const (
 	wishExpire   = "expire"    // a put with a TTL
 	wishTransfer = "transfer"  // a transaction of two adds
@@ -21,8 +21,8 @@ const (
 	ttlMillis = 8000
 )
 
-// wish is what the visitor wants. Again repeats the last request of the tab with its number, at
-// another server.
+// wish is an operation that the visitor has chosen on the page. If Again is set, the tab's last request is
+// retried with the same request number, at another server.
 type wish struct {
 	Tab                string // chosen by the page, to tell the tabs of browsers apart
 	Again              bool
@@ -31,7 +31,7 @@ type wish struct {
 	To                 string // the key that a transfer goes to
 }
 
-// request is a wish as it goes to a server.
+// request is the HTTP request that carries out a wish.
 type request struct {
 	wish
 	path   string
@@ -40,7 +40,8 @@ type request struct {
 	number uint64 // 0 for a read
 }
 
-// request returns the request for a wish, with the next number of the tab. An error is for the visitor.
+// request returns the request for a wish, with the tab's next request number. The page shows the text of
+// an error to the visitor.
 func (t *tab) request(w wish) (request, error) {
 	r := request{wish: w, path: w.Path, number: t.number + 1, text: fmt.Sprintf("%s %s %s", strings.TrimPrefix(w.Path, "/"), w.Key, w.Value)}
 	amount, notANumber := strconv.ParseInt(strings.TrimSpace(w.Value), 10, 64)
@@ -88,8 +89,8 @@ func (t *tab) txn(first, second api.Request) *api.TxnRequest {
 	return &api.TxnRequest{Operations: []api.BatchOperation{{Request: first}, {Request: second}}, ClientID: t.id, RequestID: t.number + 1}
 }
 
-// outcome returns the short answer and the sentence for a request that a server has executed or
-// refused. If the request is a plain write that was applied, the sentence is "".
+// outcome describes a server's answer for the page, as a short label and as a sentence. For a plain write
+// that was applied, the sentence is "".
 func (r request) outcome(server int, got answer) (short, sentence string) {
 	short = string(got.RespStatus)
 	switch failed := got.RespStatus == api.StatusConditionFailed; {

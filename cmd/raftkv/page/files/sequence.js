@@ -1,6 +1,7 @@
 'use strict'
-// The sequence diagram of a run. It has the rows, the shapes and the sizes of the figures in the chapters
-// (package figure). But it fits the width of the window, and it ends at the moment that is shown.
+// The sequence diagram of a run. It uses the same rows, shapes and sizes as the figures in the chapters
+// (package figure). Unlike those figures, it fits the width of the window, and it ends at the moment that
+// the page shows.
 
 const pastRows = 45; const comingRows = 6; const boxNotes = 6; const letter = 7; const lineHeight = 16
 
@@ -15,9 +16,9 @@ function wrap (width, texts) {
   return [lines, letter * Math.max(...lines.map(line => line.length))]
 }
 
-// rowsAround returns the latest rows up to a frame, and the messages that are on their way then. A
-// quiet row, such as a heartbeat, is there only in its own frame, and only while time stands still. Notes that
-// follow each other in a server's column share a box.
+// rowsAround returns the latest rows up to frame n, and the messages that are in flight in that frame. A
+// quiet row, such as a heartbeat, is included only in its own frame, and only while playback is paused.
+// Consecutive notes in a server's column are merged into one box.
 function rowsAround (frames, rows, n, moves) {
   const now = frames[n].World.Now; const past = []; const coming = []
   const end = rows.findLastIndex(r => r.Frame <= n && !(r.Message?.Arrived > frames.at(-1).World.Now)) + 1
@@ -46,7 +47,8 @@ function drawSequence (svg, frames, rows, now, moves) {
   const heights = [] // [frame, y]: where each row has ended
   let y = 0
 
-  // part says how much of its way the message has behind it; null if it has arrived or is lost.
+  // part is the fraction of its path that the message has travelled, or null if it has arrived or is
+  // lost.
   function arrow ({ Message: m, SentIn: sentIn = 0 }, part) {
     if (!columns.includes(m.From) || !columns.includes(m.To)) return
     const from = x(m.From); const to = x(m.To); const way = to < from ? -1 : 1; const far = way * (to - from)

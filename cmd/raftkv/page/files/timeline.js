@@ -1,5 +1,5 @@
 'use strict'
-// The demo's chart of real time: a row for each server, and time to the right.
+// The demo's timeline: one row for each server, with real time running from left to right.
 
 const size = name => parseFloat(getComputedStyle(document.body).getPropertyValue(name))
 
@@ -43,7 +43,7 @@ function drawLanes (svg, frames, t0, now) {
     out.push(`<path class="tick" d="M0 ${top}H${width}"/>`)
   }
 
-  const paths = {} // one for all lines that look the same, which is quicker to draw
+  const paths = {} // one SVG path for all lines of the same style, which is quicker to draw
   const stroke = (look, line) => { paths[look] = (paths[look] ?? '') + line }
   const lastBeat = {}
   for (const m of messagesIn(frames, t0, now)) {
