@@ -23,6 +23,8 @@ const tries = 20
 // clusterOfOne is the note for a Raft that fails only the story with a single server.
 const clusterOfOne = "a cluster of one does not work, which most courses do not ask for"
 
+var errTraceNeedsStory = errors.New("--trace shows a single story; name it with --only STORY")
+
 // folderTest is raftlab test DIR.
 type folderTest struct {
 	anyraft.Options
@@ -39,7 +41,7 @@ func (f *folderTest) run(ctx context.Context) error {
 		return fmt.Errorf("there is no story %q; raftlab test without --only lists them", f.Only)
 	}
 	if f.Trace && f.Only == "" {
-		return errors.New("--trace needs --only STORY")
+		return errTraceNeedsStory
 	}
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -85,7 +87,7 @@ func (f *folderTest) run(ctx context.Context) error {
 
 // build compiles a Raft or a service, and says so if that takes long.
 func (f *folderTest) build(ctx context.Context, raft *anyraft.Raft) (*anyraft.Program, error) {
-	defer sayWhile(f.out, 5*time.Second, "Still compiling. The first time takes longest, above all with cgo or other modules.")()
+	defer sayWhile(f.out, 5*time.Second, "Still compiling. The first run takes longest, especially with cgo or other modules.")()
 	return raft.Build(ctx)
 }
 
@@ -119,7 +121,7 @@ func (f *folderTest) print(o anyraft.Outcome) {
 	case o.Status == anyraft.Remark:
 		title = clusterOfOne
 	case o.Status == anyraft.OK && o.Reached == 0:
-		title += " (this Raft never got into the situation)"
+		title += " (but this Raft never got into the situation that the story tests)"
 	}
 	fmt.Fprintf(f.out, "  %-5s %-16s %s\n", o.Status, o.Story.Name, title)
 	failed := o.Status == anyraft.Fail || o.Status == anyraft.Limit

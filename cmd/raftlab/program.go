@@ -22,23 +22,25 @@ func newTest() *cobra.Command {
 		Long: `Run clusters of your Raft in virtual time.
 
 DIR has a Raft in Go, in the style of MIT's lab (6.824, 6.5840) or of Eli Bendersky's posts.
-If DIR also has the key/value service of that course, its histories are checked, too.
-It needs no adapter, and none of its files changes. docs/own-raft.md says more.
+If DIR also has the key/value service of that course, raftlab checks that the service is
+linearizable. You need no adapter, and raftlab changes none of your files. See docs/own-raft.md.
 
 For any other language, each server is a process of PROGRAM. It reads events from its standard
-input and writes answers to its standard output, as lines of JSON. docs/protocol describes them.`,
-		Example: "  raftlab test ~/6.5840\n  raftlab test -- python3 docs/protocol/raft.py",
+input and writes answers to its standard output, as lines of JSON. docs/protocol describes them.
+
+A failure prints a command that repeats it. That command also shows what your code prints.`,
+		Example: "  raftlab test ~/6.5840\n  raftlab test ~/6.5840 --only figure8 --seed 1 --trace\n  raftlab test -- python3 docs/protocol/raft.py",
 		Args:    cobra.MinimumNArgs(1),
 	}
-	only := c.Flags().String("only", "", "run this check and those that it needs")
-	seeds := c.Flags().Int("seeds", 0, "use the seeds 1 to this number (default: a few)")
-	seed := c.Flags().Uint64("seed", 0, "use this seed only")
-	trace := c.Flags().Bool("trace", false, "with --only: print every step of the run")
+	only := c.Flags().String("only", "", "run only this `STORY`, and the stories that must pass before it")
+	seeds := c.Flags().Int("seeds", 0, "run each story with the seeds 1 to `N` (default: a few seeds)")
+	seed := c.Flags().Uint64("seed", 0, "run each story with only the seed `N`")
+	trace := c.Flags().Bool("trace", false, "with --only: print every step of the run, and all that your code prints")
 	var folder folderTest
-	c.Flags().StringVar(&folder.Log, "log", "", "with DIR: the field that has the log, such as state.entries")
-	c.Flags().StringVar(&folder.Vote, "vote", "", "with DIR: the field that has the vote")
-	c.Flags().BoolVar(&folder.late, "late", false, "with DIR: a key/value service must also pass the stories with late requests")
-	c.Flags().StringVar(&folder.traces, "out", "", "with DIR: write the runs that fail to this folder (default: a temporary one)")
+	c.Flags().StringVar(&folder.Log, "log", "", "with DIR: the `FIELD` in which your Raft keeps its log, such as state.entries")
+	c.Flags().StringVar(&folder.Vote, "vote", "", "with DIR: the `FIELD` in which your Raft keeps its vote")
+	c.Flags().BoolVar(&folder.late, "late", false, "with DIR: a key/value service must also pass the stories in which a request arrives after its call has returned")
+	c.Flags().StringVar(&folder.traces, "out", "", "with DIR: write the traces of failed runs to this `DIR` (default: a temporary folder)")
 	c.RunE = func(c *cobra.Command, program []string) error {
 		out := c.OutOrStdout()
 		if *seeds < 0 {
@@ -53,13 +55,15 @@ input and writes answers to its standard output, as lines of JSON. docs/protocol
 				return folder.run(c.Context())
 			}
 			if _, err := exec.LookPath(program[0]); err != nil {
-				return fmt.Errorf("%s is no folder and no program; name the folder of your Raft", program[0])
+				return fmt.Errorf("%s is neither a folder nor a program; name the folder of your Raft", program[0])
 			}
 		}
 		i := slices.IndexFunc(judge.AnyChecks, func(c judge.Check) bool { return c.ID == *only })
 		switch {
-		case i < 0 && (*only != "" || *trace):
-			return fmt.Errorf("there is no check %q; raftlab test without --only lists them", *only)
+		case *trace && *only == "":
+			return errTraceNeedsStory
+		case i < 0 && *only != "":
+			return fmt.Errorf("there is no story %q; raftlab test without --only lists them", *only)
 		case *trace:
 			return judge.Show(program, judge.Any, judge.AnyChecks[i], max(*seed, 1), out)
 		}

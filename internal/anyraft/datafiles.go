@@ -1,10 +1,10 @@
 package anyraft
 
 import (
-	"bytes"
 	"fmt"
 	"go/ast"
 	"go/build"
+	"go/token"
 	"io/fs"
 	"maps"
 	"os"
@@ -34,10 +34,7 @@ var compiledSuffixes = []string{".c", ".cc", ".cpp", ".cxx", ".m", ".f", ".F", "
 // dataFiles returns the files that the copied code may open at run time, by their path in the
 // module. A path that ends with a slash is a folder, in which the code may want to create a file.
 func (c *copier) dataFiles() map[string]string {
-	var source []byte
-	for f := range c.taken {
-		source = append(source, f.text...)
-	}
+	literals := c.stringLiterals()
 	files, named, unnamed, searched := map[string]string{}, int64(0), 0, 0
 	module := os.DirFS(c.r.root)
 	// The code may not need a file that cannot be read, so errors are ignored.
@@ -48,7 +45,7 @@ func (c *copier) dataFiles() map[string]string {
 		if err != nil || name == "." || isBuildInput(e.Name()) {
 			return nil //nolint:nilerr // see above
 		}
-		isNamed, hidden := bytes.Contains(source, []byte(e.Name())), e.Name()[0] == '.'
+		isNamed, hidden := strings.Contains(literals, e.Name()), e.Name()[0] == '.'
 		isNear := !hidden && unnamed < mostUnnamed && c.isNear(name)
 		if e.IsDir() {
 			if e.Name() == ".git" || e.Name() == "vendor" || e.Name() == "node_modules" || hidden && !isNamed {
@@ -77,6 +74,22 @@ func (c *copier) dataFiles() map[string]string {
 		return nil
 	})
 	return files
+}
+
+// stringLiterals returns the string literals of the copied code, without the import paths. These
+// would match a compiled program that has the name of its package.
+func (c *copier) stringLiterals() string {
+	var all strings.Builder
+	for f := range c.taken {
+		ast.Inspect(f.syntax, func(n ast.Node) bool {
+			if literal, ok := n.(*ast.BasicLit); ok && literal.Kind == token.STRING {
+				all.WriteString(literal.Value)
+			}
+			_, isImport := n.(*ast.ImportSpec)
+			return !isImport
+		})
+	}
+	return all.String()
 }
 
 // isBuildInput reports whether a file with this name would change what the go command builds.

@@ -16,7 +16,7 @@ func TestOnlyElections(t *testing.T) {
 		if o.Story.Needs <= drive.NeedsLeader {
 			require.Equal(t, OK, o.Status, o.Text)
 		} else {
-			require.Equal(t, "it takes no commands", o.Text)
+			require.Equal(t, "your Raft takes no commands yet", o.Text)
 		}
 	}
 	bad := firstBad(outcomes(t, p, "votes-kept", Options{Only: "elections", Seeds: []uint64{2}}))

@@ -186,13 +186,13 @@ func Checked(found drive.Found, o Options) []string {
 	}
 	rules := "one leader in a term; terms never fall; no deadlock or panic"
 	if found.Commands {
-		rules += "; all apply the same commands in order"
+		rules += "; all servers apply the same commands in order"
 	}
-	lines := []string{"From outside: " + rules + "."}
+	lines := []string{"Checked through your methods alone: " + rules + "."}
 	say := func(what, path, named, flag, rules string) {
 		switch {
 		case path != "":
-			lines = append(lines, fmt.Sprintf("The field %s behaves like the %s, so also: %s.", path, what, rules))
+			lines = append(lines, fmt.Sprintf("The field %s behaves like the %s, so this is checked, too: %s.", path, what, rules))
 		case named != "":
 			lines = append(lines, fmt.Sprintf("No field %s has behaved like the %s, so this is not checked: %s.", named, what, rules))
 		default:
@@ -201,10 +201,10 @@ func Checked(found drive.Found, o Options) []string {
 	}
 	say("vote", found.Vote, o.Vote, "--vote", "one vote in a term")
 	if found.Commands {
-		say("log", found.Log, o.Log, "--log", "logs match; a majority and each new leader have what is applied")
+		say("log", found.Log, o.Log, "--log", "logs match; a majority and each new leader have all applied entries")
 	}
 	if found.Log != "" && found.Snapshots && !found.LogAfterSnapshot {
-		lines = append(lines, "After a snapshot that field lacks entries, so stories with snapshots are checked from outside.")
+		lines = append(lines, "After a snapshot, that field lacks some of the later entries, so the stories with snapshots do not check the log.")
 	}
 	return lines
 }

@@ -111,13 +111,13 @@ func lacks(story drive.Story, calm Outcome) string {
 	case has && calm.Status != Limit:
 		return ""
 	case calm.Status != OK:
-		return "needs " + drive.Calm
+		return "the story " + drive.Calm + " must pass first"
 	case found.NoCommands:
-		return "it takes no commands"
+		return "your Raft takes no commands yet"
 	case story.Needs == drive.NeedsDisk:
-		return "it saves nothing"
+		return "your Raft does not persist its state yet"
 	}
-	return "it saves no snapshots"
+	return "your Raft does not save snapshots yet"
 }
 
 // seedsInAProcess limits the memory: the goroutines of a server never end.

@@ -32,7 +32,7 @@ var (
 // laterLessons are those on snapshots, reads and membership.
 var laterLessons = []Lesson{{
 	Number: 13, Title: "A follower that needs a snapshot", Begin: beforeSnapshot + "&at=64",
-	Task: "After one more entry, each server will replace its log with a snapshot. Bring about that the leader must send its snapshot to a follower.",
+	Task: "After one more entry, each server will replace its log with a snapshot. Make the leader send its snapshot to a follower.",
 	Hint: "The follower must miss an entry, and come back only after the leader has dropped that entry from its log.",
 	Steps: []string{
 		"At server 3, press Crash.", pressSend, "Press Next until the page says “Server 1 saves its data”.", "At server 3, press Restart.", untilDone,
@@ -41,7 +41,7 @@ var laterLessons = []Lesson{{
 	solved: func(run []page.Frame) bool { return told(run, "replaces its data with the snapshot") },
 	missed: func(run []page.Frame) string {
 		return when(!slices.ContainsFunc(latest(run).Servers, func(s page.Server) bool { return s.Snapshot == 0 }),
-			"Each server has got all entries, and has taken a snapshot of its own. A follower must be away until the leader has its snapshot. Press Start again.")
+			"Each server has received all entries, and has taken a snapshot of its own. A follower must be away until the leader has its snapshot. Press Start again.")
 	},
 	Way: beforeSnapshot + ";64:crash+3;65:A+append+x+bar;80:restart+3", Wrong: beforeSnapshot + ";64:A+append+x+bar",
 }, {
@@ -124,7 +124,7 @@ func missedTheOldLeader(run []page.Frame) string {
 	case told(written, "The read waits. Server 1"):
 		return ""
 	case told(run, "Server 1 no longer leads"):
-		return "Server 1 has stepped down at its quorum check. A write must be done at the new leader, and the read must reach server 1, before that. Press Start again."
+		return "Server 1 has stepped down at its quorum check. Before that happens, a write must complete at the new leader, and the read must reach server 1. Press Start again."
 	case told(run, " wants: get") && !told(written, " wants: get"):
 		return "This read began before a write was done at the new leader, so the old value is a correct answer. Write first, and wait for “Done.”"
 	}

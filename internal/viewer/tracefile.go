@@ -34,7 +34,7 @@ func (v Viewer) traceFile() (explore.Run, error) {
 			err = r.fits(line)
 		}
 		if err != nil {
-			return explore.Run{}, fmt.Errorf("%s, line %d, is no line of a trace: %w", v.Trace, number, err)
+			return explore.Run{}, fmt.Errorf("%s, line %d, is not a line of a trace: %w", v.Trace, number, err)
 		}
 		r.take(line)
 	}

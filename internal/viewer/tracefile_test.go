@@ -66,7 +66,7 @@ func TestWrongTraceFiles(t *testing.T) {
 	const begin = `{"Kind":"run"}` + "\n"
 	for text, says := range map[string]string{
 		"":                                  "nothing to show",
-		"hello":                             "line 1, is no line of a trace",
+		"hello":                             "line 1, is not a line of a trace",
 		`{"Kind":"log"}`:                    "at its beginning",
 		begin + begin:                       "line 2",
 		`{"Kind":"run","Format":9}`:         "use a newer one",
