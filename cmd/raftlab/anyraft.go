@@ -17,7 +17,8 @@ import (
 	"raftkv/internal/anyraft/drive"
 )
 
-// tries is how often --seed runs its seed. The order of goroutines is left to chance.
+// tries is how often --seed runs its seed. A seed does not fix the order of goroutines, so a single
+// run may not repeat a failure.
 const tries = 20
 
 // clusterOfOne is the note for a Raft that fails only the story with a single server.
@@ -25,14 +26,14 @@ const clusterOfOne = "a cluster of one does not work, which most courses do not 
 
 var errTraceNeedsStory = errors.New("--trace shows a single story; name it with --only STORY")
 
-// folderTest is raftlab test DIR.
+// folderTest has the flags and the state of the command raftlab test DIR.
 type folderTest struct {
 	anyraft.Options
 	dir, traces string
 	out         io.Writer
 	outcomes    map[anyraft.Status]int
 	clusters    int
-	late        bool            // the stories of a service with late requests count
+	late        bool            // a service must also pass the stories with late requests
 	calm        anyraft.Outcome // of the first story
 }
 
@@ -91,7 +92,7 @@ func (f *folderTest) build(ctx context.Context, raft *anyraft.Raft) (*anyraft.Pr
 	return raft.Build(ctx)
 }
 
-// sayWhile prints a line after a while, and then ever more rarely, until stop is called.
+// sayWhile prints a line after wait, and again at intervals that triple, until stop is called.
 func sayWhile(out io.Writer, wait time.Duration, line string) (stop func()) {
 	done := make(chan struct{})
 	go func() {
@@ -162,7 +163,7 @@ func (f *folderTest) printLastSteps(o anyraft.Outcome) {
 	f.indent(slices.Concat([]string{"", "The last steps:"}, o.LastSteps(), []string{""})...)
 }
 
-// offer prints the commands that repeat a run and show it.
+// offer saves the trace of a run, and prints the commands that repeat the run and that draw it.
 func (f *folderTest) offer(o anyraft.Outcome, repeat string) {
 	f.indent("again    " + repeat)
 	file, err := f.writeTrace(o, repeat)
@@ -173,7 +174,7 @@ func (f *folderTest) offer(o anyraft.Outcome, repeat string) {
 	f.indent("look     raftlab explore " + anyraft.Quote(file))
 }
 
-// writeTrace writes outside of the user's folder, unless --out names it.
+// writeTrace writes the trace to the folder of --out, or else to a temporary folder.
 func (f *folderTest) writeTrace(o anyraft.Outcome, repeat string) (file string, err error) {
 	if f.traces == "" {
 		f.traces, err = os.MkdirTemp("", "raftlab-runs-")

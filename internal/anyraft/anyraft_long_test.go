@@ -83,7 +83,8 @@ func TestRightRafts(t *testing.T) {
 	}
 }
 
-// A candidate that has lost can note the winner as its vote, and then grants a late request of it.
+// A candidate that has lost an election can set votedFor to the winner, and then grant a late request
+// for a vote from that winner. That is not a double vote.
 func TestVoteForTheWinnerIsLegal(t *testing.T) {
 	p := built(t, ours(t), "lab")
 	for _, story := range []string{"votes", "chaos"} {
@@ -98,7 +99,8 @@ func TestPollingIsALimit(t *testing.T) {
 	require.Regexp(t, `core\.go:\d+ +core\.\(\*Node\)\.tick`, bad.Goroutines)
 }
 
-// A field is used only if it behaves like its role. Without the fields, bugs are found from outside.
+// A field is used only if it behaves like a vote or a log, even if the user names it. Without these
+// fields, the bugs are still found from what the servers apply and report.
 func TestFieldsWithOtherNames(t *testing.T) {
 	p := built(t, ours(t, "votedFor", "choice"), "lab")
 	for _, c := range [][4]string{{"", "", "", "node.log"}, {"choice", "log", "node.choice", "node.log"}, {"term", "snapshot", "", ""}} {

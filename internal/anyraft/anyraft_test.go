@@ -11,7 +11,8 @@ import (
 	"raftkv/internal/anyraft/drive"
 )
 
-// ours returns a copy of the Rafts in testdata. replace has pairs of an old and a new text.
+// ours copies the Rafts in testdata to a temporary folder, and returns that folder. replace has pairs
+// of an old and a new text, which are replaced in all Go files.
 func ours(t *testing.T, replace ...string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -37,7 +38,8 @@ func built(t *testing.T, dir ...string) *Program {
 	return p
 }
 
-// outcomes tests a Raft of testdata with a bug or a habit.
+// outcomes tests a Raft of testdata. planted names a bug or an unusual but legal behaviour that the
+// Raft then has; see testdata/core.
 func outcomes(t *testing.T, p *Program, planted string, o Options) (all []Outcome) {
 	t.Helper()
 	t.Setenv("PLANTED", planted)

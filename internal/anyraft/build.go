@@ -24,7 +24,7 @@ const drivePath = "raftlab.invalid/kit/drive"
 // Program is a Raft that is compiled with package drive. Close removes it.
 type Program struct {
 	raft *Raft
-	dir  string // has the workspace
+	dir  string // the temporary folder with the Go workspace
 }
 
 const mainText = `//go:debug randseednop=0
@@ -54,7 +54,7 @@ func (r *Raft) Build(ctx context.Context) (*Program, error) {
 	if p.dir, err = os.MkdirTemp("", "raftlab-"); err != nil {
 		return nil, err
 	}
-	if real, err := filepath.EvalSymlinks(p.dir); err == nil { // as the compiler will name it
+	if real, err := filepath.EvalSymlinks(p.dir); err == nil { // stacks will have the resolved path
 		p.dir = real
 	}
 	if err := p.compile(ctx, files); err != nil {
@@ -63,10 +63,12 @@ func (r *Raft) Build(ctx context.Context) (*Program, error) {
 	return p, nil
 }
 
-// workspace returns three modules. The copy keeps its version of Go, which decides on the
-// variables of loops. The main package is below the Raft's, so that it can import an internal one.
+// workspace returns the files of a Go workspace with three modules: the copy of the Raft, package
+// drive, and package main. The copy keeps its Go version, because the scope of loop variables
+// depends on that version. The import path of package main is below the Raft's, so that main can
+// import the Raft even if it is an internal package.
 func (r *Raft) workspace() (map[string]string, error) {
-	sources, outside, err := r.sources()
+	sources, needsModules, err := r.sources()
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +86,7 @@ func (r *Raft) workspace() (map[string]string, error) {
 	if r.Service != "" {
 		files["main/service.go"] = r.serviceMain()
 	}
-	if outside {
+	if needsModules {
 		goMod += strings.Join(requires.FindAllString(r.goMod, -1), "\n") + "\n"
 		sums, _ := os.ReadFile(filepath.Join(r.root, "go.sum")) // the go command says if it is missing
 		files["copy/go.sum"] = string(sums)

@@ -1,18 +1,20 @@
 // Package anyraft tests a Raft in the style of MIT's lab or of Eli Bendersky's posts, without an
 // adapter. It copies the Raft to a temporary folder, and compiles it there with package drive.
 //
-// There are three types here: [Find] returns a [Raft], [Raft.Build] a [Program], and
-// [Program.Test] an [Outcome] for each story.
+// There are three main types: [Find] returns a [Raft], [Raft.Build] compiles it to a [Program], and
+// [Program.Test] reports an [Outcome] for each story. A story is a scripted scenario of faults.
 //
-//	find.go     which package is the Raft, and its style
-//	gopath.go   trees without go.mod
-//	sources.go  which files are copied, and what changes in the copy
-//	build.go    the workspace around the copy
-//	run.go      the processes
-//	report.go   a failure as text
-//	explore.go  a failure as a file for raftlab explore
-//	service.go  which package is a key/value service, and what its copy needs
-//	history.go  the check of its history, and the request that is to blame
+//	find.go       which package is the Raft, and its style
+//	gopath.go     source trees without go.mod
+//	sources.go    which Go files are copied, and what changes in the copy
+//	datafiles.go  which other files are copied
+//	build.go      the Go workspace around the copy
+//	run.go        the processes that play the stories
+//	prints.go     what the tested code prints, and where it exits
+//	report.go     a failure as text
+//	explore.go    a failure as a file for raftlab explore
+//	service.go    which package is a key/value service, and what its copy needs
+//	history.go    the check of its history, and the request that is to blame
 package anyraft
 
 import (
@@ -42,13 +44,13 @@ const (
 type Raft struct {
 	Dir   string // as the user would type it
 	Style Style
-	Start string // the function that starts a server: where it is, and its name
+	Start string // the name and the file of the function that starts a server
 
-	Service    string // likewise for its key/value service, if [FindService] has returned it
+	Service    string // the same for its key/value service; only [FindService] sets it
 	serviceDir string
 
-	root, module string // the folder and the path of its module
-	goMod        string // the text
+	root, module string // the folder and the import path of its module
+	goMod        string // the content of go.mod; "" if there is none
 	pkg          *pkg
 	start        *ast.FuncDecl
 	startFile    *file
@@ -60,7 +62,7 @@ type Raft struct {
 // error lists them.
 func Find(dir string) (*Raft, error) {
 	var found []*Raft
-	var broken error
+	var syntaxErr error
 	top, err := filepath.EvalSymlinks(dir)
 	if err != nil {
 		return nil, err
@@ -79,8 +81,8 @@ func Find(dir string) (*Raft, error) {
 		below, _ := filepath.Rel(top, at)
 		if r := recognise(p, filepath.Join(dir, below)); r != nil {
 			found = append(found, r)
-		} else if i := slices.IndexFunc(p.files, func(f *file) bool { return f.err != nil }); i >= 0 && broken == nil {
-			broken = p.files[i].err
+		} else if i := slices.IndexFunc(p.files, func(f *file) bool { return f.err != nil }); i >= 0 && syntaxErr == nil {
+			syntaxErr = p.files[i].err
 		}
 		if at == top && len(found) == 1 {
 			return fs.SkipAll
@@ -93,7 +95,7 @@ func Find(dir string) (*Raft, error) {
 	case len(found) == 0:
 		return nil, errors.Join(fmt.Errorf("%s has no Raft in a known style: no func Make(peers []*ClientEnd, me, persister, applyCh), "+
 			"and no func NewConsensusModule with a server that has a method Call.\n"+
-			"For a lab of raftlab skeleton, use raftlab check. For other Rafts, see docs/own-raft.md", dir), broken)
+			"For a lab of raftlab skeleton, use raftlab check. For other Rafts, see docs/own-raft.md", dir), syntaxErr)
 	case len(found) > 1:
 		lines := fmt.Sprintf("%s has %d Rafts; name one:", dir, len(found))
 		for _, r := range found {
@@ -104,7 +106,7 @@ func Find(dir string) (*Raft, error) {
 	return found[0], found[0].findModule()
 }
 
-// Quote returns a word as a shell needs it.
+// Quote puts a word in quotes if a shell would otherwise split or interpret it.
 func Quote(word string) string {
 	if strings.ContainsAny(word, " '()&;") {
 		return `"` + word + `"`
@@ -112,6 +114,7 @@ func Quote(word string) string {
 	return word
 }
 
+// recognise returns the Raft in a package, or nil if no function there starts one in a known style.
 func recognise(p *pkg, dir string) *Raft {
 	for _, f := range p.files {
 		for _, fn := range f.functions() {
@@ -160,8 +163,8 @@ func (r *Raft) network() string {
 	return ""
 }
 
-// storage returns the function that makes the storage of a Raft of the posts, or "" if the Raft
-// takes none.
+// storage returns the name of the function that creates the storage for a Raft in the style of the
+// posts, or "" if the Raft takes no storage.
 func (r *Raft) storage() (string, error) {
 	if !slices.ContainsFunc(parameters(r.start), func(param string) bool { return strings.HasSuffix(param, "Storage") }) {
 		return "", nil
@@ -174,7 +177,8 @@ func (r *Raft) storage() (string, error) {
 
 var moduleLine = regexp.MustCompile(`(?m)^\s*module\s+"?([^\s"]+)`)
 
-// findModule looks for go.mod above the Raft. Without one, the tree becomes a module.
+// findModule looks for go.mod in the Raft's folder and above it. If there is none, it guesses the top
+// of the source tree, and the copy becomes a module.
 func (r *Raft) findModule() error {
 	dir, err := filepath.Abs(r.pkg.dir)
 	if err != nil {
@@ -201,7 +205,7 @@ func (r *Raft) findModule() error {
 	return nil
 }
 
-// below returns the folder of a package in its module, with slashes.
+// below returns the folder of a package relative to the top of the module, with slashes.
 func (r *Raft) below(p *pkg) string {
 	rel, _ := filepath.Rel(r.root, p.dir)
 	return path.Clean(filepath.ToSlash(rel))

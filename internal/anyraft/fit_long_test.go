@@ -24,7 +24,8 @@ func TestOnlyElections(t *testing.T) {
 	require.Equal(t, 4, bad.Servers)
 }
 
-// One Raft has all of these: a logger, an older message by pointer, other numbers, pooled timers.
+// This Raft differs from the handout in four ways: Make takes a logger, it sends the older ApplyMsg
+// by pointer, its term is a uint64, and it keeps timers in a sync.Pool.
 func TestSmallDifferencesRun(t *testing.T) {
 	p := built(t, ours(t,
 		`"ours/wire"`, `"ours/wire"; "log/slog"; "sync"; "time"`,

@@ -43,7 +43,7 @@ func TestWhoIsBlamedForAPanic(t *testing.T) {
 		{drive.Misfit + "advice", own, "The interface differs"},
 	} {
 		o := Outcome{Result: drive.Result{Rule: "No panic", Text: c[0], Goroutines: c[1]}}
-		p.excuse(&o)
+		p.markLimit(&o)
 		require.Equal(t, c[2], o.Rule)
 		require.Equal(t, c[2] != "No panic", o.Limit)
 	}

@@ -9,10 +9,11 @@ import (
 	"strings"
 )
 
-// guessRoot finds the top of a tree without go.mod, by what the Raft imports: "labrpc" as in a
-// GOPATH, "../labrpc", or "6.824/labrpc" if go.mod was not handed in.
+// guessRoot finds the top of a source tree that has no go.mod, from the Raft's imports. These have
+// one of three forms: "labrpc" as in a GOPATH, the relative "../labrpc", or "6.824/labrpc" from a
+// module whose go.mod was not submitted.
 func (r *Raft) guessRoot() {
-	raise := func(dir string) {
+	moveRootUp := func(dir string) {
 		if len(dir) < len(r.root) {
 			r.root = dir
 		}
@@ -22,7 +23,7 @@ func (r *Raft) guessRoot() {
 		for _, spec := range f.syntax.Imports {
 			imported, _ := strconv.Unquote(spec.Path.Value)
 			if build.IsLocalImport(imported) {
-				raise(filepath.Join(r.pkg.dir, strings.Repeat("../", strings.Count(path.Clean(imported)+"/", "../"))))
+				moveRootUp(filepath.Join(r.pkg.dir, strings.Repeat("../", strings.Count(path.Clean(imported)+"/", "../"))))
 				continue
 			}
 			dir := filepath.Dir(r.pkg.dir)
@@ -30,19 +31,19 @@ func (r *Raft) guessRoot() {
 				dir = filepath.Dir(dir)
 			}
 			if above := filepath.Dir(r.pkg.dir); inTree(dir, imported) {
-				raise(dir)
+				moveRootUp(dir)
 			} else if path.Base(imported) == network && inTree(above, network) {
-				raise(above)
+				moveRootUp(above)
 				r.module = path.Dir(imported)
 			}
 		}
 	}
 }
 
-// inTree reports whether a path names a package below root, and none of the standard library.
+// inTree reports whether an import path names a package below root that is not also in the standard library.
 func inTree(root, imported string) bool {
 	has := func(dir string) bool {
-		entries, _ := os.ReadDir(filepath.Join(dir, filepath.FromSlash(imported))) // most are not there
+		entries, _ := os.ReadDir(filepath.Join(dir, filepath.FromSlash(imported))) // most of the folders that are tried do not exist
 		for _, e := range entries {
 			if strings.HasSuffix(e.Name(), ".go") {
 				return true
@@ -53,7 +54,8 @@ func inTree(root, imported string) bool {
 	return has(root) && !has(filepath.Join(build.Default.GOROOT, "src"))
 }
 
-// modulePath returns the path by which the copy imports what a file in the folder dir imports.
+// modulePath translates an import path of a file in the folder dir to the path that the copy must
+// use. The copy is always a module, so it cannot have relative or GOPATH imports.
 func (r *Raft) modulePath(dir, imported string) string {
 	switch below := path.Join(dir, imported); {
 	case build.IsLocalImport(imported) && !build.IsLocalImport(below):

@@ -134,9 +134,9 @@ var (
 	frame          = regexp.MustCompile(`(?m)^(?:created by )?(\S+?)(?:\([^()]*\)| in goroutine \d+)?\n\t(.+:\d+)`)
 )
 
-// ownFrames reduces stacks to the lines of the Raft, with the paths of the user's files.
-// Goroutines with the same lines are counted. Those that wait for a lock come after the others,
-// one of which holds it.
+// ownFrames reduces goroutine stacks to the frames in the tested code, with the paths of the user's
+// files. Goroutines with the same frames are shown once, with their number. Goroutines that wait for
+// a lock come last, because the goroutine that holds the lock is usually the cause.
 func (p *Program) ownFrames(stacks string) string {
 	copied, root := filepath.ToSlash(p.dir)+"/copy/", p.raft.root
 	if here, err := os.Getwd(); err == nil {
@@ -179,7 +179,8 @@ func (p *Program) ownFrames(stacks string) string {
 	return strings.Join(out, "\n")
 }
 
-// Checked says in lines what the first story has found, and which rules follow from that.
+// Checked returns lines that tell the user which fields the first story has found, and which rules
+// can therefore be checked.
 func Checked(found drive.Found, o Options) []string {
 	if !found.Leader {
 		return nil

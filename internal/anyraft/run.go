@@ -27,8 +27,8 @@ type Status string
 const (
 	OK      Status = "ok"
 	Fail    Status = "FAIL"
-	Limit   Status = "limit" // virtual time cannot run the Raft
-	Remark  Status = "note"  // a story has failed that does not count
+	Limit   Status = "limit" // raftlab cannot run the code; that does not mean that it is wrong
+	Remark  Status = "note"  // the story has failed, but it does not count for the verdict
 	Skipped Status = "skip"
 )
 
@@ -39,7 +39,7 @@ type Outcome struct {
 	Status Status
 	Events []drive.Event // of the run that failed, or of the last one if Options.Trace is set
 
-	Request Request // that a failure of a service is about
+	Request Request // for a service: the clerk's call that the failure is about
 
 	printsLeftOut int64  // bytes at the beginning of the tested code's output that Events lacks
 	logField      string // Found.Log of the first story; the stories of a service only draw this field
@@ -48,13 +48,14 @@ type Outcome struct {
 // Options are the settings of [Program.Test].
 type Options struct {
 	Only      string   // the name of a story; "" runs all. With a name, Outcome.Events also has what the tested code prints.
-	Seeds     []uint64 // nil means those of each story
-	Log, Vote string   // the names of these fields; "" searches them
-	Trace     bool
+	Seeds     []uint64 // nil means the default seeds of each story
+	Log, Vote string   // the names of the Raft's fields for its log and its vote; if "", the field is searched for
+	Trace     bool     // also return the events of a run that passes
 }
 
-// Test runs the first story and then, side by side, those that the Raft can play. It calls
-// report in the order of the stories. An error is never the fault of the Raft.
+// Test runs the first story, which finds out what the Raft can do. Then it runs, in parallel, the other
+// stories that the Raft is ready for. It calls report in the order of the stories. A failure of the
+// Raft is an [Outcome]; an error means that raftlab itself could not work.
 func (p *Program) Test(ctx context.Context, o Options, report func(Outcome)) error {
 	job := drive.Job{Story: drive.Calm, Seeds: []uint64{1}, Found: drive.Found{Log: o.Log, Vote: o.Vote}}
 	job.Journal.Prints = o.Only != ""
@@ -66,7 +67,7 @@ func (p *Program) Test(ctx context.Context, o Options, report func(Outcome)) err
 		return err
 	}
 	if !calm.Found.Leader {
-		calm.Found = drive.Found{} // it can still have the user's names
+		calm.Found = drive.Found{} // otherwise it would still have the field names that the user gave
 	}
 	calm.logField = calm.Found.Log
 	report(calm)
@@ -86,7 +87,7 @@ func (p *Program) sideBySide(ctx context.Context, stories []drive.Story, calm Ou
 	close(next)
 	var workers sync.WaitGroup
 	defer workers.Wait()
-	for range runtime.NumCPU() - 1 { // the loop below is one more
+	for range runtime.NumCPU() - 1 { // the loop below also plays stories
 		workers.Go(func() {
 			for i := range next {
 				_, _ = outcomes[i]()
@@ -103,8 +104,8 @@ func (p *Program) sideBySide(ctx context.Context, stories []drive.Story, calm Ou
 	return nil
 }
 
-// lacks returns why a Raft cannot play a story, or "".
-func lacks(story drive.Story, calm Outcome) string {
+// skipReason returns why a Raft cannot play a story, or "" if it can.
+func skipReason(story drive.Story, calm Outcome) string {
 	found := calm.Found
 	has := []bool{true, found.Leader, found.Commands, found.Commands && found.Disk, found.Snapshots}[story.Needs]
 	switch {
@@ -120,12 +121,14 @@ func lacks(story drive.Story, calm Outcome) string {
 	return "your Raft does not save snapshots yet"
 }
 
-// seedsInAProcess limits the memory: the goroutines of a server never end.
+// seedsInAProcess is how many seeds one process plays. It limits the memory, because the goroutines
+// of a server stay until the process ends.
 const seedsInAProcess = 20
 
+// play runs a story with one seed after the other, until a run does not pass.
 func (p *Program) play(ctx context.Context, story drive.Story, calm Outcome, o Options) (Outcome, error) {
 	out := Outcome{Story: story, Status: Skipped}
-	if out.Text = lacks(story, calm); out.Text != "" {
+	if out.Text = skipReason(story, calm); out.Text != "" {
 		return out, nil
 	}
 	seeds := o.Seeds
@@ -159,6 +162,7 @@ func Seeds(n int) (seeds []uint64) {
 
 var limits = program.Limits{CPU: 5 * time.Minute, Memory: 4 << 30, FileSize: 1 << 30}
 
+// run runs one job in a new process. If trace is set, the outcome has events even if the job passes.
 func (p *Program) run(ctx context.Context, story drive.Story, job drive.Job, trace bool) (Outcome, error) {
 	out := Outcome{Story: story, Status: OK}
 	top, err := os.MkdirTemp(p.dir, "run-") // files that the Raft writes go here, too
@@ -177,7 +181,7 @@ func (p *Program) run(ctx context.Context, story drive.Story, job drive.Job, tra
 	if err := os.WriteFile(filepath.Join(dir, drive.JobFile), text, 0o600); err != nil {
 		return out, err
 	}
-	printed, err := os.Create(filepath.Join(dir, drive.OutputFile)) // a pipe would cost a wake-up for each line
+	printed, err := os.Create(filepath.Join(dir, drive.OutputFile)) // drive needs a file, because it reads the size after each step
 	if err != nil {
 		return out, err
 	}
@@ -195,10 +199,10 @@ func (p *Program) run(ctx context.Context, story drive.Story, job drive.Job, tra
 	text, _ = os.ReadFile(filepath.Join(dir, drive.ResultFile)) // it is missing if the Raft dies in an init function
 	if json.Unmarshal(text, &out.Result) != nil || !out.Done {
 		exitStack, _ := os.ReadFile(filepath.Join(dir, drive.ExitFile)) // it is missing unless the code has called log.Fatal or the like
-		if err := out.died(tail(printed), string(exitStack), ended); err != nil {
+		if err := out.explainDeath(tail(printed), string(exitStack), ended); err != nil {
 			return out, err
 		}
-		p.excuse(&out)
+		p.markLimit(&out)
 	}
 	out.judge()
 	switch {
@@ -229,18 +233,19 @@ func tail(f *os.File) string {
 	return string(data[:n])
 }
 
-var lastWords = regexp.MustCompile(`(?s)^(?:panic|fatal error): (.*?)\n(?:.*?\n)??(goroutine \d+ .*?)(?:\n\n|$)`)
+// panicReport matches the message of a panic and the stack of its goroutine.
+var panicReport = regexp.MustCompile(`(?s)^(?:panic|fatal error): (.*?)\n(?:.*?\n)??(goroutine \d+ .*?)(?:\n\n|$)`)
 
-// died fills in why a process has ended without a result. printed is the end of its output, and
+// explainDeath fills in why a process has ended without a result. printed is the end of its output, and
 // exitStack is the content of [drive.ExitFile].
-func (o *Outcome) died(printed, exitStack string, ended error) error {
+func (o *Outcome) explainDeath(printed, exitStack string, ended error) error {
 	if _, why, ok := strings.Cut(printed, drive.Trouble); ok {
 		return fmt.Errorf("%s%s", drive.Trouble, why)
 	}
 	var exit *exec.ExitError
 	failed := errors.As(ended, &exit)
 	// The runtime exits with 2 after a panic.
-	if m := lastWords.FindStringSubmatch(printed[crashDump(printed):]); m != nil && failed && exit.ExitCode() == 2 {
+	if m := panicReport.FindStringSubmatch(printed[crashDump(printed):]); m != nil && failed && exit.ExitCode() == 2 {
 		o.Rule, o.Text, o.Goroutines = "No panic", m[1], m[2]
 		return nil
 	}
@@ -260,11 +265,12 @@ func (o *Outcome) died(printed, exitStack string, ended error) error {
 // missingFile matches the error of package os for a file that does not exist, on Unix and on Windows.
 var missingFile = regexp.MustCompile(`: (no such file or directory|The system cannot find the (file|path) specified)`)
 
-// sharing matches what the runtime says if a channel or a timer goes from one bubble to another.
-var sharing = regexp.MustCompile(`synctest|^(time went backwards|bad ts|timer data corruption|racy use of timers|ts set in timer|wrong timers)`)
+// sharedBetweenServers matches the panics of the runtime for a channel or a timer that two servers
+// use. Each server runs in its own bubble of package synctest, and bubbles must not share those.
+var sharedBetweenServers = regexp.MustCompile(`synctest|^(time went backwards|bad ts|timer data corruption|racy use of timers|ts set in timer|wrong timers)`)
 
-// excuse turns a panic into a limit if it comes from how raftlab runs the Raft.
-func (p *Program) excuse(o *Outcome) {
+// markLimit turns a panic or an exit into a limit if its cause is the way raftlab runs the Raft.
+func (p *Program) markLimit(o *Outcome) {
 	if missingFile.MatchString(o.Text) {
 		o.Rule, o.Text, o.Limit = "A file is missing", o.Text+"; "+whichFilesAreCopied, true
 	}
@@ -274,7 +280,7 @@ func (p *Program) excuse(o *Outcome) {
 	switch advice, misfit := strings.CutPrefix(o.Text, drive.Misfit); {
 	case misfit:
 		o.Rule, o.Text = "The interface differs", advice
-	case sharing.MatchString(o.Text):
+	case sharedBetweenServers.MatchString(o.Text):
 		o.Rule = "Servers share a channel or a timer"
 		o.Text += "; move it from a global variable or a pool into the server"
 	case p.raft.Style == Posts && strings.Contains(o.Text, "nil") && strings.Contains(o.Goroutines, ".(*"+p.raft.network()+")."):
@@ -289,7 +295,7 @@ func (p *Program) excuse(o *Outcome) {
 	o.Limit = true
 }
 
-// readEvents reads a journal, as far as it is whole.
+// readEvents reads a journal. It skips an incomplete line, which a dying process can leave at the end.
 func readEvents(name string) (events []drive.Event) {
 	text, _ := os.ReadFile(name)
 	for line := range bytes.Lines(text) {

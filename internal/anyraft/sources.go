@@ -31,7 +31,8 @@ type file struct {
 	edits  []edit
 }
 
-// edit replaces a part of a line, so all lines keep their numbers.
+// edit replaces a range of a file. No edit adds or removes a line, so that line numbers in the copy
+// are also those of the user's file.
 type edit struct {
 	from, to token.Pos
 	text     string
@@ -77,7 +78,8 @@ func receiver(fn *ast.FuncDecl) string {
 	return name
 }
 
-// method returns a method of a type, or a function if the type is "".
+// method returns the declaration of a method of the type of, and its file. If of is "", it looks for
+// a function. Both results are nil if there is no such declaration.
 func (p *pkg) method(of, name string) (*file, *ast.FuncDecl) {
 	for _, f := range p.files {
 		for _, fn := range f.functions() {
@@ -89,7 +91,7 @@ func (p *pkg) method(of, name string) (*file, *ast.FuncDecl) {
 	return nil, nil
 }
 
-// provides reports whether code that uses these names can need the file.
+// provides reports whether the file declares one of the used names, or a method of a used type.
 func (f *file) provides(used map[string]bool) bool {
 	for _, fn := range f.functions() {
 		if used[cmp.Or(receiver(fn), fn.Name.Name)] {
@@ -112,7 +114,8 @@ func (f *file) provides(used map[string]bool) bool {
 	return found
 }
 
-// uses calls use with each name in the file. of is the name before the dot, or "".
+// uses calls use with each identifier in the file. For a selector such as labrpc.ClientEnd, of is the
+// name before the dot; otherwise of is "".
 func (f *file) uses(use func(of, name string)) {
 	var visit func(n ast.Node) bool
 	visit = func(n ast.Node) bool {
@@ -123,7 +126,7 @@ func (f *file) uses(use func(of, name string)) {
 			}
 			ast.Inspect(n.X, visit)
 			return false
-		case *ast.Field: // its names are new ones
+		case *ast.Field: // the names of a field or parameter are declarations, not uses
 			ast.Inspect(n.Type, visit)
 			return false
 		case *ast.Ident:
@@ -149,18 +152,18 @@ func (f *file) edited() string {
 	return text
 }
 
-// copier takes the files that a Raft needs. The course keeps its tester in the Raft's package,
-// and that imports other modules, so a copy of everything would need a network.
+// copier selects the Go files that a Raft needs. The course keeps its tester in the Raft's package,
+// and the tester imports other modules. So compiling all files would need a network.
 type copier struct {
-	r       *Raft
-	pkgs    map[string]*pkg            // by folder in the module
-	used    map[string]map[string]bool // the names that are needed of each
-	taken   map[*file]bool
-	outside bool // a file imports another module
+	r            *Raft
+	pkgs         map[string]*pkg            // by folder in the module
+	used         map[string]map[string]bool // by folder: the names that the selected files use
+	taken        map[*file]bool
+	needsModules bool // a file imports another module
 }
 
 // sources returns the copy of the Raft, by path in its module, and whether it needs other modules.
-func (r *Raft) sources() (files map[string]string, outside bool, err error) {
+func (r *Raft) sources() (files map[string]string, needsModules bool, err error) {
 	storage, err := r.storage()
 	if err != nil {
 		return nil, false, err
@@ -203,19 +206,21 @@ func (r *Raft) sources() (files map[string]string, outside bool, err error) {
 			}
 		}
 	}
-	return files, c.outside, nil
+	return files, c.needsModules, nil
 }
 
-// annotation reports whether a name is one of the functions with which the lab of 2025 draws
-// its timelines. They do nothing in the copy.
-func annotation(pkg, name string) bool {
+// isAnnotation reports whether a name is one of the functions with which the lab of 2025 draws
+// its timelines. The copy replaces them with stubs that do nothing.
+func isAnnotation(pkg, name string) bool {
 	return pkg == "tester" && (strings.HasPrefix(name, "Annotate") || name == "GetAnnotateTimestamp")
 }
 
-// watchedLocks is a package of locks whose timers all servers would share.
+// watchedLocks is a package of locks that detect deadlocks. Its timers are global, so all servers
+// would share them, which virtual time does not allow. The copy uses package locks instead.
 const watchedLocks = "github.com/sasha-s/go-deadlock"
 
-// onlyLocks reports whether package locks has all that the file uses of the package with this name.
+// onlyLocks reports whether the file uses only those names of the package pkg that package locks
+// also has.
 func (f *file) onlyLocks(pkg string) bool {
 	only := true
 	f.uses(func(of, name string) {
@@ -224,11 +229,12 @@ func (f *file) onlyLocks(pkg string) bool {
 	return only
 }
 
+// take selects a file for the copy, rewrites its imports, and notes the names that the file uses.
 func (c *copier) take(dir string, f *file) error {
 	if c.taken[f] = true; f.err != nil {
 		return f.err
 	}
-	if f.syntax.Name.Name == "main" { // which cannot be imported
+	if f.syntax.Name.Name == "main" { // package main cannot be imported
 		f.replace(f.syntax.Name, "raft")
 	}
 	local := map[string]string{"": dir}
@@ -261,11 +267,11 @@ func (c *copier) take(dir string, f *file) error {
 		case first == ".." || first == ".":
 			return fmt.Errorf("%s imports %s; run go mod init in the folder above, and import it by the name of that module", filepath.Join(c.r.root, dir, f.name), imported)
 		case strings.Contains(first, "."):
-			c.outside = true
+			c.needsModules = true
 		}
 	}
 	f.uses(func(of, name string) {
-		if dir, ok := local[of]; ok && !annotation(c.name(dir), name) {
+		if dir, ok := local[of]; ok && !isAnnotation(c.name(dir), name) {
 			c.used[dir][name] = true
 		} else if ok {
 			c.used[dir]["stub "+name] = true
@@ -279,7 +285,7 @@ func (c *copier) take(dir string, f *file) error {
 
 func (c *copier) name(dir string) string { return c.pkgs[dir].files[0].syntax.Name.Name }
 
-// open reads a package of the module, and returns its name.
+// open reads the package in a folder of the module, unless it was read before, and returns its name.
 func (c *copier) open(dir string) (string, error) {
 	if c.pkgs[dir] == nil {
 		p, err := readPackage(filepath.Join(c.r.root, filepath.FromSlash(dir)))
@@ -298,8 +304,8 @@ func (c *copier) open(dir string) (string, error) {
 	return c.name(dir), nil
 }
 
-// generate returns the files that connect the copy with package drive, and renames the method
-// Call that one of them replaces.
+// generate returns the files that connect the copy with package drive. One of those files declares
+// a new method Call that uses the virtual network, so generate also renames the original method.
 func (c *copier) generate(storage string) (map[string]string, error) {
 	files := map[string]string{}
 	add := func(dir, name, format string, args ...any) {

@@ -7,13 +7,14 @@ import (
 	"raftkv/cmd/raftkv/page"
 )
 
-// This file has the questions that lessons ask about a run.
+// This file has the predicates with which a lesson decides whether a run has solved it.
 
 // latest returns the cluster at the end of a run.
 func latest(run []page.Frame) page.World { return run[len(run)-1].World }
 
 func ever(run []page.Frame, is func(page.Frame) bool) bool { return slices.ContainsFunc(run, is) }
 
+// told reports whether the sentence of any frame contains the text.
 func told(run []page.Frame, text string) bool {
 	return ever(run, func(f page.Frame) bool { return f.Line != nil && strings.Contains(f.Line.Text, text) })
 }
@@ -31,6 +32,7 @@ func leaders(run []page.Frame) map[int]bool {
 	return found
 }
 
+// down returns how many servers are not running.
 func down(w page.World) (n int) {
 	for _, s := range w.Servers {
 		if s.State == "down" {
@@ -40,7 +42,7 @@ func down(w page.World) (n int) {
 	return n
 }
 
-// firstCrash returns when a server went down.
+// firstCrash returns the time at which the first server went down, or that of the first frame if none did.
 func firstCrash(run []page.Frame) float64 {
 	i := slices.IndexFunc(run, func(f page.Frame) bool { return down(f.World) > 0 })
 	return run[max(i, 0)].World.Now
@@ -53,11 +55,12 @@ func calls(w page.World) (all []page.Call) {
 	return all
 }
 
+// holds reports whether the key x has this value on any server.
 func holds(w page.World, value string) bool {
 	return slices.ContainsFunc(w.Servers, func(s page.Server) bool { return s.Data["x"] == value })
 }
 
-// count returns how many sentences of a run have a text.
+// count returns how many sentences of a run contain the text.
 func count(run []page.Frame, text string) (n int) {
 	for _, f := range run {
 		if f.Line != nil && strings.Contains(f.Line.Text, text) {
@@ -67,6 +70,7 @@ func count(run []page.Frame, text string) (n int) {
 	return n
 }
 
+// harmed reports whether a connection was cut or a server was down at any time.
 func harmed(run []page.Frame) bool {
 	return ever(run, func(f page.Frame) bool { return len(f.World.Cut) > 0 || down(f.World) > 0 })
 }
@@ -76,12 +80,12 @@ func answered(w page.World) bool {
 	return slices.ContainsFunc(calls(w), func(c page.Call) bool { return c.Ended > 0 })
 }
 
-// allAnswered reports whether a client has made a call, and none waits.
+// allAnswered reports whether a client has made a call, and no call is still waiting.
 func allAnswered(w page.World) bool {
 	return answered(w) && !slices.ContainsFunc(calls(w), func(c page.Call) bool { return c.Ended == 0 })
 }
 
-// since returns the frames after the first sentence with a text; none if there is no such sentence.
+// since returns the frames after the first sentence that contains the text, or nil if there is none.
 func since(run []page.Frame, text string) []page.Frame {
 	i := slices.IndexFunc(run, func(f page.Frame) bool { return f.Line != nil && strings.Contains(f.Line.Text, text) })
 	if i < 0 {

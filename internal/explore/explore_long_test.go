@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Whatever a visitor does to parts 6 to 8, the page can tell it, and no rule is broken.
+// Whatever a visitor does to parts 6 to 8, the page can describe it, and no rule is broken.
 func TestLaterPartsUnderRandomOrders(t *testing.T) {
 	for seed := range uint64(6) {
 		random := rand.New(rand.NewPCG(seed, 0))

@@ -91,7 +91,7 @@ type game struct {
 
 	// What the disk of a crashed server holds, which only a running one can tell.
 	snapshots      map[int]int // by server
-	configurations map[place]string
+	configurations map[entryID]string
 
 	lines  []string // the lines that changed the cluster, oldest first
 	said   string   // the answer to the player's last line
@@ -129,7 +129,7 @@ func newGame(p part, seed uint64, servers int) *game {
 func (g *game) restart() {
 	defer g.noteBrokenRule()
 	g.clients, g.lines, g.said, g.broken = nil, nil, "", ""
-	g.snapshots, g.configurations = map[int]int{}, map[place]string{}
+	g.snapshots, g.configurations = map[int]int{}, map[entryID]string{}
 	g.c, g.kv = g.part.start(referee{}, g.seed, g.servers)
 }
 

@@ -6,13 +6,13 @@ import (
 	"raftkv/cmd/raftkv/page"
 )
 
-// Where the lessons on parts 6 to 8 begin. In each, server 1 leads.
+// The links at which the lessons on parts 6 to 8 begin. In each of these runs, server 1 leads.
 const (
 	// The logs have four entries. A server takes a snapshot after five.
 	beforeSnapshot = "part=part6&seed=5&do=14:A+put+y+1;30:A+put+y+2;50:A+put+y+3"
 	snapshotIsDue  = 64 // the frame at which these lessons begin
 
-	// Server 1 is cut off right after a quorum check. So it leads for 100 ms beside server 3.
+	// Server 1 is cut off right after a quorum check. So for 100 ms, both it and server 3 act as leaders.
 	leaderCutOff = "part=part7&seed=39&do=30:A+put+x+foo;52:isolate+1"
 
 	threeOfFive = "part=part8&seed=5"
@@ -116,7 +116,8 @@ var laterLessons = []Lesson{{
 	Way:    threeOfFive + "&do=30:cut+1-2;31:cut+1-3;32:voters+1,2,3,4,5", Wrong: threeOfFive + "&do=30:voters+1,2,3,4,5",
 }}
 
-// missedTheOldLeader is the remark of the lessons in which server 1 must get a read after another leader's write.
+// missedTheOldLeader tells the visitor what went wrong, in the lessons in which server 1 must get a read
+// after another leader's write. It returns "" if the run can still solve the lesson.
 func missedTheOldLeader(run []page.Frame) string {
 	run = since(run, "Server 1 is cut off")
 	written := since(run, "hears from server 3: “"+answerDone)
@@ -131,7 +132,8 @@ func missedTheOldLeader(run []page.Frame) string {
 	return ""
 }
 
-// missedTheCut is the remark of the lessons in which servers 2 and 3 must not hear of a change.
+// missedTheCut tells the visitor what went wrong, in the lessons in which servers 2 and 3 must not hear of
+// a configuration change. It returns "" if the run can still solve the lesson.
 func missedTheCut(run []page.Frame) string {
 	servers := latest(run).Servers
 	changed := func(s page.Server) bool { return !slices.Equal(s.Voters, []int{1, 2, 3}) }

@@ -13,26 +13,27 @@ import (
 	"raftkv/rafttest/part8"
 )
 
-// This file has the changes of the members, in part 8.
+// This file has what the explorer shows of membership changes, in part 8.
 
 // founders are the voters when a cluster of part 8 begins. The other servers wait to be added.
 var founders = []membership.ServerID{1, 2, 3}
 
-// place names an entry. Two logs that have an entry at the same place have the same one.
-type place struct{ index, term int }
+// entryID identifies a log entry. Entries with the same index and term are the same in all logs.
+type entryID struct{ index, term int }
 
-// configurationIn returns the configuration in an entry of a server's log, as text; "" if it is
-// another kind of entry. For a server that is down, it returns what it returned last.
+// configurationIn returns the configuration in an entry of a server's log as text, or "" if the entry
+// is not a configuration. A server that is down cannot be asked, so the results are cached.
 func (g *game) configurationIn(s *rafttest.Server, e rafttest.Entry) string {
 	if service, ok := s.Node().(part8.Service); ok {
 		if c, ok := service.ConfigurationAt(e.Index); ok {
-			g.configurations[place{e.Index, e.Term}] = ConfigurationText(c.OldVoters, c.Voters)
+			g.configurations[entryID{e.Index, e.Term}] = ConfigurationText(c.OldVoters, c.Voters)
 		}
 	}
-	return g.configurations[place{e.Index, e.Term}]
+	return g.configurations[entryID{e.Index, e.Term}]
 }
 
-// changeVoters asks the newest leader for other voters: "voters 1,2,4". That leader can be cut off.
+// changeVoters carries out an order such as "voters 1,2,4". It asks the leader with the highest term,
+// even if that leader is cut off.
 func (g *game) changeVoters(args []string) error {
 	const example = "voters 1,2,4"
 	if !g.part.hasMembers {
@@ -73,12 +74,12 @@ func ConfigurationText(oldVoters, voters []int) string {
 	return list(oldVoters) + " & " + list(voters)
 }
 
-// votes reports whether server id has a vote, as far as s knows. Before part 8 all have.
+// votes reports whether server id is a voter in the configuration of s. Before part 8, all servers are voters.
 func votes(s page.Server, id int) bool {
 	return s.Voters == nil || slices.Contains(s.Voters, id) || slices.Contains(s.OldVoters, id)
 }
 
-// voters returns the servers that have a vote, as far as s knows.
+// voters returns the servers that are voters in the configuration of s.
 func voters(all []page.Server, s page.Server) []page.Server {
 	return slices.DeleteFunc(slices.Clone(all), func(o page.Server) bool { return !votes(s, o.ID) })
 }
@@ -88,7 +89,8 @@ func removedItself(was, now page.Server) bool {
 	return was.State == "leader" && now.State != "leader" && now.Term == was.Term && now.Commit > was.Commit && !votes(now, now.ID)
 }
 
-// tellMembers tells how the configuration of a server has changed in a step; "" if it has not.
+// tellMembers returns a sentence on how a step has changed the configuration of a server, or "" if
+// the configuration is the same.
 func tellMembers(was, now page.Server) string {
 	switch {
 	case slices.Equal(was.Voters, now.Voters) && slices.Equal(was.OldVoters, now.OldVoters):

@@ -18,7 +18,8 @@ func waitingReads(s *rafttest.Server) int {
 	return 0
 }
 
-// tellReads tells what has become of the reads of a server in a step; "" if nothing.
+// tellReads returns a sentence on what a step has done with the waiting reads of a server, or "" if
+// their number has not changed.
 func tellReads(was, now page.Server) string {
 	switch {
 	case now.Reads > was.Reads:
@@ -31,14 +32,14 @@ func tellReads(was, now page.Server) string {
 	return fmt.Sprintf("A majority has answered a heartbeat that is newer than the read. So server %d can answer the read.", now.ID)
 }
 
-// tellStale tells that a client has just got a value that is out of date or wrong; "" if it has not.
+// tellStale returns a sentence if a client has just read a stale or wrong value, and otherwise "".
 func (e *explorer) tellStale() string {
 	if !e.part.hasReads || e.stale {
 		return ""
 	}
 	for _, c := range e.world.Clients {
 		if len(c.Calls) > 0 && c.Calls[0].Ended == e.world.Now && strings.HasPrefix(c.Calls[0].Text, "get ") && e.kv.Linearizable() != nil {
-			e.stale = true // one stale read spoils the whole history, so a later read cannot be judged
+			e.stale = true // after one stale read the history is never linearizable, so later reads cannot be checked
 			return "No order of the calls explains this answer. The store is not linearizable."
 		}
 	}

@@ -12,8 +12,8 @@ import (
 
 // This file has what the explorer shows of snapshots, from part 6 on.
 
-// snapshotIndex returns the last entry that the snapshot of a server covers; 0 if it has none. For
-// a server that is down, it returns what it returned last.
+// snapshotIndex returns the index of the last entry that a server's snapshot covers, or 0 if it has
+// no snapshot. For a server that is down, it returns the index from before the crash.
 func (g *game) snapshotIndex(s *rafttest.Server) int {
 	if node, ok := s.Node().(rafttest.SnapshotNode); ok {
 		g.snapshots[s.ID()], _ = node.Snapshot()
@@ -29,14 +29,15 @@ func lastRequestIDs(s *rafttest.Server) map[int64]int64 {
 	return nil
 }
 
-// memory is what a server knows of the requests that it has executed.
+// memory is what the explorer tracks of a server's deduplication table.
 type memory struct {
-	lastRequestIDs map[int64]int64 // at the frame before
-	twice          map[int]bool    // by index: it has executed these entries although they repeat a request
+	lastRequestIDs map[int64]int64 // the table in the previous frame
+	twice          map[int]bool    // by index: the entries that the server has executed although they are duplicates
 }
 
-// showSnapshot adds to shown the snapshot of a server, and the requests that the server remembers.
-// If a snapshot has lost them, a repeated request must not look as if it had been skipped.
+// showSnapshot adds a server's snapshot and its deduplication table to shown. The page draws a
+// duplicate entry as skipped. But if a snapshot has lost the table, the server executes the
+// duplicate, so showSnapshot removes that mark.
 func (e *explorer) showSnapshot(s *rafttest.Server, was page.Server, shown *page.Server) {
 	shown.Snapshot = e.snapshotIndex(s)
 	before := e.memories[s.ID()]
@@ -53,7 +54,7 @@ func (e *explorer) showSnapshot(s *rafttest.Server, was page.Server, shown *page
 		}
 	}
 	e.memories[s.ID()] = now
-	if e.part.name == "part6" && s.Running() { // later parts need the room for their own idea
+	if e.part.name == "part6" && s.Running() { // the later parts use this space on the page for reads and voters
 		shown.Remembers = []string{}
 		for _, client := range slices.Sorted(maps.Keys(now.lastRequestIDs)) {
 			shown.Remembers = append(shown.Remembers, requestName(client, now.lastRequestIDs[client]))
@@ -61,7 +62,7 @@ func (e *explorer) showSnapshot(s *rafttest.Server, was page.Server, shown *page
 	}
 }
 
-// tellSnapshot tells what a snapshot has changed in a step of a server; "" if nothing.
+// tellSnapshot returns a sentence on what a snapshot has changed in a step of a server, or "".
 func (e *explorer) tellSnapshot(was, now page.Server) string {
 	for i := was.Commit; i < now.Commit; i++ {
 		if e.memories[now.ID].twice[i+1] {

@@ -1,6 +1,6 @@
 package trace
 
-// Only the hidden flag --trace of raftlab replay reads a trace file.
+// Only the hidden flag --trace of raftlab replay uses this file. Other code calls [Unmarshal].
 
 import (
 	"bufio"
@@ -11,11 +11,11 @@ import (
 	"iter"
 )
 
-// maxLine bounds a line in bytes: a log that is shown as a whole is the longest.
+// maxLine is the limit for a line, in bytes. The longest lines are those with a whole log.
 const maxLine = 64 << 20
 
-// Read reads a trace file. It ends at the first line that is none, with an error
-// that names it; kinds that it does not know it passes over.
+// Read reads a trace file. It stops at the first malformed line, with an error that has the
+// number of that line. It skips lines of unknown kinds.
 func Read(r io.Reader) iter.Seq2[Line, error] {
 	return func(yield func(Line, error) bool) {
 		lines := bufio.NewScanner(r)

@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// Unmarshal is the reverse of Marshal. The Body of a Send comes back as nil: its Type and Text say
-// what it was.
+// Unmarshal is the reverse of Marshal, except that the Body of a Send is nil. The fields Type and Text
+// still describe the message.
 func Unmarshal(data []byte) (Line, error) {
 	var head struct{ Kind string }
 	if err := json.Unmarshal(data, &head); err != nil {

@@ -19,7 +19,8 @@ import (
 	"raftkv/internal/labs"
 )
 
-// submit writes our solution of a part to dir, with a mistake of the lab's folder "wrong". mistake can be "".
+// submit writes our solution of a part to dir, with one of the planted mistakes from the lab's
+// folder "wrong". If mistake is "", the solution is correct.
 func submit(t *testing.T, dir, part, mistake string) {
 	lab, err := labs.Load(part)
 	require.NoError(t, err)

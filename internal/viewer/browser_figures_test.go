@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// notation is a function that describes a picture. It returns the words of each arrow and box with
+// notation is a JavaScript function that describes a picture. It returns the words of each arrow and box with
 // their colour, from the top down, and the direction and the colour of each arrow that arrives.
 const notation = `svg => {
 	const style = e => e.ownerDocument.defaultView.getComputedStyle(e)
@@ -22,7 +22,7 @@ const notation = `svg => {
 }`
 
 // At the end of each figure, the player shows all that the figure shows: in the same order from the
-// top down, with the same words and colours. It can show more, because a figure selects.
+// top down, with the same words and colours. The player can show more, because a figure leaves events out.
 func TestBrowserPlayerDrawsAsTheFigures(t *testing.T) {
 	links, err := repository.figures()
 	require.NoError(t, err)

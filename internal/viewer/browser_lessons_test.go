@@ -16,7 +16,7 @@ import (
 // person uses the explorer with the mouse alone, and finds each button by its words.
 type person struct {
 	*browser
-	scrolls bool // on a phone; Next must stay on the screen then
+	scrolls bool // the page can scroll, as on a phone; the button Next must still stay on the screen
 
 	pressed func(step string) // can be nil
 }
@@ -34,8 +34,8 @@ func (b *browser) text(selector string) string {
 	return text
 }
 
-// push clicks a button with some words, in the first of the places that has the text beside. The
-// button must be on the screen, and nothing can cover it.
+// push clicks the button with the given words, in the first of the elements places that contains the
+// text beside. The button must be on the screen, and nothing must cover it.
 func (p person) push(places, beside, words string) {
 	at, found := p.run(`{
 		const place = [...document.querySelectorAll(%q)].find(e => e.innerText.includes(%q))
@@ -130,7 +130,7 @@ func TestBrowserLessons(t *testing.T) {
 	}
 }
 
-// A wrong way gets a sentence. At the end of a run Next is off.
+// If the visitor takes a wrong approach, the page says so. At the end of a run, Next is disabled.
 func TestBrowserWrongWays(t *testing.T) {
 	p := newPerson(openExplore(t), 1366, 768)
 	for _, l := range explore.Lessons {

@@ -29,7 +29,7 @@ func (b *browser) visit(address string) {
 
 func (b *browser) clickAway(selector string) { b.leave(func() { b.click(selector) }) }
 
-// The site works below any path of a server that only has files.
+// The site works below any URL path of a static file server.
 func TestBrowserSite(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, repository.WriteSite(t.Context(), filepath.Join(dir, "site")))

@@ -14,7 +14,7 @@ import (
 	"raftkv/internal/trace"
 )
 
-// Each check of each lab has a picture, with our solution and with the holes of the skeleton.
+// Each check of each lab has a picture, with our solution and with the unfinished skeleton.
 func TestEachCheckHasPicture(t *testing.T) {
 	for _, part := range labs.Parts() {
 		t.Run(part, func(t *testing.T) {
@@ -39,7 +39,7 @@ func TestEachCheckHasPicture(t *testing.T) {
 	}
 }
 
-// lastLine records a check, demands that the picture is not empty, and returns its last sentence.
+// lastLine records a check, requires that the picture is not empty, and returns its last sentence.
 func lastLine(t *testing.T, binary, part string, c labs.Check) string {
 	lines := judge.Record([]string{binary}, part, c, 1)
 	run, err := Viewer{Record: func(context.Context) ([]trace.Line, error) { return lines, nil }}.Follow(t.Context(), "trace=yes")

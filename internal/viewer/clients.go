@@ -10,7 +10,7 @@ import (
 	"raftkv/internal/trace"
 )
 
-// takeCall takes a line about a client's call. A client with a name has a column, in which boxes
+// takeCall adds a trace line about a client's call. A client with a name has a column, in which boxes
 // show the beginning of each call and its result. The page only lists the calls of other clients.
 func (r *recording) takeCall(line trace.Line) {
 	switch l := line.(type) {
@@ -24,7 +24,7 @@ func (r *recording) takeCall(line trace.Line) {
 		if c, open := r.calls[l.Client][l.Call]; open {
 			c.Server, c.Attempts = int(l.Server), c.Attempts+1
 			r.call(l.At, l.Client, l.Call, c, fmt.Sprintf("asks server %d: %s", r.label(c.Server), c.Text))
-			r.Frames[len(r.Frames)-1].Line.Dull = r.names[l.Client] != "" // the request's arrival says the same
+			r.Frames[len(r.Frames)-1].Line.Dull = r.names[l.Client] != "" // for a client with a column, the request's arrow already shows this
 		}
 	case trace.Effect:
 		text := fmt.Sprintf("A call of %s takes effect at entry %d.", r.name(-l.Client), l.Index)
@@ -40,7 +40,7 @@ func (r *recording) takeCall(line trace.Line) {
 	}
 }
 
-// call notes the new state of a call. A client can have several at once.
+// call records the new state of a call, and adds a frame. A client can have several open calls at once.
 func (r *recording) call(at time.Duration, client, number int, c page.Call, text string) {
 	if r.calls[client] == nil {
 		r.calls[client] = map[int]page.Call{}
@@ -60,6 +60,6 @@ func (r *recording) clientMessage(l trace.Send) page.Message {
 	if l.To == 0 {
 		m.From, m.To, m.Kind = int(l.From), -l.Client, "answer"
 	}
-	m.Sent = max(millis(l.At), r.next.Now) // after the frames of the same moment, which have caused it
+	m.Sent = max(millis(l.At), r.next.Now) // the message must follow the frames of the same moment, because they have caused it
 	return m
 }

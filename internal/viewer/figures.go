@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// figures returns the link of each picture that shows a run, by the picture's path in the repository.
+// figures returns the explorer link of each figure that shows a run. The key is the figure's path in
+// the repository.
 func (v Viewer) figures() (map[string]string, error) {
 	text, err := os.ReadFile(filepath.Join(v.Root, "docs", "figures", "runs.txt"))
 	links := map[string]string{}

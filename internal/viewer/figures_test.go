@@ -74,7 +74,7 @@ func TestFigureSelects(t *testing.T) {
 	}
 }
 
-// From part 5 on, the arrow of a write shows its identity. A retry has the same.
+// From part 5 on, the arrow of a write shows its client and request id. A retry shows the same ids.
 func TestFigureShowsTheIdentity(t *testing.T) {
 	const lost = "&do=0:timeout+1;14:A+append+x+bar;20:message+lose+35&from=14&at=83&show=1"
 	for part, arrows := range map[string]int{"part4": 0, "part5": 2} {
@@ -84,7 +84,7 @@ func TestFigureShowsTheIdentity(t *testing.T) {
 	}
 }
 
-// A message that is lost at once stands below the request that has caused it.
+// A message that is lost at once is drawn below the request that has caused it.
 func TestFigureHasTheCauseFirst(t *testing.T) {
 	svg, err := draw(t, "part=part4&seed=5&do=14:cut+1-3;15:A+put+x+1&from=15&at=20")
 	require.NoError(t, err)

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The first page names no figure that docs/performance.md does not have.
+// Each number in the section "Limits and figures" of README.md is also in docs/performance.md.
 func TestReadmeFigures(t *testing.T) {
 	readme, err := os.ReadFile("../../README.md")
 	require.NoError(t, err)

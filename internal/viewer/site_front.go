@@ -43,17 +43,18 @@ func untilLeader(link string, from int) (frames []page.Frame, leader int, err er
 	return nil, 0, fmt.Errorf("the first page needs an election, but the run %q has no lasting leader. %s", link, run.Error)
 }
 
-// origin returns where a folder was cloned from. It returns "" if git does not know that, or is missing.
+// origin returns the URL from which a folder was cloned. It returns "" if the folder has no such remote,
+// or if git is not installed.
 func origin(ctx context.Context, root string) string {
 	// Without --git-dir, git would answer for any repository that has the folder somewhere inside.
 	out, _ := exec.CommandContext(ctx, "git", "--git-dir", filepath.Join(root, ".git"), "config", "--local", "remote.origin.url").Output()
 	return strings.TrimSpace(string(out))
 }
 
-// overSSH matches a remote on a host that is known to show the same path on the web.
+// overSSH matches an SSH remote on a host that is known to serve a web page at the same path.
 var overSSH = regexp.MustCompile(`^(?:ssh://)?git@(github\.com|gitlab\.com|codeberg\.org|bitbucket\.org)(?::\d+/|:/?|/)`)
 
-// webAddress returns the page of a git remote, or "" if it knows none. The site is public, so the
+// webAddress returns the web page of a git remote, or "" if that is unknown. The site is public, so the
 // address has no user name, password or query.
 func webAddress(remote string) string {
 	u, err := url.Parse(overSSH.ReplaceAllString(remote, "https://$1/"))

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Every link of the site leads to a page and a place on it, every file.go#Name is a link, and
+// Every link of the site leads to an existing page and anchor, every file.go#Name is a link, and
 // nothing is loaded from elsewhere.
 func TestSiteHasNoDeadEnds(t *testing.T) {
 	site, err := repository.book(t.Context())

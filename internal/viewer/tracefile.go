@@ -31,7 +31,7 @@ func (v Viewer) traceFile() (explore.Run, error) {
 		}
 		line, err := trace.Unmarshal(text)
 		if err == nil {
-			err = r.fits(line)
+			err = r.checkLine(line)
 		}
 		if err != nil {
 			return explore.Run{}, fmt.Errorf("%s, line %d, is not a line of a trace: %w", v.Trace, number, err)
@@ -55,7 +55,7 @@ func (v Viewer) recorded(ctx context.Context) (explore.Run, error) {
 	for _, line := range lines {
 		r.take(line)
 	}
-	// The fault is often in what the last step has sent, so the picture shows these messages on their way.
+	// The bug is often in a message that the last step has sent, so the picture shows the messages in flight.
 	last := &r.Frames[len(r.Frames)-1].World
 	for _, m := range inOrder(r.inFlight) {
 		m.Arrived = last.Now + 1
@@ -64,8 +64,8 @@ func (v Viewer) recorded(ctx context.Context) (explore.Run, error) {
 	return r.finish(), nil
 }
 
-// fits returns an error if a line of a file cannot follow the lines before it.
-func (r *recording) fits(line trace.Line) error {
+// checkLine returns an error if a line of a file cannot follow the lines before it.
+func (r *recording) checkLine(line trace.Line) error {
 	if _, isRun := line.(trace.Run); isRun != (len(r.Frames) == 0) {
 		return errors.New(`a trace has one line of the kind "run", at its beginning`)
 	}
@@ -86,14 +86,15 @@ func (r *recording) fits(line trace.Line) error {
 	return nil
 }
 
-// messageOfFile returns a message of which only the name of its type and a text are known.
+// messageOfFile returns the picture of a message for which a trace has only a type name and a text.
+// It guesses the kind of the message from the type name.
 func messageOfFile(l trace.Send) page.Message {
 	m := page.Message{From: int(l.From), To: int(l.To), Kind: "request", Text: cmp.Or(l.Text, l.Type)}
 	switch reply := strings.Contains(l.Type, "Reply"); {
 	case strings.Contains(l.Type, "Append") && reply:
 		m.Kind = "ack"
 	case strings.Contains(l.Type, "Append"):
-		m.Kind = "beat" // most of them are; the logs show the others
+		m.Kind = "beat" // most AppendEntries are heartbeats, and the logs show the effect of the others
 	case reply:
 		m.Kind = "answer"
 	case strings.Contains(l.Type, "Vote"):

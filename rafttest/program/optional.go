@@ -10,10 +10,10 @@ import (
 	"raftkv/rafttest"
 )
 
-// This file has the test's side of what a program can leave out: log compaction, the contact
+// This file has the test's side of the optional parts of the protocol: log compaction, the contact
 // timer, changes of the voters, and a key/value service.
 
-// readOptional takes in these fields of an answer.
+// readOptional copies the optional fields of an answer into the node.
 func (n *Node) readOptional(a Answer) {
 	if a.SnapshotDue != nil {
 		n.snapshotDue = *a.SnapshotDue
@@ -38,7 +38,8 @@ func (n *Node) SnapshotDue() bool                { return n.snapshotDue }
 func (n *Node) Compact() rafttest.Effects        { return n.do(Event{Kind: compact}) }
 func (n *Node) ContactTimeout() rafttest.Effects { return n.do(Event{Kind: contactTimeout}) }
 
-// Configuration has all servers as voters, unless the program has named others.
+// Configuration returns the latest configuration that the program has reported. Until it reports one,
+// all servers are voters.
 func (n *Node) Configuration() rafttest.Configuration { return n.configuration }
 
 func (n *Node) ChangeConfiguration(voters []int) (rafttest.Effects, error) {

@@ -36,7 +36,7 @@ func init() {
 	}
 }
 
-// Calls, compaction, the contact timer and changes of the voters all pass through the lines.
+// Calls, compaction, the contact timer and changes of the voters all work through the protocol.
 func TestServiceWithMembers(t *testing.T) {
 	self, err := os.Executable()
 	require.NoError(t, err)

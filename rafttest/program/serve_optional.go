@@ -10,20 +10,20 @@ import (
 	"raftkv/rafttest"
 )
 
-// This file has the program's side of optional.go.
+// This file has the program's side of the optional parts of the protocol. optional.go has the test's side.
 
-// optional is the state of a server for that.
+// optional is the state that a server needs for the optional parts of the protocol.
 type optional struct {
 	now  time.Duration // of the latest call
 	open []openCall
 
-	// The latest that were sent.
+	// The values in the latest answers. An answer has a field only if its value has changed.
 	snapshotDue   bool
 	configuration rafttest.Configuration
 	data          map[string]string
 }
 
-// openCall is a call without a result so far.
+// openCall is a client's call that has no result yet.
 type openCall struct {
 	number int
 	answer func() (rafttest.Answer, bool)
@@ -59,7 +59,7 @@ func (s *server[D]) optionalEvent(e Event) Answer {
 	panic(fmt.Sprintf("unknown event %q", e.Kind))
 }
 
-// writeOptional adds to an answer what has changed.
+// writeOptional adds to an answer the optional fields whose values have changed.
 func (s *server[D]) writeOptional(a *Answer) {
 	if node, ok := s.node.(rafttest.CompactNode); ok {
 		if due := node.SnapshotDue(); due != s.snapshotDue {
