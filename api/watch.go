@@ -1,29 +1,31 @@
 package api
 
-// WatchRequest reads Key, or the keys that begin with Prefix, as soon as they differ from the state
-// that Tag stands for. If nothing changes, the server answers after half its request timeout, 5 s by
-// default. Every answer is complete, and is a linearizable read. A watch does not deliver every event:
-// if the keys change twice between two requests, the client sees only the last state.
+// WatchRequest reads Key, or the keys that begin with Prefix, as soon as they differ from the earlier
+// answer that had this Tag. If nothing changes, the server answers after 5 s, or after half its request
+// timeout if that is shorter. Every answer has all watched keys, not only the changed keys, and is a
+// linearizable read. A watch does not deliver every event: if the keys change twice between two
+// requests, the client sees only the last state.
 //
-// A watch covers at most MaxScanLimit keys and about MaxScanBytes. More gets
+// A watch covers at most MaxScanLimit keys and about MaxScanBytes. A watch that would cover more gets
 // StatusTooLarge.
 type WatchRequest struct {
 	Key    string  `json:",omitzero"` // the one key to watch
 	Prefix *string `json:",omitzero"` // instead of Key; "" for all keys
 	Limit  int     `json:",omitzero"` // with Prefix: watch only the first Limit keys
 
-	// Tag is the Tag of the last answer, from any server. Without it, the answer comes at once.
+	// Tag is copied from the last answer that the client got, from any server. A request without a Tag
+	// is answered at once.
 	Tag      string   `json:",omitzero"`
-	Encoding Encoding `json:",omitzero"` // of the values in the answer
+	Encoding Encoding `json:",omitzero"` // the encoding of the values in the answer
 }
 
-// WatchResponse has all watched keys that exist, in the order of their bytes.
+// WatchResponse has all watched keys that exist, sorted bytewise by key.
 type WatchResponse struct {
 	RespStatus   Status
 	Outcome      Outcome
 	Items        []Item // the watched keys that exist
-	AppliedIndex uint64 // the last entry that the state includes
-	Tag          string // stands for Items; clients only compare it
+	AppliedIndex uint64 // the index of the last log entry that the state includes
+	Tag          string // an opaque hash of Items; send it in the next request
 	Leader       uint64 `json:",omitzero"`
 	LeaderHTTP   string `json:",omitzero"`
 	Error        string `json:",omitzero"`

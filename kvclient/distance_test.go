@@ -46,7 +46,7 @@ func (c *timedClient) put(t *testing.T) {
 	c.took = append(c.took, time.Since(began))
 }
 
-// putEvery begins n puts, each the given time after the one before, and waits for them.
+// putEvery begins n puts, one per interval, and waits until all have finished.
 func (c *timedClient) putEvery(t *testing.T, interval time.Duration, n int) {
 	var running sync.WaitGroup
 	for range n {
@@ -79,7 +79,8 @@ func TestWriteWaitsNoRoundTripForAnother(t *testing.T) {
 	}
 }
 
-// Callers that come back together do not wait for the first of them. The test has one core, like
+// The callers of one batch get their answers together, and all write again at once. These writes must
+// be sent together, and not wait a round trip behind the first of them. The test runs on one core, like
 // TestReturningCallersAreSentTogether.
 func TestReturningCallersStayTogetherAfterASlowBatch(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))

@@ -12,8 +12,8 @@ import (
 	"raftkv/kvclient/retry"
 )
 
-// Another program may have applied a write with the same Idempotency-Key. Only some refusals prove that
-// it has not.
+// Another program may have applied a write with the same Idempotency-Key. Only some refusals rule that
+// out. After any other refusal, the outcome is unknown.
 func TestRefusalOfAWriteWithAKey(t *testing.T) {
 	for status, unknown := range map[api.Status]bool{
 		api.StatusNotLeader: true, api.StatusBusy: true, api.StatusNotUpgraded: true, api.StatusSessionExpired: true,
@@ -38,7 +38,8 @@ func TestRefusalOfAWriteWithAKey(t *testing.T) {
 	}
 }
 
-// A call that sends nothing knows nothing about earlier attempts.
+// A retry that fails before it sends anything learns nothing about earlier attempts, so its outcome is
+// unknown.
 func TestRepetitionThatIsNotSent(t *testing.T) {
 	c, _ := serve(t, func(http.ResponseWriter, *http.Request) { t.Error("a request was sent") })
 	ended, cancel := context.WithCancel(t.Context())

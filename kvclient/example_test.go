@@ -191,9 +191,9 @@ func ExampleKVClient_Resume() {
 	// Output: pen; <nil>
 }
 
-// connect starts a cluster of one server for an example. A program only calls kvclient.New.
+// connect starts a cluster of one server for an example. A real program needs only kvclient.New.
 //
-// If EXAMPLE_ENDPOINTS is set, the examples use that cluster. It must be empty.
+// If EXAMPLE_ENDPOINTS is set, the examples use that cluster. That cluster must have no keys.
 func connect() (_ context.Context, _ *kvclient.KVClient, stop func()) {
 	endpoints, stopServer := os.Getenv("EXAMPLE_ENDPOINTS"), func() {}
 	if endpoints == "" {
@@ -217,7 +217,7 @@ func connect() (_ context.Context, _ *kvclient.KVClient, stop func()) {
 	}
 }
 
-// must stands for a program's own handling of errors.
+// The function must replaces the error handling that a real program would have.
 func must[T any](v T, err error) T {
 	if err != nil {
 		log.Panic(err)

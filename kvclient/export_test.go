@@ -14,12 +14,12 @@ type Fault int
 const (
 	NoFault    Fault = iota
 	LoseAnswer       // the server gets the request
-	HoldBack         // the server gets the request later, and the client no answer
+	HoldBack         // the server gets the request later, and the client gets no answer
 	BusyPart         // the server gets the request, but the last result of a batch says Busy
 )
 
-// Disturb lets choose pick a fault for each attempt. For HoldBack, held gets a function that sends
-// the request.
+// Disturb makes the client call the function choose before each attempt, and inject the fault that it
+// returns. For HoldBack, the function held receives a function that sends the delayed request.
 func (c *KVClient) Disturb(choose func(path string) Fault, held func(send func())) {
 	c.send = func(ctx context.Context, endpoint string, op operation) attempt {
 		fault := choose(op.path)

@@ -49,7 +49,8 @@ func (c *KVClient) GetMany(ctx context.Context, keys ...string) ([]GetResult, er
 	for i, part := range parts {
 		a := operationResult(gets[i], part)
 		if a.answer != nil && a.answer.Head().RespStatus == api.StatusBusy {
-			// The batch is full. Another batch could read the key, but not from the same state.
+			// The values have reached the size limit of a batch's answer. A second batch could read the
+			// remaining keys, but not from the same state.
 			a.err = &StatusError{Status: api.StatusTooLarge, Outcome: api.OutcomeNotApplied, Message: fmt.Sprintf(
 				"the values of the first %d of %d keys reach the size limit of an answer; ask for fewer keys, or scan them", i, len(keys))}
 		}

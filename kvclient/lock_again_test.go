@@ -10,7 +10,8 @@ import (
 	"raftkv/api"
 )
 
-// The first delete was applied, so the second call finds the key absent.
+// The delete of the first Unlock is applied, but its answer is lost. The second Unlock finds the key
+// absent, and must report success.
 func TestUnlockAgainAfterALostAnswer(t *testing.T) {
 	withLockCluster(t, func(t *testing.T, s *lockCluster, c *KVClient) {
 		l := mustLock(t, c)

@@ -16,7 +16,7 @@ import (
 
 const lockTTL = 9 * time.Second
 
-// lockCluster is a cluster with one key, which expires, and without a session table.
+// lockCluster is a fake cluster with one key, which expires. It does not deduplicate retries.
 type lockCluster struct {
 	sessions *fakeCluster
 
@@ -26,7 +26,7 @@ type lockCluster struct {
 	deadline time.Time
 	renewals []time.Time
 
-	// then can delay or replace an answer, after the request was applied.
+	// If this hook is set, it runs after a request was applied, and can delay or replace the answer.
 	then func(ctx context.Context, endpoint, path string, a attempt) attempt
 }
 
@@ -106,7 +106,7 @@ func (s *lockCluster) steal(value string) {
 func mustLock(t *testing.T, c *KVClient) *Lock {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
-	defer cancel() // it limits only the waiting
+	defer cancel() // this does not end the lock, because ctx limits only the waiting
 	l, err := c.Lock(ctx, "lock", "ann", lockTTL)
 	require.NoError(t, err)
 	require.NoError(t, l.Context().Err())
@@ -141,8 +141,9 @@ func TestLockIsRenewedUntilUnlock(t *testing.T) {
 	})
 }
 
-// The first renewal begins at 3 s and is applied at once. Its answer is lost, and the second
-// attempt succeeds at 4 s. Then the cluster is gone.
+// The first renewal begins at 3 s and is applied at once. Its answer is lost, and the second attempt
+// succeeds at 4 s. After that, the cluster does not answer. The lock must count as lost at 9 s: two
+// thirds of the TTL after the first attempt.
 func TestLockCountsFromTheFirstAttempt(t *testing.T) {
 	withLockCluster(t, func(t *testing.T, s *lockCluster, c *KVClient) {
 		began := time.Now()
@@ -219,8 +220,8 @@ func TestLockWhoseAnswerComesLate(t *testing.T) {
 	}
 }
 
-// The cluster keeps no results, so the client must read its token. It must not take the token of
-// another holder with the same value.
+// The cluster caches no results, so the answer to a retried put has no token, and the client must read
+// the token from the key. The client must not take the token of another holder with the same value.
 func TestLockWhoseTokenIsLost(t *testing.T) {
 	duplicate := judged(&api.PutResponse{RespStatus: api.StatusDuplicateRequest, Outcome: api.OutcomeApplied})
 	withLockCluster(t, func(t *testing.T, s *lockCluster, c *KVClient) {
@@ -233,7 +234,8 @@ func TestLockWhoseTokenIsLost(t *testing.T) {
 	})
 }
 
-// Writes that hang fill the window and the queue. A renewal waits for neither.
+// Writes that hang use up the client's request numbers and fill its queue. A renewal must not wait for
+// either.
 func TestRenewalsPassTheQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &lockCluster{sessions: newFakeCluster()}
@@ -255,7 +257,8 @@ func TestRenewalsPassTheQueue(t *testing.T) {
 	})
 }
 
-// The put has set the key, but the renewal that its slow answer needs gets no answer.
+// The put has set the key. Its answer is so slow that Lock must first renew the key, and that renewal
+// gets no answer.
 func TestLockThatFailsAfterItsPutIsUnknown(t *testing.T) {
 	withLockCluster(t, func(t *testing.T, s *lockCluster, c *KVClient) {
 		slow := slowPut(lockTTL/2, func(a attempt) attempt { return a })

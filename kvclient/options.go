@@ -11,12 +11,13 @@ type WriteOption func(*Write)
 
 // IfVersion applies a put, an append, a delete or an add only if the key has this version (see
 // [WriteResult]). Version 0 means that the key is absent. If the condition fails, the error is
-// [ErrConditionFailed], and nothing was changed. A *[VersionError] in it has the key's version.
+// [ErrConditionFailed], and nothing was changed. The error also wraps a *[VersionError] with the key's
+// current version.
 func IfVersion(version uint64) WriteOption {
 	return func(w *Write) { w.IfVersion = &version }
 }
 
-// ExpectAbsent makes a CAS set the key only if it is absent. Its compare value must be "".
+// ExpectAbsent makes a CAS set the key only if it is absent. The compare value of that CAS must be "".
 func ExpectAbsent() WriteOption {
 	return func(w *Write) { w.ExpectAbsent = true }
 }
@@ -26,7 +27,7 @@ func Min(n int64) WriteOption {
 	return func(w *Write) { w.Min = &n }
 }
 
-// TTL makes the key of a put expire after d, which is from 100 ms to 365 days. It is rounded up to
+// TTL makes the key of a put expire after d. d must be from 100 ms to 365 days, and is rounded up to
 // whole milliseconds. See also [KVClient.Renew].
 func TTL(d time.Duration) WriteOption {
 	return func(w *Write) {
@@ -48,17 +49,17 @@ func RequireIdempotencyKey(key string) WriteOption {
 	}
 }
 
-// WithIdempotencyKey gives a write an identity of the caller's own, such as an order number:
+// WithIdempotencyKey gives a write an Idempotency-Key that the caller chooses, such as an order number:
 // 1 to api.MaxLongIdempotencyKeyBytes printable ASCII characters, different for each write. Before
-// [KVClient.Upgrade] the limit is api.MaxIdempotencyKeyBytes. Such a write belongs to no session
-// and is not sent in a batch.
+// [KVClient.Upgrade] the limit is api.MaxIdempotencyKeyBytes. Such a write belongs to no session and is
+// not sent in a batch.
 //
 // The key "" means no key: then each call is a new write. [RequireIdempotencyKey] refuses it.
 //
-// A call with the same key, from any program, returns the result of the first call, with
-// Duplicate set. So after an [UnknownError] repeat the call. The cluster remembers the key for
-// a day after its last use, or longer after [KVClient.RaiseLimits]. If another write has the same
-// key, it is refused with api.StatusRequestMismatch.
+// A call with the same key, from any program, returns the result of the first call, with Duplicate set.
+// So after an [UnknownError] repeat the call. The cluster remembers the key for a day after its last
+// use, or longer after [KVClient.RaiseLimits]. A different write with the same key is refused with
+// api.StatusRequestMismatch.
 //
 // An error describes the outcome of all calls with this key, not only of this call. So if no server
 // answers, the leader is busy, or the request was damaged in transit, the error is an UnknownError,

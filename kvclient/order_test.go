@@ -75,7 +75,8 @@ func TestLateNewsOfAnOldSession(t *testing.T) {
 }
 
 // abandonBehindASlowWrite returns a client whose put of "old" to "k" has ended with an unknown outcome,
-// while an older write stays open for half a second. delayed is the request of that put.
+// while an older write stays in flight for half a second. The result delayed is the request of that
+// put.
 func abandonBehindASlowWrite(t *testing.T, f *fakeCluster, put func(context.Context, *KVClient, string) error) (
 	c *KVClient, unknown *UnknownError, delayed operation,
 ) {

@@ -16,12 +16,12 @@ import (
 	"raftkv/api"
 )
 
-// replies is a cluster that opens sessions, and gives prepared answers to all other requests. The
-// last answer is repeated.
+// The type replies is a fake cluster that opens sessions, and gives prepared answers to all other
+// requests. The last answer is repeated.
 type replies struct {
 	mu      sync.Mutex
 	answers []attempt
-	got     []string // path and body
+	got     []string // the path and the body of each request
 }
 
 func replying(t *testing.T, answers ...attempt) (*KVClient, *replies) {

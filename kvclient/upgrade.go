@@ -11,8 +11,8 @@ import (
 // long Idempotency-Keys and RaiseLimits need it. Afterwards no server can go back to an older version
 // of raftkv. A new cluster upgrades by itself.
 //
-// A *[StatusError] with api.StatusNotUpgraded names a member that is old or does not answer.
-// Upgrade is retried until ctx ends. Repeating it does no harm.
+// A *[StatusError] with api.StatusNotUpgraded names a member that runs an older version or does not
+// answer. Upgrade is retried until ctx ends. Repeating it does no harm.
 func (c *KVClient) Upgrade(ctx context.Context) (format int, err error) {
 	answer, err := c.administer(ctx, operation{
 		method: http.MethodPost,
@@ -27,8 +27,8 @@ func (c *KVClient) Upgrade(ctx context.Context) (format int, err error) {
 }
 
 // RaiseLimits lets the cluster remember more sessions and Idempotency-Keys, or remember them for
-// longer. It returns the limits in force. A limit that is 0 stays as it is, and none can be lowered.
-// RaiseLimits is retried until ctx ends. Repeating it does no harm.
+// longer. It returns the limits in force. A limit whose field in r is 0 stays as it is. No limit can be
+// lowered. RaiseLimits is retried until ctx ends. Repeating it does no harm.
 func (c *KVClient) RaiseLimits(ctx context.Context, r api.LimitsRequest) (*api.LimitsResponse, error) {
 	body, err := api.Encode(&r)
 	if err != nil {

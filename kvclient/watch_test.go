@@ -34,7 +34,8 @@ func TestWatchYieldsEachNewTag(t *testing.T) {
 	})
 }
 
-// The first request gets its answer at once, so it has the usual timeout.
+// The first request has no tag and is answered at once, so it has the usual timeout. The server can
+// hold the second request, so that request has a longer timeout.
 func TestWatchLetsAServerWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var patience []time.Duration

@@ -54,7 +54,7 @@ func (s *KVService) readPost(out *fasthttp.RequestCtx, r *request) (refusal api.
 	announced := max(header.ContentLength(), -1)
 	var body []byte
 	if in := out.RequestBodyStream(); in != nil && announced <= s.limits.BodyBytes {
-		if announced < 0 { // otherwise the stream ends by itself
+		if announced < 0 { // with a Content-Length, the stream ends by itself
 			in = io.LimitReader(in, int64(s.limits.BodyBytes)+1)
 		}
 		body, err = r.readBody(in, announced)
@@ -90,8 +90,9 @@ func (s *KVService) answerExpect(out *fasthttp.RequestCtx) (code int) {
 var errOverCapacity = errors.New("over capacity")
 
 // readBody reads a body, and reserves memory for it step by step as its bytes arrive. So a client that
-// announces a large body and sends little of it cannot block other clients. announced is the
-// Content-Length, or -1 if there is none. The error is errOverCapacity, or an error from reading body.
+// announces a large body and sends little of it cannot block other clients. The parameter announced is
+// the Content-Length, or -1 if there is none. The error is errOverCapacity, or an error from reading
+// body.
 func (r *reservation) readBody(body io.Reader, announced int) ([]byte, error) {
 	size := 512
 	if announced >= 0 {

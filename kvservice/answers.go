@@ -50,7 +50,8 @@ func valueBytes(r api.Response) (n int) {
 	return n
 }
 
-// jsonBytes returns about how many bytes a value takes in JSON. A zero byte takes six.
+// jsonBytes returns about how many bytes a value takes in JSON. That can be much more than its length:
+// a zero byte is escaped to six bytes.
 func jsonBytes(value string) int {
 	n := len(value)
 	if !utf8.ValidString(value) {
@@ -75,7 +76,7 @@ var escapeBytes = func() (more [256]uint8) {
 
 // answerOverCapacity returns the error that is sent instead of r, if r does not fit into the memory
 // limit for answers. A read gets Busy. A write has already been executed, so it gets the outcome
-// "unknown", and a retry fetches its result.
+// "unknown", and a retry with the same identity fetches its result.
 func (s *KVService) answerOverCapacity(r api.Response) api.Response {
 	switch r.(type) {
 	case *api.GetResponse, *api.ScanResponse, *api.WatchResponse:

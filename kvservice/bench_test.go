@@ -32,7 +32,7 @@ func BenchmarkRequests(b *testing.B) {
 		}
 		return append(body[:len(body)-1], "]}"...)
 	}
-	const filled = keys / 100 // batches
+	const filled = keys / 100 // the number of batches that fill the store
 	for path, next := range map[string]func(body []byte, n int) []byte{
 		api.PathGet:   func(body []byte, n int) []byte { return append(key(body, n), `"}`...) },
 		api.PathPut:   func(body []byte, n int) []byte { return put(body, keys+n+1, keys+n) },

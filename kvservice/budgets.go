@@ -7,8 +7,8 @@ package kvservice
 // limits.go apply unchanged. Below it they are scaled down.
 const fullStateLimit = 1 << 30 / 5
 
-// scaledLimit scales a limit from limits.go down in proportion to the state limit, but not below a
-// sixteenth of its full value.
+// scaledLimit scales the value full, which is a limit from limits.go, down in proportion to the state
+// limit, but not below a sixteenth of its full value.
 func scaledLimit(full int, stateLimit uint64) int {
 	if stateLimit == 0 || stateLimit >= fullStateLimit {
 		return full

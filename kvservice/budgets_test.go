@@ -51,7 +51,7 @@ func TestReadsThatWaitHoldNoValues(t *testing.T) {
 			for i := range size / 1000 {
 				putKey(s, fmt.Sprint("k/", i), strings.Repeat("v", 1000))
 			}
-			liveHeap() // a pool keeps its buffers for one more collection
+			liveHeap() // an extra garbage collection, because a sync.Pool keeps its buffers through the first
 			before := liveHeap()
 			s.capacity.answers.tryTake(maxAnswersBytes)
 			var all []*posted
@@ -143,7 +143,7 @@ func TestWritesWaitForTheSnapshotThatShortensAFullLog(t *testing.T) {
 		requireStatus(t, s, api.StatusBusy, api.PathPut, writeX)
 		requireStatus(t, s, api.StatusOK, api.PathGet, `{"Key":"x"}`)
 		end(false)
-		requireStatus(t, s, api.StatusOK, api.PathDelete, `{"Key":"x"}`) // no snapshot would end the wait
+		requireStatus(t, s, api.StatusOK, api.PathDelete, `{"Key":"x"}`) // no snapshot is in progress, so the command must not wait
 
 		end = s.log.beginSnapshot()
 		p := goPost(s, api.PathPut, writeX)

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The time is virtual.
+// Requests that begin within 1% of the request timeout share a context. The test runs in virtual time.
 func TestRequestsShareADeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(Config{ID: 1, RequestTimeout: time.Second})

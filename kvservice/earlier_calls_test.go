@@ -67,9 +67,9 @@ func relay(w http.ResponseWriter, address, request string) error {
 	return err
 }
 
-// A full store cannot record its refusal, so a delayed earlier call can still be applied. Package
-// kvclient therefore promises less here: the error warns of the earlier call, and a retry with the same
-// key gets its result.
+// A full store cannot record in its session table that it has refused a write, so a delayed earlier
+// call can still be applied. Package kvclient therefore promises less here: the error warns of the
+// earlier call, and a retry with the same key gets the result of that call.
 func TestSystemFullStoreCannotStopADelayedCall(t *testing.T) {
 	t.Parallel()
 	n, err := Start(NodeConfig{

@@ -16,7 +16,7 @@ import (
 	"raftkv/raft"
 )
 
-// A server that lags does not answer the next page from its older state.
+// A server that lags does not answer the next page of a scan from its older state.
 func TestScanDoesNotGoOnInAnOlderState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ahead, _ := newInstant(t, nil)
@@ -94,7 +94,7 @@ type tightDisk struct {
 
 func (d tightDisk) FreeBytes() (uint64, bool) { return d.free, true }
 
-// The next snapshot must fit beside the last one.
+// The next snapshot must fit on the disk while the last snapshot is still there.
 func TestDiskKeepsRoomForASnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const valueBytes = 10_000

@@ -13,10 +13,12 @@ import (
 	"raftkv/kvservice/store"
 )
 
-// Format 4 is also the newest format, so code can easily confuse the two. The tests in this file pin
-// down which of them each rule means, and fail if a later format exposes such a confusion.
+// Format 4 is also the newest format, so code can easily confuse "format 4" with "the newest format".
+// The tests in this file pin down which of the two each rule means, and fail if a later format exposes
+// such a confusion.
 
-// serveFormat4 is serve for a store of format 4. The other members read the newest format.
+// serveFormat4 is like serve, but the store has format 4. The other members say that they can read the
+// newest format.
 func serveFormat4(t *testing.T) (*KVService, *scriptedRaft) {
 	s, r := serve(t)
 	r.call = func([]byte) ([]byte, error) { return fmt.Append(nil, "OK\n", store.NewestFormat), nil }

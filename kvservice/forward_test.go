@@ -14,7 +14,7 @@ import (
 )
 
 // Servers of two releases run side by side during an upgrade. So what they forward, and what they
-// reply, must stay as it is in the file. Never change a line of it.
+// reply, must stay as it is in testdata/forwarded.txt. Never change a line of that file.
 func TestForwardedLinesStayTheSame(t *testing.T) {
 	want, err := os.ReadFile("testdata/forwarded.txt")
 	require.NoError(t, err)

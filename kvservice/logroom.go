@@ -17,9 +17,9 @@ type logInMemory struct {
 	writing atomic.Pointer[chan struct{}] // closed when the snapshot in progress ends; nil if there is none
 }
 
-// beginSnapshot notes that a snapshot of the current state is being written. The caller must call end
-// when the snapshot is stored or has failed. If it is stored, the commands that it includes no longer
-// count.
+// beginSnapshot notes that a snapshot of the current state is being written. The caller must call the
+// returned function when the snapshot is stored or has failed. If the snapshot is stored, the commands
+// that it includes are subtracted from l.bytes.
 func (l *logInMemory) beginSnapshot() (end func(stored bool)) {
 	included, ended := l.bytes.Load(), make(chan struct{})
 	l.writing.Store(&ended)

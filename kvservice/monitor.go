@@ -14,11 +14,12 @@ import (
 	"raftkv/api"
 )
 
-// Monitor answers /livez, /readyz and /metrics where a Node cannot: at the address for clients
-// before Start, and at a second address. Any goroutine can call its methods.
+// Monitor answers /livez, /readyz and /metrics in two cases that a Node does not cover: at the address
+// for clients while [Start] has not started the node yet, and at an optional second address. Any
+// goroutine can call its methods.
 type Monitor struct {
 	standIn *KVService                // a service that never runs, so it reports live but not ready
-	service atomic.Pointer[KVService] // standIn until Start
+	service atomic.Pointer[KVService] // the service that answers: standIn before Start, and then the node's service
 
 	clients net.Listener
 	early   *monitorServer // serves the address for clients until Start; nil if clients is not a *net.TCPListener
@@ -29,8 +30,8 @@ type Monitor struct {
 // This keeps a supervisor from killing a server that waits before Start, for example in AwaitFounding.
 // Until Start, all other requests get Busy.
 //
-// NewMonitor sets config.HTTPListener. If the caller has already set it, the monitor can answer before
-// Start only if it is a *net.TCPListener. Pass the same config to Start, once.
+// NewMonitor sets config.HTTPListener. If the caller has already set that field, the monitor can answer
+// before Start only if the listener is a *net.TCPListener. Pass the same config to Start, once.
 //
 // If metricsAddr is not "", the monitor also serves /livez, /readyz and /metrics, and nothing else, at
 // that host:port. It uses plain HTTP without authentication there, even if config.TLS is set.
@@ -102,10 +103,10 @@ func (m *Monitor) handOver(s *KVService) {
 // monitorServer serves one address of a Monitor.
 type monitorServer struct {
 	listener *clientListener
-	ended    chan struct{} // closed when it accepts no more connections
+	ended    chan struct{} // closed when the server accepts no more connections
 }
 
-// serve answers the paths for monitoring, and refuses all others with this status and text.
+// serve answers the paths for monitoring, and refuses all other paths with this status and text.
 func (m *Monitor) serve(listener net.Listener, status api.Status, text string) *monitorServer {
 	server := &monitorServer{newClientListener(listener, reserveConns, 0), make(chan struct{})}
 	http := newHTTPServer(m.standIn, defaultTimeouts)

@@ -9,8 +9,9 @@ import (
 	"github.com/valyala/fasthttp"
 )
 
-// HTTPHandler is Handler for a server of net/http. That server must set its own timeouts and limit
-// its connections. If clients reach it by a domain name, put the name into Config.Hosts.
+// HTTPHandler is like [KVService.Handler], but for a server of package net/http. That server must set
+// its own timeouts and limit its connections. If clients reach it by a domain name, put the name into
+// Config.Hosts.
 func (s *KVService) HTTPHandler() http.Handler { return http.HandlerFunc(s.serveNetHTTP) }
 
 func (s *KVService) serveNetHTTP(w http.ResponseWriter, req *http.Request) {
@@ -39,7 +40,7 @@ func (s *KVService) serveNetHTTP(w http.ResponseWriter, req *http.Request) {
 	if stream := out.Response.BodyStream(); stream == nil {
 		_, _ = w.Write(out.Response.Body()) // an error means that the client has gone
 	} else if _, err := io.Copy(w, stream); err != nil {
-		panic(http.ErrAbortHandler) // breaks the connection, so the client sees that the file is incomplete
+		panic(http.ErrAbortHandler) // breaks the connection, so the client sees that the download is incomplete
 	}
 }
 

@@ -15,9 +15,9 @@ import (
 // upgrade.go). An existing cluster is upgraded by its operator, because there is no way back. A new
 // cluster upgrades itself, so that its users can use all features at once.
 //
-// A server knows that the cluster is new in two cases: as the leader it writes the settings, which are
-// the first command of every log, or it has just created its data directory as one of the first
-// members. The second case holds for all first members, so the upgrade also happens if the leader
+// A server knows that the cluster is new in two cases: it is the leader that writes the store's
+// settings (the first command of every log), or it has just created its data directory as one of the
+// first members. The second case holds for all first members, so the upgrade also happens if the leader
 // changes before it is done.
 const (
 	// foundingTime is how long a new cluster retries its format upgrade, counted from when this server
@@ -28,9 +28,10 @@ const (
 	foundingPoll = 10 * time.Millisecond
 )
 
-// founding says whether this server believes that the cluster is new, and so tries to upgrade it.
+// The type founding says whether this server believes that the cluster is new, and so tries to upgrade
+// it.
 type founding struct {
-	enabled bool // only a Node upgrades a new cluster by itself; set before Run
+	enabled bool // set by a Node before Run; a KVService without a Node never upgrades by itself
 	isNew   atomic.Bool
 }
 
@@ -83,8 +84,9 @@ func (s *KVService) awaitFoundingUpgrade(ctx context.Context) {
 // members of a cluster.
 //
 // It is false for a server that is the only member in its configuration. Such a server can be a gateway
-// (a server in front of another engine, such as etcd), whose data directory is new even if the cluster
-// behind it is old. A real cluster of one server learns that it is new when it writes the settings.
+// (a server that keeps its log in another system, such as etcd), whose data directory is new even if
+// the cluster behind it is old. A real cluster of one server learns that it is new when it writes the
+// settings.
 func isFirstMember(config NodeConfig) bool {
 	_, err := server.StoredIdentity(config.Data)
 	return errors.Is(err, fs.ErrNotExist) && config.Join == 0 && len(config.Members) > 1

@@ -46,11 +46,11 @@ type stateCopy struct {
 	view       *store.View
 	otherBytes uint64 // the size of all that is not in view, mostly the session table; estimated, not measured
 	takenAt    uint64 // the value of oldStates.changed when the clone was made
-	giveUp     func() // makes the holder drop its clone; nil if the holder cannot. Called with the lock held
+	giveUp     func() // cancels the download or hash, with the lock held; nil if it cannot be cancelled
 }
 
 // holdCopy registers a clone of the current state, which counts against the limit until releaseCopy.
-// purpose names the holder in the log. The lock is held.
+// purpose says what the clone is for, in log messages. The lock is held.
 func (s *KVService) holdCopy(purpose string, giveUp func()) *stateCopy {
 	state := s.replica.Store()
 	c := &stateCopy{purpose: purpose, view: state.View(), takenAt: s.old.changed, giveUp: giveUp}
@@ -112,7 +112,8 @@ func (s *KVService) freeMemoryForState(bytes uint64) {
 	}
 	limit := oldStatesLimit(s.config.MemoryBytes)
 	limit -= min(limit, bytes)
-	// known caches the result for each pair of views, because the loop measures again after each drop.
+	// The map known caches the result for each pair of views, because the loop measures again after
+	// each drop.
 	known := map[[2]*store.View]uint64{}
 	var present *store.View
 	s.locked(func() { present = s.replica.Store().View() })
@@ -156,8 +157,8 @@ func (s *KVService) oldViews() (views []*store.View, otherBytes uint64) {
 }
 
 // giveUpOldState drops one old state: the least recently used view of a scan, or else the newest clone
-// that can be dropped. It never drops the oldest clone. It returns false if it has dropped nothing.
-// held is only for the log. The lock is held.
+// that can be dropped. It never drops the oldest clone. It returns false if it has dropped nothing. The
+// parameter held is the size of all old states, for the log message. The lock is held.
 func (s *KVService) giveUpOldState(held uint64) bool {
 	if len(s.scans) > 0 {
 		s.forgetScan(s.idlestScan())

@@ -13,8 +13,8 @@ import (
 	"raftkv/api"
 )
 
-// The store of these tests takes three quarters of its memory limit. Old states can hold half of that
-// limit, which is two thirds of the store.
+// The store of these tests takes three quarters of its memory limit. Old states (see oldstates.go) can
+// hold half of that limit, which is two thirds of the store.
 const oldKeys, oldValueBytes = 30, 10_000
 
 func newNearlyFull(t *testing.T) *KVService {
@@ -25,7 +25,8 @@ func newNearlyFull(t *testing.T) *KVService {
 	return s
 }
 
-// overwrite replaces the first n values, with commands that are much shorter than those values.
+// overwrite replaces the first n values by appending a byte to each, so the commands are much shorter
+// than the values that they replace.
 func overwrite(t *testing.T, s *KVService, n int) {
 	for i := range n {
 		requireStatus(t, s, api.StatusOK, api.PathAppend, fmt.Sprintf(`{"Key":"k%d","Value":"x"}`, i))

@@ -20,11 +20,12 @@ import (
 // apiSource is what openapi.json takes from the source of package api.
 type apiSource struct {
 	comments map[string]string   // by "Type" and "Type.Field"
-	values   map[string][]string // of the string constants, by the name of their type
+	values   map[string][]string // the values of the string constants, by the name of their type
 	inJSON   map[string]string   // what a Go name in a comment means to a client in another language
 }
 
-// otherComments describes what has no comment in package api, or one that is only about Go.
+// otherComments has descriptions for the types and fields that have no comment in package api, or whose
+// comment is only about Go.
 var otherComments = map[string]string{
 	"AppendRequest":         "AppendRequest adds Value to the end of what Key holds. An absent key counts as empty. The key keeps its TTL.",
 	"Encoding":              "Encoding is how a value is written in JSON. Without it, the value is UTF-8 text. Keys are always text.",
@@ -94,8 +95,8 @@ func (s apiSource) add(group *ast.GenDecl) {
 	}
 }
 
-// addFields takes the comment above a field or at the end of its line. A field without
-// either shares the last comment above if that comment names it.
+// addFields takes the comment above a field or at the end of its line. A field with neither gets the
+// last comment above an earlier field, if that comment names the field.
 func (s apiSource) addFields(object string, fields []*ast.Field) {
 	var above string
 	for _, field := range fields {
@@ -120,7 +121,8 @@ var (
 	reference = regexp.MustCompile(`: see (\w+)\.$`)
 )
 
-// comment returns the comment of "Type" or "Type.Field" as one line. It follows a "see Type".
+// comment returns the comment of "Type" or "Type.Field" as one line. If a field's comment is "see
+// OtherType", it returns the comment of the same field in that type.
 func (s apiSource) comment(name string) string {
 	text := cmp.Or(otherComments[name], s.comments[name])
 	if _, field, ok := strings.Cut(name, "."); ok {
@@ -136,7 +138,7 @@ func (s apiSource) comment(name string) string {
 // fieldComment describes a field of t. Package api explains the fields that many types share only
 // once, in PutRequest, ErrorResponse or PutResponse.
 func (s apiSource) fieldComment(t reflect.Type, field reflect.StructField) string {
-	if len(field.Index) > 1 { // of an embedded struct
+	if len(field.Index) > 1 { // a field of an embedded struct
 		t = t.Field(field.Index[0]).Type
 	}
 	for _, owner := range []string{t.Name(), "PutRequest", "ErrorResponse", "PutResponse"} {

@@ -38,7 +38,7 @@ func TestGeneratedGoClient(t *testing.T) {
 	run(filepath.Join(dir, "oapi-codegen"), "-generate", "types,client", "-package", "kv", "-o", "kv/kv.go", description)
 	run("go", "install", "-mod=mod", ".")
 
-	// The program does not retry, so it asks the leader of a cluster that is ready.
+	// The generated client does not retry, so it asks the leader of a cluster that is ready.
 	cluster := kvtest.Start(t)
 	leader := cluster.Addrs()[cluster.Leader()-1]
 	require.Equal(t, "put: OK applied\ntxn: OK applied\ntxn again: ConditionFailed 1\nwatch: 1 2\n",

@@ -14,7 +14,7 @@ import (
 	"raftkv/api"
 )
 
-// restrict gives the schema of a request's field the range that every server demands.
+// restrict adds to the schema of a request's field the limits that every server enforces.
 func restrict(schema *openapi3.Schema, t reflect.Type, field string) {
 	if !reflect.PointerTo(t).Implements(reflect.TypeFor[api.Request]()) && t != reflect.TypeFor[api.NewMember]() {
 		return
@@ -95,7 +95,7 @@ func TestOpenAPIAllowsWhatTheServerAllows(t *testing.T) {
 				body := "{" + strings.Replace(valid.fields, field, name+":"+value, 1) + "}"
 				request := reflect.New(kind).Interface().(api.Request)
 				accepted := api.Decode([]byte(body), request) == nil && request.Validate(api.Limits{}) == nil
-				var object map[string]any // what the library takes
+				var object map[string]any // VisitJSON needs this type
 				require.NoError(t, json.Unmarshal([]byte(body), &object))
 				assert.Equal(t, accepted, named[kind.Name()].Value.VisitJSON(object) == nil, "%s %s", kind.Name(), body)
 			}

@@ -14,7 +14,7 @@ import (
 )
 
 // The tests in this file go through all paths, so they notice what a new operation has left out.
-// docs/architecture.md lists the steps.
+// docs/architecture.md lists the steps for adding an operation.
 
 // keyWrites returns the paths of the writes on one key.
 func keyWrites(t *testing.T) (paths []string) {
@@ -57,7 +57,8 @@ func alter(t *testing.T, field reflect.Value) {
 	}
 }
 
-// Each field of a write is refused, or it is in the bytes of the command. None is dropped.
+// If a field of a write changes, either the request is refused, or the bytes of its command change. No
+// field is silently dropped.
 func TestEveryFieldReachesTheLog(t *testing.T) {
 	for _, path := range keyWrites(t) {
 		for field := range reflect.TypeOf(api.NewRequest(path)).Elem().Fields() {
@@ -90,7 +91,8 @@ func TestEveryWriteRefusesALifetimeOfZero(t *testing.T) {
 	}
 }
 
-// The API and the store each know what can stand in a batch and in a transaction. They must agree.
+// The API and the store each know which operations are allowed in a batch and in a transaction. They
+// must agree.
 func TestEveryWriteInABatchAndInATransaction(t *testing.T) {
 	encodes := func(c store.Command) (ok bool) {
 		defer func() { ok = recover() == nil }()

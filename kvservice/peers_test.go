@@ -46,7 +46,8 @@ func (s *system) awaitLease(id raft.ServerID) {
 	s.eventually("the leader has a lease", func() bool { return s.hasLease(id) })
 }
 
-// The leader's own timeout is an hour.
+// The leader's own election timeout is an hour, but its lease must end with the shorter timeout of
+// server 3.
 func TestSystemLeaseEndsWithTheShortestTimeout(t *testing.T) {
 	s := newHastySystem(t)
 	s.awaitLease(1)
@@ -70,7 +71,7 @@ func TestSystemLeaseEndsWithTheShortestTimeout(t *testing.T) {
 	})
 }
 
-// hung is an engine whose view shows no response of server 3, although that server is connected.
+// hung is a Raft node whose view shows no response of server 3, although that server is connected.
 type hung struct{ *server.Node }
 
 func (h hung) View() (*loop.View, time.Duration) {

@@ -26,7 +26,8 @@ func requirePageSays(t *testing.T, name string, phrases ...string) {
 	}
 }
 
-// Other tests use the constants, so they pass with any value. Clients rely on the documented values.
+// Clients rely on the documented limits, so this test compares the page with the constants. Other tests
+// use the constants, and would pass with any value.
 func TestNumbersOfTheHTTPPage(t *testing.T) {
 	limits := api.Limits{}.WithDefaults()
 	require.Equal(t, time.Minute, scanIdle)

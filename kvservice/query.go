@@ -9,8 +9,8 @@ import (
 	"raftkv/api"
 )
 
-// parseQuery reads the parameters of a URL, with their names in lower case. It is nil if there are
-// none.
+// parseQuery reads the parameters of a URL, with their names in lower case. It returns nil if the URL
+// has no parameters.
 func parseQuery(text []byte) url.Values {
 	if len(text) == 0 {
 		return nil

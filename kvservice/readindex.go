@@ -14,7 +14,7 @@ import (
 // The two calls with which a follower asks the leader for a read index. Clients cannot call them.
 const (
 	// The body is the consistency level. The leader answers after a round of heartbeats has confirmed
-	// its leadership, or at once if the level allows a lease and the leader has one.
+	// its leadership, or at once if the level allows a lease read and the leader has a valid lease.
 	readIndexPath = "read-index"
 
 	// A shortcut that saves the round of heartbeats. The body is the follower's id, term and commit
@@ -22,9 +22,10 @@ const (
 	// leadership, and the leader answers at once (see raft.Status.ReadIndexFor). Otherwise the leader
 	// refuses, and the follower falls back to readIndexPath.
 	//
-	// NotLeader refuses only this request, for example because the leader is new or the members
-	// are changing. NotFound means that the leader runs an older release or another engine. Each
-	// refusal costs a round trip, so after NotFound the follower does not ask again in this term.
+	// The status NotLeader refuses only this request, for example because the leader is new or the
+	// members are changing. The status NotFound means that the leader runs an older release or another
+	// Raft implementation. Each refusal costs a round trip, so after NotFound the follower does not ask
+	// again in this term.
 	readIndexNowPath = "read-index-now"
 	readIndexNowBody = "%d %d %d"
 )
@@ -89,17 +90,17 @@ func (s *KVService) answerReadIndexNow(_ context.Context, r *request) answerByte
 	_, err := fmt.Sscanf(string(r.body), readIndexNowBody, &follower.ID, &follower.Term, &follower.CommitIndex)
 	leader := s.raft.Status()
 	if leader.State == raft.Leader && leader.Round == 0 {
-		return answerBytes{Status: api.StatusNotFound} // another engine, which does not number its heartbeat rounds
+		return answerBytes{Status: api.StatusNotFound} // another Raft implementation, which does not number its heartbeat rounds
 	}
-	configuration, at := s.raft.Configuration() // it can have changed since the line before
+	configuration, at := s.raft.Configuration() // can be newer than the status that was just read
 	index, ok := leader.ReadIndexFor(follower, configuration)
 	if !ok || err != nil || at != leader.ConfigurationIndex {
 		return answerBytes{Status: api.StatusNotLeader}
 	}
 	if index > follower.CommitIndex {
-		// The follower cannot answer its read until it learns that index is committed. So start a round
-		// of heartbeats now, and ignore its result. If Raft is too busy for that, the next regular
-		// heartbeat tells the follower.
+		// The follower cannot answer its read until it learns that the entry at the read index is
+		// committed. So start a round of heartbeats now, and ignore its result. If Raft is too busy for
+		// that, the next regular heartbeat tells the follower.
 		_ = s.raft.AskReadIndex(func(raft.Answer) {})
 	}
 	return readIndexAnswer(index)

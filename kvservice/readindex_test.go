@@ -14,9 +14,9 @@ func TestFollowerFirstAsksForAReadWithoutARound(t *testing.T) {
 	const now, withRound = "read-index-now", "read-index"
 	for reply, want := range map[string]struct{ first, next []string }{
 		"OK\n1":        {[]string{now}, []string{now}},
-		"NotLeader\n":  {[]string{now, withRound}, []string{now, withRound}}, // the leader needs a round for now
+		"NotLeader\n":  {[]string{now, withRound}, []string{now, withRound}}, // for the moment, the leader needs a round of heartbeats
 		"Busy\n{}":     {[]string{now, withRound}, []string{now, withRound}},
-		"NotFound\n{}": {[]string{now, withRound}, []string{withRound}}, // it runs an older release
+		"NotFound\n{}": {[]string{now, withRound}, []string{withRound}}, // the leader runs an older release
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, r := serve(t)
@@ -60,8 +60,8 @@ func TestFollowerReadsWhileTheMembersChange(t *testing.T) {
 	three := raft.NewConfiguration(1, 2, 3)
 	for name, c := range map[string]struct {
 		configuration raft.Configuration
-		committed     raft.Index // at the follower
-		asks, gets    bool       // whether the follower tries without a round, and whether the leader would agree
+		committed     raft.Index // the follower's commit index
+		asks, gets    bool       // whether the follower tries without a round of heartbeats, and whether the leader would agree
 	}{
 		"three voters":                {three, 4, true, true},
 		"a learner is added":          {raft.Configuration{Voters: ids{1, 2, 3}, Learners: ids{4}}, 4, true, true},
@@ -84,7 +84,7 @@ func TestFollowerReadsWhileTheMembersChange(t *testing.T) {
 			}
 			require.Equal(t, c.gets, gets())
 
-			r.index++ // the configuration changes between the leader's two calls
+			r.index++ // the configuration changes between the leader's calls of Status and Configuration
 			require.False(t, gets(), "the status belongs to an earlier configuration")
 		})
 	}

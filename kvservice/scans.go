@@ -33,7 +33,7 @@ type keptScan struct {
 	view    *store.View
 	used    time.Time
 	stale   bool      // the leader has not confirmed that the view was up to date
-	freshAt time.Time // for the age of a stale page; see KVService.freshAt
+	freshAt time.Time // used to compute the age of a stale page; see KVService.freshAt
 }
 
 func (s *KVService) answerScan(ctx context.Context, r *request, q *api.ScanRequest) answerBytes {
@@ -72,7 +72,7 @@ func (s *KVService) keptPage(r *api.ScanRequest) *api.ScanResponse {
 	return state.page(r)
 }
 
-// presentPage reads a page from the present state, and keeps that state if more pages follow.
+// presentPage reads a page from the current state, and keeps a view of that state if more pages follow.
 func (s *KVService) presentPage(r *api.ScanRequest) api.Response {
 	s.paging.Lock() // before taking the view, so that a scan holds no view while it waits for its turn
 	defer s.paging.Unlock()
@@ -93,7 +93,7 @@ func (s *KVService) presentPage(r *api.ScanRequest) api.Response {
 	return answer
 }
 
-// page reads one page from a state. It can take long, so mu must not be held.
+// page reads one page from a state. It can take long, so KVService.mu must not be held.
 func (state *keptScan) page(r *api.ScanRequest) *api.ScanResponse {
 	answer := &api.ScanResponse{RespStatus: api.StatusOK, Outcome: api.OutcomeApplied, Items: []api.Item{}}
 	if r.CountOnly {
@@ -108,7 +108,8 @@ func (state *keptScan) page(r *api.ScanRequest) *api.ScanResponse {
 	return answer
 }
 
-// items returns the items of a page. next is the last key if more follow.
+// items returns the items of a page. If more items follow, the result next is the last key of this
+// page.
 func (state *keptScan) items(r *api.ScanRequest) (items []api.Item, next string) {
 	scan := state.view.Scan
 	if r.KeysOnly {
@@ -142,7 +143,8 @@ func (s *KVService) keptScan(index raft.Index) *keptScan {
 }
 
 // keepScan keeps a view for later pages. If the server already has keptScans views, it evicts the least
-// recently used view, unless that was used within scanGrace. Then the new view is not kept.
+// recently used view, unless that view was used within scanGrace. In that case the new view is not
+// kept.
 func (s *KVService) keepScan(k keptScan) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -19,8 +19,8 @@ const (
 	replacementPause = 30 * time.Second
 )
 
-// ownRaft is a Raft of package raft/server. Other engines look after their members and
-// snapshots themselves.
+// ownRaft is a Raft of package raft/server. Other Raft implementations manage their members and
+// snapshots themselves, so the self-check skips them.
 type ownRaft interface {
 	SnapshotDamaged() bool
 }
@@ -57,11 +57,11 @@ func (s *KVService) checkSelf() {
 	}
 }
 
-// membershipError says why this server is not a member of the cluster; "" if it is one.
+// membershipError says why this server is not a member of the cluster. It returns "" for a member.
 //
 // A server that is being added replays older configurations, which do not contain it, so it looks like
 // a removed server. The difference is that the leader keeps sending to a new server, but not to a
-// removed server. So removed is true only if this server also knows no leader.
+// removed server. So the result removed is true only if this server also knows no leader.
 func (s *KVService) membershipError(now raft.Status) (problem string, removed bool) {
 	c, index := s.raft.Configuration()
 	if _, ok := s.raft.(ownRaft); !ok || c.Has(s.config.ID) {

@@ -20,7 +20,7 @@ import (
 type troubled struct {
 	reconfigured
 	damaged, diskFull atomic.Bool
-	attempts          atomic.Int64 // to take a snapshot
+	attempts          atomic.Int64 // the number of calls of TakeSnapshot
 }
 
 func (r *troubled) SnapshotDamaged() bool { return r.damaged.Load() }
@@ -34,7 +34,7 @@ func (r *troubled) TakeSnapshot(_ raft.Snapshot, write func(io.Writer) error) er
 	return write(io.Discard)
 }
 
-// runTroubled runs server 1, which has applied one entry, and returns its log.
+// runTroubled runs server 1, which has applied one entry, and returns the service and its log messages.
 func runTroubled(t *testing.T, r *troubled) (*KVService, *logBuffer) {
 	log := &logBuffer{}
 	s := New(Config{ID: 1, Configuration: raft.NewConfiguration(1, 2, 3), Logger: slog.New(slog.NewTextHandler(log, nil))})

@@ -31,11 +31,12 @@ type byteBudget struct {
 }
 
 // tryTake takes n bytes without blocking. If they are not free, ok is false, and the caller can try
-// again when freed is closed.
+// again when the returned channel is closed.
 func (b *byteBudget) tryTake(n int) (ok bool, freed <-chan struct{}) { return b.tryGrow(0, n, 0) }
 
-// tryGrow is like tryTake, for a caller that already holds has bytes. It succeeds only if spare bytes
-// stay free for other callers, or if no other caller holds any bytes.
+// tryGrow is like tryTake, for a caller that already holds some bytes of the budget. The parameter has
+// is their number. tryGrow succeeds only if the number of bytes in spare stays free for other callers,
+// or if no other caller holds any bytes.
 func (b *byteBudget) tryGrow(has, n, spare int) (ok bool, freed <-chan struct{}) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -52,7 +53,8 @@ func (b *byteBudget) tryGrow(has, n, spare int) (ok bool, freed <-chan struct{})
 // take waits until n bytes are free. It returns false if ctx ends first.
 func (b *byteBudget) take(ctx context.Context, n int) bool { return b.takeLeaving(ctx, n, 0) }
 
-// takeLeaving is take for a caller that must leave spare bytes to others.
+// takeLeaving is like take, but waits until the number of bytes in spare also stays free for other
+// callers.
 func (b *byteBudget) takeLeaving(ctx context.Context, n, spare int) bool {
 	for {
 		ok, freed := b.tryGrow(0, n, spare)

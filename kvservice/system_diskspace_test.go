@@ -13,12 +13,13 @@ import (
 	"raftkv/raft/server"
 )
 
-// nearlyFull is a real engine that reports little free disk space.
+// nearlyFull is a real Raft node that reports little free disk space.
 type nearlyFull struct{ *server.Node }
 
 func (nearlyFull) FreeBytes() (uint64, bool) { return reservedLog - 1, true }
 
-// A full leader refuses, whichever server the client asks. One full follower does not stop writes.
+// A leader with a full disk refuses writes, whichever server the client asks. One follower with a full
+// disk does not stop writes.
 func TestSystemNearlyFullDiskOfTheLeader(t *testing.T) {
 	s := newSteadySystem(t)
 	open := s.open

@@ -48,7 +48,7 @@ func (s *system) send(id raft.ServerID, method, path, body string) (int, string)
 		return 0, err.Error()
 	}
 	defer func() { _ = resp.Body.Close() }()
-	answer, _ := io.ReadAll(resp.Body) // the caller finds an answer that is cut short
+	answer, _ := io.ReadAll(resp.Body) // after an error the answer is incomplete, which the caller notices
 	return resp.StatusCode, string(answer)
 }
 
@@ -68,7 +68,7 @@ func (s *system) requireNoFreshRead(ids ...raft.ServerID) {
 	reading.Wait()
 }
 
-// requireFreshReads requires that the first answer to every fresh read has the new value.
+// requireFreshReads requires that the first successful answer to every fresh read has the new value.
 func (s *system) requireFreshReads(ids ...raft.ServerID) {
 	for _, id := range ids {
 		for name, q := range freshReads {
@@ -83,7 +83,8 @@ func (s *system) requireFreshReads(ids ...raft.ServerID) {
 	}
 }
 
-// newHastySystem returns a steady system whose requests time out soon. x has the old value.
+// newHastySystem is like newSteadySystem, but requests time out after half a second, and the key x has
+// oldValue.
 func newHastySystem(t *testing.T) *system {
 	s := newSteadySystemWith(t, func(s *system) { s.timeout = 500 * time.Millisecond })
 	s.insist(1, api.PathPut, `{"Key":"a","Value":""}`)
@@ -91,7 +92,7 @@ func newHastySystem(t *testing.T) *system {
 	return s
 }
 
-// cutOff cuts the links between some nodes and nodes 2 and 3.
+// cutOff cuts the given nodes off from nodes 2 and 3.
 func (s *system) cutOff(ids ...raft.ServerID) {
 	for _, id := range ids {
 		for _, other := range []raft.ServerID{2, 3} {
@@ -107,7 +108,7 @@ func (s *system) heal() {
 	}
 }
 
-// depose lets node 2 win an election of which node 1 hears nothing. Node 1 still takes itself for
+// depose lets node 2 win an election of which node 1 hears nothing. Node 1 still believes that it is
 // the leader, and its lease is valid, as if its clock stood still.
 func (s *system) depose() {
 	term := s.nodes[2].raft.Status().Term
@@ -161,13 +162,14 @@ func TestSystemReadsAtAFollowerThatIsCutOff(t *testing.T) {
 	s.requireFreshReads(3)
 }
 
-// A leader that learns of its successor ends its writes as unknown and its reads as refused, and
-// keeps nothing of them. The ticks that it wrote meanwhile let no key expire.
+// A leader that learns of its successor ends its writes as unknown and its reads as refused, and keeps
+// no state for these requests. The ticks (commands that only advance log time) that it wrote while it
+// was cut off make no key expire.
 func TestSystemDeposedLeaderForgets(t *testing.T) {
 	s := newSteadySystem(t)
 	s.insist(1, api.PathPut, `{"Key":"lock","Value":"ann","TTLMillis":3600000}`)
 	s.catchUp()
-	s.nodes[1].Cut(3) // first, so that no tick makes its log longer than that of node 2
+	s.nodes[1].Cut(3) // cut node 3 first, so that its log cannot become longer than the log of node 2
 	s.insist(1, api.PathAdminHash, `{}`)
 	s.cutOff(1)
 	s.depose()
@@ -266,7 +268,7 @@ func TestAddressStaysAsTyped(t *testing.T) {
 	}
 }
 
-// What docs/operate.md says about slow and large bodies.
+// This test checks what docs/operate.md says about slow and large bodies.
 func TestSystemSlowAndLargeBodiesGetAnAnswer(t *testing.T) {
 	t.Parallel()
 	short := defaultTimeouts

@@ -31,7 +31,7 @@ func (s *KVService) answerFormat(context.Context, *request) answerBytes {
 	return answerBytes{Status: api.StatusOK, Body: []byte(strconv.Itoa(store.NewestFormat))}
 }
 
-// format returns the format of this server's state, which can lag behind the leader's.
+// format returns the format of this server's state. That state can lag behind the leader's state.
 func (s *KVService) format() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -45,7 +45,7 @@ func (s *KVService) answerUpgrade(ctx context.Context, r *request, _ *api.Upgrad
 	return encode(&api.UpgradeResponse{RespStatus: api.StatusOK, Outcome: api.OutcomeApplied, Format: s.format()})
 }
 
-// upgrade switches the store to the newest format. id is the request's id, for the log.
+// upgrade switches the store to the newest format. id is the request's id, for log messages.
 func (s *KVService) upgrade(ctx context.Context, id string) (refusal api.Response) {
 	if _, refusal := s.leading(); refusal != nil {
 		return refusal
@@ -73,8 +73,8 @@ func (s *KVService) upgrade(ctx context.Context, id string) (refusal api.Respons
 }
 
 // askFormats asks the servers in parallel for their newest format. It returns the servers that cannot
-// read the given format, and the servers that have not answered. A gateway to another engine has no
-// members, so it asks nobody.
+// read the given format, and the servers that have not answered. A gateway (a server that keeps its log
+// in another system, such as etcd) knows no other members, so it asks no other server.
 func (s *KVService) askFormats(ctx context.Context, ids []raft.ServerID, format int) (older, silent []raft.ServerID) {
 	ctx, cancel := context.WithTimeout(ctx, askFormatTime)
 	defer cancel()
@@ -94,7 +94,7 @@ func (s *KVService) askFormats(ctx context.Context, ids []raft.ServerID, format 
 	return older, silent
 }
 
-// askFormat returns the newest format that a server can read, or 0 if it does not say.
+// askFormat returns the newest format that a server can read, or 0 if the server gives no valid answer.
 func (s *KVService) askFormat(ctx context.Context, id raft.ServerID) int {
 	if id == s.config.ID {
 		return store.NewestFormat
@@ -110,8 +110,8 @@ func (s *KVService) askFormat(ctx context.Context, id raft.ServerID) int {
 }
 
 // refuseOlderVoters refuses to promote a learner whose version cannot read the store's format. Raft's
-// own check is not enough: such a learner can have stored the whole log, and so look caught up, before
-// it tries to apply the entry at which it will stop.
+// own check is not enough: such a learner can store the whole log, and so look caught up, although it
+// will stop as soon as it applies the first entry of the newer format.
 func (s *KVService) refuseOlderVoters(ctx context.Context, promote []uint64) api.Response {
 	format := s.format()
 	if len(promote) == 0 || format == api.FormatFirst {

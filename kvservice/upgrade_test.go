@@ -18,7 +18,7 @@ import (
 	"raftkv/raft/server"
 )
 
-// notFound is the reply of a server of the first format to a call that it does not know.
+// notFound is how a server that knows only the first format replies to an unknown call.
 const notFound = "NotFound\n" + `{"RespStatus":"NotFound","Outcome":"not_applied"}`
 
 var longKey = strings.Repeat("k", api.MaxLongIdempotencyKeyBytes)
@@ -33,7 +33,7 @@ func TestNothingNewIsWrittenBeforeTheUpgrade(t *testing.T) {
 		{api.PathTxn, `{"Operations":[{"Delete":{"Key":"x"}}]}`},
 		{api.PathAdminLimits, `{"Places":1000000}`},
 		{api.PathSessionClose, `{"IdempotencyKey":"` + longKey + `"}`},
-		{api.PathAdminUpgrade, `{}`}, // the others do not answer
+		{api.PathAdminUpgrade, `{}`}, // refused, because the other members do not answer
 	} {
 		require.Contains(t, requireStatus(t, s, api.StatusNotUpgraded, q[0], q[1]), `"Outcome":"not_applied"`)
 	}
@@ -74,7 +74,8 @@ func TestFollowerOfAnOlderLeader(t *testing.T) {
 	})
 }
 
-// An older follower does not know the status NotUpgraded, and would tell its client "unknown".
+// An older follower does not know the status NotUpgraded, and would tell its client "unknown". So the
+// leader sends it ConditionFailed as the status line, and NotUpgraded in the body.
 func TestOlderFollowerPassesOnNotUpgraded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader, _ := newInstant(t, nil)
@@ -102,7 +103,8 @@ func TestLimitsOnlyRise(t *testing.T) {
 	}
 }
 
-// withOlder makes the node whose id is in older answer formatPath as an older version of raftkv does.
+// withOlder makes one node answer formatPath as an older version of raftkv does. The parameter older
+// holds the id of that node, or 0 for none.
 func (s *system) withOlder(older *atomic.Uint64) {
 	s.open = func(config server.NodeConfig, _ *KVService) (Engine, error) {
 		handle := config.Handle
@@ -116,7 +118,8 @@ func (s *system) withOlder(older *atomic.Uint64) {
 	}
 }
 
-// refusedWith repeats a request while there is no leader, until it gets the code 409 and text.
+// refusedWith repeats a request until the answer has the HTTP status 409 and contains the given text.
+// The request must never succeed.
 func (s *system) refusedWith(id raft.ServerID, path, body, text string) {
 	s.t.Helper()
 	s.eventually(text, func() bool {
@@ -182,7 +185,7 @@ func TestNewClusterWithAnOlderMemberKeepsItsFormat(t *testing.T) {
 		synctest.Wait()
 		s.lead(r, 1)
 		requireStatus(t, s, api.StatusNotUpgraded, api.PathAdd, `{"Key":"n","Amount":1}`)
-		reply.Store("OK\n4") // the member is replaced; now the operator decides
+		reply.Store("OK\n4") // the members now run the new version, but the upgrade is left to the operator
 		<-time.After(foundingTime)
 		synctest.Wait()
 		require.Len(t, r.log, 2, "the empty entry and the settings")

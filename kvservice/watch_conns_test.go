@@ -19,8 +19,8 @@ import (
 	"raftkv/api"
 )
 
-// pipeTo returns a client's connection to s. With secure, it uses TLS. The connection is a pipe, so
-// the test can run in virtual time.
+// pipeTo returns a client's connection to s. If secure is true, the connection uses TLS. The connection
+// is a pipe, so the test can run in virtual time.
 func pipeTo(t *testing.T, s *KVService, secure bool) net.Conn {
 	client, server := net.Pipe()
 	t.Cleanup(func() { client.Close() })

@@ -23,7 +23,8 @@ func watchAnswer(t *testing.T, body string) (r api.WatchResponse) {
 	return r
 }
 
-// waitingWatch reads the state of what fields name, and begins a watch that waits for another.
+// waitingWatch reads the keys that the given JSON fields select, and then begins a watch that waits for
+// them to change.
 func waitingWatch(t *testing.T, s *KVService, fields string) *posted {
 	t.Helper()
 	first := watchAnswer(t, requireStatus(t, s, api.StatusOK, api.PathWatch, `{`+fields+`}`))
@@ -142,7 +143,7 @@ func TestWatchesLeaveRoomForOtherRequests(t *testing.T) {
 func TestSystemStopEndsWatchesAtOnce(t *testing.T) {
 	t.Parallel()
 	patient := defaultTimeouts
-	patient.drain = time.Hour // the end of the drain would end the watch, too
+	patient.drain = time.Hour // a short drain timeout would also end the watch, and hide a bug
 	l := newLone(t, patient)
 	first := watchAnswer(t, l.insist(1, api.PathWatch, `{"Key":"a"}`))
 	answer := l.goPost(api.PathWatch, `{"Key":"a","Tag":"`+first.Tag+`"}`)
@@ -153,7 +154,7 @@ func TestSystemStopEndsWatchesAtOnce(t *testing.T) {
 	require.NotContains(t, scrape(t, service), `path="/watch",status="Timeout"`)
 }
 
-// An idle leader writes ticks while a key has a deadline, and then no more.
+// An idle leader writes ticks while a key has a deadline, and stops once the key has expired.
 func TestKeyExpiresOnAnIdleCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, r := serve(t)

@@ -22,7 +22,7 @@ func randomRequest(table *Table[Bytes], seed uint64) {
 	id := []string{name, NewIssuedID(name), NewKeyID(name)}[random.IntN(3)]
 	table.Register(id)
 	acked := random.Uint64N(3)
-	// Any verdict is right here.
+	// The test compares the tables afterwards, so the verdict does not matter.
 	_, _ = table.Do(&Request{ID: id, Number: acked + 1 + random.Uint64N(2), AckedThrough: acked},
 		func() Bytes { return make(Bytes, random.IntN(6)) })
 }

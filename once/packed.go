@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// You can skip this file. It only saves memory, and changes no verdict and no result.
+// You can skip this file. It only saves memory, and does not change how the table answers any request.
 //
 // Each idempotency key has a session of its own, so there can be millions of sessions, and nearly none
 // of them is used again. As a Session, each takes four heap objects: the struct, its id, its record and
@@ -34,8 +34,10 @@ type packer[R Result[R]] struct {
 	buffer  []byte
 }
 
-// packed is the encoding of a session whose only record is request 1. It has three uvarints (the
-// Session's lastUse, lastUse minus place, and holder), then the fingerprint, and then the result.
+// packed is the encoding of a session whose only record is request 1. It begins with three uvarints:
+// Session.lastUse; lastUse minus Session.place, which is the timestamp that orders the session for
+// eviction; and Session.holder, which is 1 if the session is listed among those that hold a cached
+// result. The request's fingerprint and its result follow.
 type packed string
 
 // packLater queues a session that was just opened or unpacked for the next call of pack. It cannot be
@@ -57,15 +59,15 @@ func (t *Table[R]) pack() {
 		if s, ok := h.session.(*Session[R]); ok {
 			s.id, h = t.compactForm(s)
 			t.byID.Set(s.id, h)
-			t.enter(s) // replaces the entry in the eviction order, which would keep the old id string alive
+			t.enter(s) // replaces the session's entry in the eviction order; the old entry would keep the old id string alive
 		}
 	}
 	clear(p.waiting)
 	p.waiting = p.waiting[:0]
 }
 
-// compactForm returns the key and the value under which byID stores s, packed if that is possible. The
-// id and the packed session are then substrings of one allocation.
+// compactForm returns the key and the value under which byID stores s, with the session packed if that
+// is possible. The id and the packed session are then substrings of one allocation.
 func (t *Table[R]) compactForm(s *Session[R]) (id string, h held) {
 	p := t.packer
 	if p == nil || s.kind != Key || s.acked != 0 || s.records.Len() != 1 || s.records.first() != 1 {
@@ -85,7 +87,7 @@ func (t *Table[R]) compactForm(s *Session[R]) (id string, h held) {
 }
 
 // view returns a session from byID, for reading only. If the session is packed, view decodes it into
-// scratch, or into a new Session if scratch is nil.
+// *scratch, or into a new Session if scratch is nil.
 func (t *Table[R]) view(id string, h held, scratch *Session[R]) *Session[R] {
 	if h.packed == "" {
 		return h.session.(*Session[R])
@@ -114,7 +116,7 @@ func cutNumber(text string) (number uint64, rest string) {
 }
 
 // Visit is like Scan, but f must not keep the session or a pointer into it. In return Visit decodes all
-// packed sessions into the same memory, whereas Scan allocates for each.
+// packed sessions into the same memory, whereas Scan allocates memory for each packed session.
 func (t *Table[R]) Visit(f func(s *Session[R]) bool) {
 	scratch := new(Session[R])
 	t.byID.Scan(func(id string, h held) bool { return f(t.view(id, h, scratch)) })

@@ -31,7 +31,8 @@ type answer struct {
 	resultBytes      uint64
 }
 
-// keyRequest makes the request that a seed stands for. Most are like those of an idempotency key.
+// keyRequest makes the request that a seed stands for. Most of these requests have the number 1 and the
+// id of an idempotency key, so their sessions can be packed.
 func keyRequest(table *Table[Bytes], seed uint64) (a answer) {
 	random := rand.New(rand.NewPCG(seed, 1))
 	table.Advance(table.Now() + Time(random.IntN(3)*300))
@@ -52,7 +53,7 @@ func keyRequest(table *Table[Bytes], seed uint64) (a answer) {
 	return a
 }
 
-// reread returns a packing table with the content of another.
+// reread writes a table to bytes, and loads them into a new table that packs its sessions.
 func reread(t *testing.T, from *Table[Bytes]) Table[Bytes] {
 	t.Helper()
 	in := bufio.NewReader(bytes.NewReader(written(t, from)))

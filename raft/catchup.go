@@ -6,9 +6,10 @@ package raft
 // snapshot.
 
 // catchingUp returns the index up to which a follower has the log, or will have it once it has the
-// snapshot that is being sent. keep says whether the leader should keep the entries after that index.
-// It keeps none for a follower that has not responded recently, unless that follower has just received
-// a snapshot, because loading a snapshot can take many election timeouts.
+// snapshot that is being sent. The result keep says whether the leader should keep the entries after
+// that index. It is true while a snapshot is being sent, and afterwards until the follower has caught
+// up, even if the follower is silent: loading a snapshot can take many election timeouts. For any other
+// follower, it is true only if the follower has responded recently.
 func (cm *ConsensusModule) catchingUp(id ServerID) (has Index, keep bool) {
 	w := cm.windows[id]
 	switch {
@@ -65,10 +66,10 @@ func (cm *ConsensusModule) endCatchUp(id ServerID) {
 	}
 }
 
-// SnapshotProgress says how far a follower has come with the snapshot that it needs.
+// SnapshotProgress says how much of the snapshot that a follower needs has reached that follower.
 type SnapshotProgress struct {
 	Index    Index  // of the snapshot
-	Size     uint64 // of the snapshot, in bytes
+	Size     uint64 // the size of the snapshot, in bytes
 	Received uint64 // how many of these bytes the follower had at its last answer
 
 	// KeepLimit is how many bytes of the log the leader keeps for this follower. Restarts is
@@ -78,8 +79,8 @@ type SnapshotProgress struct {
 	Restarts  int
 }
 
-// SnapshotProgress has an element for each follower that needs a snapshot from this leader.
-// It is nil if there is none.
+// SnapshotProgress returns the progress of each follower that needs a snapshot from this leader. It
+// returns nil if there is no such follower.
 func (cm *ConsensusModule) SnapshotProgress() map[ServerID]SnapshotProgress {
 	var all map[ServerID]SnapshotProgress
 	for _, id := range cm.peerIDs {

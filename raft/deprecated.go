@@ -13,7 +13,7 @@ import (
 // Deprecated: to go back to a state, step a new ConsensusModule through the same events.
 func (cm *ConsensusModule) Clone() *ConsensusModule {
 	c := *cm
-	c.log.entries = slices.Clip(cm.log.entries) // an entry never changes, and append now copies
+	c.log.entries = slices.Clip(cm.log.entries) // entries never change, and after Clip an append copies the slice
 	c.configurations = slices.Clone(cm.configurations)
 	c.votesReceived = maps.Clone(cm.votesReceived)
 	c.nextIndex = maps.Clone(cm.nextIndex)
@@ -37,9 +37,9 @@ func (cm *ConsensusModule) Clone() *ConsensusModule {
 }
 
 // AppendState appends an encoding of all the state that decides what this server does next in elections
-// and replication. It maps each server id through name, so that a model checker can recognize two
-// states that differ only in their ids. It leaves out the sequence numbers of timers and rounds, and
-// the state of reads, transfers, snapshots and membership changes.
+// and replication. It maps each server id through the function name, so that a model checker can
+// recognize two states that differ only in their ids. It leaves out the sequence numbers of timers and
+// rounds, and the state of reads, transfers, snapshots and membership changes.
 //
 // Deprecated: use [ConsensusModule.Status].
 func (cm *ConsensusModule) AppendState(b []byte, name func(ServerID) ServerID) []byte {
@@ -86,7 +86,7 @@ func (cm *ConsensusModule) AppendState(b []byte, name func(ServerID) ServerID) [
 		number(0)
 	}
 	for kind := range cm.timers {
-		number(uint64(min(cm.timers[kind], 1))) // whether it runs
+		number(uint64(min(cm.timers[kind], 1))) // whether the timer is running
 	}
 	if cm.state != Leader {
 		return b

@@ -8,8 +8,8 @@ import (
 
 // These tests count round trips, because over a network with high latency they take most of the time.
 
-// A leader with a fast disk steps a Submit every 50 µs. With a round trip of 20 ms, it steps 400
-// before the first answer. None of them must wait for that answer.
+// A leader with a fast disk handles a Submit every 50 µs. With a round trip of 20 ms, it handles 400
+// commands before the first answer arrives. It must send each of them without waiting for that answer.
 func TestSmallCommandsDoNotWaitForTheWindow(t *testing.T) {
 	cm := lead(t, plain(1, 2), PersistentState{})
 	for i := range 400 {
@@ -19,7 +19,8 @@ func TestSmallCommandsDoNotWaitForTheWindow(t *testing.T) {
 
 // sendSnapshotFar sends a snapshot of this size to a follower. It returns how many round trips that
 // takes, how many bytes are sent, and the most bytes in flight at once. Heartbeats are more frequent
-// than round trips. The network keeps the order, and loses each part for which lose is true.
+// than round trips. The network keeps the order, and drops each part of the snapshot for whose offset
+// the function lose returns true.
 func sendSnapshotFar(t *testing.T, c Config, size uint64, lose func(offset uint64) bool) (trips int, sent, most uint64) {
 	leader := compacted(t, c)
 	leader.snapshot.Size = size

@@ -1,6 +1,6 @@
-// Payments is a service whose POST /charge debits an account exactly once for each Idempotency-Key,
-// and replays the original response to every repetition. It keeps no state of its own, so any number
-// of copies can run, and each can be killed at any moment. See docs/recipes.md.
+// Payments is a service whose POST /charge debits an account exactly once for each Idempotency-Key, and
+// replays the original response to every retry. It keeps no state of its own, so any number of
+// instances can run, and each instance can be killed at any moment. See docs/recipes.md.
 package main
 
 import (
@@ -55,7 +55,7 @@ func (s service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	q := request{Account: "demo"}
 	body := json.NewDecoder(http.MaxBytesReader(w, r.Body, 256))
-	body.DisallowUnknownFields() // a misspelled "account" must not debit the default one
+	body.DisallowUnknownFields() // a misspelled "account" must not debit the default account
 	if body.Decode(&q) != nil || q.Amount <= 0 {
 		http.Error(w, `send {"account": NAME, "amount": a positive integer}`, http.StatusBadRequest)
 		return
@@ -76,23 +76,25 @@ func (s service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(first.Status)
-		_, _ = fmt.Fprintln(w, first.Body) // a client that misses it asks again
+		_, _ = fmt.Fprintln(w, first.Body) // a client that misses the response sends its request again
 	}
 }
 
-// charge returns the record of the first request with this key. If there is none, it makes one.
+// charge returns the record of the first request with this key. If there is no record yet, it debits
+// the account and stores the record in one transaction.
 func (s service) charge(ctx context.Context, key string, q request) (first record, replayed bool, err error) {
 	first = record{q, http.StatusOK, fmt.Sprintf(`{"charge":%q,"amount":%d}`, rand.Text(), q.Amount)}
 	debit := kvclient.Write{Op: kvclient.OpAdd, Key: "balance/" + q.Account, Amount: -q.Amount, Min: new(int64(0))}
 	_, err = s.kv.Txn(ctx, []kvclient.Write{first.create(key), debit})
-	if failed(err, 1) { // a refusal is a response, too
+	if failed(err, 1) { // the debit was refused; retries must get that response too
 		first = record{q, http.StatusPaymentRequired, `{"error":"the balance is too low"}`}
 		_, err = s.kv.Txn(ctx, []kvclient.Write{first.create(key)})
 	}
-	if err == nil || errors.Is(err, kvclient.ErrDuplicate) { // which says that an earlier attempt of this call was applied
+	if err == nil || errors.Is(err, kvclient.ErrDuplicate) { // ErrDuplicate: an earlier attempt of this call was applied
 		return first, false, nil
 	}
-	// Look after every refusal. A full store refuses a repetition before it looks at the key.
+	// The record can exist whatever the error is: a full store refuses the transaction before it checks
+	// the key. So read the record after every error.
 	stored, readErr := s.kv.Get(ctx, key)
 	if readErr != nil {
 		return first, false, fmt.Errorf("%v; then: %v", err, readErr)
@@ -104,8 +106,8 @@ func (s service) charge(ctx context.Context, key string, q request) (first recor
 	return first, true, err
 }
 
-// explain returns the response to an error of charge. Only 503 asks the client to repeat its
-// request, because the other errors last until an operator acts.
+// explain returns the HTTP response for an error from the method charge. Only the status 503 asks the
+// client to retry, because the other errors last until an operator acts.
 func explain(err error) (status int, text string) {
 	refusal, refused := errors.AsType[*kvclient.StatusError](err)
 	if _, unknown := errors.AsType[*kvclient.UnknownError](err); refused && !unknown {
@@ -125,7 +127,8 @@ func (r record) create(key string) kvclient.Write {
 	return kvclient.Write{Op: kvclient.OpPut, Key: key, Value: string(value), IfVersion: new(uint64(0)), TTLMillis: 24 * 60 * 60 * 1000}
 }
 
-// failed reports whether the condition of this operation has failed.
+// failed reports whether err says that a transaction was refused because of the condition of the
+// operation at this position, counted from 0.
 func failed(err error, operation int) bool {
 	refused, ok := errors.AsType[*kvclient.TxnError](err)
 	return ok && refused.Failed == operation && errors.Is(err, kvclient.ErrConditionFailed)

@@ -24,7 +24,7 @@ import (
 	"raftkv/raft"
 )
 
-// The tests start this test program as the service, so that they can kill it.
+// The tests run the test binary itself as the payments service, in a process that they can kill.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "--http" {
 		main()
@@ -67,7 +67,7 @@ func (s *shop) startService() {
 }
 
 func (s *shop) killService() {
-	_ = s.process.Process.Kill() // it can have ended with the test
+	_ = s.process.Process.Kill() // the process may already have ended with the test's context
 	_ = s.process.Wait()
 }
 
@@ -80,7 +80,7 @@ func (s *shop) debited() int {
 }
 
 type response struct {
-	status   int // 0 if there is none
+	status   int // 0 if there was no response
 	body     string
 	replayed bool
 }
@@ -169,7 +169,7 @@ func TestEachChargeIsOneDebit(t *testing.T) {
 	require.EqualValues(t, charges.Load(), s.debited())
 }
 
-// The tests of the other engines set EXAMPLE_ENDPOINTS.
+// The tests in the folder engines set EXAMPLE_ENDPOINTS, to run this test against their own clusters.
 func TestRefusals(t *testing.T) {
 	store := strings.Split(os.Getenv("EXAMPLE_ENDPOINTS"), ",")
 	if store[0] == "" {

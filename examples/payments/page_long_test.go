@@ -17,8 +17,8 @@ import (
 	"raftkv/kvservice/kvtest"
 )
 
-// The shell commands of docs/recipes.md run as they stand there. Only the addresses are replaced,
-// and this test program stands in for `go run`.
+// The shell commands of docs/recipes.md run as they are written there. Only the addresses are replaced,
+// and the test binary stands in for `go run`.
 func TestCommandsOfTheRecipesPage(t *testing.T) {
 	page, err := os.ReadFile("../../docs/recipes.md")
 	require.NoError(t, err)

@@ -18,7 +18,7 @@ class Store:
         self.servers = list(servers)
 
     def send(self, server, path, request, headers):
-        """One attempt. A watch is silent for up to 5 s, so it gets a longer timeout."""
+        """One attempt. The server can hold a watch for up to 5 s, so a watch gets a longer timeout."""
         connection = http.client.HTTPConnection(server, timeout=7 if path == "/watch" else 2)
         try:
             connection.request("POST", path, json.dumps(request), headers)
@@ -28,7 +28,7 @@ class Store:
             connection.close()
 
     def call(self, path, request, key=None, seconds=30):
-        """Sends the same request to one server after the other, until an answer settles it.
+        """Sends the same request to one server after the other, until the outcome is known.
 
         A write that does harm if it is applied twice needs a key. After a TimeoutError the outcome
         is unknown: call again with the same key.
@@ -46,7 +46,7 @@ class Store:
             if outcome == "applied" or answer.get("RespStatus") in ("ConditionFailed", "DuplicateRequest"):
                 return answer
             in_doubt = in_doubt or outcome != "not_applied"
-            # Only the refusal of an operation, which the store records, also holds for earlier attempts.
+            # A refusal covers only this attempt, unless it has "Failed": the store has recorded such a refusal for all attempts.
             if status < 500 and (not in_doubt or "Failed" in answer):
                 raise Refused(answer["Error"])
             if time.monotonic() > end:
@@ -67,29 +67,29 @@ class Store:
         return self.write("/txn", {"Operations": [debit, credit]}, key=order)
 
     def lock(self, name, ttl_millis=10_000):
-        """Waits for the lock, and returns its fencing token. Renew it after each third of the TTL."""
+        """Waits for the lock, and returns its fencing token. Renew the lock after each third of the TTL."""
         me = str(uuid.uuid4())
         while True:
             self.write("/put", {"Key": name, "Value": me, "IfVersion": 0, "TTLMillis": ttl_millis})
-            # If an answer was lost, the put fails because of its own first copy. So the value decides.
+            # If an answer was lost, the retry fails because the first attempt has set the key. So check whose value the key has.
             state = self.call("/watch", {"Key": name})
             for holder in state["Items"]:
                 if holder["Value"] != me:
                     self.call("/watch", {"Key": name, "Tag": state["Tag"]})
-                elif self.renew(name, holder["Version"], ttl_millis):  # the put can be old by now
+                elif self.renew(name, holder["Version"], ttl_millis):  # part of the TTL can have passed since the put
                     return holder["Version"]
 
     def renew(self, name, token, ttl_millis=10_000):
-        """Returns False if the lock is lost. The new lifetime counts from the start of this call."""
+        """Returns False if the lock is lost. The new TTL counts from the start of this call."""
         return self.write("/renew", {"Key": name, "IfVersion": token, "TTLMillis": ttl_millis})
 
     def put_locked(self, name, token, key, value):
-        """Writes only under the lock. After False the lock is lost, but an earlier attempt can have written."""
+        """Writes only while the lock is held. False means that the lock is lost; an earlier attempt may still have written."""
         check = {"Check": {"Key": name, "IfVersion": token}}
         return self.write("/txn", {"Operations": [check, {"Put": {"Key": key, "Value": value}}]})
 
     def unlock(self, name, token):
-        """The version keeps a repetition from deleting the key of the next holder."""
+        """Releases the lock. IfVersion keeps a retry from deleting the key of the next holder."""
         self.write("/delete", {"Key": name, "IfVersion": token})
 
     def watch(self, prefix):

@@ -36,7 +36,8 @@ func TestProgramPrintsWhatThePageShows(t *testing.T) {
 	require.Contains(t, string(page), "client.py\n    "+strings.ReplaceAll(strings.TrimSpace(string(out)), "\n", "\n    ")+"\n\n")
 }
 
-// The workload checks the lock and the watch itself.
+// This test counts the transfers. The script testdata/workload.py has its own assertions for the lock
+// and the watch.
 func TestPythonUnderLeaderKills(t *testing.T) {
 	cluster := kvtest.Start(t)
 	kv := cluster.Client()

@@ -2,7 +2,8 @@ package retry
 
 import "raftkv/api"
 
-// NoteEnd notes how a write has ended for its caller, for [Numbers.CanClose].
+// NoteEnd records the outcome that the caller of a write was given. [Numbers.CanClose] needs to know
+// whether any outcome was unknown.
 //
 // Deprecated: after an unknown outcome call [Numbers.Abandon], which also keeps the write from being
 // applied after a later one.

@@ -6,7 +6,7 @@ import "time"
 // third must be long enough for an election.
 const MinLockTTL = 3 * time.Second
 
-// Lease says when the holder of a lock must renew it, and until when it can rely on it:
+// Lease says when the holder of a lock must renew it, and until when the holder can rely on the lock:
 //
 //	sent          RenewAt       EndsAt        the key can expire
 //	 ├─── a third ───┼─── a third ───┼─── a third ───┤
@@ -19,8 +19,8 @@ type Lease struct {
 	sent time.Duration
 }
 
-// NewLease returns the lease from a successful put or renewal. sent is the time before its first
-// attempt. The lease can have ended already.
+// NewLease returns the lease from a successful put or renewal. The parameter sent is the time just
+// before the first attempt of that request. If the answer was slow, the lease may have ended already.
 func NewLease(ttl, sent time.Duration) Lease { return Lease{ttl: ttl, sent: sent} }
 
 // RenewAt returns when the holder must begin the next renewal.
@@ -29,8 +29,8 @@ func (l Lease) RenewAt() time.Duration { return l.sent + l.ttl/3 }
 // EndsAt returns the time from which the holder must assume that the lock is lost.
 func (l Lease) EndsAt() time.Duration { return l.sent + l.ttl*2/3 }
 
-// Timing returns the timing for a renewal. There must be time to ask another server if the first
-// one hangs, and to find a new leader soon after its election.
+// Timing returns the timing for a renewal. There must be time to ask another server if the first server
+// hangs, and to find a new leader soon after its election.
 func (l Lease) Timing() Timing {
 	t := DefaultTiming
 	t.FirstTimeout = min(t.FirstTimeout, l.ttl/9)

@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The callers of a batch come back with new writes while the answers are delivered. These
-// writes must leave together, also if the batch had stopped counting because it was slow.
+// The callers of a batch come back with new writes while the answers are delivered. These writes must
+// be sent together, even if the batch was so slow that the queue no longer counted it as in flight.
 func TestWritesWaitWhileABatchIsDelivered(t *testing.T) {
 	for name, before := range map[string]func(*Queue[int], *Batch){
 		"a quick batch":   func(*Queue[int], *Batch) {},
@@ -36,7 +36,8 @@ func TestWritesWaitWhileABatchIsDelivered(t *testing.T) {
 	}
 }
 
-// Writes that waited before the delivery do not start a second batch with the first caller that comes back.
+// Some writes are already waiting when a batch's answers are delivered. They must not be sent as soon
+// as the first caller of that batch writes again, but wait for the other callers too.
 func TestWaitingWritesCountAsPartOfADeliveredBatch(t *testing.T) {
 	q := Queue[int]{waiting: []int{1}}
 	require.True(t, q.Add(2))

@@ -8,11 +8,12 @@ import (
 )
 
 // watchTimeout is the first timeout for an attempt of a watch. A server holds a watch for at most five
-// seconds, whatever its request timeout is, and then needs some time to confirm its state.
+// seconds, whatever its request timeout is, and then needs some time to confirm with the leader that
+// its state is up to date.
 const watchTimeout = 7 * time.Second
 
-// NewWatchCall returns the call for one request of a watch. waits says that the request has a tag,
-// so that the server can hold it.
+// NewWatchCall returns the call for one request of a watch. The parameter waits is true if the request
+// has a tag, so that the server can hold the request until the keys change.
 //
 // A server that answers api.StatusNotFound is too old for watches. So this answer ends the call
 // only after all members have given it.

@@ -11,7 +11,7 @@ import (
 	"raftkv/kvclient"
 )
 
-// listener is a test that keeps its log.
+// listener is a testing.TB that records what is logged with Logf.
 type listener struct {
 	testing.TB
 	log string

@@ -97,7 +97,9 @@ type Settings struct {
 // DefaultSettings is [store.DefaultSettings].
 func DefaultSettings() Settings { return settingsOf(store.DefaultSettings()) }
 
-// WithDefaults returns s with the defaults for all that is missing.
+// WithDefaults fills in missing limits. If Window, SessionBytes or ValueBytes is 0, all limits get
+// their defaults. Otherwise, if RetentionMillis, MaxSessions or MaxKeys is 0, these three get their
+// defaults.
 func (s Settings) WithDefaults() Settings {
 	d := DefaultSettings()
 	d.ReportDuplicates = s.ReportDuplicates
@@ -125,7 +127,7 @@ func (s Settings) today() store.Settings {
 	}
 }
 
-// Kind is [store.Kind] with other numbers.
+// Kind is [store.Kind] with the numbering of release 0.1.
 type Kind uint8
 
 // The kinds of commands.
@@ -165,8 +167,8 @@ type Command struct {
 	Operations   []Command
 }
 
-// Decode reads what [Command.Encode] returns, and what it returned in the release 88035eb. For a kind
-// that this package does not have, the error is [ErrNewerVersion].
+// Decode reads what [Command.Encode] returns, and what it returned in release 0.1. For a kind that this
+// package does not have, the error is [ErrNewerVersion].
 func Decode(b []byte) (Command, error) {
 	c, err := store.DecodeOlder(b)
 	if err == nil && !slices.Contains(kinds, c.Kind) {
@@ -175,7 +177,8 @@ func Decode(b []byte) (Command, error) {
 	return commandOf(c), err
 }
 
-// Encode returns the bytes of c in version 4, which means the same in the stores of all releases.
+// Encode encodes c in version 4 of the command format. Unlike version 1, that version has the same
+// meaning in every store, whichever release created the store.
 func (c Command) Encode() []byte {
 	b := c.today().Encode()
 	b[0] = 4

@@ -9,7 +9,8 @@ import (
 	"raftkv/raft"
 )
 
-// A program with a state machine of its own is built again, and goes on with the log that it has.
+// A program that has used this package in release 0.1 is rebuilt with the current code, and continues
+// with its existing log.
 func TestLogOf88035ebGoesOn(t *testing.T) {
 	settings := Command{Kind: KindSettings, Nonce: Nonce{1}, Settings: DefaultSettings()}
 	settings.Settings.MaxSessions, settings.Settings.MaxKeys = 100_000, 100_000

@@ -20,8 +20,8 @@ import (
 //
 // All times in this file are read from the clock that comes with the loop.View.
 
-// reportFormat has the term, the election timeout in nanoseconds, and Room's DiskKnown and DiskBytes.
-// A later release can append fields.
+// reportFormat is the format of a report. It has the voter's term, the election timeout in nanoseconds,
+// and Room's DiskKnown and DiskBytes. A later release can append fields.
 const reportFormat = "%d %d %t %d"
 
 // diskReportTTL is how long the leader trusts the disk space in a report. After that it treats the
@@ -48,7 +48,7 @@ type peer struct {
 	asking     bool // a request for a report is in flight
 }
 
-// peers is what a leader knows about the other voters. Each leadership begins without reports.
+// peers is what a leader knows about the other voters. The reports are discarded when the term changes.
 type peers struct {
 	term raft.Term
 	byID map[raft.ServerID]*peer
@@ -134,7 +134,7 @@ func (ps *peers) fullestNeeded(view *loop.View, now time.Duration, voters []raft
 		switch p := ps.byID[id]; {
 		case p == nil: // the leader
 			disks = append(disks, voterDisk{})
-		case view.Silent(id, now) && now-p.firstAsked > view.ElectionTimeout: // left out: it has had time to respond
+		case view.Silent(id, now) && now-p.firstAsked > view.ElectionTimeout: // left out: the voter has had time to respond, and has not
 		case p.diskKnown && now-p.askedAt < diskReportTTL:
 			disks = append(disks, voterDisk{id, p.diskBytes})
 		default:
@@ -149,15 +149,16 @@ func (ps *peers) fullestNeeded(view *loop.View, now time.Duration, voters []raft
 	return disks[max(0, len(disks)-majority)]
 }
 
-// LeaseIndex returns the read index if this server leads and has a valid lease. It helps to implement
-// Host.LeaseIndex. After a heartbeat, each voter promises not to vote for the length of its own
-// election timeout. So the lease must be computed with the shortest timeout of all voters.
+// LeaseIndex returns the read index if this server leads and has a valid lease. A Host can use it to
+// implement its own method LeaseIndex. After a heartbeat, each voter promises not to vote for the
+// length of its own election timeout. So the lease must be computed with the shortest timeout of all
+// voters.
 //
 // A voter can restart with a shorter timeout than it has reported. The operator must then keep it down
 // for the length of the old timeout (docs/runbook.md, "Lease reads"). So a report can be trusted for
-// that long. After that, it may describe a process that has been replaced, and the leader has no lease.
-// The exception is a voter that does not respond, because the lease does not rely on any promise of
-// that voter.
+// the length of the timeout that it states. An older report may describe a process that has been
+// replaced, so with such a report the leader has no lease. The exception is a voter that does not
+// respond, because the lease does not rely on any promise of that voter.
 func (r *Replica) LeaseIndex(view *loop.View, now time.Duration) (index raft.Index, ok bool) {
 	if r.peers.term != view.Status.Term {
 		return 0, false

@@ -13,7 +13,7 @@ import (
 
 const ownTimeout = 6 * time.Second
 
-// voter is how another server behaves.
+// voter describes how another server behaves in a test.
 type voter struct {
 	timeout time.Duration // 0 means ownTimeout
 	room    Room

@@ -27,13 +27,14 @@ func (r *ticking) commitOne() {
 	r.apply(raft.CommitEntry{Command: command})
 }
 
-// confirmed lets a majority confirm the read of a check, and returns the answers so far.
+// confirmed lets a majority confirm the read of a refusalCheck, and returns the answers so far.
 func (h *caller) confirmed() []Answer {
 	h.confirm(raft.Answer{Index: h.r.Store().AppliedIndex()})
 	return h.answers
 }
 
-// room changes the limits, and keeps the nonces unique.
+// The method room changes the memory and disk limits. Unlike the method limit, it does not restart the
+// nonces, so they stay unique.
 func (r *ticking) room(room Room) { r.config.Room = func() Room { return room } }
 
 func TestRefusalDoesNotOvertakeAnAttemptThatWaitsForItsCheck(t *testing.T) {
@@ -46,7 +47,7 @@ func TestRefusalDoesNotOvertakeAnAttemptThatWaitsForItsCheck(t *testing.T) {
 	r.write(store.Command{Kind: store.KindDelete, Key: "large"})
 	first, _ := r.pay("order") // its check is the third entry
 	r.commitOne()
-	second, _ := r.pay("order") // all growing writes are settled, so it asks only for a read index
+	second, _ := r.pay("order") // no write that stores data is in flight, so its check needs only a read index
 	require.Contains(t, second.confirmed()[0].Why, "nothing was done")
 
 	r.commit() // the delete frees memory, and the check of the first attempt ends
@@ -61,14 +62,15 @@ func TestRefusalDoesNotOvertakeAnAttemptThatHasLeftItsCheck(t *testing.T) {
 	first, _ := r.pay("order")
 	second, _ := r.pay("order")
 	r.room(Room{})
-	first.confirmed() // it goes into the log
+	first.confirmed() // the first attempt goes into the log
 	r.room(fullDisk)
 	require.Empty(t, second.confirmed(), "the read index does not cover the first attempt")
 	r.commit()
 	require.True(t, second.answers[0].Applied.Result.Duplicate)
 }
 
-// Another leader can have refused a later attempt in between.
+// The server loses and regains the leadership during a check. In between, another leader may have
+// refused a later attempt of the write, so the checked attempt must not be submitted.
 func TestCheckOfAnEarlierLeadershipSubmitsNothing(t *testing.T) {
 	r := newTicking(t)
 	r.limit(fullDisk)
@@ -179,7 +181,7 @@ func TestRetryOfAnOverdueSessionGoesIntoTheLog(t *testing.T) {
 	r.now += time.Hour
 	r.pay("a refused write, whose check ends the first 32 sessions")
 	r.commitOne()
-	r.submitted = nil // the tick that would end the next 32
+	r.submitted = nil // drops the tick that would expire the next 32 sessions
 	require.Equal(t, 90-32, r.Store().Sessions().Len())
 
 	h, _ := r.pay(string(rune('a' + 40)))

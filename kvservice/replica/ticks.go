@@ -16,25 +16,26 @@ const TickInterval = 50 * time.Millisecond
 
 // A new leader continues log time from the last timestamp in the log. The time that has passed since
 // that timestamp is lost, and every key lives longer by that much. To keep the loss small, the leader
-// also ticks when no key is due, after maxQuiet without a command. A new leader starts with minQuiet
-// and slows down from there. Otherwise log time would stand still if leaders changed more often than
-// once per maxQuiet.
+// also ticks when no key is due, after maxQuiet without a command. A new leader first ticks after
+// minQuiet. The interval then grows with the time for which it has been the leader, up to maxQuiet.
+// Otherwise log time would stand still if leaders changed more often than once per maxQuiet.
 const (
 	minQuiet = 100 * time.Millisecond
 	maxQuiet = time.Second
 )
 
 // ticksPerRetention is how many times per retention period an idle leader ticks while there are
-// sessions. So a change of leader extends the retention by at most a hundredth. If the memory is full,
-// clients are waiting for sessions to expire, and the leader ticks as often as it does for keys.
+// sessions. The retention is how long the store keeps a session after its last use. So a change of
+// leader extends the retention by at most a hundredth. If the memory is full, clients are waiting for
+// sessions to expire, and the leader ticks as often as it does for keys.
 const ticksPerRetention = 100
 
 // tickTimeout is how long the leader waits for a tick to be applied before it writes another tick. Raft
-// may have refused the first one, for example during a leadership transfer. The timeout is no longer
+// may have refused the first tick, for example during a leadership transfer. The timeout is no longer
 // than the shortest TTL, so a refused tick cannot delay the expiry of a key that is written later.
 const tickTimeout = 100 * time.Millisecond
 
-// ticks says when the next tick is due. All times are those of this server's monotonic clock.
+// The type ticks says when the next tick is due. All times are those of this server's monotonic clock.
 type ticks struct {
 	leadingSince  time.Duration
 	quietSince    time.Duration // when the last command was applied
@@ -53,8 +54,8 @@ func (t *ticks) applied(now time.Duration, a *store.Applied) {
 // monotonic clock.
 //
 // Tick measures the time since the last applied command. It does not compare r.clock with the key's
-// deadline, because an engine on which several servers write replaces the timestamps, so log time need
-// not follow r.clock.
+// deadline, because log time need not follow r.clock: if several servers write to one log, as gateways
+// to etcd do, the timestamps of their commands are replaced before the commands enter the log.
 func (r *Replica) Tick(now time.Duration) {
 	t := &r.ticks
 	if !r.ready || now < t.inFlightUntil {

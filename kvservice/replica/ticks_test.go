@@ -11,7 +11,8 @@ import (
 	"raftkv/raft"
 )
 
-// ticking is a replica with a clock, whose own commands the test commits.
+// ticking is a leading replica with a virtual clock. It collects the submitted commands, and the test
+// decides when they commit.
 type ticking struct {
 	*Replica
 	t         *testing.T
@@ -142,7 +143,8 @@ func TestOneTickIsUnderWay(t *testing.T) {
 	require.Len(t, r.submitted, 2, "Raft may have refused the first")
 }
 
-// Raft refuses commands while the leader tries to hand over. If that fails, the same leader goes on.
+// Raft refuses commands while the leader tries to transfer its leadership. If the transfer fails, the
+// same leader continues, and must not keep waiting for the refused tick.
 func TestRefusedTickDelaysNoLaterKey(t *testing.T) {
 	r := newTicking(t)
 	r.put("x", time.Minute)
@@ -155,7 +157,8 @@ func TestRefusedTickDelaysNoLaterKey(t *testing.T) {
 	require.False(t, r.Store().Get("y").KeyFound)
 }
 
-// The next tick does not wait for TickInterval.
+// If more keys are overdue than one entry can expire, the leader writes the next tick at once, and does
+// not wait for TickInterval.
 func TestBacklogOfExpiredKeys(t *testing.T) {
 	r := newTicking(t)
 	for i := range 1000 {

@@ -46,7 +46,7 @@ func CountSnapshot(r io.Reader) (keys, clients int, err error) {
 	return keys, clients, nil
 }
 
-// each reads a count, and calls read that many times.
+// The method each reads a count, and calls read that many times.
 func (in *snapshotReader) each(read func()) {
 	for n := in.number(); n > 0 && in.err == nil; n-- {
 		read()

@@ -1,7 +1,7 @@
 package store
 
-// DecodeOlder is [Decode] for an entry of a log that began with the release 88035eb. There version 1
-// has another meaning.
+// DecodeOlder is like [Decode], for an entry of a log that release 0.1 (commit 88035eb) created. In
+// such a log, version 1 of the command format has another meaning; see older.go.
 //
 // Deprecated: it is for package machine. [Store.Apply] reads the entries of every release.
 func DecodeOlder(b []byte) (Command, error) {

@@ -8,8 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Only an upgrade takes a store beyond format 4, because the programs that know only that format
-// can still be members. The number is written out: this must hold when NewestFormat has risen.
+// Only an upgrade takes a store beyond format 4, because servers that know only format 4 can still be
+// members. The test uses the literal 4, so that it still checks this after NewestFormat has been
+// raised.
 func TestStoreOfFormat4KeepsItsFormat(t *testing.T) {
 	const format = 4
 	for name, open := range map[string]func(*testing.T) *Store{

@@ -46,7 +46,7 @@ func TestEveryKindIsComplete(t *testing.T) {
 			require.False(t, row.grows, "kind %d", k)
 			continue
 		}
-		// On a key that holds a number, and on one that is absent.
+		// Evaluate the operation on a key that holds a number, and on an absent key.
 		grew := false
 		for _, old := range []item{{"99", 7}, {}} {
 			example.IfVersion, example.CompareValue = nil, old.value
@@ -86,7 +86,8 @@ func TestNewKindsDoNotExistInVersionOne(t *testing.T) {
 	}
 }
 
-// Until a command of a later format, a store writes what the release d8cf94f reads.
+// Until a store applies a command of a later format, it writes format 1, which the release of commit
+// d8cf94f can read.
 func TestFormatOfAStore(t *testing.T) {
 	l := newLog(t)
 	l.set("x", "1")
@@ -99,7 +100,7 @@ func TestFormatOfAStore(t *testing.T) {
 	require.EqualValues(t, firstFormat, l.a.Encode(&Command{Kind: KindPut, Key: "x"})[0], "today's commands keep their bytes")
 }
 
-// The gateway to etcd decodes a command, stamps it and encodes it again.
+// The gateway to etcd decodes a command, gives it a timestamp, and encodes it again.
 func TestDecodedCommandKeepsItsVersion(t *testing.T) {
 	b := Command{Kind: KindPut, Key: "x"}.Encode()
 	b[0] = NewestFormat

@@ -6,7 +6,7 @@ import "raftkv/once"
 // contents and not measured, so they are the same on all servers.
 type Memory struct {
 	Keys      uint64 // the keys and their values
-	Lifetimes uint64 // the TTLs; each stores two more copies of its key
+	Lifetimes uint64 // the TTLs; each TTL stores two more copies of its key
 	Sessions  uint64 // the session table, without the values in its cached results
 	Results   uint64 // the values in the cached results; Settings.ResultBytes limits them
 }
@@ -44,7 +44,7 @@ func (st *Store) AddsLifetime(c *Command) bool {
 		return false
 	}
 	if *c.IfVersion > st.data.writes {
-		return true // an entry that is not applied yet can write this version
+		return true // an entry that is not applied yet can give the key this version, without a TTL
 	}
 	held, _ := st.data.get(c.Key)
 	_, expires := st.deadlines.byKey.Get(c.Key)

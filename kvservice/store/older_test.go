@@ -24,7 +24,7 @@ func applyNext(t *testing.T, st *Store, command []byte) Applied {
 	return applied
 }
 
-// encodeOlder writes a command in a version of 88035eb.
+// encodeOlder encodes a command in one of the versions that release 0.1 (commit 88035eb) wrote.
 func encodeOlder(version byte, c Command) []byte {
 	b := c.appendRequest(binary.AppendUvarint([]byte{version}, uint64(c.Stamp)))
 	if c.RequestID == 0 {
@@ -33,7 +33,7 @@ func encodeOlder(version byte, c Command) []byte {
 	return c.appendOlder(b, c.Kind.isWrite() && version > 1)
 }
 
-// olderStore returns a store that has applied the default settings of 88035eb.
+// olderStore returns a store that has applied the default settings of release 0.1.
 func olderStore(t *testing.T) *Store {
 	settings, err := hex.DecodeString("020100000102030000000000000000000000000001800880800480804080b89929a08d06a08d06")
 	require.NoError(t, err)
@@ -67,7 +67,7 @@ func TestLogsOfTheOlderRelease(t *testing.T) {
 			keys, clients, err := CountSnapshot(bytes.NewReader(b))
 			require.NoError(t, err)
 			require.Equal(t, []int{st.Keys(), st.Clients()}, []int{keys, clients})
-			st = restored(t, st) // a snapshot of today in the middle of an older log
+			st = restored(t, st) // write and read a snapshot in the current format, in the middle of an older log
 		}
 		applyNext(t, st, st.Encode(&Command{Kind: KindTick}))
 		restored(t, st)
@@ -82,8 +82,8 @@ func describeResults(a Applied) string {
 	return strings.Join(all, ";")
 }
 
-// In release 0.1, a get has the number that later releases use for a put. And their get has the number
-// of its delete.
+// The numbers of the kinds differ between the releases: 7 is a get in release 0.1 and a put later, and
+// 6 is a delete in release 0.1 and a get later.
 func TestVersionOneMeansWhatTheOriginSays(t *testing.T) {
 	get := Command{Kind: KindGet, Key: "x"}.Encode()
 	older := encodeOlder(1, Command{Kind: KindGet, Key: "x"})
@@ -132,7 +132,7 @@ func TestOlderWords(t *testing.T) {
 		"the results of this batch are too large; this operation was not carried out now, send it in another batch"))
 }
 
-// An older table can hold more requests and results than today's limits allow.
+// A session table from release 0.1 can hold more requests and results than the current limits allow.
 func TestOlderTableAboveTodaysLimits(t *testing.T) {
 	const clients, requests = 1100, 100
 	st := olderStore(t)

@@ -11,7 +11,7 @@ import (
 
 // The flags of a recorded result.
 const (
-	flagDropped  = 1 << iota // only the outcome is left
+	flagDropped  = 1 << iota // the table has dropped the result, and keeps only its outcome
 	flagKeyFound             // Result.KeyFound
 	flagSwapped              // Result.Swapped
 	flagFailed               // Result.Failed follows; not in format 1
@@ -50,8 +50,8 @@ func (packing) Pack(b []byte, r *Result) []byte {
 	return b
 }
 
-// Unpack does not validate text, because Pack has produced it in this process. Results from a snapshot
-// are validated by snapshotReader.result.
+// Unpack does not validate its input, because Pack has produced that input in this process. Results
+// from a snapshot are validated by snapshotReader.result.
 func (packing) Unpack(text string) Result {
 	in := reader{all: text}
 	flags := in.byte()

@@ -42,8 +42,8 @@ func readHead(r io.Reader) (*snapshotReader, *Store, error) {
 	return in, st, nil
 }
 
-// CheckSnapshotVersion returns ErrNewerVersion if a newer program wrote the snapshot that begins
-// with this byte. A server checks its snapshot with it before it takes part in the cluster.
+// CheckSnapshotVersion returns ErrNewerVersion if a newer version of raftkv wrote the snapshot that
+// begins with this byte. A server makes this check before it takes part in the cluster.
 func CheckSnapshotVersion(version byte) error {
 	if version > snapshotVersion {
 		return fmt.Errorf(
@@ -57,20 +57,20 @@ func CheckSnapshotVersion(version byte) error {
 // and all later values are zero. So callers need to check err only once, at the end of a loop.
 type snapshotReader struct {
 	r   *bufio.Reader
-	buf []byte // the last text
+	buf []byte // the string that the method bytes has read last
 	err error
 
 	version byte
 }
 
-// refuse says why this is not a snapshot. Only the first reason counts.
+// refuse records in in.err why the input is not a valid snapshot. Only the first reason is kept.
 func (in *snapshotReader) refuse(format string, args ...any) {
 	if in.err == nil {
 		in.err = fmt.Errorf("store: not a snapshot: "+format, args...)
 	}
 }
 
-// failed notes an error of r.
+// failed records an error from reading in.r, unless in.err is already set.
 func (in *snapshotReader) failed(err error) {
 	switch {
 	case in.err != nil:
@@ -100,13 +100,13 @@ func (in *snapshotReader) number() uint64 {
 	v, n := binary.Uvarint(b)
 	switch {
 	case n == 0:
-		in.failed(err) // the number is cut off, so there is an error
+		in.failed(err) // the number is cut off, so Peek has returned an error
 		return 0
 	case n < 0, n > 1 && b[n-1] == 0:
 		in.refuse("a number is not in its shortest form")
 		return 0
 	}
-	_, _ = in.r.Discard(n) // Peek has these bytes
+	_, _ = in.r.Discard(n) // cannot fail, because Peek has buffered these bytes
 	return v
 }
 
@@ -173,14 +173,14 @@ func (in *snapshotReader) word() string {
 	return string(b)
 }
 
-// bytes reads a text into a buffer that the next call reuses.
+// The method bytes reads a length-prefixed string into a buffer that the next call reuses.
 func (in *snapshotReader) bytes() []byte {
 	in.buf = in.appendText(in.buf[:0])
 	return in.buf
 }
 
-// appendText reads a text and appends it to b. It allocates memory piece by piece, as the bytes
-// come. Otherwise a damaged length could use up all memory.
+// appendText reads a length-prefixed string and appends it to b. It allocates memory piece by piece, as
+// the bytes arrive. Otherwise a damaged length could use up all memory.
 func (in *snapshotReader) appendText(b []byte) []byte {
 	for left := in.number(); left > 0; {
 		from := len(b)
@@ -275,7 +275,7 @@ func (in *snapshotReader) result() Result {
 	return r
 }
 
-// end refuses bytes after the snapshot.
+// end records an error if more bytes follow the snapshot.
 func (in *snapshotReader) end() {
 	if in.err != nil {
 		return

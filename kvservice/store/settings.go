@@ -8,13 +8,12 @@ import (
 	"raftkv/once"
 )
 
-// Settings are the limits that decide what happens to a write. Only the log holds
-// them: if each server had its own flags, their states would differ. The first
-// command of KindSettings decides, and only KindRaiseLimits changes them. Every number
-// must be at least 1.
+// Settings are the limits that decide what happens to a write. They are stored in the log, because if
+// each server took them from its own flags, the servers' states would differ. The first command of
+// KindSettings sets them, and only KindRaiseLimits changes them. Every number must be at least 1.
 type Settings struct {
-	// Window is how far a client's request numbers can go above its AckedThrough. It
-	// limits the records of a session.
+	// Window is how far a client's request numbers can go above its AckedThrough. So it limits how many
+	// requests a session remembers.
 	Window uint64
 
 	// SessionBytes limits the values in the recorded results of one session.
@@ -41,8 +40,8 @@ type Settings struct {
 	ReportDuplicates bool
 }
 
-// DefaultSettings returns what the first leader writes into the log. docs/sessions.md
-// explains the numbers.
+// DefaultSettings returns the settings that the first leader writes into the log, unless it is
+// configured otherwise or has little memory. docs/sessions.md explains the numbers.
 func DefaultSettings() Settings {
 	l := once.DefaultLimits()
 	return Settings{
@@ -84,7 +83,8 @@ func (n settingsNumbers) settings() (s Settings, ok bool) {
 // Settings returns the settings in the log. written is false if there are none yet.
 func (st *Store) Settings() (s Settings, written bool) { return st.settings, st.settings.complete() }
 
-// applySettings takes the first settings and refuses all others.
+// applySettings stores the first settings in the log. Later it accepts only the settings that are
+// already in force.
 func (st *Store) applySettings(s Settings) Result {
 	if st.settings.complete() && st.settings != s {
 		return refuse(api.StatusBadRequest, api.OutcomeNotApplied,
@@ -113,8 +113,7 @@ func (st *Store) raiseLimits(to Settings) Result {
 func beforeSettings(c *Command) Result {
 	outcome := api.OutcomeNotApplied
 	if c.RequestID > 0 && !IsIssued(c.ClientID) {
-		// A later copy of this request, after the settings, can open its session and be
-		// applied.
+		// A later attempt of this request, after the settings, can open its session and be applied.
 		outcome = api.OutcomeUnknown
 	}
 	return refuse(api.StatusBusy, outcome, "the log has no settings yet; nothing was done")

@@ -34,7 +34,7 @@ func withdrawing(key string, amount int64) Command {
 
 func TestAdd(t *testing.T) {
 	for _, c := range []struct {
-		old     string // "absent" for none
+		old     string // the value before the command, or "absent" if the key does not exist
 		command Command
 		status  api.Status
 		want    string

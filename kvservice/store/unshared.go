@@ -46,7 +46,7 @@ func (t *blockTree) has(n *node) bool {
 	return at == n
 }
 
-// is reports whether b and other are the same memory.
+// The method is reports whether b and other point to the same memory.
 func (b block) is(other block) bool {
 	return len(b.packed) > 0 && len(other.packed) > 0 && &b.packed[0] == &other.packed[0]
 }

@@ -9,7 +9,7 @@ import (
 )
 
 func TestBytesNotIn(t *testing.T) {
-	for _, size := range []int{100, 10_000} { // in shared blocks, and in blocks of their own
+	for _, size := range []int{100, 10_000} { // small values share a block, and each large value has its own block
 		const keys = 4000
 		st := New()
 		write := func(from, to int) {

@@ -12,28 +12,28 @@ import (
 	"raftkv/raft"
 )
 
-// Token stands for one waiter in one table. 0 is none.
+// Token identifies one waiter in one table. No waiter has the token 0.
 type Token uint64
 
 // Table holds the waiters of one server. The zero Table is empty and ready. It
 // is not safe for concurrent use.
 //
-// The life of a waiter: Add, then Submit the command, then Submitted with what
-// Submit returned. It ends with the first of these that names its token:
-// Resolve, LeadershipLost, Submitted, Drain, or Remove. All but Remove hand the token
-// back to be answered.
+// For each request, call Add, then submit the command to Raft, and then call Submitted with the term
+// that Submit returned. A waiter ends when Resolve, LeadershipLost or Drain returns its token, or when
+// Submitted returns true for it. The caller must then answer the request. Remove ends a waiter without
+// an answer.
 type Table struct {
 	waiters    map[Token]waiter
 	byIdentity map[machine.Identity][]Token // in the order of Add; no empty lists
 	last       Token
 
-	// over is the last term in which this server's leadership is known to have ended.
+	// The last term in which this server's leadership is known to have ended.
 	over raft.Term
 }
 
 type waiter struct {
 	identity machine.Identity
-	term     raft.Term // the leadership that took the command; 0 before Submitted
+	term     raft.Term // the term in which this server appended the command; 0 before Submitted
 }
 
 // Add makes a waiter for the entry that will carry id. Call it before Submit:
@@ -49,9 +49,9 @@ func (t *Table) Add(id machine.Identity) Token {
 	return t.last
 }
 
-// Submitted notes that the command was appended in the given term. It returns
-// true if that leadership is known to be over: then the waiter is gone and must
-// be answered "unknown". For a waiter that has been answered it does nothing.
+// Submitted notes that the command was appended in the given term. It returns true if this server's
+// leadership of that term is known to have ended. Then the waiter is removed, and the caller must
+// answer its request with the outcome "unknown". For a waiter that has been answered it does nothing.
 func (t *Table) Submitted(token Token, term raft.Term) (unknown bool) {
 	w, waits := t.waiters[token]
 	if !waits {
@@ -66,8 +66,8 @@ func (t *Table) Submitted(token Token, term raft.Term) (unknown bool) {
 	return false
 }
 
-// Resolve ends the waiters for id and returns them. Give each the result of the
-// entry that carried id, whoever proposed it.
+// Resolve ends the waiters for id and returns them. Answer each of them with the result of the entry
+// that carried id, whichever server proposed that entry.
 func (t *Table) Resolve(id machine.Identity) []Token {
 	tokens := t.byIdentity[id]
 	for _, token := range tokens {
@@ -122,7 +122,7 @@ func (t *Table) Remove(token Token) {
 	}
 }
 
-// Len returns how many are waiting.
+// Len returns the number of waiters.
 func (t *Table) Len() int { return len(t.waiters) }
 
 // end removes the waiters for which ended returns true. It returns them oldest first, so that the

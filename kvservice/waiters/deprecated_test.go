@@ -28,8 +28,8 @@ func TestAppliedBeforeSubmitReturns(t *testing.T) {
 	require.Zero(t, table.Len())
 }
 
-// All attempts of a request are answered by whichever of their entries is applied first, and no other
-// request is (pitfall SE-12).
+// All attempts of a request are answered by whichever of their entries is applied first. That entry
+// answers no other request (pitfall SE-12).
 func TestAllCopiesAreAnswered(t *testing.T) {
 	var table Table
 	first, second := table.Add(identity("c", 1, "a")), table.Add(identity("c", 1, "a"))
@@ -42,8 +42,8 @@ func TestAllCopiesAreAnswered(t *testing.T) {
 	require.Equal(t, []Token{otherNumber}, table.Resolve(identity("c", 2, "a")))
 }
 
-// A write without a session is found by its nonce, and an entry that nobody can
-// be waiting for resolves nobody.
+// The waiter of a write without a session is found by its nonce. An entry without any identity resolves
+// no waiter.
 func TestNonces(t *testing.T) {
 	var table Table
 	a, b := machine.Identity{Nonce: machine.Nonce{1}}, machine.Identity{Nonce: machine.Nonce{2}}
@@ -109,7 +109,7 @@ func TestRemove(t *testing.T) {
 	require.Empty(t, table.byIdentity, "nothing is left behind (pitfall LK-02)")
 }
 
-// naive is the table as a list of waiters and a list of all statuses.
+// The type naive is a simple model of the table: a list of waiters and a list of all statuses.
 type naive struct {
 	waiting  []naiveWaiter
 	statuses []raft.Status
@@ -121,7 +121,7 @@ type naiveWaiter struct {
 	term     raft.Term
 }
 
-// remove takes out and returns the waiters for which gone answers true.
+// remove takes out and returns the waiters for which the function gone returns true.
 func (n *naive) remove(gone func(naiveWaiter) bool) (tokens []Token) {
 	var left []naiveWaiter
 	for _, w := range n.waiting {

@@ -50,8 +50,8 @@ func Load(dir, holder string) (*tls.Config, error) {
 	return config, nil
 }
 
-// reloading calls read once, and returns its error. The returned function calls read again each time,
-// and falls back to the last good result if read fails.
+// reloading calls read once, and returns the error of that call. The returned function calls read again
+// each time, and falls back to the last good result if read fails.
 func reloading[T any](read func() (*T, error)) (func() *T, error) {
 	first, err := read()
 	var last atomic.Pointer[T]
@@ -105,9 +105,9 @@ func readPair(certificateFile, keyFile string) (tls.Certificate, error) {
 	return tls.X509KeyPair(certificate, key)
 }
 
-// Check returns why servers with the same ca.crt would refuse the holder's certificate now:
-// it or its CA is expired or not yet valid, it is of another CA, or it is for another holder.
-// The error is one line that names the file.
+// Check returns an error if servers with the same ca.crt would refuse the holder's certificate now.
+// They would if the certificate or its CA has expired or is not yet valid, if another CA has signed the
+// certificate, or if it was issued for another holder. The error is one line that names the file.
 func Check(dir, holder string) error {
 	authorities, err := readAuthorities(dir)
 	if err != nil {
@@ -143,8 +143,9 @@ func Check(dir, holder string) error {
 	return nil
 }
 
-// Expiry returns when the certificate of a configuration from [Load] stops working: the
-// earliest end in its chain, with the CA. It is zero if config is nil or has no certificate.
+// Expiry returns when the certificate of a configuration from [Load] stops working. That is the
+// earliest expiry time in its chain, including the CA's certificate. The time is zero if config is nil
+// or has no certificate.
 func Expiry(config *tls.Config) time.Time {
 	if config == nil || config.GetCertificate == nil {
 		return time.Time{}
@@ -161,12 +162,12 @@ func Expiry(config *tls.Config) time.Time {
 	return endOfChain(own, config.RootCAs)
 }
 
-// endOfChain returns when the longest-lived chain from own to a CA expires. A chain expires with the
-// first of its certificates.
+// endOfChain returns when the longest-lived chain from own to a CA expires. A chain expires as soon as
+// any of its certificates expires.
 func endOfChain(own *tls.Certificate, authorities *x509.CertPool) time.Time {
 	// Verify builds only chains that are valid at the given time. If the chain has expired by now, try
-	// the start of the certificate's validity, and the time when it was issued, which is clockSkew
-	// later.
+	// the start of the certificate's validity, and the time when the certificate was issued. This
+	// package backdates the validity by clockSkew.
 	for _, at := range []time.Time{time.Now(), own.Leaf.NotBefore, own.Leaf.NotBefore.Add(clockSkew)} {
 		found, err := chains(own, authorities, at, x509.ExtKeyUsageAny)
 		if err != nil {

@@ -18,8 +18,8 @@ type unsentCommit struct {
 	due    time.Duration // when to send the early heartbeat
 }
 
-// noteCommit runs after each step of the module. A new heartbeat round or a new entry carries the
-// commit index to all followers, so either cancels the early heartbeat.
+// noteCommit runs after each step of the consensus module. A new heartbeat round or a new entry carries
+// the commit index to all followers, so either cancels the early heartbeat.
 func (l *Loop) noteCommit(now time.Duration, before raft.Status) {
 	switch {
 	case l.last.State != raft.Leader, l.last.Round != before.Round, l.last.LastIndex != before.LastIndex:

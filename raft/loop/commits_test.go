@@ -40,7 +40,7 @@ func (s *server) told() (index raft.Index) {
 	return index
 }
 
-// serve runs a round with what add puts in.
+// serve runs one round of the loop, with the requests that the function add queues.
 func (s *server) serve(add func(*Waiting) error) {
 	var in Waiting
 	require.NoError(s, add(&in))
@@ -81,7 +81,7 @@ func TestProgressIsKnownUnderManyReads(t *testing.T) {
 	s := newLeader(t)
 	s.serve(addCommand)
 	s.acknowledge(2)
-	for range 4 { // too often for the heartbeat timer
+	for range 4 { // the reads are so frequent that the heartbeat timer never fires
 		s.serve(func(w *Waiting) error { return w.AddRead(func(raft.Answer) {}) })
 		s.acknowledge(2)
 		s.at += s.Timing.HeartbeatInterval / 2

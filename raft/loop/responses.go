@@ -22,8 +22,9 @@ func (v *View) Silent(id raft.ServerID, now time.Duration) bool {
 	return !responded || now-at > silentTimeouts*v.ElectionTimeout
 }
 
-// noteResponse keeps View.Responded up to date. It copies the map at most once per heartbeat
-// interval for each follower, and not for each reply.
+// noteResponse keeps View.Responded up to date. Other goroutines can be reading that map, so each
+// update copies it. To keep this cheap, noteResponse copies the map at most once per heartbeat interval
+// for each follower, and not for each reply.
 func (l *Loop) noteResponse(now time.Duration, event raft.Event) {
 	if l.last.State != raft.Leader {
 		l.responded = nil

@@ -10,7 +10,7 @@ import (
 	"raftkv/raft"
 )
 
-// sender is a module whose progress with server 2 the test sets.
+// sender is a fake module that sends a snapshot to server 2. The test sets the progress.
 type sender struct {
 	Module
 	progress raft.SnapshotProgress

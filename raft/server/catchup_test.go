@@ -11,7 +11,7 @@ import (
 	"raftkv/raft/storage"
 )
 
-// stored returns those of the snapshots that a storage still has.
+// stored returns those of the indexes for which the storage still has a snapshot.
 func stored(t *testing.T, s storage.Storage, indexes []raft.Index) (have []raft.Index) {
 	t.Helper()
 	for _, index := range indexes {
@@ -53,7 +53,7 @@ func TestSnapshotStaysWhileAFollowerNeedsIt(t *testing.T) {
 		id := c.leader()
 		leader, away := c.nodes[id], id%3+1
 		c.cutBoth(away, 1, 2, 3)
-		for range 1030 { // more than its window, so the leader cannot take the rest as sent
+		for range 1030 { // more than can be in flight to one follower, so some entries stay unsent and it needs a snapshot
 			_, _, err := leader.Submit(t.Context(), []byte("missed"))
 			require.NoError(t, err)
 		}

@@ -3,7 +3,8 @@ package server
 import "raftkv/raft"
 
 // A file system can take longer than an election timeout to remove a snapshot of a gigabyte. Nothing
-// depends on the removal, so other goroutines do it, and the loop does not wait.
+// depends on the removal, so background goroutines do it, and the loop that runs the consensus module
+// does not wait for them.
 
 // Compact passes the index to the goroutine that runs Server.compact. Indexes only grow, so the new
 // index replaces an index that is still waiting.
@@ -32,15 +33,16 @@ func (s *Server) compact() {
 	}
 }
 
-// snapshotPruner is a storage that can remove snapshots without shortening the log. Both storages of
-// package storage can.
+// snapshotPruner is a storage that can remove snapshots without shortening the log. Both
+// implementations in package storage have this method.
 type snapshotPruner interface {
 	PruneSnapshots(before raft.Index, except []raft.Index) error
 }
 
 // pruneSnapshots removes the snapshots that are no longer needed. Compact alone is not enough: as long
-// as the writes fit into TrailingBytes, the log is not shortened, and each TakeSnapshot would leave
-// another file.
+// as the log is no larger than TrailingBytes (how much of the log a snapshot leaves in place for slow
+// followers), the log is not shortened, and each TakeSnapshot would leave another snapshot file on the
+// disk.
 func (s *Server) pruneSnapshots() {
 	pruner, ok := s.config.Storage.(snapshotPruner)
 	if !ok {

@@ -35,7 +35,8 @@ func (d *slowRemoval) compacted() []raft.Index {
 	return slices.Clone(d.done)
 }
 
-// newSlowRemovals returns the leader of a cluster with such disks, and its disk.
+// newSlowRemovals returns the leader of a cluster in which each server has a slowRemoval, and the
+// leader's disk.
 func newSlowRemovals(t *testing.T) (*node, *slowRemoval) {
 	t.Helper()
 	disks := make([]*slowRemoval, 3)
@@ -84,8 +85,8 @@ func TestStopWaitsForARemoval(t *testing.T) {
 	})
 }
 
-// A follower gets one snapshot after the other while its state machine is busy. The state
-// machine must be able to open each of them later, and then only the two newest stay.
+// A follower gets one snapshot after the other while its state machine is busy. The state machine must
+// be able to open each of them later, and after that only the two newest snapshots stay.
 func TestUnreadSnapshotsAreNotPruned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, mapStores(3)...)

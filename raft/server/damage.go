@@ -16,8 +16,8 @@ func (s *Server) SnapshotDamaged() bool {
 	return damaged != 0 && damaged >= s.Status().SnapshotIndex
 }
 
-// noteReplacement clears SnapshotDamaged if the snapshot that was just stored is at least as new as the
-// damaged snapshot.
+// noteReplacement makes SnapshotDamaged false again if the snapshot that was just stored is at least as
+// new as the damaged snapshot.
 func (s *Server) noteReplacement(stored raft.Snapshot) {
 	if damaged := s.damaged.Load(); uint64(stored.Index) >= damaged {
 		s.damaged.CompareAndSwap(damaged, 0)
@@ -25,7 +25,7 @@ func (s *Server) noteReplacement(stored raft.Snapshot) {
 }
 
 // watchedStorage wraps the storage that the loop uses. If a snapshot is damaged or missing when the
-// loop reads it for a follower, watchedStorage tells the module.
+// loop reads it for a follower, watchedStorage reports that to the consensus module.
 type watchedStorage struct {
 	storage.Storage
 	s *Server
@@ -37,7 +37,7 @@ func (w watchedStorage) ReadSnapshot(snapshot raft.Snapshot, offset uint64, b []
 	if damaged {
 		w.s.config.Logger.Error("a snapshot is damaged and will be replaced: check the disk of this server",
 			"id", uint64(w.s.config.Raft.ID), "index", uint64(snapshot.Index), "damage", err)
-		// Damage in an older snapshot must not hide that the newest one needs a replacement.
+		// Damage in an older snapshot must not hide that the newest snapshot needs a replacement.
 		w.s.damaged.Store(max(w.s.damaged.Load(), uint64(snapshot.Index)))
 	}
 	if damaged || errors.Is(err, storage.ErrNoSnapshot) {

@@ -62,8 +62,8 @@ func TestDamagedSnapshotOfALeaderIsReplaced(t *testing.T) {
 	}
 }
 
-// A state machine that is behind the damaged snapshot can only write an older one, which the
-// module does not use.
+// A state machine that is behind the damaged snapshot can only write an older snapshot, which the
+// consensus module does not use.
 func TestOlderSnapshotIsNoReplacement(t *testing.T) {
 	s := &Server{}
 	s.view.Store(&loop.View{Status: raft.Status{SnapshotIndex: 9}})

@@ -76,7 +76,7 @@ func (f *faultyStorage) CreateSnapshot(s raft.Snapshot) (storage.SnapshotWriter,
 	return f.Storage.CreateSnapshot(s)
 }
 
-// behind is a cluster in which one server is cut off, and needs the leader's snapshot.
+// The type behind is a cluster in which one server is cut off, and needs the leader's snapshot.
 type behind struct {
 	*cluster
 	lead, away         *node
@@ -117,7 +117,7 @@ func TestStorageErrorStopsTheServer(t *testing.T) {
 				b.awayDisk.method.Store(&method)
 				b.heal()
 				pass(time.Second)
-				if method == "Compact" { // only a snapshot of its own shortens its log
+				if method == "Compact" { // the follower calls Compact only after a snapshot of its own
 					require.NoError(t, b.away.takeSnapshot())
 					pass(time.Second)
 				}
@@ -131,7 +131,7 @@ func TestStorageErrorStopsTheServer(t *testing.T) {
 	}
 }
 
-// These errors lose nothing, so the server goes on, and succeeds when the disk is well again.
+// These errors lose nothing, so the server goes on, and succeeds when the disk works again.
 func TestStorageErrorThatLosesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBehind(t)

@@ -17,7 +17,7 @@ type busyLife struct {
 
 	left     []step
 	done     twin
-	possible []twin // what a restart may find
+	possible []twin // the states that a restart may find
 	within   int    // how many steps ran within a Compact
 }
 

@@ -2,7 +2,7 @@ package storage
 
 import "slices"
 
-// Clone returns an independent copy, as a restart finds it.
+// Clone returns an independent copy, with the contents that a restarted server would find.
 //
 // Deprecated: to restart a server, call Load on the same MapStorage.
 func (m *MapStorage) Clone() *MapStorage {

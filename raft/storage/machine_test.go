@@ -92,7 +92,7 @@ func (c *countedOpens) Open(name string) (storage.File, error) {
 	return c.FS.Open(name)
 }
 
-// Windows cannot remove an open file, and Sizes can run while Compact removes one.
+// Windows cannot remove an open file, and Sizes can run while Compact removes a file.
 func TestSizesOpensNoFile(t *testing.T) {
 	disk := newDisk(1)
 	o, counted := options(disk), &countedOpens{FS: disk}
@@ -126,7 +126,7 @@ func TestSizesOpensNoFile(t *testing.T) {
 	check()
 }
 
-// beforeLock calls a function before its first Lock.
+// beforeLock calls a function before each Lock.
 type beforeLock struct {
 	storage.OSFS
 	call func()
@@ -143,7 +143,8 @@ func TestSecondRestoreDoesNotOverwriteTheFirst(t *testing.T) {
 	require.ErrorIs(t, restoreInto(data, beforeLock{call: first}), storage.ErrInUse)
 }
 
-// Open, in contrast, would remove the temporary file and create the lock file.
+// ReadStopped must change no file. Open, in contrast, would remove the temporary file and create the
+// lock file.
 func TestReadStoppedChangesNothing(t *testing.T) {
 	data := filepath.Join(t.TempDir(), "data")
 	require.NoError(t, restoreInto(data, nil))

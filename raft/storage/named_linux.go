@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// isStillThere reports whether path still names the file that was describes. It also returns false if
-// the system has no statx.
+// isStillThere reports whether path still names the same file as before. The parameter was is the
+// earlier result of stat for that file. It also returns false if the system has no statx.
 //
 // Unlike stat, it does not ask for the file's timestamps. Once they have been queried, Linux gives the
 // next write a fresh timestamp, and so would have to write the inode at every Save.

@@ -10,9 +10,10 @@ import (
 	"raftkv/raft"
 )
 
-// ReadStopped calls read with the state from which a server would start in this directory. snapshot has
-// the bytes of state.Snapshot, and is nil if there is none. Unlike Open, ReadStopped repairs nothing
-// and creates no file, so it works on a disk that is full or read-only.
+// ReadStopped reads the data directory of a stopped server, and calls the function read with the state
+// from which the server would start. The argument snapshot yields the bytes of state.Snapshot, and is
+// nil if there is no snapshot. Unlike Open, ReadStopped repairs nothing and creates no file, so it
+// works on a disk that is full or read-only.
 //
 // If a server uses the directory, the error is ErrLocked. No server can start there until
 // ReadStopped returns. The other errors are those of Open and of read.

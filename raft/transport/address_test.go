@@ -25,7 +25,8 @@ func TestServerAtAnotherAddressSaysSo(t *testing.T) {
 	}
 }
 
-// Both servers have loaded their files before these were replaced.
+// The CA and the certificates are replaced after both servers have loaded the old files. The servers
+// must use the new files without a restart.
 func TestServersTalkUnderANewCA(t *testing.T) {
 	dir, next := authority(t), authority(t)
 	first, second := load(t, dir, certs.Server(1)), load(t, dir, certs.Server(2))

@@ -12,9 +12,9 @@ const tcpUserTimeout = 0x12
 // written bytes within limit.
 //
 // If a running server gets another IP address, the connections to it are dead, but neither side gets an
-// error. TCP sends no keep-alive probes while bytes are unacknowledged, and heartbeats would need
-// minutes to fill the socket's buffer. The connection must be closed, because only a new dial resolves
-// the host name again.
+// error. TCP sends no keep-alive probes while bytes are unacknowledged, and a write times out only once
+// the socket's buffer is full, which takes minutes with heartbeats alone. The connection must be
+// closed, because only a new dial resolves the host name again.
 func limitUnacked(conn syscall.RawConn, limit time.Duration) error {
 	millis := int(min(limit, time.Hour).Milliseconds())
 	return conn.Control(func(fd uintptr) {

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Loopback loses no packets, so this test asks the kernel for the limit. In .ci/container a
-// running server really gets another IP address.
+// Loopback loses no packets, so this test only reads the socket option back. In the script
+// .ci/container, a running server really gets another IP address.
 func TestUnacknowledgedBytesEndAConnectionAfterWriteTimeout(t *testing.T) {
 	l, node := listenRaw(t, func(c *Config) { c.WriteTimeout = 7 * time.Second })
 	accept(t, l, 1)

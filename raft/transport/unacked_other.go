@@ -7,5 +7,6 @@ import (
 	"time"
 )
 
-// limitUnacked does nothing here, so the system's own limit for retransmissions holds.
+// limitUnacked does nothing on systems other than Linux. There, a dead connection ends only when the
+// system's own limit for TCP retransmissions is reached.
 func limitUnacked(syscall.RawConn, time.Duration) error { return nil }

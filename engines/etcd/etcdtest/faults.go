@@ -16,13 +16,14 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// links are proxies through which the members reach each other, so that a test can cut one off.
+// links holds the proxies through which the etcd members reach each other, so that a test can cut a
+// member off.
 type links struct {
 	addresses []string
 
 	mu       sync.Mutex
 	cut      int    // the member that is cut off; -1 for none
-	cutID    string // that member's id, as the header X-Server-From of its requests has it
+	cutID    string // that member's id, as it appears in the header X-Server-From of its requests
 	requests map[*http.Request]func()
 }
 
@@ -61,8 +62,8 @@ func (l *links) isCut(i int) (cut bool) {
 	return cut
 }
 
-// Cut cuts a member off from the others until Heal or the next Cut. Clients still reach it. Cut
-// returns when the member knows that it has no leader, and the others have one.
+// Cut cuts member i off from the other members until Heal or the next Cut. Clients still reach the
+// member. Cut returns when the member knows that it has no leader, and the other members have a leader.
 func (c *Cluster) Cut(i int) {
 	client := c.Dial()
 	defer client.Close()
@@ -88,7 +89,7 @@ func (c *Cluster) Cut(i int) {
 // Heal ends a Cut.
 func (c *Cluster) Heal() { c.links.locked(func() { c.links.cut = -1 }) }
 
-// Compact makes etcd forget all earlier revisions.
+// Compact writes a key, and then makes etcd discard all revisions from before that write.
 func (c *Cluster) Compact() {
 	client := c.Dial()
 	defer client.Close()
@@ -105,8 +106,8 @@ func (c *Cluster) Compact() {
 // Password is the password of every user that RequireUsers creates.
 const Password = "secret"
 
-// RequireUsers turns on authentication. The user "writer" can read and write below prefix, and
-// "reader" can only read there. From now on Dial logs in as root.
+// RequireUsers turns on authentication. The user "writer" can read and write the keys that begin with
+// prefix, and "reader" can only read them. After this call, Dial logs in as root.
 func (c *Cluster) RequireUsers(prefix string) {
 	client, ctx := c.Dial(), c.t.Context()
 	defer client.Close()

@@ -75,7 +75,8 @@ func TestSystemEndOfASession(t *testing.T) {
 	}
 }
 
-// laggard answers the first read of an older revision like a member that is behind.
+// laggard acts like an etcd member that is behind: it fails the first read of a given revision with
+// err.
 type laggard struct {
 	clientv3.KV
 	err error
@@ -152,7 +153,7 @@ func TestSystemLeasesStaySmall(t *testing.T) {
 	}
 }
 
-// With a timeout of an hour, a request would hang at the member that is cut off.
+// The timeout of an attempt is an hour here, so a request must not wait at the member that is cut off.
 func TestSystemOneMemberCutOff(t *testing.T) {
 	noTimeouts(t)
 	c := etcdtest.New(t, 3)
@@ -169,7 +170,7 @@ func TestSystemOneMemberCutOff(t *testing.T) {
 	}
 }
 
-// addDots returns a transaction that reads and writes the given number of keys.
+// addDots returns a transaction that appends a dot to each of the given number of keys.
 func addDots(keys int) func(concurrency.STM) (string, error) {
 	return func(stm concurrency.STM) (string, error) {
 		for n := range keys {
@@ -197,7 +198,8 @@ func TestSystemOnceWithManyKeys(t *testing.T) {
 	require.Equal(t, "..", text)
 }
 
-// Another client writes between the read and the commit, so do must run again.
+// Another client writes between the read and the commit, so Once must run the transaction's function
+// again.
 func TestSystemOnceSeesAConflict(t *testing.T) {
 	noTimeouts(t)
 	c := newCluster(t, 1)
@@ -215,7 +217,7 @@ func TestSystemOnceSeesAConflict(t *testing.T) {
 	require.Equal(t, "other.", text)
 }
 
-// Without a deadline, only the end of the client can end these calls.
+// These calls retry until their context ends. Closing the etcd client must end them earlier.
 func TestSystemClosedClient(t *testing.T) {
 	c := newCluster(t, 1)
 	for name, call := range map[string]func(ctx context.Context, client *clientv3.Client) error{

@@ -9,14 +9,16 @@ import (
 )
 
 // At most keysPerLease keys share a lease, because at each put by a user other than root, etcd checks
-// the permissions for all keys of the lease. A lease is handed out for at most leaseUse, so its TTL is
-// longer by that much.
+// the permissions for all keys of the lease. Leases.Next returns the same lease for at most the time
+// leaseUse. The TTL of a lease is longer by that time, so that the last key that gets the lease is kept
+// long enough.
 const (
 	keysPerLease = 256
 	leaseUse     = time.Minute
 )
 
-// Leases hands out leases for [Once]. Any goroutine can use it.
+// Leases hands out the etcd leases that make the records of [Once] expire. Many requests share one
+// lease. Any goroutine can call its methods.
 type Leases struct {
 	client *clientv3.Client
 	keep   time.Duration
@@ -27,13 +29,14 @@ type Leases struct {
 	until time.Time
 }
 
-// NewLeases returns leases with which each key is remembered for at least keep, and for about a
-// minute longer.
+// NewLeases returns a Leases that makes etcd remember each key for at least the duration keep, and for
+// at most about a minute longer.
 func NewLeases(client *clientv3.Client, keep time.Duration) *Leases {
 	return &Leases{client: client, keep: keep, turn: make(chan struct{}, 1)}
 }
 
-// Next returns the lease for one request. It asks etcd for a new one now and then.
+// Next returns the lease for one request. It asks etcd for a new lease if the current lease has been
+// handed out 256 times, or is older than a minute.
 func (l *Leases) Next(ctx context.Context) (clientv3.LeaseID, error) {
 	select {
 	case l.turn <- struct{}{}:
@@ -52,8 +55,8 @@ func (l *Leases) Next(ctx context.Context) (clientv3.LeaseID, error) {
 	return l.lease, nil
 }
 
-// grant retries until etcd grants or refuses a lease. If an answer is lost, that lease gets no keys,
-// and simply expires.
+// grant retries until etcd grants or refuses a lease. If an answer is lost, etcd may have granted a
+// lease that the client does not know. That lease gets no keys, and simply expires.
 func grant(ctx context.Context, client *clientv3.Client, ttl time.Duration) (lease clientv3.LeaseID, err error) {
 	ctx, cancel := whileOpen(ctx, client)
 	defer cancel()

@@ -5,7 +5,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// afterPrefix is the first key after those of this package.
+// afterPrefix is the first key that sorts after all keys of this package. Those keys begin with Prefix.
 var afterPrefix = clientv3.GetPrefixRangeEnd(Prefix)
 
 // spans reports whether op is a delete that begins before the keys of this package, and ends after them.

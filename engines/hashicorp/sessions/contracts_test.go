@@ -19,7 +19,7 @@ import (
 
 // The tests in this file check the rules that hashicorp/raft states for an FSM and for its callers.
 
-// machine is what a cluster of one node keeps over restarts.
+// machine holds the log and the snapshots of a one-node cluster, which survive its restarts.
 type machine struct {
 	log       *raft.InmemStore
 	snapshots *raft.InmemSnapshotStore
@@ -99,9 +99,9 @@ func TestLimitsOutliveAnOlderBackup(t *testing.T) {
 	}
 }
 
-// batcher notes the batches that it gets.
+// batcher is a batching FSM that records the batches that it gets.
 type batcher struct {
-	raft.FSM // nil: hashicorp/raft would call nothing but ApplyBatch
+	raft.FSM // stays nil, because hashicorp/raft gives entries only to ApplyBatch
 	batches  []string
 }
 
@@ -126,7 +126,7 @@ func TestBatchingFSMGetsEverything(t *testing.T) {
 	require.Equal(t, []string{"a", string(raft.EncodeConfiguration(members)), "b", "c+own"}, inner.batches)
 }
 
-// counting is a program's own layer around Wrap.
+// counting is an application's FSM that embeds the result of Wrap, and counts the calls of Apply.
 type counting struct {
 	*FSM
 	applied *atomic.Int64
@@ -182,7 +182,7 @@ func TestErrorsOfTheProgramCanBeTold(t *testing.T) {
 	}
 }
 
-// stopping notes a panic of the FSM, which would end the process.
+// stopping catches a panic of the FSM, which would otherwise end the process, and reports its text.
 type stopping struct {
 	*FSM
 	stopped chan string
@@ -198,8 +198,10 @@ func (s stopping) Apply(l *raft.Log) any {
 	return s.FSM.Apply(l)
 }
 
-// A node starts with Wrap and NoSnapshotRestoreOnStart. Then a leader that still knows the request
-// puts a copy of it into the log, with or without a first entry of its own.
+// A node restarts with Wrap and NoSnapshotRestoreOnStart, so it has lost its session table. Then a
+// leader that still has the table puts a retry of an executed request into the log, either in the same
+// term or after the entry with which it begins a new term. The node must stop, and must not execute the
+// request again.
 func TestForgetfulFollowerStops(t *testing.T) {
 	for name, begins := range map[string]bool{"the same term": false, "a new term": true} {
 		t.Run(name, func(t *testing.T) {
@@ -231,7 +233,8 @@ func TestForgetfulFollowerStops(t *testing.T) {
 	}
 }
 
-// Only a leader that had a table says so. Otherwise the followers of a new cluster would stop.
+// A leader's first entry has a Number only if the leader already had a session table. A follower that
+// has lost its table stops at such an entry, so in a new cluster the Number must be 0.
 func TestLeaderSaysThatItsTableIsOlder(t *testing.T) {
 	m := newMachine()
 	r := m.boot(t, Wrap(new(tokens)))
@@ -249,7 +252,8 @@ func TestLeaderSaysThatItsTableIsOlder(t *testing.T) {
 	}
 }
 
-// With protocol 2 an FSM does not get the first entry, although the node has skipped nothing.
+// With protocol version 2 of hashicorp/raft, the FSM does not get the first log entry. That must not be
+// mistaken for a node that has skipped a snapshot and lost its session table.
 func TestOldProtocolIsNotForgetful(t *testing.T) {
 	m := newMachine()
 	m.protocol = 2

@@ -1,9 +1,10 @@
-// Package daemon has the code that `raftkv serve` and the programs in engines share for running under a
-// supervisor, such as systemd or Kubernetes. There are three types here:
+// Package daemon has the code for running a server under a supervisor, such as systemd or Kubernetes.
+// `raftkv serve` shares it with the servers in the folder engines, which run the same store on etcd or
+// on another Raft library. There are three types here:
 //
-//   - [LogFormat] is the flag --log-format.
+//   - [LogFormat] is the value of the flag --log-format.
 //   - [Progress] tells the operator and /readyz what a starting server waits for.
-//   - [Probe] is the command health.
+//   - [Probe] implements the subcommand "health".
 package daemon
 
 import (
@@ -53,7 +54,7 @@ func (f *LogFormat) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Logger returns a logger that writes the events from this level on to w.
+// Logger returns a logger that writes to w in this format, and drops the events below the given level.
 func (f LogFormat) Logger(w io.Writer, level slog.Level) *slog.Logger {
 	options := &slog.HandlerOptions{Level: level}
 	if f == JSON {
@@ -97,8 +98,8 @@ type Progress struct {
 
 type progressKey struct{}
 
-// WithProgress returns a context that carries p. The start-up code of an engine receives only a
-// context, so this is how it gets the Progress.
+// WithProgress returns a context that carries p. The start-up code of the servers in the folder engines
+// receives only a context, and gets the Progress from it.
 func WithProgress(ctx context.Context, p *Progress) context.Context {
 	return context.WithValue(ctx, progressKey{}, p)
 }
@@ -106,7 +107,7 @@ func WithProgress(ctx context.Context, p *Progress) context.Context {
 // ProgressOf returns the Progress of a context from WithProgress.
 func ProgressOf(ctx context.Context) *Progress { return ctx.Value(progressKey{}).(*Progress) }
 
-// Say prints a line, unless it is the same as the last one.
+// Say prints a line, unless it is the same as the previous line.
 func (p *Progress) Say(line string) {
 	if line != p.last {
 		p.last = line
@@ -114,20 +115,22 @@ func (p *Progress) Say(line string) {
 	}
 }
 
-// Waiting is like Say, and /readyz also gives the line as its reason.
+// Waiting is like Say, and also makes /readyz report the line as the reason why the server is not
+// ready.
 func (p *Progress) Waiting(line string) {
 	p.Monitor.Waiting(line)
 	p.Say(line)
 }
 
-// AwaitFounding is kvservice.AwaitFounding, and reports which servers are missing.
+// AwaitFounding calls kvservice.AwaitFounding, which waits for the other servers of a new cluster.
+// Meanwhile it reports which servers are missing.
 func (p *Progress) AwaitFounding(ctx context.Context, config *kvservice.NodeConfig) error {
 	return kvservice.AwaitFounding(ctx, config, func(listens net.Addr, reasons string) {
 		p.Waiting(fmt.Sprintf("founding: server %d at %s waits for all servers of --cluster: %s", config.ID, listens, reasons))
 	})
 }
 
-// Serving says that clients can connect.
+// Serving prints that clients can connect, and at which addresses the server listens.
 func (p *Progress) Serving(config kvservice.NodeConfig, node *kvservice.Node) {
 	scheme := "http"
 	if config.TLS != nil {

@@ -22,7 +22,7 @@ import (
 	"raftkv/raft/certs"
 )
 
-// ProbeHelp explains the command health.
+// ProbeHelp is the help text of the subcommand "health".
 const ProbeHelp = `Health asks one server whether it is ready for clients (/readyz), or with --live whether its
 process works (/livez). The exit code is 0 if so, and otherwise 1.
 
@@ -31,7 +31,7 @@ or else at RAFTKV_HTTP. So it needs no argument inside the server's container.`
 
 // Probe asks one server for its health.
 type Probe struct {
-	// ID is the server id, for a program that has no flag --id. If it is 0, RAFTKV_ID is used.
+	// ID is the server id, for a server binary that has no flag --id. If it is 0, RAFTKV_ID is used.
 	ID raft.ServerID
 
 	live    bool
@@ -94,7 +94,7 @@ func (p *Probe) find(address string) (*url.URL, *tls.Config, error) {
 		source, address, scheme = setting.Variable("metrics-http"), setting.Lookup("metrics-http"), "http"
 	case setting.Lookup("http") != "", setting.Lookup("id") != "", len(endpoints) == 0:
 		source, address = setting.Variable("http"), cmp.Or(setting.Lookup("http"), DefaultHTTP)
-	case len(endpoints) == 1: // this is the shell of a client
+	case len(endpoints) == 1: // the variables describe a client, not a server
 		source, address, own = setting.Variable("endpoints"), endpoints[0], false
 	default:
 		return nil, nil, fmt.Errorf("%s has %d servers, and health asks one; name it: health %s",
@@ -133,8 +133,10 @@ func parseServer(scheme, address string) (_ *url.URL, ok bool) {
 	return u, true
 }
 
-// loadCertificate loads client.pem or the server's own certificate, because a server's machine usually
-// has no client.pem. own says that the probe asks the server that the environment variables describe.
+// loadCertificate returns the TLS configuration of the probe. The parameter own is true if the probe
+// asks the server that the environment variables describe. If the server id is known, the probe uses
+// that server's certificate when own is true, and also when there is no client.pem, as is usual on a
+// server's machine. Otherwise it uses client.pem.
 func (p *Probe) loadCertificate(own bool) (*tls.Config, error) {
 	id := p.ID
 	if text := setting.Lookup("id"); text != "" && id == 0 {
@@ -152,7 +154,7 @@ func (p *Probe) loadCertificate(own bool) (*tls.Config, error) {
 		return nil, fmt.Errorf("cannot use the certificates in %s: %w; correct --certs or %s", p.certs, err, setting.Variable("certs"))
 	}
 	if id != 0 && own {
-		security.ServerName = certs.ServerName(id) // its certificate need not have the loopback address
+		security.ServerName = certs.ServerName(id) // the server's certificate need not list the loopback address
 	}
 	return security, nil
 }

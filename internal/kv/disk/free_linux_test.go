@@ -30,7 +30,7 @@ func TestUnitsOfStatfs(t *testing.T) {
 }
 
 func TestDirectoryThatCannotBeSynced(t *testing.T) {
-	supported, err := SyncDir("/proc") // its fsync says EINVAL
+	supported, err := SyncDir("/proc") // fsync on /proc returns EINVAL
 	require.NoError(t, err)
 	require.False(t, supported)
 

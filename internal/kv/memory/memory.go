@@ -1,5 +1,5 @@
 // Package memory finds out how much memory a server can use, and sets Go's memory limit accordingly.
-// Its one type is [Limit]. The programs of all engines use it.
+// Its one type is [Limit]. `raftkv serve` and the servers in the folder engines use it.
 package memory
 
 import (
@@ -25,8 +25,9 @@ const (
 	// unit.
 	minBytes = 64 << 20
 
-	// safeBytes is the least memory that holds the binary, its smallest budgets, and all copies of one
-	// request of the largest size. Below it the server logs a warning.
+	// safeBytes is the least memory that holds the binary, the server's buffers at their smallest
+	// limits (kvservice/budgets.go), and all copies of one request of the largest size. With less
+	// memory, the server logs a warning.
 	safeBytes = 128 << 20
 
 	// besideState is the memory that a server needs apart from its state: for requests, connections and
@@ -37,14 +38,15 @@ const (
 // Limit is how much memory a server can use.
 type Limit struct {
 	Bytes  uint64 // 0 means no limit
-	Source string // what sets it
+	Source string // where the limit comes from, such as "--memory" or "the cgroup"
 }
 
-// thousands matches a size whose commas separate thousands. humanize drops all commas, so it would
-// read 1,5GiB as 15GiB.
+// thousands matches a size whose commas separate thousands. Other commas must be refused: package
+// humanize drops all commas, so it would read 1,5GiB as 15GiB.
 var thousands = regexp.MustCompile(`^[1-9]\d{0,2}(,\d{3})+(\.\d+)?[^\d,.]*$`)
 
-// Choose returns the limit for a value of the flag --memory. "" means that of the system.
+// Choose returns the limit for a value of the flag --memory. For "", it returns the limit from
+// [OfSystem].
 func Choose(flag string) (Limit, error) {
 	if flag == "" {
 		return OfSystem(), nil
@@ -61,7 +63,7 @@ func Choose(flag string) (Limit, error) {
 // OfSystem returns the lowest limit that the machine, a container or the shell sets. GOMEMLIMIT does
 // not count, because it is a soft limit: a process that needs more keeps running.
 func OfSystem() Limit {
-	machine, _ := memlimit.FromSystem() // both are 0 after an error
+	machine, _ := memlimit.FromSystem() // after an error, either call returns 0, which means no limit
 	container, _ := memlimit.FromCgroup()
 	return lowest(append([]Limit{{machine, "the machine"}, {container, "the cgroup"}}, processLimits()...))
 }

@@ -46,18 +46,19 @@ const (
 	idleThreads = 7
 )
 
-// process is what a process has mapped, in bytes.
+// process describes the memory mappings and the threads of a process. The sizes are in bytes.
 type process struct {
 	data, addresses uint64 // what ulimit -d and ulimit -v count
 	ofGo            uint64 // what Go's memory limit counts
 	threads, cpus   uint64
-	stack           uint64 // of each thread; 0 without cgo, because then Go counts the stacks
+	stack           uint64 // the stack size of each thread; 0 without cgo, because then ofGo includes the stacks
 }
 
 // limits returns how much memory ulimit -d and ulimit -v leave for Go. Both count all mappings, whether
-// or not they are ever used (setrlimit(2)). So limits subtracts the runtime's tables and, with cgo, the
-// whole stack of each thread, including threads that will start later. It also holds back a quarter of
-// the rest for the gaps in the heap: Go returns their memory to the system, but keeps them mapped.
+// or not they are ever used (setrlimit(2)). So this method subtracts the mappings that Go's memory
+// limit does not count, such as the runtime's tables, and, with cgo, the whole stack of each thread,
+// including threads that will start later. It also holds back a quarter of the rest for the gaps in the
+// heap: Go returns their memory to the system, but keeps them mapped.
 func (p process) limits(data, addresses uint64) []Limit {
 	toCome := max(p.cpus+idleThreads, p.threads) - p.threads
 	left := func(limit, mapped, perThread uint64) uint64 {
@@ -65,7 +66,7 @@ func (p process) limits(data, addresses uint64) []Limit {
 			return 0
 		}
 		beside := mapped - min(mapped, p.ofGo) + toCome*perThread
-		return max((limit-min(limit, beside))/4*3, min(limit, minBytes)) // a server that starts at all gets the smallest budgets
+		return max((limit-min(limit, beside))/4*3, min(limit, minBytes)) // at least minBytes, if the ulimit itself is that high
 	}
 	perThread := p.stack
 	if p.stack > 0 {
@@ -87,7 +88,7 @@ func usesCgo() bool {
 	return !ok || slices.Contains(info.Settings, debug.BuildSetting{Key: "CGO_ENABLED", Value: "1"})
 }
 
-// statusNumber returns a number of /proc/self/status, or 0.
+// statusNumber returns the number in the named line of /proc/self/status, or 0 if there is none.
 func statusNumber(root fs.FS, name string) uint64 {
 	n, _ := strconv.ParseUint(strings.TrimSuffix(lineAfter(root, "proc/self/status", name+":"), " kB"), 10, 64)
 	return n
@@ -107,7 +108,8 @@ func cgroupHigh(root fs.FS) (low uint64) {
 	}
 }
 
-// lineAfter returns the rest of the first line of a file that begins with prefix, or "".
+// lineAfter finds the first line of a file that begins with prefix, and returns the rest of that line.
+// It returns "" if there is no such line.
 func lineAfter(root fs.FS, file, prefix string) string {
 	text, _ := fs.ReadFile(root, file)
 	for line := range strings.Lines(string(text)) {

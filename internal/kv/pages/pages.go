@@ -27,15 +27,15 @@ type Command struct {
 	Program string
 	Args    []string // without quotes and redirections
 
-	Bare   bool // the reader needs the program in the PATH
-	Inline bool // it is in running text or in a table, where it may only name the command
+	Bare   bool // the page names the program without a path, so the program must be in the PATH
+	Inline bool // the command is inline code, where a page can mention it without its arguments
 }
 
 func (c Command) String() string {
 	return fmt.Sprintf("%s:%d: %s", c.Page, c.Line, strings.Join(append([]string{c.Program}, c.Args...), " "))
 }
 
-// Commands returns the commands of all pages, each page's in their order.
+// Commands returns the commands of all pages, in the order in which they appear in each page.
 func Commands(repository fs.FS) (all []Command, err error) {
 	err = fs.WalkDir(repository, ".", func(page string, e fs.DirEntry, err error) error {
 		switch {

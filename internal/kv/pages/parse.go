@@ -10,9 +10,10 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Parse parses c as the program would, but runs nothing. It returns the subcommand with its flags set,
-// so program must not have been used before. A placeholder is accepted for any value. An inline command
-// can leave out its arguments, or the value of a flag.
+// Parse parses c with the command tree of raftkv or raftlab, but runs nothing. It returns the
+// subcommand with its flags set. Because that changes the tree, each call needs a new tree in the
+// parameter program. A placeholder (see [Placeholder]) is accepted for any value. An inline command can
+// leave out its arguments, or the value of a flag.
 func (c Command) Parse(program *cobra.Command) (*cobra.Command, error) {
 	program.InitDefaultHelpCmd()
 	program.InitDefaultCompletionCmd()

@@ -26,7 +26,8 @@ func Placeholder(word string) bool { return toFillIn.MatchString(word) }
 // a file.
 var notCommands = regexp.MustCompile(`^(raftkv|raftlab|go) \d|^raftkv [a-z ]+, format \d`)
 
-// callsIn returns our commands in a line of the shell.
+// callsIn returns the calls of raftkv, raftlab, go, make and the scripts in .ci that a shell line
+// contains.
 func callsIn(line string) (calls []Command) {
 	if notCommands.MatchString(line) {
 		return nil
@@ -47,7 +48,8 @@ func callsIn(line string) (calls []Command) {
 	return calls
 }
 
-// more stands for arguments that the page leaves out, or that come from xargs or from the environment.
+// The constant more stands for arguments that the page leaves out, or that come from xargs or from the
+// environment.
 const more = "…"
 
 // beforeACommand lists the shell words that are followed by a command.

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Commands returns a line for c, for each command below it, and for each of their aliases and
-// flags. Hidden ones count, too.
+// Commands returns a line for c, for each of its subcommands at any depth, and for each of their
+// aliases and flags. Hidden commands and flags are included.
 func Commands(c *cobra.Command) []string {
 	path := c.CommandPath()
 	lines := []string{path}

@@ -14,9 +14,10 @@ import (
 
 var add = flag.Bool("promise", false, "add what is new to the lists in internal/promised")
 
-// Keep fails the test if the list in file has a line that is missing from today, the list for the
-// current code. New lines in today are allowed, and with the flag -promise Keep adds them to the file.
-// It never removes a line.
+// Keep compares the promised list in a file with the parameter today, which is the same list for the
+// current code. It fails the test if a promised line is missing from the current list. New lines in the
+// current list are allowed, and with the flag -promise Keep adds them to the file. It never removes a
+// line from the file.
 func Keep(t *testing.T, file string, today []string) {
 	t.Helper()
 	promised := Read(t, file)
@@ -50,8 +51,8 @@ func Read(t *testing.T, file string) (lines []string) {
 	return lines
 }
 
-// similar returns the lines of today that have the same name as line, for the failure message. The name
-// is the text before the colon.
+// similar returns, for the failure message, the lines of the current list that have the same name as
+// the given line. The name is the text before the colon.
 func similar(today []string, line string) (text string) {
 	name, _, _ := strings.Cut(line, ": ")
 	for _, other := range today {

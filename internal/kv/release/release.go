@@ -1,4 +1,4 @@
-// Package release says which release of raftkv a program is.
+// Package release says which release of raftkv a binary was built from.
 package release
 
 import (
@@ -9,7 +9,7 @@ import (
 )
 
 // Number is the number of this release, and the first row of the table in CHANGELOG.md. It is a
-// constant, so that a program knows it however it was built.
+// constant, so that a binary knows its release however it was built.
 const Number = "0.5"
 
 // Line returns what a program prints for --version, such as "raftkv 0.5 go1.26.0 linux/amd64".

@@ -11,7 +11,8 @@ const (
 	// workShare limits the watches to 1/workShare of the time of one processor.
 	workShare = 50
 
-	// burst is how far Table.paidUntil can be in the future before any watch pauses.
+	// burst is how far Table.paidUntil can be in the future before any watch pauses. It lets the
+	// watches exceed their share for a short time.
 	burst = time.Second
 
 	// maxPause caps a pause, so that each client gets a new state about once a second, even if the
@@ -46,7 +47,7 @@ func (s *state) cost() time.Duration {
 //
 //   - A watch whose keys had already changed when its request arrived. Its client is behind, and skips
 //     states anyway.
-//   - A watch that was woken although its answer has stayed the same.
+//   - A watch that a write has woken, although the keys and values in its answer have not changed.
 //
 // So a client that keeps up gets each change at once.
 func (t *Table) Pace(w *Watch, now time.Duration) (pause time.Duration) {

@@ -18,7 +18,7 @@ type watcher struct {
 	lag     time.Duration // from an answer to the next request
 	watch   *Watch
 	woken   bool
-	next    time.Duration // the end of its pause
+	next    time.Duration // when the watcher takes its next step, after a pause or a lag
 	answers []time.Duration
 	looks   int
 }
@@ -54,7 +54,8 @@ func (c *watcher) run(s *server, now time.Duration) {
 
 const writeEvery, busyFor = 10 * time.Millisecond, 6 * time.Second
 
-// busy writes to the last of 500 keys, again and again. The key "quiet" changes once, at the end.
+// The function busy runs the watchers while it writes to the last of 500 keys, again and again. The key
+// "quiet" changes once, at the end.
 func busy(t *testing.T, watchers []*watcher) {
 	s := newServer(t)
 	for i := range 500 {
@@ -93,7 +94,8 @@ func TestManyWatchersSkipStatesButGetOneEachSecond(t *testing.T) {
 	require.Equal(t, []time.Duration{0, busyFor}, quiet.answers, "the others do not delay it")
 }
 
-// These watchers get no answer, but each write wakes them.
+// Each write wakes these watchers. But the written key is beyond their Limit, so they get no new
+// answer.
 func TestWatchersThatWakeInVainArePaced(t *testing.T) {
 	many := watchersOf(100, api.WatchRequest{Prefix: new("k/"), Limit: 400})
 	busy(t, many)

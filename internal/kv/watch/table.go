@@ -7,10 +7,10 @@ import (
 	"raftkv/kvservice/store"
 )
 
-// Table has the watches of one server. The zero value is empty. All its methods need the lock of
-// the state.
+// Table has the watches of one server. The zero value is empty. The caller of each method must hold the
+// lock that guards the store.
 type Table struct {
-	all      []*Watch // in the order in which they came
+	all      []*Watch // in the order in which they were added
 	byTarget map[target][]*Watch
 
 	// The lengths of the watched prefixes, sorted, and the number of watches with each length. To find
@@ -19,8 +19,8 @@ type Table struct {
 	lengths    []int
 	withLength map[int]int
 
-	// last is the state that the most recent Look has taken. One write often wakes many watches of the
-	// same keys. They share this state, so it is read and hashed only once.
+	// The state of the watched keys that the most recent Look has taken from the store. One write often
+	// wakes many watches of the same keys. They share this state, so it is read and hashed only once.
 	last *state
 
 	// paidUntil is the time until which the watches have used up their share of the processor. Work of
@@ -84,7 +84,8 @@ func (t *Table) countLength(of target, change int) {
 	}
 }
 
-// Changed wakes the watches of the keys that an entry has written, deleted or let expire.
+// Changed wakes the watches that cover one of the keys. Call it with the keys that a log entry has
+// written, deleted or made expire.
 func (t *Table) Changed(keys []string) {
 	if len(t.all) == 0 {
 		return

@@ -1,12 +1,12 @@
-// Package watch decides what a watch does: a linearizable read that waits until its answer
-// differs from the one that the client has. There are two types:
+// Package watch decides the steps of a watch request. A watch is a linearizable read that waits until
+// its answer differs from the answer that the client already has. There are two types:
 //
 //   - [Watch] is one request. Its [Step] says what the caller must do next.
 //   - [Table] has the watches of a server, and wakes those whose keys have changed.
 //     It also paces them, so that they leave time for the writes.
 //
-// Like package replica, it has no lock, goroutine, channel or clock. Package kvservice adds
-// them, and the simulator runs the same steps in virtual time.
+// Like package replica, this package has no lock, goroutine, channel or clock. Package kvservice adds
+// those, and the simulator runs the same steps in virtual time.
 package watch
 
 import (
@@ -29,11 +29,11 @@ type Step int
 
 // The steps. A watch begins with Confirm and ends with Answer.
 const (
-	// Confirm: make a linearizable read (replica.Replica.Read), and call Watch.Confirmed. If
-	// the read is refused, that is the answer.
+	// Confirm: make a linearizable read (replica.Replica.Read), and call Watch.Confirmed. If the read
+	// is refused, send that refusal to the client.
 	Confirm Step = iota
 
-	// Look: call Table.Look, with the lock of the state held.
+	// Look: call Table.Look, while holding the lock that guards the store.
 	Look
 
 	// Compare: call Watch.Compare. It can take long, so the lock must not be held. Then call
@@ -57,9 +57,9 @@ type Watch struct {
 
 	step     Step
 	timeIsUp bool
-	seen     *state // from Look until the watch waits
+	seen     *state // the state that Look has taken; nil while the watch waits
 
-	cost time.Duration // of the last Compare; see pace.go
+	cost time.Duration // the estimated work of the last Compare; see pace.go
 
 	// Only the table uses these, with the lock held.
 	inTable bool
@@ -92,8 +92,9 @@ func (w *Watch) Step() Step { return w.step }
 // Confirm began.
 func (w *Watch) Confirmed() { w.step = Look }
 
-// Compare compares what Look has seen with what the client has. Watches can share that work,
-// so two calls for one table must not run at the same time.
+// Compare compares the state that Look has taken with the tag that the client has. Several watches can
+// share that state, and the first Compare computes its tag. So two calls of Compare for watches of the
+// same table must not run at the same time.
 func (w *Watch) Compare() {
 	w.seen.read()
 	w.cost = w.seen.cost()
@@ -104,16 +105,18 @@ func (w *Watch) Compare() {
 	w.step, w.seen = Wait, nil
 }
 
-// Woken ends the wait because the keys may have changed. The watch needs no new read index: the
-// state is committed, and is newer than the one that was confirmed.
+// Woken ends the wait because the keys may have changed. The watch need not go through Confirm again:
+// the store holds only committed writes, and its state is at least as new as the state that was
+// confirmed.
 func (w *Watch) Woken() { w.step = Look }
 
 // Postpone replaces the step Answer if the caller cannot send the answer yet, for example for lack of
 // memory. The watch drops the items that it has read, and its next step is Look.
 func (w *Watch) Postpone() { w.step, w.seen = Look, nil }
 
-// TimeIsUp ends a wait or a pause in which nothing has changed. A server that is cut off from the
-// cluster also sees no change, so the watch goes through Confirm again before it answers "unchanged".
+// TimeIsUp ends a wait or a pause because the time for the request is over. A server that is cut off
+// from the cluster sees no changes, so the watch goes through Confirm again before it answers
+// "unchanged".
 func (w *Watch) TimeIsUp() { w.step, w.timeIsUp = Confirm, true }
 
 // Response returns the answer: an *api.WatchResponse, or a refusal.
@@ -132,16 +135,16 @@ func (w *Watch) Response() api.Response {
 	}
 }
 
-// state is what the keys of a target held at one index.
+// state is what the keys of a target held at one log index.
 type state struct {
 	target target
 	limit  int
 	index  raft.Index
 
-	view     *store.View // for a prefix; nil after read
+	view     *store.View // a point-in-time view, only for a prefix; nil after the method read has run
 	items    []api.Item
 	tooLarge bool
-	tag      string // "" until it is read
+	tag      string // "" until the method read has run
 }
 
 // stateOf takes what a watch needs from the store: the item of a key, or a view for a prefix. It runs

@@ -12,7 +12,7 @@ import (
 	"raftkv/raft"
 )
 
-// server is a state with its watches.
+// server is a store with its table of watches.
 type server struct {
 	t *testing.T
 	Table
@@ -83,7 +83,7 @@ func TestTagTellsStatesApart(t *testing.T) {
 	}
 }
 
-// While watches come and go, a write wakes exactly those that cover its key.
+// While watches come and go, a write wakes exactly the watches that cover its key.
 func TestTableWakesTheRightWatches(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	texts := []string{"", "a", "b", "aa", "ab", "aab"}
