@@ -70,10 +70,12 @@ func (f *folderTest) printService(o anyraft.Outcome, raftFails bool, told map[st
 	}
 	f.clusters++
 	f.indent(fmt.Sprintf("%s: %s", o.Rule, o.Text), fmt.Sprintf("at %.3f s of seed %d, in a cluster of %d", o.Moment().Seconds(), o.Seed, o.Servers))
-	if story, steps := o.RequestStory(), o.Steps(false); !told[o.Rule] && story != nil {
+	story := o.RequestStory()
+	if !told[o.Rule] && story != nil {
 		f.indent(slices.Concat([]string{"", "The story of this call:"}, story, []string{""})...)
-	} else if !told[o.Rule] && !f.Trace {
-		f.indent(slices.Concat([]string{"", "The last steps:"}, steps[max(0, len(steps)-20):], []string{""})...)
+	}
+	if !told[o.Rule] && !f.Trace && (story == nil || o.HasPrints()) {
+		f.printLastSteps(o)
 	}
 	if o.Goroutines != "" && !told[o.Rule] {
 		f.indent(o.Goroutines)
