@@ -118,7 +118,7 @@ func explain(err error) (status int, text string) {
 			return http.StatusInternalServerError, "the store cannot debit this account; this request has charged nothing"
 		}
 	}
-	return http.StatusServiceUnavailable, "the outcome is unknown; repeat the request with the same key"
+	return http.StatusServiceUnavailable, "the outcome is unknown; retry the request with the same key"
 }
 
 // create returns the write that stores r, unless key exists.
