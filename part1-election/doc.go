@@ -1,7 +1,7 @@
 // Package raft, part 1: elections. The servers elect a leader. If the leader fails, they
 // elect another one.
 //
-// There are four types here. [ConsensusModule] is the algorithm. Its method Step takes an
+// There are four main types. [ConsensusModule] is the algorithm. Its method Step takes an
 // [Event] and returns [Effects]: what the server must do now. [Server] runs the module
 // with a network and a clock.
 //

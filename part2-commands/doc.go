@@ -1,7 +1,7 @@
 // Package raft, part 2: commands. The leader appends commands to its log and copies the
 // log to all servers. It works as long as a majority of the servers runs.
 //
-// There are four types here. [ConsensusModule] is the algorithm. Its method Step takes an
+// There are four main types. [ConsensusModule] is the algorithm. Its method Step takes an
 // [Event] and returns [Effects]: what the server must do now. [Server] runs the module
 // with a network and a clock, and sends committed entries to your program.
 //

@@ -1,7 +1,7 @@
 // Package raft, part 3: persistence. After a crash a server still has its term, its vote
 // and its log. The leader repairs a wrong log in few steps.
 //
-// There are four types here. [ConsensusModule] is the algorithm. Its method Step takes an
+// There are four main types. [ConsensusModule] is the algorithm. Its method Step takes an
 // [Event] and returns [Effects]: what the server must do now. [Server] runs the module
 // with a network, a disk and a clock, and sends committed entries to your program.
 //

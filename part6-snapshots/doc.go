@@ -2,7 +2,7 @@
 // of the state machine (log compaction). A follower that needs those entries gets the
 // snapshot. The folder kvservice has the service of part 5, which takes the snapshots.
 //
-// There are four types here. [ConsensusModule] is the algorithm. Its method Step takes an
+// There are four main types. [ConsensusModule] is the algorithm. Its method Step takes an
 // [Event] and returns [Effects]: what the server must do now. [Server] runs the module
 // with a network, a disk and a clock, and sends committed entries to your program.
 //

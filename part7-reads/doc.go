@@ -2,7 +2,7 @@
 // longer (pre-vote, quorum check). A get skips the log and is still linearizable (read
 // index). The folder kvservice has the service.
 //
-// There are four types here. [ConsensusModule] is the algorithm. Its method Step takes an
+// There are four main types. [ConsensusModule] is the algorithm. Its method Step takes an
 // [Event] and returns [Effects]: what the server must do now. [Server] runs the module
 // with a network, a disk and a clock, and sends committed entries to your program.
 //

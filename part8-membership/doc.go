@@ -1,7 +1,7 @@
 // Package raft, part 8: membership changes. Servers join and leave while the cluster works
 // (joint consensus). The folder kvservice has the service of part 7, which needs no change.
 //
-// There are four types here. [ConsensusModule] is the algorithm. Its method Step takes an
+// There are four main types. [ConsensusModule] is the algorithm. Its method Step takes an
 // [Event] and returns [Effects]: what the server must do now. [Server] runs the module
 // with a network, a disk and a clock, and sends committed entries to your program.
 //

@@ -9,7 +9,7 @@
 //		require.Greater(t, next.Status().Term, old.Status().Term)
 //	}
 //
-// There are four types here:
+// There are four main types:
 //
 //   - [Cluster] is the servers and the network between them.
 //   - [Server] is one of the servers.

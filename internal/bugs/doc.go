@@ -1,6 +1,6 @@
 // Package bugs plants famous bugs of Raft in the code and checks that the tests find them.
 //
-// There are four types here:
+// There are four main types:
 //
 //   - [Bug] is one page of docs/zoo: a story, a patch, and the tests that find the bug.
 //   - [Change] is a patch without line numbers. [Files] are the files that it changes.

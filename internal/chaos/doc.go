@@ -1,7 +1,7 @@
 // Package chaos injects faults into a cluster of real processes, and checks the answers
 // that the clients got.
 //
-// There are three types here: a [Config] describes a run, a [Fault] is one kind of
+// There are three main types: a [Config] describes a run, a [Fault] is one kind of
 // failure, and a [Report] has the results.
 //
 // The simulator finds more bugs and can repeat them. But it cannot see what lies

@@ -1,7 +1,7 @@
 // Package invariant checks what Raft promises, after every step of a cluster: the five
 // properties of Figure 3 of the paper, and the rules that make them true.
 //
-// There are two types here. A [Checker] watches all servers of one cluster. The program that
+// There are two main types. A [Checker] watches all servers of one cluster. The program that
 // runs the cluster calls it after each step, each save and each applied entry. The first call
 // that finds a broken rule returns a [Violation]. The checker needs the whole run, because most
 // rules are about two servers or two moments: two leaders of one term can follow each other,

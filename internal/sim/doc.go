@@ -1,7 +1,7 @@
 // Package sim runs a whole cluster in virtual time: its servers, disks, network and
 // clients. One number, the seed, decides everything that happens.
 //
-// There are five types here: a [Config] says what to run, and a [Profile] in it how much
+// There are five main types: a [Config] says what to run, and a [Profile] in it how much
 // of the system takes part. [RunSeed] returns a [Report], with the [Failure] if something
 // went wrong. A [Decision] is one fault or one client call; package shrink repeats a run
 // with fewer of them.

@@ -1,7 +1,7 @@
 // Package load lets many clients call a store at the same time and measures what
 // they see. It stands behind `raftkv bench`, the benchmarks and the chaos tests.
 //
-// There are four types here. A [Plan] says how many clients call, how often and
+// There are four main types. A [Plan] says how many clients call, how often and
 // how long. [Run] carries out a plan with any function that makes a call. A
 // [Report] holds the result. A [Workload] is a ready mix of puts and gets through
 // package kvclient, and can check afterwards that no write was lost.

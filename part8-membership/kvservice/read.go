@@ -43,7 +43,7 @@ func (kvs *KVService) createReadSubscription(key string, index raft.Index) *read
 	defer kvs.mu.Unlock()
 	sub := &readSub{key: key, index: index, result: make(chan Result, 1)}
 	kvs.readSubs[sub] = true
-	kvs.answerReads() // if the entry is applied already, no further one may come
+	kvs.answerReads() // the index may be applied already, and perhaps no other entry will follow
 	return sub
 }
 

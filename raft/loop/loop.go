@@ -1,5 +1,5 @@
 // Package loop decides what a server does around its [raft.ConsensusModule]: which event
-// comes next, and when a timer is due. There are three types here:
+// comes next, and when a timer is due. There are three main types:
 //
 //   - [Loop] steps the module with all events that wait. This is a round.
 //   - [Waiting] has the events that have come since the last round.

@@ -2,7 +2,7 @@
 // and its log (Figure 2, "Persistent state on all servers"), and the snapshots
 // that replace the beginning of the log (§7).
 //
-// There are four types here. [Storage] is the interface. [MapStorage] keeps the
+// There are four main types. [Storage] is the interface. [MapStorage] keeps the
 // state in memory, for tests. [FileStorage] keeps it in a data directory and
 // survives a loss of power. [Identity] says to which server of which cluster that
 // directory belongs. docs/formats.md describes the files byte by byte.

@@ -2,7 +2,7 @@
 // linearizability (§8): one order of the operations explains all answers, and each
 // operation takes effect once, between its call and its answer.
 //
-// There are two types here. An [Operation] is one call and its answer. A [Violation]
+// There are two main types. An [Operation] is one call and its answer. A [Violation]
 // names the operations that do not fit.
 //
 // Package porcupine searches for the order. This package adds the model of the store

@@ -1,6 +1,6 @@
 // Package page is a cluster as a browser shows it.
 //
-// There are four types here: a [World] is the cluster at one moment, with each [Server] and
+// There are four main types: a [World] is the cluster at one moment, with each [Server] and
 // the messages between them. A [Line] says what has just happened. A [Frame] holds one World and
 // its Line. The demo and raftlab explore make frames, and the scripts in the folder files draw them.
 package page

@@ -2,7 +2,7 @@
 // power undoes any part of what was not synced. Writes and syncs fail, the disk
 // fills up, bits flip.
 //
-// There is one type here: [Disk] implements [storage.FS]. So the simulator runs
+// There is one main type: [Disk] implements [storage.FS]. So the simulator runs
 // the same storage code as a real server.
 //
 // All chance comes from the random generator given to [New]. The same calls with
