@@ -17,21 +17,22 @@ type action struct {
 	failed string // says that this command did nothing, such as "leadership has not moved"
 	later  string // what to do if the cluster is unavailable; "" means tryLater
 
-	// unknown returns the failure for an unknown outcome. It is nil if the request changes nothing, so
-	// that an unknown outcome only means that the cluster is unavailable.
+	// The function unknown returns the failure for a request whose outcome is unknown. The field is nil if
+	// the request changes nothing; then an unknown outcome only means that the cluster is unavailable.
 	unknown func(*kvclient.UnknownError) *failure
 
-	// refusal, if set, can describe a server's refusal in the command's own words. If it returns nil, the
-	// default message is used.
+	// The function refusal is optional. It describes a server's refusal in the command's own words. If it
+	// returns nil, the default message is used.
 	refusal func(*kvclient.StatusError) *failure
 
-	inSteps    bool // --timeout does not limit the whole call, because ask applies it to each step
+	inSteps    bool // the command applies --timeout to each of its steps, so call sets no overall timeout
 	eachServer bool // the command reports on each endpoint, so the endpoints need not belong to one cluster
 	silent     bool // print no warning while waiting, because the command itself reports unreachable servers
 }
 
 // repeatable returns the action of an idempotent change. An earlier command may have made the same change,
-// so the text in failed must only say that this command has not made it.
+// so the argument failed must only say that this command has not made it. The argument whether completes
+// the message for an unknown outcome, as in "whether the cluster was upgraded".
 func repeatable(failed, whether string) action {
 	return action{failed: failed, unknown: func(open *kvclient.UnknownError) *failure {
 		return unknown("unknown %s (%s); repeat the command", whether, reason(open.Err))
@@ -90,8 +91,9 @@ func (a action) failure(err error) *failure {
 	return unavailable("%s (%s); %s", a.failed, reason(err), cmp.Or(a.later, tryLater))
 }
 
-// stillUnknown returns the failure of a command that has sent nothing. If the command retries a write, an
-// earlier command may have applied that write, so the exit code must not promise that nothing was done.
+// stillUnknown returns the failure of a command that has ended with err before it sent anything. Usually
+// that is err itself. But if the command retries a write, an earlier command may have applied that write,
+// so the exit code must say "unknown" and not "nothing was done".
 func (f *clientFlags) stillUnknown(err error) error {
 	if f.repeats == "" {
 		return err

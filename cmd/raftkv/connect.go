@@ -18,8 +18,7 @@ const (
 	// noticeTimeout limits how long a command looks for a server before it says that there is none.
 	noticeTimeout = 700 * time.Millisecond
 
-	// surveyGrace is how much longer a command waits for the other endpoints after the first endpoint has
-	// answered.
+	// surveyGrace is the extra time that survey gives to the slower endpoints after the first answer.
 	surveyGrace = 100 * time.Millisecond
 
 	// waitingNotice is how often a command that has no result yet asks the servers for their status.

@@ -50,14 +50,16 @@ func refuseWhilePending(s *section) error {
 		"find out, or `raftkv session drop` to give it up", describe(*s.Pending))
 }
 
-// addExitZero adds the flag with which a scan ends with 0 although there are more keys.
+// addExitZero adds the flag that makes scan end with exit code 0 even if there are more keys than it has
+// printed.
 func addExitZero(cmd *cobra.Command, to *bool) {
 	hiddenBool(cmd, to, "exit-zero", "end with exit code 0 if there are more keys")
 }
 
 // sessionDropCommand is `raftkv session drop`.
 //
-// Deprecated: the next write gives up a pending one, and also makes the cluster refuse its copies.
+// Deprecated: any new write abandons the pending write. Once the new write is applied, the cluster also
+// refuses late copies of the abandoned write.
 func sessionDropCommand() *cobra.Command {
 	var f clientFlags
 	cmd := &cobra.Command{

@@ -66,7 +66,7 @@ func (f *clientFlags) export(cmd *cobra.Command, scan kvclient.Scan, file *newFi
 		out = file
 	}
 	meter := newMeter(cmd, "exported")
-	if isScreen(out) { // the lines show the progress
+	if isScreen(out) { // the exported lines already show the progress
 		meter.terminal = nil
 	}
 	return call(f, cmd, action{inSteps: true}, func(ctx context.Context, client *kvclient.KVClient) (keys int, err error) {

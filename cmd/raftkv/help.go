@@ -31,8 +31,9 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 // examples formats command lines for cobra.Command.Example.
 func examples(lines ...string) string { return "  " + strings.Join(lines, "\n  ") }
 
-// habits has advice for the commands and flags that users of etcdctl type out of habit. A key is the
-// command line up to the word that raftkv does not know, or a flag alone if the advice is for all commands.
+// habits has advice for the commands and flags that users of etcdctl type out of habit. The map's key is
+// the command line up to the word that raftkv does not know. If the advice applies to all commands, the
+// key is only the flag.
 var habits = map[string]string{
 	"raftkv endpoint":        "use `raftkv status`, `raftkv health` or `raftkv check`",
 	"raftkv lease":           "a TTL belongs to a key here: use `raftkv put KEY VALUE --ttl 10s` and `raftkv renew`",
@@ -70,7 +71,7 @@ const certsAdvice = "for TLS, use --certs DIR (see `raftkv cert --help`)"
 
 // usageAdvice says how to correct a command line that cobra has refused with err.
 func usageAdvice(cmd *cobra.Command, err error) string {
-	var word string // that cobra could not use
+	var word string // the flag or subcommand that cobra has refused
 	if missing, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		word = "--" + missing.GetSpecifiedName()
 	} else if empty, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {

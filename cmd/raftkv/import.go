@@ -119,7 +119,8 @@ func (i *importer) eachBatch(records *recordReader, verb string, do func([]numbe
 	}
 }
 
-// put writes one batch.
+// put writes one batch of keys. Without --overwrite, each put requires that its key is absent (IfVersion
+// 0).
 func (i *importer) put(ctx context.Context, client *kvclient.KVClient, puts []numberedPut) (first error) {
 	writes := make([]kvclient.Write, len(puts))
 	for n, put := range puts {
@@ -179,7 +180,7 @@ func (i *importer) compare(ctx context.Context, client *kvclient.KVClient, puts 
 		switch {
 		case result.KeyFound && result.Value == puts[n].Value:
 			i.same++
-		case !result.KeyFound && puts[n].TTLMillis != 0: // it has expired since the put
+		case !result.KeyFound && puts[n].TTLMillis != 0: // the existing key has expired since the put was refused
 			i.same++
 		default:
 			if i.differ++; i.differ == 1 {

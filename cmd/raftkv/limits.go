@@ -12,17 +12,17 @@ import (
 	"raftkv/kvclient"
 )
 
-// A write that is too large is refused before it is sent or stored in the session file. The command asks
-// the servers for their limits only if a write exceeds defaultLimits, because a Go program that embeds the
-// server can raise the limits.
+// A write that is too large is refused before it is sent or stored in the session file. A Go program that
+// embeds the server can raise the limits. So if a write exceeds defaultLimits, the command asks the
+// servers for their limits before it refuses the write.
 var defaultLimits = api.Limits{}.WithDefaults()
 
 // unreportedLimits are used for an older server that does not report its limits. They are so high that the
 // write is sent, and the server decides.
 var unreportedLimits = api.Limits{KeyBytes: 1 << 30, ValueBytes: 1 << 30, BodyBytes: 1 << 30}
 
-// withinLimits calls check with the default limits. If check finds something too large, it is
-// called again with the limits of the servers.
+// withinLimits calls the function check with the default limits. If that function reports that something
+// is too large, withinLimits calls it again with the limits of the servers.
 func (f *clientFlags) withinLimits(cmd *cobra.Command, check func(api.Limits) error) error {
 	err := check(defaultLimits)
 	if large, ok := errors.AsType[*failure](err); !ok || !large.tooLarge {

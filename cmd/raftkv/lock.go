@@ -101,7 +101,7 @@ func (f *clientFlags) takeLock(ctx context.Context, stderr io.Writer, client *kv
 	if err != nil {
 		return nil, err
 	}
-	if !held.KeyFound && (o.try || o.wait > 0) { // a free lock is taken however short --wait is
+	if !held.KeyFound && (o.try || o.wait > 0) { // take a free lock even if --wait is too short for a request
 		tryCtx, cancel := context.WithTimeout(ctx, max(f.timeout, o.wait))
 		defer cancel()
 		lock, err := client.TryLock(tryCtx, o.key, o.value, o.ttl)
@@ -161,8 +161,8 @@ func (f *clientFlags) undoPut(ctx context.Context, client *kvclient.KVClient, op
 // every other descendant that has not started a session of its own. If Ctrl-C ends the command,
 // raftkv frees the lock and then ends by SIGINT, so that the calling script ends too.
 func (f *clientFlags) runLocked(cmd *cobra.Command, client *kvclient.KVClient, lock *kvclient.Lock, o lockOptions, keyboard *ctrlC) error {
-	// Linux sends the signal of dieWithParent when the thread that started the child ends, not only when
-	// the process ends. So this goroutine must keep its thread.
+	// dieWithParent asks Linux to kill the child when its parent ends. For Linux, the parent is the thread
+	// that started the child, not the whole process. So this goroutine must keep its thread alive.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	child := exec.Command(o.command[0], o.command[1:]...)
@@ -175,7 +175,7 @@ func (f *clientFlags) runLocked(cmd *cobra.Command, client *kvclient.KVClient, l
 	defer lose(nil)
 	end, err := supervise(cmd.Context(), held, child, supervision{
 		afterSignal: f.timeout,
-		afterLoss:   o.ttl / 6, // the lock counts as lost while a third of its TTL is left
+		afterLoss:   o.ttl / 6, // half of the time that is left: kvclient reports a loss a third of the TTL before expiry
 		stderr:      cmd.ErrOrStderr(),
 		keyboard:    keyboard,
 		stillHeld: func() bool {
@@ -219,7 +219,8 @@ func (f *clientFlags) runLocked(cmd *cobra.Command, client *kvclient.KVClient, l
 	return nil
 }
 
-// supervision is what supervise needs to know about the lock.
+// supervision holds the settings of supervise, which runs the job: the command and the processes that it
+// starts.
 type supervision struct {
 	afterSignal, afterLoss time.Duration // how long the job can clean up after SIGTERM, before it gets SIGKILL
 	stillHeld              func() bool   // asks the cluster whether raftkv still holds the lock

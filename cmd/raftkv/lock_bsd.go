@@ -10,7 +10,7 @@ func dieWithParent(*syscall.SysProcAttr) {}
 // descendants finds no process on these systems, so the job is the command's process group.
 type descendants struct{}
 
-// adoptDescendants does nothing: init collects the orphans.
+// adoptDescendants does nothing: on these systems, an orphaned process of the job becomes a child of init.
 func adoptDescendants() descendants { return descendants{} }
 
 func (descendants) visible() bool { return false }

@@ -11,10 +11,12 @@ import (
 // dieWithParent makes the kernel kill the child if raftkv is killed, because then the lock expires.
 func dieWithParent(attributes *syscall.SysProcAttr) { attributes.Pdeathsig = syscall.SIGKILL }
 
-// descendants finds the processes of the job in /proc.
+// descendants finds the processes of the job in /proc. The job is the command of raftkv lock and the
+// processes that it starts.
 type descendants struct {
-	// foreign has the process groups that are not the job's: raftkv's own, and those of children
-	// that it has inherited, as from `raftkv lock … > >(tee log)`. It is nil without a usable /proc.
+	// The set foreign has the process groups that do not belong to the job: raftkv's own group, and the
+	// groups of children that raftkv has inherited from the shell, such as tee in `raftkv lock … > >(tee
+	// log)`. The set is nil if there is no usable /proc.
 	foreign map[int]bool
 }
 
@@ -35,8 +37,9 @@ func adoptDescendants() descendants {
 
 func (d descendants) visible() bool { return d.foreign != nil }
 
-// outside lists the processes of the job that are not in the given process group. A process in
-// another session is a daemon, and not part of the job.
+// outside lists the processes of the job that are not in the given process group. It leaves out a process
+// that has started its own Unix session (setsid), because such a process is a daemon and not part of the
+// job.
 func (d descendants) outside(group int) (found []descendant) {
 	session, err := unix.Getsid(0)
 	if err != nil || !d.visible() {
@@ -73,19 +76,20 @@ type descendant struct {
 	started uint64
 }
 
-// signal opens the process before it checks the start time. Since Linux 5.3 the handle is a pidfd,
-// so the signal cannot reach a process that gets the ID after the check.
+// signal sends s to the process, unless another process has got its ID. It opens a handle to the process
+// before it checks the start time. Since Linux 5.3 the handle is a pidfd, so the signal cannot reach a
+// process that gets the ID after the check.
 func (d descendant) signal(s syscall.Signal) {
 	handle, err := os.FindProcess(d.pid)
 	if err != nil {
 		return
 	}
-	defer func() { _ = handle.Release() }() // nothing was written
+	defer func() { _ = handle.Release() }() // an error here loses no data
 	p, err := procfs.NewProc(d.pid)
 	if err != nil {
 		return
 	}
 	if stat, err := p.Stat(); err == nil && stat.Starttime == d.started {
-		_ = handle.Signal(s) // it can have ended, or belong to another user
+		_ = handle.Signal(s) // this fails if the process has ended or belongs to another user
 	}
 }

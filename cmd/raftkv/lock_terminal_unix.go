@@ -14,8 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// tty is the descriptor of the controlling terminal, or -1. One process group at a time can
-// read from it. raftkv passes it between its own group and the job, as a shell does.
+// tty is the file descriptor of the controlling terminal, or -1 if there is no terminal. Only one process
+// group at a time can read from the terminal. As a shell does, raftkv passes the terminal between its own
+// group and the job, which is the command of raftkv lock and the processes that it starts.
 type tty int
 
 func openTTY() tty {
@@ -26,7 +27,7 @@ func openTTY() tty {
 	return tty(fd)
 }
 
-func (t tty) close() { _ = unix.Close(int(t)) } // nothing was written
+func (t tty) close() { _ = unix.Close(int(t)) } // an error here loses no data
 
 func (t tty) belongsTo(group int) bool {
 	owner, err := unix.IoctlGetInt(int(t), unix.TIOCGPGRP)
@@ -48,7 +49,7 @@ func (t tty) isFor(child *exec.Cmd) bool {
 func (j *job) giveTerminal(group int) {
 	signal.Ignore(syscall.SIGTTOU) // otherwise the ioctl fails while raftkv is in the background
 	defer signal.Notify(j.pauses, syscall.SIGTTOU)
-	_ = unix.IoctlSetPointerInt(int(j.terminal), unix.TIOCSPGRP, group) // the terminal can be closed
+	_ = unix.IoctlSetPointerInt(int(j.terminal), unix.TIOCSPGRP, group) // this fails if the terminal has been closed
 }
 
 // takeTerminal takes the terminal back, and reports whether the job had it.
@@ -71,7 +72,7 @@ func (j *job) commandStopped(by syscall.Signal) {
 		j.giveTerminal(j.group)
 		j.signal(syscall.SIGCONT)
 	case asks || j.terminal.belongsTo(j.group):
-		_ = syscall.Kill(0, syscall.SIGTSTP) // leads to pause
+		_ = syscall.Kill(0, syscall.SIGTSTP) // raftkv receives this signal too, and handles it in pause
 	}
 }
 
@@ -111,8 +112,8 @@ func drain(c <-chan os.Signal) {
 	}
 }
 
-// ctrlC passes Ctrl-C on to the script that has called raftkv. Bash ends a script only if it has
-// got SIGINT itself, and the program that it waits for has ended by that signal too.
+// ctrlC passes Ctrl-C on to the script that has called raftkv. Bash ends a script only if both of these
+// are true: bash itself has received SIGINT, and the program that it waits for has been ended by SIGINT.
 type ctrlC struct {
 	interrupts chan os.Signal // SIGINTs that raftkv itself receives
 	wentToJob  bool           // the command had the terminal and has ended by SIGINT
@@ -145,5 +146,5 @@ func (c *ctrlC) passOn(stderr io.Writer, err error) {
 	signal.Reset(syscall.SIGINT)
 	_ = syscall.Kill(target, syscall.SIGINT) // cannot fail
 	time.Sleep(time.Second)                  // another thread may handle the signal, a moment later
-	os.Exit(128 + int(syscall.SIGINT))       // raftkv was started with SIGINT ignored
+	os.Exit(128 + int(syscall.SIGINT))       // reached only if raftkv was started with SIGINT ignored
 }

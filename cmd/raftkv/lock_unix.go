@@ -25,7 +25,7 @@ const killPolls = int(time.Second / jobPoll)
 // descendants in other groups that the system lets raftkv find.
 type job struct {
 	supervision
-	group      int  // also the process ID of the command
+	group      int  // the ID of the command's process group, and also of the command's process
 	groupEnded bool // once true, the group must get no signal, because the system can reuse its number
 	others     descendants
 	terminal   tty
@@ -37,9 +37,11 @@ type job struct {
 	killAt time.Time          // zero until the job is asked to stop
 }
 
-// supervise runs child until its whole job has ended. When interrupt or held ends, it asks the job
-// to stop, and later kills it. It reaps every child of this process, so nothing else in the
-// process may wait for one.
+// supervise runs child until its whole job has ended. The context interrupt ends when raftkv is told to
+// stop, and the context held ends when the lock may be lost. In both cases supervise asks the job to stop,
+// and later kills it.
+//
+// supervise reaps every child of this process, so no other code in the process may wait for a child.
 func supervise(interrupt, held context.Context, child *exec.Cmd, s supervision) (ending, error) {
 	j := &job{
 		supervision: s, terminal: openTTY(),
@@ -130,9 +132,9 @@ func (j *job) follow(interrupted, lost <-chan struct{}, fatal <-chan os.Signal) 
 	return kills > killPolls
 }
 
-// reap collects every child that has ended, and reports whether the command was among them. An
-// adopted orphan that stayed a zombie would look alive to a script that waits for it. reap also
-// handles the stops of the command, which [exec.Cmd.Wait] does not see.
+// reap collects the exit status of every child that has ended, and reports whether the command was among
+// them. It collects adopted orphans too, because a zombie would look alive to a script that waits for it
+// to end. reap also notices when the command is suspended, which [exec.Cmd.Wait] does not report.
 func (j *job) reap() (commandEnded bool) {
 	for {
 		var status syscall.WaitStatus

@@ -8,14 +8,15 @@ import (
 	"time"
 )
 
-// supervise runs child until it has ended, and kills it when interrupt or held ends. Windows has no
-// signal that asks it to stop.
+// supervise runs child until it has ended. It kills child when raftkv is told to stop (the context
+// interrupt ends) or when the lock may be lost (the context held ends). There is no grace period, because
+// Windows has no signal that asks a process to stop.
 func supervise(interrupt, held context.Context, child *exec.Cmd, _ supervision) (ending, error) {
 	child.WaitDelay = time.Second
 	if err := child.Start(); err != nil {
 		return ending{}, err
 	}
-	kill := func() { _ = child.Process.Kill() } // the only error is that it has ended
+	kill := func() { _ = child.Process.Kill() } // this fails only if the child has already ended
 	defer context.AfterFunc(interrupt, kill)()
 	cancelKill := context.AfterFunc(held, kill)
 	err := child.Wait()

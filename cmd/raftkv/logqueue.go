@@ -27,8 +27,9 @@ type logQueue struct {
 	closed  bool
 }
 
-// queued returns a writer that never blocks on another program, and a function that writes the lines that
-// are still queued. A regular file gets no queue, so that it contains the last lines after a crash.
+// queued wraps out in a writer that never blocks on another program, and returns it with a function that
+// writes the lines that are still queued. raw is the stream underneath out. If raw is a regular file, it
+// gets no queue, so that the file contains the last lines after a crash.
 func queued(out, raw io.Writer, format daemon.LogFormat) (_ io.Writer, flush func()) {
 	if !canBlock(raw) {
 		return out, func() {}

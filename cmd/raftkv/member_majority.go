@@ -26,8 +26,8 @@ func addForce(cmd *cobra.Command) {
 		"change the voters even if no majority of them is alive afterwards; such a change cannot be undone")
 }
 
-// responds reports whether the leader considers a follower alive. A leader of an older release or of
-// another engine never sets Silent; then only the connection counts.
+// responds reports whether the leader considers a follower alive. A leader that runs an older release, or
+// another Raft implementation (see engines/), never sets m.Silent; then only the connection counts.
 func responds(m api.Member) bool { return m.Connected && !m.Silent }
 
 // confirmedMembers returns the members as the leader sees them, and retries until a majority has confirmed

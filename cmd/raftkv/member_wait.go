@@ -16,8 +16,9 @@ const (
 	catchUpNote = time.Second            // the minimum time between two progress lines
 )
 
-// settle turns the servers in ids into voters as soon as they have the whole log, and removes the servers
-// in removed in the same step. It waits as long as the new servers make progress.
+// settle turns the servers in ids into voters as soon as they have the whole log. The same membership
+// change removes the servers that the argument removed lists. settle waits as long as the new servers make
+// progress.
 func (m *memberCall) settle(ctx context.Context, ids, removed []uint64) (*api.MembersResponse, error) {
 	seen := learners{}
 	var note string
@@ -59,13 +60,16 @@ type learners map[uint64]learner
 type learner struct {
 	match, received uint64
 	moved           time.Time // when match or received last changed
-	complete        time.Time // when it last had the leader's whole log
+	complete        time.Time // when the server last had the leader's whole log
 }
 
 // standStill records the members' progress at the given time, and returns the servers in ids that have
-// made no progress for longer than timeout. A server that has the whole log cannot make progress, so it is
-// returned only if no server makes progress and none is behind. A number that falls counts as progress
-// too, because a new leader or a newer snapshot starts counting at 0.
+// made no progress for longer than timeout. Progress is any change of a server's match index or of the
+// snapshot bytes that it has received. A decrease counts too, because a new leader or a newer snapshot
+// starts counting at 0.
+//
+// A server that has the whole log cannot make progress. So standStill returns such a server only if all
+// servers in ids have the whole log and none of them makes progress.
 func (l learners) standStill(at time.Time, now *api.MembersResponse, ids []uint64, timeout time.Duration) []uint64 {
 	leader := memberOf(now, now.Leader)
 	var still, behind []uint64

@@ -59,7 +59,8 @@ type recordReader struct {
 	line  int
 	dump  *dumpReader
 
-	// within calls its argument with the limits of the servers; see withinLimits.
+	// The function within runs a size check against the limits of the servers; see
+	// clientFlags.withinLimits.
 	within func(func(api.Limits) error) error
 }
 

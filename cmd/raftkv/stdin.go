@@ -9,8 +9,8 @@ import (
 	"raftkv/api"
 )
 
-// readInput reads standard input, up to the size limit of a request. Error messages call the input what,
-// such as "the value".
+// readInput reads standard input, up to the size limit of a request. The argument what names the input in
+// error messages, for example "the value".
 func (f *clientFlags) readInput(cmd *cobra.Command, what string) (input []byte, _ error) {
 	err := f.withinLimits(cmd, func(l api.Limits) error {
 		left := int64(l.BodyBytes-len(input)) + 1

@@ -50,14 +50,17 @@ func timeoutAdvice(err error) string {
 	return "with a longer --timeout if the link is slow (`raftkv status` shows the servers)"
 }
 
-// runStep calls do, which transfers the given number of keys. Several keys get one --timeout. For a
-// single key, runStep waits as long as the small request that probe sends gets an answer within each --timeout.
+// runStep calls the function do, which transfers the given number of keys. For several keys, the limit is
+// one --timeout. A single key can take longer: runStep calls probe, which sends a small request, again and
+// again, and keeps waiting as long as each probe is answered within --timeout. If the key is still not
+// transferred after --timeout plus three times maxRequestTime, the step ends with a slowLinkError.
 func runStep[R any](ctx context.Context, f *clientFlags, keys int, probe func(context.Context) error, do func(context.Context) (R, error)) (R, error) {
 	if keys > 1 {
 		return inTime(ctx, f, do)
 	}
-	// kvclient doubles the time for each attempt, so its first attempt with maxRequestTime ends after
-	// about twice that time. The first attempt at a later page of a scan can add a third.
+	// kvclient doubles its timeout with each attempt, up to maxRequestTime. So the first attempt that gets
+	// the full maxRequestTime ends about 2*maxRequestTime after the start. For a later page of a scan, the
+	// very first attempt can take another maxRequestTime.
 	ctx, stopTimer := context.WithTimeoutCause(ctx, f.timeout+3*maxRequestTime, slowLinkError{})
 	defer stopTimer()
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -66,7 +69,7 @@ func runStep[R any](ctx context.Context, f *clientFlags, keys int, probe func(co
 		for ctx.Err() == nil {
 			probeCtx, endProbe := context.WithTimeout(ctx, f.timeout)
 			select {
-			case <-time.After(f.timeout / 4): // on a fast link, do ends before the first probe
+			case <-time.After(f.timeout / 4): // on a fast link, the step ends before the first probe is due
 				if timedOut(probe(probeCtx)) {
 					cancel(context.DeadlineExceeded)
 				}
@@ -86,7 +89,7 @@ func discardUnsent(_ *kvclient.KVClient, transport *http.Transport) {
 	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
 		if tcp, ok := conn.(*net.TCPConn); ok {
-			_ = tcp.SetLinger(0) // without it, the import is only slower
+			_ = tcp.SetLinger(0) // if this fails, the import is only slower
 		}
 		return conn, err
 	}

@@ -15,9 +15,9 @@ import (
 
 var errInterrupted = errors.New("interrupted")
 
-// untilSignal returns the result of do. If ctx ends first, it waits a further grace period and then
-// returns errInterrupted. It is for work that a context cannot cancel, such as a read from a pipe; do then
-// keeps running until the process ends.
+// untilSignal calls the function do and returns its result. If ctx ends first, untilSignal waits a further
+// grace period and then returns errInterrupted. It is for work that a context cannot cancel, such as a
+// read from a pipe; that work then keeps running until the process ends.
 func untilSignal[R any](ctx context.Context, grace time.Duration, do func() (R, error)) (R, error) {
 	type ended struct {
 		result R
@@ -44,7 +44,8 @@ func untilSignal[R any](ctx context.Context, grace time.Duration, do func() (R, 
 // outputGrace is how long a command still waits for the reader of its output after a signal.
 const outputGrace = 500 * time.Millisecond
 
-// canBlock reports whether a write to w can wait for another program.
+// canBlock reports whether w is a pipe, a terminal or another file that is not regular. A read or a write
+// on such a file can wait for another program.
 func canBlock(w io.Writer) bool {
 	file, ok := w.(*os.File)
 	if !ok {

@@ -69,8 +69,8 @@ type carrier struct {
 	notes    []string
 }
 
-// move names the folder of the new module that gets the code of an earlier lab. Usually this is the new
-// lab's folder. But labs 4 and 5 import the Raft of lab 3, so that code stays in its own folder until
+// move says which folder of the new module gets the student's code of an earlier lab. Usually this is the
+// new lab's folder. But labs 4 and 5 import the Raft of lab 3, so that code stays in its own folder until
 // lab 6.
 type move struct {
 	from Lab
@@ -83,8 +83,8 @@ func (c *carrier) notef(format string, args ...any) {
 	c.notes = append(c.notes, fmt.Sprintf(format, args...))
 }
 
-// isStudents reports whether students write this declaration, that is, whether it is a hole in the new
-// lab or in an earlier lab.
+// isStudents reports whether students write this declaration, that is, whether it is a hole in the new lab
+// or in an earlier lab. A hole is a function whose body the skeleton leaves out.
 func (c *carrier) isStudents(d *decl) bool {
 	return slices.ContainsFunc(append(slices.Clone(c.earlier), c.lab), func(l Lab) bool {
 		return slices.ContainsFunc(l.drops, func(hole drop) bool { return d.is(hole.name) })
@@ -249,7 +249,7 @@ func (c *carrier) sortFiles() (mine, base module, err error) {
 	return mine, base, nil
 }
 
-// newPath returns where a file or package of the old module belongs in the new one.
+// newPath returns the path in the new module for a file or package of the old module.
 func (c *carrier) newPath(name string) string {
 	for _, m := range c.moves {
 		if m.to == m.from.Dir {
@@ -279,7 +279,7 @@ func (c *carrier) withNewImports(text []byte) []byte {
 }
 
 // fitsPackage reports whether a student's file has the same package name as our files in its new folder.
-// It also reports true if we have no files there.
+// It also reports true if we have no files there, or if the student's file has no valid package clause.
 func (c *carrier) fitsPackage(name string, text []byte) bool {
 	packageOf := func(text []byte) string {
 		file, _ := parser.ParseFile(token.NewFileSet(), "", text, parser.PackageClauseOnly)
@@ -291,7 +291,8 @@ func (c *carrier) fitsPackage(name string, text []byte) bool {
 	return true
 }
 
-// carryPackage merges the Go files of one folder into c.out.
+// carryPackage merges the Go files of one folder into c.out. base is our solution of the old lab, mine is
+// the student's code, and next is the skeleton of the new lab.
 func (c *carrier) carryPackage(base, mine, next module) error {
 	notes, err := renameCollisions(base, mine, next)
 	if err != nil {

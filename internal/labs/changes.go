@@ -22,10 +22,11 @@ type breakage struct {
 	why    string
 }
 
-// todo returns the prefix of the comment above a function that must change.
+// todo returns the prefix of the TODO comment that [Lab.Carry] writes above a function that the student
+// must change.
 func (l Lab) todo() string { return "TODO(" + l.Part + "): " }
 
-// ChangesFor returns the changes without which a check can fail.
+// ChangesFor returns the changes that the student must make so that the named check passes.
 func (l Lab) ChangesFor(check string) []Change {
 	return slices.DeleteFunc(slices.Clone(l.changes), func(c Change) bool { return !slices.Contains(c.Checks, check) })
 }
@@ -72,8 +73,9 @@ func eachDecl(files module, do func(file string, line int, d *decl)) {
 
 var compilerLine = regexp.MustCompile(`^(.+?):(\d+):\d+: (.*)`)
 
-// explain returns the reasons from cut.txt that match the compiler's messages. Each reason names a
-// change of this lab that breaks code from the previous lab.
+// explain returns explanations for the compiler's messages about a student's files. They come from the
+// lab's description, cut.txt. Each explanation names a change in this lab that breaks code from the
+// previous lab.
 func (l Lab) explain(files module, messages []string) (reasons []string) {
 	for _, message := range messages {
 		m := compilerLine.FindStringSubmatch(message)

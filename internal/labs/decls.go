@@ -26,7 +26,7 @@ type decl struct {
 	names  []string // "quorum" for a function or type, "log.matches" for a method
 	isFunc bool
 
-	lead string // blank lines and comments since the declaration before
+	lead string // the blank lines and comments between the previous declaration and the doc comment
 	doc  string
 	code string // includes a comment at the end of its last line
 }
@@ -124,8 +124,8 @@ func (p goPackage) find(names ...string) (*decl, string) {
 	return nil, ""
 }
 
-// is reports whether d is the function that cut.txt calls name. cut.txt can omit a method's receiver
-// type.
+// is reports whether d is the function with this name. The name is written as in a lab's description,
+// cut.txt, which can omit a method's receiver type.
 func (d *decl) is(name string) bool {
 	return d.isFunc && len(d.names) == 1 && (d.names[0] == name || strings.HasSuffix(d.names[0], "."+name))
 }
@@ -133,7 +133,8 @@ func (d *decl) is(name string) bool {
 // shortName returns the declared name without a receiver type.
 func (d *decl) shortName() string { return d.names[0][strings.Index(d.names[0], ".")+1:] }
 
-// isHole reports whether d is a function whose body is only the panic of the skeleton.
+// isHole reports whether d is a function that the student has not written yet: its body is only the
+// skeleton's panic("write me: …").
 func (d *decl) isHole() bool { return d.isFunc && holeCode.MatchString(d.code) }
 
 var holeCode = regexp.MustCompile(`^.*\{\s*panic\("write me: .*"\)\s*\}$`)
@@ -148,7 +149,7 @@ func (f *goFile) String() string {
 }
 
 // render returns the formatted file. It removes unused imports. If the code uses a package that the file
-// does not import, render copies the import from one of the files in ours.
+// does not import, render copies the import from the argument ours, which has our version of the package.
 func (f *goFile) render(name string, ours goPackage) ([]byte, error) {
 	text := f.String()
 	fset := token.NewFileSet()
@@ -194,7 +195,7 @@ func withImports(text string, headEnd int, positions *token.File, file *ast.File
 			firstIsOurs, lastIsOurs = isOurs(file.Imports[0].Path.Value), isOurs(file.Imports[n-1].Path.Value)
 		}
 	}
-	separator := map[bool]string{false: "\n", true: "\n\n"} // by whether a new group begins
+	separator := map[bool]string{false: "\n", true: "\n\n"} // the key is true if a new group of imports begins
 	for _, spec := range specs {
 		if isOurs(spec) {
 			firstIsOurs = firstIsOurs || block == ""

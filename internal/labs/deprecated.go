@@ -39,10 +39,10 @@ func outcomeFor88035eb(result Result, known bool) (Result, error) {
 `,
 }
 
-// completeOlder makes solutions that were written for release 88035eb compile. Our virtual.go calls the
-// function outcome, which that release's skeleton did not have. If the student's files lack it,
-// completeOlder adds a version of virtual.go that brings its own. files maps paths in the repository to
-// the student's texts.
+// completeOlder lets solutions that were written for release 88035eb compile. Our file virtual.go calls a
+// function named outcome, which that release's skeleton did not have. If the student's files lack the
+// function, completeOlder adds to them a version of virtual.go that contains a renamed copy of it. The
+// argument files maps paths in the repository to the student's texts.
 func (l Lab) completeOlder(files bugs.Files) error {
 	function, needed := outcomes[l.Part]
 	if !needed || declaresOutcome(files) {
@@ -54,8 +54,9 @@ func (l Lab) completeOlder(files bugs.Files) error {
 	return err
 }
 
-// declaresOutcome reports whether files declare a function outcome with two parameters and two results,
-// as ours has. A student of the old release can have used the name for something else.
+// declaresOutcome reports whether the files declare a function named outcome with two parameters and two
+// results, like our function. The name alone is not enough, because a student of the old release may have
+// used it for something else.
 func declaresOutcome(files bugs.Files) bool {
 	for name, text := range files {
 		file, err := parser.ParseFile(token.NewFileSet(), name, text, parser.SkipObjectResolution)
@@ -72,8 +73,9 @@ func declaresOutcome(files bugs.Files) bool {
 	return false
 }
 
-// Verify implements `raftlab skeleton --verify`. It checks that each hole of the skeleton contains only
-// its panic, that the skeleton compiles and gets no points, and that the solution gets all points.
+// Verify implements `raftlab skeleton --verify`. It checks that each function that the student must write
+// contains only a panic in the skeleton, that the skeleton compiles and gets no points, and that the
+// solution gets all points.
 func (l Lab) Verify(ctx context.Context) error {
 	dir, err := os.MkdirTemp("", "raftlab-")
 	if err != nil {

@@ -5,7 +5,8 @@ import (
 	"path"
 )
 
-// Given returns l.Files as the skeleton has them, with their holes.
+// Given returns the files that a student can change (l.Files) as they are handed out in the skeleton, that
+// is, without the bodies of the functions that the student must write.
 func (l Lab) Given() (map[string][]byte, error) {
 	m, _, err := l.skeleton(nil)
 	if err != nil {

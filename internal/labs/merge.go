@@ -11,8 +11,10 @@ import (
 // The functions in this file do a three-way merge of one declaration. base is our version in the old
 // lab, next is our version in the new lab, and mine is the student's version in the old lab.
 
-// mergeCode applies our change from base to next to the student's version. ok is false if the
-// student has changed the same lines.
+// mergeCode applies our change from base to next to the student's version. If the student has changed the
+// same lines, the merge still succeeds in two cases: if we have changed only comments, it keeps the
+// student's version, and if the declaration is a struct, it adds our new fields. Otherwise it returns the
+// student's version and false.
 func mergeCode(base, mine, next string) (merged string, ok bool) {
 	base, next = withNamesOf(mine, base, base), withNamesOf(mine, base, next)
 	lines := strings.Split(base, "\n")
@@ -141,8 +143,8 @@ func structOf(code string) (snippet, *ast.FieldList) {
 	return s, nil
 }
 
-// withNewFields appends the fields that next adds to base to the student's struct. ok is false if the
-// declaration is not a struct.
+// withNewFields finds the fields that the struct has in next but not in base, and appends them to the
+// student's struct. It reports false if the declaration is not a struct.
 func withNewFields(base, mine, next string) (merged string, ok bool) {
 	_, old := structOf(base)
 	m, theirs := structOf(mine)
@@ -198,9 +200,9 @@ func funcOf(code string) (snippet, *ast.FuncDecl) {
 	return s, f
 }
 
-// withNamesOf renames the receiver and the parameters in code, which is one of our versions, in the same
-// way as the student has renamed them from base to mine. Otherwise a renamed receiver would conflict
-// with every change of ours.
+// withNamesOf returns the argument code, which is one of our versions of a function, with the receiver and
+// the parameters renamed as the student has renamed them from base to mine. Otherwise a renamed receiver
+// would conflict with every change that we have made.
 func withNamesOf(mine, base, code string) string {
 	_, m := funcOf(mine)
 	_, b := funcOf(base)

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// readme returns the README of a skeleton. files maps each hole to the name of its file.
+// readme returns the README of a skeleton. The argument files maps each hole (a function that the student
+// must write) to the name of its file.
 func (l Lab) readme(files map[string]string) []byte {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# Your %s: %s\n\nWrite these functions in `%s/`. Each says what it must do, and names its rule if the paper has one:\n\n", l.Part, l.Work, l.Dir)
@@ -70,7 +71,8 @@ func (c *carrier) readme() []byte {
 	return []byte(b.String() + "\n## Commands\n" + l.instructions())
 }
 
-// find returns the student's version of a function in cut.txt, and its file. It returns nil if there is none.
+// find returns the student's version of a function, and its file. The function is named as in the lab's
+// description, cut.txt. find returns nil if the student's code has no such function.
 func (c *carrier) find(function string) (mine *decl, file string) {
 	for _, u := range c.upgrades {
 		for _, f := range u.next {

@@ -67,9 +67,10 @@ func (c typedPackage) names() (all []string) {
 	return all
 }
 
-// renameCollisions renames each declaration in mine that the student has added under a name that the
-// next lab also introduces: majority becomes majorityMine, at every use. base and next are all our files
-// of the package in the old and the new lab. It returns a note for each renamed name.
+// renameCollisions renames each declaration that the student has added under a name that the next lab also
+// introduces: majority becomes majorityMine, at every use. mine has the student's files, which are changed
+// in place. base and next are all our files of the package in the old and the new lab. The result has a
+// note for each renamed name.
 func renameCollisions(base, mine, next module) (notes []string, err error) {
 	whole := maps.Clone(base)
 	maps.Copy(whole, mine)

@@ -15,7 +15,9 @@ import (
 //   - Any other declaration gets our changes, merged with those of the student.
 //   - A declaration that we have removed is deleted. If the student has changed it, it stays as a comment.
 //
-// All three packages have only the files that a student can change, by their paths in the new module.
+// A hole is a function whose body the skeleton leaves out, and cut.txt is the lab's description. The
+// field base is our solution of the old lab, mine is the student's code, and next is the skeleton of the
+// new lab. All three have only the files that a student can change, by their paths in the new module.
 type upgrade struct {
 	*carrier
 	base, mine, next goPackage
@@ -25,7 +27,8 @@ type upgrade struct {
 // merged. It must fit on one line, because Take searches for it.
 const mergeByHand = "This lab changes the same lines as you. Merge its version into yours:"
 
-// run applies the upgrade to u.mine. fixed holds our files of the package that students cannot change.
+// run applies the upgrade to u.mine. The argument fixed holds our files of the package that students
+// cannot change.
 func (u upgrade) run(fixed module) {
 	for _, file := range slices.Sorted(maps.Keys(u.base)) {
 		for _, base := range u.base[file].decls {
@@ -68,8 +71,9 @@ func (u upgrade) insert(file string, next *decl) {
 	f.decls = slices.Insert(f.decls, at, new(*next))
 }
 
-// restoreOne finds one of our declarations that the student has deleted but that the code refers to, and
-// inserts it. It reports whether it found one. The inserted code can refer to further declarations.
+// restoreOne finds a declaration of ours that the student has deleted although the code refers to it, and
+// inserts it. It reports whether it has inserted a declaration. The caller must then call it again,
+// because the inserted code can refer to further missing declarations.
 func (u upgrade) restoreOne(fixed module) bool {
 	var used []string
 	for _, f := range u.mine {
@@ -90,7 +94,8 @@ func (u upgrade) restoreOne(fixed module) bool {
 	return false
 }
 
-// update brings a declaration that exists in all three versions up to date, by changing mine.
+// update changes the student's version of a declaration (mine) for the new lab. base and next are our
+// versions in the old and the new lab.
 func (u upgrade) update(base, mine, next *decl) {
 	mine.doc = mergeDoc(base.doc, mine.doc, next.doc)
 	switch {

@@ -12,7 +12,7 @@ import (
 	"raftkv/internal/kv/setting"
 )
 
-// typedValue makes a value of package flag a setting.Value.
+// typedValue adapts a [flag.Value] to [setting.Value], by adding the method Type.
 type typedValue struct {
 	flag.Value
 	kind string
@@ -28,8 +28,8 @@ func (v typedValue) Set(text string) error {
 	return err
 }
 
-// printHelp prints text and the flags in the form of raftkv's help, as in --id N. Package flag would
-// print -id uint.
+// printHelp prints the given text, and then the flags in the form of raftkv's help, as in --id N. Package
+// flag would print -id uint.
 func printHelp(flags *flag.FlagSet, text string) {
 	out := flags.Output()
 	fmt.Fprintf(out, "%s\n\nFlags:\n", text)
@@ -43,8 +43,8 @@ func printHelp(flags *flag.FlagSet, text string) {
 	})
 }
 
-// asTyped makes the flags parse their values as raftkv does, until restore is called. Their help begins
-// with text.
+// asTyped makes the flags parse their values as raftkv does (see [setting.AsTyped]), until the caller
+// calls restore. It also sets the help of the flag set, which begins with the given text.
 func asTyped(flags *flag.FlagSet, text string) (restore func()) {
 	own := map[*flag.Flag]flag.Value{}
 	flags.VisitAll(func(f *flag.Flag) {
@@ -58,13 +58,14 @@ func asTyped(flags *flag.FlagSet, text string) (restore func()) {
 		}
 	}
 	flags.Usage = func() {
-		restore() // flag.UnquoteUsage knows the kind only of the values of package flag
+		restore() // flag.UnquoteUsage can name a value's type only if the value is not wrapped
 		printHelp(flags, text)
 	}
 	return restore
 }
 
-// readFlags reads the arguments of serve, and then the variables of the other flags.
+// readFlags parses the arguments of serve. It then sets the flags that are not among the arguments from
+// their RAFTKV_… environment variables.
 func readFlags(args []string) (setting.Variables, error) {
 	defer asTyped(flag.CommandLine, "Serve runs one server until SIGINT or SIGTERM.\n\n"+daemon.VariablesHelp)()
 	if err := flag.CommandLine.Parse(args); err != nil {

@@ -6,7 +6,8 @@ import (
 	"raftkv/once"
 )
 
-// maxSkew is how far the clocks of two gateways are allowed to differ while etcd answers quickly.
+// maxSkew is how far the clocks of two gateways are allowed to differ while etcd answers quickly. A
+// gateway is one process of this program; all gateways share a log that is stored in etcd.
 const maxSkew = time.Second
 
 // slowFor is how long a gateway remembers its slowest call. It cannot use just the last call, because etcd
@@ -18,7 +19,7 @@ var slowFor = 10 * time.Second
 // monotonic clock, in milliseconds.
 type clock struct {
 	once.Clock
-	slowest   time.Duration // of the recent calls to etcd
+	slowest   time.Duration // the duration of the slowest recent call to etcd
 	slowestAt int64
 }
 

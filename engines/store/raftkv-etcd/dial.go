@@ -18,8 +18,8 @@ import (
 	"google.golang.org/grpc/codes"
 )
 
-// dial returns a client with the certificates and the user that etcdctl would take. It logs in with its
-// first call.
+// dial returns an etcd client. Like etcdctl, it takes the certificates and the user from the ETCDCTL_…
+// environment variables. The client logs in when it makes its first call.
 func dial(endpoints []string, more ...grpc.DialOption) (*clientv3.Client, error) {
 	user, password := os.Getenv("ETCDCTL_USER"), os.Getenv("ETCDCTL_PASSWORD")
 	if password == "" {
@@ -32,7 +32,7 @@ func dial(endpoints []string, more ...grpc.DialOption) (*clientv3.Client, error)
 		Endpoints: endpoints, DialTimeout: startTimeout, KeepAliveTime: 10 * time.Second, KeepAliveTimeout: callTimeout,
 		Secure: &clientv3.SecureConfig{
 			Cacert: os.Getenv("ETCDCTL_CACERT"), Cert: os.Getenv("ETCDCTL_CERT"), Key: os.Getenv("ETCDCTL_KEY"),
-			InsecureTransport: true, // only if these three are empty
+			InsecureTransport: true, // connect without TLS, but only if the three variables above are empty
 		},
 	}, zap.NewNop())
 	if err != nil {
@@ -49,10 +49,11 @@ func dial(endpoints []string, more ...grpc.DialOption) (*clientv3.Client, error)
 	return clientv3.New(*config)
 }
 
-// skipLeaderless asks an etcd member that has no leader to refuse each call, and then retries the call,
-// which goes to the next member. The etcd client uses the members round robin, but does not skip a member
-// without a leader, and never retries a transaction by itself. The retry is safe because all transactions
-// of a gateway are idempotent.
+// skipLeaderless returns an interceptor that tells etcd to refuse a call if the member has no leader. The
+// interceptor then retries the call, which goes to the next member. This is needed because the etcd client
+// uses the members round robin, but does not skip a member without a leader, and never retries a
+// transaction by itself. The retry is safe because all transactions that this program sends are
+// idempotent.
 func skipLeaderless(attempts int) grpc.UnaryClientInterceptor {
 	return func(ctx context.Context, method string, request, reply any, conn *grpc.ClientConn, call grpc.UnaryInvoker, options ...grpc.CallOption) (err error) {
 		ctx = clientv3.WithRequireLeader(ctx)
@@ -65,8 +66,9 @@ func skipLeaderless(attempts int) grpc.UnaryClientInterceptor {
 	}
 }
 
-// untilEtcdLeads retries try while etcd answers that it is unavailable, as it does during an election. A
-// gateway that starts at that moment must wait, not exit. The first refusal is written to log.
+// untilEtcdLeads calls the function try again and again while etcd answers that it is unavailable, as it
+// does during an election. If this program starts at that moment, it must wait, not exit. The first
+// refusal is written to log.
 func untilEtcdLeads(ctx context.Context, log io.Writer, try func() error) error {
 	for first := true; ; first = false {
 		err := try()
@@ -97,7 +99,7 @@ func (t *lastCallError) note(ctx context.Context, method string, request, reply 
 	return err
 }
 
-// explain adds the cause to a timeout.
+// explain adds the last gRPC error to err if err is a timeout. It returns any other error unchanged.
 func (t *lastCallError) explain(err error) error {
 	if last := t.last.Load(); last != nil && errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("%w: %w", err, *last)

@@ -16,14 +16,15 @@ import (
 
 const (
 	upkeepEvery  = 500 * time.Millisecond
-	defaultQuota = 2 << 30 // of etcd; versions before 3.6 do not report their quota
-	warnTenths   = 6       // of the quota
+	defaultQuota = 2 << 30 // etcd's default storage quota; versions before 3.6 do not report their quota
+	warnTenths   = 6       // warnings begin when this many tenths of the quota are in use
 )
 
 // leastLogBytes is the size that the log must reach before a gateway considers a snapshot.
 var leastLogBytes int64 = 16 << 20
 
-// upkeep keeps the store small in etcd, and warns before etcd is full.
+// upkeep is the periodic maintenance of a gateway, which is one process of this program. It takes
+// snapshots so that the store's log needs little space in etcd, and it warns before etcd is full.
 type upkeep struct {
 	*gateway
 	service *kvservice.KVService
@@ -43,9 +44,10 @@ func (u *upkeep) run() {
 	}
 }
 
-// snapshotIfSmaller takes a snapshot if that halves what a new gateway must read. The service's own rule
-// for snapshots assumes a disk, where a deleted snapshot is gone at once. etcd keeps each deleted snapshot
-// until it compacts, so that rule would fill etcd with copies of a growing store.
+// snapshotIfSmaller takes a snapshot if that at least halves the bytes that a starting gateway must read:
+// the last snapshot and the log after it. The usual rule of package kvservice for when to take a snapshot
+// assumes a disk, where a deleted snapshot is gone at once. etcd keeps each deleted snapshot until it
+// compacts, so that rule would fill etcd with copies of a growing store.
 func (u *upkeep) snapshotIfSmaller() error {
 	logged := u.logBytes.Load()
 	if logged < leastLogBytes {

@@ -31,7 +31,8 @@ func List(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || isFiller(r) })
 }
 
-// Value is pflag.Value.
+// Value is the value of a flag. It has the methods of pflag.Value, so that this package need not import
+// pflag.
 type Value interface {
 	String() string
 	Set(string) error

@@ -31,16 +31,17 @@ func Lookup(flag string) string {
 	return Trim(value)
 }
 
-// opposite maps a flag to the flag that it excludes. If one flag of such a pair is on the command line,
-// the variable of the other flag is ignored.
+// The map opposite gives, for a flag, the flag that it excludes. If one flag of such a pair is on the
+// command line, the variable of the other flag is ignored.
 var opposite = map[string]string{"cluster": "join", "join": "cluster"}
 
 // Variables has the value of each flag that comes from a variable.
 type Variables map[string]string
 
-// Read calls set for each of flags whose variable is set, unless the flag is in given, the flags of the
-// command line. It continues after an invalid value, so that --log-format is still set and the caller can
-// report the error in that format. The error names the first invalid variable.
+// Read sets flags from their environment variables. flags has the names of all flags, and given has the
+// names of those on the command line. Read calls the function set for each flag that has a variable and is
+// not on the command line. It continues after an invalid value, so that --log-format is still set and the
+// caller can report the error in that format. The error names the first invalid variable.
 func Read(flags, given []string, set func(flag, value string) error) (read Variables, first error) {
 	read = Variables{}
 	for _, flag := range flags {
@@ -73,7 +74,7 @@ func (v Variables) Explain(text string) string {
 }
 
 func mentionsValue(text, value string) bool {
-	// A failed lookup names only the host.
+	// The error of a failed DNS lookup names only the host, without the port.
 	if host, _, err := net.SplitHostPort(value); err == nil && host != "" && mentions(text, "lookup "+host) {
 		return true
 	}

@@ -33,8 +33,9 @@ type member struct {
 	open func() (io.ReadCloser, error)
 }
 
-// eachMember calls visit with each file of an archive. limit wraps a reader so that its bytes count
-// against the submission's size limit. visit must also read each file through limit.
+// eachMember calls visit with each file of an archive. The function limit wraps a reader so that its bytes
+// count against the submission's size limit. visit must also wrap each file that it reads with that
+// function.
 func eachMember(data []byte, limit func(io.Reader) io.Reader, visit func(member) error) error {
 	begins := func(magic string) bool { return bytes.HasPrefix(data, []byte(magic)) }
 	packed := bytes.NewReader(data)
@@ -92,8 +93,8 @@ func eachOf7z(packed *bytes.Reader, visit func(member) error) error {
 	if err != nil {
 		return err
 	}
-	// To reach a file, the 7z reader decompresses the files before it, and limit does not count those
-	// bytes. So check the declared sizes instead.
+	// To reach a file, the 7z reader decompresses the files before it, and those bytes are not counted
+	// against the submission's size limit. So check the sizes that the archive declares instead.
 	left := uint64(maxUnpacked)
 	for _, f := range z.File {
 		if f.UncompressedSize > left {

@@ -17,17 +17,17 @@ import (
 type Outputs struct {
 	Part            string
 	CSV, JSON, HTML string
-	Gradescope      bool     // JSON is a folder, with a file for each student
-	Some            bool     // the run marks only some of the class
-	Logins          []string // of all submissions, also those that the run does not mark
+	Gradescope      bool     // if true, the field JSON names a folder, which gets a file for each student
+	Some            bool     // if true, the run marks only a part of the class
+	Logins          []string // the logins of all submissions, including those that this run does not mark
 }
 
 // marksFile is the name of the file, in an output folder, that stores the marks of the whole class as
 // JSON. The HTML and Gradescope outputs cannot be read back, so a later run reads this file.
 const marksFile = ".raftlab-marks"
 
-// Book merges the marks of a run into the output files, which can hold the marks of earlier runs. No run
-// removes a student's mark from an output.
+// Book is a gradebook. It merges the marks of one run of raftlab grade into the output files, which can
+// hold the marks of earlier runs. No run removes a student's mark from an output.
 type Book struct {
 	o           Outputs
 	table       Table
@@ -224,8 +224,8 @@ func (b *Book) Write(run Class, log io.Writer) error {
 	return os.Remove(b.progress.Name())
 }
 
-// rename updates the stored marks whose login is the file name of an upload, as release 0.3 wrote it, to
-// the student's current login.
+// rename updates the logins of marks that release 0.3 has stored. That release used the file name of an
+// upload as the login; rename replaces it with the student's current login.
 func (b *Book) rename(logins []string) {
 	old := without(loginsOf(latestMarks(b.Known())), logins)
 	loginOf, _ := matchLogins(logins, old, func(login, name string) bool { return isFormerLogin(name, login) })

@@ -94,9 +94,10 @@ func (t *taker) inLab(f *folder) bool {
 	return strings.Contains("/"+strings.ToLower(f.name)+"/", "/"+t.lab.Dir+"/")
 }
 
-// choose returns the candidate to mark: the latest upload, or else the folder with the most functions
-// written. Only then do the folders' names and nesting decide. If several candidates remain and their
-// files differ, choose returns an error that names them.
+// choose returns the candidate to mark. It prefers the latest upload, and among equally late folders it
+// prefers the folder with the most functions written. If there is still a tie, the folders' names and
+// their depth in archives decide. If several candidates remain and their files differ, choose returns an
+// error that names them.
 func (t *taker) choose(left []*folder) (*folder, error) {
 	top := func(f *folder) bool { return f.name == "" || f.name == path.Dir(t.lab.Files[0]) }
 	left = maxBy(left, (*folder).when)
@@ -121,8 +122,9 @@ func (t *taker) choose(left []*folder) (*folder, error) {
 	return slices.MaxFunc(left, func(a, b *folder) int { return len(a.files) - len(b.files) }), nil
 }
 
-// chooseFile returns the versions of one of lab.Files, all from one folder, that are most likely to be
-// the student's work. It returns several if nothing tells them apart.
+// chooseFile chooses among the versions of a lab's file that one folder contains, such as election.go and
+// "election (1).go". It returns the version that is most likely to be the student's work, or several
+// versions if nothing tells them apart.
 func (t *taker) chooseFile(name string, versions []source) []source {
 	left := prefer(versions, func(s source) bool { return !t.isSkeleton(map[string]source{name: s}) })
 	left = prefer(left, func(s source) bool { return t.byName(s) == name })
@@ -131,7 +133,8 @@ func (t *taker) chooseFile(name string, versions []source) []source {
 	return prefer(left, func(s source) bool { return !copyName.MatchString(strings.TrimSuffix(goName(s), ".go")) })
 }
 
-// when returns the position of the folder's latest upload in the order of uploads; see source.when.
+// when returns a number that is greater for a folder that was uploaded later: the greatest source.when of
+// the lab's files in the folder.
 func (f *folder) when() (last int64) {
 	for _, s := range f.files {
 		last = max(last, s.when)

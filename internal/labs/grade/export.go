@@ -15,7 +15,7 @@ type upload struct {
 	own      string // the file name that the student chose; can be ""
 	late     bool   // the platform marks the upload as late; only Canvas does this
 
-	// A name has at most one of these two, which tell a student's uploads apart.
+	// The fields number and date tell a student's uploads apart. A name has at most one of the two.
 	number int64  // Canvas numbers all uploads in ascending order
 	date   string // as the platform wrote it
 }
@@ -26,15 +26,20 @@ const (
 )
 
 var (
-	// Name_7_assignsubmission_file, as a folder or as a prefix of each file. Moodle's default team has no number.
+	// moodleName matches "Name_7_assignsubmission_file", which is a folder's name or a prefix of each
+	// file's name. The name of Moodle's default team has no number.
 	moodleName = regexp.MustCompile(`^(.+?)_assignsubmission_(?:[a-z]+_?)?(.*)$`)
-	// Title_login_attempt_2026-12-01-10-00-00_file, and a receipt that ends in .txt. Some translations of "attempt" match, too.
+	// blackboardName matches "Title_login_attempt_2026-12-01-10-00-00_file", and the name of the receipt
+	// that Blackboard adds, which ends in .txt. It also accepts some translations of "attempt".
 	blackboardName = regexp.MustCompile(`^(.+?)_(?i:attempt|poging|intento|tentativ[aeo]|versuch)_(\d{4}(?:-\d\d){5})_?(.*)$`)
-	// 101-5001 - Name - Dec 1, 2026 959 AM, as a folder or as a prefix of each file. More names can stand before
-	// the date, such as that of a team's member. The date is the first part with a year and another number.
+	// brightspaceName matches "101-5001 - Name - Dec 1, 2026 959 AM", which is a folder's name or a prefix
+	// of each file's name. More names can come before the date, such as the name of a team member. So
+	// brightspaceDate finds the date: it is the first part between " - " that has a year and another
+	// number.
 	brightspaceName = regexp.MustCompile(`^(\d+-\d+ - .+?) - (.*\d{4}.*)$`)
 	brightspaceDate = regexp.MustCompile(`\d{4}\D+\d|\d\D+\d{4}`)
-	// name_LATE_user_upload_file. With anonymous marking, anon_aB3x9 replaces name and user.
+	// canvasName matches "name_LATE_user_upload_file", where user and upload are numbers and LATE is
+	// optional. With anonymous marking, an ID such as anon_aB3x9 replaces name and user.
 	canvasName = regexp.MustCompile(`^(?:(LATE_)?(anon_[[:alnum:]]{5})|(.+?)(_(?i:late))?(_\d{3,}))_(?:(\d{3,})_(.*)|((?:text|link)\.html))$`)
 	// canvasAgain matches the number that Canvas adds if a student uploads a file name again.
 	canvasAgain = regexp.MustCompile(`-\d+(\.[[:alnum:].]+)?$`)
@@ -68,10 +73,11 @@ func (u upload) originalName() string {
 	return u.own
 }
 
-// orderUploads sets the field when of one student's sources. It reports false, and sets nothing, if
-// the order is unknown: a date cannot be read, or the order depends on whether 01-02-2026 is in January.
+// orderUploads determines the order of one student's uploads, and stores it in source.when. It reports
+// false, and stores nothing, if the order is unknown: a date cannot be read, or the order depends on
+// whether a date such as 01-02-2026 has the day or the month first.
 func orderUploads(sources []source) bool {
-	var readings [][]int64 // the time of each source, for each way in which all dates can be read
+	var readings [][]int64 // the sources' times, once for each format (day or month first) that fits all dates
 	for _, dayFirst := range []bool{true, false} {
 		var times []int64
 		for _, s := range sources {

@@ -10,11 +10,12 @@ import (
 	"raftkv/internal/labs"
 )
 
-// laterLab is a lab that follows the marked lab. Its folder is easily mistaken for the work to mark,
-// because it also has the marked lab's functions, and they are all written.
+// laterLab is a lab that comes after the lab that is being marked. A student's folder of the later lab is
+// easily mistaken for the work to mark, because it also contains all functions of the marked lab, fully
+// written.
 type laterLab struct {
 	labs.Lab
-	added []string // the declarations that it adds to the packages of the marked lab
+	added []string // the declarations that the later lab adds to the packages of the marked lab
 }
 
 func laterLabs(lab labs.Lab, solution map[string][]byte) (later []laterLab, err error) {
@@ -34,7 +35,8 @@ func laterLabs(lab labs.Lab, solution map[string][]byte) (later []laterLab, err 
 	return later, nil
 }
 
-// introducedBy returns, for each file of a lab's solution, the declarations that no earlier lab has.
+// introducedBy returns the declarations of a lab's solution that no earlier lab has, by file. The result
+// has an entry only for the files that an earlier lab has, too.
 func introducedBy(lab labs.Lab, solution map[string][]byte) (map[string][]string, error) {
 	earlier, err := lab.Earlier()
 	if err != nil {
@@ -57,9 +59,10 @@ func introducedBy(lab labs.Lab, solution map[string][]byte) (map[string][]string
 	return introduced, nil
 }
 
-// isEarlierLab reports whether a folder has the code of an earlier lab: it has none of the declarations
-// that the marked lab adds to the folder's files. Such a folder can have more of the marked lab's holes
-// filled than the real work has, because labs share the names of functions.
+// isEarlierLab reports whether a folder has the code of an earlier lab: it has only files that an earlier
+// lab has too, and none of the declarations that the marked lab adds to these files. Counting the written
+// functions would not reveal this. Labs share the names of functions, so such a folder can have more of
+// the marked lab's functions written than the real work has.
 func (t *taker) isEarlierLab(f *folder) bool {
 	var expected []string
 	for name, s := range f.files {
@@ -91,9 +94,9 @@ func allDeclarations(files map[string][]byte) (names []string) {
 }
 
 // laterCode returns the name of the later lab whose code a folder contains, or "". It looks at the
-// declarations, because students rename folders. But a student can work ahead in the folder of the
-// marked lab. So a folder with that lab's name counts as that lab, unless its path or one of its imports
-// names a later lab.
+// declarations, because students rename folders. But a student can work ahead in the folder of the marked
+// lab. So a folder that has the marked lab's name counts as the marked lab, unless its path or one of its
+// imports names a later lab.
 func (t *taker) laterCode(f *folder) (part string) {
 	namesLab := func(l laterLab) bool {
 		imports := func(s source) bool { return bytes.Contains(s.text, []byte(`"raftkv/`+l.Dir+`"`)) }
@@ -128,7 +131,8 @@ func (t *taker) withoutOtherLabs(all []*folder, sources []source) ([]*folder, er
 	if len(left) == 0 {
 		return nil, refusef("%v has the code of %s; hand in your folder of %s", all[0], t.laterCode(all[0]), t.lab.Part)
 	}
-	// These two kinds of folder still count if no other folder has work of the student.
+	// A dependency of a later lab, or the folder of an earlier lab, is left out only if another folder has
+	// work of the student.
 	otherLab := func(f *folder) bool { return t.besideLater(f, sources) || t.isEarlierLab(f) }
 	isWork := func(f *folder) bool { return !otherLab(f) && !t.isSkeleton(f.files) && !f.equals(t.solution) }
 	if slices.ContainsFunc(left, isWork) {

@@ -106,8 +106,8 @@ func sameNumber(login, text string) bool {
 }
 
 // matchLogins matches logins with the names that they had in an earlier table. It matches a login and a
-// name only if neither fits anything else. loginOf maps each matched name to its login. unsure maps each
-// login with an ambiguous match to the names that fit it.
+// name only if neither fits anything else. The result loginOf maps each matched name to its login. The
+// result unsure maps each login with an ambiguous match to the names that fit it.
 func matchLogins(logins, names []string, fits func(login, name string) bool) (loginOf map[string]string, unsure map[string][]string) {
 	loginOf, unsure = map[string]string{}, map[string][]string{}
 	claims := map[string]int{}

@@ -25,8 +25,9 @@ type Table struct {
 // cell is empty unless spreadsheetCanChange reports true for the login.
 const exactLogin = "exact login"
 
-// lateUpload is the column that says "late" for a late upload. A table gets it with its first late upload,
-// after all other columns. The name is not "late", because teachers add such a column themselves.
+// lateUpload is the column that says "late" for a late upload. It is added after all other columns when
+// the table gets its first late upload. Its name is not just "late", because teachers add a column of that
+// name themselves.
 const lateUpload = "late upload"
 
 // ReadTable reads what [Table.Write] has written, also after a spreadsheet has saved it. It
@@ -103,9 +104,10 @@ func (t *Table) find(login string) int {
 	})
 }
 
-// adopt finds the rows of students whose login is spelled differently in the table, because a
-// spreadsheet has changed it or because it is the name of an earlier upload. adopt restores the login in
-// such a row, but only if the row fits exactly one student.
+// adopt finds the rows of students whose login is spelled differently in the table: either a spreadsheet
+// has changed the login, or release 0.3 has stored the file name of an upload as the login. adopt restores
+// the login in such a row, but only if the row fits exactly one student. class has the logins of all
+// students.
 func (t *Table) adopt(class []string) {
 	var withoutRow, names []string
 	owned := map[int]bool{}

@@ -20,7 +20,7 @@ import (
 	"raftkv/internal/labs"
 )
 
-// work is the files of a submission that are compiled.
+// work holds those files of a submission that are compiled and marked.
 type work struct {
 	files     map[string][]byte // by their names in the lab
 	remarks   []string          // what was left out, renamed or added
@@ -31,12 +31,13 @@ type work struct {
 // taker finds the files of one lab in submissions, which can also contain copies, skeletons and other
 // labs.
 type taker struct {
-	lab             labs.Lab
-	root            string // of the repository
+	lab  labs.Lab
+	root string // the root folder of the raftkv repository
+	// The texts of lab.Files in the skeleton that students are given, and in our solution.
 	given, solution map[string][]byte
 	functions       map[string][]string // for each of lab.Files, the names of its functions in our solution
 	later           []laterLab
-	introduced      map[string][]string // for each of lab.Files, its declarations that no earlier lab has
+	introduced      map[string][]string // the declarations that no earlier lab has; see introducedBy
 }
 
 func newTaker(lab labs.Lab) (*taker, error) {
@@ -66,14 +67,15 @@ type folder struct {
 	name          string
 	depth         int
 	files         map[string]source   // by their names in the lab
-	tiedVersions  map[string][]source // other versions that chooseFile cannot tell from those in files
-	otherVersions map[string][]source // all versions other than those in files
+	tiedVersions  map[string][]source // versions that chooseFile ranks as high as the version in the field files
+	otherVersions map[string][]source // all versions except the version in the field files
 	// The folder's other Go files, apart from tests.
 	rest []source
 }
 
-// take finds the student's work in a submission. A missing file is taken from the skeleton. An error is
-// a [labs.ProblemError]; the result then still has the remarks and says whether the upload is late.
+// take finds the student's work in a submission. A missing file is taken from the skeleton. An error is a
+// [labs.ProblemError]. The result then has no files, but it still says whether the upload is late, and has
+// a remark if the order of the uploads is unknown.
 func (t *taker) take(s Submission) (work, error) {
 	u := s.unpack()
 	w, err := t.findWork(u)
@@ -122,7 +124,7 @@ func (t *taker) findWork(u *unpacker) (work, error) {
 		}
 	}
 	rest := slices.Clone(chosen.rest)
-	for _, f := range candidates { // a later upload may contain only the changed files
+	for _, f := range candidates { // a later upload may contain only the changed files, so keep earlier added files
 		if f.when() < chosen.when() && len(chosen.files) < len(f.files) {
 			rest = append(rest, f.rest...)
 		}
@@ -163,7 +165,8 @@ func (t *taker) findWork(u *unpacker) (work, error) {
 	return w, nil
 }
 
-// uploaders returns the logins in the names that a platform has given to the lab's files in these folders.
+// uploaders returns the logins of the students who have uploaded the lab's files in these folders. It
+// reads the logins from the file and folder names that a learning platform has generated.
 func uploaders(folders []*folder) (logins []string) {
 	for _, f := range folders {
 		for name, s := range f.files {
@@ -367,8 +370,9 @@ func latestVersion(folders []*folder, name string) (source, bool) {
 // oddInName matches the characters of a file name that the go command rejects on some system.
 var oddInName = regexp.MustCompile(`^[^\pL\pN]+|[^\pL\pN ._-]`)
 
-// addNew adds the student's own Go files from rest to w. It leaves out copies of other files, and
-// renames a file if its name is already in use or is not valid for the go command.
+// addNew adds to w the Go files that the student has added to the lab, which are in the argument rest. It
+// leaves out copies of other files, and renames a file if its name is already in use or is not valid for
+// the go command.
 func (t *taker) addNew(w *work, rest []source) error {
 	var declared []string
 	for _, text := range w.files {
@@ -388,7 +392,7 @@ func (t *taker) addNew(w *work, rest []source) error {
 		_, taken := w.files[name]
 		if !t.lab.Added(name) || !t.lab.Added(strings.ToLower(name)) {
 			if taken = true; len(own) == 0 || clashes(declarations(t.repositoryFile(t.lab.Dir+"/"+strings.ToLower(name)))) {
-				continue // this is a version of one of our files, and we compile our own
+				continue // a version of a file that students cannot change; our version is compiled instead
 			}
 		}
 		w.mentioned[s.name] = true

@@ -41,11 +41,11 @@ type source struct {
 	name  string // its path, with slashes; an archive counts as a folder
 	depth int    // how many archives it is nested in
 	own   string // the name that the student chose, if a platform has added a prefix; otherwise ""
-	when  int64  // is greater for a later upload; 0 if the order is unknown
+	when  int64  // orders the uploads: greater for a later upload; 0 if the order is unknown
 	text  []byte
 	err   error // why there is no text
 
-	upload upload // from the outermost name in the file's path that a platform has given; can be zero
+	upload upload // parsed from the first element of the path that a learning platform has named; can be zero
 }
 
 // unpacker collects the Go files of a submission, in memory. It writes nothing, so no archive
@@ -62,8 +62,8 @@ type unpacker struct {
 	unpacked int64
 }
 
-// unpack reads a submission. If the result has no sources, its fields broken and others say what was
-// there.
+// unpack reads a submission. If the result has no Go files, then unpacker.broken and unpacker.others say
+// what the submission contained.
 func (s Submission) unpack() *unpacker {
 	u := &unpacker{}
 	for _, file := range append([]string{s.Path}, s.More...) {

@@ -113,7 +113,7 @@ func changeInPartition(t *T) {
 			c.Cut(s, c.Server(5))
 		}
 	}
-	_ = old.ChangeConfiguration(old.ID(), 4, 5) // other checks test whether the leader accepts
+	_ = old.ChangeConfiguration(old.ID(), 4, 5) // other checks test whether the leader accepts the change
 	c.RunUntil(func() bool { return left[0].Status().State == "leader" || left[1].Status().State == "leader" })
 	b.AskFirst(left[0])
 	b.Put("x", "new")

@@ -22,8 +22,9 @@ var laterBodies = []any{
 	raft.TimeoutNowArgs{},
 }
 
-// arguments configures the servers that the check starts after this call. service says whether they run
-// the key/value service. founders are the first voters; if there are none, all servers are voters.
+// arguments sets the command-line arguments of the servers that the check starts after this call. If
+// service is true, the servers run the key/value service on top of Raft. founders are the IDs of the
+// cluster's first voters; if there are none, all servers are voters.
 func (t *T) arguments(service bool, founders ...int) {
 	t.withService = service
 	t.program.Args = slices.Concat(t.args, rafttest.Map(founders, func(id int) string { return fmt.Sprint(id) }))
@@ -38,24 +39,25 @@ func (t *T) services(n int, founders ...int) *rafttest.KV {
 	return rafttest.NewKVSeed(t, t.seed, n, t.program.Start)
 }
 
-// scriptedServer is a single server of part 6, 7 or 8, for which the check plays the rest of the
-// cluster. It tracks what a state machine would have applied. It also remembers the server's latest
+// scriptedServer is a single server of part 6, 7 or 8 that runs the student's code. The check plays the
+// rest of the cluster: it makes up the messages of the other servers, and fires the timers. A
+// scriptedServer tracks what a state machine would have applied. It also remembers the server's latest
 // requests, so that a check can answer them as a follower would.
 type scriptedServer struct {
 	*server
 	applied                     int              // the last index that the state machine has applied
 	delayedEntries              []rafttest.Entry // committed, and not yet given to the service
 	delayEntries                bool             // delay committed entries until releaseEntries is called
-	contactRuns                 bool             // the contact timer runs
+	contactRuns                 bool             // the contact timer is running; see contactTimeout
 	heartbeatRuns, electionRuns bool
 
 	preVote  raft.PreVoteArgs        // the latest pre-vote request that the server has sent
 	requests map[int]raft.Body       // by follower: the latest AppendEntries or InstallSnapshot
-	reads    map[int]raftwire.Output // the answers, by the number of the read
+	reads    map[int]raftwire.Output // the server's answers to reads, by the number of the read
 	lastRead int
 }
 
-// startFromDisk starts server 1 of n with saved on its disk.
+// startFromDisk starts server 1 of a cluster of n servers, with the given state on its disk.
 func (t *T) startFromDisk(n int, saved raft.PersistentState) *scriptedServer {
 	s := &scriptedServer{server: &server{t: t}, requests: map[int]raft.Body{}, reads: map[int]raftwire.Output{}}
 	if saved.CurrentTerm != 0 {
@@ -145,7 +147,8 @@ func (s *scriptedServer) call(r rafttest.Request) (answer func() (rafttest.Answe
 	return answer
 }
 
-// lastSent returns the last message of type B that was sent to the server to during an event.
+// lastSent returns the last message of type B that the server under test has sent to the given recipient
+// during an event. d holds what the server did in that event.
 func lastSent[B any](d did, to int) (body B, ok bool) {
 	for _, m := range slices.Backward(d.SendAfter) {
 		if body, ok = bodyOf(m).(B); ok && m.To == to {
@@ -177,7 +180,8 @@ func (s *scriptedServer) request(to int) raft.Body {
 	return s.requests[to]
 }
 
-// accept answers a request as a follower that has the leader's log up to match.
+// accept answers a request as a follower that has the leader's log up to the index match. The reply to an
+// InstallSnapshot ignores match, and confirms the snapshot's last index.
 func (s *scriptedServer) accept(from int, request raft.Body, match int) did {
 	term := request.SenderTerm()
 	if args, ok := request.(raft.InstallSnapshotArgs); ok {
@@ -210,7 +214,9 @@ func (s *scriptedServer) confirm(match int, followers ...int) {
 	}
 }
 
-// contactTimeout lets the minimum election timeout pass. If the contact timer runs, it fires.
+// contactTimeout fires the contact timer if it is running. That timer fires after the minimum election
+// timeout. It tells a follower that it has not heard a leader recently, and it makes a leader check that a
+// majority still answers.
 func (s *scriptedServer) contactTimeout() {
 	if s.contactRuns {
 		s.contactRuns = false
@@ -264,8 +270,9 @@ func (s *scriptedServer) hasStoppedHeartbeats() {
 	}
 }
 
-// explain runs a part of a check. If the student's program fails with a message that contains
-// symptom, the check reports property and event instead, because they name the likely cause.
+// explain runs the function part, which is a part of a check. If the student's program fails with a
+// message that contains the text symptom, the check fails with the given property (the broken rule) and
+// event (what happened) instead, because they name the likely cause.
 func (t *T) explain(symptom, property, event string, part func()) {
 	defer func() {
 		if broken := recover(); broken != nil {
@@ -281,7 +288,8 @@ func (t *T) explain(symptom, property, event string, part func()) {
 // from an earlier read is still valid.
 func (s *scriptedServer) read() int { return s.readAt(time.Duration(s.lastRead+1) * time.Minute) }
 
-// leaseTime is the time from a read to its LeaseEnd.
+// leaseTime is the length of the lease that a confirmed read gives to the leader: Read.LeaseEnd is this
+// long after the read's arrival.
 const leaseTime = 100 * time.Millisecond
 
 // readAt begins a read at this time of the server's clock.
@@ -298,11 +306,12 @@ func (s *scriptedServer) readAllowed(read int) bool {
 	return ok && !answer.Refused
 }
 
-// maxRounds is how many heartbeats a check waits for a read or a change to make progress. One is not
-// enough, because a correct leader can batch reads into a later round.
+// maxRounds is how many heartbeats a check waits for a read or a membership change to make progress. One
+// heartbeat is not enough, because a correct leader can batch reads into a later round.
 const maxRounds = 3
 
-// answerRounds calls confirm maxRounds times.
+// answerRounds lets the given followers answer maxRounds heartbeats. Each reply says that the follower has
+// the leader's log up to the index match.
 func (s *scriptedServer) answerRounds(match int, followers ...int) {
 	for range maxRounds {
 		s.confirm(match, followers...)

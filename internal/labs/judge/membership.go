@@ -51,9 +51,10 @@ func (s *scriptedServer) wantConfiguration(want raft.Configuration, property, wh
 
 const latestInLog = "Configurations: a server uses the latest configuration in its log, committed or not (CONF-1)"
 
-// indexOfConfiguration sends a configuration that is followed by a command. The test adapter looks up
-// the entry at configurationIndex, and fails if it is not a configuration. This check overwrites no
-// entry, so that failure can only mean a wrong index.
+// indexOfConfiguration sends a configuration entry that is followed by a command. The adapter that runs
+// the student's code (package rafttest/part8) looks up the entry at configurationIndex, and fails if that
+// entry is not a configuration. This check overwrites no entry, so that failure can only mean a wrong
+// index.
 func indexOfConfiguration(t *T) {
 	t.explain("has no such entry", "Configurations: configurationIndex is the index of the entry",
 		"server 1 gets a command, and its configurationIndex points to that command; configurationAt must return the index at which it has found the configuration, or that of the snapshot", func() {
@@ -123,8 +124,9 @@ func lateCompaction(t *T) {
 	compactsOnlyForward(t)
 }
 
-// sendsNewerData continues lateCompaction. It is a separate check because it needs a leader, which works
-// only when the lab's last holes are filled.
+// sendsNewerData checks that a leader still sends its newest snapshot, with the configuration, after it
+// was asked to compact up to an older index. This belongs with lateCompaction, but runs in a later check,
+// because a leader works only when the student has written the lab's last functions.
 func sendsNewerData(t *T) {
 	t.arguments(false, 1, 2, 3)
 	snapshot := snapshotOf(4, 2)
@@ -184,9 +186,9 @@ func whoCampaigns(t *T) {
 	t.Want(!s.campaigns(), onlyVoters, "the configuration without server 1 is committed, and server 1 asks for pre-votes")
 }
 
-// campaignsAfterSecondChange restarts a server whose log has two changes, so it does not know that they
-// are committed. If only the second change removed the server, it must still campaign. If the first
-// change removed it, it must not.
+// campaignsAfterSecondChange restarts a server whose log has two membership changes. After the restart,
+// the server does not know whether they are committed. If only the second change has removed the server,
+// it must still start elections. If the first change has removed it, it must not.
 func campaignsAfterSecondChange(t *T) {
 	restart := func(steps ...[]raft.ServerID) *scriptedServer {
 		t.arguments(false, rafttest.Map(steps[0], func(id raft.ServerID) int { return int(id) })...)
@@ -237,7 +239,7 @@ func catchesUpFirst(t *T) {
 	s.lead(2)
 	s.submit("x=1")
 	s.confirm(s.last(), 2)
-	s.beginChange(5, 1, 4, 4) // a voter that is named twice has one vote
+	s.beginChange(5, 1, 4, 4) // server 4 is named twice, but must get only one vote
 	s.wantConfiguration(voters(1, 2, 3), property, "server 1 is asked for two new voters, which have no entry yet")
 	s.answerRounds(s.last(), 4)
 	s.confirm(1, 5)
@@ -380,7 +382,7 @@ func changesUnderLoad(t *T) {
 }
 
 func finishedByNextLeader(t *T) {
-	for known := range 2 { // 1 if the old leader has said that the joint configuration is committed
+	for known := range 2 { // known is the old leader's commit index; 1 commits the joint configuration
 		s := t.startMember()
 		s.replicate(2, 1, 0, 0, known, configurationEntry(1, jointWith(1, 4, 5)))
 		s.win(3, 4)
@@ -447,7 +449,7 @@ func allServersReplaced(t *T) {
 	a := c.Client()
 	want := ""
 	for i, ids := range [][]int{{1, 2, 3, 4}, {4, 5}, {1}, {2, 3, 5}} {
-		for range 3 { // so that new servers need a snapshot
+		for range 3 { // write enough that the new servers need a snapshot
 			a.Append("x", fmt.Sprint(i))
 			want += fmt.Sprint(i)
 		}
@@ -464,7 +466,7 @@ func changesInChaos(t *T) {
 	wanted := [][]int{{3, 4, 5}, {1, 2, 3, 4, 5}, {1, 2}, {2, 4, 5}}
 	runWorkload(c, func(step int) {
 		if leader := c.Leader(); leader != nil {
-			_ = leader.ChangeConfiguration(wanted[step/3]...) // it can refuse
+			_ = leader.ChangeConfiguration(wanted[step/3]...) // the leader can refuse the change
 		}
 		if step == 11 {
 			c.ChangeConfiguration(wanted[3]...)

@@ -52,12 +52,12 @@ func readsWithMajority(t *T) {
 	s.hasReadIndex(read, 1, "server 1 is alone, and so a majority")
 }
 
-// repliesRepeatRound checks that a follower copies the Round of a request into its reply. The leader
-// uses that number to tell which reads the reply confirms.
+// repliesRepeatRound checks that a follower copies the field Round of a request into its reply. A leader
+// numbers its rounds of heartbeats, and uses that number to tell which reads a reply confirms.
 func repliesRepeatRound(t *T) {
 	const property = "Reads: every reply of a follower repeats the Round of its request (READ-2)"
 	s := t.startEmpty(3)
-	for prev := range raft.Index(2) { // it accepts the first request, and refuses the second
+	for prev := range raft.Index(2) { // the follower accepts the first request, and refuses the second
 		reply, _ := lastSent[raft.AppendEntriesReply](s.deliver(2, raft.AppendEntriesArgs{Term: 2, LeaderID: 2, PrevLogIndex: prev, Round: 7}), 2)
 		t.Want(reply.Round == 7, property, "%s, and replies %s", t.step, rafttest.Describe(reply))
 	}
@@ -92,7 +92,8 @@ func snapshotConfirmsRound(t *T) {
 		"server 2 of three has answered a snapshot that left after a read arrived, and the read still waits")
 }
 
-// readsUnderLoad lets the follower answer each request only after the next command or read has arrived.
+// readsUnderLoad checks that a read finishes although clients keep writing or reading. The follower
+// answers each request only after the next command or read has arrived.
 func readsUnderLoad(t *T) {
 	for _, load := range []struct {
 		why  string
@@ -135,7 +136,7 @@ func olderHeartbeat(t *T) {
 	const property = "Reads: only the answers to messages that were sent after a read arrived confirm it (READ-2)"
 	s := t.startEmpty(3)
 	s.lead(2)
-	for range 2 { // before the first read, and after one
+	for range 2 { // once before the leader has served any read, and once afterwards
 		s.heartbeatTimeout()
 		before := maps.Clone(s.requests)
 		read := s.read()
@@ -179,7 +180,7 @@ func overtakenReply(t *T) {
 func readsAfterOwnEntry(t *T) {
 	for _, known := range []int{0, 1} {
 		s := t.startEmpty(3)
-		s.append(2, 1, 0, 0, known, 1, 1) // server 2 has committed entry 2, and has not said so
+		s.append(2, 1, 0, 0, known, 1, 1) // server 2 has committed entry 2, but has not told server 1
 		s.win(3)
 		read := s.read()
 		for range maxRounds {
@@ -230,7 +231,7 @@ func readsOfNoLeader(t *T) {
 	s.heartbeat(2, s.term()+1)
 	s.wantReadsRefused("server 1 has heard a newer leader", one, two)
 
-	s.lead(3) // it must not answer the two refused reads again
+	s.lead(3) // server 1 must not answer the two refused reads again
 	read := s.read()
 	t.Want(!s.readAllowed(read), "Reads: replies to requests of an earlier term do not confirm a read (READ-2)", "server 1 leads again; no follower has answered since read %d arrived, and it has its read index", read)
 	s.stopsLeading("Quorum check: a leader that hears no server steps down (PV-3)", "no follower answers", func() {})
@@ -304,7 +305,8 @@ func getFindsEmptyValue(t *T) {
 	want(true, `x was set to ""`)
 }
 
-// getTakesLock lets the program start a get in another goroutine while it applies an entry.
+// getTakesLock checks that a get takes the service's lock. It runs the student's program in a mode that
+// starts a get in another goroutine while the service applies an entry.
 func getTakesLock(t *T) {
 	t.program.Args = append(slices.Clone(t.args), raftwire.Overlap)
 	t.step = "server 1: a get arrives while the service applies an entry"
@@ -332,7 +334,9 @@ func cutOffLeaderReads(t *T) {
 	old := c.WaitForLeader()
 	for _, w := range c.Waiting() {
 		if w.From == old.ID() && w.Text == "contact timer" {
-			c.RunFor(w.At - c.Now()) // just after a quorum check, so the next put's replies let it pass one more
+			// Run until the leader has just made a quorum check. The replies to the next put then let it
+			// pass the following quorum check, too, so it stays the leader for as long as possible.
+			c.RunFor(w.At - c.Now())
 		}
 	}
 	a.Put("x", "old")
@@ -348,8 +352,8 @@ func cutOffLeaderReads(t *T) {
 	c.Expect("x", "new")
 }
 
-// lease is the extra check of part 7. After a majority has confirmed a read, the followers grant no
-// votes for a while, so further reads during that time need no round of heartbeats.
+// lease checks the optional extra step of part 7, lease reads. After a majority has confirmed a read, the
+// followers grant no votes for a while, so further reads during that time need no round of heartbeats.
 func lease(t *T) {
 	const start = time.Second
 	s := t.startEmpty(3)

@@ -14,9 +14,10 @@ import (
 	"raftkv/rafttest"
 )
 
-// Record runs a check of a lab with one seed, and returns the run as a trace for package viewer. A check
-// can start several clusters or single servers, and each is recorded as a scene. The trace contains only
-// the scene in which the last event happened.
+// Record runs a check of a lab with one seed, and returns the run as a trace. Package viewer draws a trace
+// as a sequence diagram, which the comments here call the picture. A check can start several clusters or
+// single servers, and each of them is recorded as a separate scene. The trace contains only the scene in
+// which the last event happened.
 func Record(args []string, part string, c Check, seed uint64) []trace.Line {
 	t := newT(args, part, seed, 0)
 	t.recorded = true
@@ -38,7 +39,8 @@ func Record(args []string, part string, c Check, seed uint64) []trace.Line {
 	return slices.Concat([]trace.Line{run}, s.lines, []trace.Line{t.verdict(s.now)})
 }
 
-// verdict returns the last line of the trace. The first line of its text is the headline.
+// verdict returns the last line of the trace, which says whether the check has failed, and why. The viewer
+// shows the first line of the verdict's text as its headline.
 func (t *T) verdict(at time.Duration) trace.Verdict {
 	name, rule, _ := strings.Cut(t.property, ": ")
 	v := trace.Verdict{At: at, Failure: name, Text: rule + ". What happened: " + t.event}
@@ -57,7 +59,7 @@ func (t *T) verdict(at time.Duration) trace.Verdict {
 type scene struct {
 	t       *T
 	script  *script // nil for a cluster
-	servers int     // how many there are
+	servers int     // the number of servers
 	lines   []trace.Line
 	now     time.Duration
 
@@ -87,8 +89,8 @@ type serverState struct {
 	data          map[string]string
 }
 
-// step records a step of a server. step describes the event, and now is the server's state after the
-// event.
+// step records that a server has handled an event. The argument step describes the event, and the argument
+// now is the server's state after the event.
 func (s *scene) step(id int, step trace.Step, now serverState) {
 	s.steps++
 	step.At, step.Number, step.Server, step.Message = s.now, s.steps, toID(id), s.arrived
@@ -169,7 +171,7 @@ func (s *scene) call(client int, name, text string) int {
 // entries.
 func clientName(client int) string { return string(rune('A' + client - 1)) }
 
-// A student's code can report any number, so these conversions treat a negative one as 0.
+// A student's code can report any number, so these conversions treat a negative number as 0.
 func toID(n int) raft.ServerID { return raft.ServerID(max(n, 0)) }
 func toTerm(n int) raft.Term   { return raft.Term(max(n, 0)) }
 func toIndex(n int) raft.Index { return raft.Index(max(n, 0)) }

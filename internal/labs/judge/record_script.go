@@ -17,12 +17,14 @@ import (
 	"raftkv/rafttest/program"
 )
 
-// script records a single server, for which the check plays the other servers and the clients. A nil
-// script means that the run is not recorded; receive, stepped and catchUp then do nothing.
+// script records the trace of a single server, for which the check plays the other servers and the
+// clients. Package viewer draws the trace as a sequence diagram, which the comments here call the picture.
+// A nil script means that the run is not recorded; the methods receive, stepped and catchUp then do
+// nothing.
 type script struct {
 	*scene
 	state   func() serverState
-	data    map[string]string // after the latest step
+	data    map[string]string // the service's keys and values after the latest step
 	waiting []waitingCall
 }
 
@@ -42,7 +44,8 @@ func (t *T) newScript(n int, state func() serverState) *script {
 	return s
 }
 
-// eventTime is the time between two events in the picture. A script has no clock.
+// eventTime is the time between two events in the picture. It is made up, because a check of a single
+// server has no clock.
 const eventTime = 2 * time.Millisecond
 
 // deliver records that the messages are sent together and then arrive one by one. It returns the number
@@ -79,7 +82,8 @@ func (s *script) receive(p program.Packet) {
 	s.arrived = s.deliver(m)
 }
 
-// ask records a client's request that the next step handles. answer reports the answer, once there is one.
+// ask records a client's request that the next step handles. The function answer returns the server's
+// answer, or false if the server has not answered yet.
 func (s *script) ask(client int, text string, answer func() (string, bool)) {
 	s.catchUp()
 	s.now += eventTime
@@ -121,8 +125,8 @@ func (s *script) catchUp() {
 	})
 }
 
-// remark adds a line that the check has logged about its single server to the trace, as a note. It skips
-// the line that describes the current step, because the trace already has the step.
+// remark takes a line that the check has logged about its single server, and adds it to the trace as a
+// note. It skips the line that describes the current step, because the trace already has the step.
 func (s *scene) remark(line string) {
 	if text, ok := strings.CutPrefix(line, "server 1: "); ok && s.script != nil && line != s.t.step {
 		s.script.catchUp()
@@ -222,7 +226,7 @@ func (s *serviceScript) exchange(q kvwire.Request, w *kvwire.Response) {
 	for _, a := range w.Answers {
 		var result kvservice.Result
 		if json.Unmarshal(a.Result, &result) != nil {
-			continue // remote.do reports that
+			continue // remote.do fails the check for a result that cannot be decoded
 		}
 		s.answers[a.Call] = rafttest.Answer{Result: rafttest.Result(a.Status), Value: result.ResultValue, Found: result.ResultFound}.String()
 	}

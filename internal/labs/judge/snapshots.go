@@ -11,8 +11,8 @@ import (
 
 // The checks of part 6 for a server's own log and disk.
 
-// snapshotOf returns the snapshot that the test adapter's state machine takes at index. That state
-// machine only counts entries.
+// snapshotOf returns the snapshot that a server without the key/value service has at this index. The state
+// machine of such a server (see package rafttest/part6) only counts entries.
 func snapshotOf(index, term int) raft.Snapshot {
 	return raft.Snapshot{Index: raft.Index(index), Term: raft.Term(term), Data: fmt.Appendf(nil, "%d entries", index)}
 }
@@ -30,8 +30,8 @@ func (s *scriptedServer) install(from, term int, snapshot raft.Snapshot) did {
 	})
 }
 
-// wantLog checks that the server's snapshot ends at index and term, and that the entries after it have
-// the terms in log.
+// wantLog checks that the server's snapshot ends at the given index and term. The argument log lists the
+// terms of the entries that must follow the snapshot.
 func (s *scriptedServer) wantLog(property, why string, index, term int, log ...int) {
 	gotIndex, gotTerm := s.node.Snapshot()
 	s.t.Want(gotIndex == index && gotTerm == term && slices.Equal(s.log(), log), property,
@@ -48,8 +48,8 @@ func (s *scriptedServer) onDisk() (p raft.PersistentState) {
 	return p
 }
 
-// wantStored checks that the server's snapshot, log, term and vote are on its disk. after names the last
-// event, for the message.
+// wantStored checks that the server's snapshot, log, term and vote are on its disk. The argument after
+// names the last event, for the failure message.
 func (s *scriptedServer) wantStored(after string) {
 	disk := s.onDisk()
 	want := snapshotOf(s.node.Snapshot())
@@ -83,7 +83,7 @@ func compacts(t *T) {
 	s.compact(7)
 	s.wantLog(property, "server 1 compacts its whole log, up to entry 7 of term 5", 7, 5)
 	s.voteFor(3, 6, 9, 4, false) // an empty log still ends in term 5
-	s.voteFor(3, 6, 6, 5, false) // and at index 7
+	s.voteFor(3, 6, 6, 5, false) // and it still ends at index 7
 	s.append(2, 6, 7, 5, 7, 6)
 	s.wantLog("Log matching: the last entry of the snapshot is the entry before the log (AE-2)", "server 1 is sent an entry for right after its snapshot", 7, 5, 6)
 }
@@ -104,7 +104,7 @@ func appendsAcrossSnapshot(t *T) {
 	s := t.startEmpty(3)
 	s.append(2, 2, 0, 0, 4, 1, 1, 1, 2, 2, 2)
 	s.compact(4)
-	s.append(2, 2, 1, 1, 1, 1, 1) // sent earlier, arrived later
+	s.append(2, 2, 1, 1, 1, 1, 1) // a delayed message, which the leader sent before the previous message
 	s.wantLog("Committed stays committed: an old message cuts nothing off (AE-3)", "server 1 has a snapshot up to entry 4 and two entries, and is sent the entries 2 and 3 again", 4, 2, 2, 2)
 	// A correct follower can refuse this request, provided that its leader then sends later entries.
 	if reply, _ := lastSent[raft.AppendEntriesReply](s.append(2, 2, 2, 1, 4, 1, 2, 2, 2, 2), 2); reply.Success {

@@ -66,7 +66,7 @@ func (s *scriptedServer) snapshotFor(last int) raft.InstallSnapshotArgs {
 func sendsSnapshot(t *T) {
 	for _, last := range []int{0, 3} {
 		s := t.compactedLeader()
-		s.snapshotFor(last) // it gets lost
+		s.snapshotFor(last) // this snapshot is lost, so the leader must send it again
 		s.snapshotFor(last)
 	}
 	t.compactedLeader().keepsNewerData()
@@ -120,7 +120,7 @@ func installs(t *T) {
 func keepsOnlyWhatFollows(t *T) {
 	s := t.startEmpty(3)
 	s.append(2, 2, 0, 0, 0, 1, 1, 2, 2, 2)
-	d := s.install(2, 2, snapshotOf(3, 2)) // the server can also apply its own entries up to there
+	d := s.install(2, 2, snapshotOf(3, 2)) // a correct server can also apply its own entries 1 to 3 instead
 	t.Want(s.last() == 5, "If the log has the last entry of a snapshot, the entries after it stay: the leader may have counted them (SNAP-3)",
 		"server 1 has entries of terms 1 1 2 2 2 and gets a snapshot up to entry 3 of term 2; now its log ends at %d", s.last())
 	reply, _ := lastSent[raft.InstallSnapshotReply](d, 2)
@@ -150,7 +150,7 @@ func olderSnapshot(t *T) {
 			s.append(2, 1, 6, 1, 6, 1)
 			return s
 		},
-		func() *scriptedServer { // it has no snapshot, but has applied more
+		func() *scriptedServer { // a server without a snapshot that has already applied entry 6
 			s := t.startEmpty(3)
 			s.append(2, 1, 0, 0, 6, 1, 1, 1, 1, 1, 1, 1)
 			return s
@@ -186,7 +186,7 @@ func snapshotReply(t *T) {
 	first := s.snapshotFor(0)
 	s.confirm(s.last(), 3)
 	s.compact(s.last())
-	s.accept(2, first, 0) // it does not confirm the new snapshot
+	s.accept(2, first, 0) // this reply confirms only the first snapshot, not the new snapshot
 	s.snapshotFor(4)
 
 	s.deliver(2, raft.InstallSnapshotReply{Term: first.Term + 1, AskedTerm: first.Term})
@@ -194,7 +194,9 @@ func snapshotReply(t *T) {
 	s.accept(2, first, 0) // a late reply must not crash the follower, which has no nextIndex
 }
 
-// oldSnapshotReply compares two equal leaders, of which one gets a reply from an earlier term.
+// oldSnapshotReply checks that a leader ignores the reply to a snapshot that it sent in an earlier term.
+// It starts two identical leaders, delivers such replies to only the first, and compares their next
+// requests.
 func oldSnapshotReply(t *T) {
 	s, twin := t.compactedLeader(), t.compactedLeader()
 	twin.heartbeatTimeout()
@@ -230,8 +232,8 @@ func sentEntriesStayAfterSnapshot(t *T) {
 	})
 }
 
-// compactedFollower connects a leader with a follower whose replies were lost. So the leader
-// sends entries again that the follower has only in its snapshot.
+// compactedFollower connects a leader with a follower whose replies were lost. So the leader resends
+// entries that the follower has meanwhile compacted into its snapshot. The follower must still catch up.
 func compactedFollower(t *T) {
 	leader, follower := t.startEmpty(3), t.startEmpty(3)
 	leader.elect(1)

@@ -11,8 +11,8 @@ import (
 	"raftkv/rafttest/program"
 )
 
-// The checks of part 6 for the service. The test adapter configures it to take a snapshot after every
-// five entries.
+// The checks of part 6 for the key/value service. Package rafttest/part6 configures the service to take a
+// snapshot after every five entries.
 
 // putEntry returns the log entry of a put by client 1. The request number is also the value that x gets.
 func putEntry(term, request int) raft.LogEntry {
@@ -25,8 +25,8 @@ func emptyEntry(term, _ int) raft.LogEntry {
 	return raft.LogEntry{Term: raft.Term(term), Kind: raft.EntryEmpty}
 }
 
-// takeSnapshots gives a new follower n entries of a term, one by one. It returns the snapshots
-// that the follower has saved.
+// takeSnapshots starts a new follower and sends it n committed entries of the given term, one by one. The
+// function entry makes each entry. takeSnapshots returns the snapshots that the follower has saved.
 func (t *T) takeSnapshots(term, n int, entry func(term, index int) raft.LogEntry) (snapshots []raft.Snapshot) {
 	t.arguments(true)
 	s := t.startEmpty(3)
@@ -107,7 +107,8 @@ func retryAfterSnapshot(t *T) {
 	c.Expect("x", "foobar")
 }
 
-// retryAfterInstall gives the snapshot to a follower that has kept running, and has a state of its own.
+// retryAfterInstall checks that a snapshot replaces the deduplication table of a follower that has not
+// restarted, and so already has a table of its own. A retry after the snapshot must not be applied again.
 func retryAfterInstall(t *T) {
 	appendEntry := func(term, request int) raft.LogEntry {
 		data, _ := json.Marshal(command("append", 1, int64(request), "x", fmt.Sprint(request, " "))) // cannot fail for strings and numbers
@@ -154,8 +155,8 @@ func serviceInChaos(t *T) {
 	runWorkload(c, func(int) {})
 }
 
-// runWorkload lets two clients append and a third client read, and checks the final values. It calls
-// between after each of the twelve steps.
+// runWorkload lets two clients append and a third client read, and checks the final values. After each of
+// the twelve steps, it calls the function between.
 func runWorkload(c *rafttest.KV, between func(step int)) {
 	a, b, reader := c.Client(), c.Client(), c.Client()
 	want := ""

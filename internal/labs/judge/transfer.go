@@ -10,10 +10,10 @@ import (
 	"raftkv/rafttest/program"
 )
 
-// The extra check of part 8: leadership transfer.
+// The checks for the optional extra step of part 8, leadership transfer.
 
-// transfer asks the leader to transfer its leadership to the server to. It returns a function that
-// reports whether the leader has sent TimeoutNow to that server since this call.
+// transfer asks the leader to transfer its leadership to the server with the given ID. It returns a
+// function that reports whether the leader has sent TimeoutNow to that server since this call.
 func (s *scriptedServer) transfer(to int) (told func() bool) {
 	sentNow, observe := false, s.after
 	s.after = func(d did) {

@@ -27,9 +27,9 @@ var (
 	workflow string
 )
 
-// Autograder returns the zip that Gradescope needs. It contains the named files of sources, from which
-// Gradescope builds raftlab, so it also contains the solutions. If seeds is nil, the autograder uses the
-// published seeds.
+// Autograder returns the zip that Gradescope needs. sources is raftkv's source tree, and names lists the
+// files to copy from it into the zip. Gradescope builds raftlab from these files, so the zip also contains
+// the solutions. If seeds is nil, the autograder uses the published seeds.
 func Autograder(lab labs.Lab, sources fs.FS, names []string, seeds []uint64) ([]byte, error) {
 	var data bytes.Buffer
 	z := zip.NewWriter(&data)
@@ -71,8 +71,8 @@ var (
 	source    = regexp.MustCompile(`^([\w.-]+/[\w.-]+)(?:@([\w./-]+))?$`)
 )
 
-// Starter writes the skeleton of a lab to a new folder, with a workflow that marks each push.
-// from is the public repository of raftkv on GitHub: OWNER/NAME, or OWNER/NAME@VERSION.
+// Starter writes the skeleton of a lab to a new folder, with a workflow that marks each push. The argument
+// from names the public repository of raftkv on GitHub: OWNER/NAME, or OWNER/NAME@VERSION.
 func Starter(lab labs.Lab, dir, from string) error {
 	m := source.FindStringSubmatch(from)
 	if m == nil {

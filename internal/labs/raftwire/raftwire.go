@@ -2,8 +2,8 @@
 // package program with what a check of a single server needs: extra events as input, such as Compact and
 // Read, and delivered snapshots and read results as output. Parts 2 and 3 use only [GuardSent].
 //
-// A [Part] says how to start a server. Its function Start gets the program's arguments as a [Start], and
-// reports each [Output] through it.
+// A [Part] says how to start a server. The function Part.Start receives a value of type [Start], which has
+// the program's arguments and a function that sends each [Output] to the check.
 package raftwire
 
 import (
@@ -19,8 +19,9 @@ import (
 // arguments are the IDs of the cluster's first voters. Without them, all servers are voters.
 const Service = "service"
 
-// Overlap is the argument that makes the program of part 7 run only its service. It answers a line
-// of input with true if a get can run while the service applies an entry.
+// Overlap is the argument that makes the program of part 7 test the locking of its service, without Raft.
+// The program answers each line of input with true if a get can run while the service applies an entry,
+// which is a bug.
 const Overlap = "overlap"
 
 // Output is a snapshot that the server has delivered, or its answer to a read.
@@ -28,8 +29,9 @@ type Output struct {
 	Read    uint64 `json:",omitempty"` // the ID of the read; 0 for a snapshot
 	Refused bool   `json:",omitempty"` // the read has an error
 	Leader  *int   `json:",omitempty"` // the server that the error names; nil if it is not a NotLeaderError
-	Index   int
-	Term    int `json:",omitempty"` // of the snapshot
+	// The read index, or the index of the snapshot's last entry.
+	Index int
+	Term  int `json:",omitempty"` // the term of the snapshot's last entry
 }
 
 // Start holds the program's parsed arguments, and the function that sends an Output to the check.

@@ -18,9 +18,10 @@ const (
 	tickText     = "tick"
 )
 
-// showLog returns the last entries of a log as the page shows them, and the index of the first of these
-// entries. Consecutive ticks of the same term are shown as one entry, so that they do not push the other
-// entries off the page.
+// showLog returns the last entries of a log as the demo's web page shows them, and the index of the first
+// of these entries. A tick is an entry that only carries the leader's time, so that keys can expire.
+// Consecutive ticks of the same term are shown as one entry, so that they do not push the other entries
+// off the page.
 func showLog(log raft.PersistentState) (shown []page.Entry, first int) {
 	first = int(log.Start.Index) + len(log.Entries) + 1
 	for _, logged := range slices.Backward(log.Entries) {

@@ -17,8 +17,9 @@ type expiry struct {
 	keys  []string
 }
 
-// tellExpiries records a frame for the page if keys have expired. Every server applies the same entries
-// and reports the same expiries, so tellExpiries skips the log indexes that it has already reported.
+// tellExpiries announces expired keys on the demo's web page: it records a frame (a picture of the
+// cluster) with a sentence about them. Every server applies the same entries and reports the same
+// expiries, so tellExpiries skips the log indexes that it has already announced.
 func (r *recorder) tellExpiries() {
 	var keys []string
 	for i := range r.disks {

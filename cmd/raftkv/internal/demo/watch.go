@@ -9,12 +9,12 @@ import (
 	"raftkv/api"
 )
 
-// watchTimeout is a little longer than the time for which a server holds a watch without a change.
+// watchTimeout is a little longer than a server waits before it answers a watch whose key has not changed.
 const watchTimeout = 7 * time.Second
 
-// serveWatch sends one watch request to a random server. The page then repeats the call with the tag of
-// the last answer. A watch needs no request number, so it can wait concurrently with the visitor's other
-// requests.
+// serveWatch sends one watch request of the demo's web page to a random server. Each answer has a tag that
+// identifies the key's state. The page sends that tag in its next call, and the server then waits for a
+// change. A watch needs no request number, so it can wait concurrently with the visitor's other requests.
 func (v *visitor) serveWatch(w http.ResponseWriter, req *http.Request) {
 	var want struct{ Key, Tag string }
 	err := json.NewDecoder(http.MaxBytesReader(w, req.Body, 1<<16)).Decode(&want)

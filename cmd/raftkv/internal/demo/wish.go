@@ -15,7 +15,7 @@ const (
 	wishTransfer = "transfer"  // a transaction of two adds
 	wishLock     = "lock"      // a put with a TTL, if the key is absent
 	wishGuarded  = "guarded"   // a transaction: a check of the lock, and a put
-	wishUnlock   = "unlock"    // a delete, if the key has the token as its version
+	wishUnlock   = "unlock"    // a delete, if the key's version is still the tab's fencing token
 	ttlShown     = "8 seconds" // ttlMillis in words
 
 	ttlMillis = 8000
@@ -24,7 +24,7 @@ const (
 // wish is an operation that the visitor has chosen on the page. If Again is set, the tab's last request is
 // retried with the same request number, at another server.
 type wish struct {
-	Tab                string // chosen by the page, to tell the tabs of browsers apart
+	Tab                string // the ID of the browser tab, which the page chooses
 	Again              bool
 	Path               string
 	Key, Value, Expect string

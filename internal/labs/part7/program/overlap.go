@@ -8,9 +8,9 @@ import (
 	"raftkv/part7-reads/kvservice"
 )
 
-// getOverlapsApply reports whether a get can finish while apply holds the service's lock, which would be
-// a data race. To detect this in every run, it starts the get while apply is paused in its call of
-// Compact.
+// getOverlapsApply reports whether a get can finish while the service holds its lock to apply an entry,
+// which would be a data race. To detect this in every run, it starts the get while the service is in the
+// middle of applying an entry, paused in its call of Compact.
 func getOverlapsApply() (overlaps bool) {
 	rs := &stoppingRaft{}
 	kvs := kvservice.NewVirtual(1, rs, 1)

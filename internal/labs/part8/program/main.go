@@ -1,4 +1,5 @@
-// Command program is a student's part 8 as a program that raftlab tests.
+// Command program runs one server of a student's part 8. raftlab compiles it with the student's files, and
+// the checks control it through standard input and output.
 package main
 
 import (
@@ -70,8 +71,8 @@ func start(id raft.ServerID, peers []raft.ServerID, disk *raft.MapStorage, s raf
 			s.Report(o)
 		}
 	}
-	// Watch can be called only after the node has started, so it misses the effects of the start. Start
-	// a second module from the same state, and report its effects instead.
+	// node.Watch can be called only after the node has started, so it misses the effects of the start.
+	// Start a second ConsensusModule from the same saved state, and report its effects instead.
 	saved, _ := disk.Load() // never fails
 	_, out := raft.NewConsensusModule(id, s.Founders, saved)
 	report(out)
