@@ -45,12 +45,23 @@ func python(t *testing.T, old, replacement string) string {
 }
 
 func TestProgramThatAlwaysSaves(t *testing.T) {
-	out, err := lab(t, "test", "--only", "votes", "--seed", "1", "--", "python3", python(t, "if [term, voted_for, log] != saved:", "if True:"))
+	out, err := lab(t, "test", "--only", "alone", "--", "python3", python(t, "if [term, voted_for, log] != saved:", "if True:"))
 	require.NoError(t, err, out)
+	require.Regexp(t, `^  ok +alone`, out)
 }
 
 func TestClusterOfOneIsANoteForAProgram(t *testing.T) {
 	out, err := lab(t, "test", "--only", "alone", "--", "python3", python(t, "    count_vote(me)\n", "    votes.add(me)\n"))
 	require.NoError(t, err, out)
 	require.Regexp(t, `note +alone +a cluster of one does not work`, out)
+}
+
+func TestTraceOfAProgramHasItsPrints(t *testing.T) {
+	raft := python(t, "def start_election():\n", "def start_election():\n    print('my own line', file=sys.stderr)\n")
+	out, err := lab(t, "test", "--only", "alone", "--", "python3", raft)
+	require.NoError(t, err, out)
+	require.NotContains(t, out, "my own line")
+	out, err = lab(t, "test", "--only", "alone", "--trace", "--", "python3", raft)
+	require.NoError(t, err, out)
+	require.Regexp(t, `s  server 1: the election timer fires.*\n +0\.\d+ s    server 1 prints \| my own line\n`, out)
 }
