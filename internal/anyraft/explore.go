@@ -56,9 +56,9 @@ type traceWriter struct {
 
 // tracedServer is what the events so far say about a server.
 type tracedServer struct {
-	state drive.State
-	log   *drive.LogChange // the latest change of the log below a service; nil without a service
-	dirty *trace.Log       // the change of the log in the current step
+	state   drive.State
+	log     *drive.LogChange // the latest change of the log below a service; nil without a service
+	pending *trace.Log       // the change of the log in the current step
 }
 
 func (o Outcome) traceLines(repeat string) []trace.Line {
@@ -77,6 +77,7 @@ func (o Outcome) traceLines(repeat string) []trace.Line {
 		w.run.Title += " (the logs show only the applied entries)"
 	}
 	var afterStep []drive.Event // what a step has caused is in the journal before the step's changes, but must follow them
+	var now time.Duration
 	flush := func() {
 		w.endStep()
 		for _, e := range afterStep {
@@ -86,9 +87,11 @@ func (o Outcome) traceLines(repeat string) []trace.Line {
 	}
 	for _, e := range o.drawnEvents() {
 		isChange := e.Kind == drive.Changed || e.Kind == drive.Logged
-		if e.Kind == drive.Step || e.At != w.step.At || isChange && (e.Server != w.step.Server || e.Timer != w.step.Timer) {
+		ofOtherStep := isChange && w.stepping != nil && (e.Server != w.step.Server || e.Timer != w.step.Timer)
+		if e.Kind == drive.Step || e.At != now || ofOtherStep {
 			flush()
 		}
+		now = e.At
 		if e.Kind == drive.Step || isChange {
 			w.addToStep(e)
 		} else if afterStep = append(afterStep, e); e.Kind == drive.Note {
@@ -120,7 +123,7 @@ func (w *traceWriter) addToStep(e drive.Event) {
 		s = &tracedServer{state: drive.State{Vote: -1}}
 		w.servers[e.Server], w.run.Servers = s, append(w.run.Servers, traceID(e.Server))
 	}
-	if w.stepping != nil && e.Kind == drive.Changed && w.changes != "" || s.dirty != nil && e.Kind == drive.Logged {
+	if w.stepping != nil && e.Kind == drive.Changed && w.changes != "" || s.pending != nil && e.Kind == drive.Logged {
 		w.endStep() // a timer has changed the server twice in one moment
 	}
 	if w.stepping == nil {
@@ -129,11 +132,11 @@ func (w *traceWriter) addToStep(e drive.Event) {
 	switch e.Kind {
 	case drive.Changed:
 		if !slices.Equal(s.state.Log, e.State.Log) {
-			s.dirty = raftLog(e)
+			s.pending = raftLog(e)
 		}
 		s.state, w.changes = *e.State, e.Text
 	case drive.Logged:
-		s.log, s.dirty = e.Log, serviceLog(e)
+		s.log, s.pending = e.Log, serviceLog(e)
 	default:
 	}
 }
@@ -175,8 +178,8 @@ func (w *traceWriter) endStep() {
 		w.lines = append(w.lines, trace.Arrive{At: e.At, Message: step.Message, Server: step.Server})
 	}
 	w.lines = append(w.lines, step)
-	if s.dirty != nil {
-		w.lines, s.dirty = append(w.lines, *s.dirty), nil
+	if s.pending != nil {
+		w.lines, s.pending = append(w.lines, *s.pending), nil
 	}
 }
 
