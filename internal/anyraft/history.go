@@ -61,9 +61,9 @@ type Request struct {
 // searchLimit is the maximum number of steps that the linearizability checker takes for one key.
 const searchLimit = 5_000_000
 
-// judge checks the clerks' history, unless the run has already broken another rule. It also
+// checkHistory checks the clerks' history, unless the run has already broken another rule. It also
 // completes the report of such a run.
-func (o *Outcome) judge() {
+func (o *Outcome) checkHistory() {
 	h := history{o.History}
 	if h.Stuck != nil {
 		o.Request = Request{h.Stuck, h.Stuck, readWaiting}

@@ -204,7 +204,7 @@ func (p *Program) run(ctx context.Context, story drive.Story, job drive.Job, tra
 		}
 		p.markLimit(&out)
 	}
-	out.judge()
+	out.checkHistory()
 	switch {
 	case out.Rule == "":
 	case story.Remark:

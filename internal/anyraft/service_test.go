@@ -98,7 +98,7 @@ func TestWhichRequestIsToBlame(t *testing.T) {
 		for i, call := range c.calls {
 			call.Called, call.Returned = int64(2*i+1), int64(2*i+2)
 		}
-		if o.judge(); c.says == "" {
+		if o.checkHistory(); c.says == "" {
 			require.Empty(t, o.Rule)
 			continue
 		}
@@ -124,7 +124,7 @@ func TestRulesOfTheHandout(t *testing.T) {
 		for i, call := range calls {
 			call.Called, call.Returned, call.Faultless = int64(2*i+1), int64(2*i+2), faultless
 		}
-		o.judge()
+		o.checkHistory()
 		return o
 	}
 	for says, calls := range map[string][]*drive.Call{
@@ -159,7 +159,7 @@ func TestRulesOfTheHandout(t *testing.T) {
 func TestClerkOfTheHandoutBreaksNoRule(t *testing.T) {
 	var o Outcome
 	o.History = drive.History{Versions: true, Unwritten: true, Calls: []*drive.Call{{Method: drive.Put, Called: 1, Returned: 2}}}
-	o.judge()
+	o.checkHistory()
 	require.Empty(t, o.Rule)
 }
 
