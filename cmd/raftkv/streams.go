@@ -23,6 +23,9 @@ func untilSignal[R any](ctx context.Context, grace time.Duration, do func() (R, 
 		result R
 		err    error
 	}
+	if grace == 0 && ctx.Err() != nil { // nothing would use the result, or close a file that do opens
+		return ended{}.result, errInterrupted
+	}
 	done := make(chan ended, 1)
 	go func() {
 		result, err := do()
