@@ -17,11 +17,12 @@ import (
 	"raftkv/internal/anyraft/drive"
 )
 
-// tries is how often --seed runs its seed. A seed does not fix the order of goroutines, so a single
-// run may not repeat a failure.
+// tries is the maximum number of runs that --seed makes with its seed. A seed does not fix the order
+// of goroutines, so a single run may not repeat a failure.
 const tries = 20
 
-// clusterOfOne is the note for a Raft that fails only the story with a single server.
+// clusterOfOne is the note for a Raft that fails the story with a single server. A story is a scripted
+// test scenario.
 const clusterOfOne = "a cluster of one does not work, which most courses do not ask for"
 
 var errTraceNeedsStory = errors.New("--trace shows a single story; name it with --only STORY")
@@ -34,7 +35,7 @@ type folderTest struct {
 	outcomes    map[anyraft.Status]int
 	clusters    int
 	late        bool            // a service must also pass the stories with late requests
-	calm        anyraft.Outcome // of the first story
+	calm        anyraft.Outcome // the outcome of the first story, which finds out what the Raft can do
 }
 
 func (f *folderTest) run(ctx context.Context) error {

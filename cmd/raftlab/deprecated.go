@@ -54,7 +54,8 @@ func oneOf(value string, allowed ...string) error {
 	return nil
 }
 
-// The text of play has no colours, whatever the flag says.
+// oldPlayFlags adds --color to raftlab play. The flag's value is validated but has no effect, because
+// the output has no colours.
 func oldPlayFlags(c *cobra.Command) {
 	color := c.Flags().String("color", "auto", "auto, always or never; it has no effect")
 	hide(c, "color")
@@ -101,7 +102,7 @@ func oldZooFlags(formats ...string) func(*cobra.Command) {
 			if err := oneOf(*format, formats...); err != nil {
 				return fmt.Errorf("--write-out: %w", err)
 			}
-			if *format == "text" || c.Name() == "run" { // zoo run calls printZooResults
+			if *format == "text" || c.Name() == "run" { // zoo run handles the format itself, by calling printZooResults
 				return current(c, names)
 			}
 			_, chosen, err := zooBugs(names)

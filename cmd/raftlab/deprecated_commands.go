@@ -1,6 +1,6 @@
 package main
 
-// The hidden commands of the release 88035eb.
+// This file keeps the commands of release 88035eb working, although the help does not show them.
 
 import (
 	"errors"

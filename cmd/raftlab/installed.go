@@ -88,7 +88,8 @@ func ensureFile(name string, text []byte) error {
 	return nil
 }
 
-// withAdvice says what to do if err means that Go is not installed.
+// withAdvice replaces err with instructions for installing Go, if err means that the go command is
+// missing. It returns any other error unchanged.
 func withAdvice(err error) error {
 	if missing, ok := errors.AsType[*exec.Error](err); ok && missing.Name == "go" {
 		return errors.New("this command compiles Go code, but the go command is not on the PATH; install Go 1.26 or later from https://go.dev/dl")
@@ -105,7 +106,8 @@ func isCurrentFolder(folder string) bool {
 	return err == nil && os.SameFile(here, there)
 }
 
-// shellWord returns a path as a user must type it in a shell, with quotes if it needs them.
+// shellWord returns a path for a command that the user can copy into a shell. It adds double quotes if
+// the path has a space, a parenthesis, an ampersand or an apostrophe.
 func shellWord(path string) string {
 	if strings.ContainsAny(path, " ()&'") {
 		return `"` + path + `"`

@@ -14,8 +14,9 @@ func isServiceStory(name string) bool {
 	return slices.ContainsFunc(drive.ServiceStories, func(s drive.Story) bool { return s.Name == name })
 }
 
-// testService runs the service's stories, after those of the Raft. A service that does not compile is
-// reported as a limit, so that the verdict on its Raft is still given.
+// testService runs the stories (test scenarios) of a key/value service, after those of its Raft. A
+// service that does not compile gets the status "limit", which means that raftlab cannot run it. That
+// is not returned as an error, so the verdict on the Raft is still printed.
 func (f *folderTest) testService(ctx context.Context, service *anyraft.Raft) error {
 	if service == nil || f.Only != "" && !isServiceStory(f.Only) {
 		return nil
@@ -49,8 +50,8 @@ func (f *folderTest) testService(ctx context.Context, service *anyraft.Raft) err
 }
 
 // printService prints the outcome of a service's story. One bug often fails several stories, so it
-// prints the details only for the first failure of each rule. told has the rules that have failed
-// before.
+// prints the details only for the first failure of each rule. The parameter told is the set of rules
+// that have already failed.
 func (f *folderTest) printService(o anyraft.Outcome, raftFails bool, told map[string]bool) {
 	f.outcomes[o.Status]++
 	f.clusters += o.Runs

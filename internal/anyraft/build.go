@@ -54,7 +54,7 @@ func (r *Raft) Build(ctx context.Context) (*Program, error) {
 	if p.dir, err = os.MkdirTemp("", "raftlab-"); err != nil {
 		return nil, err
 	}
-	if real, err := filepath.EvalSymlinks(p.dir); err == nil { // stacks will have the resolved path
+	if real, err := filepath.EvalSymlinks(p.dir); err == nil { // stack traces show the resolved path, and are matched against p.dir
 		p.dir = real
 	}
 	if err := p.compile(ctx, files); err != nil {
@@ -88,7 +88,7 @@ func (r *Raft) workspace() (map[string]string, error) {
 	}
 	if needsModules {
 		goMod += strings.Join(requires.FindAllString(r.goMod, -1), "\n") + "\n"
-		sums, _ := os.ReadFile(filepath.Join(r.root, "go.sum")) // the go command says if it is missing
+		sums, _ := os.ReadFile(filepath.Join(r.root, "go.sum")) // if go.sum is missing, the go command reports that later
 		files["copy/go.sum"] = string(sums)
 	}
 	files["copy/go.mod"] = goMod

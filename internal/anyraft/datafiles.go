@@ -18,17 +18,17 @@ import (
 // it cannot change the user's files or those of another run. Students also keep huge logs beside
 // their code, so the copy has limits.
 const (
-	namedBytes   = 16 << 20 // for all files whose name is in the source
-	smallBytes   = 64 << 10 // for each other file
-	mostUnnamed  = 100      // of those other files, and of folders
-	mostSearched = 20_000   // files and folders of the module
+	namedBytes   = 16 << 20 // the total size of the files whose names occur in the code's string literals
+	smallBytes   = 64 << 10 // the maximum size of a file whose name does not occur there
+	mostUnnamed  = 100      // how many such small files and folders are copied, together
+	mostSearched = 20_000   // how many files and folders of the module are examined
 )
 
 // whichFilesAreCopied explains these limits to a user whose code misses a file.
 var whichFilesAreCopied = fmt.Sprintf("raftlab runs a copy of your module, which has the files whose names are in your code (up to %d MB in all) "+
 	"and small files beside your code; move the file into the module, or use an absolute path or go:embed", namedBytes>>20)
 
-// compiledSuffixes are those of the files other than Go that the go command compiles or links.
+// compiledSuffixes are the extensions of the non-Go files that the go command compiles or links.
 var compiledSuffixes = []string{".c", ".cc", ".cpp", ".cxx", ".m", ".f", ".F", ".f90", ".for", ".s", ".S", ".sx", ".swig", ".swigcxx", ".syso"}
 
 // dataFiles returns the files that the copied code may open at run time, by their path in the
@@ -76,8 +76,8 @@ func (c *copier) dataFiles() map[string]string {
 	return files
 }
 
-// stringLiterals returns the string literals of the copied code, without the import paths. These
-// would match a compiled program that has the name of its package.
+// stringLiterals returns the string literals of the copied code, concatenated. It leaves out import
+// paths: an executable is often named after its package, and would then be copied as a data file.
 func (c *copier) stringLiterals() string {
 	var all strings.Builder
 	for f := range c.taken {
@@ -147,9 +147,10 @@ func (f *file) needsOtherLanguage() bool {
 		slices.ContainsFunc(f.functions(), func(fn *ast.FuncDecl) bool { return fn.Body == nil })
 }
 
-// newWorkDir fills the folder top with the data files, and returns the working directory for one run.
-// As with go test, that is the folder of the tested package. The user may also start the code in the
-// Raft's folder or at the top of the module, so paths that are relative to those work, too.
+// newWorkDir copies the data files into the folder top, and returns the working directory for one run.
+// As with go test, the working directory is the folder of the tested package. The code may instead
+// expect to start in the Raft's folder or at the top of the module. So the files are also copied to
+// where paths relative to those two folders find them.
 func (p *Program) newWorkDir(top string) (string, error) {
 	r := p.raft
 	home := r.below(r.pkg)
@@ -167,7 +168,7 @@ func (p *Program) newWorkDir(top string) (string, error) {
 		for name, text := range r.data {
 			rest, ok := strings.CutPrefix(name, base)
 			if _, err := os.Lstat(filepath.Join(dir, rest)); ok && err != nil {
-				_ = writeFiles(dir, map[string]string{rest: text}) // it fails if a file has the name of one of its folders
+				_ = writeFiles(dir, map[string]string{rest: text}) // this extra copy is skipped if a file is in the way of its folder
 			}
 		}
 	}

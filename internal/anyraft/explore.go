@@ -14,8 +14,8 @@ import (
 	"raftkv/raft"
 )
 
-// WriteTrace writes the run to a file that raftlab explore shows. repeat is the command that
-// repeats the run.
+// WriteTrace writes the run to a file that raftlab explore shows. The argument repeat is the command
+// line that repeats the run.
 func (o Outcome) WriteTrace(name, repeat string) error {
 	var text bytes.Buffer
 	for _, line := range o.traceLines(repeat) {
@@ -33,7 +33,8 @@ func traceID(server int) raft.ServerID { return raft.ServerID(unsigned(server + 
 
 func unsigned(n int) uint64 { return uint64(max(n, 0)) }
 
-// longestDelivery is the longest that a message between a clerk and a server takes, unless a story holds it back.
+// longestDelivery is the maximum latency of a message between a clerk (a client) and a server, unless
+// the test scenario holds the message back.
 const longestDelivery = 10 * time.Millisecond
 
 // traceWriter turns the events of a journal into the lines of a trace.
@@ -44,13 +45,13 @@ type traceWriter struct {
 
 	lost, arrived map[int]bool // by the number of the message
 	servers       map[int]*tracedServer
-	stepping      *tracedServer // its step is not in lines yet, because the following events can add to it
+	stepping      *tracedServer // the server of the current step, which is added to w.lines only when no more events can extend it
 	step          drive.Event
 	changes       string
 	cut           [][2]int
-	notes         []int // the indexes in lines of the notes that the next event of the kind Cut belongs to
+	notes         []int // the indexes in w.lines of the notes that get their cut connections from the next drive.Cut event
 
-	clerks []string    // their letters; a trace numbers them from 1
+	clerks []string    // the letters of the clerks; a trace numbers the clerks from 1
 	calls  map[int]int // how many calls each clerk has begun
 }
 
@@ -76,7 +77,7 @@ func (o Outcome) traceLines(repeat string) []trace.Line {
 	if onlyApplied {
 		w.run.Title += " (the logs show only the applied entries)"
 	}
-	var afterStep []drive.Event // what a step has caused is in the journal before the step's changes, but must follow them
+	var afterStep []drive.Event // the journal has a step's messages before its state changes, but the trace needs them afterwards
 	var now time.Duration
 	flush := func() {
 		w.endStep()
@@ -103,8 +104,8 @@ func (o Outcome) traceLines(repeat string) []trace.Line {
 	return append(w.lines, trace.Verdict{At: w.end, Failure: o.Rule, Text: o.Text})
 }
 
-// drawnEvents returns the events of the picture. If a call's result shows the failure, the picture
-// ends with that result, and not with the next call, which a story begins at the same moment.
+// drawnEvents returns the events that the trace shows. If a call's result reveals the failure, the
+// trace ends with that result. This cuts off the next call, which can begin at the same virtual time.
 func (o Outcome) drawnEvents() []drive.Event {
 	if witness := o.Request.Witness; witness != nil && witness.Returned != 0 {
 		for i, e := range slices.Backward(o.Events) {
@@ -116,7 +117,7 @@ func (o Outcome) drawnEvents() []drive.Event {
 	return o.Events
 }
 
-// addToStep takes an event that begins a step, or that says what a step has changed.
+// addToStep processes an event that begins a step, or that says what a step has changed.
 func (w *traceWriter) addToStep(e drive.Event) {
 	s := w.servers[e.Server]
 	if s == nil {
@@ -124,7 +125,7 @@ func (w *traceWriter) addToStep(e drive.Event) {
 		w.servers[e.Server], w.run.Servers = s, append(w.run.Servers, traceID(e.Server))
 	}
 	if w.stepping != nil && e.Kind == drive.Changed && w.changes != "" || s.pending != nil && e.Kind == drive.Logged {
-		w.endStep() // a timer has changed the server twice in one moment
+		w.endStep() // timers have changed the server twice at the same virtual time
 	}
 	if w.stepping == nil {
 		w.stepping, w.step, w.changes = s, e, ""
@@ -183,7 +184,7 @@ func (w *traceWriter) endStep() {
 	}
 }
 
-// addOther takes an event about the network or a clerk.
+// addOther adds the trace line for an event about the network or a clerk.
 func (w *traceWriter) addOther(e drive.Event) {
 	var line trace.Line
 	switch e.Kind {

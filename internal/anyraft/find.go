@@ -14,7 +14,9 @@
 //	report.go     a failure as text
 //	explore.go    a failure as a file for raftlab explore
 //	service.go    which package is a key/value service, and what its copy needs
-//	history.go    the check of its history, and the request that is to blame
+//	history.go    the linearizability check of the service's calls, and which call explains a failure
+//
+// history_rules.go has the additional checks for a service with versions.
 package anyraft
 
 import (
@@ -42,11 +44,11 @@ const (
 
 // Raft is a package that [Find] has recognised.
 type Raft struct {
-	Dir   string // as the user would type it
+	Dir   string // the package's folder, as the user would type it
 	Style Style
 	Start string // the name and the file of the function that starts a server
 
-	Service    string // the same for its key/value service; only [FindService] sets it
+	Service    string // like Start, but for the key/value service; only [FindService] sets it
 	serviceDir string
 
 	root, module string // the folder and the import path of its module
@@ -106,7 +108,8 @@ func Find(dir string) (*Raft, error) {
 	return found[0], found[0].findModule()
 }
 
-// Quote puts a word in quotes if a shell would otherwise split or interpret it.
+// Quote prepares a word for a command that the user can copy into a shell. It adds double quotes if
+// the word has a space, an apostrophe, a parenthesis, an ampersand or a semicolon.
 func Quote(word string) string {
 	if strings.ContainsAny(word, " '()&;") {
 		return `"` + word + `"`

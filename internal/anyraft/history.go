@@ -14,9 +14,10 @@ import (
 	"raftkv/rafttest/lincheck"
 )
 
-// TestService runs the stories of a key/value service. below is the outcome of the story Calm for the
-// service's Raft. If late is set, a failure of a story with late requests counts as a failure;
-// otherwise it is only a note.
+// TestService runs the stories (test scenarios) of a key/value service. The argument below is the
+// outcome of the story [drive.Calm] for the service's Raft. In some stories, a request arrives after
+// its call has returned. Their failures count only if the argument late is true; otherwise they are
+// reported as notes.
 func (p *Program) TestService(ctx context.Context, o Options, below Outcome, late bool, report func(Outcome)) error {
 	stories := slices.DeleteFunc(slices.Clone(drive.ServiceStories), func(s drive.Story) bool { return o.Only != "" && s.Name != o.Only })
 	for i := range stories {
@@ -61,8 +62,9 @@ type Request struct {
 // searchLimit is the maximum number of steps that the linearizability checker takes for one key.
 const searchLimit = 5_000_000
 
-// checkHistory checks the clerks' history, unless the run has already broken another rule. It also
-// completes the report of such a run.
+// checkHistory checks the history of the clerks (the service's clients), unless the run has already
+// broken another rule. In that case it only adds the call that is stuck, if any, to the report, and
+// restores the name Make in the stacks.
 func (o *Outcome) checkHistory() {
 	h := history{o.History}
 	if h.Stuck != nil {
@@ -87,7 +89,7 @@ func (o *Outcome) checkHistory() {
 func (o *Outcome) checkLinearizable(h history) {
 	var ops []lincheck.Operation
 	for i, call := range h.Calls {
-		op, _ := operation(h.History, call) // checkResults has reported an illegal result
+		op, _ := operation(h.History, call) // checkResults has already failed the run if a result is illegal
 		op.Client = i
 		ops = append(ops, op)
 	}
@@ -137,7 +139,7 @@ type history struct{ drive.History }
 
 func (h history) name(call *drive.Call) string { return h.Text(call) + " of clerk " + call.Clerk }
 
-// find returns the first call on a key that fits, or nil.
+// find returns the first call on this key that satisfies fits, or nil.
 func (h history) find(key string, fits func(*drive.Call) bool) *drive.Call {
 	if i := slices.IndexFunc(h.Calls, func(c *drive.Call) bool { return c.Key == key && fits(c) }); i >= 0 {
 		return h.Calls[i]
@@ -149,9 +151,9 @@ func (o *Outcome) blame(rule string, r Request, format string, args ...any) {
 	o.Rule, o.Request, o.Text = rule, r, fmt.Sprintf(format, args...)
 }
 
-// explain names the likely cause of a history that is not linearizable. witness is the first call that
-// the checker could not fit into any order. The run has already failed, so explain only chooses the
-// message and the call to show.
+// explain names the likely cause of a history that is not linearizable. The argument witness is the
+// first call that the checker could not fit into any order. The run has already failed, so explain
+// only chooses the message and the call to show.
 func (o *Outcome) explain(h history, witness *drive.Call) {
 	key, remembers, lost := witness.Key, readRemembers, readNames
 	if o.Story.Needs == drive.NeedsSnapshots && o.Story.Name != "kv-chaos-snaps" {
@@ -233,7 +235,7 @@ func (o Outcome) RequestStory() (texts []string) {
 	}
 	lines := slices.DeleteFunc(slices.Clone(r.Call.Lines), func(l drive.Line) bool { return l.At > r.end() })
 	if n := len(lines); r.Call.Returned > 0 && n > 1 {
-		lines[n-2].Dull = false // this line can have the response that the clerk has returned
+		lines[n-2].Dull = false // always show the line before the return, which can have the response that the clerk used
 	}
 	all := len(lines)
 	lines = slices.DeleteFunc(lines, func(l drive.Line) bool { return l.Dull })
@@ -260,7 +262,7 @@ func (o Outcome) RequestStory() (texts []string) {
 	for _, l := range lines {
 		texts = append(texts, fmt.Sprintf("%7.3f s  %s", l.At.Seconds(), l.Text))
 	}
-	const most = 16 // lines at each end
+	const most = 16 // a long report keeps this many lines at its beginning and at its end
 	if n := len(texts); n > 2*most+1 {
 		texts = slices.Concat(texts[:most], []string{fmt.Sprintf("           … %d lines …", n-2*most)}, texts[n-most:])
 	}

@@ -10,7 +10,8 @@ import (
 // as linearizability does not imply them. For the linearizability checker, a Put that returns
 // ErrMaybe may or may not have happened, and ErrVersion and ErrNoKey mean the same.
 
-// checkResults checks that each call has returned something that a clerk can return at all.
+// checkResults checks that each call has returned a result that a clerk (a client of the service) is
+// allowed to return.
 func (o *Outcome) checkResults(h history) {
 	for _, call := range h.Calls {
 		returns, r := h.name(call)+" "+h.Returns(call), Request{call, call, readAnswers}
@@ -33,7 +34,8 @@ func (o *Outcome) checkResults(h history) {
 
 const ruleRetry = "A clerk tries until it has an answer"
 
-// checkErrMaybe checks that a clerk passes on an ErrVersion that answers its first request.
+// checkErrMaybe checks that a clerk does not return ErrMaybe if its only request was answered with
+// ErrVersion.
 func (o *Outcome) checkErrMaybe(h history) {
 	for _, call := range h.Calls {
 		if call.Err == "ErrMaybe" && call.Copies == 1 && strings.Contains(call.Answer, "ErrVersion") {
@@ -69,7 +71,8 @@ func (o *Outcome) checkFaultless(h history) {
 	}
 }
 
-// versionAfter returns the version of a key after a successful Put. nil stands for a missing key.
+// versionAfter returns the version of a key after a successful Put. If write is nil, the key does not
+// exist, and the version is 0.
 func versionAfter(write *drive.Call) uint64 {
 	if write == nil {
 		return 0
@@ -77,8 +80,9 @@ func versionAfter(write *drive.Call) uint64 {
 	return write.Version + 1
 }
 
-// checkFaultlessGet checks a Get that follows write, which is nil if the key does not exist. It
-// leaves other wrong values to the linearizability checker, whose failures are explained better.
+// checkFaultlessGet checks the result of a Get. The argument write is the latest Put of the key, or
+// nil if the key does not exist. Most wrong values are left to the linearizability checker, whose
+// failures are explained better.
 func (o *Outcome) checkFaultlessGet(h history, get, write *drive.Call) {
 	switch {
 	case write == nil:
@@ -93,7 +97,8 @@ func (o *Outcome) checkFaultlessGet(h history, get, write *drive.Call) {
 	}
 }
 
-// checkFaultlessPut checks a Put that follows write, which is nil if the key does not exist.
+// checkFaultlessPut checks the result of a Put. The argument write is the previous Put of the key, or
+// nil if the key does not exist.
 func (o *Outcome) checkFaultlessPut(h history, put, write *drive.Call) {
 	returns, r := h.name(put)+" "+h.Returns(put), Request{put, put, readAnswers}
 	switch version := versionAfter(write); {

@@ -11,8 +11,9 @@ import (
 	"raftkv/internal/anyraft/drive"
 )
 
-// dumpLine matches a line with which the runtime begins to report a panic. The line can begin with
-// a print that lacks its newline. It cannot begin with a tab, which marks a nested panic.
+// dumpLine matches the line with which the runtime begins to report a panic. Other text can precede
+// "panic:" on that line, if the tested code has printed without a final newline. A line that begins
+// with a tab does not match, because it belongs to a nested panic.
 var dumpLine = regexp.MustCompile(`(?m)^(?:[^\t\n].*?)??((?:panic|fatal error): )`)
 
 // crashDump returns the index at which the runtime's report of a panic begins, or the length of the
@@ -25,9 +26,10 @@ func crashDump(output string) int {
 	return matches[len(matches)-1][2]
 }
 
-// withPrints gives each event of the kind Printed the text that the tested code has written to the
-// file output, and removes those without a text. It keeps the latest [drive.OutputLimit] bytes, and
-// also returns how many earlier bytes are left out. crashed says that the runtime has ended the process.
+// withPrints fills in the text of each event of the kind Printed, from the file with the tested code's
+// output. It removes the Printed events that have no text. It keeps the latest [drive.OutputLimit]
+// bytes, and also returns how many earlier bytes are left out. If crashed is true, the output can end
+// with the runtime's report of a panic, which is removed.
 func withPrints(events []drive.Event, output *os.File, crashed bool) (_ []drive.Event, leftOut int64) {
 	var marks []int // indexes of events
 	for i, e := range events {

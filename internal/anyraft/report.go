@@ -25,12 +25,12 @@ func (o Outcome) Moment() time.Duration {
 type stepLine struct {
 	text    string
 	routine bool // a lost message, or a step that has changed nothing
-	printed bool // by the tested code
+	printed bool // the tested code has printed this line
 }
 
-// Steps returns the run as lines, with what the tested code has printed between them. If all is
-// false, it leaves out lost messages, and the steps before the last one that have changed nothing,
-// such as most heartbeats.
+// Steps returns the run as lines, with what the tested code has printed between them. If the argument
+// all is false, Steps leaves out lost messages, and steps that have changed nothing, such as most
+// heartbeats. The last step is always kept.
 func (o Outcome) Steps(all bool) (texts []string) {
 	for _, l := range o.stepLines(all) {
 		texts = append(texts, l.text)
@@ -179,8 +179,8 @@ func (p *Program) ownFrames(stacks string) string {
 	return strings.Join(out, "\n")
 }
 
-// Checked returns lines that tell the user which fields the first story has found, and which rules
-// can therefore be checked.
+// Checked returns lines that tell the user which fields of the Raft the first test scenario has found,
+// and which rules can therefore be checked.
 func Checked(found drive.Found, o Options) []string {
 	if !found.Leader {
 		return nil

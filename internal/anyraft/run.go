@@ -20,7 +20,7 @@ import (
 	"raftkv/rafttest/program"
 )
 
-// Status is how a story went.
+// Status is the verdict on a story, which is a scripted test scenario.
 type Status string
 
 // The values of Status.
@@ -32,17 +32,17 @@ const (
 	Skipped Status = "skip"
 )
 
-// Outcome is how a story went with all of its seeds.
+// Outcome is the result of running a story with its seeds, up to the first seed that fails.
 type Outcome struct {
 	drive.Result
 	Story  drive.Story
 	Status Status
-	Events []drive.Event // of the run that failed, or of the last one if Options.Trace is set
+	Events []drive.Event // the events of the run that failed, or of the last run if Options.Trace is set
 
 	Request Request // for a service: the clerk's call that the failure is about
 
 	printsLeftOut int64  // bytes at the beginning of the tested code's output that Events lacks
-	logField      string // Found.Log of the first story; the stories of a service only draw this field
+	logField      string // Found.Log of the first story; a service's stories read that field only to draw the logs
 }
 
 // Options are the settings of [Program.Test].
@@ -181,7 +181,7 @@ func (p *Program) run(ctx context.Context, story drive.Story, job drive.Job, tra
 	if err := os.WriteFile(filepath.Join(dir, drive.JobFile), text, 0o600); err != nil {
 		return out, err
 	}
-	printed, err := os.Create(filepath.Join(dir, drive.OutputFile)) // drive needs a file, because it reads the size after each step
+	printed, err := os.Create(filepath.Join(dir, drive.OutputFile)) // not a pipe, because package drive reads the file's size before each step
 	if err != nil {
 		return out, err
 	}
@@ -236,8 +236,8 @@ func tail(f *os.File) string {
 // panicReport matches the message of a panic and the stack of its goroutine.
 var panicReport = regexp.MustCompile(`(?s)^(?:panic|fatal error): (.*?)\n(?:.*?\n)??(goroutine \d+ .*?)(?:\n\n|$)`)
 
-// explainDeath fills in why a process has ended without a result. printed is the end of its output, and
-// exitStack is the content of [drive.ExitFile].
+// explainDeath fills in why a process has ended without a result. The argument printed is the end of
+// the process's output, and exitStack is the content of [drive.ExitFile].
 func (o *Outcome) explainDeath(printed, exitStack string, ended error) error {
 	if _, why, ok := strings.Cut(printed, drive.Trouble); ok {
 		return fmt.Errorf("%s%s", drive.Trouble, why)
@@ -269,7 +269,8 @@ var missingFile = regexp.MustCompile(`: (no such file or directory|The system ca
 // use. Each server runs in its own bubble of package synctest, and bubbles must not share those.
 var sharedBetweenServers = regexp.MustCompile(`synctest|^(time went backwards|bad ts|timer data corruption|racy use of timers|ts set in timer|wrong timers)`)
 
-// markLimit turns a panic or an exit into a limit if its cause is the way raftlab runs the Raft.
+// markLimit sets o.Limit, and adds advice, if a panic or an exit was caused by the way raftlab runs
+// the Raft and not by a bug in the Raft.
 func (p *Program) markLimit(o *Outcome) {
 	if missingFile.MatchString(o.Text) {
 		o.Rule, o.Text, o.Limit = "A file is missing", o.Text+"; "+whichFilesAreCopied, true

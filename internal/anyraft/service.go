@@ -177,9 +177,9 @@ func (f *file) source(n ast.Node) string {
 	return string(f.text[n.Pos()-f.syntax.FileStart : n.End()-f.syntax.FileStart])
 }
 
-// splitTester splits the files of the course's tester into one file for each declaration, so that the
-// copier can take single declarations. A service needs a few of the tester's types, but the whole files
-// import other modules.
+// splitTester splits the files of the course's test framework (the "tester") into one file for each
+// declaration, so that single declarations can be copied. A service needs a few of the tester's types,
+// but copying the whole files would require the other modules that they import.
 func (p *pkg) splitTester() {
 	var files []*file
 	for _, f := range p.files {

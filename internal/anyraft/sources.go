@@ -27,7 +27,7 @@ type file struct {
 	name   string
 	text   []byte
 	syntax *ast.File
-	err    error // of the parser
+	err    error // the syntax error, if any
 	edits  []edit
 }
 
@@ -78,8 +78,9 @@ func receiver(fn *ast.FuncDecl) string {
 	return name
 }
 
-// method returns the declaration of a method of the type of, and its file. If of is "", it looks for
-// a function. Both results are nil if there is no such declaration.
+// method returns the declaration of a method, and its file. The argument "of" is the name of the
+// receiver's type; if it is empty, method looks for a function. Both results are nil if there is no
+// such declaration.
 func (p *pkg) method(of, name string) (*file, *ast.FuncDecl) {
 	for _, f := range p.files {
 		for _, fn := range f.functions() {
@@ -114,8 +115,8 @@ func (f *file) provides(used map[string]bool) bool {
 	return found
 }
 
-// uses calls use with each identifier in the file. For a selector such as labrpc.ClientEnd, of is the
-// name before the dot; otherwise of is "".
+// uses calls the callback with each identifier in the file. For a selector such as labrpc.ClientEnd,
+// the callback's first argument is the name before the dot; otherwise that argument is "".
 func (f *file) uses(use func(of, name string)) {
 	var visit func(n ast.Node) bool
 	visit = func(n ast.Node) bool {
@@ -152,8 +153,8 @@ func (f *file) edited() string {
 	return text
 }
 
-// copier selects the Go files that a Raft needs. The course keeps its tester in the Raft's package,
-// and the tester imports other modules. So compiling all files would need a network.
+// copier selects the Go files that a Raft needs. MIT's course keeps its test framework in the Raft's
+// package, and that framework imports other modules. So compiling all files would need a network.
 type copier struct {
 	r            *Raft
 	pkgs         map[string]*pkg            // by folder in the module
@@ -219,8 +220,8 @@ func isAnnotation(pkg, name string) bool {
 // would share them, which virtual time does not allow. The copy uses package locks instead.
 const watchedLocks = "github.com/sasha-s/go-deadlock"
 
-// onlyLocks reports whether the file uses only those names of the package pkg that package locks
-// also has.
+// onlyLocks reports whether package locks can replace the package that the file imports as pkg,
+// because the file uses only names that both packages have.
 func (f *file) onlyLocks(pkg string) bool {
 	only := true
 	f.uses(func(of, name string) {

@@ -7,7 +7,9 @@ import (
 	"raftkv/cmd/raftkv/page"
 )
 
-// This file has the predicates with which a lesson decides whether a run has solved it.
+// This file has the predicates with which a lesson decides whether a run has solved it. A run is a
+// list of frames. Each frame has the state of the cluster, and usually a sentence that says what has
+// just happened.
 
 // latest returns the cluster at the end of a run.
 func latest(run []page.Frame) page.World { return run[len(run)-1].World }

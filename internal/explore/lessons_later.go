@@ -6,11 +6,12 @@ import (
 	"raftkv/cmd/raftkv/page"
 )
 
-// The links at which the lessons on parts 6 to 8 begin. In each of these runs, server 1 leads.
+// The explorer's links (URL queries that describe a run) at which the lessons on parts 6 to 8 begin.
+// In each of these runs, server 1 leads.
 const (
-	// The logs have four entries. A server takes a snapshot after five.
+	// The logs have four entries. A server takes a snapshot after five entries.
 	beforeSnapshot = "part=part6&seed=5&do=14:A+put+y+1;30:A+put+y+2;50:A+put+y+3"
-	snapshotIsDue  = 64 // the frame at which these lessons begin
+	snapshotIsDue  = 64 // the frame at which the two lessons on snapshots begin
 
 	// Server 1 is cut off right after a quorum check. So for 100 ms, both it and server 3 act as leaders.
 	leaderCutOff = "part=part7&seed=39&do=30:A+put+x+foo;52:isolate+1"

@@ -60,6 +60,6 @@ func (r *recording) clientMessage(l trace.Send) page.Message {
 	if l.To == 0 {
 		m.From, m.To, m.Kind = int(l.From), -l.Client, "answer"
 	}
-	m.Sent = max(millis(l.At), r.next.Now) // the message must follow the frames of the same moment, because they have caused it
+	m.Sent = max(millis(l.At), r.next.Now) // the frames with the same time have caused the message, so it must not be drawn before them
 	return m
 }

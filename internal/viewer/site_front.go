@@ -27,8 +27,9 @@ func election() (link string, frames []page.Frame, err error) {
 	return link, frames, err
 }
 
-// untilLeader follows a link until a server has won an election at frame from or later, and has
-// led for two rounds of heartbeats.
+// untilLeader simulates the run that an explorer link describes. It returns the frames until a server
+// has won an election and has led for two rounds of heartbeats. It ignores elections before the frame
+// with the index given by "from".
 func untilLeader(link string, from int) (frames []page.Frame, leader int, err error) {
 	const twoRounds = 90 // ms; a leader of part 1 sends heartbeats at once, and then every 50 ms
 	run := explore.Follow(link)

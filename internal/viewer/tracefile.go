@@ -44,7 +44,8 @@ func (v Viewer) traceFile() (explore.Run, error) {
 	return r.finish(), nil
 }
 
-// recorded returns the run that v.Record makes.
+// recorded calls v.Record, and converts the trace lines that it returns to a run that the page can
+// show.
 func (v Viewer) recorded(ctx context.Context) (explore.Run, error) {
 	lines, err := v.Record(ctx)
 	if err != nil {

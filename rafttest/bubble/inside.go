@@ -16,12 +16,14 @@ import (
 // microseconds.
 var patience = time.Minute
 
-// live runs the server's synctest bubble, which executes the functions that are sent to s.do.
+// live runs the server's synctest bubble, an isolated group of goroutines with a fake clock. The
+// bubble executes the functions that are sent to s.do.
 func (s *Server) live(t *testing.T) {
 	defer close(s.gone)
 	defer func() {
-		// Package synctest panics if goroutines still wait when the bubble ends, which is legal.
-		// It also panics if a step waits for ever; inside reports that.
+		// Package synctest panics if goroutines are still blocked when the bubble ends. A Raft is
+		// allowed to leave such goroutines, so that panic is ignored. Package synctest also panics if a
+		// step blocks for ever, and the method [Server.inside] reports that as a failure.
 		if broken := recover(); broken != nil && !strings.HasPrefix(fmt.Sprint(broken), "deadlock: ") {
 			panic(broken)
 		}
@@ -102,7 +104,7 @@ func (s *Server) end(t *testing.T) {
 		}
 	}()
 	s.inside(func() {
-		go s.raft.Stop() // it can wait for goroutines that never end
+		go s.raft.Stop() // in its own goroutine, because Stop can wait for goroutines that never end
 		// Goroutines that wait for a timer must wake to see that the server has stopped. In the
 		// bubble, Sleep only moves the virtual clock.
 		time.Sleep(time.Minute)

@@ -2,13 +2,13 @@ package bubble
 
 import "raftkv/rafttest"
 
-// A SnapshotRaft is a LogRaft that replaces the beginning of its log with a snapshot. Log then
-// returns the entries after the snapshot.
+// A SnapshotRaft is a LogRaft that replaces the beginning of its log with a snapshot. Its method Log
+// then returns only the entries after the snapshot.
 type SnapshotRaft interface {
 	LogRaft
 
-	// Snapshot returns index and term of the last entry that the snapshot covers, 0 and 0
-	// without a snapshot.
+	// Snapshot returns the index and the term of the last entry that the snapshot covers. Both are 0 if
+	// there is no snapshot.
 	Snapshot() (index, term int)
 }
 

@@ -7,8 +7,9 @@ import (
 	"raftkv/rafttest"
 )
 
-// String describes the Body. Unlike [rafttest.Describe], it also names the numbers that the
-// program has sent as zero: a field that was forgotten is often why a message is ignored.
+// String describes p.Body. Unlike [rafttest.Describe], it also shows the numeric fields that the
+// program has sent as zero, because a field that the sender forgot to set is often why a message is
+// ignored.
 func (p Packet) String() string {
 	text := rafttest.Describe(p.Body)
 	var sent map[string]map[string]json.RawMessage

@@ -71,7 +71,7 @@ func (n *Node) Apply(e rafttest.Entry) {
 
 func (n *Node) Data() map[string]string { return maps.Clone(n.data) }
 
-// Input gives the program an event that only it and the test understand.
+// Input sends the program a custom event, whose meaning only the program and the test know.
 func (n *Node) Input(event json.RawMessage) rafttest.Effects {
 	return n.do(Event{Kind: input, Message: event})
 }

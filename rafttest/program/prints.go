@@ -13,8 +13,8 @@ import (
 
 // What a process prints while it handles one event is kept up to these limits.
 const (
-	mostPrintedLines = 50      // the latest ones
-	mostPrintedBytes = 2 << 10 // of each line
+	mostPrintedLines = 50      // how many of the latest lines are kept
+	mostPrintedBytes = 2 << 10 // how many bytes at the beginning of each line are kept
 )
 
 // printed is what a process has printed while it handled one event.
@@ -46,8 +46,8 @@ func (p *Program) Prints() (lines []string) {
 // printPipe is the standard error of a process whose prints are kept.
 //
 // The answer to an event comes through another pipe, and can be read before the lines that were
-// printed ahead of it. So after each answer, this process writes a marker into the same pipe. All
-// lines before the marker belong to that event.
+// printed ahead of it. So after each answer, the test's own process writes a marker into the
+// printPipe. All lines since the previous marker belong to that event.
 type printPipe struct {
 	w      *os.File
 	marker string
@@ -86,7 +86,7 @@ func (p *printPipe) read(r *os.File, raw io.Writer) {
 		case len(line) == 0 && !inLongLine:
 			continue
 		}
-		_, _ = raw.Write(line) // a tail cannot fail
+		_, _ = raw.Write(line) // raw is a buffer in memory, so a write cannot fail
 		if !more {
 			_, _ = io.WriteString(raw, "\n")
 		}
@@ -105,7 +105,7 @@ func (p *printPipe) read(r *os.File, raw io.Writer) {
 	}
 }
 
-// collectPrints hands what the process has printed so far to its program.
+// collectPrints stores the lines that the process has printed so far, for [Program.Prints].
 func (p *Process) collectPrints() {
 	if p.pipe == nil {
 		return

@@ -7,20 +7,21 @@ import (
 )
 
 const (
-	// After this many unchanged saves in a row, each in the answer to the event Saved, a program
-	// counts as one that always saves.
+	// If a program answers this many Saved events in a row with an unchanged save, it is assumed to put
+	// its state into every answer.
 	mostSameSaves = 3
 
-	// After this many saves in a row, a program fails.
+	// If one event and the Saved events that follow it cause more saves than this, the test fails.
 	mostSaves = 1000
 )
 
-// mustSave reports whether the save in the answer to an event must be written and confirmed.
+// mustSave reports whether the save (the state for the disk) in a program's answer to an event must be
+// written and confirmed.
 //
 // Each save is confirmed with the event Saved. A program that puts its state into each answer also
 // does so in its answer to Saved, and that exchange would never end. So such a program gets no
-// confirmation for an unchanged save in its answer to Saved. Other programs get each confirmation,
-// because they may count them, as [Serve] does.
+// confirmation for an unchanged save in its answer to Saved. Other programs get every confirmation,
+// because they may count the confirmations, as [Serve] does.
 func (n *Node) mustSave(e Event, save json.RawMessage) bool {
 	if e.Kind != Saved {
 		n.saves, n.sameSaves = 0, 0

@@ -14,10 +14,11 @@ import (
 
 // optional is the state that a server needs for the optional parts of the protocol.
 type optional struct {
-	now  time.Duration // of the latest call
+	now  time.Duration // the virtual time of the latest call of a client
 	open []openCall
 
-	// The values in the latest answers. An answer has a field only if its value has changed.
+	// The values that were last reported to the test. An answer includes one of these fields only if
+	// its value has changed.
 	snapshotDue   bool
 	configuration rafttest.Configuration
 	data          map[string]string

@@ -12,12 +12,12 @@ import (
 
 const (
 	patience     = 30 * time.Second      // how long connected servers can take to elect a leader or to commit
-	moment       = 50 * time.Millisecond // enough time for a request and its reply
+	moment       = 50 * time.Millisecond // a short wait, long enough for a request and its reply
 	firstCommand = 101                   // commands are numbers that do not look like an index or a term
 )
 
-// cluster is the state of one run of a story. Its methods are the operations from which stories are
-// written.
+// cluster is the state of one run of a story, which is a scripted test scenario. Its methods are the
+// operations from which stories are written.
 type cluster struct {
 	*process
 	rules
@@ -29,7 +29,7 @@ type cluster struct {
 	now    time.Duration
 	events []event // sorted by time, with the earliest at the end
 
-	side       map[*server]int // servers reach each other if they are on the same side
+	side       map[*server]int // the partition of each server; only servers in the same partition are connected
 	loss, late float64         // the fractions of all messages that are lost, and that are delayed
 	rule       func(*message) fate
 	held       []*message
@@ -94,8 +94,8 @@ func (c *cluster) after(wait time.Duration, do func()) {
 	c.events = slices.Insert(c.events, i, event{at, do})
 }
 
-// until runs the cluster until cond is true, but at most for limit. It reports whether cond has become
-// true.
+// until runs the cluster until cond is true, but for at most the virtual time given by limit. It
+// reports whether cond has become true.
 func (c *cluster) until(limit time.Duration, cond func() bool) bool {
 	end := c.now + limit
 	for !cond() {
@@ -177,8 +177,8 @@ func (c *cluster) heal() {
 	c.release(func(*message) bool { return true })
 }
 
-// leader returns the server that is the leader of the highest term in the group, or nil if that term
-// has no leader in the group.
+// leader returns the server of the group that leads the highest term that any server of the group has
+// reached. It returns nil if no server of the group leads that term.
 func leader(group []*server) *server {
 	newest := slices.MaxFunc(group, func(a, b *server) int { return cmp.Compare(a.term, b.term) })
 	for _, s := range group {
@@ -233,7 +233,7 @@ func (c *cluster) submit(s *server) int {
 }
 
 // tryCommit submits commands to the leader of the group, until all servers of the group have applied
-// one of them. It returns that leader, or nil if the limit has passed.
+// one of those commands. It returns that leader, or nil if this takes longer than limit.
 func (c *cluster) tryCommit(limit time.Duration, group ...*server) *server {
 	for end := c.now + limit; c.until(end-c.now, func() bool { return leader(group) != nil }) && c.now < end; {
 		l := leader(group)
@@ -248,8 +248,8 @@ func (c *cluster) tryCommit(limit time.Duration, group ...*server) *server {
 	return nil
 }
 
-// commit is like tryCommit, but fails the run if no command is applied. The group must be a connected
-// majority.
+// commit is like tryCommit, but fails the run unless all servers of the group apply a command in time.
+// The group must be a connected majority.
 func (c *cluster) commit(group ...*server) *server {
 	c.waitLeader(group...)
 	l := c.tryCommit(patience, group...)

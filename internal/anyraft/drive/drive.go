@@ -7,28 +7,28 @@
 // file before the Raft sees it, so the events survive a panic. Start reading at [Main].
 //
 //	drive.go    Main, Job, Result
-//	styles.go   how each style of Raft is started and asked
-//	fit.go      what can differ from a style, and what is a limit
+//	styles.go   how a Raft of MIT's lab or of Bendersky's posts is started and called
+//	fit.go      which other signatures are accepted, and which cannot be run
 //	server.go   one server, with a clock of its own
-//	network.go  calls, and what the network does to them
-//	cluster.go  virtual time, and the verbs of the stories
+//	network.go  RPCs, and how the network loses and delays them
+//	cluster.go  virtual time, and the operations from which stories are written
 //	rules.go    what must hold after each step
-//	inside.go   the search for the log and the vote, and the story that tries them out
+//	inside.go   the first story, which finds the Raft's features and its log and vote fields
 //	stories.go  the other stories
-//	stale.go    those about an earlier term or an old snapshot
-//	runtime.go  the watchdog, and what keeps repeated runs alike
-//	journal.go  Event
+//	stale.go    the stories about messages of an earlier term or with an old snapshot
+//	runtime.go  the watchdog, and the runtime settings that make runs repeatable
+//	journal.go  Event, and the file that records the events
 //	prints.go   which server has printed what
 //	picture.go  the events that only raftlab explore needs
 //
 // For a key/value service above the Raft:
 //
-//	kvserver.go   how it is started, and what its Raft hands to it
+//	kvserver.go   how the service is started, and the checks of what its Raft sends on applyCh
 //	kventry.go    how the entries of two servers are compared
-//	kvclerk.go    clerks, and the History of their calls
-//	kvnetwork.go  what the network does to their requests
-//	kvpause.go    pauses of its handlers, which show races
-//	kvstories.go  its stories
+//	kvclerk.go    clerks (the service's clients), and the History of their calls
+//	kvnetwork.go  how the network loses, delays and repeats the clerks' requests
+//	kvpause.go    pauses of the service's handlers, which expose races
+//	kvstories.go  the stories of the service
 package drive
 
 import (
@@ -48,7 +48,7 @@ const (
 	JournalFile = "journal.jsonl" // has the events of the latest seed
 )
 
-// Job is the work of one process: one story with some seeds. The process stops at the first seed that
+// Job is the work of one process: one story and a list of seeds. The process stops at the first seed that
 // fails.
 type Job struct {
 	Story string
@@ -61,12 +61,12 @@ type Job struct {
 // Found is what the story Calm has found out about a Raft. It decides which rules and stories apply.
 type Found struct {
 	Leader, Commands, Disk, Snapshots bool // whether each of these features works
-	NoCommands                        bool // the Raft has no method to submit commands, or that method rejects all
+	NoCommands                        bool // the Raft has no method to submit commands, or that method rejects every command
 
 	Log, Vote        string // paths of the struct fields, such as "state.log"; empty if no field behaves that way
 	Dummies          int    // how many placeholder entries an empty log has
-	LogAfterSnapshot bool   // after a snapshot, the field Log still holds the later entries
-	LastEntry        bool   // RequestVote has the same index and term for the last entry as Start returned
+	LogAfterSnapshot bool   // after a snapshot, the Raft's log field still holds the later entries
+	LastEntry        bool   // the last log index and term in a RequestVote match what Start returned for that entry
 }
 
 // Result is the outcome of a job. The process writes it before each seed, in case it dies, and again at
@@ -74,16 +74,16 @@ type Found struct {
 type Result struct {
 	Done    bool // false if the process has died
 	Seed    uint64
-	Servers int // in the cluster of that seed
+	Servers int // the size of the cluster for that seed
 	Runs    int // how many runs have passed
 	Reached int // how many runs got the Raft into the situation that the story is meant to test
 	Found   Found
 
 	Rule, Text string // what failed; empty if nothing did
-	Limit      bool   // raftlab cannot run the code, so Rule names a limit instead of a broken rule
-	Goroutines string // the stacks of a server that hangs
+	Limit      bool   // raftlab cannot run the code; Rule then names that limitation, not a broken rule
+	Goroutines string // the goroutine stacks that explain the failure, if any
 
-	History History // of the latest seed, if there is a service
+	History History // the clients' calls in the latest run, if a key/value service is tested
 }
 
 // process is the state of Main.

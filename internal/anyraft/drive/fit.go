@@ -25,9 +25,10 @@ func requiredParams(fn reflect.Type) int {
 	return fn.NumIn()
 }
 
-// extraArgument returns an argument for parameter i of a start function, if the handout does not have
-// that parameter. It knows only loggers, writers and contexts. For any other type it reports a limit,
-// because a zero value could make a correct Raft fail.
+// extraArgument returns an argument for parameter i of the function that starts a Raft. It is used for
+// parameters that the user has added to those of the original code. It can supply only loggers,
+// writers and contexts. For any other type it panics with [Misfit], because a zero value could make a
+// correct Raft fail.
 func extraArgument(name string, fn reflect.Type, i int) reflect.Value {
 	switch fn.In(i) {
 	case reflect.TypeFor[*slog.Logger]():
@@ -44,9 +45,9 @@ func extraArgument(name string, fn reflect.Type, i int) reflect.Value {
 }
 
 // method returns a function that calls the named method of a Raft, or nil if the Raft has no such
-// method. The method must have the given number of command parameters (0 or 1), and must return the
-// given number of integers, of any integer type, followed by a bool. Otherwise method reports a limit,
-// and suggests the signature want.
+// method. The argument commands (0 or 1) is how many parameters the Raft's method must take. The
+// argument numbers is how many integers, of any integer type, it must return before a final bool. If
+// the signature differs, method panics with [Misfit], and suggests the signature in the argument want.
 func method(of reflect.Value, name string, commands, numbers int, want string) func(...int) ([]int, bool) {
 	m := of.MethodByName(name)
 	if !m.IsValid() {
@@ -92,8 +93,8 @@ func stateMethod(of reflect.Value, name string, numbers int, want string) func()
 	}
 }
 
-// startedRaft returns the Raft from the results of its start function. If that function has also
-// returned an error, it reports a limit.
+// startedRaft returns the Raft from the results of the function that has started it. If that function
+// has returned nothing, or a non-nil error, startedRaft panics with [Misfit].
 func startedRaft(name string, out []reflect.Value) reflect.Value {
 	if len(out) == 0 {
 		misfitf("%s returns nothing; let it return the server", name)
@@ -120,7 +121,7 @@ func fieldOf(ch reflect.Type, names ...string) string {
 	return names[i]
 }
 
-// neededField is like fieldOf, but reports a limit if the messages have none of the fields.
+// neededField is like fieldOf, but panics with [Misfit] if the messages have none of the fields.
 func neededField(ch reflect.Type, names ...string) string {
 	name := fieldOf(ch, names...)
 	if name == "" {

@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// A field's name only makes it a candidate. playCalm uses a field as the log or the vote only if the
-// field behaves like one.
+// These patterns match the usual names of fields in a Raft and in its messages. A name or a type only
+// makes a field a candidate: playCalm uses a field as the log or the vote only if the field behaves
+// that way in a run.
 var (
 	voteName      = regexp.MustCompile(`(?i)(^|\.)(my)?vot(e|ed)_?(for|to)?(id)?$`)
 	termName      = regexp.MustCompile(`(?i)^(candidate|current|log|entry)?_?term$`)
@@ -18,8 +19,8 @@ var (
 	lastTermName  = regexp.MustCompile(`(?i)last.*term$`)
 )
 
-// paths returns the dotted paths of all fields whose type fits, in a struct and in its nested structs
-// down to depth.
+// paths returns the dotted paths, such as "state.log", of all fields whose type satisfies fits. It
+// searches the struct t and its nested structs, at most depth levels deep.
 func paths(t reflect.Type, depth int, fits func(reflect.Type) bool) (found []string) {
 	if t = pointee(t); t.Kind() != reflect.Struct || depth == 0 {
 		return nil
@@ -72,13 +73,14 @@ func numberOf(v reflect.Value) int {
 	case v.CanInt():
 		return int(v.Int())
 	case v.CanUint():
-		return int(v.Uint()) //nolint:gosec // the largest number means none, as -1 does
+		return int(v.Uint()) //nolint:gosec // the largest uint64 becomes -1, and both mean "none"
 	}
 	return -1
 }
 
-// entries reads the log at a path. It skips the first dummies entries, which are placeholders, unless
-// they hold a command: after a snapshot, some logs have no placeholder.
+// entries reads the log from the Raft's field at a dotted path. Many logs begin with placeholder
+// entries, and dummies is their number. Those entries are skipped unless they hold a command, because
+// some logs have no placeholder after a snapshot.
 func (s *server) entries(path string, dummies int) (log []Entry) {
 	v := s.field(path)
 	if !v.IsValid() {
@@ -112,7 +114,8 @@ type search struct {
 // searched caches the results of fieldsLike. Only the story's goroutine uses it, so it needs no lock.
 var searched = map[search][]int{}
 
-// fieldsLike returns the indexes of the fields of a struct whose name and type fit.
+// fieldsLike returns the indexes of those fields of the struct t whose name matches the pattern and
+// whose type satisfies fits.
 func fieldsLike(t reflect.Type, name *regexp.Regexp, fits func(reflect.Type) bool) []int {
 	found, ok := searched[search{t, name}]
 	if !ok && t.Kind() == reflect.Struct {
@@ -126,8 +129,9 @@ func fieldsLike(t reflect.Type, name *regexp.Regexp, fits func(reflect.Type) boo
 	return found
 }
 
-// askedNumber returns the integer field of a RequestVote whose name matches. It returns false for other
-// messages, including pre-votes, and unless exactly one field matches.
+// askedNumber returns the integer field of a RequestVote whose name matches the pattern. It returns
+// false for all other messages, including pre-votes. It also returns false if no field or several
+// fields match.
 func (m *message) askedNumber(name *regexp.Regexp) (int, bool) {
 	found := fieldsLike(m.body.Elem().Type(), name, isNumber)
 	if !m.isRequest() || !strings.Contains(m.method, "Vote") || strings.Contains(m.method, "Pre") || len(found) != 1 {
@@ -149,8 +153,8 @@ func (m *message) grants() bool {
 	return len(found) == 1 && m.body.Elem().Field(found[0]).Bool()
 }
 
-// candidateFields returns the paths of the Raft's fields whose type fits. If the user has named a
-// field, it returns only the paths that end with that name.
+// candidateFields returns the paths of the Raft's fields whose type satisfies fits. If the user has
+// named a field, it returns only the paths that end with that name.
 func candidateFields(s *server, named string, fits func(reflect.Type) bool) []string {
 	return slices.DeleteFunc(paths(s.life.raft.value.Type(), 4, fits), func(path string) bool {
 		return named != "" && path != named && !strings.HasSuffix(path, "."+named)
@@ -171,7 +175,8 @@ func singlePath(paths []string) string {
 	return shortest
 }
 
-// playCalm finds out which features a Raft has, and which of its fields hold the log and the vote.
+// playCalm runs the first story (test scenario). It finds out which features a Raft has, and which of
+// its fields hold the log and the vote.
 func playCalm(c *cluster) bool {
 	named, found := c.result.Found, &c.result.Found
 	*found = Found{}
@@ -194,7 +199,7 @@ func playCalm(c *cluster) bool {
 	c.heal()
 	c.waitLeader(c.servers...)
 	if c.tryCommit(patience/3, c.servers...) == nil && c.refused == c.commands && len(c.indexOf) == 0 {
-		found.NoCommands = true // the method is still the empty one of the handout
+		found.NoCommands = true // the method that submits commands is still the stub from the course's starter code
 		return true
 	}
 	for range 2 {

@@ -20,31 +20,33 @@ const (
 	Changed Kind = "change" // the preceding Step, or a timer, has changed the server's state
 	Sent    Kind = "send"
 	Lost    Kind = "lost"
-	Note    Kind = "note" // the story changes the network or the clocks, or a clerk's call begins or returns
+	Note    Kind = "note" // the test scenario changes the network or the clocks, or a client's call begins or returns
 
-	Printed Kind = "print" // the tested code begins to run, and Output says where its output begins
+	Printed Kind = "print" // the tested code is about to run; Event.Output says where its next output begins
 
-	// These kinds are only for the picture of raftlab explore.
+	// These kinds are only used to draw the run in raftlab explore. A clerk is a client of a key/value
+	// service.
 	Cut      Kind = "cut"      // the pairs of servers that cannot reach each other after the preceding notes
-	Called   Kind = "call"     // a clerk begins the call Text
-	Returned Kind = "return"   // the clerk's call returns the result Text
-	Asked    Kind = "request"  // a clerk sends a request to Server
-	Answered Kind = "response" // Server sends a response to a clerk
+	Called   Kind = "call"     // a clerk begins the call that Event.Text describes
+	Returned Kind = "return"   // the clerk's call returns the result in Event.Text
+	Asked    Kind = "request"  // a clerk sends a request to Event.Server
+	Answered Kind = "response" // Event.Server sends a response to a clerk
 	Received Kind = "receive"  // that response reaches the clerk
-	Logged   Kind = "log"      // the log below a key/value service has changed
+	Logged   Kind = "log"      // the Raft log of a key/value service has changed
 )
 
-// Event is a line of the journal. Servers count from 0, as in both styles of Raft.
+// Event is a line of the journal, the file that records a run. Servers count from 0, as in MIT's lab
+// and in Bendersky's posts.
 type Event struct {
 	Kind    Kind
 	At      time.Duration
 	Server  int // negative if the event is about a clerk only
 	Text    string
-	Clerk   string `json:",omitempty"` // its letter
-	Message int    `json:",omitempty"` // counts from 1
+	Clerk   string `json:",omitempty"` // the letter that names the clerk
+	Message int    `json:",omitempty"` // the number of the message, from 1 on; 0 if there is no message
 	To      int    `json:",omitempty"`
-	Timer   bool   `json:",omitempty"` // a change that belongs to no Step
-	State   *State `json:",omitempty"` // after a change
+	Timer   bool   `json:",omitempty"` // the change follows no event of the kind Step, as when a timer has fired
+	State   *State `json:",omitempty"` // the server's new state, in an event of the kind Changed
 
 	Output Position   `json:",omitzero"`
 	Cut    [][2]int   `json:",omitempty"`
@@ -55,7 +57,7 @@ type Event struct {
 type State struct {
 	Down, Leads       bool
 	Term, Vote        int // Vote is negative if there is none, or if it is not known
-	Applied, Snapshot int // numbers of entries
+	Applied, Snapshot int // the indexes of the last applied entry and of the snapshot
 	Log               []Entry
 }
 
@@ -65,7 +67,7 @@ type Entry struct{ Term, Command int }
 // JournalOptions says what a journal records besides the steps. No verdict depends on it.
 type JournalOptions struct {
 	Prints bool   // record which server prints what, and when
-	Log    string // the path of the Raft's log field, for the picture of a service; "" if it is unknown
+	Log    string // the path of the Raft's log field, used to draw a service's logs; "" if it is unknown
 }
 
 // journal writes the events of the latest seed to [JournalFile].
@@ -105,8 +107,8 @@ func (s *server) beforeRun() {
 	s.c.journal.flush()
 }
 
-// record adds an event to the journal. Clerks have negative ids. Of their steps, it keeps only the
-// arrival of a response, because [Call.Lines] has the rest.
+// record adds an event to the journal. Clerks have negative ids. Of the events about a clerk, record
+// keeps only the arrival of a response, because [Call.Lines] has the others.
 func (c *cluster) record(e Event) {
 	c.journal.picture.follow(e)
 	switch {
@@ -129,9 +131,9 @@ func (c *cluster) notef(format string, args ...any) {
 	c.record(Event{Kind: Note, Text: fmt.Sprintf(format, args...)})
 }
 
-// describe writes a message with all of its fields, also those that are zero.
+// describe writes a message as text, including the fields whose value is zero.
 func describe(b *strings.Builder, v reflect.Value, depth int) {
-	const most = 6 // elements of a slice
+	const most = 6 // how many elements of a slice are written
 	switch kind := v.Kind(); {
 	case !v.IsValid():
 		b.WriteString("nil")

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// Method is a method of a clerk.
+// Method is a method of a clerk, which is the word of MIT's course for a client of the key/value
+// service.
 type Method string
 
 // The methods. A service with versions has no Append.
@@ -28,8 +29,9 @@ type History struct {
 	Stuck     *Call  `json:",omitempty"` // the call that has not returned in time, if any
 	Below     string // describes the first fault of the Raft below the service, if any
 
-	// Doubt describes two servers that have applied different commands at one index, if the
-	// service could have changed the command itself. Then the Raft can be at fault, but need not be.
+	// Doubt describes two servers that have applied different commands at the same index. It is set
+	// instead of Below if the service could have modified the command after submitting it, so that the
+	// Raft is not necessarily at fault.
 	Doubt string
 }
 
@@ -54,14 +56,14 @@ type Call struct {
 	// Faultless is true if the call has returned before the story's first fault, and no election
 	// has begun during the call.
 	Faultless bool
-	term      int // the highest in the cluster when the call began
+	term      int // the highest term in the cluster when the call began
 }
 
 // Line is one line in the report of what has happened to a call.
 type Line struct {
 	At   time.Duration
 	Text string
-	Dull bool // reports omit the line: the request was lost, or a follower has rejected it at once
+	Dull bool // reports omit this line, because the request was lost or a follower rejected it at once
 }
 
 // Text formats a call as Go source, such as `Get("x")`.
@@ -90,7 +92,8 @@ func (c *cluster) line(call *Call, dull bool, format string, args ...any) {
 	call.Lines = append(call.Lines, Line{c.now, fmt.Sprintf(format, args...), dull})
 }
 
-// clerk is a client of the service. It has a clock of its own, like a server, and a negative id.
+// clerk is a client of the service, and makes one call at a time. It embeds a server with a negative
+// id, which gives the clerk its own clock.
 type clerk struct {
 	*server
 	letter string
@@ -183,8 +186,9 @@ func shape(clerk reflect.Value, name Method) (text string) {
 
 func (k *clerk) idle() bool { return k.call.Returned != 0 }
 
-// begin starts a call, and does not wait for it. A write gets a value that no other call has. If the
-// service has versions, an Append becomes a Put with the latest known version.
+// begin starts a call, and does not wait for it. A write gets a value that no other call has, so that
+// raftlab can find the write in a log. If the service has versions, an Append becomes a Put with the
+// latest known version.
 func (k *clerk) begin(method Method, key string) *Call {
 	if method == Get {
 		return k.beginWith(Get, key, "")

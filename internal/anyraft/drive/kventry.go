@@ -7,17 +7,18 @@ import (
 	"strings"
 )
 
-// content is the command of a log entry below a key/value service, in a form that can be compared
-// between servers. Raftlab does not know the service's types, so it reads the command by reflection.
+// content is the command of an entry in the Raft log of a key/value service, in a form that can be
+// compared between servers. Raftlab does not know the service's types, so it reads the command by
+// reflection.
 type content struct {
-	// text has everything that package gob would send, and nothing that gob would change on the
-	// way: no unexported fields, channels or functions, no zero values, and no difference between
-	// a value and a pointer to it.
+	// The field text describes only what survives encoding with package gob. So it leaves out
+	// unexported fields, channels, functions and zero values, and it is the same for a value and for a
+	// pointer to that value.
 	text string
 
-	// shared is true if the command has a pointer, a map or a slice. Through these, a service can
-	// change a command after it has called Start, for example to store the result. Then two
-	// servers can apply different contents although their Raft is correct.
+	// The field shared is true if the command has a pointer, a map or a slice. Through these, a service
+	// can change a command after it has called Start, for example to store the result. Then two servers
+	// can apply different contents although their Raft is correct.
 	shared bool
 }
 
@@ -29,7 +30,7 @@ func contentOf(command reflect.Value) content {
 	return c
 }
 
-// format returns the text of a value, or "" if the value is zero or is not sent.
+// format returns the text of a value, or "" if the value is zero or gob would not send it.
 func (c *content) format(v reflect.Value, depth int) string {
 	var parts []string
 	switch kind := v.Kind(); {
@@ -87,7 +88,7 @@ func scalarText(v reflect.Value) string {
 	return ""
 }
 
-// appliedEntry is a log entry as the first server has applied it.
+// appliedEntry is the command at one log index, and the server that was the first to apply that index.
 type appliedEntry struct {
 	content content
 	by      *server

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// requestCopy is one of the requests that a clerk has sent for a call: the first, or a retry.
+// requestCopy is one of the requests that a clerk (a client of the service) has sent for a call: the
+// first request, or a retry.
 type requestCopy struct {
 	call    *Call
 	number  int
@@ -15,8 +16,9 @@ type requestCopy struct {
 	over    bool // the clerk's RPC has already failed, so the response is dropped
 }
 
-// carry transports a message between a clerk and a server. As in the course's network, a request never
-// arrives after its RPC has returned, unless a story holds or repeats it.
+// carry transports a message between a clerk and a server. In the network of MIT's course, an RPC does
+// not return while its request is in flight. The same holds here, unless a story (a test scenario)
+// holds the request back or repeats it.
 func (k *clerk) carry(m *message) {
 	c := k.c
 	k.recordMessage(m)
@@ -88,8 +90,8 @@ func (k *clerk) reach(group ...*server) {
 	k.hangUp(k.cutOff...)
 }
 
-// hangUp makes the clerk's open RPCs to these servers fail. Their handlers keep running, as in the
-// course's network.
+// hangUp makes the clerk's open RPCs to these servers fail. The handlers of those RPCs keep running,
+// as in the course's network.
 func (k *clerk) hangUp(group ...*server) {
 	for _, s := range group {
 		if s.life == nil {

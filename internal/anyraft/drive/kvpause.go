@@ -9,15 +9,16 @@ import (
 	"time"
 )
 
-// In virtual time, a handler runs until it blocks, and no message arrives meanwhile. So an entry
-// is never applied between a handler's call of Start and its next statement, although that happens
-// on a real machine. The stories in this file allow it: they pause a handler at a lock operation.
+// In virtual time, a handler runs until it blocks, and no message arrives meanwhile. So an entry is
+// never applied between a handler's call of Start and its next statement, although that happens on a
+// real machine. The stories (test scenarios) in this file make that race possible: they pause a
+// handler at a lock operation.
 //
-// A real scheduler can pause any goroutine anywhere, so a pause cannot make a correct service
-// return a wrong result. It could make the service too slow, however. So pauses are short, each
-// request causes at most one, a goroutine that holds a lock is never paused, and a call must
-// return only after the pauses have stopped. A pause is never a failure itself: the usual rules
-// decide whether a clerk has seen any harm.
+// A real scheduler can pause any goroutine anywhere, so a pause cannot make a correct service return a
+// wrong result. It could make the service too slow, however. So pauses are short, each request causes
+// at most one pause, and a goroutine that holds a lock is never paused. A story also stops pausing
+// before it requires a call to return. A pause is never a failure itself: the usual rules decide
+// whether a clerk (a client) has seen any harm.
 
 // A pause is long enough for an entry to be committed, and far shorter than an election timeout.
 const (
@@ -25,8 +26,9 @@ const (
 	longestPause  = 50 * time.Millisecond
 )
 
-// Pauser pauses goroutines of a service. The generated code installs it as the observer of
-// package locks, whose import path differs in the compiled copy. Its methods run in the bubbles.
+// Pauser pauses goroutines of a service. The generated code installs it as locks.Observer. This
+// package cannot do that itself, because package locks has a different import path in the compiled
+// copy. The methods of Pauser run in the goroutines of the tested code.
 type Pauser struct{}
 
 // pauses is the state of [Pauser]. Goroutines are identified by the number in their stack trace.
@@ -35,7 +37,7 @@ var pauses struct {
 	cluster  *cluster        // nil in a story without pauses
 	held     map[string]int  // by goroutine: how many locks it holds
 	handlers map[string]bool // the goroutines that handle a request of a clerk
-	allowed  map[*life]bool  // a request has arrived since the server's last pause
+	allowed  map[*life]bool  // by running server: whether a request has arrived since its last pause
 	stack    [8 << 10]byte
 }
 
@@ -54,7 +56,8 @@ func currentGoroutine() (id, stack string) {
 	return strings.Clone(id), stack
 }
 
-// allowPause marks the calling goroutine as the handler of a clerk's request.
+// allowPause marks the calling goroutine as the handler of a clerk's request, and allows one pause in
+// this server.
 func (l *life) allowPause() {
 	if pauses.cluster == nil {
 		return
@@ -128,7 +131,8 @@ func callersInTestedCode() string {
 	return strings.Join(lines, ", called from ")
 }
 
-// pauseHint returns the end of the text about a call that waits for ever.
+// pauseHint returns advice to append to the failure message of a call that never returns. It returns
+// "" if a pause cannot be the cause.
 func pauseHint(call *Call) string {
 	if pauses.cluster == nil || len(call.Entries) == 0 && call.Method != Get {
 		return ""
@@ -137,7 +141,8 @@ func pauseHint(call *Call) string {
 		"check that one lock is held from the call of Start until the handler has registered"
 }
 
-// playPauses causes no fault, so no change of leader can wake a handler that has missed its entry.
+// playPauses makes calls while handlers are paused. It causes no other fault, because a change of
+// leader could wake a handler that has missed its entry, and so hide the bug.
 func playPauses(c *cluster) bool {
 	_, a, b := c.beginService()
 	for round := range 12 {

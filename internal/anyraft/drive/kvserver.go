@@ -17,19 +17,19 @@ const maxRaftState = 1000
 // for a client.
 type service struct {
 	clerks   []*clerk
-	writer   *clerk               // keeps the log growing while a call waits
+	writer   *clerk               // an extra clerk that keeps the log growing while another clerk's call waits
 	moments  int64                // counts calls and returns, which gives them a total order
 	values   int                  // counts writes, which gives each write a unique value
 	versions map[string]uint64    // by key: the highest version that any clerk has learned
 	entries  map[int]appliedEntry // by index
 
-	faultless bool // the story has caused no fault so far, and causes none while this is set
+	faultless bool // the story (the test scenario) has caused no fault so far
 	pausing   bool // handlers can be paused; see [Pauser]
-	paused    bool // at least one has been
+	paused    bool // at least one handler has been paused
 }
 
-// startService calls StartKVServer, and returns the Raft below the service. StartKVServer calls Make,
-// which the copy redirects to [Watch].
+// startService calls StartKVServer, and returns the Raft that the service has created. StartKVServer
+// calls Make, and the compiled copy of the user's code redirects that call to [Watch].
 func startService(l *life, start reflect.Value) *raft {
 	s, t := l.server, start.Type()
 	numbers := []int{s.id, -1}
@@ -83,8 +83,9 @@ func (l *life) ends(t reflect.Type) reflect.Value {
 	return ends
 }
 
-// interfaceLimitf ends the run with a limit, because the service's interface differs from the handout.
-// It runs in the bubble, and does not return.
+// interfaceLimitf ends the run with the status "limit": raftlab cannot run the service, because its
+// interface differs from the course's starter code. It must be called in a goroutine of the server or
+// clerk, and never returns.
 func (l *life) interfaceLimitf(format string, args ...any) {
 	l.tell(func() {
 		l.server.c.result.Limit = true
@@ -104,8 +105,8 @@ func (l *life) handler(method string) reflect.Value {
 	return l.raft.value.MethodByName(method[dot+1:])
 }
 
-// Watch calls the Raft's function Make on behalf of a service. It gives the Raft another applyCh, so
-// that raftlab sees each message before it forwards the message to the service.
+// Watch calls the Raft's function Make on behalf of a service. It gives the Raft a different applyCh,
+// so that raftlab can check each message before forwarding the message to the service.
 func Watch(mk any, params ...any) any {
 	var l *life
 	var to, from reflect.Value
@@ -134,7 +135,8 @@ func Watch(mk any, params ...any) any {
 	return value
 }
 
-// relay forwards the messages of the Raft's applyCh to the service's, and has each one checked.
+// relay forwards the messages from the Raft's applyCh to the service's applyCh, and queues a check of
+// each message.
 func (l *life) relay(from, to reflect.Value, hasSnapshot bool) {
 	last := 0 // the index of the last entry or snapshot
 	if hasSnapshot {

@@ -8,8 +8,9 @@ import (
 // ServiceCalm is the name of the first story of a key/value service.
 const ServiceCalm = "kv-calm"
 
-// ServiceStories are the stories of a key/value service. Those with Remark set need a request
-// that arrives after its call has returned.
+// ServiceStories are the stories (test scenarios) of a key/value service. In the stories that have
+// Remark set, a request arrives after its call has returned. That cannot happen in the course's
+// network, so by default their failures do not count.
 var ServiceStories = []Story{
 	serviceStory(ServiceCalm, "each call takes effect, also if it equals the one before", NeedsCommands, 1, playServiceCalm),
 	serviceStory("kv-results", "each call returns the result and the error of the handout", NeedsCommands, 1, playResults),
@@ -45,9 +46,9 @@ func lateStory(name, title string, seeds int, play func(*cluster) bool) Story {
 	return story
 }
 
-// beginService returns the leader and two clerks. Each clerk has made one write, so their next requests
-// have the same number, which finds handlers that compare only that number. If the clerk sends no
-// requests, beginService ends the process.
+// beginService returns the leader and two clerks (clients). Each clerk has made one write, so their
+// next requests have the same request number. That exposes handlers that compare only this number and
+// not the clerk's id. If the first clerk sends no requests, beginService ends the process.
 func (c *cluster) beginService() (l *server, a, b *clerk) {
 	c.service.versions = map[string]uint64{}
 	c.waitLeader(c.servers...)
@@ -128,7 +129,7 @@ func playServiceCalm(c *cluster) bool {
 	a.wait()
 	a.do(Get, "x")
 	b.do(Put, "x")
-	for range 3 { // with versions, one of two such writes fails
+	for range 3 { // with versions, one of these two concurrent writes fails
 		a.begin(Append, "x")
 		b.begin(Append, "x")
 		a.wait()
@@ -171,9 +172,10 @@ func playResults(c *cluster) bool {
 	return true
 }
 
-// playConcurrentGets lets three Gets of x wait in a deposed leader. Their entries are replaced by
-// Gets of y. There are several of each, so that two Gets meet however the service pairs entries
-// with handlers: by index, by a counter of the server, or by the clerk's request number.
+// playConcurrentGets lets three Gets of x wait in a deposed leader. Their entries are replaced by Gets
+// of y, and a buggy service then answers a Get of x with the value of y. A service can match entries
+// to handlers by index, by a counter of the server, or by the clerk's request number. The story makes
+// several Gets of each key, so that two Gets collide with each of these methods.
 func playConcurrentGets(c *cluster) bool {
 	_, a, b := c.beginService()
 	readers := []*clerk{a, c.newClerk("C"), c.newClerk("D")}
@@ -204,11 +206,11 @@ func playConcurrentGets(c *cluster) bool {
 		reached = readX()
 		c.depose(old, b)
 		readY(12)
-	case 1: // they begin just before their entries are replaced, so no timeout ends the wait
+	case 1: // the handlers begin to wait just before their entries are replaced, so they do not time out
 		c.depose(old, b)
 		readY(12)
 		reached = readX()
-	case 2: // the old leader loses their entries, leads again, and gives the indexes to new Gets
+	case 2: // the old leader loses the handlers' entries, leads again, and reuses the indexes for new Gets
 		c.depose(old, b)
 		readY(1)
 		reached = readX()
@@ -258,7 +260,7 @@ func playTwoEntries(c *cluster) bool {
 		c.depose(l, b)
 		a.reach(l.others()...)
 		a.wait()
-	case 2: // the old leader itself says that it no longer leads
+	case 2: // the old leader learns that it is deposed, and tells the clerk
 		c.pass(3 * moment)
 		c.depose(l, b)
 	}
@@ -298,12 +300,13 @@ func playOldRead(c *cluster) bool {
 	return reached
 }
 
-// playRestart restarts all servers, so that they apply their logs again while a request waits.
+// playRestart restarts all servers, so that they apply their logs again while a clerk's call is
+// waiting.
 func playRestart(c *cluster) bool {
 	l, a, b := c.beginService()
 	reached := c.seed%2 == 0 || a.loseAnswer(Append, "x")
 	c.restartAll()
-	if c.seed%2 == 0 { // if the server numbers its requests, it begins again with numbers that are in its log
+	if c.seed%2 == 0 { // a server that numbers its requests may now reuse numbers that are already in its log
 		c.makeLeader(l)
 		a.reach(c.waitLeader(c.servers...))
 		a.begin([]Method{Get, Append}[c.seed/2%2], "y")
@@ -377,8 +380,8 @@ func playLateChaos(c *cluster) bool {
 	})
 }
 
-// serviceChaos lets three clerks make random calls while random faults begin and end. It calls also
-// each time that it has chosen a clerk.
+// serviceChaos lets three clerks make random calls while random faults begin and end. Each time that
+// it chooses a clerk, it first passes that clerk to the callback named "also".
 func (c *cluster) serviceChaos(also func(*clerk)) bool {
 	_, a, b := c.beginService()
 	clerks := []*clerk{a, b, c.newClerk("C")}
@@ -398,7 +401,8 @@ func (c *cluster) serviceChaos(also func(*clerk)) bool {
 	return true
 }
 
-// delay makes a call whose first request to the leader stays in the network. A retry gets through.
+// delay makes a call, and holds its first request to the leader back in the network. A retry gets
+// through, so the call returns.
 func (k *clerk) delay(method Method, key string) {
 	k.rule = func(m *message) fate {
 		if m.isRequest() && m.to.leads && len(k.held) == 0 {
@@ -410,7 +414,8 @@ func (k *clerk) delay(method Method, key string) {
 	k.rule = passAll
 }
 
-// releaseLate delivers what delay has held back.
+// releaseLate delivers the requests that [clerk.delay] has held back, and reports whether there were
+// any.
 func (k *clerk) releaseLate() bool {
 	for _, m := range k.held {
 		k.repeat(m, ", held back until now,")

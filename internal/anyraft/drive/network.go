@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// endpoints maps each ClientEnd or Server value that raftlab has given to a Raft to its endpoint, which
-// says who calls through it and, for a ClientEnd, whom.
+// endpoints maps each ClientEnd or Server value that raftlab has given to a Raft to an endpoint. The
+// endpoint identifies the calling server and, for a ClientEnd, the server that is called.
 var endpoints sync.Map
 
 type endpoint struct {
@@ -65,7 +65,7 @@ type message struct {
 	request  *message // the request that a reply answers; nil in a request
 
 	caller *life
-	result chan reflect.Value // belongs to the caller's bubble
+	result chan reflect.Value // only the caller's goroutines may use it, because it belongs to their synctest bubble
 }
 
 func (m *message) isRequest() bool { return m.request == nil }
@@ -76,23 +76,25 @@ type fate int
 const (
 	pass fate = iota
 	drop
-	hold // keep the message until the story releases it
+	hold // keep the message until the test scenario releases it
 )
 
-// A livelock, such as a refused request that is sent again at once, often produces more and more
-// messages. Running it for the 30 s of the liveness rule would take too long. So after
-// floodMessages, each link carries only linkCapacity requests at a time and drops the others, as a
-// congested network does. A correct Raft still makes progress then, and a livelock does not.
+// A livelock, such as a rejected request that is sent again at once, often produces more and more
+// messages. A cluster has 30 s of virtual time to make progress, and simulating a livelock for that
+// long would be too slow. So once a run has sent floodMessages messages, each link carries only
+// linkCapacity requests at a time and drops the others, as a congested network does. A correct Raft
+// still makes progress then, and a Raft in a livelock does not.
 const (
 	floodMessages = 200_000 // in one run
 	linkCapacity  = 8
-	maxMessages   = 3 * floodMessages // a run with more ends with a limit
+	maxMessages   = 3 * floodMessages // above this, raftlab gives up on the run without a verdict
 )
 
 // link is the connection between two servers, in one direction.
 type link struct{ from, to *server }
 
-// floodHint returns the end of the text of a liveness failure.
+// floodHint returns advice to append to the message of a liveness failure, or "" if the network is not
+// congested.
 func (c *cluster) floodHint() string {
 	if c.sent <= floodMessages {
 		return ""
@@ -159,8 +161,9 @@ func (c *cluster) lose(m *message) {
 	c.giveUp(m)
 }
 
-// giveUp makes the sender's call fail after a short random time. The networks of both MIT's lab and the
-// posts guarantee that each call returns.
+// giveUp makes the RPC to which a message belongs fail after a short random time. The RPC must not
+// block for ever, because the networks of MIT's lab and of Bendersky's posts guarantee that each call
+// returns.
 func (c *cluster) giveUp(m *message) {
 	c.after(c.randomDuration(100*time.Millisecond)+tick, func() {
 		if s := m.caller.server; s.life == m.caller {
@@ -191,7 +194,8 @@ func (c *cluster) deliver(m *message) {
 	m.to.step(heard, func() { go l.answer(m, handler) })
 }
 
-// answer runs the handler of a request, and sends the reply. It runs in the bubble.
+// answer runs the handler of a request, and sends the reply. It runs in a goroutine of the receiving
+// server.
 func (l *life) answer(m *message, handler reflect.Value) {
 	args, reply := reflect.New(handler.Type().In(0)), reflect.New(handler.Type().In(1).Elem())
 	transfer(m.body.Interface(), args)
@@ -231,8 +235,9 @@ var wire struct {
 	decoder *gob.Decoder
 }
 
-// transfer copies a value through package gob, as the real networks of both styles do. So unexported
-// fields are lost, and a zero field does not overwrite a non-zero field of the destination.
+// transfer copies a value through package gob, as the networks of MIT's lab and of Bendersky's posts
+// do. So unexported fields are lost, and a zero field does not overwrite a non-zero field of the
+// destination.
 func transfer(value any, to reflect.Value) {
 	wire.Lock()
 	defer wire.Unlock()

@@ -7,16 +7,17 @@ import (
 	"strings"
 )
 
-// This file records what only the picture of raftlab explore needs: the cut connections, the calls
-// and messages of clerks, and the logs below a key/value service. No rule reads any of it.
+// This file records the events that are only needed to draw a run in raftlab explore (the "picture"):
+// the cut connections, the calls and messages of clerks (clients), and the Raft logs of a key/value
+// service. No check reads these events.
 
 // LogChange is a change of the log of a Raft below a key/value service.
 type LogChange struct {
-	From    int // Entries replace all entries from this index on
+	From    int // the first changed index; the field Entries replaces the log from this index on
 	Entries []DrawnEntry
 
 	Applied, Snapshot int  // the indexes of the latest entry and snapshot that the service has got
-	OnlyApplied       bool // the Raft's log cannot be read, so these are the entries from applyCh
+	OnlyApplied       bool // the Raft's log cannot be read, so Entries has only the entries from applyCh
 }
 
 // DrawnEntry is an entry of a log as the picture shows it.
@@ -26,11 +27,11 @@ type DrawnEntry struct {
 	By   string // such as "clerk A"
 }
 
-// picture is what must be remembered between the events of one seed.
+// picture is the state that this file keeps between the events of one run.
 type picture struct {
-	noted    bool                       // the story has made a note, so it may have changed the network
+	noted    bool                       // an event of the kind Note was recorded, so the network may have changed
 	requests map[int]*Call              // by the number of the message
-	arrived  *Call                      // whose request the current step has delivered, or nil
+	arrived  *Call                      // the call whose request the current step has delivered, or nil
 	entries  map[logPosition]DrawnEntry // an entry keeps its label when it is copied to other servers
 	logs     map[*server]*drawnLog
 }
@@ -40,7 +41,7 @@ type drawnLog struct {
 	entries           []DrawnEntry // from index 1 on
 	applied, snapshot int
 	recorded          []DrawnEntry // the entries as the journal has them
-	changed           bool         // applied or snapshot has changed since then
+	changed           bool         // the field applied or snapshot has changed since the log was last recorded
 }
 
 func newPicture() picture {
@@ -61,8 +62,9 @@ func (p *picture) log(s *server) *drawnLog {
 	return p.logs[s]
 }
 
-// recordCut records the state of the network after the latest notes. A story makes its note either
-// before or after it changes the network, so the note itself cannot carry that state.
+// recordCut records which connections are cut, if there has been a new event of the kind Note. A test
+// scenario can write its note before it changes the network, so the note itself cannot carry that
+// state.
 func (c *cluster) recordCut() {
 	if !c.journal.picture.noted {
 		return
@@ -122,7 +124,8 @@ func (c *cluster) readsLog() bool { return c.journal.Log != "" && c.snapshotEver
 // longestDrawnLog protects the picture from a Raft that applies an absurd index.
 const longestDrawnLog = 10_000
 
-// drawApplied takes a message that the Raft sends to its service. It runs in the bubble.
+// drawApplied updates the drawn log with a message that the Raft sends on applyCh. It runs in a
+// goroutine of the server.
 func (l *life) drawApplied(m reflect.Value) {
 	index, isSnapshot := flagged(m, "SnapshotValid", "SnapshotIndex")
 	var values []string
@@ -161,7 +164,7 @@ func (s *server) recordLog() {
 		return
 	}
 	log := p.log(s)
-	if c.timer && !log.changed { // most steps are ticks, and the next message shows what a tick has changed
+	if c.timer && !log.changed { // most steps are clock ticks; to save time, their changes are recorded with the next message
 		return
 	}
 	if c.readsLog() && !s.life.asking {

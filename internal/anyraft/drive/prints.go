@@ -11,23 +11,25 @@ import (
 	"time"
 )
 
-// The standard output and the standard error of the process are one file, so it also gets what the
-// builtin println and the runtime write. Only one server runs at a time. So the journal only needs
-// the file's size before each run, and the caller can tell which server has printed each line.
+// The standard output and the standard error of the process are the same file, so that file also gets
+// what the builtin println and the runtime write. Only one server runs at a time. So the journal only
+// records the file's size each time before a server runs. From these sizes, package anyraft can tell
+// which server has printed each line.
 
 const (
-	// OutputFile is in the working directory. The caller must create it, and pass it as the
-	// standard output and the standard error.
+	// OutputFile is the name of that file in the working directory. The parent process must create it,
+	// and pass it as the standard output and the standard error.
 	OutputFile = "raftlab-output.txt"
 
 	// ExitFile has the stack of the goroutine that has called os.Exit, log.Fatal or the like.
 	ExitFile = "raftlab-exit.txt"
 
-	// OutputLimit is how many of the latest bytes of output are kept at least.
+	// OutputLimit is how many bytes at the end of the output are always kept. Older output can be
+	// dropped.
 	OutputLimit = 8 << 20
 )
 
-// Position is a position in all that the tested code has printed during a seed.
+// Position is an offset in the output that the tested code has printed during the run of one seed.
 type Position struct {
 	Offset  int64 // bytes printed so far
 	Dropped int64 // how many of those bytes have been removed from the beginning of OutputFile
@@ -44,7 +46,8 @@ type output struct {
 	at     time.Duration
 }
 
-// stderr is read before package main and the Raft's own package are initialised.
+// stderr is the original standard error. It is saved before the Raft's own package is initialised,
+// which could assign to os.Stderr.
 var stderr = os.Stderr
 
 func openOutput() output {
@@ -94,7 +97,7 @@ func (o *output) position() Position {
 // recordOutput records that the output from here on belongs to this server or clerk.
 func (s *server) recordOutput() {
 	j := s.c.journal
-	if exitNoted { // the call has returned, so it was not an exit
+	if exitNoted { // the statement after NoteExit has not ended the process, so its stack is obsolete
 		exitNoted = false
 		must(os.Remove(exitFile))
 	}
@@ -112,7 +115,7 @@ func (s *server) recordOutput() {
 }
 
 var (
-	exitFile, _ = filepath.Abs(ExitFile) // if this fails, so does the first use of the job's file
+	exitFile, _ = filepath.Abs(ExitFile) // if this fails, reading the job's file fails too, and reports the error
 	exitNoted   bool
 )
 

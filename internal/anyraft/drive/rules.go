@@ -21,7 +21,7 @@ type rules struct {
 	indexOf   map[int]int // by command, once it is applied
 	before    map[int]sighting
 	compacted int  // the highest index of a snapshot
-	unchecked bool // a command was applied after the last look at the logs
+	unchecked bool // an entry was applied or a log has changed since checkMajority last ran
 }
 
 type ballot struct{ server, term int }
@@ -32,7 +32,8 @@ type commit struct {
 	term    int // the highest term in the cluster when the command was first applied
 }
 
-// sighting records which command preceded a command in the first log in which that command was seen.
+// sighting records the predecessor of a command in the first log in which the command was seen, and
+// the server that had that log.
 type sighting struct {
 	command int
 	in      *server
@@ -97,9 +98,9 @@ func (s *server) checkSnapshot(index int, data string) {
 	s.applied = index
 }
 
-// checkFields reads the Raft's log and vote, and checks the rules that need them. The fields can be
-// read only if the Raft has just reported its state (settled). If the step has done nothing (not busy),
-// the log is not read again.
+// checkFields reads the Raft's log and vote fields, and checks the rules that need them. The argument
+// settled is true if the Raft has just reported its state; only then can the fields be read safely.
+// The argument busy is false if the step has done nothing, and then the log is not read again.
 func (s *server) checkFields(settled, busy bool) {
 	c, found := s.c, &s.c.result.Found
 	sentInStep, wasRead := c.sentInStep, s.read
@@ -154,8 +155,9 @@ func (s *server) checkVote(m *message) {
 	s.c.votes[key] = candidate.id
 }
 
-// checkLastEntry checks the last log term in a RequestVote, if the candidate's last entry is the last
-// entry of its snapshot.
+// checkLastEntry checks that a RequestVote has the right last log term, in the case that the
+// candidate's log is empty after its snapshot. The candidate must then have remembered the term of the
+// snapshot's last entry.
 func (s *server) checkLastEntry(m *message) {
 	c := s.c
 	if !c.result.Found.LastEntry || s.snapshot == 0 || s.snapshot > len(c.committed) {

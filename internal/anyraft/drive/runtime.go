@@ -10,14 +10,14 @@ import (
 )
 
 // A seed cannot fix the order in which the goroutines of a server run. But with one processor, Go's
-// scheduler takes the same order each time, unless something else wakes up during a step. So the
-// garbage collector runs only between steps, and the watchdog sleeps as long as steps end. What
-// remains random is select, the order of maps and of simultaneous timers, and preemption on a
-// busy machine.
+// scheduler chooses the same order each time, unless an unrelated goroutine wakes up during a step. So
+// the garbage collector normally runs only between steps, and the watchdog, which detects a step that
+// never ends, wakes up only if a step takes long. What remains random is select, the order of maps and
+// of simultaneous timers, and preemption on a busy machine.
 
 const (
-	watchdogDelay = time.Second // without a step, before the watchdog wakes up
-	minGarbage    = 16 << 20    // bytes that are worth a collection
+	watchdogDelay = time.Second // how long after the start of the latest step the watchdog wakes up
+	minGarbage    = 16 << 20    // how many bytes of garbage justify a collection
 	stepMemory    = 256 << 20   // bytes that can be allocated before a collection interrupts a step
 )
 
@@ -62,7 +62,8 @@ func (p *process) watch() {
 	p.exit()
 }
 
-// goroutines returns the stacks of the goroutines of one life of a server.
+// goroutines returns the stacks of the goroutines that the server has started since its latest start.
+// They are recognised by the number of their synctest bubble.
 func (l *life) goroutines() string {
 	all := make([]byte, 64<<20)
 	var stacks []string

@@ -37,7 +37,8 @@ type server struct {
 	snapTerm int // the cluster's highest term when that snapshot was saved
 
 	// The Raft's vote and log are read from its fields only right after it has reported its state,
-	// because then no update is half done. read is true if vote and log are up to date.
+	// because then no update is half done. The field read is true if the fields vote and log are up to
+	// date.
 	read bool
 	vote int
 	log  []Entry
@@ -60,9 +61,10 @@ func without(all []*server, some ...*server) []*server {
 }
 
 // life is one incarnation of a server, from a start to the next crash. Its goroutines run in a bubble
-// of package synctest, which has a fake clock. That clock stands still while the bubble waits to
-// receive from do. After a crash, nothing is sent to do again, so all goroutines stop where they are,
-// as in a real crash. Nothing calls Kill or Stop.
+// of package synctest, which is an isolated group of goroutines with a fake clock. That clock stands
+// still while the bubble waits to receive from the channel l.do. After a crash, nothing is sent to
+// that channel again, so all goroutines stop where they are, as in a real crash. Nothing calls the
+// Raft's Kill or Stop.
 type life struct {
 	server *server
 	bubble string
@@ -93,7 +95,7 @@ func (l *life) tell(f func()) {
 }
 
 // run runs f in the bubble, and waits until all goroutines there are blocked. Then it runs the
-// functions that they have queued with tell, and reports whether there were any.
+// functions that those goroutines have queued with [life.tell], and reports whether there were any.
 func (l *life) run(f func()) bool {
 	p := l.server.c.process
 	l.server.beforeRun()
@@ -200,7 +202,8 @@ func (s *server) step(e Event, f func()) {
 	c.stepping = nil
 }
 
-// hangs fails the run because the server does not return from a call of raftlab.
+// hangs fails the run because GetState, Report or the function that starts the server has not
+// returned.
 func (s *server) hangs() {
 	what := "GetState"
 	switch {

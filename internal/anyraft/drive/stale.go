@@ -1,8 +1,8 @@
 package drive
 
-// The stories in this file hold messages back for a long time. Some Rafts send nothing to a server
-// while an earlier RPC to it is in flight. So these stories require no progress until the held messages
-// have been delivered.
+// The stories (test scenarios) in this file hold messages back for a long time. Some Rafts send
+// nothing to a server while an earlier RPC to it is in flight. So these stories do not expect any
+// progress until the held messages have been delivered.
 
 // playSecondTerm makes a leader win again after its entries were overwritten. The replies to the
 // requests of its first term must not count in its second term, whether they arrive on time or late.
@@ -11,7 +11,7 @@ func playSecondTerm(c *cluster) bool {
 	follower, others := rest[0], rest[1:]
 	late, refusals := c.seed%3 != 0, c.seed%3 == 2
 	c.connectOnly()
-	for range 8 { // more than the other leaders will add
+	for range 8 { // more entries than the other leaders will add
 		c.submit(l)
 	}
 	if refusals { // the term in these replies is newer than the request's, and older than the second term

@@ -9,12 +9,12 @@ import (
 // Parts are the functions of the tested code that the generated code passes to [Main]. Everything else
 // is found from them by reflection.
 type Parts struct {
-	Make any // of MIT's lab, or nil
+	Make any // the constructor in MIT's lab; nil for the other style
 
-	NewConsensusModule any // of the posts, or nil
+	NewConsensusModule any // the constructor in Bendersky's posts; nil for the other style
 	NewStorage         any // nil if NewConsensusModule takes no storage
 
-	StartKVServer, MakeClerk any // of a key/value service above Make, or nil
+	StartKVServer, MakeClerk any // the constructors of a key/value service and of its client; nil without a service
 }
 
 // raft is a running Raft server. A style is one of the two interfaces that raftlab knows: that of MIT's
@@ -39,7 +39,8 @@ func (p Parts) newDisk() reflect.Value {
 	return reflect.Value{}
 }
 
-// start starts a clerk, a service with its Raft, or a Raft alone. It runs in the bubble.
+// start starts a clerk (a client of the service), a service with its Raft, or a Raft alone. It runs in
+// the server's synctest bubble, so all goroutines that it creates use the server's fake clock.
 func (p Parts) start(l *life) *raft {
 	if l.server.clerk != nil {
 		return startClerk(l, reflect.ValueOf(p.MakeClerk))
@@ -83,9 +84,9 @@ func makeChan(t reflect.Type) reflect.Value {
 // entries it covers.
 const snapshotFormat = "up to %d"
 
-// serveLab plays the service above a Raft of MIT's lab: it reads applyCh. As in the course's tests, it
-// starts from the snapshot on the disk, whose index is applied, and calls Snapshot before it receives
-// the next message.
+// serveLab acts as the service above a Raft of MIT's lab: it reads applyCh. As in the course's tests,
+// it starts from the snapshot on the disk; the argument applied is the index of that snapshot. When a
+// snapshot is due, it calls Snapshot before it receives the next message.
 func (l *life) serveLab(applyCh reflect.Value, applied int) {
 	s, t := l.server, applyCh.Type()
 	indexField, commandField := neededField(t, "CommandIndex", "Index"), neededField(t, "Command")
@@ -97,7 +98,7 @@ func (l *life) serveLab(applyCh reflect.Value, applied int) {
 		<-l.made
 		m = reflect.Indirect(m)
 		rf := l.raft.value.Interface()
-		asks, _ := rf.(interface{ CondInstallSnapshot(int, int, []byte) bool }) // of 2021 and 2022
+		asks, _ := rf.(interface{ CondInstallSnapshot(int, int, []byte) bool }) // only the labs of 2021 and 2022 have this method
 		switch {
 		case snapshots && isSet(m, "SnapshotValid"):
 			data, index := m.FieldByName("Snapshot").Bytes(), numberOf(m.FieldByName("SnapshotIndex"))
@@ -109,7 +110,7 @@ func (l *life) serveLab(applyCh reflect.Value, applied int) {
 			l.tell(func() { s.checkSnapshot(index, text) })
 		case isSet(m, "CommandValid"), !flagged && !isSet(m, "UseSnapshot") && !isSet(m, "SnapshotValid"):
 			index, command := numberOf(m.FieldByName(indexField)), m.FieldByName(commandField).Interface()
-			covered := asks != nil && s.c.snapshotEvery > 0 && index >= 1 && index <= applied // the tests of 2021 allow that
+			covered := asks != nil && s.c.snapshotEvery > 0 && index >= 1 && index <= applied // the tests of 2021 allow an entry that a snapshot already covers
 			l.tell(func() { s.checkApplied(index, commandOf(command), covered) })
 			if covered {
 				continue
@@ -147,7 +148,8 @@ func (c command) String() string {
 	return fmt.Sprint("command ", c.number)
 }
 
-// savedSnapshot returns the index of the snapshot on the disk, or 0.
+// savedSnapshot returns the index of the snapshot on the disk, or 0 if there is none. It also returns
+// 0 for a key/value service, whose snapshots raftlab cannot decode.
 func (s *server) savedSnapshot() (index int) {
 	if s.c.snapshotEvery == 0 || s.c.parts.StartKVServer != nil {
 		return 0
@@ -198,7 +200,7 @@ func startPosts(l *life, mk reflect.Value) *raft {
 			arg.Close()
 		case s.disk.IsValid() && s.disk.Type().AssignableTo(t):
 			arg = s.disk
-		case t.Kind() == reflect.Pointer && arg.MethodByName("Call").IsValid(): // the server
+		case t.Kind() == reflect.Pointer && arg.MethodByName("Call").IsValid(): // the posts' type Server, through which the Raft sends RPCs
 			arg = reflect.New(t.Elem())
 			endpoints.Store(arg.Interface(), endpoint{life: l})
 		default:

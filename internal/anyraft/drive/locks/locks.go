@@ -16,11 +16,12 @@ type (
 	WaitGroup = sync.WaitGroup
 )
 
-// Pool is a [sync.Pool] that keeps nothing, which the contract of a pool allows. A real pool could pass
-// a timer or a channel from one server's bubble to another, and then package synctest would panic.
+// Pool is a [sync.Pool] that keeps nothing, which the contract of a pool allows. Each server runs in
+// its own synctest bubble, an isolated group of goroutines. A real pool could pass a timer or a
+// channel from one bubble to another, and then package synctest would panic.
 type Pool struct{ New func() any }
 
-// Get returns a new value, or nil without New.
+// Get returns a new value, or nil if p.New is nil.
 func (p *Pool) Get() any {
 	if p.New == nil {
 		return nil
@@ -46,7 +47,8 @@ func OnceValues[A, B any](f func() (A, B)) func() (A, B) { return sync.OnceValue
 // Observer is told about each lock operation, in the goroutine that makes it. It is nil unless a
 // key/value service is tested, and must be set before the servers start.
 var Observer interface {
-	// Locking is called before Lock or RLock, with wait set, and after a successful TryLock or TryRLock.
+	// Locking is called before Lock or RLock with wait true, and after a successful TryLock or TryRLock
+	// with wait false.
 	Locking(wait bool)
 	// Unlocked is called after Unlock or RUnlock.
 	Unlocked()
@@ -67,14 +69,14 @@ func (m *Mutex) Unlock() { m.rw.Unlock() }
 // RWMutex is [sync.RWMutex]. Goroutines get the lock in the order in which they ask.
 type RWMutex struct {
 	guard   sync.Mutex
-	holders int // the number of readers, or the constant writer
+	holders int // the number of readers, or -1 (the constant writer) if a writer holds the lock
 	queue   []waiter
 }
 
 const writer = -1
 
 type waiter struct {
-	kind  int // the constant writer, or 1 for a reader
+	kind  int // -1 (the constant writer) for a writer, or 1 for a reader
 	ready chan struct{}
 }
 
