@@ -166,8 +166,8 @@ func (r *Raft) network() string {
 	return ""
 }
 
-// storage returns the name of the function that creates the storage for a Raft in the style of the
-// posts, or "" if the Raft takes no storage.
+// storage is for a Raft that follows Eli Bendersky's posts. It returns the name of the function that
+// creates the Raft's storage, or "" if the Raft takes no storage.
 func (r *Raft) storage() (string, error) {
 	if !slices.ContainsFunc(parameters(r.start), func(param string) bool { return strings.HasSuffix(param, "Storage") }) {
 		return "", nil

@@ -75,8 +75,8 @@ func (p *play) nonce() (nonce store.Nonce) {
 	return nonce
 }
 
-// others makes other clients write every ten minutes, without a session. The writes are needed
-// because a new leader learns the log time only from the timestamps in the log.
+// others makes other clients write every ten minutes, without a session. A new leader continues the
+// cluster's clock from the last timestamp in the log, so without these writes idle hours would be lost.
 func (p *play) others() {
 	p.after(10*time.Minute, func() {
 		p.submit(store.Command{Kind: store.KindPut, Nonce: p.nonce(), Key: "k", Value: "x"})
