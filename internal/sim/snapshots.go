@@ -237,11 +237,14 @@ func (s *simulation) askForSnapshot(n *node) {
 	}
 }
 
+// snapshotSender is a core that sends its snapshots from the storage, as package raft does.
+type snapshotSender interface {
+	SnapshotProgress() map[raft.ServerID]raft.SnapshotProgress
+}
+
 // SnapshotProgress is nil for a core that does not have it.
 func (w watched) SnapshotProgress() map[raft.ServerID]raft.SnapshotProgress {
-	if c, ok := w.Core.(interface {
-		SnapshotProgress() map[raft.ServerID]raft.SnapshotProgress
-	}); ok {
+	if c, ok := w.Core.(snapshotSender); ok {
 		return c.SnapshotProgress()
 	}
 	return nil
@@ -249,7 +252,13 @@ func (w watched) SnapshotProgress() map[raft.ServerID]raft.SnapshotProgress {
 
 // checkNeeded is called when the loop lets the storage prune snapshots. A snapshot that waits
 // for the state machine must stay.
+//
+// The rule is only for package raft. A part of the course puts the bytes of the snapshot into the
+// CommitEntry, so its state machine never reads a stored snapshot later.
 func (s *simulation) checkNeeded(n *node, needed loop.NeededSnapshots) {
+	if _, ok := n.core.(snapshotSender); !ok {
+		return
+	}
 	for _, e := range n.commits {
 		if e.Kind == raft.EntrySnapshot && e.Index < needed.From {
 			s.fail("snapshot", "server %d lets its storage prune the snapshot up to index %d, which its state machine has not read", n.id, e.Index)
