@@ -15,8 +15,9 @@ import (
 	"raftkv/internal/labs/judge"
 )
 
-// outcomes holds the source of the function outcome for parts 4 and 5, renamed so that it cannot collide
-// with a student's names.
+// outcomes holds, for parts 4 and 5, the source of a function that solutions for release 88035eb lack
+// (see completeOlder). In the parts the function is named "outcome". Here it has another name, so that
+// it cannot collide with a student's names.
 var outcomes = map[string]string{
 	"part4": `
 func outcomeFor88035eb(result Result, known bool) (Result, error) {

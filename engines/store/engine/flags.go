@@ -43,8 +43,9 @@ func printHelp(flags *flag.FlagSet, text string) {
 	})
 }
 
-// asTyped makes the flags parse their values as raftkv does (see [setting.AsTyped]), until the caller
-// calls restore. It also sets the help of the flag set, which begins with the given text.
+// asTyped wraps each flag's value with [setting.AsTyped], so that, as in raftkv, numbers are decimal and
+// spaces around them are ignored. Calling restore removes the wrappers. asTyped also sets flags.Usage
+// to print text, followed by the list of flags.
 func asTyped(flags *flag.FlagSet, text string) (restore func()) {
 	own := map[*flag.Flag]flag.Value{}
 	flags.VisitAll(func(f *flag.Flag) {

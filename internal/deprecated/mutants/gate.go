@@ -159,7 +159,7 @@ var harmless = []string{
 }
 
 // ownCode returns the position at which an expression names something that could be the student's
-// code: a function literal, a method, or any name that is not in harmless.
+// code: a function literal, a method, or a name that is neither in harmless nor from an imported package.
 func ownCode(e ast.Expr, imported map[string]bool) token.Pos {
 	var at token.Pos
 	ast.Inspect(e, func(n ast.Node) bool {

@@ -13,7 +13,7 @@ import (
 	"slices"
 )
 
-// Outputs names the files that marks are written to. Each name can be empty.
+// Outputs names the files that marks are written to. If a name is empty, that file is not written.
 type Outputs struct {
 	Part            string
 	CSV, JSON, HTML string
