@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftkv/internal/anyraft"
 	"raftkv/internal/labs"
 	"raftkv/internal/labs/judge"
 )
@@ -146,7 +147,7 @@ func (f checkFlags) once(ctx context.Context, lab labs.Lab, dir string, out io.W
 func (f checkFlags) addCommands(v labs.Verdict, dir string) {
 	command := "raftlab check"
 	if dir != "." {
-		command += " " + shellWord(dir)
+		command += " " + anyraft.Quote(dir)
 	}
 	if f.part != "" {
 		command += " --part " + f.part

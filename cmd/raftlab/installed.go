@@ -12,7 +12,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 
 	"raftkv"
 )
@@ -104,13 +103,4 @@ func isCurrentFolder(folder string) bool {
 	}
 	here, err := os.Stat(".")
 	return err == nil && os.SameFile(here, there)
-}
-
-// shellWord returns a path for a command that the user can copy into a shell. It adds double quotes if
-// the path has a space, a parenthesis, an ampersand or an apostrophe.
-func shellWord(path string) string {
-	if strings.ContainsAny(path, " ()&'") {
-		return `"` + path + `"`
-	}
-	return path
 }

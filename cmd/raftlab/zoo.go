@@ -17,6 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftkv/internal/anyraft"
 	"raftkv/internal/bugs"
 )
 
@@ -79,7 +80,7 @@ func newZooShow() *cobra.Command {
 			for _, b := range chosen {
 				fmt.Fprintf(c.OutOrStdout(), "%s\nThese tests pass without the bug:\n\n", b.Text)
 				if !isCurrentFolder(root) {
-					fmt.Fprintf(c.OutOrStdout(), "    cd %s\n", shellWord(root))
+					fmt.Fprintf(c.OutOrStdout(), "    cd %s\n", anyraft.Quote(root))
 				}
 				for _, p := range b.Probes {
 					fmt.Fprintf(c.OutOrStdout(), "    %s\n", p.Command())
@@ -293,10 +294,10 @@ with the bug, shrink its run, and replay it.`,
 		if err != nil {
 			return err
 		}
-		withBug := fmt.Sprintf("go run -overlay %s ./cmd/raftlab", shellWord(list))
+		withBug := fmt.Sprintf("go run -overlay %s ./cmd/raftlab", anyraft.Quote(list))
 		if !isCurrentFolder(root) {
-			withBug = shellWord(filepath.Join(*dir, "raftlab.exe")) // Windows needs the suffix
-			fmt.Fprintf(c.OutOrStdout(), "go build -C %s -overlay %s -o %s ./cmd/raftlab\n", shellWord(root), shellWord(list), withBug)
+			withBug = anyraft.Quote(filepath.Join(*dir, "raftlab.exe")) // Windows needs the suffix
+			fmt.Fprintf(c.OutOrStdout(), "go build -C %s -overlay %s -o %s ./cmd/raftlab\n", anyraft.Quote(root), anyraft.Quote(list), withBug)
 		}
 		for _, next := range []string{"chaos --seeds 100", "shrink --seed N", "replay --decisions seed-N.json"} {
 			fmt.Fprintln(c.OutOrStdout(), withBug, next)

@@ -12,6 +12,7 @@
 //	run.go        the processes that play the stories
 //	prints.go     what the tested code prints, and where it exits
 //	report.go     a failure as text
+//	quote.go      paths in the commands that a report prints
 //	explore.go    a failure as a file for raftlab explore
 //	service.go    which package is a key/value service, and what its copy needs
 //	history.go    the linearizability check of the service's calls, and which call explains a failure
@@ -106,15 +107,6 @@ func Find(dir string) (*Raft, error) {
 		return nil, errors.New(lines)
 	}
 	return found[0], found[0].findModule()
-}
-
-// Quote prepares a word for a command that the user can copy into a shell. It adds double quotes if
-// the word has a space, an apostrophe, a parenthesis, an ampersand or a semicolon.
-func Quote(word string) string {
-	if strings.ContainsAny(word, " '()&;") {
-		return `"` + word + `"`
-	}
-	return word
 }
 
 // recognise returns the Raft in a package, or nil if no function there starts one in a known style.
