@@ -56,19 +56,19 @@ func TestLimitsOfTheOperatePage(t *testing.T) {
 	require.True(t, found)
 	p := defaultTimeouts
 	for _, want := range []string{
-		fmt.Sprintf("| %d, or less if the system allows fewer open files (%d are reserved)", maxClientConns, filesForItself),
+		fmt.Sprintf("| %d, or the limit on open files minus %d if that is less", maxClientConns, filesForItself),
 		fmt.Sprintf("| %d more connections can ask `/livez`", reserveConns),
 		fmt.Sprintf("| header of a request | %d KiB, %d s |", maxHeaderBytes>>10, p.header/time.Second),
 		fmt.Sprintf("| request with body | %d MiB, %d s |", api.Limits{}.WithDefaults().BodyBytes>>20, p.body/time.Second),
-		fmt.Sprintf("%d of clients, %d for `/admin/…`", maxRequests, maxAdmin),
+		fmt.Sprintf("%d ordinary requests, plus %d to `/admin/…`", maxRequests, maxAdmin),
 		fmt.Sprintf("| %d MiB; the first %d KiB of each body do not count", maxBodyBytes>>20, smallBytes>>10),
-		fmt.Sprintf("| %d, apart from those requests |", maxWatches),
+		fmt.Sprintf("| %d, and at most half of the connections.", maxWatches),
 		fmt.Sprintf("| time until the answer | %d s | `Timeout` |", New(Config{}).config.RequestTimeout/time.Second),
 		fmt.Sprintf("| %d MiB; answers below %d KiB do not count", maxAnswersBytes>>20, smallBytes>>10),
 		fmt.Sprintf("| %d s; for a download of the store, %[1]d s for each piece", p.answer/time.Second),
 		fmt.Sprintf("| idle time between two requests | %d min |", p.idle/time.Minute),
 		fmt.Sprintf("| downloads of the store (`GET /admin/snapshot`) | %d |", maxDownloads),
-		fmt.Sprintf("| committed entries that wait for the store | %d |", raft.MaxUnapplied),
+		fmt.Sprintf("| committed entries in the queue of the state machine | %d |", raft.MaxUnapplied),
 		fmt.Sprintf("wait for Raft | %d of each, and %d MiB of commands |", loop.MaxWaiting, loop.MaxWaitingBytes>>20),
 	} {
 		require.Contains(t, limits, want)
