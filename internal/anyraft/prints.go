@@ -61,7 +61,8 @@ func (o Outcome) HasPrints() bool {
 	return slices.ContainsFunc(o.Events, func(e drive.Event) bool { return e.Kind == drive.Printed })
 }
 
-// noteExitFunction is the name of [drive.NoteExit] in a copied package.
+// noteExitFunction names a function that only calls [drive.NoteExit]. The user's code is compiled from a
+// temporary copy, and sources.go adds this function to each package of the copy that needs it.
 const noteExitFunction = "raftlabNoteExit"
 
 // noteExits inserts a call of [drive.NoteExit] before each statement of the file that calls os.Exit,

@@ -175,9 +175,12 @@ func (n *partAdapter) skipPreVote(effects raft.Effects) raft.Effects {
 
 // skipStickiness makes a server consider a vote request even if it has recently heard from a
 // leader. (Ignoring such requests is called leader stickiness.) This is for tests that set
-// Config.DisableQuorumCheck. Parts 7 and 8 have no such option, so the adapter never starts their
-// contact timer, and fires the timer here instead. It fires the timer twice, because a leader steps
-// down only after a whole period without replies.
+// Config.DisableQuorumCheck, which turns off both stickiness and the leader's quorum check.
+//
+// Parts 7 and 8 have no such option. They have one "contact timer" for both purposes: when it fires, a
+// follower stops ignoring vote requests, and a leader checks whether a majority has replied. So the
+// adapter never starts that timer, and fires it here instead. It fires the timer twice, because a leader
+// steps down only after a whole period without replies.
 func (n *partAdapter) skipStickiness(m raft.Message) (effects raft.Effects) {
 	if n.config.DisableQuorumCheck && n.number >= 7 && (n.status.State != part.Leader || m.Term() > raft.Term(n.status.Term)) {
 		effects = n.step(part.ContactTimeout{})

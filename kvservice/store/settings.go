@@ -95,7 +95,8 @@ func (st *Store) applySettings(s Settings) Result {
 }
 
 // raiseLimits raises the capacity and the retention of the session table. It never lowers them: clients
-// rely on the retention that they were told, and the table could hold more than a lower capacity.
+// rely on the retention that they were told, and the table may already have more records than a lower
+// capacity allows.
 func (st *Store) raiseLimits(to Settings) Result {
 	s := st.settings
 	s.Places, s.RetentionMillis = cmp.Or(to.Places, s.Places), cmp.Or(to.RetentionMillis, s.RetentionMillis)

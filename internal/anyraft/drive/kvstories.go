@@ -146,7 +146,8 @@ func playServiceCalm(c *cluster) bool {
 func playResults(c *cluster) bool {
 	c.service.faultless = true
 	_, a, b := c.beginService()
-	// The key never gets this version, so not even a delayed copy of such a Put can succeed.
+	// In a service with versions, a Put succeeds only if it names the key's current version. The key "y"
+	// never reaches version tooHigh, so a Put with that version must fail, even if it is delayed.
 	const tooHigh = 10
 	wrongPuts := func(versions ...uint64) {
 		for _, version := range versions {

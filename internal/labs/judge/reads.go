@@ -158,8 +158,8 @@ func olderHeartbeat(t *T) {
 	s.hasReadIndex(second, 1, "server 3 has answered later heartbeats")
 }
 
-// overtakenReply delivers the same replies twice, the second time with a delayed older reply among them.
-// The older reply must not change the result.
+// overtakenReply confirms a read in two separate runs with the same replies. The second run also has a
+// delayed older reply among them, which must not change the result.
 func overtakenReply(t *T) {
 	confirmed := func(withOld bool) bool {
 		s := t.startEmpty(5)
