@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftkv/internal/anyraft"
 	"raftkv/internal/bugs"
 	"raftkv/internal/labs"
 	"raftkv/internal/labs/judge"
@@ -87,7 +88,7 @@ docs/explore.md lists its fields. FILE.jsonl is the trace of a run, as a failed 
 			return servePage(c.Context(), v, link, *port, c.OutOrStdout())
 		}
 		if err = v.WriteSite(c.Context(), *out); err == nil {
-			fmt.Fprintf(c.OutOrStdout(), "wrote %s; copy it to a web server, or try: python3 -m http.server -d %[1]s\n", *out)
+			fmt.Fprintf(c.OutOrStdout(), "wrote %s; copy it to a web server, or try: python3 -m http.server -d %s\n", *out, anyraft.Quote(*out))
 		}
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftkv/internal/anyraft"
 	"raftkv/internal/shrink"
 	"raftkv/internal/sim"
 )
@@ -61,7 +62,8 @@ func shrinkSeed(w, progress io.Writer, config sim.Config, seed uint64, runs int,
 	}
 	faultsBefore, callsBefore := sim.Count(r.From.Decisions)
 	faults, calls := sim.Count(r.Small.List)
-	fmt.Fprintf(w, "%s: %s\n", r.Small.Fails, r.To.Failure.Text)
+	// The text of a broken invariant already begins with the invariant's name.
+	fmt.Fprintf(w, "%s: %s\n", r.Small.Fails, strings.TrimPrefix(r.To.Failure.Text, r.Small.Fails+": "))
 	fmt.Fprintf(w, "faults %d → %d, calls %d → %d, events %d → %d, in %d runs and %.1f s\n",
 		faultsBefore, faults, callsBefore, calls, r.From.Steps, r.To.Steps, r.Runs, time.Since(began).Seconds())
 	for _, d := range r.Small.List {
@@ -70,7 +72,7 @@ func shrinkSeed(w, progress io.Writer, config sim.Config, seed uint64, runs int,
 	if err := writeFile(out, r.Small.Write); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "replay: go run ./cmd/raftlab replay --decisions %s\n", out)
+	fmt.Fprintf(w, "replay: go run ./cmd/raftlab replay --decisions %s\n", anyraft.Quote(out))
 	return tell(w, config, &r.Small, strings.TrimSuffix(out, filepath.Ext(out))+".txt")
 }
 
@@ -86,7 +88,7 @@ func tell(w io.Writer, config sim.Config, d *sim.Decisions, out string) error {
 		return err
 	})
 	if err == nil {
-		fmt.Fprintf(w, "story: go run ./cmd/raftlab scenario run %s\n%s", out, text)
+		fmt.Fprintf(w, "story: go run ./cmd/raftlab scenario run %s\n%s", anyraft.Quote(out), text)
 	}
 	return err
 }
