@@ -21,16 +21,13 @@ func TestSolutionsOfEveryReleaseGetAllPoints(t *testing.T) {
 	}
 	labs := map[string]int{ // how many labs each release had
 		"solved-88035eb.zip": 5, "solved-d8cf94f.zip": 5, "solved-99c9d3f.zip": 5, "solved-1b1ac4a.zip": 8,
+		"solved-ff9f6f1.zip": 8,
 	}
 	releases, err := filepath.Glob("testdata/solved-*.zip")
 	require.NoError(t, err)
 	require.Len(t, releases, len(labs))
 	for _, release := range releases {
-		archive, err := zip.OpenReader(release)
-		require.NoError(t, err)
-		dir := t.TempDir()
-		require.NoError(t, os.CopyFS(dir, archive))
-		require.NoError(t, archive.Close())
+		dir := unpack(t, release)
 		require.Contains(t, labs, filepath.Base(release))
 		for _, part := range Parts()[:labs[filepath.Base(release)]] {
 			t.Run(filepath.Base(release)+"/"+part, func(t *testing.T) {
@@ -43,4 +40,31 @@ func TestSolutionsOfEveryReleaseGetAllPoints(t *testing.T) {
 			})
 		}
 	}
+}
+
+// testdata/carried-ff9f6f1.zip is a whole folder of lab 6, which release 0.5 has carried there from lab 1.
+// A reader who updates raftlab in the middle of the course keeps the points, and can carry the folder on.
+func TestALabThatAReleaseCarriedGoesOn(t *testing.T) {
+	dir := unpack(t, "testdata/carried-ff9f6f1.zip")
+	for _, part := range []string{"part6", "part7", "part8"} {
+		l := load(t, part)
+		if part != "part6" {
+			dir, _ = carry(t, part, dir)
+			finish(t, l, dir, "")
+		}
+		v, err := l.check(dir)
+		require.NoError(t, err, part)
+		require.Equal(t, l.Points(), v.Points, "%s: %+v", part, v)
+	}
+}
+
+// unpack returns a new folder with the files of a zip archive.
+func unpack(t *testing.T, file string) string {
+	t.Helper()
+	archive, err := zip.OpenReader(file)
+	require.NoError(t, err)
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, archive))
+	require.NoError(t, archive.Close())
+	return dir
 }

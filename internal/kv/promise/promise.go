@@ -15,9 +15,9 @@ import (
 var add = flag.Bool("promise", false, "add what is new to the lists in internal/promised")
 
 // Keep compares the promised list in a file with the parameter today, which is the same list for the
-// current code. It fails the test if a promised line is missing from the current list. New lines in the
-// current list are allowed, and with the flag -promise Keep adds them to the file. It never removes a
-// line from the file.
+// current code. It fails the test if a promised line is missing from the current list. It also fails if the
+// file lacks a current line, because any commit can become a release. With the flag -promise, Keep adds
+// such lines to the file. It never removes a line from the file.
 func Keep(t *testing.T, file string, today []string) {
 	t.Helper()
 	promised := Read(t, file)
@@ -32,6 +32,16 @@ func Keep(t *testing.T, file string, today []string) {
 		if err := os.WriteFile(file, []byte(strings.Join(all, "\n")+"\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}
+		return
+	}
+	slices.Sort(promised)
+	unlisted := slices.DeleteFunc(slices.Compact(today), func(line string) bool {
+		_, found := slices.BinarySearch(promised, line)
+		return found
+	})
+	if len(unlisted) > 0 {
+		t.Errorf("%s lacks these lines. If users need them, run `make promise`; otherwise do not export them:\n\t%s",
+			file, strings.Join(unlisted, "\n\t"))
 	}
 }
 
