@@ -31,12 +31,14 @@ type Cluster struct {
 
 	check    checker
 	trace    trace
-	stepping bool // a server is in a step
-	failed   bool
-	forgets  bool // the servers have no disk
-	chance   bool // a seed does not repeat the run, see Chance
+	stepping bool   // a server is in a step
+	panicked bool   // the latest step has ended in a panic
+	failure  string // why the cluster has failed the test; "" if it has not
+	forgets  bool   // the servers have no disk
+	chance   bool   // a seed does not repeat the run, see Chance
 
 	observer   func(Event) // nil unless the test is an Observer
+	recording  *recording  // nil unless the test is a finishingTB
 	duringStep []Event     // see emit
 	due        Waiting     // the event that Step runs
 
@@ -71,17 +73,20 @@ type Server struct {
 // New starts n servers. start starts the algorithm of each server. If a server
 // breaks a rule of Raft, the test fails.
 func New[ID ~uint64, D any, N Node](t TB, n int, start Start[ID, D, N]) *Cluster {
+	t.Helper()
 	return NewSeed(t, seedOf(t), n, start)
 }
 
 // NewSeed is New with the given seed.
 func NewSeed[ID ~uint64, D any, N Node](t TB, seed uint64, n int, start Start[ID, D, N]) *Cluster {
+	t.Helper()
 	c := newCluster(t, seed, n, start)
 	c.begin()
 	return c
 }
 
 func newCluster[ID ~uint64, D any, N Node](t TB, seed uint64, n int, start Start[ID, D, N]) *Cluster {
+	t.Helper()
 	disks := make([]D, n)
 	c := &Cluster{
 		t:     t,
@@ -109,6 +114,9 @@ func newCluster[ID ~uint64, D any, N Node](t TB, seed uint64, n int, start Start
 	}
 	if o, ok := t.(Observer); ok {
 		c.observer = o.Observe(c)
+	}
+	if test, ok := t.(finishingTB); ok {
+		c.recording = recordingOf(test)
 	}
 	c.forgets = !saves[D]()
 	for i := range disks {
@@ -229,7 +237,18 @@ func (c *Cluster) CheckSingleLeader() *Server {
 	c.t.Helper()
 	c.runUntil(func() bool {
 		return len(c.leaders()) == 1 && c.Leader() != nil
-	}, func() string { return "no single leader" })
+	}, func() string {
+		if l := c.Leader(); l != nil {
+			for _, old := range c.leaders() {
+				if old != l && (!c.Connected(l, old) || !c.Connected(old, l)) {
+					c.fail("CheckSingleLeader: %v leads term %d, but %v is cut off from it and still believes that it leads term %d. "+
+						"Raft allows that. Unlike the harness of Eli Bendersky's posts, CheckSingleLeader also counts servers that are cut off; "+
+						"use WaitForLeader, or call Heal first", l, l.status.Term, old, old.status.Term)
+				}
+			}
+		}
+		return "no single leader"
+	})
 	return c.Leader()
 }
 

@@ -43,9 +43,11 @@
 //
 //	go test -run '^TestX$' -rafttest.seed=7
 //
-// To print every step, add -v -rafttest.trace.
+// A failed test also prints its faults, and a command that opens the run in a browser. The
+// run is saved in the folder rafttest of [os.UserCacheDir]. To get the command for a test
+// that passes, add -v -rafttest.explore. To print every step, add -v -rafttest.trace.
 //
 // Reading order: node.go (what you implement), cluster.go (what tests call), stories.go,
 // conformance.go, step.go, time.go, faults.go, check.go (the rules), trace.go, kv.go,
-// client.go, members.go, seeds.go.
+// client.go, members.go, seeds.go, record.go, report.go.
 package rafttest

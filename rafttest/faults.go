@@ -119,19 +119,28 @@ func (c *Cluster) Isolate(servers ...*Server) {
 }
 
 // DropAfter lets a server send n more messages. Later messages are lost.
-func (c *Cluster) DropAfter(s *Server, n int) { s.dropAfter = n }
+func (c *Cluster) DropAfter(s *Server, n int) {
+	s.dropAfter = n
+	c.emitNetwork("%v can send %d more messages", s, n)
+}
 
 // Lose makes a part of all messages get lost, from 0 for none to 1 for all.
-func (c *Cluster) Lose(part float64) { c.loss = part }
+func (c *Cluster) Lose(part float64) {
+	c.loss = part
+	c.emitNetwork("%.3g%% of the messages get lost", 100*part)
+}
 
 // Delay makes a part of all messages take up to two election timeouts longer, from 0
 // for none to 1 for all. Such a message can arrive after its election is over.
-func (c *Cluster) Delay(part float64) { c.late = part }
+func (c *Cluster) Delay(part float64) {
+	c.late = part
+	c.emitNetwork("%.3g%% of the messages are late", 100*part)
+}
 
 // LoseMessage loses a message that is on its way. number is its Waiting.Number. If there
 // is no such message, LoseMessage returns false.
 func (c *Cluster) LoseMessage(number int) bool {
-	return c.tamper(number, func(m *event) {
+	return c.tamper(number, "loses", func(m *event) {
 		m.valid = func() bool { return false }
 		c.emit(Event{Kind: "arrive", Message: m.what, Text: lostByNetwork})
 	})
@@ -139,7 +148,7 @@ func (c *Cluster) LoseMessage(number int) bool {
 
 // DelayMessage is like LoseMessage, but the message only arrives later.
 func (c *Cluster) DelayMessage(number int, by time.Duration) bool {
-	return c.tamper(number, func(m *event) {
+	return c.tamper(number, "delays", func(m *event) {
 		c.clock.Cancel(func(e *event) bool { return e == m })
 		m.what.At += by
 		c.clock.Schedule(m.what.At, m)
@@ -148,12 +157,13 @@ func (c *Cluster) DelayMessage(number int, by time.Duration) bool {
 
 // DoubleMessage is like LoseMessage, but the message arrives twice.
 func (c *Cluster) DoubleMessage(number int) bool {
-	return c.tamper(number, func(m *event) { c.schedule(m.what.At-c.Now()+MaxDelay, m.what, m.valid, m.do) })
+	return c.tamper(number, "doubles", func(m *event) { c.schedule(m.what.At-c.Now()+MaxDelay, m.what, m.valid, m.do) })
 }
 
-func (c *Cluster) tamper(number int, how func(m *event)) bool {
+func (c *Cluster) tamper(number int, verb string, how func(m *event)) bool {
 	m := c.find(func(w Waiting) bool { return w.Number == number && w.isMessage() })
 	if m != nil {
+		c.emitNetwork("the network %s one %s", verb, m.what.Kind)
 		how(m)
 	}
 	return m != nil
@@ -194,6 +204,19 @@ func (c *Cluster) Heal(servers ...*Server) {
 
 // Connected reports whether messages from one server can reach another.
 func (c *Cluster) Connected(from, to *Server) bool { return c.network.Connected(from.id, to.id) }
+
+// Cuts returns the pairs of servers whose connection is cut in at least one direction, the
+// smaller id first.
+func (c *Cluster) Cuts() (pairs [][2]int) {
+	for _, a := range c.servers {
+		for _, b := range c.servers[a.id:] {
+			if !c.Connected(a, b) || !c.Connected(b, a) {
+				pairs = append(pairs, [2]int{a.id, b.id})
+			}
+		}
+	}
+	return pairs
+}
 
 // Fault is a kind of fault for Chaos.
 type Fault int
@@ -286,17 +309,17 @@ func (c *Cluster) strike(fault Fault, end time.Duration) {
 		c.fault(over, func() { c.Heal(s, other) })
 	case LoseMessages:
 		c.noteNetwork("every fifth message gets lost")
-		c.Lose(0.2)
+		c.loss = 0.2
 		c.fault(over, func() {
 			c.noteNetwork("all messages arrive again")
-			c.Lose(0)
+			c.loss = 0
 		})
 	case DelayMessages:
 		c.noteNetwork("every fifth message is late")
-		c.Delay(0.2)
+		c.late = 0.2
 		c.fault(over, func() {
 			c.noteNetwork("no message is late any more")
-			c.Delay(0)
+			c.late = 0
 		})
 	}
 }

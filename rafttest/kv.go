@@ -86,11 +86,13 @@ type KV struct {
 
 // NewKV starts n key/value servers, like New.
 func NewKV[ID ~uint64, D any, S Service](t TB, n int, start Start[ID, D, S]) *KV {
+	t.Helper()
 	return NewKVSeed(t, seedOf(t), n, start)
 }
 
 // NewKVSeed is NewKV with the given seed.
 func NewKVSeed[ID ~uint64, D any, S Service](t TB, seed uint64, n int, start Start[ID, D, S]) *KV {
+	t.Helper()
 	kv := &KV{Cluster: newCluster(t, seed, n, start), open: map[*Server][]*attempt{}}
 	kv.committed = func(s *Server, e Entry) { s.node.(Service).Apply(e) }
 	kv.stepped = kv.sendAnswers

@@ -1,5 +1,7 @@
 package rafttest
 
+import "fmt"
+
 // An Observer is a [TB] that follows everything that happens in its clusters, for example to draw
 // a run. It must not change the cluster.
 type Observer interface {
@@ -28,15 +30,20 @@ type Event struct {
 	Text    string
 }
 
-// emit gives an event to the observer. An event that occurs during a server's step is queued, because
-// the observer must first get the step itself, with the state after it.
+// emit gives an event to the recording and the observer. An event that occurs during a server's step is
+// queued, because they must first get the step itself, with the state after it.
 func (c *Cluster) emit(e Event) {
 	switch {
-	case c.observer == nil:
+	case c.observer == nil && c.recording == nil:
 	case c.stepping:
 		c.duringStep = append(c.duringStep, e)
 	default:
-		c.observer(e)
+		if c.recording != nil {
+			c.recording.add(c, e)
+		}
+		if c.observer != nil {
+			c.observer(e)
+		}
 	}
 }
 
@@ -46,7 +53,12 @@ func (c *Cluster) emitStep(s *Server, what string) {
 	for _, e := range c.duringStep {
 		c.emit(e)
 	}
-	c.duringStep = nil
+	c.duringStep = c.duringStep[:0]
+}
+
+// emitNetwork reports a change of the network, after the change.
+func (c *Cluster) emitNetwork(format string, args ...any) {
+	c.emit(Event{Kind: "network", Text: fmt.Sprintf(format, args...)})
 }
 
 // emitArrival reports the message that [Cluster.Step] delivers. The argument is the reason why the

@@ -3,6 +3,7 @@ package rafttest
 import (
 	"flag"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -11,6 +12,8 @@ var (
 	seedFlag  = flag.Uint64("rafttest.seed", 0, "run only this seed; 0 means the seeds of the test")
 	seedsFlag = flag.Int("rafttest.seeds", 0, "run the seeds 1 to this number; 0 means the seeds of the test")
 	traceFlag = flag.Bool("rafttest.trace", false, "with -v, print every step of every server")
+
+	exploreFlag = flag.Bool("rafttest.explore", false, "with -v, print the command that opens the run in a browser, also if the test passes")
 )
 
 // TB is the part of [testing.TB] that rafttest uses. Fatalf must not return.
@@ -57,13 +60,20 @@ func seedOf(t TB) uint64 {
 	return 1
 }
 
+// warnOfSingleSeed tells a user who has asked for many seeds that a test runs only one.
+func warnOfSingleSeed(t finishingTB) {
+	t.Helper()
+	if *seedsFlag > 1 && *seedFlag == 0 && !strings.Contains(t.Name(), "/"+seedName) {
+		say(t, fmt.Sprintf("-rafttest.seeds=%d has no effect on this test; to run it with many seeds, put its body into rafttest.EachSeed", *seedsFlag))
+	}
+}
+
+// pathOf returns the parts of a test's name, without the one that EachSeed has added.
+func pathOf(t TB) []string {
+	return slices.DeleteFunc(strings.Split(t.Name(), "/"), func(part string) bool { return strings.HasPrefix(part, seedName) })
+}
+
 // repeat returns the command that repeats a test with its seed.
 func repeat(t TB, seed uint64) string {
-	var path []string
-	for part := range strings.SplitSeq(t.Name(), "/") {
-		if !strings.HasPrefix(part, seedName) {
-			path = append(path, "^"+part+"$")
-		}
-	}
-	return fmt.Sprintf("go test -run '%s' -rafttest.seed=%d", strings.Join(path, "/"), seed)
+	return fmt.Sprintf("go test -run '^%s$' -rafttest.seed=%d", strings.Join(pathOf(t), "$/^"), seed)
 }

@@ -10,9 +10,11 @@ func (c *Cluster) step(s *Server, what string, body any, event func() Effects) {
 	defer func() {
 		c.t.Helper()
 		c.stepping = false
+		broken := recover()
+		c.panicked = broken != nil
 		c.emitStep(s, what)
-		if broken := recover(); broken != nil {
-			if c.failed {
+		if broken != nil {
+			if c.failure != "" {
 				panic(broken) // from Fatalf, not from the server
 			}
 			if failure, ok := broken.(Failure); ok {

@@ -63,9 +63,8 @@ func (c *Cluster) note(format string, args ...any) {
 // noteNetwork is note for a change of the network, after the change.
 func (c *Cluster) noteNetwork(format string, args ...any) {
 	c.t.Helper()
-	text := fmt.Sprintf(format, args...)
-	c.note("%s", text)
-	c.emit(Event{Kind: "network", Text: text})
+	c.note(format, args...)
+	c.emitNetwork(format, args...)
 }
 
 func (t *trace) lost(at time.Duration, from *Server, m Message) {
@@ -176,9 +175,9 @@ func describeValue(v reflect.Value) string {
 // fail ends the test with the problem, the last steps, and the command to repeat them.
 func (c *Cluster) fail(format string, args ...any) {
 	c.t.Helper()
-	c.failed = true
+	c.failure = fmt.Sprintf(format, args...)
 	var b strings.Builder
-	fmt.Fprintf(&b, format, args...)
+	b.WriteString(c.failure)
 	b.WriteString("\n\nThe last steps:\n")
 	for _, words := range c.Trace(tail) {
 		b.WriteString("  " + words + "\n")

@@ -143,14 +143,9 @@ func (e *explorer) look() {
 	if before == nil {
 		before = make([]page.Server, e.servers)
 	}
-	e.world.Servers, e.world.Cut, e.world.Clients = nil, nil, nil
+	e.world.Servers, e.world.Cut, e.world.Clients = nil, e.c.Cuts(), nil
 	for i, s := range e.c.Servers() {
 		e.world.Servers = append(e.world.Servers, e.server(s, before[i]))
-		for _, other := range e.c.Servers()[s.ID():] {
-			if !e.c.Connected(s, other) || !e.c.Connected(other, s) {
-				e.world.Cut = append(e.world.Cut, [2]int{s.ID(), other.ID()})
-			}
-		}
 	}
 	for i, p := range e.clients {
 		e.world.Clients = append(e.world.Clients, page.Client{ID: string(rune('A' + i)), Calls: p.calls(e.world.Now)})

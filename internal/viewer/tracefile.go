@@ -12,6 +12,7 @@ import (
 	"raftkv/cmd/raftkv/page"
 	"raftkv/internal/explore"
 	"raftkv/internal/trace"
+	"raftkv/internal/trace/scene"
 )
 
 // traceFile returns the run in the file v.Trace. It reads the file each time, so a reload of the
@@ -24,8 +25,16 @@ func (v Viewer) traceFile() (explore.Run, error) {
 	if err != nil {
 		return explore.Run{}, err
 	}
+	data = bytes.TrimPrefix(data, []byte("\ufeff"))
+	if scene.IsTestFile(data) {
+		lines, err := scene.ReadTestFile(data)
+		if err != nil {
+			return explore.Run{}, fmt.Errorf("%s is damaged: %w; run the test again", v.Trace, err)
+		}
+		return runOfScene(lines), nil
+	}
 	r, number := newRecording(), 0
-	for text := range bytes.Lines(bytes.TrimPrefix(data, []byte("\ufeff"))) {
+	for text := range bytes.Lines(data) {
 		if number++; len(bytes.TrimSpace(text)) == 0 {
 			continue
 		}
@@ -51,6 +60,11 @@ func (v Viewer) recorded(ctx context.Context) (explore.Run, error) {
 	if err != nil {
 		return explore.Run{}, err
 	}
+	return runOfScene(lines), nil
+}
+
+// runOfScene converts a trace that package scene has made.
+func runOfScene(lines []trace.Line) explore.Run {
 	r := newRecording()
 	r.exact = true
 	for _, line := range lines {
@@ -62,7 +76,7 @@ func (v Viewer) recorded(ctx context.Context) (explore.Run, error) {
 		m.Arrived = last.Now + 1
 		last.Messages = append(last.Messages, m)
 	}
-	return r.finish(), nil
+	return r.finish()
 }
 
 // checkLine returns an error if a line of a file cannot follow the lines before it.

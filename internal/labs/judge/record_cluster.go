@@ -1,23 +1,20 @@
 package judge
 
 import (
-	"fmt"
+	"encoding/json"
 	"maps"
-	"strings"
+	"reflect"
 
-	"raftkv/internal/trace"
+	"raftkv/internal/trace/scene"
 	"raftkv/rafttest"
 	"raftkv/rafttest/program"
 )
 
 // clusterScene records a cluster.
 type clusterScene struct {
-	*scene
+	*recording
 	c        *rafttest.Cluster
-	numbers  map[int]uint64    // the trace's number of each message, by rafttest.Waiting.Number
-	fields   map[uint64]string // the text of each message between servers, by its number in the trace
-	open     map[int]int       // the number of each client's latest call
-	snapshot map[int]int       // the last known snapshot index of each server, which a crashed server cannot report
+	snapshot map[int]int // the last known snapshot index of each server, which a crashed server cannot report
 }
 
 // Observe makes T a [rafttest.Observer].
@@ -25,82 +22,49 @@ func (t *T) Observe(c *rafttest.Cluster) func(rafttest.Event) {
 	if !t.recorded {
 		return nil
 	}
-	return clusterScene{t.newScene(len(c.Servers())), c, map[int]uint64{}, map[uint64]string{}, map[int]int{}, map[int]int{}}.take
+	return clusterScene{t.newRecording(len(c.Servers())), c, map[int]int{}}.take
 }
 
 // take records one event of the cluster.
 func (s clusterScene) take(e rafttest.Event) {
-	s.now = s.c.Now()
-	switch e.Kind {
-	case "step":
-		routine := s.arrived != 0 || e.Text == "starts" || strings.Contains(e.Text, " timer ")
-		what := strings.TrimSpace(e.Text + " " + s.fields[s.arrived])
-		s.step(e.Server.ID(), trace.Step{What: what, Drawn: !routine}, s.state(e.Server))
-	case "crash":
-		s.step(e.Server.ID(), trace.Step{What: e.Text, Outside: true, Down: true, Drawn: e.Text != "crashes"}, s.state(e.Server))
-	case "send":
-		s.sent(e.Message, e.Text)
-	case "arrive":
-		arrive := trace.Arrive{At: s.now, Message: s.numbers[e.Message.Number], Lost: e.Text}
-		if e.Message.Kind != "answer" {
-			arrive.Server = toID(e.Message.To)
-			if e.Text == "" {
-				s.arrived = arrive.Message
-			}
-		}
-		s.add(arrive)
-	case "call":
-		s.open[e.Client] = s.call(e.Client, clientName(e.Client), e.Text)
-	case "timeout":
-		s.add(trace.Note{At: s.now, Client: e.Client, Text: fmt.Sprint("no answer from ", e.Server)})
-	case "return":
-		s.add(trace.Answer{At: s.now, Client: e.Client, Call: s.open[e.Client], Outcome: e.Text})
-	case "network":
-		s.add(trace.Network{At: s.now, Text: e.Text, Cut: s.cut()})
+	w := e.Message
+	event := scene.Event{Kind: e.Kind, At: s.c.Now(), Client: e.Client, Text: e.Text, Message: scene.Message{From: w.From, To: w.To, Text: w.Text}}
+	switch {
+	case e.Server != nil:
+		event.Server, event.State = e.Server.ID(), s.state(e.Server)
+	case e.Kind == "send" && w.Kind == "message":
+		event.Message = s.between(w.From, w.To, w.Body)
+	case e.Kind == "network":
+		event.Cut = s.c.Cuts()
 	}
+	event.Message.Kind, event.Message.Number = w.Kind, w.Number
+	s.t.scene = s.recording
+	s.Take(event)
 }
 
-// sent records a message of any kind. If the network drops the message immediately, lost says why;
-// otherwise lost is "".
-func (s clusterScene) sent(w rafttest.Waiting, lost string) {
-	_, said, _ := strings.Cut(w.Text, ": ")
-	var m trace.Send
-	switch w.Kind {
-	case "request":
-		s.add(trace.Attempt{At: s.now, Client: w.From, Call: s.open[w.From], Server: toID(w.To)})
-		m = trace.Send{Client: w.From, To: toID(w.To), Text: said}
-	case "answer":
-		m = trace.Send{From: toID(w.From), Client: w.To, Text: said}
-	default:
-		m = s.between(w.From, w.To, w.Body)
+func (s clusterScene) state(server *rafttest.Server) scene.State {
+	now := scene.State{Status: server.Status(), Log: server.Log()}
+	if s.t.hasMembers {
+		now.Configuration = server.Configuration()
 	}
-	m.Lost = lost
-	s.numbers[w.Number] = s.send(m)
-	if m.Client == 0 {
-		s.fields[s.numbers[w.Number]] = m.Text
-	}
-}
-
-func (s clusterScene) state(server *rafttest.Server) serverState {
-	now := serverState{Status: server.Status(), log: server.Log(), configuration: server.Configuration()}
 	if node, ok := server.Node().(*program.Node); ok {
 		s.snapshot[server.ID()], _ = node.Snapshot()
 	}
 	if node, ok := server.Node().(rafttest.Service); ok {
-		now.data = maps.Clone(node.Data())
+		now.Data = maps.Clone(node.Data())
 	}
-	now.snapshot = s.snapshot[server.ID()]
+	now.Snapshot = s.snapshot[server.ID()]
 	return now
 }
 
-// cut returns the pairs of servers whose connection is cut in at least one direction.
-func (s clusterScene) cut() (pairs [][2]int) {
-	for _, a := range s.c.Servers() {
-		for _, b := range s.c.Servers()[a.ID():] {
-			if !s.c.Connected(a, b) || !s.c.Connected(b, a) {
-				pairs = append(pairs, [2]int{a.ID(), b.ID()})
-			}
-		}
+// between describes a message between two servers. message is a program.Packet, or a message of a
+// published part.
+func (s *recording) between(from, to int, message any) scene.Message {
+	body := reflect.ValueOf(message).FieldByName("Body").Elem()
+	m := scene.Message{From: from, To: to, Type: body.Type().Name(), Text: rafttest.Describe(message)}
+	m.Fields, _ = json.Marshal(body.Interface())       // without Fields, the picture shows Text
+	if s.t.logless && m.Type == "AppendEntriesReply" { // the check's type has a field Success, which part 1 lacks
+		m.Fields, _ = json.Marshal(struct{ Term uint64 }{body.FieldByName("Term").Uint()})
 	}
-	return pairs
+	return m
 }

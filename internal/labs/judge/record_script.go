@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"raftkv/internal/explore"
 	"raftkv/internal/labs/kvwire"
 	"raftkv/internal/trace"
+	"raftkv/internal/trace/scene"
 	"raftkv/part5-dedup/kvservice"
 	raft "raftkv/part8-membership"
 	"raftkv/rafttest"
@@ -22,8 +22,8 @@ import (
 // A nil script means that the run is not recorded; the methods receive, stepped and catchUp then do
 // nothing.
 type script struct {
-	*scene
-	state   func() serverState
+	*recording
+	state   func() scene.State
 	data    map[string]string // the service's keys and values after the latest step
 	waiting []waitingCall
 }
@@ -35,12 +35,12 @@ type waitingCall struct {
 }
 
 // newScript begins the recording of server 1 of n. If the run is not recorded, it returns nil.
-func (t *T) newScript(n int, state func() serverState) *script {
+func (t *T) newScript(n int, state func() scene.State) *script {
 	if !t.recorded {
 		return nil
 	}
-	s := &script{scene: t.newScene(n), state: state}
-	s.script = s
+	s := &script{recording: t.newRecording(n), state: state}
+	s.script, t.scene = s, s.recording
 	return s
 }
 
@@ -50,14 +50,15 @@ const eventTime = 2 * time.Millisecond
 
 // deliver records that the messages are sent together and then arrive one by one. It returns the number
 // of the last message.
-func (s *script) deliver(messages ...trace.Send) uint64 {
-	numbers := rafttest.Map(messages, s.send)
+func (s *script) deliver(messages ...trace.Send) (last uint64) {
+	numbers := rafttest.Map(messages, s.Send)
 	for i, m := range messages {
-		s.servers = max(s.servers, int(max(m.From, m.To)))
-		s.now += eventTime
-		s.add(trace.Arrive{At: s.now, Message: numbers[i], Server: m.To})
+		s.Servers = max(s.Servers, int(max(m.From, m.To)))
+		s.Now += eventTime
+		last = numbers[i]
+		s.Add(trace.Arrive{At: s.Now, Message: last, Server: m.To})
 	}
-	return s.messages
+	return last
 }
 
 // receive records a message that the next step handles.
@@ -72,54 +73,54 @@ func (s *script) receive(p program.Packet) {
 				numbers := func(ids []raft.ServerID) []int {
 					return rafttest.Map(ids, func(id raft.ServerID) int { return int(id) })
 				}
-				s.configurations[entryID{int(args.PrevLogIndex) + i + 1, int(e.Term)}] = explore.ConfigurationText(numbers(c.OldVoters), numbers(c.Voters))
+				s.NoteConfiguration(int(e.Term), rafttest.Configuration{Index: int(args.PrevLogIndex) + i + 1, Voters: numbers(c.Voters), OldVoters: numbers(c.OldVoters)})
 			}
 		}
 	}
-	m := s.between(p.From, 1, p)
+	m := s.between(p.From, 1, p).Line()
 	m.Text = rafttest.Describe(p.Body)
-	s.now += eventTime
-	s.arrived = s.deliver(m)
+	s.Now += eventTime
+	s.Arrived = s.deliver(m)
 }
 
 // ask records a client's request that the next step handles. The function answer returns the server's
 // answer, or false if the server has not answered yet.
 func (s *script) ask(client int, text string, answer func() (string, bool)) {
 	s.catchUp()
-	s.now += eventTime
-	s.waiting = append(s.waiting, waitingCall{client, s.call(client, clientName(client), text), answer})
-	s.arrived = s.deliver(trace.Send{Client: client, To: 1, Text: text})
+	s.Now += eventTime
+	s.waiting = append(s.waiting, waitingCall{client, s.Call(client, text), answer})
+	s.Arrived = s.deliver(trace.Send{Client: client, To: 1, Text: text})
 }
 
 // stepped records a step, and the messages that the server has sent in it.
-func (s *script) stepped(what string, sent []rafttest.Message) {
+func (s *script) stepped(what string, d did) {
 	if s == nil {
 		return
 	}
-	if s.arrived == 0 {
-		s.now += eventTime
+	if s.Arrived == 0 {
+		s.Now += eventTime
 	}
 	now := s.state()
-	s.data = now.data
-	s.step(1, trace.Step{What: what, Drawn: s.arrived == 0}, now)
-	s.deliver(rafttest.Map(sent, func(m rafttest.Message) trace.Send { return s.between(1, m.To, m.Body) })...)
+	s.data, s.t.scene = now.Data, s.recording
+	s.Step(1, trace.Step{What: what, Drawn: s.Arrived == 0}, now)
+	s.deliver(rafttest.Map(d.SendAfter, func(m rafttest.Message) trace.Send { return s.between(1, m.To, m.Body).Line() })...)
 }
 
 // catchUp records what has happened since the latest step: the service has applied entries, or has
 // answered calls.
 func (s *script) catchUp() {
-	if s == nil || s.arrived != 0 {
+	if s == nil || s.Arrived != 0 {
 		return
 	}
-	if now := s.state(); !maps.Equal(now.data, s.data) {
-		s.data = now.data
-		s.step(1, trace.Step{What: "its data have changed"}, now)
+	if now := s.state(); !maps.Equal(now.Data, s.data) {
+		s.data = now.Data
+		s.Step(1, trace.Step{What: "its data have changed"}, now)
 	}
 	s.waiting = slices.DeleteFunc(s.waiting, func(c waitingCall) bool {
 		answer, ok := c.answer()
 		if ok {
 			s.deliver(trace.Send{From: 1, Client: c.client, Text: answer})
-			s.add(trace.Answer{At: s.now, Client: c.client, Call: c.number, Outcome: answer})
+			s.Add(trace.Answer{At: s.Now, Client: c.client, Call: c.number, Outcome: answer})
 		}
 		return ok
 	})
@@ -127,10 +128,10 @@ func (s *script) catchUp() {
 
 // remark takes a line that the check has logged about its single server, and adds it to the trace as a
 // note. It skips the line that describes the current step, because the trace already has the step.
-func (s *scene) remark(line string) {
+func (s *recording) remark(line string) {
 	if text, ok := strings.CutPrefix(line, "server 1: "); ok && s.script != nil && line != s.t.step {
 		s.script.catchUp()
-		s.add(trace.Note{At: s.now, Server: 1, Text: text})
+		s.Add(trace.Note{At: s.Now, Server: 1, Text: text})
 	}
 }
 
@@ -139,15 +140,16 @@ func (s *scene) remark(line string) {
 const maxCovered = 10_000
 
 // state returns what the picture shows of a single server.
-func (s *server) state() serverState {
+func (s *server) state() scene.State {
 	if s.node == nil { // the server failed while it was starting
-		return serverState{}
+		return scene.State{}
 	}
 	covered := min(max(s.covered(), 0), maxCovered)
-	return serverState{
-		Status: s.node.Status(), log: append(make([]rafttest.Entry, covered), s.node.Log()...), snapshot: covered,
-		configuration: s.node.Configuration(), data: s.node.Data(),
+	now := scene.State{Status: s.node.Status(), Log: append(make([]rafttest.Entry, covered), s.node.Log()...), Snapshot: covered, Data: s.node.Data()}
+	if s.t.hasMembers {
+		now.Configuration = s.node.Configuration()
 	}
+	return now
 }
 
 // recordCall records a request that the next step gives to the service. That step sets *answer.
@@ -182,18 +184,18 @@ func (s *scriptedServer) recordRead(read int) {
 // shows the entries that the check has appended and committed in Raft's place.
 type serviceScript struct {
 	*script
-	shown   serverState
+	shown   scene.State
 	answers map[int]string // by kvwire.Request.Call
 }
 
 // newServiceScript returns nil if the run is not recorded.
-func (t *T) newServiceScript() *serviceScript {
+func (t *T) newServiceScript(*program.Process) *serviceScript {
 	if !t.recorded {
 		return nil
 	}
-	s := &serviceScript{shown: serverState{Status: rafttest.Status{State: "service"}}, answers: map[int]string{}}
-	s.script = t.newScript(1, func() serverState { return s.shown })
-	s.step(1, trace.Step{What: "it starts"}, s.shown)
+	s := &serviceScript{shown: scene.State{Status: rafttest.Status{State: "service"}}, answers: map[int]string{}}
+	s.script = t.newScript(1, func() scene.State { return s.shown })
+	s.Step(1, trace.Step{What: "it starts"}, s.shown)
 	return s
 }
 
@@ -221,7 +223,7 @@ func (s *serviceScript) exchange(q kvwire.Request, w *kvwire.Response) {
 		what = fmt.Sprintf("entry %d of term %d is committed", e.Index, e.Term)
 	}
 	if w.Data != nil {
-		s.shown.data = maps.Clone(w.Data)
+		s.shown.Data = maps.Clone(w.Data)
 	}
 	for _, a := range w.Answers {
 		var result kvservice.Result
@@ -230,16 +232,16 @@ func (s *serviceScript) exchange(q kvwire.Request, w *kvwire.Response) {
 		}
 		s.answers[a.Call] = rafttest.Answer{Result: rafttest.Result(a.Status), Value: result.ResultValue, Found: result.ResultFound}.String()
 	}
-	s.stepped(what, nil)
+	s.stepped(what, did{})
 	s.catchUp()
 }
 
 // put puts an entry into the log that the picture shows.
 func (s *serviceScript) put(e rafttest.Entry, committed bool) {
-	for len(s.shown.log) < e.Index {
-		s.shown.log = append(s.shown.log, rafttest.Entry{Command: []byte("…")}) // a placeholder for an index that the check skips
+	for len(s.shown.Log) < e.Index {
+		s.shown.Log = append(s.shown.Log, rafttest.Entry{Command: []byte("…")}) // a placeholder for an index that the check skips
 	}
-	s.shown.log[e.Index-1] = e
+	s.shown.Log[e.Index-1] = e
 	if committed {
 		s.shown.CommitIndex = e.Index
 	}

@@ -85,7 +85,7 @@ func (s *server) do(what string, event func() rafttest.Effects) (all did) {
 // carryOut is do without the callback. It records the step also if the server fails in it.
 func (s *server) carryOut(what string, event func() rafttest.Effects) (all did) {
 	s.script.catchUp()
-	defer func() { s.script.stepped(what, all.SendAfter) }()
+	defer func() { s.script.stepped(what, all) }()
 	e := event()
 	all.Effects, all.early, all.unsaved = e, e.Send, s.node.Status()
 	all.SendAfter = slices.Concat(e.Send, e.SendAfter)

@@ -120,7 +120,7 @@ type service struct {
 
 func (t *T) service() *service {
 	s := &service{remote: t.remote(), t: t, term: 1}
-	s.script = t.newServiceScript()
+	s.script = t.newServiceScript(s.process)
 	return s
 }
 

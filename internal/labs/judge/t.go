@@ -22,8 +22,8 @@ type T struct {
 	withService bool   // the program runs its key/value service
 	step        string // what a single server is doing
 
-	recorded bool   // the run is recorded, see Record
-	scene    *scene // the latest in which something has happened; nil unless the run is recorded
+	recorded bool       // the run is recorded, see Record
+	scene    *recording // the latest in which something has happened; nil unless the run is recorded
 
 	failed          bool
 	property, event string // what is broken, and the first wrong event

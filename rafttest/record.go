@@ -1,0 +1,130 @@
+package rafttest
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+// The limits of a recording.
+const (
+	mostEvents = 100_000 // at this number, the older half is dropped
+	mostKeys   = 100     // the data of a larger store are not recorded
+)
+
+// finishingTB is a [TB] that can do something at its end, as a [testing.T] can.
+type finishingTB interface {
+	TB
+	Cleanup(func())
+	Failed() bool
+}
+
+// recording keeps the events of a test until the test ends. Most tests pass, so it makes no text of
+// them. If a test has several clusters, it keeps the events of the one that has run last.
+type recording struct {
+	mu      sync.Mutex // the clusters of a test can run in several goroutines
+	c       *Cluster
+	events  []*recordedEvent
+	dropped bool // the first events are missing
+	states  map[*Server]*recordedState
+}
+
+type recordedEvent struct {
+	Event
+	at    time.Duration
+	state *recordedState // after a step or a crash
+	cut   [][2]int       // after a change of the network
+}
+
+// recordedState is a server after a step. It shares its log and its data with the states before it.
+type recordedState struct {
+	Status
+	Snapshot      int               `json:",omitempty"`
+	Configuration Configuration     `json:",omitzero"` // only of a MemberNode
+	Data          map[string]string `json:",omitempty"`
+
+	log           []Entry
+	life, applied int
+}
+
+// recordings has the *recording of each running test, by the test's name.
+var recordings sync.Map
+
+// recordingOf returns the recording of a test. The first call arranges the report at the test's end.
+func recordingOf(t finishingTB) *recording {
+	t.Helper()
+	stored, known := recordings.LoadOrStore(t.Name(), new(recording))
+	r := stored.(*recording)
+	if !known {
+		warnOfSingleSeed(t)
+		t.Cleanup(func() {
+			t.Helper()
+			recordings.Delete(t.Name())
+			r.report(t)
+		})
+	}
+	return r
+}
+
+func (r *recording) add(c *Cluster, e Event) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.c != c {
+		r.c, r.events, r.dropped, r.states = c, nil, c.Now() > 0, map[*Server]*recordedState{}
+	}
+	if len(r.events) == mostEvents {
+		r.events, r.dropped = slices.Delete(r.events, 0, mostEvents/2), true
+	}
+	recorded := &recordedEvent{Event: e, at: c.Now()}
+	switch e.Kind {
+	case "step", "crash":
+		recorded.state = e.Server.recordedState(r.states[e.Server])
+		r.states[e.Server] = recorded.state
+	case "network":
+		recorded.cut = c.Cuts()
+	}
+	r.events = append(r.events, recorded)
+}
+
+// recordedState returns the server's present state. before is the previous result, or nil.
+func (s *Server) recordedState(before *recordedState) *recordedState {
+	var now recordedState
+	if before != nil {
+		now = *before
+	}
+	if same := commonPrefix(now.log, s.log); same == len(now.log) {
+		now.log = append(now.log, s.log[same:]...)
+	} else {
+		now.log = slices.Clone(s.log)
+	}
+	if _, ok := s.node.(MemberNode); ok {
+		now.Configuration = s.configuration
+	}
+	// A service that has panicked can still hold the lock of its data.
+	if !s.c.panicked && (now.life != s.life || now.applied != len(s.applied) || s.node == nil) {
+		now.Data = s.data()
+	}
+	now.Status, now.Snapshot, now.life, now.applied = s.status, s.snapshot, s.life, len(s.applied)
+	return &now
+}
+
+// data returns a copy of the keys and values of a Service, or nil.
+func (s *Server) data() map[string]string {
+	defer func() { _ = recover() }() // a test that never asks for the data must pass with an unfinished method Data
+	if service, ok := s.node.(Service); ok {
+		if data := service.Data(); len(data) <= mostKeys {
+			return maps.Clone(data)
+		}
+	}
+	return nil
+}
+
+// commonPrefix returns the number of entries with which both logs begin.
+func commonPrefix(a, b []Entry) (n int) {
+	for n < min(len(a), len(b)) && a[n].Term == b[n].Term && bytes.Equal(a[n].Command, b[n].Command) {
+		n++
+	}
+	return n
+}

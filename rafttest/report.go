@@ -1,0 +1,165 @@
+package rafttest
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"strings"
+	"sync"
+	"time"
+)
+
+// reported has the name of the first subtest of EachSeed that has failed, and of the first that has
+// passed. Only these write a file, because an unfinished Raft fails with every seed.
+var reported sync.Map
+
+// report prints the faults of a failed test, and the command that opens its run in the explorer.
+func (r *recording) report(t finishingTB) {
+	t.Helper()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.c == nil || !t.Failed() && !*exploreFlag {
+		return
+	}
+	text := r.faults()
+	if first, _ := reported.LoadOrStore(fmt.Sprint(pathOf(t), t.Failed()), t.Name()); first != t.Name() {
+		if t.Failed() {
+			say(t, text+"For a picture, run this seed alone:\n  "+repeat(t, r.c.seed))
+		}
+		return
+	}
+	file, err := r.save(t)
+	if err != nil {
+		say(t, fmt.Sprintf("%sThe run cannot be saved for raftlab explore: %v", text, err))
+		return
+	}
+	if strings.ContainsAny(file, ` \'&()`) {
+		file = `"` + file + `"`
+	}
+	say(t, text+"To step through this run in a browser:\n  raftlab explore "+file)
+}
+
+// say logs a text. Without -v the log of a passing test is not shown, so then it prints the text.
+func say(t finishingTB, text string) {
+	t.Helper()
+	if v := flag.Lookup("test.v"); t.Failed() || v == nil || v.Value.String() != "false" {
+		t.Logf("%s", text)
+	} else {
+		fmt.Printf("%s: %s\n", t.Name(), text)
+	}
+}
+
+// faults returns the latest faults and repairs as lines of text.
+func (r *recording) faults() string {
+	var lines []string
+	for _, e := range r.events {
+		l := line{at: e.at, what: e.Text}
+		switch {
+		case e.Kind == "crash", e.Kind == "step" && e.Text == "starts" && e.state.life > 1:
+			l.what = fmt.Sprint(e.Server, " ", e.Text)
+		case e.Kind != "network":
+			continue
+		}
+		lines = append(lines, "  "+l.String()+"\n")
+	}
+	switch {
+	case r.dropped || len(lines) > 2*tail:
+		return "The last faults:\n" + cmp.Or(strings.Join(lines[max(len(lines)-2*tail, 0):], ""), "  none\n")
+	case len(lines) == 0:
+		return "The run had no faults.\n"
+	}
+	return "The faults:\n" + strings.Join(lines, "")
+}
+
+// save writes the run into the user's cache folder, and returns the file. The next run of the test
+// replaces the file, so a reload of the explorer's page shows that run.
+func (r *recording) save(t finishingTB) (string, error) {
+	dir, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	folder, _ := os.Getwd() // it only tells tests with the same name apart
+	name := regexp.MustCompile(`[^\pL\pN]+`).ReplaceAllString(filepath.Base(folder)+"-"+t.Name(), "-")
+	file := filepath.Join(dir, "rafttest", strings.ToValidUTF8(name[max(len(name)-200, 0):], "")+".jsonl")
+	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+		return "", err
+	}
+	text, err := r.encode(t)
+	if err != nil {
+		return "", err
+	}
+	return file, os.WriteFile(file, text, 0o600)
+}
+
+// The file has a fileHead in its first line, and a fileEvent in each further line, as JSON.
+// Package internal/trace/scene reads it. A lab's folder keeps its copy of rafttest when raftlab is
+// updated, so fields can be added, but not changed.
+type (
+	fileHead struct {
+		Kind, Test, Failure string
+		Seed                uint64
+		Servers             int
+		Failed, Dropped     bool
+	}
+	fileEvent struct {
+		Kind           string
+		At             time.Duration
+		Server, Client int            `json:",omitempty"`
+		Text           string         `json:",omitempty"`
+		Message        fileMessage    `json:",omitzero"`
+		State          *recordedState `json:",omitempty"`
+		Kept           int            `json:",omitempty"` // so many entries of the server's previous log come before Entries
+		Entries        []Entry        `json:",omitempty"`
+		Cut            [][2]int       `json:",omitempty"`
+	}
+	fileMessage struct {
+		Kind             string
+		Number, From, To int
+		Type, Text       string          `json:",omitempty"`
+		Fields           json.RawMessage `json:",omitempty"` // only of the course's messages, whose meaning raftlab knows
+	}
+)
+
+func (r *recording) encode(t finishingTB) ([]byte, error) {
+	var text bytes.Buffer
+	out := json.NewEncoder(&text)
+	err := out.Encode(fileHead{
+		Kind: "rafttest", Test: strings.Join(pathOf(t), "/"), Failure: r.c.failure,
+		Seed: r.c.seed, Servers: len(r.c.servers), Failed: t.Failed(), Dropped: r.dropped,
+	})
+	logs := map[*Server][]Entry{}
+	for _, e := range r.events {
+		l := fileEvent{Kind: e.Kind, At: e.at, Client: e.Client, Text: e.Text, Message: e.fileMessage(), State: e.state, Cut: e.cut}
+		if e.Server != nil {
+			l.Server = e.Server.id
+		}
+		if e.state != nil {
+			l.Kept = commonPrefix(logs[e.Server], e.state.log)
+			l.Entries, logs[e.Server] = e.state.log[l.Kept:], e.state.log
+		}
+		err = cmp.Or(err, out.Encode(l))
+	}
+	return text.Bytes(), err
+}
+
+func (e *recordedEvent) fileMessage() fileMessage {
+	w := e.Message
+	m := fileMessage{Kind: w.Kind, Number: w.Number, From: w.From, To: w.To, Text: w.Text}
+	if e.Kind != "send" || w.Kind != "message" {
+		return m
+	}
+	m.Text = Describe(w.Body)
+	m.Type, _, _ = strings.Cut(m.Text, " ")
+	if v := reflect.ValueOf(w.Body); v.Kind() == reflect.Struct && strings.HasPrefix(v.Type().PkgPath(), "raftkv/part") {
+		if body := v.FieldByName("Body"); body.IsValid() {
+			m.Fields, _ = json.Marshal(body.Interface()) // without Fields, the picture shows Text
+		}
+	}
+	return m
+}
