@@ -175,4 +175,9 @@ func (s *FileStorage) countBytes() {
 
 // FreeBytes returns how much room the disk has left. ok is false if the system does
 // not say it.
-func (s *FileStorage) FreeBytes() (free uint64, ok bool) { return disk.Free(s.dir) }
+func (s *FileStorage) FreeBytes() (free uint64, ok bool) {
+	if own, ok := s.fs.(interface{ FreeBytes() (uint64, bool) }); ok {
+		return own.FreeBytes()
+	}
+	return disk.Free(s.dir)
+}

@@ -23,6 +23,9 @@ import (
 // Until then a loss of power may undo any of these changes, in any order. Rename
 // replaces an existing file in one step. If a file is missing, the error is
 // fs.ErrNotExist.
+//
+// If an FS also has a method like [FileStorage.FreeBytes], FileStorage asks that method
+// for the free space, and not the operating system.
 type FS interface {
 	// Mkdir makes a directory. Its parent must exist.
 	Mkdir(dir string) error

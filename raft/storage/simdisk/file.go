@@ -141,6 +141,8 @@ func (h *handle) check() error {
 }
 
 func (h *handle) ReadAt(p []byte, off int64) (int, error) {
+	h.disk.mu.Lock()
+	defer h.disk.mu.Unlock()
 	if err := h.check(); err != nil {
 		return 0, pathError("read", h.path, err)
 	}
@@ -155,6 +157,8 @@ func (h *handle) ReadAt(p []byte, off int64) (int, error) {
 }
 
 func (h *handle) WriteAt(p []byte, off int64) (int, error) {
+	h.disk.mu.Lock()
+	defer h.disk.mu.Unlock()
 	err := h.check()
 	if err == nil && h.readOnly {
 		err = fs.ErrPermission
@@ -183,6 +187,8 @@ func (h *handle) WriteAt(p []byte, off int64) (int, error) {
 }
 
 func (h *handle) Size() (int64, error) {
+	h.disk.mu.Lock()
+	defer h.disk.mu.Unlock()
 	if err := h.check(); err != nil {
 		return 0, pathError("stat", h.path, err)
 	}
@@ -190,6 +196,8 @@ func (h *handle) Size() (int64, error) {
 }
 
 func (h *handle) Sync() error {
+	h.disk.mu.Lock()
+	defer h.disk.mu.Unlock()
 	if err := h.check(); err != nil {
 		return pathError("sync", h.path, err)
 	}

@@ -6,7 +6,7 @@
 // the same storage code as a real server.
 //
 // All chance comes from the random generator given to [New]. The same calls with
-// the same seed give the same damage. One goroutine at a time may use a Disk.
+// the same seed give the same damage. Any goroutine can use a Disk and its files.
 package simdisk
 
 import (
@@ -17,6 +17,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
+	"sync"
 	"syscall"
 
 	"raftkv/raft/storage"
@@ -43,6 +44,7 @@ type Counters struct {
 
 // Disk is the file system of one machine. It implements [storage.FS].
 type Disk struct {
+	mu    sync.Mutex // for the fields below, and for all files
 	rnd   *rand.Rand
 	names map[string]*name // by path, after filepath.Clean: on Windows, /data and \data are one name
 	locks map[string]*lock // by path
@@ -69,30 +71,46 @@ func New(rnd *rand.Rand) *Disk {
 }
 
 // Counters returns what has happened so far.
-func (d *Disk) Counters() Counters { return d.count }
+func (d *Disk) Counters() Counters {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.count
+}
 
 // FailAfter lets n more operations succeed. The next one fails with err, and
 // later ones succeed again. A write that fails has written some of its sectors. A
 // sync that fails has made some sectors durable. As on Linux, later syncs do not
 // write the others.
 func (d *Disk) FailAfter(n int, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	d.fail.at, d.fail.err = d.count.Ops+n+1, err
 }
 
 // CrashAfter switches the power off after n more operations. Then everything
 // fails with ErrPowerOff until Crash. If Kill is called instead of Crash, only
 // the process died at that moment.
-func (d *Disk) CrashAfter(n int) { d.offAt = d.count.Ops + n }
+func (d *Disk) CrashAfter(n int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.offAt = d.count.Ops + n
+}
 
 // SetLimit limits the sum of all file sizes. A write beyond the limit writes what
 // fits and fails with ENOSPC. 0 removes the limit.
-func (d *Disk) SetLimit(bytes int64) { d.limit = bytes }
+func (d *Disk) SetLimit(bytes int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.limit = bytes
+}
 
 // Crash is a loss of power and the next boot. Each name and each sector that was
 // not synced gets its old state, the new one, or one in between. Locks are free
 // and open files are dead.
 func (d *Disk) Crash() {
-	d.Kill()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.kill()
 	d.fail.at = 0
 
 	// Names first. In sorted order a directory comes before its files.
@@ -121,6 +139,12 @@ func (d *Disk) Crash() {
 // Kill ends the process while the machine goes on. Nothing is lost, not even what
 // was never synced. Locks are free and open files are dead.
 func (d *Disk) Kill() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.kill()
+}
+
+func (d *Disk) kill() {
 	d.life++
 	d.offAt = -1
 	clear(d.locks)
@@ -142,6 +166,8 @@ func (d *Disk) drawKeep() func(n int) int {
 // BitFlip changes one random bit of the byte at an offset of a file. undo changes
 // it back, if nothing was written there since.
 func (d *Disk) BitFlip(path string, offset int64) (undo func()) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	f := d.mustFind(path)
 	bit := byte(1) << d.rnd.IntN(8)
 	flip := func() {
@@ -151,11 +177,17 @@ func (d *Disk) BitFlip(path string, offset int64) (undo func()) {
 		}
 	}
 	flip()
-	return flip
+	return func() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		flip()
+	}
 }
 
 // ReadFile returns a copy of a file's content, or nil if there is no such file.
 func (d *Disk) ReadFile(path string) []byte {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	f := d.find(path)
 	if f == nil || f.dir {
 		return nil
@@ -165,6 +197,8 @@ func (d *Disk) ReadFile(path string) []byte {
 
 // WriteFile replaces the content of a file. The new content is durable.
 func (d *Disk) WriteFile(path string, data []byte) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	path = filepath.Clean(path)
 	f := &inode{data: slices.Clone(data), disk: slices.Clone(data)}
 	d.names[path] = &name{now: f, durable: f}
@@ -221,6 +255,8 @@ func (d *Disk) set(path string, f *inode) {
 
 // Mkdir makes a directory.
 func (d *Disk) Mkdir(dir string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	dir = filepath.Clean(dir)
 	if err := d.step(); err != nil {
 		return pathError("mkdir", dir, err)
@@ -237,6 +273,8 @@ func (d *Disk) Mkdir(dir string) error {
 
 // ReadDir returns the names in a directory, sorted.
 func (d *Disk) ReadDir(dir string) ([]string, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	dir = filepath.Clean(dir)
 	if d.isOff() {
 		return nil, pathError("readdir", dir, ErrPowerOff)
@@ -256,6 +294,8 @@ func (d *Disk) ReadDir(dir string) ([]string, error) {
 
 // SyncDir makes the names in a directory durable.
 func (d *Disk) SyncDir(dir string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	dir = filepath.Clean(dir)
 	if err := d.step(); err != nil {
 		return pathError("sync", dir, err)
@@ -275,10 +315,18 @@ func (d *Disk) SyncDir(dir string) error {
 }
 
 // Open opens an existing file for reading.
-func (d *Disk) Open(path string) (storage.File, error) { return d.open(path, true) }
+func (d *Disk) Open(path string) (storage.File, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.open(path, true)
+}
 
 // OpenWrite opens an existing file for reading and writing.
-func (d *Disk) OpenWrite(path string) (storage.File, error) { return d.open(path, false) }
+func (d *Disk) OpenWrite(path string) (storage.File, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.open(path, false)
+}
 
 func (d *Disk) open(path string, readOnly bool) (storage.File, error) {
 	if d.isOff() {
@@ -293,6 +341,12 @@ func (d *Disk) open(path string, readOnly bool) (storage.File, error) {
 
 // Create makes an empty file, or empties an existing one.
 func (d *Disk) Create(path string) (storage.File, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.create(path)
+}
+
+func (d *Disk) create(path string) (storage.File, error) {
 	if err := d.step(); err != nil {
 		return nil, pathError("create", path, err)
 	}
@@ -310,6 +364,8 @@ func (d *Disk) Create(path string) (storage.File, error) {
 
 // Rename renames a file, and replaces the file that has the new name.
 func (d *Disk) Rename(from, to string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	if err := d.step(); err != nil {
 		return pathError("rename", from, err)
 	}
@@ -324,6 +380,8 @@ func (d *Disk) Rename(from, to string) error {
 
 // Remove removes a file.
 func (d *Disk) Remove(path string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	if err := d.step(); err != nil {
 		return pathError("remove", path, err)
 	}
@@ -336,6 +394,8 @@ func (d *Disk) Remove(path string) error {
 
 // Lock takes the lock of a file.
 func (d *Disk) Lock(path string) (io.Closer, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	path = filepath.Clean(path)
 	if d.isOff() {
 		return nil, pathError("lock", path, ErrPowerOff)
@@ -344,7 +404,7 @@ func (d *Disk) Lock(path string) (io.Closer, error) {
 		return nil, storage.ErrLocked
 	}
 	if d.find(path) == nil {
-		if _, err := d.Create(path); err != nil {
+		if _, err := d.create(path); err != nil {
 			return nil, err
 		}
 	}
@@ -359,6 +419,8 @@ type lock struct {
 }
 
 func (l *lock) Close() error {
+	l.disk.mu.Lock()
+	defer l.disk.mu.Unlock()
 	if l.disk.locks[l.path] == l { // otherwise a crash has released it
 		delete(l.disk.locks, l.path)
 	}
@@ -375,7 +437,7 @@ func (d *Disk) room(n int64) (int64, error) {
 	if d.limit == 0 {
 		return n, nil
 	}
-	if left := max(0, d.limit-d.Used()); left < n {
+	if left := max(0, d.limit-d.used()); left < n {
 		return left, syscall.ENOSPC
 	}
 	return n, nil
@@ -383,6 +445,22 @@ func (d *Disk) room(n int64) (int64, error) {
 
 // Used returns the sum of all file sizes in bytes.
 func (d *Disk) Used() int64 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.used()
+}
+
+// FreeBytes returns how many more bytes fit under the limit of SetLimit. Without a limit, ok is false.
+func (d *Disk) FreeBytes() (free uint64, ok bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.limit == 0 {
+		return 0, false
+	}
+	return uint64(max(0, d.limit-d.used())), true
+}
+
+func (d *Disk) used() int64 {
 	used := int64(0)
 	seen := map[*inode]bool{}
 	for _, name := range d.names {

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"path/filepath"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -357,4 +358,39 @@ func TestSpellingsOfOnePath(t *testing.T) {
 	require.NoError(t, err)
 	_, err = d.Lock(filepath.Join(root, "data", "file"))
 	require.ErrorIs(t, err, storage.ErrLocked)
+}
+
+func TestStorageReportsTheFreeSpaceOfTheDisk(t *testing.T) {
+	d := newDisk(1)
+	identity := storage.NewIdentity("", 1, []storage.Member{{ID: 1, Addr: "a:1"}})
+	s, err := storage.Open(filepath.Join(root, "data"), storage.Options{FS: d, Identity: identity, SegmentBytes: 4096})
+	require.NoError(t, err)
+	defer s.Close()
+	_, known := s.FreeBytes()
+	require.False(t, known)
+	for over, want := range map[int64]uint64{100: 100, -100: 0} {
+		d.SetLimit(d.Used() + over)
+		free, known := s.FreeBytes()
+		require.True(t, known)
+		require.Equal(t, want, free)
+	}
+}
+
+func TestGoroutinesShareADisk(t *testing.T) {
+	d := newDisk(1)
+	d.SetLimit(1 << 20)
+	var writers sync.WaitGroup
+	for i := range 4 {
+		f := create(t, d, fmt.Sprint(file, i))
+		writers.Go(func() {
+			for at := range int64(500) {
+				if _, err := f.WriteAt([]byte{1}, at); errors.Join(err, f.Sync(), d.SyncDir(root)) != nil {
+					t.Errorf("writer %d has failed at offset %d", i, at)
+				}
+			}
+		})
+	}
+	writers.Wait()
+	require.EqualValues(t, 2000, d.Used())
+	require.Equal(t, 2000, d.Counters().Writes)
 }
