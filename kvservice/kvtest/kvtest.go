@@ -1,17 +1,15 @@
-// Package kvtest runs a cluster of the store inside your test. The test can crash servers and
-// cut connections while your program works. The servers have real sockets, files and
-// goroutines, and use the real time.
-//
-// Nothing waits forever. If the cluster cannot serve for 20 seconds, a method of [Cluster] ends the
-// test, and a call of [Cluster.Client] without a deadline returns an error.
-//
-// There is one type here: [Cluster], which [Start] returns.
 package kvtest
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"net"
+	"net/http"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"sync"
 	"testing"
 	"time"
 
@@ -24,50 +22,86 @@ import (
 // patience is how long the cluster can fail to serve.
 var patience = 20 * time.Second
 
-// Cluster is three servers. Only one goroutine can use it at a time. All its methods end
-// the test if something does not work.
+const clusterSize = 3
+
+// Cluster is three servers, with the ids 1 to 3. Its methods can be called concurrently. They end
+// the test with t.Fatal if something does not work.
 type Cluster struct {
 	t       testing.TB
-	dir     string
-	members map[raft.ServerID]string
-	servers map[raft.ServerID]*server
-	client  *kvclient.KVClient // for its own questions
-}
+	seed    uint64
+	network *network  // nil with real sockets
+	servers []*server // in the order of their ids
+	journal journal
+	chaos   chaos
+	crashes sync.WaitGroup // the goroutines of CrashLeaderBeforeAnswer
 
-type server struct {
-	http, raft *port
-	node       *kvservice.Node // nil while the server is down
-	cut        bool
+	// No goroutine sleeps or waits while it holds mu, because that would stop virtual time.
+	mu     sync.Mutex
+	faults clientFaults
+	healed chan struct{} // Heal closes and replaces it, which releases all delayed messages
 }
 
 // Start starts three servers with empty files, and waits until all features can be used. The
-// servers stop when the test ends.
+// servers use real time, sockets and files, and stop when the test ends.
 func Start(t testing.TB) *Cluster {
 	t.Helper()
-	c := &Cluster{t, t.TempDir(), map[raft.ServerID]string{}, map[raft.ServerID]*server{}, nil}
-	for id := raft.ServerID(1); id <= 3; id++ {
-		c.servers[id] = &server{http: newPort(t), raft: newPort(t)}
-		c.members[id] = c.servers[id].raft.Addr().String()
+	c := newCluster(t, cmp.Or(*seedFlag, 1))
+	dir := t.TempDir()
+	for _, s := range c.servers {
+		s.http, s.raft = newPort(t), newPort(t)
+		s.dir = filepath.Join(dir, strconv.Itoa(int(s.id)))
+		s.disk = &realDisk{dir: s.dir}
 	}
-	t.Cleanup(func() {
-		for id := range c.servers {
-			c.stop(id)
-		}
-	})
-	for id := range c.servers {
-		c.Restart(id)
-	}
-	c.client = c.Client()
-	// The upgrade needs all servers, so the test must not crash one before it.
-	c.await("the new cluster has not upgraded itself", func(s *api.StatusResponse) bool { return s.Format >= api.FormatTxn })
+	c.start()
 	return c
 }
 
+// newCluster returns a cluster whose servers still need addresses and disks.
+func newCluster(t testing.TB, seed uint64) *Cluster {
+	c := &Cluster{t: t, seed: seed, healed: make(chan struct{})}
+	c.chaos.plan, c.chaos.switching = newPlan(seed), newLock()
+	for id := raft.ServerID(1); id <= clusterSize; id++ {
+		c.servers = append(c.servers, &server{id: id, switching: newLock(), conns: map[*conn]bool{}})
+	}
+	return c
+}
+
+func (c *Cluster) start() {
+	c.t.Helper()
+	c.t.Cleanup(c.close)
+	for _, s := range c.servers {
+		c.Restart(s.id)
+	}
+	// The upgrade needs all servers, so the test must not crash one before it.
+	client := kvclient.New(c.Addrs(), withDial(c.dialer(anonymous)), kvclient.WithDefaultTimeout(patience))
+	defer client.Close()
+	c.await("the new cluster has not upgraded itself", func() bool {
+		status, err := client.Status(context.Background(), c.Addrs()[c.Leader()-1])
+		return err == nil && status.Format >= api.FormatTxn
+	})
+	c.journal.begin(c.t)
+}
+
+func (c *Cluster) close() {
+	c.t.Helper()
+	c.journal.end()
+	c.chaos.stop()
+	for _, s := range c.servers {
+		c.crash(s)
+	}
+	c.heal() // after the crashes, or the report would show answers that no client got
+	c.crashes.Wait()
+	if c.t.Failed() {
+		c.t.Logf("%s", c.report())
+	}
+}
+
 // Addrs returns the addresses of the servers for clients, as host:port. They stay the
-// same when a server restarts.
+// same when a server restarts. In virtual time, a client reaches them only with
+// [Cluster.ClientOption] or [Cluster.Transport].
 func (c *Cluster) Addrs() (addrs []string) {
-	for id := raft.ServerID(1); int(id) <= len(c.servers); id++ {
-		addrs = append(addrs, c.servers[id].http.Addr().String())
+	for _, s := range c.servers {
+		addrs = append(addrs, s.http.Addr().String())
 	}
 	return addrs
 }
@@ -75,36 +109,81 @@ func (c *Cluster) Addrs() (addrs []string) {
 // Client returns a new client of the cluster. It is closed when the test ends. Its calls without a
 // deadline end after 20 seconds.
 func (c *Cluster) Client() *kvclient.KVClient {
-	client := kvclient.New(c.Addrs(), kvclient.WithDefaultTimeout(patience))
+	client := kvclient.New(c.Addrs(), c.ClientOption(), kvclient.WithDefaultTimeout(patience))
 	c.t.Cleanup(func() { client.Close() })
 	return client
 }
 
-// Leader waits for a leader that is not cut off, and returns its id.
-func (c *Cluster) Leader() raft.ServerID {
-	c.t.Helper()
-	return c.await("no leader", func(s *api.StatusResponse) bool { return s.Role == "leader" })
+// ClientOption connects a client that your program creates to the cluster's network:
+//
+//	kv := kvclient.New(c.Addrs(), c.ClientOption())
+func (c *Cluster) ClientOption() kvclient.Option {
+	return func(_ *kvclient.KVClient, t *http.Transport) { t.DialContext = c.newClientDialer() }
 }
 
-// await waits for a server that is not cut off and whose status is ok, and returns its id.
-func (c *Cluster) await(otherwise string, ok func(*api.StatusResponse) bool) raft.ServerID {
+// Transport returns a new transport that connects an http.Client to the cluster's network:
+//
+//	client := &http.Client{Transport: c.Transport(), Timeout: time.Second}
+func (c *Cluster) Transport() *http.Transport {
+	return &http.Transport{DialContext: c.newClientDialer()}
+}
+
+type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
+
+func withDial(dial dialFunc) kvclient.Option {
+	return func(_ *kvclient.KVClient, t *http.Transport) { t.DialContext = dial }
+}
+
+func (c *Cluster) newClientDialer() dialFunc {
+	if c.network == nil {
+		return c.dialer(anonymous)
+	}
+	return c.dialer(clientID(c.network.clients.Add(1)))
+}
+
+func (c *Cluster) dialer(from clientID) dialFunc {
+	if c.network == nil {
+		return (&net.Dialer{Timeout: patience}).DialContext
+	}
+	return func(ctx context.Context, _, addr string) (net.Conn, error) { return c.network.dial(ctx, from, addr) }
+}
+
+// Leader waits for a leader that is neither cut off nor hung, and returns its id.
+func (c *Cluster) Leader() raft.ServerID {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		for id, s := range c.servers {
-			if s.node == nil || s.cut {
-				continue
-			}
-			if status, err := c.client.Status(ctx, s.node.HTTPAddr()); err == nil && ok(status) {
-				return id
-			}
+	var leader *server
+	c.await("no leader", func() bool {
+		leader = c.leader()
+		return leader != nil
+	})
+	return leader.id
+}
+
+// leader returns the working server that leads in the highest term, or nil.
+func (c *Cluster) leader() (leader *server) {
+	var term raft.Term
+	for _, s := range c.working() {
+		if status := s.status(); status.State == raft.Leader && status.Term > term {
+			leader, term = s, status.Term
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+	}
+	return leader
+}
+
+// working returns the servers that run and are neither cut off nor hung.
+func (c *Cluster) working() []*server {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(c.servers), func(s *server) bool {
+		return s.process.Load() == nil || s.cut || s.hung != nil
+	})
+}
+
+// await waits until ok returns true.
+func (c *Cluster) await(otherwise string, ok func() bool) {
+	c.t.Helper()
+	for began := time.Now(); !ok(); time.Sleep(5 * time.Millisecond) {
+		if time.Since(began) > patience {
 			c.t.Fatalf("kvtest: %s within %v; a majority of the servers must run and not be cut off", otherwise, patience)
 		}
 	}
@@ -113,118 +192,38 @@ func (c *Cluster) await(otherwise string, ok func(*api.StatusResponse) bool) raf
 // server returns a server by its id.
 func (c *Cluster) server(id raft.ServerID) *server {
 	c.t.Helper()
-	s := c.servers[id]
-	if s == nil {
-		c.t.Fatalf("kvtest: there is no server %d; the ids are 1 to %d", id, len(c.servers))
+	if id < 1 || id > clusterSize {
+		c.t.Fatalf("kvtest: there is no server %d; the ids are 1 to %d", id, clusterSize)
 	}
-	return s
-}
-
-// noteOutage explains in the test's log why calls will wait.
-func (c *Cluster) noteOutage() {
-	c.t.Helper()
-	working := 0
-	for _, s := range c.servers {
-		if s.node != nil && !s.cut {
-			working++
-		}
-	}
-	if working <= len(c.servers)/2 {
-		c.t.Logf("kvtest: no majority: %d of %d servers run and are not cut off; calls wait until Restart or Heal", working, len(c.servers))
-	}
+	return c.servers[id-1]
 }
 
 // Snapshot makes each running server take a snapshot. So after Crash and Restart a server builds its
 // state from the snapshot, not from the log.
 func (c *Cluster) Snapshot() {
 	c.t.Helper()
-	for id, s := range c.servers {
-		if s.node == nil {
-			continue
-		}
-		if _, err := c.client.TakeSnapshot(context.Background(), s.node.HTTPAddr()); err != nil {
-			c.t.Fatalf("kvtest: server %d takes no snapshot: %v", id, err)
-		}
-	}
-}
-
-// CrashLeader waits for a leader, crashes it and returns its id.
-func (c *Cluster) CrashLeader() raft.ServerID {
-	c.t.Helper()
-	id := c.Leader()
-	c.Crash(id)
-	return id
-}
-
-// Crash stops a server at once. It tells neither the clients nor the other servers. Only
-// its files survive. If the server is down, Crash does nothing.
-func (c *Cluster) Crash(id raft.ServerID) {
-	c.t.Helper()
-	c.stop(id)
-	c.noteOutage()
-}
-
-func (c *Cluster) stop(id raft.ServerID) {
-	c.t.Helper()
-	s := c.server(id)
-	if s.node == nil {
-		return
-	}
-	s.node.StopNow()
-	if err := s.node.Stop(); err != nil {
-		c.t.Errorf("kvtest: server %d has failed: %v", id, err)
-	}
-	s.node = nil
-	s.http.refuse()
-	s.raft.refuse()
-}
-
-// Restart starts a server that is down, with its files. If the server runs, Restart does
-// nothing.
-func (c *Cluster) Restart(id raft.ServerID) {
-	c.t.Helper()
-	s := c.server(id)
-	if s.node != nil {
-		return
-	}
-	s.http.open()
-	s.raft.open()
-	node, err := kvservice.Start(kvservice.NodeConfig{
-		ID:           id,
-		Data:         filepath.Join(c.dir, strconv.Itoa(int(id))),
-		HTTPListener: s.http,
-		RaftListener: s.raft,
-		Members:      c.members,
-	})
-	if err != nil {
-		c.t.Fatalf("kvtest: server %d does not start: %v", id, err)
-	}
-	s.node = node
-	if s.cut {
-		c.Cut(id)
-	}
-}
-
-// Cut cuts a server off from the other servers until Heal. It still runs, and clients
-// reach it.
-func (c *Cluster) Cut(id raft.ServerID) {
-	c.t.Helper()
-	s := c.server(id)
-	s.cut = true
-	c.noteOutage()
-	for other := range c.servers {
-		if s.node != nil && other != id {
-			s.node.Cut(other)
-		}
-	}
-}
-
-// Heal ends every Cut. Servers that are down stay down.
-func (c *Cluster) Heal() {
 	for _, s := range c.servers {
-		s.cut = false
-		if s.node != nil {
-			s.node.Heal()
+		var err error
+		c.await("a restarted server has not applied its log", func() bool {
+			err = s.snapshot()
+			return !errors.Is(err, kvservice.ErrNothingToSnapshot)
+		})
+		if err != nil {
+			c.t.Fatalf("kvtest: server %d takes no snapshot: %v", s.id, err)
 		}
 	}
 }
+
+func (c *Cluster) locked(f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f()
+}
+
+// lock is a mutex whose holder can sleep. Virtual time goes on while a goroutine waits for a channel,
+// but not while it waits for a sync.Mutex.
+type lock chan struct{}
+
+func newLock() lock     { return make(lock, 1) }
+func (l lock) acquire() { l <- struct{}{} }
+func (l lock) release() { <-l }

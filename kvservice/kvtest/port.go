@@ -8,7 +8,14 @@ import (
 	"time"
 )
 
-// port is an address of a server. It stays open until the test ends, so that no other
+// address is where a server listens: a port, or a memoryPort.
+type address interface {
+	net.Listener
+	open()   // called before the server starts
+	refuse() // called after the server has stopped
+}
+
+// port is a real address of a server. It stays open until the test ends, so that no other
 // program takes the address while the server is down. In that time refuse closes each
 // connection at once.
 type port struct {

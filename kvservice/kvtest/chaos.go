@@ -1,0 +1,196 @@
+package kvtest
+
+import (
+	"cmp"
+	"context"
+	"flag"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+var (
+	seedFlag  = flag.Uint64("kvtest.seed", 0, "run only this seed, and print all requests if it fails; 0 means the seeds of the test")
+	seedsFlag = flag.Int("kvtest.seeds", 0, "run kvtest.Chaos with the seeds 1 to this number; 0 means the seeds of the test")
+)
+
+// longestRun limits one seed of Chaos, in virtual time. The servers' heartbeats never end, so synctest
+// cannot notice a function that waits forever.
+var longestRun = time.Hour
+
+// Chaos calls test under random faults, once for each seed from 1 to seeds. Each seed is a subtest with
+// a new cluster in virtual time, as in [Run]. Chaos stops at the first seed that fails. The flag
+// -kvtest.seeds replaces the number of seeds, and -kvtest.seed runs a single seed.
+//
+// The faults are all those that [Cluster] has methods for. Each lasts up to 15 seconds, and any call
+// to the store can fail. So call [Cluster.StopChaos] before you check the result. If test has not
+// returned after an hour of virtual time, the test binary panics.
+//
+// The seed fixes the plan of faults, but not the order of goroutines, the latencies or the election
+// timeouts. So a seed that has failed can need several runs to fail again.
+func Chaos(t *testing.T, seeds int, test func(t *testing.T, c *Cluster)) {
+	t.Helper()
+	if seeds = cmp.Or(*seedsFlag, seeds); seeds < 1 {
+		t.Fatalf("kvtest: Chaos needs at least 1 seed, not %d", seeds)
+	}
+	first := uint64(1)
+	if *seedFlag != 0 {
+		first, seeds = *seedFlag, 1
+	}
+	for i := range uint64(seeds) {
+		if !t.Run(fmt.Sprint("seed=", first+i), func(t *testing.T) { runChaos(t, first+i, test) }) {
+			return
+		}
+	}
+}
+
+func runChaos(t *testing.T, seed uint64, test func(*testing.T, *Cluster)) {
+	run(t, seed, func(t *testing.T, c *Cluster) {
+		defer time.AfterFunc(longestRun, func() {
+			panic(fmt.Sprintf("kvtest: %s has not returned after %v of virtual time; "+
+				"look for a wait without a deadline, or an endless retry\n\n%s", t.Name(), longestRun, c.report()))
+		}).Stop()
+		c.StartChaos()
+		defer c.chaos.stop()
+		test(t, c)
+		if c.network.clients.Load() == 0 {
+			t.Error("kvtest: no client has joined the cluster's network; use Cluster.Client, Cluster.ClientOption or Cluster.Transport")
+		}
+	})
+}
+
+// Seed returns the seed of the random faults, so that a test can derive its own random choices from it.
+// With Run and Start it is 1, or the value of the flag -kvtest.seed.
+func (c *Cluster) Seed() uint64 { return c.seed }
+
+// StartChaos starts the random faults of [Chaos] in the background, unless they already run. Use it
+// with [Start], or after StopChaos. The end of a random fault also ends the faults that the test has caused.
+func (c *Cluster) StartChaos() {
+	c.chaos.switching.acquire()
+	defer c.chaos.switching.release()
+	if c.chaos.end != nil {
+		return
+	}
+	c.chaos.used.Store(true)
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan struct{})
+	c.chaos.end = func() {
+		cancel()
+		<-done
+	}
+	go func() {
+		defer close(done)
+		for ctx.Err() == nil {
+			c.execute(ctx, c.chaos.plan.next())
+		}
+	}()
+}
+
+// StopChaos stops the random faults, heals the cluster and restarts all servers. It waits until the
+// delayed requests have been executed and all servers have caught up. To prepare data without faults,
+// call StopChaos first, and StartChaos afterwards.
+func (c *Cluster) StopChaos() {
+	c.t.Helper()
+	c.chaos.stop()
+	c.heal()
+	c.restartAll()
+	time.Sleep(time.Second) // enough for an election, for the delayed requests, and to notice the disks
+	committed := c.server(c.Leader()).status().CommitIndex
+	c.await("the servers have not caught up", func() bool {
+		return !slices.ContainsFunc(c.servers, func(s *server) bool { return s.status().CommitIndex < committed })
+	})
+}
+
+// execute carries out one step of the plan.
+func (c *Cluster) execute(ctx context.Context, s step) {
+	c.chaos.wait(ctx, s.pause)
+	if ctx.Err() != nil {
+		return
+	}
+	leader := cmp.Or(c.leader(), c.servers[0])
+	target := c.servers[(int(leader.id)-1+s.afterLeader)%clusterSize]
+	for _, f := range s.faults {
+		c.inject(f, target, s.length.time)
+	}
+	c.chaos.wait(ctx, s.length)
+	c.endFaults()
+	c.restartAll()
+}
+
+func (c *Cluster) inject(f fault, target *server, d time.Duration) {
+	switch f {
+	case loseAnswers:
+		c.LoseAnswers(d)
+	case delayAnswers:
+		c.DelayAnswers(d)
+	case delayRequests:
+		c.DelayRequests(d)
+	case delayOneClient:
+		c.delayOneClient(d)
+	case crashBeforeAnswer:
+		c.CrashLeaderBeforeAnswer()
+	case crashOne:
+		c.crash(target)
+	case crashAll:
+		_ = target.snapshot() // if the server has nothing to store yet, it restarts from its log like the others
+		for _, s := range c.servers {
+			c.crash(s)
+		}
+	case cutOne:
+		c.cut(target)
+	case hangOne:
+		c.hang(target)
+	case fillDisk:
+		c.fillDisk(target)
+	}
+}
+
+func (c *Cluster) restartAll() {
+	c.crashes.Wait()
+	for _, s := range c.servers {
+		if err := c.restart(s); err != nil {
+			c.t.Errorf("%v", err)
+		}
+	}
+}
+
+// chaos is the state of the goroutine that causes the random faults.
+type chaos struct {
+	plan    *plan
+	used    atomic.Bool
+	onWrite atomic.Pointer[func()] // see countWrite
+
+	switching lock   // held while the goroutine starts or stops
+	end       func() // ends the goroutine and waits for it; nil if it does not run
+}
+
+func (ch *chaos) stop() {
+	ch.switching.acquire()
+	defer ch.switching.release()
+	if ch.end != nil {
+		ch.end()
+		ch.end = nil
+	}
+}
+
+// countWrite is called when a client gets the answer to an applied write.
+func (ch *chaos) countWrite() {
+	if f := ch.onWrite.Load(); f != nil {
+		(*f)()
+	}
+}
+
+// wait returns at the end of p or of ctx.
+func (ch *chaos) wait(ctx context.Context, p period) {
+	ctx, cancel := context.WithTimeout(ctx, p.time)
+	defer cancel()
+	var writes atomic.Int64
+	ch.onWrite.Store(new(func() {
+		if writes.Add(1) == int64(p.writes) {
+			cancel()
+		}
+	}))
+	<-ctx.Done()
+}

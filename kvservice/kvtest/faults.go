@@ -1,0 +1,184 @@
+package kvtest
+
+import (
+	"time"
+
+	"raftkv/raft"
+)
+
+// diskNoticed is how long the leader needs to learn the free space of its own disk and of the others.
+const diskNoticed = 300 * time.Millisecond
+
+// clientFaults are the faults between the clients and the servers. The zero value means none.
+type clientFaults struct {
+	loseUntil    time.Time
+	answerDelay  time.Duration
+	requestDelay time.Duration
+
+	// If oneClient is set, requestDelay applies only to slowClient. While slowClient is nil, the next
+	// client that sends a write takes its place.
+	oneClient  bool
+	slowClient *clientID
+
+	crashed []chan<- raft.ServerID // one for each CrashLeaderBeforeAnswer that waits for its write
+}
+
+// CrashLeader waits for a leader, crashes it and returns its id.
+func (c *Cluster) CrashLeader() raft.ServerID {
+	c.t.Helper()
+	id := c.Leader()
+	c.Crash(id)
+	return id
+}
+
+// Crash stops a server at once. It tells neither the clients nor the other servers. Only
+// its files survive. If the server is down, Crash does nothing.
+func (c *Cluster) Crash(id raft.ServerID) {
+	c.t.Helper()
+	c.crash(c.server(id))
+	c.noteOutage()
+}
+
+// CrashLeaderBeforeAnswer makes the leader crash when the next write has been committed and applied,
+// but not answered. It does not wait for that write. After the crash, the returned channel holds the
+// id of the server, for [Cluster.Restart]. If Heal comes before the write, the channel is closed.
+func (c *Cluster) CrashLeaderBeforeAnswer() <-chan raft.ServerID {
+	crashed := make(chan raft.ServerID, 1)
+	c.locked(func() { c.faults.crashed = append(c.faults.crashed, crashed) })
+	return crashed
+}
+
+// Restart starts a server that is down, with its files. If the server runs, Restart does
+// nothing.
+func (c *Cluster) Restart(id raft.ServerID) {
+	c.t.Helper()
+	if err := c.restart(c.server(id)); err != nil {
+		c.t.Fatalf("%v", err)
+	}
+}
+
+// Cut cuts a server off from the other servers until Heal. It still runs, and clients
+// reach it.
+func (c *Cluster) Cut(id raft.ServerID) {
+	c.t.Helper()
+	c.cut(c.server(id))
+	c.noteOutage()
+}
+
+func (c *Cluster) cut(s *server) {
+	c.journal.fault("%v is cut off from the other servers", s)
+	c.locked(func() {
+		s.cut = true
+		s.applyCut()
+	})
+}
+
+// Hang makes a server silent until Heal. Clients and other servers can connect to it, but it receives
+// and sends nothing. After Heal it executes the requests that have waited, even if their clients have
+// given up. Unlike those of a paused process, the server's timers keep running.
+func (c *Cluster) Hang(id raft.ServerID) {
+	c.t.Helper()
+	c.hang(c.server(id))
+	c.noteOutage()
+}
+
+func (c *Cluster) hang(s *server) {
+	c.journal.fault("%v hangs", s)
+	c.locked(func() {
+		if s.hung == nil {
+			s.hung = make(chan struct{})
+		}
+	})
+}
+
+// FillDisk makes the disk of a server nearly full until Heal. If the disk is the leader's, or if the
+// leader needs the server for a majority, then writes that store more get api.StatusDiskFull. Reads
+// and deletes go on. FillDisk waits 300 ms, so that the leader has noticed the change.
+func (c *Cluster) FillDisk(id raft.ServerID) {
+	c.t.Helper()
+	c.fillDisk(c.server(id))
+	time.Sleep(diskNoticed)
+}
+
+func (c *Cluster) fillDisk(s *server) {
+	c.journal.fault("the disk of %v is full", s)
+	c.locked(func() {
+		s.full = true
+		s.disk.setFull(true)
+	})
+}
+
+// LoseAnswers loses the answers to all writes for the duration d, or until Heal. It does not wait. The
+// servers execute each write, and then its connection breaks. Reads and the registration of sessions
+// still get their answers, so that a program gets as far as its write.
+func (c *Cluster) LoseAnswers(d time.Duration) {
+	c.journal.fault("answers to writes are lost for %v", d)
+	c.locked(func() { c.faults.loseUntil = time.Now().Add(d) })
+}
+
+// DelayAnswers delays each answer to a client by d, until Heal. The servers execute the requests at
+// once. A later call, also with 0, does not affect the answers that are already delayed.
+func (c *Cluster) DelayAnswers(d time.Duration) {
+	c.journal.fault("answers are delayed by %v", d)
+	c.locked(func() { c.faults.answerDelay = d })
+}
+
+// DelayRequests delays each request of a client by d, until Heal. The server then executes the request,
+// even if the client has given up. After DelayRequests(0), new requests overtake the delayed ones.
+func (c *Cluster) DelayRequests(d time.Duration) {
+	c.journal.fault("requests are delayed by %v", d)
+	c.locked(func() { c.faults.requestDelay, c.faults.oneClient = d, false })
+}
+
+// delayOneClient is DelayRequests for the next client that sends a write, beginning with that write.
+// To the other clients it looks as if that client's process were paused.
+func (c *Cluster) delayOneClient(d time.Duration) {
+	c.journal.fault("the requests of the next client that writes are delayed by %v", d)
+	c.locked(func() { c.faults.requestDelay, c.faults.oneClient, c.faults.slowClient = d, true, nil })
+}
+
+// Heal ends every fault, and delivers the delayed requests and answers at once. Servers that are down
+// stay down. If a disk was full, Heal waits like FillDisk.
+func (c *Cluster) Heal() {
+	if wasFull := c.heal(); wasFull {
+		time.Sleep(diskNoticed)
+	}
+}
+
+func (c *Cluster) heal() (wasFull bool) {
+	wasFull = c.endFaults()
+	c.locked(func() {
+		close(c.healed)
+		c.healed = make(chan struct{})
+	})
+	return wasFull
+}
+
+// endFaults ends every fault, but the messages that are already delayed stay so.
+func (c *Cluster) endFaults() (wasFull bool) {
+	c.journal.fault("the faults end")
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, crashed := range c.faults.crashed {
+		close(crashed)
+	}
+	c.faults = clientFaults{}
+	for _, s := range c.servers {
+		if s.hung != nil {
+			close(s.hung)
+		}
+		wasFull = wasFull || s.full
+		s.cut, s.full, s.hung = false, false, nil
+		s.applyCut()
+		s.disk.setFull(false)
+	}
+	return wasFull
+}
+
+// noteOutage explains in the test's log why calls will wait.
+func (c *Cluster) noteOutage() {
+	c.t.Helper()
+	if working := len(c.working()); working <= clusterSize/2 {
+		c.t.Logf("kvtest: no majority: %d of %d servers run and are not cut off; calls wait until Restart or Heal", working, clusterSize)
+	}
+}

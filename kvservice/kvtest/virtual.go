@@ -1,0 +1,54 @@
+package kvtest
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"raftkv/raft/storage/simdisk"
+)
+
+// virtualHeartbeat is a third of the election timeout, not the usual tenth. Heartbeats take most of the
+// CPU time while a program waits for the end of a fault, and in virtual time no heartbeat is late.
+const virtualHeartbeat = 50 * time.Millisecond
+
+// Run calls test once with a new cluster in virtual time, and returns when the servers have stopped.
+// The only faults are those that test causes. The package comment has the rules of virtual time.
+func Run(t *testing.T, test func(t *testing.T, c *Cluster)) {
+	t.Helper()
+	if *seedsFlag != 0 {
+		t.Log("kvtest: -kvtest.seeds does not repeat a test that uses Run; use Chaos")
+	}
+	run(t, cmp.Or(*seedFlag, 1), test)
+}
+
+func run(t *testing.T, seed uint64, test func(*testing.T, *Cluster)) {
+	t.Helper()
+	dog := startWatchdog()
+	defer dog.stop()
+	synctest.Test(t, func(t *testing.T) {
+		// Time stops when the last cleanup returns. Before that, the goroutines of idle connections must end.
+		t.Cleanup(func() { time.Sleep(time.Minute) })
+		c := newCluster(t, seed)
+		c.network = &network{ports: map[string]*memoryPort{}}
+		for _, s := range c.servers {
+			// A client that has not joined the network dials these ports on the real machine. They are
+			// so low that no real store listens there.
+			s.http, s.raft = c.network.newPort(int(s.id)), c.network.newPort(clusterSize+int(s.id))
+			s.dir, s.disk = "/kvtest", memoryDisk{simdisk.New(rand.New(rand.NewPCG(seed, uint64(s.id))))}
+			s.disk.setFull(false)
+		}
+		dog.watch(c)
+		c.start()
+		returned := false
+		defer func() {
+			if !returned && !t.Skipped() {
+				t.Fail() // so that a panic, too, prints the report
+			}
+		}()
+		test(t, c)
+		returned = true
+	})
+}

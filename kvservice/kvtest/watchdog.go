@@ -1,0 +1,105 @@
+package kvtest
+
+import (
+	"fmt"
+	"regexp"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// The watchdog reports a stall if stallChecks checks in a row, in real time, have found one.
+const stallChecks = 5
+
+var checkInterval = time.Second
+
+const stallText = `kvtest: virtual time has stopped in %s.
+It advances only while all goroutines wait for timers, channels or WaitGroups that were made inside the
+test function. The goroutines below wait for something else, such as a mutex or a real socket.
+Do not hold a mutex during a call to the store, and connect with Cluster.ClientOption or Cluster.Transport.
+Or use kvtest.Start with Cluster.StartChaos, which run in real time.
+
+%s
+
+%s`
+
+// watchdog explains why virtual time has stopped. Without it, the test would hang silently until the
+// timeout of go test. Its goroutine runs outside the synctest bubble, in real time.
+type watchdog struct {
+	done    chan struct{}
+	ticks   atomic.Int64 // grows while virtual time passes
+	cluster atomic.Pointer[Cluster]
+	bubble  string // the bubble's name in stack traces; set before cluster
+}
+
+func startWatchdog() *watchdog {
+	w := &watchdog{done: make(chan struct{})}
+	go w.run(time.NewTicker(checkInterval))
+	return w
+}
+
+func (w *watchdog) stop() { close(w.done) }
+
+var bubbleName = regexp.MustCompile(`synctest bubble \d+`)
+
+// watch must be called inside the bubble.
+func (w *watchdog) watch(c *Cluster) {
+	header := make([]byte, 200)
+	w.bubble = string(bubbleName.Find(header[:runtime.Stack(header, false)]))
+	w.cluster.Store(c)
+	ended := make(chan struct{})
+	c.t.Cleanup(func() { close(ended) })
+	go func() {
+		for tick := time.Tick(100 * time.Millisecond); ; w.ticks.Add(1) {
+			select {
+			case <-tick:
+			case <-ended:
+				return
+			}
+		}
+	}()
+}
+
+func (w *watchdog) run(check *time.Ticker) {
+	defer check.Stop()
+	var before int64
+	for stalls := 0; ; {
+		select {
+		case <-check.C:
+		case <-w.done:
+			return
+		}
+		var stacks []string
+		c, ticks := w.cluster.Load(), w.ticks.Load()
+		if c != nil && ticks == before {
+			stacks = w.blockers()
+		}
+		before = ticks
+		if len(stacks) == 0 {
+			stalls = 0
+		} else if stalls++; stalls == stallChecks {
+			// Nothing can end the blocked goroutines, so the test cannot fail in the usual way.
+			panic(fmt.Sprintf(stallText, c.t.Name(), strings.Join(stacks, "\n\n"), c.report()))
+		}
+	}
+}
+
+// busy matches the header of a goroutine that computes, or waits for a processor or the garbage collector.
+var busy = regexp.MustCompile(`\[(running|runnable|preempted|copystack|GC |garbage )`)
+
+// blockers returns the stacks of the goroutines that keep virtual time from advancing. If a goroutine of
+// the bubble is busy, it returns none: a long computation or a slow machine is not a stall.
+func (w *watchdog) blockers() (stacks []string) {
+	all := make([]byte, 16<<20)
+	for stack := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
+		switch header, _, _ := strings.Cut(stack, "\n"); {
+		case bubbleName.FindString(header) != w.bubble, strings.Contains(header, "(durable)"):
+		case busy.MatchString(header):
+			return nil
+		default:
+			stacks = append(stacks, stack)
+		}
+	}
+	return stacks
+}
