@@ -263,7 +263,11 @@ func PaperBody(message any) raft.Body {
 	}
 	if from.Type().Name() == "InstallSnapshotArgs" { // a part sends a snapshot in one piece
 		snapshot := raft.Snapshot{Index: raft.Index(from.FieldByName("LastIncludedIndex").Uint()), Size: 1}
-		return raft.InstallSnapshotArgs{Term: raft.Term(from.FieldByName("Term").Uint()), Snapshot: snapshot, Length: snapshot.Size}
+		args := raft.InstallSnapshotArgs{Term: raft.Term(from.FieldByName("Term").Uint()), Snapshot: snapshot, Length: snapshot.Size}
+		if round := from.FieldByName("Round"); round.IsValid() {
+			args.Round = raft.Round(round.Uint())
+		}
+		return args
 	}
 	to := reflect.New(reflect.TypeOf(bodies[from.Type().Name()])).Elem()
 	to.Set(reflect.ValueOf(bodies[from.Type().Name()]))

@@ -95,6 +95,11 @@ type Send struct {
 	Lost     string        `json:",omitempty"` // why it never arrives; "" if it does
 	Copies   int           `json:",omitempty"` // how many times it arrives
 	Late     time.Duration `json:",omitempty"` // how much longer than usual it takes
+
+	// These are for a scripted run.
+	After uint64 `json:",omitempty"` // it has left before At, when the message with this number arrived
+	Label string `json:",omitempty"` // the part of Text that matters
+	Early bool   `json:",omitempty"` // it has left before the step's write to the disk
 }
 
 // Arrive says that a copy of a message has arrived. It waits for the server's loop. A later

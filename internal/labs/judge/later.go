@@ -177,6 +177,7 @@ func commands(terms ...raft.Term) []raft.LogEntry {
 // request returns the latest request to a follower.
 func (s *scriptedServer) request(to int) raft.Body {
 	s.t.Want(s.requests[to] != nil, "Heartbeats: a leader sends to every voter, and to every server that catches up (LEAD-1)", "server 1 leads, and has sent nothing to server %d", to)
+	s.script.pick(to)
 	return s.requests[to]
 }
 

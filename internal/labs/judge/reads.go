@@ -2,7 +2,6 @@ package judge
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -138,7 +137,7 @@ func olderHeartbeat(t *T) {
 	s.lead(2)
 	for range 2 { // once before the leader has served any read, and once afterwards
 		s.heartbeatTimeout()
-		before := maps.Clone(s.requests)
+		before := map[int]raft.Body{2: s.request(2), 3: s.request(3)}
 		read := s.read()
 		s.accept(2, before[2], s.last())
 		s.accept(3, before[3], s.last())

@@ -26,6 +26,7 @@ type script struct {
 	state   func() scene.State
 	data    map[string]string // the service's keys and values after the latest step
 	waiting []waitingCall
+	sent    []sentRequest
 }
 
 // waitingCall is a call that the server has not answered.
@@ -55,7 +56,10 @@ func (s *script) deliver(messages ...trace.Send) (last uint64) {
 	for i, m := range messages {
 		s.Servers = max(s.Servers, int(max(m.From, m.To)))
 		s.Now += eventTime
-		last = numbers[i]
+		last, m.Message = numbers[i], numbers[i]
+		if m.From == 1 {
+			s.sent = append(s.sent, sentRequest{Send: m})
+		}
 		s.Add(trace.Arrive{At: s.Now, Message: last, Server: m.To})
 	}
 	return last
@@ -78,7 +82,7 @@ func (s *script) receive(p program.Packet) {
 		}
 	}
 	m := s.between(p.From, 1, p).Line()
-	m.Text = rafttest.Describe(p.Body)
+	m.Text, m.After = rafttest.Describe(p.Body), s.requestOf(m)
 	s.Now += eventTime
 	s.Arrived = s.deliver(m)
 }
@@ -189,7 +193,7 @@ type serviceScript struct {
 }
 
 // newServiceScript returns nil if the run is not recorded.
-func (t *T) newServiceScript(*program.Process) *serviceScript {
+func (t *T) newServiceScript() *serviceScript {
 	if !t.recorded {
 		return nil
 	}

@@ -27,7 +27,8 @@ type remote struct {
 	// the function that answers is written.
 	unheard bool
 
-	script *serviceScript // nil in a cluster, and unless the run is recorded
+	fields json.RawMessage // nil unless the run is recorded
+	script *serviceScript  // nil in a cluster, and unless the run is recorded
 }
 
 type answer struct {
@@ -41,7 +42,7 @@ func (r *remote) do(q kvwire.Request) kvwire.Response {
 	var w kvwire.Response
 	defer r.script.exchange(q, &w)
 	r.process.Ask(q, &w)
-	r.data, r.requests = w.Data, w.Requests
+	r.data, r.requests, r.fields = w.Data, w.Requests, w.Fields
 	for _, a := range w.Answers {
 		done := answer{status: rafttest.Result(a.Status)}
 		if err := json.Unmarshal(a.Result, &done.result); err != nil {
@@ -120,7 +121,7 @@ type service struct {
 
 func (t *T) service() *service {
 	s := &service{remote: t.remote(), t: t, term: 1}
-	s.script = t.newServiceScript(s.process)
+	s.script = t.newServiceScript()
 	return s
 }
 

@@ -47,7 +47,10 @@ func (t *T) Logf(format string, args ...any) {
 
 // showPrints adds to the trace what the program has printed since the last call.
 func (t *T) showPrints() {
-	for _, line := range t.program.Prints() { // there are none without a trace
+	if t.trace == nil {
+		return // a recording takes the prints itself
+	}
+	for _, line := range t.program.Prints() {
 		fmt.Fprintln(t.trace, line)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"runtime"
 
+	"raftkv/internal/labs/fields"
 	raft "raftkv/part3-persistence"
 	"raftkv/rafttest/program"
 )
@@ -32,6 +33,7 @@ type Response struct {
 	Answers   []Answer `json:",omitempty"`
 	Data      map[string]string
 	Requests  map[int64]int64 `json:",omitempty"` // the latest request of each client
+	Fields    json.RawMessage `json:",omitempty"` // see [fields.Report]
 }
 
 // Answer is the answer to a call.
@@ -81,6 +83,7 @@ func Serve[C any, S ~string, R any, V service[C, S, R]](start func(log *Log) V) 
 		if kvs, ok := any(kvs).(interface{ LastRequestIDs() map[int64]int64 }); ok {
 			response.Requests = kvs.LastRequestIDs()
 		}
+		response.Fields = fields.Report(kvs)
 		return response
 	})
 }
