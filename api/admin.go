@@ -47,7 +47,7 @@ type StatusResponse struct {
 
 // Head returns the fields that all answers share.
 func (r *StatusResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error, false}
 }
 
 // Configuration says which servers vote. Server ids are sorted.
@@ -210,7 +210,7 @@ type MembersResponse struct {
 
 // Head returns the fields that all answers share.
 func (r *MembersResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error, false}
 }
 
 // TransferRequest asks the leader to hand over leadership to the server To. 0 means the
@@ -252,7 +252,7 @@ type SnapshotResponse struct {
 
 // Head returns the fields that all answers share.
 func (r *SnapshotResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error, false}
 }
 
 // HashRequest asks the leader to put a mark into the log. Each server notes the hash of
@@ -281,5 +281,5 @@ type HashResponse struct {
 
 // Head returns the fields that all answers share.
 func (r *HashResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error, false}
 }

@@ -33,7 +33,7 @@ type Response interface {
 	Head() ErrorResponse
 }
 
-// ErrorResponse is an answer without a result. All other answers have its fields, too.
+// ErrorResponse is an answer without a result. All other answers have the fields that they need of it.
 type ErrorResponse struct {
 	RespStatus Status
 	Outcome    Outcome
@@ -48,6 +48,11 @@ type ErrorResponse struct {
 	PresentVersion uint64 `json:",omitzero"`
 
 	Error string `json:",omitzero"` // for people
+
+	// Damaged comes with StatusBadRequest if the refusal is about how this copy of the request has
+	// arrived, and not about its content: it was cut off, came too slowly, or had a wrong length, Host
+	// or Origin in its headers. Another copy can succeed, or may have been applied already.
+	Damaged bool `json:",omitzero"`
 }
 
 // Refuse returns an answer without a result. The outcome is that of the status. If text
@@ -81,6 +86,7 @@ type PutResponse struct {
 	Leader     uint64   `json:",omitzero"`
 	LeaderHTTP string   `json:",omitzero"`
 	Error      string   `json:",omitzero"`
+	Damaged    bool     `json:",omitzero"` // see ErrorResponse
 }
 
 // AppendResponse is a PutResponse.
@@ -103,6 +109,7 @@ type CASResponse struct {
 	Leader     uint64   `json:",omitzero"`
 	LeaderHTTP string   `json:",omitzero"`
 	Error      string   `json:",omitzero"`
+	Damaged    bool     `json:",omitzero"` // see ErrorResponse
 }
 
 // GetResponse tells what Key holds.
@@ -181,12 +188,12 @@ func (r *ErrorResponse) Head() ErrorResponse { return *r }
 
 // Head returns the fields that all answers share.
 func (r *SessionResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error, false}
 }
 
 // Head returns the fields that all answers share.
 func (r *PutResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, r.PresentVersion, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, r.PresentVersion, r.Error, r.Damaged}
 }
 
 // Head returns the fields that all answers share.
@@ -197,20 +204,20 @@ func (r *DeleteResponse) Head() ErrorResponse { return (*PutResponse)(r).Head() 
 
 // Head returns the fields that all answers share.
 func (r *CASResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error, r.Damaged}
 }
 
 // Head returns the fields that all answers share.
 func (r *GetResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error, false}
 }
 
 // Head returns the fields that all answers share.
 func (r *BatchResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error, false}
 }
 
 // Head returns the fields that all answers share.
 func (r *ScanResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error, false}
 }

@@ -67,10 +67,17 @@ func (s *KVService) readPost(out *fasthttp.RequestCtx, r *request) (refusal api.
 			"the requests in flight have reached this server's memory limit for request bodies; this attempt did nothing; try again after a pause")
 	case err != nil:
 		out.SetConnectionClose() // the rest of the body must not be taken for a request
-		return api.Refuse(api.StatusBadRequest, "the body was cut off, or it came too slowly")
+		return refuseDamaged("the body was cut off, or it came too slowly")
 	}
 	r.body = body
 	return nil
+}
+
+// refuseDamaged refuses one copy of a request because of how it has arrived.
+func refuseDamaged(why string) api.Response {
+	refusal := api.Refuse(api.StatusBadRequest, why)
+	refusal.Damaged = true
+	return refusal
 }
 
 func (s *KVService) bodyTooLarge() api.Response {

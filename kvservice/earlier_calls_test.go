@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
@@ -17,7 +18,7 @@ import (
 )
 
 // A proxy damages the second call with an Idempotency-Key. The server's BadRequest says nothing about
-// the first call, which was applied. kvclient recognises these refusals by their texts.
+// the first call, which was applied. The field Damaged says so.
 func TestSystemDamagedCallDoesNotDenyAnEarlierOne(t *testing.T) {
 	t.Parallel()
 	l := newLone(t, defaultTimeouts)
@@ -31,13 +32,16 @@ func TestSystemDamagedCallDoesNotDenyAnEarlierOne(t *testing.T) {
 		"body cut off":    func(r string) string { return r[:len(r)-1] },
 		"headers cut off": func(r string) string { return r[:30] },
 		"two lengths":     func(r string) string { return strings.Replace(r, "\r\n", "\r\nTransfer-Encoding: chunked\r\n", 1) },
+		"an origin":       func(r string) string { return strings.Replace(r, "\r\n", "\r\nOrigin: http://proxy.example\r\n", 1) },
 		"another host":    func(r string) string { return strings.Replace(r, "localhost", "proxy.example", 1) },
 	} {
 		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
-			if err := relay(w, address, damage(rawPost(r.URL.Path, string(body)))); err != nil {
-				t.Error(name, err)
-			}
+			answer := httptest.NewRecorder()
+			assert.NoError(t, relay(answer, address, damage(rawPost(r.URL.Path, string(body)))), name)
+			assert.Contains(t, answer.Body.String(), `"Damaged":true`, name)
+			w.WriteHeader(answer.Code)
+			_, _ = answer.Body.WriteTo(w)
 		}))
 		kv := kvclient.New([]string{proxy.URL})
 		_, err := kv.Add(t.Context(), "paid", 10, order)
@@ -46,6 +50,11 @@ func TestSystemDamagedCallDoesNotDenyAnEarlierOne(t *testing.T) {
 		require.ErrorContains(t, err, string(api.StatusBadRequest), name)
 		require.ErrorAs(t, err, new(*kvclient.UnknownError), name)
 	}
+
+	whole := httptest.NewRecorder()
+	require.NoError(t, relay(whole, address, rawPost(api.PathAdd, `{"Key":"paid"`)))
+	require.Equal(t, http.StatusBadRequest, whole.Code)
+	require.NotContains(t, whole.Body.String(), "Damaged", "the whole request has arrived, and its JSON is wrong")
 }
 
 // relay sends these bytes to a server, closes the sending side, and passes the answer on.
