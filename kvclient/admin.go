@@ -114,7 +114,7 @@ func (c *KVClient) SaveSnapshot(ctx context.Context, serviceAddr string, level a
 	query := "?consistency=" + url.QueryEscape(string(level))
 	err = c.download(ctx, normalEndpoint(c.scheme, serviceAddr), api.PathAdminSnapshot+query, w)
 	if err != nil && ctx.Err() != nil {
-		err = &GaveUpError{Cause: context.Cause(ctx)}
+		err = &GaveUpError{Cause: c.causeOf(ctx)}
 	}
 	if err != nil {
 		return fmt.Errorf("kvclient: snapshot: %w", err)

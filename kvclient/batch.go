@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/go-json-experiment/json/jsontext"
-
 	"raftkv/api"
 	"raftkv/kvclient/retry"
 )
@@ -36,6 +34,7 @@ func (c *KVClient) Batch(ctx context.Context, writes []Write) []BatchResult {
 		return results
 	}
 	defer done()
+	c.beginWrite()
 	for from := 0; from < len(writes); {
 		from += c.batchOnce(ctx, writes[from:], results[from:])
 	}
@@ -53,7 +52,7 @@ func (c *KVClient) batchOnce(ctx context.Context, writes []Write, results []Batc
 	s, err := c.currentSession(ctx)
 	var ids []Identity
 	if err == nil {
-		ids, err = s.open(ctx, fitting(len(writes), func(i int) Write { return writes[i] }))
+		ids, err = c.open(ctx, s, fitting(len(writes), func(i int) Write { return writes[i] }))
 	}
 	if err != nil {
 		for i, w := range writes {
@@ -61,14 +60,18 @@ func (c *KVClient) batchOnce(ctx context.Context, writes []Write, results []Batc
 		}
 		return len(writes)
 	}
-	c.writeTogether(ctx, ids, writes[:len(ids)], results)
-	for i, id := range ids {
-		s.noteEnd(results[i].Err)
-		s.settle(id.RequestID)
-		if mustSendAnew(results[i].Err) { // as in write
+	verdicts := c.writeTogether(ctx, ids, writes[:len(ids)])
+	s.mu.Lock()
+	for i, v := range verdicts {
+		s.end(ids[i], writes[i], v.outcome)
+	}
+	s.mu.Unlock()
+	for i, v := range verdicts {
+		if v.mustSendAnew() { // as in writeInSession
 			c.forget(s)
-			results[i].WriteResult, _, results[i].Err = c.writeQueued(ctx, writes[i])
+			v, _ = c.writeQueued(ctx, writes[i].clone())
 		}
+		results[i] = BatchResult{v.result, v.err}
 	}
 	return len(ids)
 }
@@ -125,38 +128,39 @@ func batchOperation(writes []operation) operation {
 
 // writeTogether sends writes in one request. If the answer to a write is not final, or the
 // server refuses the whole batch, the write is sent again alone, under the same identity.
-func (c *KVClient) writeTogether(ctx context.Context, ids []Identity, writes []Write, results []BatchResult) {
+func (c *KVClient) writeTogether(ctx context.Context, ids []Identity, writes []Write) []verdict {
 	var known retry.Known
 	if len(writes) == 1 {
-		results[0].WriteResult, results[0].Err = c.writeAlone(ctx, ids[0], writes[0], &known)
-		return
+		return []verdict{c.writeAlone(ctx, ids[0], writes[0], &known)}
 	}
 	operations := make([]operation, len(writes))
 	for i, w := range writes {
 		operations[i], _ = w.operation(ids[i]) // there is no error, see mustGoAlone
 	}
-	var parts []jsontext.Value
-	if answer, err := c.call(ctx, batchOperation(operations), &known); err == nil {
-		parts = answer.(*api.BatchResponse).Results
-	}
+	answer, err := c.call(ctx, batchOperation(operations), &known)
+	verdicts := make([]verdict, len(writes))
 	for i, w := range writes {
 		one := known.Operation()
-		if i < len(parts) {
-			a := operationResult(operations[i], parts[i])
+		if err == nil {
+			a := operationResult(operations[i], answer.(*api.BatchResponse), i)
 			one.Add(a.outcome)
 			if a.final() {
-				results[i].WriteResult, results[i].Err = w.conclude(ids[i], a.answer, a.err, &one)
+				verdicts[i] = w.conclude(ids[i], a.answer, a.err, &one)
 				continue
 			}
 		}
-		results[i].WriteResult, results[i].Err = c.writeAlone(ctx, ids[i], w, &one)
+		verdicts[i] = c.writeAlone(ctx, ids[i], w, &one)
 	}
+	return verdicts
 }
 
 // operationResult reads the answer to one write of a batch like that of a single request.
-func operationResult(op operation, data []byte) attempt {
+func operationResult(op operation, batch *api.BatchResponse, i int) attempt {
+	if i >= len(batch.Results) {
+		return attempt{outcome: api.OutcomeUnknown, err: fmt.Errorf("the answer has no result for operation %d", i)}
+	}
 	answer := op.answer()
-	err := api.DecodeResponse(data, answer)
+	err := api.DecodeResponse(batch.Results[i], answer)
 	if err == nil {
 		err = contradiction(api.HTTPStatus(answer.Head().RespStatus), answer)
 	}

@@ -30,7 +30,7 @@ func TestRefusalOfAWriteWithAKey(t *testing.T) {
 		require.Equal(t, api.OutcomeNotApplied, refusal.outcome, status)
 
 		for _, key := range []string{"", "order-1"} {
-			_, err := Write{Op: OpPut, Key: "k", IdempotencyKey: key}.conclude(Identity{}, nil, refusal.err, new(retry.Known))
+			err := Write{Op: OpPut, Key: "k", IdempotencyKey: key}.conclude(Identity{}, refusal.answer, refusal.err, new(retry.Known)).err
 			_, got := errors.AsType[*UnknownError](err)
 			require.Equal(t, unknown && key != "", got, "%s with key %q", status, key)
 			require.ErrorIs(t, err, refusal.err)
@@ -56,4 +56,23 @@ func TestRepetitionThatIsNotSent(t *testing.T) {
 	requireUnknown(ended, context.Canceled)
 	require.NoError(t, c.Close())
 	requireUnknown(t.Context(), ErrClosed)
+}
+
+func TestDamagedRequestSaysNothingAboutEarlierCalls(t *testing.T) {
+	for _, refusal := range []api.ErrorResponse{
+		{Damaged: true, Error: "any text"},
+		{Error: "the body was cut off, or it came too slowly"}, // of an older server
+		{Error: "the server cannot read the request, or it came too slowly"},
+	} {
+		refusal.RespStatus, refusal.Outcome = api.StatusBadRequest, api.OutcomeNotApplied
+		c, _ := serve(t, func(w http.ResponseWriter, _ *http.Request) { writeAnswer(w, &refusal) })
+		key := WithIdempotencyKey("order-1")
+		for _, err := range []error{
+			errOf(c.Append(t.Context(), "k", "v", key)),
+			errOf(c.CAS(t.Context(), "k", "v", "w", key)),
+			errOf(c.Txn(t.Context(), []Write{{Op: OpPut, Key: "k"}}, key)),
+		} {
+			require.ErrorAs(t, err, new(*UnknownError), refusal.Error)
+		}
+	}
 }

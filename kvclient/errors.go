@@ -50,12 +50,14 @@ func (e *TxnError) Unwrap() error { return e.Err }
 //
 // Do not repeat the write as a new one: it could be applied twice. To learn how it ended, call
 // [KVClient.Resume] with its Identity and Write before any goroutine begins another write on this
-// client. errors.Is finds context.DeadlineExceeded or context.Canceled if the context ended the call.
+// client. If the context ended the call, errors.Is finds its cause, such as context.DeadlineExceeded.
 //
 // The unknown write cannot overwrite a later one. Once a write that began on the same client after
 // this error was returned has succeeded, the unknown write has either been applied before it, or never
 // will be. You can then read the key to see which. To keep this order, new writes wait until all
-// writes that are older than the unknown one have ended.
+// writes that are older than the unknown one have ended, and for a Resume of it that is in progress.
+// If a write that was already waiting cannot go on otherwise, the client sends the unknown write again
+// by itself, and keeps the result for Resume.
 //
 // This order holds only between writes of the client's session. If either write has an Idempotency-Key
 // or no identity, there is no order. With [KVClient.Send] it holds if the later write has the same
@@ -133,26 +135,27 @@ func badRequest(text string) error {
 // enough: it is missing both for an absent key and in the answers of older servers.
 var presentVersion = regexp.MustCompile(`the key has version (\d+),`)
 
+// versionIn returns the version that the key had, if the refusal is that of an IfVersion.
+func versionIn(refusal api.ErrorResponse) (version uint64, ok bool) {
+	m := presentVersion.FindStringSubmatch(refusal.Error)
+	if m == nil || refusal.RespStatus != api.StatusConditionFailed {
+		return 0, false
+	}
+	version, err := strconv.ParseUint(m[1], 10, 64)
+	return version, err == nil
+}
+
 // errorOf returns the error for an answer without a result.
 func errorOf(answer api.Response) error {
 	head := answer.Head()
 	var err error = newStatusError(head)
-	if m := presentVersion.FindStringSubmatch(head.Error); m != nil && head.RespStatus == api.StatusConditionFailed {
-		if version, bad := strconv.ParseUint(m[1], 10, 64); bad == nil {
-			err = &VersionError{Version: version, Err: err}
-		}
+	if version, ok := versionIn(head); ok {
+		err = &VersionError{Version: version, Err: err}
 	}
 	if txn, ok := answer.(*api.TxnResponse); ok && txn.Failed != nil {
 		err = &TxnError{Failed: *txn.Failed, Err: err}
 	}
 	return err
-}
-
-// isRecorded reports whether a refusal comes from the execution of a write. The store records such a
-// refusal under the write's identity.
-func isRecorded(err error) bool {
-	_, inTxn := errors.AsType[*TxnError](err)
-	return inTxn || errors.Is(err, ErrConditionFailed)
 }
 
 // GaveUpError means that the context of a call ended, or the client was closed. errors.Is finds

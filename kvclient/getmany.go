@@ -46,8 +46,8 @@ func (c *KVClient) GetMany(ctx context.Context, keys ...string) ([]GetResult, er
 		return nil, fmt.Errorf("kvclient: get: the answer has %d results for %d keys", len(parts), len(keys))
 	}
 	results := make([]GetResult, len(keys))
-	for i, part := range parts {
-		a := operationResult(gets[i], part)
+	for i := range parts {
+		a := operationResult(gets[i], answer.(*api.BatchResponse), i)
 		if a.answer != nil && a.answer.Head().RespStatus == api.StatusBusy {
 			// The values have reached the size limit of a batch's answer. A second batch could read the
 			// remaining keys, but not from the same state.

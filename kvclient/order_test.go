@@ -158,6 +158,7 @@ func TestResumeDoesNotWaitForOlderWrites(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, "old", f.value("k"))
 
+		sleep(t.Context(), time.Second) // the older write ends, so the next one acknowledges both
 		require.NoError(t, waysToPut["Put"](t.Context(), c, "new"))
 		_, err = c.Resume(t.Context(), unknown.Identity(), unknown.Write)
 		require.ErrorAs(t, err, new(*UnknownError), "after a later write the store has forgotten the result")

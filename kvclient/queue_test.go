@@ -243,6 +243,7 @@ func TestGivingUpInABatch(t *testing.T) {
 		s.letGo(s.serves)
 		require.NoError(t, stays[0].err)
 		require.Equal(t, "0;1;2;", s.value("k"))
+		c.beginWrite() // until then, unknown writes keep their numbers
 		require.Zero(t, c.session.numbers.Open())
 
 		resumed := &ending{}
@@ -281,6 +282,7 @@ func TestGivingUpBetweenAttempts(t *testing.T) {
 				require.NoError(t, stays[0].err)
 				require.NoError(t, stays[1].err)
 				require.Equal(t, "0;1;2;3;4;", s.value("k"))
+				c.beginWrite()
 				require.Zero(t, c.session.numbers.Open())
 			})
 		})
@@ -293,18 +295,19 @@ func TestGivingUpWhileTheAnswerIsRead(t *testing.T) {
 	withGate(t, func(t *testing.T, gate *gate, c *KVClient) {
 		s := c.session
 		ps := queued(s, Write{Op: OpAppend, Key: "k", Value: "a"}, Write{Op: OpAppend, Key: "k", Value: "b"})
-		b, _ := s.takeBatch(t.Context(), func() {})
+		b, _ := c.takeBatch(t.Context(), s, func() {})
 		sent, _ := s.beginAttempt(b)
 		a := gate.fakeCluster.try(together(sent))
 		s.endAttempt(b, a)
 		require.NoError(t, c.await(ctxThatIsOver(t), s, ps[1]))
-		_, err := ps[1].write.conclude(ps[1].id, ps[1].result.answer, ps[1].result.err, &ps[1].known)
+		err := ps[1].verdict.err
 		var unknown *UnknownError
 		require.ErrorAs(t, err, &unknown)
 		s.deliver(b, sent, a.answer, a.err)
 		require.NoError(t, c.await(t.Context(), s, ps[0]))
-		require.NoError(t, ps[0].result.err)
+		require.NoError(t, ps[0].verdict.err)
 		require.Equal(t, "ab", gate.value("k"))
+		c.beginWrite()
 		require.Zero(t, s.numbers.Open())
 	})
 }
@@ -326,9 +329,9 @@ func TestGivingUpBeforeTheFirstAttempt(t *testing.T) {
 		s := c.session
 		p := queued(s, Write{Op: OpPut, Key: "k"})[0]
 		ctx, cancel := context.WithCancel(t.Context())
-		b, _ := s.takeBatch(ctx, cancel)
+		b, _ := c.takeBatch(ctx, s, cancel)
 		require.NoError(t, c.await(ctxThatIsOver(t), s, p))
-		_, err := p.write.conclude(p.id, p.result.answer, p.result.err, &p.known)
+		err := p.verdict.err
 		require.ErrorIs(t, err, context.Canceled)
 		requireNotUnknown(t, err)
 		require.Error(t, ctx.Err())
@@ -585,6 +588,7 @@ func TestQueuedWritesEndAsReported(t *testing.T) {
 			}
 			running.Wait()
 			synctest.Wait()
+			c.beginWrite()
 			require.Zero(t, c.session.numbers.Open())
 			require.True(t, c.session.queue.Add(&pendingWrite{}), "a batch is in progress")
 			require.NoError(t, c.Close())

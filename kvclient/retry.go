@@ -10,7 +10,8 @@ import (
 )
 
 // call sends an operation until an answer is final, or ctx ends. It adds the outcome of
-// each attempt to known. The answer is nil exactly if there is an error.
+// each attempt to known. A refusal is returned both as answer and as error. If ctx ends first, the
+// answer is nil.
 func (c *KVClient) call(ctx context.Context, op operation, known *retry.Known) (api.Response, error) {
 	return c.retry(ctx, op.once, func(ctx context.Context, endpoint string) attempt {
 		a := c.send(ctx, endpoint, op)
@@ -47,7 +48,7 @@ func (c *KVClient) follow(
 	var last error
 	for {
 		if ctx.Err() != nil {
-			return nil, &GaveUpError{context.Cause(ctx), last}
+			return nil, &GaveUpError{c.causeOf(ctx), last}
 		}
 		server, wait, success := c.next(&call)
 		if server == "" {
@@ -58,10 +59,7 @@ func (c *KVClient) follow(
 		a := try(attemptCtx, server)
 		cancel()
 		if c.answered(&call, server, a) {
-			if a.err != nil {
-				return nil, a.err
-			}
-			return a.answer, nil
+			return a.answer, a.err
 		}
 		last = a.err
 	}

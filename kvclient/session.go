@@ -2,7 +2,6 @@ package kvclient
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"sync"
@@ -18,75 +17,50 @@ type session struct {
 
 	mu      sync.Mutex
 	numbers retry.Numbers
-	settled chan struct{} // closed when the next number is settled; nil if no call waits for it
+	unknown map[uint64]*unknownWrite // by RequestID; see resume.go
+	changed chan struct{}            // see nextChange; nil if no call waits for it
 	queue   retry.Queue[*pendingWrite]
 }
 
 // open returns up to n new identities and at least one. It waits while package retry allocates no
 // number. It does not wait for all n: two batches with half of the window each would wait
 // for each other.
-func (s *session) open(ctx context.Context, n int) (ids []Identity, err error) {
-	for {
-		s.mu.Lock()
-		for len(ids) < n {
-			id, ok := s.next()
-			if !ok {
-				break
-			}
-			ids = append(ids, id)
-		}
-		if len(ids) > 0 {
-			s.mu.Unlock()
-			return ids, nil
-		}
-		settled := s.nextSettled()
-		s.mu.Unlock()
-		select {
-		case <-settled:
-		case <-ctx.Done():
-			return nil, fmt.Errorf("waiting for earlier writes: %w", context.Cause(ctx))
-		}
-	}
-}
-
-// next returns a new identity; ok is false if an older write must end first. The caller holds
-// the lock.
-func (s *session) next() (id Identity, ok bool) {
-	requestID, ok := s.numbers.Next()
-	return Identity{ClientID: s.clientID, RequestID: requestID, AckedThrough: s.numbers.AckedThrough()}, ok
-}
-
-// settle notes that the write with this number has ended for its caller.
-func (s *session) settle(requestID uint64) {
+func (c *KVClient) open(ctx context.Context, s *session, n int) ([]Identity, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.settleLocked(requestID)
+	for s.numbers.Room() == 0 {
+		if ctx.Err() != nil {
+			return nil, fmt.Errorf("waiting for earlier writes: %w", c.causeOf(ctx))
+		}
+		c.awaitRoom(ctx, s)
+	}
+	ids := make([]Identity, min(n, s.numbers.Room()))
+	for i := range ids {
+		ids[i] = s.next()
+	}
+	return ids, nil
 }
 
-func (s *session) settleLocked(requestID uint64) {
-	s.numbers.Settle(requestID)
-	if s.settled != nil {
-		close(s.settled)
-		s.settled = nil
+// next returns a new identity. The caller holds the lock, and has checked that there is room.
+func (s *session) next() Identity {
+	requestID, _ := s.numbers.Next()
+	return Identity{ClientID: s.clientID, RequestID: requestID, AckedThrough: s.numbers.AckedThrough()}
+}
+
+// wake wakes the writes that wait for a number. The caller holds the lock.
+func (s *session) wake() {
+	if s.changed != nil {
+		close(s.changed)
+		s.changed = nil
 	}
 }
 
-// nextSettled returns a channel that is closed when the next number is settled. The
-// caller holds the lock.
-func (s *session) nextSettled() <-chan struct{} {
-	if s.settled == nil {
-		s.settled = make(chan struct{})
+// nextChange returns a channel that the next call of wake closes. The caller holds the lock.
+func (s *session) nextChange() <-chan struct{} {
+	if s.changed == nil {
+		s.changed = make(chan struct{})
 	}
-	return s.settled
-}
-
-// noteEnd notes the error with which a write has ended.
-func (s *session) noteEnd(err error) {
-	if unknown, ok := errors.AsType[*UnknownError](err); ok {
-		s.mu.Lock()
-		s.numbers.Abandon(unknown.RequestID)
-		s.mu.Unlock()
-	}
+	return s.changed
 }
 
 // currentSession returns the session of this client's writes. The first write registers
@@ -101,7 +75,7 @@ func (c *KVClient) currentSession(ctx context.Context) (*session, error) {
 	case c.registering <- struct{}{}:
 		defer func() { <-c.registering }()
 	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+		return nil, c.causeOf(ctx)
 	}
 	if s := c.knownSession(); s != nil {
 		return s, nil
@@ -110,7 +84,7 @@ func (c *KVClient) currentSession(ctx context.Context) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &session{clientID: id}
+	s := &session{clientID: id, unknown: map[uint64]*unknownWrite{}}
 	c.mu.Lock()
 	c.session = s
 	c.mu.Unlock()

@@ -101,7 +101,7 @@ func (f *serveFlags) askCluster(ctx context.Context, client *kvclient.KVClient, 
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	unreachable := func(err error) error {
-		return &notYet{fmt.Sprintf("cannot reach the cluster at %s (%s)", f.join, innermost(err)), "use the HTTP address of a running server"}
+		return &notYet{fmt.Sprintf("cannot reach the cluster at %s (%s)", f.join, shortly(err)), "use the HTTP address of a running server"}
 	}
 	status, err := client.Status(ctx, address)
 	if err != nil {

@@ -136,6 +136,9 @@ func shortly(err error) string {
 	if err == nil {
 		return ""
 	}
+	if gaveUp, ok := errors.AsType[*kvclient.GaveUpError](err); ok && gaveUp.Last != nil {
+		err = gaveUp.Last
+	}
 	return oneLine(innermost(err).Error())
 }
 

@@ -95,6 +95,12 @@ func (s *Servers) inOrder() []string {
 	})
 }
 
+// Silent reports whether the last attempt at this server has ended without an answer.
+func (s *Servers) Silent(server string) bool {
+	_, failed := s.unreachable[server]
+	return failed
+}
+
 func (s *Servers) isUnreachable(now time.Duration, server string) bool {
 	since, failed := s.unreachable[server]
 	return failed && now-since < unreachableFor

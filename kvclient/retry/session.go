@@ -2,6 +2,7 @@ package retry
 
 import (
 	"fmt"
+	"slices"
 
 	"raftkv/api"
 )
@@ -24,8 +25,8 @@ type Numbers struct {
 	// Invariant: ackedThrough+1 is not among them.
 	settled map[uint64]bool
 
-	unknown   bool   // a write has ended with an unknown outcome
-	abandoned uint64 // the highest number of such a write; see Abandon
+	unknown   bool     // a write has ended with an unknown outcome
+	abandoned []uint64 // the numbers of such writes that are neither acknowledged nor resolved; see Abandon
 }
 
 // Next returns a new number. ok is false if the window is full, or if an abandoned write cannot be
@@ -40,7 +41,7 @@ func (n *Numbers) Next() (requestID uint64, ok bool) {
 
 // Room returns how many numbers Next can return before one must be settled.
 func (n *Numbers) Room() int {
-	if n.ackedThrough < n.abandoned {
+	if len(n.abandoned) > 0 {
 		return 0
 	}
 	return int(n.ackedThrough + Window - n.last)
@@ -67,10 +68,11 @@ func (n *Numbers) Settle(requestID uint64) {
 		n.ackedThrough++
 		delete(n.settled, n.ackedThrough)
 	}
+	n.abandoned = slices.DeleteFunc(n.abandoned, func(id uint64) bool { return id <= n.ackedThrough })
 }
 
 // Abandon notes that the write with this number has ended with an unknown outcome. Call it in
-// addition to Settle, and before the write's caller gets the error.
+// addition to Settle, and before a write that begins later gets its number.
 //
 // A copy of that write can still be in the network, and it must not overwrite a later write. So every
 // later write must carry an AckedThrough of at least requestID, which makes the server refuse the
@@ -82,7 +84,16 @@ func (n *Numbers) Settle(requestID uint64) {
 //
 // If no older write is open, nothing waits.
 func (n *Numbers) Abandon(requestID uint64) {
-	n.unknown, n.abandoned = true, max(n.abandoned, requestID)
+	n.unknown = true
+	if requestID > n.ackedThrough && !slices.Contains(n.abandoned, requestID) {
+		n.abandoned = append(n.abandoned, requestID)
+	}
+}
+
+// Resolve notes that the store has recorded a result for an abandoned write. No copy of the write can
+// be applied after that, so new writes need not wait until they can acknowledge it.
+func (n *Numbers) Resolve(requestID uint64) {
+	n.abandoned = slices.DeleteFunc(n.abandoned, func(id uint64) bool { return id == requestID })
 }
 
 // CanClose reports whether the client can close the session. If a write has ended with an unknown

@@ -1,0 +1,145 @@
+package kvclient
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/api"
+)
+
+// muted is a cluster that applies all writes. Until speaks is set, it does not answer writes of the key
+// "mute". It answers a write of the key "slow" after half a second.
+type muted struct {
+	*fakeCluster
+	client *KVClient
+	speaks atomic.Bool
+}
+
+func withMuted(t *testing.T, test func(*testing.T, *muted)) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &muted{fakeCluster: newFakeCluster()}
+		m.client = scripted(t, func(ctx context.Context, _ string, op operation) attempt {
+			a := m.try(op)
+			if strings.Contains(string(op.body), "mute") && !m.speaks.Load() {
+				<-ctx.Done()
+				return lost()
+			}
+			if strings.Contains(string(op.body), "slow") {
+				sleep(ctx, 500*time.Millisecond)
+			}
+			return a
+		})
+		test(t, m)
+	})
+}
+
+// inBackground begins a call, and returns when the call waits.
+func inBackground(call func() error) <-chan error {
+	ended := make(chan error, 1)
+	go func() { ended <- call() }()
+	synctest.Wait()
+	return ended
+}
+
+func (m *muted) append(ctx context.Context, key string) <-chan error {
+	return inBackground(func() error { return errOf(m.client.Append(ctx, key, "x")) })
+}
+
+func (m *muted) resume(t *testing.T, err error) <-chan error {
+	var unknown *UnknownError
+	require.ErrorAs(t, err, &unknown)
+	return inBackground(func() error { return errOf(m.client.Resume(t.Context(), unknown.Identity(), unknown.Write)) })
+}
+
+func TestQueuedWriteDoesNotAcknowledgeAnUnknownOne(t *testing.T) {
+	withMuted(t, func(t *testing.T, m *muted) {
+		unknown := m.append(within(t, time.Millisecond), "mute")
+		require.NoError(t, <-m.append(t.Context(), "queued"))
+		require.Equal(t, 2, m.count(api.PathAppend), "the client had no need to send the unknown write again")
+		m.speaks.Store(true)
+		require.NoError(t, <-m.resume(t, <-unknown))
+		require.Equal(t, "x", m.value("mute"))
+	})
+}
+
+// Write 3 must acknowledge write 2, and so also write 1, whose caller resumes it much later.
+func TestResumeBesideAHeldBackWrite(t *testing.T) {
+	for name, put := range map[string]func(context.Context, *KVClient, string) error{"Put": waysToPut["Put"], "Batch": waysToPut["Batch"]} {
+		withMuted(t, func(t *testing.T, m *muted) {
+			first := m.append(within(t, 500*time.Millisecond), "mute")
+			second := <-m.append(within(t, 100*time.Millisecond), "mute 2")
+			m.speaks.Store(true)
+			require.NoError(t, put(t.Context(), m.client, "third"), name)
+			sleep(t.Context(), time.Hour)
+			require.NoError(t, <-m.resume(t, <-first), name)
+			require.Equal(t, "x", m.value("mute"), name)
+			require.ErrorContains(t, <-m.resume(t, second), "StaleRequest", name)
+		})
+	}
+}
+
+func TestClientResumesOnlyWhileAWriteWaits(t *testing.T) {
+	withMuted(t, func(t *testing.T, m *muted) {
+		first := m.append(within(t, 500*time.Millisecond), "mute")
+		<-m.append(within(t, 100*time.Millisecond), "mute 2")
+		require.ErrorContains(t, <-m.append(within(t, time.Second), "held"), "not sent")
+		sent := m.count(api.PathAppend)
+		sleep(t.Context(), time.Hour)
+		require.Equal(t, sent, m.count(api.PathAppend))
+		m.speaks.Store(true)
+		require.NoError(t, <-m.resume(t, <-first))
+	})
+}
+
+func TestNewWriteWaitsForAResumeInProgress(t *testing.T) {
+	withMuted(t, func(t *testing.T, m *muted) {
+		resumed := m.resume(t, <-m.append(within(t, time.Millisecond), "mute"))
+		m.speaks.Store(true)
+		require.NoError(t, <-m.append(t.Context(), "new"))
+		require.NoError(t, <-resumed)
+	})
+}
+
+func TestResolvedWriteDelaysNobody(t *testing.T) {
+	withMuted(t, func(t *testing.T, m *muted) {
+		slow := m.append(t.Context(), "slow")
+		unknown := <-m.append(within(t, 100*time.Millisecond), "mute")
+		held := m.append(t.Context(), "held")
+		require.Empty(t, held)
+		m.speaks.Store(true)
+		require.NoError(t, <-m.resume(t, unknown))
+		require.NoError(t, <-held)
+		require.Empty(t, slow, "the older write is still open")
+	})
+}
+
+// The cluster has accepted a batch, but the client cannot read the results. A refusal of the retry says
+// nothing about the batch.
+func TestUnreadableResultInABatchIsUnknown(t *testing.T) {
+	for _, way := range []string{"Batch", "Put whose batch is split"} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFakeCluster()
+			c := scripted(t, func(ctx context.Context, _ string, op operation) attempt {
+				sleep(ctx, time.Millisecond)
+				if f.count(api.PathBatch) > 0 {
+					return refuse(api.StatusNotLeader)
+				}
+				a := f.try(op)
+				if batch, ok := a.answer.(*api.BatchResponse); ok {
+					batch.Results = nil
+				}
+				return a
+			})
+			require.NoError(t, errOf(c.Put(t.Context(), "opens the session", "")))
+			synctest.Wait()
+			require.ErrorAs(t, waysToPut[way](within(t, time.Second), c, "v"), new(*UnknownError), way)
+			require.Equal(t, "v", f.value("k"), way)
+		})
+	}
+}
