@@ -106,6 +106,28 @@ func TestNewWriteWaitsForAResumeInProgress(t *testing.T) {
 	})
 }
 
+func TestWaitingLockDoesNotAcknowledgeAnUnknownWrite(t *testing.T) {
+	withMuted(t, func(t *testing.T, m *muted) {
+		free, send := make(chan struct{}), m.client.send
+		m.client.send = func(ctx context.Context, endpoint string, op operation) attempt {
+			switch {
+			case op.path == api.PathWatch:
+				<-free
+				return watched("absent")
+			case op.path == api.PathPut && !m.speaks.Load():
+				return refuse(api.StatusConditionFailed)
+			}
+			return send(ctx, endpoint, op)
+		}
+		locked := inBackground(func() error { return errOf(m.client.Lock(t.Context(), "lock", "", time.Minute)) })
+		unknown := <-m.append(within(t, time.Millisecond), "mute")
+		m.speaks.Store(true)
+		close(free)
+		require.NoError(t, <-locked)
+		require.NoError(t, <-m.resume(t, unknown))
+	})
+}
+
 func TestResolvedWriteDelaysNobody(t *testing.T) {
 	withMuted(t, func(t *testing.T, m *muted) {
 		slow := m.append(t.Context(), "slow")
