@@ -11,6 +11,7 @@
 //	snapshots.go reads.go members.go   what parts 6, 7 and 8 add
 //	lessons.go    the lessons; lessons_later.go has those on parts 6 to 8
 //	checks.go     what lessons ask about a run
+//	inside.go     the fields and the prints of a student's servers
 //	play.go       the same game in a terminal
 //
 // Package viewer brings the frames to a browser.
@@ -37,12 +38,17 @@ type Run struct {
 	FromZero bool         `json:",omitzero"` // the reader counts servers from 0, so server 1 is shown as S0
 	About    string       `json:",omitzero"` // what a recorded run is
 	Error    string       `json:",omitzero"` // why there are no frames
+
+	Insides map[int][]Inside `json:",omitzero"` // by frame, for the steps of a student's server
 }
 
 // Follow runs a link.
-func Follow(text string) (run Run) {
+func Follow(text string) Run { return follow(text, nil) }
+
+func follow(text string, in *inspector) (run Run) {
 	l, err := parseLink(text)
 	if err == nil {
+		l.inspector = in
 		run.Frames, err = l.run()
 	}
 	if err != nil {
@@ -67,6 +73,8 @@ type link struct {
 	servers int
 	lesson  *Lesson // can be nil
 	orders  []order
+
+	inspector *inspector // nil unless a student's code runs
 }
 
 type order struct {

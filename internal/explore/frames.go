@@ -33,7 +33,12 @@ type explorer struct {
 // run returns the frames of a link: the first one is the start, and each event and each order adds
 // one.
 func (l link) run() ([]page.Frame, error) {
-	e := &explorer{game: newGame(l.part, l.seed, l.servers), story: page.NewStory(l.servers), messages: map[int]page.Message{}, memories: map[int]memory{}}
+	g := &game{part: l.part, seed: l.seed, servers: l.servers, referee: referee{}}
+	if l.inspector != nil {
+		g.referee = l.inspector
+	}
+	g.restart()
+	e := &explorer{game: g, story: page.NewStory(l.servers), messages: map[int]page.Message{}, memories: map[int]memory{}}
 	if e.broken != "" {
 		return nil, errors.New(e.broken)
 	}
@@ -129,6 +134,9 @@ func (e *explorer) event() bool {
 func (e *explorer) frame(line *page.Line) {
 	e.frames = append(e.frames, page.Frame{World: e.world, Line: line})
 	e.world.Messages = nil
+	if in, ok := e.referee.(*inspector); ok {
+		in.frame = len(e.frames)
+	}
 }
 
 func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
@@ -247,7 +255,7 @@ func (e *explorer) message(w rafttest.Waiting) page.Message {
 		return page.Message{ID: w.Number, From: w.From, To: -w.To, Kind: w.Kind, Sent: now, Text: said}
 	}
 	m := page.Say(raft.Message{From: raft.ServerID(w.From), To: raft.ServerID(w.To), Body: PaperBody(w.Body)})
-	m.ID, m.Sent = w.Number, now
+	m.ID, m.Sent, m.Fields = w.Number, now, rafttest.Describe(w.Body)
 	return m
 }
 

@@ -84,6 +84,7 @@ type game struct {
 	part    part
 	seed    uint64
 	servers int
+	referee rafttest.TB
 
 	c       *rafttest.Cluster
 	kv      *rafttest.KV // nil before part 4
@@ -120,7 +121,7 @@ func (referee) Fatalf(format string, args ...any) {
 }
 
 func newGame(p part, seed uint64, servers int) *game {
-	g := &game{part: p, seed: seed, servers: servers}
+	g := &game{part: p, seed: seed, servers: servers, referee: referee{}}
 	g.restart()
 	g.said = `an empty line is the next event; "help" lists all`
 	return g
@@ -130,7 +131,7 @@ func (g *game) restart() {
 	defer g.noteBrokenRule()
 	g.clients, g.lines, g.said, g.broken = nil, nil, "", ""
 	g.snapshots, g.configurations = map[int]int{}, map[entryID]string{}
-	g.c, g.kv = g.part.start(referee{}, g.seed, g.servers)
+	g.c, g.kv = g.part.start(g.referee, g.seed, g.servers)
 }
 
 // noteBrokenRule ends the panic of the referee. The caller must defer it.

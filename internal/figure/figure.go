@@ -9,6 +9,7 @@
 //
 //	figure.go  the selection, and the fields of a link that set it
 //	rows.go    what happens in a frame
+//	rails.go   where the line of a message runs
 //	svg.go     the drawing
 package figure
 

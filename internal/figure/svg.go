@@ -32,7 +32,7 @@ text{fill:var(--ink);text-anchor:middle}path{fill:none;stroke:var(--c);stroke-wi
 .sheet{fill:var(--paper);stroke:var(--line)}.name{font-weight:700;font-size:14px}.soft{fill:var(--soft);font-size:12px}.left{text-anchor:start}
 .lane{stroke-width:2;opacity:.45}.leader{stroke-width:8}.candidate,.precandidate{stroke-width:5;stroke-dasharray:5 3}
 .down,.starting{stroke:var(--soft);stroke-dasharray:2 5}.rule{stroke:var(--line)}.lost{stroke:var(--bad);stroke-width:2.5}
-.tip{fill:var(--c);stroke:none}.says{paint-order:stroke;stroke:var(--paper);stroke-width:6px;stroke-linejoin:round}
+.tip,.sent{fill:var(--c);stroke:none}.says{paint-order:stroke;stroke:var(--paper);stroke-width:6px;stroke-linejoin:round}
 .box{fill:var(--paper);stroke:var(--c);stroke-width:1.5}.in{fill:var(--c);font-weight:600}
 .sure .box{fill:var(--c)}.sure text{fill:var(--paper)}.small{font-size:10.5px;font-weight:400}.gone .box{stroke-dasharray:2 3}.again{text-decoration:line-through}
 </style>
@@ -42,6 +42,8 @@ text{fill:var(--ink);text-anchor:middle}path{fill:none;stroke:var(--c);stroke-wi
 type drawing struct {
 	strings.Builder
 	lines    strings.Builder // the arrows of the messages, which are drawn behind the text
+	boxes    strings.Builder // of the notes, which are drawn behind the arrows
+	rails    rails
 	width, y int
 	columns  []int // from left to right: a server's ID, or a negative number for a client
 }
@@ -116,16 +118,19 @@ func (s *selection) svg(rows []Row) []byte {
 	// So the rows go into a separate drawing, which is added after the lanes.
 	above := &drawing{width: d.width, y: d.y, columns: d.columns}
 	top, heights := d.y, map[int]int{} // heights has the y coordinate of each frame's last row
-	for _, r := range rows {
+	above.rails = d.railsOf(rows)
+	ends := []int{top} // ends[i+1] is the y coordinate below row i
+	for i, r := range rows {
 		if r.Message != nil {
-			heights[r.Frame] = above.arrow(*r.Message, s.leftAt(r, heights, top))
+			above.arrow(i, *r.Message, ends[above.rails[i].after+1], r.SentIn < s.first)
 		} else {
-			heights[r.Frame] = above.note(r, s.server(r.Frame, r.Column))
+			above.note(i, r, s.server(r.Frame, r.Column))
 		}
+		heights[r.Frame], ends = above.y, append(ends, above.y)
 	}
-	d.y = above.y + 16
+	d.y = above.y + 10
 	s.lanes(d, heights, top)
-	d.WriteString(above.lines.String() + above.String())
+	d.WriteString(above.boxes.String() + above.lines.String() + above.String())
 	if withLogs {
 		d.add(`<path class="rule" d="M0 %dH%d"/>`, d.y, d.width)
 		d.logs("The logs in the end", after)
@@ -141,17 +146,6 @@ func hasCommands(s page.Server) bool {
 // shown returns the servers of a frame that have a column.
 func (s *selection) shown(frame int) []page.Server {
 	return slices.DeleteFunc(slices.Clone(s.frames[frame].World.Servers), func(o page.Server) bool { return !s.shows(o.ID) })
-}
-
-// leftAt returns the y coordinate at which a message leaves its sender. That is the y coordinate of
-// the last row that was drawn for the sending frame or an earlier frame.
-func (s *selection) leftAt(r Row, heights map[int]int, top int) int {
-	for i := r.SentIn; i >= s.first; i-- {
-		if y, ok := heights[i]; ok {
-			return y
-		}
-	}
-	return top
 }
 
 func (d *drawing) names(servers []page.Server) {
@@ -190,37 +184,40 @@ func (s *selection) lanes(d *drawing, heights map[int]int, top int) {
 	}
 }
 
-// arrow draws a message, and returns the y coordinate just below its arrow. The second argument is
-// the y coordinate at which the message left its sender. While the message is in flight, its line
-// runs down beside the lane of its sender.
-func (d *drawing) arrow(m page.Message, left int) int {
-	from, to, way := d.x(m.From), d.x(m.To), 1
-	if to < from {
-		way = -1
+// arrow draws the message of a row. left is the y coordinate at which it has left its sender. A dot marks
+// that place, unless the message was sent earlier than the picture begins.
+func (d *drawing) arrow(row int, m page.Message, left int, earlier bool) {
+	from, to, way, offset := d.x(m.From), d.x(m.To), d.rails[row].way, d.rails[row].offset
+	near, room := d.labelRoom(row, m.From, m.To)
+	lines, width := wrap(max(room, 120), m.Text)
+	if len(lines) > 2 {
+		lines, width = wrap(max(room, 160), m.Text)
 	}
-	lines, width := wrap(max(way*(to-from)-24, 160), m.Text)
-	middle := d.clampX(from+way*max(way*(to-from)/2+4, width/2+16), width)
-	d.y += 6
+	middle := d.clampX(from+way*(near+max(room, width)/2), width)
+	d.y += 2
 	for _, line := range lines {
 		d.y += lineHeight
 		d.text(middle, d.y, "says", line)
 	}
-	end, y := to-way*6, d.y+8
+	end, y := to-way*6, d.y+7
 	d.y = y + 6
 	if m.Arrived == 0 {
 		end = to - way*30
 	}
-	fmt.Fprintf(&d.lines, `<g class="%s"><path d="M%d %dq%d 0 %[4]d 8V%dq0 8 %d 8H%d"/>`, colour(m.Term), from, left, way*10, y-8, way*8, end-way*2)
+	start := fmt.Sprintf(`<circle class="sent" cx="%d" cy="%d" r="3.5"/><path d="M%[1]d %[2]dh%dq%d 0 %[4]d 8`, from, left+4, way*(offset-8), way*8)
+	if earlier {
+		start = fmt.Sprintf(`<path d="M%d %d`, from+way*offset, left)
+	}
+	fmt.Fprintf(&d.lines, `<g class="%s">%sV%dq0 8 %d 8H%d"/>`, colour(m.Term), start, y-8, way*8, end-way*2)
 	if m.Arrived == 0 {
 		fmt.Fprintf(&d.lines, `<path class="lost" d="M%d %dl12 12m0-12l-12 12"/></g>`+"\n", end-6, y-6)
 	} else {
 		fmt.Fprintf(&d.lines, `<path class="tip" d="M%d %dl%d-4.5v9z"/></g>`+"\n", end, y, -way*9)
 	}
-	return d.y
 }
 
-// note draws a box with the notes of a row, and returns the y coordinate of the box's lower edge.
-func (d *drawing) note(r Row, server page.Server) int {
+// note draws a box with the notes of a row.
+func (d *drawing) note(row int, r Row, server page.Server) {
 	maxWidth, look := 170, "t0"
 	if r.Column == 0 {
 		maxWidth = d.width - 60
@@ -228,15 +225,20 @@ func (d *drawing) note(r Row, server page.Server) int {
 		look = colour(server.Term)
 	}
 	lines, width := wrap(maxWidth, r.Notes...)
-	width += width/12 + 16 // the letters are bold
-	x, top, height := d.clampX(d.x(r.Column), width), d.y+10, len(lines)*lineHeight+8
-	d.add(`<g class="%s"><rect class="box" x="%d" y="%d" width="%d" height="%d" rx="7"/>`, look, x-width/2, top, width, height)
+	width += width/12 + 16                                                                      // the letters are bold
+	aside := min(d.rails.width(row, r.Column, -1), 1) - min(d.rails.width(row, r.Column, 1), 1) // away from the rails
+	if room := min(d.x(r.Column), d.width-d.x(r.Column)); aside*(d.x(r.Column)-d.width/2) > 0 && width > room && room >= narrow/6 {
+		lines, width = wrap((room-16)*12/13, r.Notes...)
+		width += width/12 + 16
+	}
+	x, top, height := d.clampX(d.x(r.Column)+aside*(width/2-6), width), d.y+10, len(lines)*lineHeight+8
+	fmt.Fprintf(&d.boxes, `<rect class="box %s" x="%d" y="%d" width="%d" height="%d" rx="7"/>`+"\n", look, x-width/2, top, width, height)
+	d.add(`<g class="%s">`, look)
 	for i, line := range lines {
-		d.text(x, top+(i+1)*lineHeight, "in", line)
+		d.text(x, top+(i+1)*lineHeight, "in says", line)
 	}
 	d.add("</g>")
 	d.y = top + height
-	return d.y
 }
 
 // logs draws a row for each server and a column for each index.

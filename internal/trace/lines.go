@@ -65,6 +65,8 @@ type Step struct {
 	Drawn   bool   `json:",omitempty"` // What is important enough for a box in the picture
 	Changes string `json:",omitempty"`
 	Todo    string `json:",omitempty"`
+
+	Inside *Inside `json:",omitempty"` // only of a student's server
 }
 
 // Log says that the last step has changed a server's log. Entries replace everything from index

@@ -16,34 +16,7 @@ import (
 
 	"raftkv/internal/bugs"
 	"raftkv/internal/explore"
-	"raftkv/internal/labs"
 )
-
-// submit writes our solution of a part to dir, with one of the planted mistakes from the lab's
-// folder "wrong". If mistake is "", the solution is correct.
-func submit(t *testing.T, dir, part, mistake string) {
-	lab, err := labs.Load(part)
-	require.NoError(t, err)
-	files, err := lab.Solution()
-	require.NoError(t, err)
-	if mistake != "" {
-		text, err := os.ReadFile(filepath.Join("../labs", part, "wrong", mistake+".txt"))
-		require.NoError(t, err)
-		_, patch, _ := strings.Cut(string(text), "\n\n")
-		change, err := bugs.ParseChange(patch)
-		require.NoError(t, err)
-		changed, err := change.Apply(repository.Root)
-		require.NoError(t, err)
-		for name, text := range changed {
-			files[strings.TrimPrefix(name, lab.Dir+"/")] = []byte(text)
-		}
-	}
-	for name, text := range files {
-		name = filepath.Join(dir, lab.Dir, name)
-		require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o700))
-		require.NoError(t, os.WriteFile(name, text, 0o600))
-	}
-}
 
 // exploreFailure runs a check, then the command that the check prints. It returns the address of the page.
 func exploreFailure(t *testing.T, raftlab, dir, check string) string {
@@ -90,6 +63,12 @@ func TestBrowserFailedChecks(t *testing.T) {
 			b.says(c.says)
 			for selector, want := range map[string]string{"#names": c.names, "#lanes": c.lanes, "#logs": c.logs} {
 				require.Regexp(t, "(?s)"+want, b.run(`document.querySelector(%q).textContent.replaceAll('\u00a0', ' ')`, selector))
+			}
+			require.Regexp(t, `(?s)Server \d after step \d+.*(ConsensusModule|KVService)`, b.text("#inside"))
+			if c.name == "scripted" {
+				require.Regexp(t, `commitIndex\s*\d+ → \d+`, b.text("#inside"))
+				b.run(`[...document.querySelectorAll('[data-fields^=AppendEntriesReply]')].at(-1).dispatchEvent(new MouseEvent('click', { bubbles: true }))`)
+				require.Contains(t, b.text("#menu"), "AskedTerm=")
 			}
 			b.run(`for (let i = 0; i < mine.frames.length; i += 1 + (mine.frames.length >> 6)) jump(mine.frames[i])`)
 			require.NotContains(t, b.run(`$('lanes').innerHTML`), "NaN")

@@ -230,5 +230,8 @@ func TestBrowserOwnCode(t *testing.T) {
 		b.await(`contents`)
 		b.run(`follow(location.hash)`)
 		b.says(says)
+		if strings.Contains(body, "here") {
+			require.Regexp(t, `(?s)Your prints.*here.*ConsensusModule.*votedFor`, b.text("#inside"))
+		}
 	}
 }

@@ -4,11 +4,17 @@ package viewer
 
 import (
 	"context"
+	"maps"
+	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/explore"
+	"raftkv/internal/figure"
 	"raftkv/internal/labs"
 	"raftkv/internal/labs/judge"
 	"raftkv/internal/trace"
@@ -45,10 +51,70 @@ func lastLine(t *testing.T, binary, part string, c labs.Check) string {
 	run, err := Viewer{Record: func(context.Context) ([]trace.Line, error) { return lines, nil }}.Follow(t.Context(), "trace=yes")
 	require.NoError(t, err)
 	require.NotEmpty(t, run.Rows, c.ID)
+	for _, steps := range run.Insides {
+		for _, group := range steps[0].Groups {
+			for _, field := range group.Fields {
+				require.Empty(t, field.Warning, "%s: %s", c.ID, field.Name)
+			}
+		}
+	}
 	for _, line := range lines {
 		if send, ok := line.(trace.Send); ok {
 			require.NotEmpty(t, send.Text, c.ID)
 		}
 	}
 	return run.Frames[len(run.Frames)-1].Line.Text
+}
+
+// recordEdited records a check of our solution with a planted mistake, which can be "", and with
+// replacements in one file.
+func recordEdited(t *testing.T, part, mistake, check, file string, replacements ...string) (run explore.Run) {
+	lab, err := labs.Load(part)
+	require.NoError(t, err)
+	dir := t.TempDir()
+	submit(t, dir, part, mistake)
+	file = filepath.Join(dir, lab.Dir, file)
+	text, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(file, []byte(strings.NewReplacer(replacements...).Replace(string(text))), 0o600))
+	require.NoError(t, lab.WithProgram(t.Context(), dir, func(binary string) error {
+		i := slices.IndexFunc(lab.Checks, func(c labs.Check) bool { return c.ID == check })
+		run = runOfScene(judge.Record([]string{binary}, part, lab.Checks[i], 1))
+		return nil
+	}))
+	return run
+}
+
+func lastInside(run explore.Run) explore.Inside {
+	return run.Insides[slices.Max(slices.Collect(maps.Keys(run.Insides)))][0]
+}
+
+func TestPictureHasDiskPrintsAndOwnFields(t *testing.T) {
+	last := lastInside(recordEdited(t, "part3", "vote-not-saved", "save/1", "raft.go",
+		"type ConsensusModule struct {", "type ConsensusModule struct {\nmine struct{ vote ServerID }",
+		"if cm.currentTerm != term", "cm.mine.vote = cm.votedFor\nprintln(cm.votedFor)\nif cm.currentTerm != term"))
+	require.Len(t, last.Prints, 1)
+	vote := last.Prints[0]
+	require.Contains(t, last.Groups[0].Fields, trace.Field{Name: "votedFor", Value: "0", Warning: "but in memory: " + vote})
+	require.Contains(t, last.Groups[1].Fields, trace.Field{Name: "mine.vote", Value: vote})
+}
+
+// With this mistake the heartbeats before and after the read are equal, so the replies fit both.
+func TestOldRepliesLeaveBeforeTheRead(t *testing.T) {
+	rows := recordEdited(t, "part7", "", "read/2", "read.go", "cm.reads.round++", "").Rows
+	read := slices.IndexFunc(rows, func(r figure.Row) bool { return r.Column < 0 })
+	var labels []string
+	for _, r := range rows[read:] {
+		if r.Message != nil && r.Message.Kind == "ack" {
+			require.Less(t, r.SentIn, rows[read].Frame)
+			labels = append(labels, r.Message.Text)
+		}
+	}
+	require.Equal(t, slices.Repeat([]string{"AppendEntriesReply MatchIndex=1 Round=0"}, 2), labels)
+}
+
+func TestPictureOfADeadlockHasItsLineAndPrints(t *testing.T) {
+	run := recordEdited(t, "part4", "", "refuse/1", "kvservice/kvservice.go", "kvs.dropLostSubscriptions(", "println(42)\nkvs.mu.Lock()\nkvs.dropLostSubscriptions(")
+	require.Regexp(t, `waits for ever.* It is in apply \(kvservice/kvservice.go:\d+\)`, run.Frames[len(run.Frames)-1].Line.Text)
+	require.Equal(t, []string{"42"}, lastInside(run).Prints)
 }

@@ -4,6 +4,8 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -91,4 +93,27 @@ func TestFigureHasTheCauseFirst(t *testing.T) {
 	require.Regexp(t, `(?s)>put x.1<.*>Write this as entry`, string(svg))
 	require.NotRegexp(t, `(?s)>Write this as entry.*>put x.1<`, string(svg))
 	require.Contains(t, string(svg), `class="lost"`)
+}
+
+// No two messages run down the same line at the same height, in any figure.
+func TestFigureMessagesShareNoRail(t *testing.T) {
+	files, err := filepath.Glob(filepath.Join(repository.Root, "docs", "figures", "*.svg"))
+	require.NoError(t, err)
+	arrow := regexp.MustCompile(`d="M(\d+) (\d+)(?:h(-?\d+)q(-?8) 0 -?8 8)?V(\d+)q`)
+	for _, file := range files {
+		svg, err := os.ReadFile(file)
+		require.NoError(t, err)
+		ends, starts := map[int]int{}, []int{} // ends has the lower end of the latest rail at each x
+		for _, m := range arrow.FindAllStringSubmatch(string(svg), -1) {
+			n := func(i int) int { number, _ := strconv.Atoi(m[i]); return number }
+			x := n(1) + n(3) + n(4)
+			require.Greater(t, n(2), ends[x], file)
+			ends[x], starts = n(5), append(starts, n(2))
+		}
+		if filepath.Base(file) == "short-message.svg" {
+			require.Len(t, starts, 5)
+			require.Less(t, starts[0], starts[1], "entry 2 leaves before entry 3")
+			require.Equal(t, starts[0], starts[4], "the late copy leaves with the original")
+		}
+	}
 }

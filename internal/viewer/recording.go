@@ -7,7 +7,6 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 	"time"
@@ -26,7 +25,6 @@ type recording struct {
 	explore.Run
 	tellRounds bool // messages name their round
 	scripted   bool // see trace.Run
-	exact      bool // each Send follows the step that has sent it, so its time can name that frame
 
 	next      page.World                   // what the next frame will have
 	statement int                          // the line of the story that is played; 0 for a seed
@@ -36,6 +34,8 @@ type recording struct {
 	calls     map[int]map[int]page.Call // the open ones, by client and number
 	names     map[int]string            // of the clients that have a column
 	faults    map[int]string
+	arrivals  map[uint64]float64 // the time of the frame in which a message has reached a scripted server
+	disk      []trace.Field      // of server 1 in a scripted run
 
 	// Boxes for the picture that package figure cannot derive from the frames. In a frame, the causes
 	// stand before its rows and the effects after them.
@@ -45,7 +45,7 @@ type recording struct {
 func newRecording() *recording {
 	return &recording{
 		steps: map[raft.ServerID]trace.Step{}, messages: map[uint64]page.Message{}, inFlight: map[uint64]page.Message{},
-		calls: map[int]map[int]page.Call{}, names: map[int]string{}, faults: map[int]string{},
+		calls: map[int]map[int]page.Call{}, names: map[int]string{}, faults: map[int]string{}, arrivals: map[uint64]float64{},
 	}
 }
 
@@ -55,9 +55,6 @@ func (r *recording) finish() explore.Run {
 	slices.SortStableFunc(r.Rows, func(a, b figure.Row) int { return a.Frame - b.Frame })
 	for i, row := range r.Rows {
 		r.Rows[i].Quiet = row.Quiet && !r.scripted
-		if r.exact && row.Message != nil { // package figure guesses among the frames of a millisecond
-			r.Rows[i].SentIn = sort.Search(len(r.Frames), func(j int) bool { return r.Frames[j].World.Now > row.Message.Sent }) - 1
-		}
 	}
 	return r.Run
 }
@@ -171,6 +168,7 @@ func (r *recording) step(l trace.Step) {
 	for _, text := range r.otherChanges(before, l) {
 		r.effects = append(r.effects, r.box(s.ID, text))
 	}
+	r.takeInside(s.ID, l.Inside)
 }
 
 // otherChanges returns the changes of a step for which package figure has no box: the voters, and
@@ -227,13 +225,11 @@ func (r *recording) send(l trace.Send) {
 	} else {
 		m = messageOfFile(l)
 	}
-	m.Sent = millis(l.At)
-	if r.exact {
-		m.Sent = max(m.Sent, r.next.Now)
+	m.Sent = max(millis(l.At), r.next.Now) // a Send follows the step that has sent it, so this time names that frame
+	if arrived, ok := r.arrivals[l.After]; ok && l.After != 0 {
+		m.Sent = arrived
 	}
-	if r.scripted { // the test has chosen each field, so the reader needs them all
-		m.Text = shorten(cmp.Or(l.Text, m.Text))
-	}
+	m.Text, m.Fields = shorten(cmp.Or(l.Label, m.Text)), l.Text
 	if l.Client != 0 {
 		m = r.clientMessage(l)
 	}
@@ -260,7 +256,8 @@ func (r *recording) arrive(l trace.Arrive) {
 	}
 	r.next.Messages = append(r.next.Messages, m)
 	if m.To < 0 || r.scripted && m.To != 1 { // no step follows
-		r.frame(l.At, page.Line{Text: r.tell(m)})
+		r.frame(l.At, page.Line{Text: r.tell(m), Detail: m.Fields})
+		r.arrivals[l.Message] = r.next.Now
 	}
 }
 

@@ -73,7 +73,7 @@ func (v Viewer) book(ctx context.Context) (*book.Book, error) {
 
 // addPage adds the page of explore, with all stories, and the code that the lessons need.
 func (s site) addPage(ctx context.Context) (err error) {
-	for _, name := range []string{"explore.html", "explore.css", "page.css", "picture.js", "sequence.js", "sequence.css", "explore.js", "runs.js"} {
+	for _, name := range []string{"explore.html", "explore.css", "page.css", "picture.js", "sequence.js", "sequence.css", "explore.js", "runs.js", "inside.js"} {
 		if s.files["explore/"+name], err = fs.ReadFile(page.Files, name); err != nil {
 			return err
 		}

@@ -66,7 +66,6 @@ func (v Viewer) recorded(ctx context.Context) (explore.Run, error) {
 // runOfScene converts a trace that package scene has made.
 func runOfScene(lines []trace.Line) explore.Run {
 	r := newRecording()
-	r.exact = true
 	for _, line := range lines {
 		r.take(line)
 	}

@@ -143,6 +143,9 @@ func (v Viewer) compileAndFollow(ctx context.Context, fields url.Values) (run ex
 	program := []string{"./cmd/raftlab", "explore", "--json", fields.Encode()}
 	if !fields.Has("story") && !fields.Has("replay") { // this one is small, so the visitor waits less for the compiler
 		program = []string{"./internal/explore/wasm", fields.Encode()}
+		if v.Own != nil {
+			program = append(program, "inspect")
+		}
 	}
 	out, err := files.Go(ctx, v.Root, "run", program...)
 	out = strings.TrimSpace(out)

@@ -19,6 +19,9 @@ type Format[D any] struct {
 	// for [Node.Output].
 	Input  func(event json.RawMessage) rafttest.Effects
 	Output func() []json.RawMessage
+
+	// Fields can be nil. It describes the node after each event, for [Node.Fields].
+	Fields func(node rafttest.Node) json.RawMessage
 }
 
 // FormatOf returns the format of messages M with a body B of one of several types. The type

@@ -31,6 +31,9 @@ func (n *Node) readOptional(a Answer) {
 	if a.Data != nil {
 		n.data = *a.Data
 	}
+	if a.Fields != nil {
+		n.fields = a.Fields
+	}
 	n.output = append(n.output, a.Output...)
 }
 
@@ -82,3 +85,9 @@ func (n *Node) Output() []json.RawMessage {
 	n.output = nil
 	return output
 }
+
+// Fields returns the latest Answer.Fields, in which a program describes its state for a debugger.
+func (n *Node) Fields() json.RawMessage { return n.fields }
+
+// Disk returns what the server has saved, also after a crash. It is nil before the first save.
+func (n *Node) Disk() json.RawMessage { return n.disk.Saved }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -65,6 +66,9 @@ func newPrintPipe(raw io.Writer) (*printPipe, error) {
 	return p, nil
 }
 
+// goCrash matches the line with which Go begins to print its stacks.
+var goCrash = regexp.MustCompile(`^(goroutine .*\[running\]:$|fatal error: all goroutines|runtime: goroutine stack exceeds)`)
+
 func (p *printPipe) read(r *os.File, raw io.Writer) {
 	defer close(p.lines)
 	defer r.Close()
@@ -90,8 +94,8 @@ func (p *printPipe) read(r *os.File, raw io.Writer) {
 		if !more {
 			_, _ = io.WriteString(raw, "\n")
 		}
-		// The failure says where a Go program has panicked, so the stack is not repeated.
-		inPanic = inPanic || bytes.HasPrefix(line, []byte("goroutine ")) && bytes.HasSuffix(line, []byte("[running]:"))
+		// The failure says where a Go program has panicked or is stuck, so the stack is not repeated.
+		inPanic = inPanic || goCrash.Match(line)
 		if !inLongLine && !inPanic && !bytes.HasPrefix(line, []byte("panic: ")) {
 			text := strings.ToValidUTF8(string(line), "?")
 			if more {

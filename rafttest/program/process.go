@@ -2,6 +2,7 @@ package program
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -48,6 +49,8 @@ type Process struct {
 	node    *Node      // nil if the process is not a server
 	pipe    *printPipe // nil unless the program keeps prints
 
+	stuck string // where the present step is, if it is slow; see watchdog
+
 	asked, written int // so far: events, and bytes of answers
 }
 
@@ -92,9 +95,13 @@ func (p *Process) Ask(event, answer any) {
 	}
 	late := time.AfterFunc(p.limits.Answer, func() { kill(p.cmd) })
 	p.in.Write(append(data, '\n')) // if the program has ended, there is no answer
+	p.stuck = ""
 	line, err := p.line()
+	for ; err == nil && bytes.HasPrefix(line, []byte(stuckPrefix)); line, err = p.line() {
+		p.stuck = shorten(string(line[len(stuckPrefix):]))
+	}
 	if !late.Stop() {
-		p.fail(noAnswer)
+		p.fail("%s", noAnswer+p.where())
 	}
 	if err != nil {
 		p.fail("%s", p.ending())
@@ -147,13 +154,14 @@ func (p *Process) ending() string {
 	_, panicked, found := strings.Cut(printed, "panic: ")
 	switch {
 	case overCPU(p.cmd.ProcessState):
-		return noAnswer
+		return noAnswer + p.where()
 	case outOfMemory.MatchString(printed):
 		return fmt.Sprintf("needs more than %d MB of memory", p.limits.Memory>>20)
 	case strings.Contains(printed, "stack overflow"):
-		return "calls a function that calls itself without end"
+		_, stack, _ := strings.Cut(printed, "[running]:")
+		return "calls a function that calls itself without end" + repeatedPlace(stack)
 	case strings.Contains(printed, "all goroutines are asleep"):
-		return "waits for ever: does it lock twice?"
+		return "waits for ever: does it lock twice, or has an earlier call not unlocked?" + p.where()
 	case found && failure.MatchString(panicked):
 		return shorten(failure.FindStringSubmatch(panicked)[1])
 	case found:
@@ -162,6 +170,26 @@ func (p *Process) ending() string {
 	}
 	lines := strings.Split(strings.TrimSpace(printed), "\n")
 	return strings.TrimSuffix(fmt.Sprintf("has ended (%v): %s", p.cmd.ProcessState, shorten(lines[len(lines)-1])), ": ")
+}
+
+// where returns a sentence with the place of a step that has not ended, or "" if the place is unknown.
+func (p *Process) where() string {
+	if p.stuck == "" {
+		return ""
+	}
+	return " It is in " + p.stuck
+}
+
+// repeatedPlace returns the first place that occurs twice in a stack that Go prints.
+func repeatedPlace(stack string) string {
+	seen := map[string]bool{}
+	for _, call := range goLine.FindAllStringSubmatch(stack, -1) {
+		if seen[call[2]] {
+			return " (" + call[2] + ")"
+		}
+		seen[call[2]] = true
+	}
+	return ""
 }
 
 // failure matches what Go prints if an adapter has panicked with a [rafttest.Failure].

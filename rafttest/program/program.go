@@ -75,6 +75,7 @@ type Node struct {
 	results map[int]rafttest.Answer // by the number of the call
 	data    map[string]string
 	output  []json.RawMessage
+	fields  json.RawMessage
 }
 
 func (n *Node) do(e Event) rafttest.Effects {

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -46,6 +48,15 @@ var programs = map[string]func(){
 	"loops": func() {
 		for {
 		}
+	},
+	"locks twice":     func() { program.Loop(locksTwice) },
+	"loops in a step": func() { program.Loop(loopsAndCalls) },
+	"recurses":        func() { debug.SetMaxStack(1 << 20); program.Loop(recurses) },
+	"is slow": func() {
+		serve(func(id raft.ServerID, peers []raft.ServerID, disk *struct{}) (part1.Node, rafttest.Effects) {
+			time.Sleep(300 * time.Millisecond)
+			return part1.NewNode(id, peers, disk)
+		})
 	},
 	"sleeps": func() { <-time.After(time.Hour) },
 	"eats": func() {
@@ -149,4 +160,24 @@ func TestPrograms(t *testing.T) {
 		require.Contains(t, elect(t, "eats", small), "server 1 needs more than 128 MB of memory")
 		require.Contains(t, elect(t, "writes a file", limits), "file too large")
 	}
+}
+
+func locksTwice([]byte) any {
+	var mu sync.Mutex
+	for {
+		mu.Lock()
+	}
+}
+
+func loopsAndCalls(line []byte) any {
+	for {
+		fmt.Println(strings.ToUpper(string(line)))
+	}
+}
+
+func recurses(line []byte) any {
+	if line == nil {
+		return nil
+	}
+	return []any{recurses(line)}
 }

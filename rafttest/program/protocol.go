@@ -82,6 +82,7 @@ type Answer struct {
 	Data    *map[string]string `json:"data,omitempty"`    // all keys and values; missing if they have not changed
 
 	Output []json.RawMessage `json:"output,omitempty"` // for [Node.Output]
+	Fields json.RawMessage   `json:"fields,omitempty"` // for [Node.Fields]; missing if they have not changed
 }
 
 // Configuration is [rafttest.Configuration].

@@ -48,17 +48,21 @@ func Serve[ID ~uint64, D any, N rafttest.Node](start rafttest.Start[ID, D, N], f
 }
 
 // Loop answers each line of the standard input with a line of JSON. What the answering
-// code prints goes to the standard error.
+// code prints goes to the standard error. If a step never ends, the failure names its line.
 func Loop(answer func(line []byte) any) {
 	in, out := bufio.NewReader(os.Stdin), os.Stdout
 	os.Stdout = os.Stderr
+	w := startWatchdog(out)
+	defer close(w.wake)
 	for {
 		line, err := in.ReadBytes('\n')
 		if err == io.EOF {
 			return
 		}
 		must(err)
+		w.beginStep()
 		data, err := json.Marshal(answer(line))
+		w.endStep()
 		must(err)
 		_, err = out.Write(append(data, '\n'))
 		must(err)

@@ -22,6 +22,7 @@ type optional struct {
 	snapshotDue   bool
 	configuration rafttest.Configuration
 	data          map[string]string
+	fields        []byte
 }
 
 // openCall is a client's call that has no result yet.
@@ -84,6 +85,11 @@ func (s *server[D]) writeOptional(a *Answer) {
 			s.data = map[string]string{} // null would mean that nothing has changed
 			maps.Copy(s.data, now)
 			a.Data = new(s.data)
+		}
+	}
+	if s.format.Fields != nil {
+		if now := s.format.Fields(s.node); !slices.Equal(now, s.fields) {
+			s.fields, a.Fields = now, now
 		}
 	}
 	if s.format.Output != nil {

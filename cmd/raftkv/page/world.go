@@ -73,6 +73,7 @@ type Message struct {
 	Kind     string  // prevote, would, vote, yes, no, beat, append, ack, refuse, snapshot, handover
 	Term     int
 	Text     string // what it says, in the sender's words
+	Fields   string `json:",omitzero"` // all its fields, which a click shows
 }
 
 // Client is a client and its latest calls.

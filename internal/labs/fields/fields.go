@@ -20,7 +20,7 @@ type Group struct {
 }
 
 // shown are the types that students work on.
-var shown = []string{"ConsensusModule", "KVService"}
+var shown = []string{"KVService", "ConsensusModule"}
 
 // Report returns the result of [Of] as JSON if the program has the [Argument], and otherwise nil.
 func Report[S any](server S) json.RawMessage {
@@ -41,6 +41,15 @@ func Of(server any) (groups []Group) {
 	return groups
 }
 
+// OfDisk returns the fields of what a server's adapter has saved, or false if it has no disk.
+func OfDisk(server any) ([][2]string, bool) {
+	v, ok := find(reflect.ValueOf(server), "PersistentState", mostDepth)
+	if !ok {
+		return nil, false
+	}
+	return flatten("", v), true
+}
+
 // find searches the fields of v for a struct whose type has this name.
 func find(v reflect.Value, name string, depth int) (reflect.Value, bool) {
 	for v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface {
@@ -49,7 +58,7 @@ func find(v reflect.Value, name string, depth int) (reflect.Value, bool) {
 	if v.Kind() != reflect.Struct || depth == 0 {
 		return v, false
 	}
-	if slices.Contains(shown, v.Type().Name()) {
+	if v.Type().Name() == name || slices.Contains(shown, v.Type().Name()) {
 		return v, v.Type().Name() == name
 	}
 	for _, field := range v.Fields() {

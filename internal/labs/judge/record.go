@@ -3,10 +3,13 @@ package judge
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
+	"raftkv/internal/labs/fields"
 	"raftkv/internal/trace"
 	"raftkv/internal/trace/scene"
+	"raftkv/rafttest/program"
 )
 
 // Record runs a check of a lab with one seed, and returns the run as a trace. Package viewer draws a trace
@@ -14,12 +17,15 @@ import (
 // single servers, and each of them is recorded as a separate scene. The trace contains only the scene in
 // which the last event happened.
 func Record(args []string, part string, c Check, seed uint64) []trace.Line {
-	t := newT(args, part, seed, 0)
-	t.recorded = true
+	t := newT(append(slices.Clip(args), fields.Argument), part, seed, 0)
+	t.recorded, t.program.KeepPrints = true, true
+	t.program.Limits = program.DefaultLimits()
+	t.program.Limits.CPU *= 2 // reporting the fields must not make a check fail
 	t.run(part, c.ID)
 	s := cmp.Or(t.scene, t.newRecording(1))
 	if s.script != nil {
 		s.script.catchUp()
+		s.Label(t.property)
 	}
 	if t.eventIsStep {
 		s.DrawLastStep()
@@ -43,6 +49,9 @@ func (t *T) verdict() trace.Verdict {
 		v.Text = cmp.Or(rule, "see the last step") + "\n" + t.event
 	case rule == "":
 		v.Text = t.event
+	}
+	if slices.Contains([]string{"Termination", "No panic", "To be written", "Bounded memory"}, name) {
+		v.Text += "\nThe last step has not ended, so the fields do not show what it has changed."
 	}
 	return v
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"reflect"
 
+	"raftkv/internal/trace"
 	"raftkv/internal/trace/scene"
 	"raftkv/rafttest"
 	"raftkv/rafttest/program"
@@ -13,8 +14,8 @@ import (
 // clusterScene records a cluster.
 type clusterScene struct {
 	*recording
-	c        *rafttest.Cluster
-	snapshot map[int]int // the last known snapshot index of each server, which a crashed server cannot report
+	c     *rafttest.Cluster
+	nodes map[int]*program.Node // the latest of each server, also after a crash
 }
 
 // Observe makes T a [rafttest.Observer].
@@ -22,7 +23,7 @@ func (t *T) Observe(c *rafttest.Cluster) func(rafttest.Event) {
 	if !t.recorded {
 		return nil
 	}
-	return clusterScene{t.newRecording(len(c.Servers())), c, map[int]int{}}.take
+	return clusterScene{t.newRecording(len(c.Servers())), c, map[int]*program.Node{}}.take
 }
 
 // take records one event of the cluster.
@@ -47,13 +48,13 @@ func (s clusterScene) state(server *rafttest.Server) scene.State {
 	if s.t.hasMembers {
 		now.Configuration = server.Configuration()
 	}
-	if node, ok := server.Node().(*program.Node); ok {
-		s.snapshot[server.ID()], _ = node.Snapshot()
-	}
 	if node, ok := server.Node().(rafttest.Service); ok {
 		now.Data = maps.Clone(node.Data())
 	}
-	now.Snapshot = s.snapshot[server.ID()]
+	now.Inside = &trace.Inside{Groups: s.inside(server, now), Prints: s.t.prints()}
+	if node := s.nodes[server.ID()]; node != nil {
+		now.Snapshot, _ = node.Snapshot()
+	}
 	return now
 }
 

@@ -24,7 +24,7 @@ import (
 type script struct {
 	*recording
 	state   func() scene.State
-	data    map[string]string // the service's keys and values after the latest step
+	idle    bool // the server has started, and its latest step is recorded
 	waiting []waitingCall
 	sent    []sentRequest
 }
@@ -82,7 +82,10 @@ func (s *script) receive(p program.Packet) {
 		}
 	}
 	m := s.between(p.From, 1, p).Line()
-	m.Text, m.After = rafttest.Describe(p.Body), s.requestOf(m)
+	m.After = s.requestOf(m)
+	if s.t.logless { // the check's types have fields for the log, which are zero
+		m.Text = rafttest.Describe(p.Body)
+	}
 	s.Now += eventTime
 	s.Arrived = s.deliver(m)
 }
@@ -105,20 +108,25 @@ func (s *script) stepped(what string, d did) {
 		s.Now += eventTime
 	}
 	now := s.state()
-	s.data, s.t.scene = now.Data, s.recording
-	s.Step(1, trace.Step{What: what, Drawn: s.Arrived == 0}, now)
-	s.deliver(rafttest.Map(d.SendAfter, func(m rafttest.Message) trace.Send { return s.between(1, m.To, m.Body).Line() })...)
+	s.idle, s.t.scene = true, s.recording
+	now.Inside.Prints = s.t.prints()
+	s.Step(1, trace.Step{What: what, Drawn: s.Arrived == 0, Todo: timersOf(d.Effects)}, now)
+	sent := rafttest.Map(d.SendAfter, func(m rafttest.Message) trace.Send { return s.between(1, m.To, m.Body).Line() })
+	for i := range sent {
+		sent[i].Early = d.Save != nil && i < len(d.early)
+	}
+	s.deliver(sent...)
 }
 
 // catchUp records what has happened since the latest step: the service has applied entries, or has
 // answered calls.
 func (s *script) catchUp() {
-	if s == nil || s.Arrived != 0 {
+	if s == nil || s.Arrived != 0 || !s.idle {
 		return
 	}
-	if now := s.state(); !maps.Equal(now.Data, s.data) {
-		s.data = now.Data
-		s.Step(1, trace.Step{What: "its data have changed"}, now)
+	now := s.state()
+	if now.Inside.Prints = s.t.prints(); len(now.Inside.Prints) > 0 || s.Differ(1, now.Inside.Groups) {
+		s.Step(1, trace.Step{What: "its service has run"}, now)
 	}
 	s.waiting = slices.DeleteFunc(s.waiting, func(c waitingCall) bool {
 		answer, ok := c.answer()
@@ -145,11 +153,12 @@ const maxCovered = 10_000
 
 // state returns what the picture shows of a single server.
 func (s *server) state() scene.State {
+	inside := &trace.Inside{Groups: s.t.inside(s.node, s.disk.Saved)}
 	if s.node == nil { // the server failed while it was starting
-		return scene.State{}
+		return scene.State{Inside: inside}
 	}
 	covered := min(max(s.covered(), 0), maxCovered)
-	now := scene.State{Status: s.node.Status(), Log: append(make([]rafttest.Entry, covered), s.node.Log()...), Snapshot: covered, Data: s.node.Data()}
+	now := scene.State{Status: s.node.Status(), Log: append(make([]rafttest.Entry, covered), s.node.Log()...), Snapshot: covered, Data: s.node.Data(), Inside: inside}
 	if s.t.hasMembers {
 		now.Configuration = s.node.Configuration()
 	}
@@ -197,7 +206,7 @@ func (t *T) newServiceScript() *serviceScript {
 	if !t.recorded {
 		return nil
 	}
-	s := &serviceScript{shown: scene.State{Status: rafttest.Status{State: "service"}}, answers: map[int]string{}}
+	s := &serviceScript{shown: scene.State{Status: rafttest.Status{State: "service"}, Inside: &trace.Inside{}}, answers: map[int]string{}}
 	s.script = t.newScript(1, func() scene.State { return s.shown })
 	s.Step(1, trace.Step{What: "it starts"}, s.shown)
 	return s
@@ -211,6 +220,7 @@ func (s *serviceScript) exchange(q kvwire.Request, w *kvwire.Response) {
 	}
 	what := strings.TrimPrefix(s.t.step, "server 1: ")
 	var cmd kvservice.Command
+	s.idle = false // so that ask leaves the prints to the step
 	if json.Unmarshal(q.Command, &cmd) == nil {
 		r := rafttest.Request{Op: string(cmd.Kind), Key: cmd.Key, Compare: cmd.CompareValue, Value: cmd.Value}
 		text := r.String()
@@ -225,6 +235,9 @@ func (s *serviceScript) exchange(q kvwire.Request, w *kvwire.Response) {
 	if e := q.Commit; e != nil {
 		s.put(rafttest.At(e.Index, e.Term, e.Command), true)
 		what = fmt.Sprintf("entry %d of term %d is committed", e.Index, e.Term)
+	}
+	if w.Fields != nil {
+		s.shown.Inside.Groups = groupsOf(w.Fields)
 	}
 	if w.Data != nil {
 		s.shown.Data = maps.Clone(w.Data)

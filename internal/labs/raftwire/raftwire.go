@@ -1,6 +1,6 @@
 // Package raftwire runs a student's part 6, 7 or 8 as a program that the checks control. It extends
 // package program with what a check of a single server needs: extra events as input, such as Compact and
-// Read, and delivered snapshots and read results as output. Parts 2 and 3 use only [GuardSent].
+// Read, and delivered snapshots and read results as output. Parts 1 to 3 use only [Serve].
 //
 // A [Part] says how to start a server. The function Part.Start receives a value of type [Start], which has
 // the program's arguments and a function that sends each [Output] to the check.
@@ -11,6 +11,7 @@ import (
 	"os"
 	"strconv"
 
+	"raftkv/internal/labs/fields"
 	"raftkv/rafttest"
 	"raftkv/rafttest/program"
 )
@@ -75,8 +76,21 @@ func (p Part[ID, D, E]) Serve() {
 		output = nil
 		return taken
 	}
-	program.Serve(func(id ID, peers []ID, disk *D) (_ rafttest.Node, effects rafttest.Effects) {
+	Serve(func(id ID, peers []ID, disk *D) (_ rafttest.Node, effects rafttest.Effects) {
 		node, effects = p.Start(id, peers, disk, s)
 		return node, effects
-	}, GuardSent(p.Format))
+	}, p.Format)
+}
+
+// Serve is [program.Serve] for a lab: it also obeys the arguments [KeepSent] and [fields.Argument].
+func Serve[ID ~uint64, D any, N rafttest.Node](start rafttest.Start[ID, D, N], f program.Format[D]) {
+	f.Fields = fields.Report
+	program.Serve(start, GuardSent(f))
+}
+
+// Silently runs f and drops what it prints with package fmt.
+func Silently(f func()) {
+	defer func(out *os.File) { os.Stdout = out }(os.Stdout)
+	os.Stdout = nil
+	f()
 }

@@ -27,6 +27,7 @@ type Scene struct {
 	calls           int
 
 	logs           map[int][]trace.Entry // by server
+	groups         map[int][]trace.Group // by server
 	configurations map[entryID]string    // the voters in each configuration entry seen so far, as text
 
 	numbers map[int]uint64    // the trace's number of each message, by Message.Number
@@ -40,7 +41,7 @@ type entryID struct{ index, term int }
 // New returns an empty scene.
 func New(servers int) *Scene {
 	return &Scene{
-		Servers: servers, logs: map[int][]trace.Entry{}, configurations: map[entryID]string{},
+		Servers: servers, groups: map[int][]trace.Group{}, logs: map[int][]trace.Entry{}, configurations: map[entryID]string{},
 		numbers: map[int]uint64{}, texts: map[uint64]string{}, open: map[int]int{},
 	}
 }
@@ -69,6 +70,7 @@ type State struct {
 	Snapshot      int
 	Configuration rafttest.Configuration // zero if the voters cannot change
 	Data          map[string]string
+	Inside        *trace.Inside `json:"-"` // with all groups; nil if they are unknown
 }
 
 // Step records that a server has handled an event. The argument step describes the event, and the argument
@@ -85,8 +87,19 @@ func (s *Scene) Step(id int, step trace.Step, now State) {
 	if c.Index > max(now.Snapshot, 0) && c.Index <= len(now.Log) {
 		s.NoteConfiguration(now.Log[c.Index-1].Term, c)
 	}
+	if now.Inside != nil {
+		step.Inside = &trace.Inside{Prints: now.Inside.Prints}
+		if s.Differ(id, now.Inside.Groups) {
+			s.groups[id], step.Inside.Groups = now.Inside.Groups, append([]trace.Group{}, now.Inside.Groups...)
+		}
+	}
 	s.Add(step)
 	s.log(id, now.Log)
+}
+
+// Differ reports whether these groups differ from those of a server's latest step.
+func (s *Scene) Differ(id int, groups []trace.Group) bool {
+	return !slices.EqualFunc(s.groups[id], groups, func(a, b trace.Group) bool { return slices.Equal(a.Fields, b.Fields) })
 }
 
 // DrawLastStep makes the picture draw the last step as a box, unless a message's arrow already shows it.

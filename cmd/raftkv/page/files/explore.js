@@ -11,8 +11,9 @@ const parts = {
 const opening = 'part=store&seed=5&do=18:A+append+x+bar&at=25'
 let contents = null // { Lessons, Bugs, Static }
 let fields = null // of the link, without its orders and its moment
-let futures = [] // each { orders: [[after, words]], frames, rows, solved, remarks, about, fromZero, seen }
+let futures = [] // each { orders: [[after, words]], frames, rows, solved, remarks, about, fromZero, insides, seen }
 let mine = null // the future that is shown
+let watched = 0 // the server whose inside is shown; 0 for the one that has taken the latest step
 let now = 0 // in milliseconds of the run
 let way = null // where now moves to: { to, from, began, takes }
 
@@ -50,6 +51,7 @@ function drawFrame (n) {
   const { World: world } = mine.frames[n]
   drawNames($('names'), world, mine.about ? () => [] : ordersFor)
   drawLogs($('logs'), world)
+  drawInside($('inside'), mine.frames, mine.insides, n, watched)
   const { Line: line, World: then } = mine.frames.findLast((f, i) => i <= n && f.Line)
   say(!way && world.Now - then.Now > 40 ? calm(world) : line.Text, line.Turn === 'broken' || line.Turn === 'stale')
   $('detail').textContent = line.Detail ?? ''
@@ -189,7 +191,8 @@ const findLast = is => mine.frames.slice(0, arrive()).findLast(is)
 
 function search (backwards) {
   const text = $('find').value.toLowerCase()
-  const has = f => `${f.Line.Text} ${f.Line.Detail ?? ''}`.toLowerCase().includes(text)
+  const prints = new Map(Object.entries(mine.insides ?? {}).map(([i, steps]) => [mine.frames[i], steps.map(s => s.Prints)]))
+  const has = f => `${f.Line.Text} ${f.Line.Detail ?? ''} ${prints.get(f) ?? ''}`.toLowerCase().includes(text)
   const found = backwards ? findLast(has) ?? mine.frames.findLast(has) : findNext(has) ?? mine.frames.find(has)
   if (found) jump(found); else say(`No step has the text “${text}”.`)
 }
@@ -211,7 +214,7 @@ async function load (fields, orders) {
   if (wish !== loading) return null
   loading = draw.shown = null
   if (run instanceof Error) return say(run.message, true)
-  return { orders, frames: run.Frames, rows: run.Rows ?? [], solved: run.Solved, remarks: run.Remarks ?? [], about: run.About, fromZero: run.FromZero, seen: 0 }
+  return { orders, frames: run.Frames, rows: run.Rows ?? [], solved: run.Solved, remarks: run.Remarks ?? [], about: run.About, fromZero: run.FromZero, insides: run.Insides, seen: 0 }
 }
 
 // order does something now. If time had gone on from here, that future stays, and another one begins.
@@ -299,18 +302,20 @@ $('book').onclick = e => { // back to the place in the text, if the reader came 
 }
 
 document.addEventListener('click', e => {
-  const { order: words, future, frame } = e.target.closest('button')?.dataset ?? {}
-  const message = e.target.closest('[data-message]')?.dataset.message
+  const { order: words, future, frame, inside } = e.target.closest('button')?.dataset ?? {}
+  const { message, fields: all } = e.target.closest('[data-message], [data-fields]')?.dataset ?? {}
+  if (e.target.closest('#menu pre')) return // the reader selects its text
+  if (inside) { watched = watched === +inside ? 0 : +inside; drawFrame(at()) }
   const [, verb, to] = words?.match(/^(send|read)( to \d)$/) ?? []
   if (verb) $('ask').reportValidity() && ask(verb === 'read' ? 'get' : $('path').value, to); else if (words) order(words)
   if (future) showFuture(future)
   if (frame) jump(mine.frames[frame])
   for (const menu of document.querySelectorAll('details[open]')) if (words || !menu.contains(e.target)) menu.open = false
-  $('menu').hidden = !message
-  if (!message) return
+  $('menu').hidden = !message && !all
+  if ($('menu').hidden) return
   jump()
-  $('menu').innerHTML = harms(message)
-  Object.assign($('menu').style, { left: Math.min(e.pageX, innerWidth - 140) + 'px', top: e.pageY + 'px' })
+  $('menu').innerHTML = (message ? harms(message) : '') + (all ? `<pre>${safe(all).replace(/ (?=[A-Z]\w+=)/g, '\n  ')}</pre>` : '')
+  Object.assign($('menu').style, { left: Math.min(e.pageX, innerWidth - (all ? 320 : 140)) + 'px', top: e.pageY + 'px' })
 })
 addEventListener('keydown', e => {
   if (e.key === 'Escape') { document.activeElement.blur(); document.body.click() } // closes the menus

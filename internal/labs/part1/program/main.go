@@ -2,13 +2,14 @@
 package main
 
 import (
+	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part1-election"
 	"raftkv/rafttest/part1"
 	"raftkv/rafttest/program"
 )
 
 func main() {
-	program.Serve(part1.NewNode, program.FormatOf[struct{}](
+	raftwire.Serve(part1.NewNode, program.FormatOf[struct{}](
 		[]raft.Body{raft.RequestVoteArgs{}, raft.RequestVoteReply{}, raft.AppendEntriesArgs{}, raft.AppendEntriesReply{}},
 		func(m raft.Message) raft.Body { return m.Body },
 		func(from, to int, body raft.Body) raft.Message {

@@ -9,11 +9,11 @@ import (
 )
 
 func main() {
-	program.Serve(part2.NewNode, raftwire.GuardSent(program.FormatOf[struct{}](
+	raftwire.Serve(part2.NewNode, program.FormatOf[struct{}](
 		[]raft.Body{raft.RequestVoteArgs{}, raft.RequestVoteReply{}, raft.AppendEntriesArgs{}, raft.AppendEntriesReply{}},
 		func(m raft.Message) raft.Body { return m.Body },
 		func(from, to int, body raft.Body) raft.Message {
 			return raft.Message{From: raft.ServerID(from), To: raft.ServerID(to), Body: body}
 		},
-	)))
+	))
 }

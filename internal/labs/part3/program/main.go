@@ -29,5 +29,5 @@ func main() {
 		p, _ := disk.Load() // never fails
 		return p
 	}
-	program.Serve(part3.NewNode, raftwire.GuardSent(format))
+	raftwire.Serve(part3.NewNode, format)
 }

@@ -57,9 +57,11 @@ func start(id raft.ServerID, peers []raft.ServerID, disk *raft.MapStorage, s raf
 	// node.Watch can be called only after the node has started, so it misses the effects of the start.
 	// Start a second ConsensusModule from the same saved state, and report its effects instead.
 	saved, _ := disk.Load() // never fails
-	_, out := raft.NewConsensusModule(id, peers, saved)
-	report(out)
 	node, effects := part6.NewNode(id, peers, disk)
+	raftwire.Silently(func() {
+		_, out := raft.NewConsensusModule(id, peers, saved)
+		report(out)
+	})
 	node.Watch(report)
 	return node, effects
 }

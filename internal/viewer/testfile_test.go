@@ -1,0 +1,65 @@
+package viewer
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/figure"
+	"raftkv/rafttest"
+	"raftkv/rafttest/part4"
+)
+
+// failedTest tells rafttest that it has failed.
+type failedTest struct {
+	*testing.T
+	output *string
+}
+
+func (failedTest) Failed() bool                      { return true }
+func (t failedTest) Logf(format string, args ...any) { *t.output += fmt.Sprintf(format, args...) }
+
+func TestFailedTestShowsTheDoubledAppend(t *testing.T) {
+	for _, name := range []string{"XDG_CACHE_HOME", "HOME", "LocalAppData"} {
+		t.Setenv(name, t.TempDir())
+	}
+	var output string
+	t.Run("inner", func(t *testing.T) {
+		c := rafttest.NewKV(failedTest{t, &output}, 3, part4.NewService)
+		call := c.Client().StartAppend("x", "bar")
+		c.RunUntil(call.Committed)
+		c.CrashLeader()
+		call.Wait()
+	})
+	_, file, _ := strings.Cut(output, "raftlab explore ")
+	text, err := os.ReadFile(strings.Trim(file, `"`))
+	require.NoError(t, err)
+	run, err := followFile(t, string(text))
+	require.NoError(t, err)
+	told := slices.Concat(rafttest.Map(run.Rows, func(r figure.Row) []string {
+		if r.Message != nil {
+			return []string{r.Message.Text}
+		}
+		return r.Notes
+	})...)
+	require.Regexp(t, `entry 2: x\+=bar.*Write this as entry 2.*crashes.*entry 4: x\+=bar.*x is “barbar”`, strings.Join(told, "; "))
+	require.Equal(t, "broken", run.Frames[len(run.Frames)-1].Line.Turn)
+}
+
+func TestDamagedFilesOfTests(t *testing.T) {
+	const head = `{"Kind":"rafttest","Servers":3}` + "\n"
+	for text, says := range map[string]string{
+		`{"Kind":"rafttest","Servers":-1}`:           "cannot have -1 servers",
+		head:                                         "no step",
+		head + `{"Kind":"step","Ser`:                 "event 1",
+		head + `{"Kind":"step","Server":4}`:          "no server 4",
+		head + `{"Kind":"step","Server":1,"Kept":2}`: "with 2 entries",
+	} {
+		_, err := followFile(t, text)
+		require.ErrorContains(t, err, says)
+	}
+}

@@ -1,0 +1,149 @@
+package program
+
+import (
+	"fmt"
+	"io"
+	"path"
+	"regexp"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// A process in an endless loop is killed at its limit, and cannot say anything then. So a watchdog in the
+// process tells the test in advance where a slow step is. If the step ends after all, the test ignores that.
+
+// stuckPrefix begins a line of the standard output that is not an answer, but the place of a slow step.
+const stuckPrefix = "rafttest: this step is in "
+
+// watchdog watches the steps of [Loop].
+type watchdog struct {
+	edges atomic.Int64  // counts the beginnings and ends of steps, so it is odd during a step
+	wake  chan struct{} // has a value if a step has begun; closed at the end of the input
+}
+
+func startWatchdog(out io.Writer) *watchdog {
+	w := &watchdog{wake: make(chan struct{}, 1)}
+	go func() {
+		// The watchdog waits for a channel and not for a ticker, because Go reports a deadlock only if
+		// no timer is running.
+		for range w.wake {
+			edge := w.edges.Load()
+			time.Sleep(100 * time.Millisecond)
+			w.report(out, func() bool { return edge%2 == 1 && w.edges.Load() == edge })
+		}
+	}()
+	return w
+}
+
+func (w *watchdog) beginStep() {
+	w.edges.Add(1)
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (w *watchdog) endStep() { w.edges.Add(1) }
+
+// report samples the stacks until the step ends or blocks. The calls that all samples share end in the
+// function that has the loop. Each report has twice as many samples as the one before.
+func (w *watchdog) report(out io.Writer, inStep func() bool) {
+	for samples := 1; inStep(); samples *= 2 {
+		buffer := make([]byte, 256<<10)
+		var shared []call
+		for i := 0; i < samples && inStep(); i++ {
+			_, others, _ := strings.Cut(string(buffer[:runtime.Stack(buffer, true)]), "\n\n")
+			calls, running := stuckCalls(others)
+			if !running {
+				fmt.Fprintln(out, stuckPrefix+describeCalls(calls))
+				return
+			}
+			shared = sharedCalls(shared, calls)
+			time.Sleep(2 * time.Millisecond)
+		}
+		if inStep() {
+			fmt.Fprintln(out, stuckPrefix+describeCalls(shared))
+		}
+	}
+}
+
+// call is a function on a stack, and the line that it is at.
+type call struct {
+	function, file string
+	line           int
+}
+
+var (
+	stackCall    = regexp.MustCompile(`(?m)^(\S+)\([^()\n]*\)\n\t(.*?([^/\n]+/[^/\n]+\.go)):(\d+)`)
+	stackBlocked = regexp.MustCompile(`(?m)^goroutine \d+.* \[(chan |select|sync\.)`)
+	harnessCall  = regexp.MustCompile(`^raftkv/(internal/|rafttest(/program|/part\d)?\.)`)
+)
+
+// stuckCalls returns the calls of the code under test in the stacks that Go prints, the outermost first.
+// It prefers a goroutine that is not blocked, and reports whether there is such a goroutine.
+func stuckCalls(stacks string) (calls []call, running bool) {
+	for stack := range strings.SplitSeq(stacks, "\n\n") {
+		var own []call
+		for _, m := range slices.Backward(stackCall.FindAllStringSubmatch(stack, -1)) {
+			if !harnessCall.MatchString(m[1]) && !inStandardLibrary(m[2]) {
+				line, _ := strconv.Atoi(m[4]) // the pattern has only digits
+				own = append(own, call{m[1], m[3], line})
+			}
+		}
+		if len(own) > 0 && !stackBlocked.MatchString(stack) {
+			return own, true
+		}
+		// In a deadlock, the main goroutine can wait for another goroutine that has the faulty call.
+		if len(calls) == 0 || len(own) > 0 && strings.HasPrefix(calls[len(calls)-1].function, "main.") {
+			calls = own
+		}
+	}
+	return calls, false
+}
+
+// inStandardLibrary reports whether a file of this program belongs to Go.
+func inStandardLibrary(file string) bool {
+	var pc [1]uintptr
+	runtime.Callers(0, pc[:])
+	frame, _ := runtime.CallersFrames(pc[:]).Next()
+	if root := path.Dir(path.Dir(frame.File)); root != "." {
+		return strings.HasPrefix(file, root+"/")
+	}
+	first, _, _ := strings.Cut(file, "/") // built with -trimpath
+	return first != "raftkv" && !strings.Contains(first, ".")
+}
+
+// sharedCalls returns the calls with which two stacks begin, or b if a is empty. If the stacks are at
+// different lines of the last function, it keeps the earlier line, which is nearer to the loop's condition.
+func sharedCalls(a, b []call) []call {
+	if len(a) == 0 {
+		return b
+	}
+	for i := range a {
+		switch {
+		case i == len(b) || a[i].function != b[i].function:
+			return a[:i]
+		case a[i].line != b[i].line:
+			a[i].line = min(a[i].line, b[i].line)
+			return a[:i+1]
+		}
+	}
+	return a
+}
+
+// describeCalls names the innermost call and its caller.
+func describeCalls(calls []call) string {
+	var places []string
+	for _, c := range slices.Backward(calls[max(len(calls)-2, 0):]) {
+		_, name, _ := strings.Cut(path.Base(c.function), ".")
+		if _, method, ok := strings.Cut(name, ")."); ok {
+			name = method
+		}
+		places = append(places, fmt.Sprintf("%s (%s:%d)", name, c.file, c.line))
+	}
+	return strings.Join(places, ", called by ")
+}
