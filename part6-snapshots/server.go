@@ -240,19 +240,34 @@ func (s *Server) send(messages []Message) {
 // writeTo sends the messages of an outbox to the server at addr. It connects when there
 // is a message. A message that it cannot send is lost.
 func (s *Server) writeTo(addr string, outbox <-chan Message) {
+	var conn net.Conn
+	var encoder *gob.Encoder
 	for m := range outbox {
-		conn, err := new(net.Dialer).DialContext(s.ctx, "tcp", addr)
-		if err != nil {
+		if conn != nil {
+			if encoder.Encode(m) == nil {
+				continue
+			}
+			conn.Close() // the peer may have restarted, so try m on a new connection
+		}
+		if conn = s.dial(addr); conn == nil {
 			continue
 		}
-		stop := context.AfterFunc(s.ctx, func() { conn.Close() })
-		encoder := gob.NewEncoder(conn)
-		for more := true; more && encoder.Encode(m) == nil; {
-			m, more = <-outbox
+		if encoder = gob.NewEncoder(conn); encoder.Encode(m) != nil {
+			conn.Close()
 		}
-		stop()
-		conn.Close()
 	}
+}
+
+// dial returns a connection to the server at addr, or nil if it cannot connect.
+func (s *Server) dial(addr string) net.Conn {
+	conn, err := new(net.Dialer).DialContext(s.ctx, "tcp", addr)
+	if err != nil {
+		return nil
+	}
+	// The peer sends nothing on this connection, but readFrom closes it when the peer
+	// stops. Otherwise the next write would succeed, and its message would be lost.
+	s.wg.Go(func() { s.readFrom(conn) })
+	return conn
 }
 
 func (s *Server) accept() {
