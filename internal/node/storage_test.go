@@ -5,7 +5,10 @@ import (
 	"io"
 	"log"
 	"os"
+	"runtime"
 	"slices"
+	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -115,4 +118,27 @@ func TestFileOfAnotherServerIsRefused(t *testing.T) {
 	require.ErrorContains(t, err, want)
 	_, _, err = open(t, 8, "1", "-ports", "1,2,3")
 	require.ErrorContains(t, err, want)
+}
+
+func TestFolderThatCannotBeSynced(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the storage syncs no folder on Windows")
+	}
+	saved(t)
+	for _, errno := range []syscall.Errno{syscall.EINVAL, syscall.ENOTSUP, syscall.ENOSYS, syscall.EIO} {
+		storage, _, err := open(t, 8, "1")
+		require.NoError(t, err)
+		file := storage.(*fileStorage[raft.PersistentState, raft.Save])
+		file.syncFolder = func(*os.File) error { return &os.PathError{Op: "sync", Path: ".", Err: errno} }
+		var printed strings.Builder
+		log.SetOutput(&printed)
+		_, err = file.Load()
+		if errno == syscall.EIO {
+			require.ErrorIs(t, err, errno, "a failure of the disk must stop the server")
+			continue
+		}
+		require.NoError(t, err)
+		require.NoError(t, file.replace(file.header))
+		require.Equal(t, 1, strings.Count(printed.String(), "cannot sync a folder"))
+	}
 }
