@@ -41,8 +41,9 @@ var (
 	// canvasName matches "name_LATE_user_upload_file", where user and upload are numbers and LATE is
 	// optional. With anonymous marking, an ID such as anon_aB3x9 replaces name and user.
 	canvasName = regexp.MustCompile(`^(?:(LATE_)?(anon_[[:alnum:]]{5})|(.+?)(_(?i:late))?(_\d{3,}))_(?:(\d{3,})_(.*)|((?:text|link)\.html))$`)
-	// canvasAgain matches the number that Canvas adds if a student uploads a file name again.
-	canvasAgain = regexp.MustCompile(`-\d+(\.[[:alnum:].]+)?$`)
+	// canvasAgain matches the suffix that Canvas adds if a student uploads a file name again: a number,
+	// or a UUID after many uploads.
+	canvasAgain = regexp.MustCompile(`-(?:\d+|[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12})(\.[[:alnum:].]+)?$`)
 )
 
 // parseUpload parses the name of a file or folder. ok is false if no platform writes such names.
@@ -65,12 +66,19 @@ func parseUpload(name string) (u upload, ok bool) {
 	return upload{}, false
 }
 
-// originalName returns the student's file name without the number that Canvas adds to a repeated upload.
+// originalName returns the student's file name without the suffix that Canvas adds to a repeated upload.
 func (u upload) originalName() string {
 	if u.platform == canvas {
 		return canvasAgain.ReplaceAllString(u.own, "$1")
 	}
 	return u.own
+}
+
+// repeats reports whether u can be a repeated upload of the file name of other. The name that the
+// student chose can itself end like a suffix of Canvas: lab-2-1.zip repeats lab-2.zip.
+func (u upload) repeats(other upload) bool {
+	name := stem(u.originalName())
+	return u.own != other.own && (name == stem(other.originalName()) || name == stem(other.own))
 }
 
 // orderUploads determines the order of one student's uploads, and stores it in source.when. It reports

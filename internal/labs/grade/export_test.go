@@ -44,6 +44,25 @@ func TestNamesLikeThoseOfCanvasAreNotMerged(t *testing.T) {
 	}
 }
 
+const canvasUUID = "-5d1c07aa-93be-4f10-8a27-c4e6b0f3d912"
+
+func TestRepeatedUploadToCanvasGivesOneRow(t *testing.T) {
+	const digits = "-12345678-1234-4234-8234-123456789012"
+	for _, names := range [][2]string{
+		{"lab", "lab" + canvasUUID}, {"lab-7", "lab" + canvasUUID}, {"lab" + canvasUUID, "lab" + digits},
+		{"lab-2", "lab-2-1"}, {"lab-2", "lab-2" + canvasUUID}, {"lab-2-7", "lab-2" + digits},
+	} {
+		dir := t.TempDir()
+		for i, prefix := range []string{"a_101_999_", "a_101_1000_"} {
+			require.NoError(t, os.WriteFile(filepath.Join(dir, prefix+names[i]+".zip"), tree{"raft.go": nil}.zip(t), 0o600))
+		}
+		found, err := Find(dir)
+		require.NoError(t, err)
+		require.Len(t, found, 1, names)
+		require.Equal(t, "a_101", found[0].Login)
+	}
+}
+
 func TestContentDecides(t *testing.T) {
 	tk := takerOf(t, "part2")
 	mine, older, given := tree{}, tree{}, tree(tk.given)
@@ -71,6 +90,7 @@ func TestContentDecides(t *testing.T) {
 		"tests and a report":     {mine.and(tree{"my_test.go": []byte("package raft"), "a.pdf": nil}).in("a/"), "", "left out: my_test.go, a.pdf"},
 		"our file with a prefix": {mine.and(tree{"server-1.go": tk.repositoryFile(dir + "server.go")}).in("a_101_501_"), "", ""},
 		"file twice on Canvas":   {mine.and(tree{"commit.go": older["commit.go"]}).in("a_101_999_").and(commit.renamed(ending("-1.go")).in("a_101_1000_")), "", "and not a_101_999_commit.go"},
+		"ninth file on Canvas":   {mine.and(tree{"commit.go": older["commit.go"]}).in("a_101_999_").and(commit.renamed(ending(canvasUUID + ".go")).in("a_101_1000_")), "", "and not a_101_999_commit.go"},
 		"zip twice on Canvas":    {tree{"a_101_999_lab.zip": older.zip(t), "a_LATE_101_1000_lab-1.zip": mine.zip(t)}, "", "a guess: a_101_999_lab.zip"},
 		"report on Canvas":       {tree{"a_101_501_lab.zip": mine.zip(t), "a_101_502_doc.zip": tree{"a.pdf": nil}.zip(t)}, "", "left out: a_101_502_doc.zip/a.pdf"},
 		"two attempts":           {older.and(helper("h.go")).in(first).and(mine.and(helper("h.go")).in(second)), "h.go", "a guess"},

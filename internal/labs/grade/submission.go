@@ -116,7 +116,7 @@ func doubtfulGroups(groups map[upload][]string) (doubtful map[upload]bool, fromC
 
 // oneStudent reports whether files with names like those of Canvas belong to one student.
 // cs_101_2001_ada.zip and cs_101_2002_bob.zip are not. Two archives or folders with sources are
-// one student's only if one is the same upload, or has the number of a repeated one.
+// one student's only if one is the same upload, or has the suffix of a repeated one.
 func oneStudent(files []string) bool {
 	var seen []upload
 	for _, file := range files {
@@ -125,7 +125,7 @@ func oneStudent(files []string) bool {
 		}
 		e, _ := parseUpload(filepath.Base(file))
 		for _, other := range seen {
-			if e.number != other.number && (e.own == other.own || stem(e.originalName()) != stem(other.originalName())) {
+			if e.number != other.number && !e.repeats(other) && !other.repeats(e) {
 				return false
 			}
 		}
