@@ -18,10 +18,15 @@ func isServiceStory(name string) bool {
 // service that does not compile gets the status "limit", which means that raftlab cannot run it. That
 // is not returned as an error, so the verdict on the Raft is still printed.
 func (f *folderTest) testService(ctx context.Context, service *anyraft.Raft) error {
-	if service == nil || f.Only != "" && !isServiceStory(f.Only) {
+	if f.Only != "" && !isServiceStory(f.Only) {
 		return nil
 	}
-	fmt.Fprintf(f.out, "\nA key/value service on this Raft: %s\n\n", service.Service)
+	if service == nil {
+		fmt.Fprintf(f.out, "\nNo key/value service was tested. raftlab tests only the service of MIT's course (StartKVServer and\n"+
+			"MakeClerk, on a Raft), and has found none in %s.\n", f.dir)
+		return nil
+	}
+	fmt.Fprintf(f.out, "\nA key/value service on this Raft: %s\nNo other service, such as a sharded one, is tested.\n\n", service.Service)
 	if !f.calm.Found.Commands {
 		fmt.Fprintf(f.out, "  %-5s %-16s it needs a Raft that commits\n", anyraft.Skipped, drive.ServiceCalm)
 		return nil

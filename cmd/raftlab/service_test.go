@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,4 +21,11 @@ func TestRaftIsClearedOnlyWithEvidence(t *testing.T) {
 	for _, o := range []anyraft.Outcome{below, doubt, snapshots} {
 		require.NotContains(t, whoseFault(o, false), cleared)
 	}
+}
+
+func TestReportSaysThatNoServiceWasTested(t *testing.T) {
+	var out strings.Builder
+	f := folderTest{dir: "my-raft", out: &out}
+	require.NoError(t, f.testService(t.Context(), nil))
+	require.Regexp(t, `(?s)No key/value service was tested.*none in my-raft`, out.String())
 }

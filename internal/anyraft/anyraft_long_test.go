@@ -47,6 +47,12 @@ var planted = map[string]string{
 	"next-kept":               "second-term",
 	"old-snapshot-installed":  "late-snapshot",
 	"same-snapshot-installed": "late-snapshot",
+
+	"append-reply-term-ignored":   "reply-term",
+	"vote-reply-term-ignored":     "reply-term",
+	"snapshot-reply-term-ignored": "snapshot-term",
+	"last-command-dropped":        "same-command",
+	"old-command-dropped":         "same-command",
 }
 
 func TestPlantedBugs(t *testing.T) {

@@ -214,6 +214,12 @@ func (c *cluster) failLivenessf(format string, args ...any) {
 func (c *cluster) submit(s *server) int {
 	number := firstCommand + c.commands
 	c.commands++
+	c.submitNumber(s, number)
+	return number
+}
+
+// submitNumber gives the command with this number to a server.
+func (c *cluster) submitNumber(s *server, number int) {
 	if l := s.life; l != nil && l.raft != nil {
 		s.step(Event{Text: fmt.Sprint("a client submits command ", number)}, func() {
 			go func() {
@@ -229,7 +235,6 @@ func (c *cluster) submit(s *server) int {
 			}()
 		})
 	}
-	return number
 }
 
 // tryCommit submits commands to the leader of the group, until all servers of the group have applied

@@ -7,9 +7,11 @@ import (
 
 // rules holds what the safety rules must remember about a run. Each command is submitted only once, so
 // its number identifies one log entry. That is why the rules do not need to know how a Raft maps
-// indexes to positions in its log.
+// indexes to positions in its log. The exception is playSameCommand, which checks its repeated
+// command itself.
 type rules struct {
 	commands  int
+	repeated  int                 // the command that is submitted twice, or 0
 	refused   int                 // how many commands the Raft has rejected, or accepted without an index
 	positions map[int]logPosition // by command: the index and term that Start has returned
 
@@ -77,7 +79,7 @@ func (s *server) checkApplied(index int, what command, covered bool) {
 		return
 	}
 	c.committed, c.unchecked = append(c.committed, commit{what, s, max(c.maxTerm, s.term)}), true
-	if what.number == 0 {
+	if what.number == 0 || what.number == c.repeated {
 		return
 	}
 	if at := c.indexOf[what.number]; at > 0 {

@@ -25,6 +25,14 @@ func (n *Node) Submit(command any) (index, term int, ok bool) {
 	if !n.leads || n.last() >= 500 {
 		return -1, n.term, false
 	}
+	if planted == "last-command-dropped" && n.log[len(n.log)-1].Command == command {
+		return n.last(), n.term, true
+	}
+	if planted == "old-command-dropped" {
+		if i := slices.IndexFunc(n.log, func(e entry) bool { return e.Term < n.term && e.Command == command }); i > 0 {
+			return n.base + i, n.term, true
+		}
+	}
 	n.log = append(n.log, entry{n.term, command})
 	n.save()
 	n.sendAll()
@@ -53,6 +61,9 @@ func (n *Node) send(peer int, chain bool) {
 		}
 		n.mu.Lock()
 		defer n.mu.Unlock()
+		if reply.Term > n.term && (planted == "append-reply-term-ignored" || planted == "snapshot-reply-term-ignored" && args.Snapshot != nil) {
+			return
+		}
 		n.hear(reply.Term)
 		if reply.Term > args.Term && planted == "old-refusal-counts" {
 			n.term, n.leads = reply.Term, false
