@@ -87,7 +87,7 @@ func TestResumeBesideAHeldBackWrite(t *testing.T) {
 func TestClientResumesOnlyWhileAWriteWaits(t *testing.T) {
 	withMuted(t, func(t *testing.T, m *muted) {
 		first := m.append(within(t, 500*time.Millisecond), "mute")
-		<-m.append(within(t, 100*time.Millisecond), "mute 2")
+		require.Error(t, <-m.append(within(t, 100*time.Millisecond), "mute 2"))
 		require.ErrorContains(t, <-m.append(within(t, time.Second), "held"), "not sent")
 		sent := m.count(api.PathAppend)
 		sleep(t.Context(), time.Hour)
