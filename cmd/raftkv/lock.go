@@ -7,13 +7,14 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"runtime"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"raftkv/api"
+	"raftkv/cmd/raftkv/internal/job"
 	"raftkv/kvclient"
 )
 
@@ -68,7 +69,7 @@ started, and the exit code is 5. docs/cli.md#lock describes what each signal doe
 					o.key, reason(open.Err))
 			}
 			var holder *kvclient.KVClient
-			keyboard := watchCtrlC()
+			keyboard := job.WatchCtrlC()
 			err := call(&f, cmd, a, func(ctx context.Context, client *kvclient.KVClient) (*kvclient.Lock, error) {
 				holder = client
 				lock, err := f.takeLock(ctx, cmd.ErrOrStderr(), client, o)
@@ -77,7 +78,11 @@ started, and the exit code is 5. docs/cli.md#lock describes what each signal doe
 				}
 				return lock, err
 			}, func(_ io.Writer, lock *kvclient.Lock) error { return f.runLocked(cmd, holder, lock, o, keyboard) })
-			keyboard.passOn(cmd.ErrOrStderr(), err)
+			keyboard.PassOn(func() {
+				if err != nil {
+					fmt.Fprintln(cmd.ErrOrStderr(), "raftkv:", oneLine(err.Error()))
+				}
+			})
 			return err
 		},
 	}
@@ -160,11 +165,7 @@ func (f *clientFlags) undoPut(ctx context.Context, client *kvclient.KVClient, op
 // ended. After a signal or a lost lock, it stops the whole job: that process group and, on Linux,
 // every other descendant that has not started a session of its own. If Ctrl-C ends the command,
 // raftkv frees the lock and then ends by SIGINT, so that the calling script ends too.
-func (f *clientFlags) runLocked(cmd *cobra.Command, client *kvclient.KVClient, lock *kvclient.Lock, o lockOptions, keyboard *ctrlC) error {
-	// dieWithParent asks Linux to kill the child when its parent ends. For Linux, the parent is the thread
-	// that started the child, not the whole process. So this goroutine must keep its thread alive.
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
+func (f *clientFlags) runLocked(cmd *cobra.Command, client *kvclient.KVClient, lock *kvclient.Lock, o lockOptions, keyboard *job.CtrlC) error {
 	child := exec.Command(o.command[0], o.command[1:]...)
 	child.Env = append(os.Environ(), tokenEnv+"="+strconv.FormatUint(lock.Token(), 10), endpointsEnv+"="+f.endpoints)
 	if f.certs.dir != "" {
@@ -173,12 +174,12 @@ func (f *clientFlags) runLocked(cmd *cobra.Command, client *kvclient.KVClient, l
 	child.Stdin, child.Stdout, child.Stderr = cmd.InOrStdin(), rawStream(cmd.OutOrStdout()), rawStream(cmd.ErrOrStderr())
 	held, lose := context.WithCancelCause(lock.Context())
 	defer lose(nil)
-	end, err := supervise(cmd.Context(), held, child, supervision{
-		afterSignal: f.timeout,
-		afterLoss:   o.ttl / 6, // half of the time that is left: kvclient reports a loss a third of the TTL before expiry
-		stderr:      cmd.ErrOrStderr(),
-		keyboard:    keyboard,
-		stillHeld: func() bool {
+	end, err := job.Run(cmd.Context(), held, child, job.Options{
+		AfterSignal: f.timeout,
+		AfterLoss:   o.ttl / 6, // half of the time that is left: kvclient reports a loss a third of the TTL before expiry
+		Warn:        func(text string) { warn(cmd.ErrOrStderr(), "%s", text) },
+		Keyboard:    keyboard,
+		StillHeld: func() bool {
 			if got, err := client.Get(held, o.key); err != nil || got.Version != lock.Token() {
 				lose(errors.New("it was not renewed while raftkv was suspended"))
 			}
@@ -195,14 +196,20 @@ func (f *clientFlags) runLocked(cmd *cobra.Command, client *kvclient.KVClient, l
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(cmd.Context()), timeout)
 	defer cancel()
 	lost := context.Cause(held)
-	if end.survived && lost == nil {
+	if end.Survived && lost == nil {
 		warn(cmd.ErrOrStderr(), "a part of the job did not end after SIGKILL, and may still run")
 	}
+	if len(end.Detached) > 0 && (lost != nil || end.Stopped != "") {
+		warn(cmd.ErrOrStderr(), "these processes go on without the lock, because raftkv sends no signal to another Unix session: %s; "+
+			"if su -c has started them, use runuser -u instead", strings.Join(end.Detached, ", "))
+	}
 	switch unlockErr := lock.Unlock(ctx); {
-	case lost != nil && end.survived:
+	case lost != nil && end.Survived:
 		return unknown("the lock %q may be lost (%v), and a part of the job did not end after SIGKILL; check whether it still runs", o.key, lost)
-	case lost != nil && end.stopped != "":
-		return unknown("the lock %q may be lost, so %s was stopped (%v); check what it has done", o.key, end.stopped, lost)
+	case lost != nil && len(end.Detached) > 0:
+		return unknown("the lock %q may be lost (%v), and processes that the command has started still run; end them if they need the lock", o.key, lost)
+	case lost != nil && end.Stopped != "":
+		return unknown("the lock %q may be lost, so %s was stopped (%v); check what it has done", o.key, end.Stopped, lost)
 	case lost != nil:
 		return unknown("the lock %q may have been lost while the command ran (%v); check what it has done", o.key, lost)
 	case errors.Is(unlockErr, kvclient.ErrLockLost):
@@ -210,29 +217,11 @@ func (f *clientFlags) runLocked(cmd *cobra.Command, client *kvclient.KVClient, l
 	case unlockErr != nil:
 		warn(cmd.ErrOrStderr(), "the lock %q was not freed (%s); it expires within %v", o.key, reason(unlockErr), o.ttl)
 	}
-	if end.code != 0 {
-		return &failure{code: end.code, text: fmt.Sprintf("%s has ended with %s", o.command[0], end.text)}
+	if end.Code != 0 {
+		return &failure{code: end.Code, text: fmt.Sprintf("%s has ended with %s", o.command[0], end.Text)}
 	}
 	if err != nil {
 		return refused("cannot run %s: %v", o.command[0], err)
 	}
 	return nil
-}
-
-// supervision holds the settings of supervise, which runs the job: the command and the processes that it
-// starts.
-type supervision struct {
-	afterSignal, afterLoss time.Duration // how long the job can clean up after SIGTERM, before it gets SIGKILL
-	stillHeld              func() bool   // asks the cluster whether raftkv still holds the lock
-	stderr                 io.Writer
-	keyboard               *ctrlC
-}
-
-// ending says how a command has ended. code is the exit code that a shell would report.
-type ending struct {
-	code int
-	text string
-
-	stopped  string // what raftkv has stopped, such as "the job"; empty if the command ended by itself
-	survived bool   // a process was still there a second after SIGKILL
 }

@@ -147,8 +147,9 @@ func (r *jobRun) held() bool {
 	return r.run("get", "l").code == 0
 }
 
-func (r *jobRun) signalHolder(s syscall.Signal) {
-	pid, err := strconv.Atoi(r.read("holder"))
+// signal sends s to the process that a file names.
+func (r *jobRun) signal(file string, s syscall.Signal) {
+	pid, err := strconv.Atoi(r.read(file))
 	require.NoError(r.t, err)
 	require.NoError(r.t, syscall.Kill(pid, s))
 }
@@ -187,7 +188,7 @@ func endByCtrlC(t *testing.T, r *jobRun, script jobScript) {
 }
 
 func endBySIGTERM(t *testing.T, r *jobRun, script jobScript) {
-	r.signalHolder(syscall.SIGTERM)
+	r.signal("holder", syscall.SIGTERM)
 	require.Equal(t, "143", r.next())
 	require.Equal(t, script.daemons, r.alive("workers"))
 	require.False(t, r.held())
@@ -197,7 +198,13 @@ func endByLoss(t *testing.T, r *jobRun, script jobScript) {
 	require.Zero(t, r.run("delete", "l").code)
 	require.Equal(t, "5", r.next())
 	require.Equal(t, script.daemons, r.alive("workers"))
-	r.await("the message", func() bool { return strings.Contains(r.screen.String(), "the job was stopped") })
+	r.await("the message", func() bool { return strings.Contains(r.screen.String(), "may be lost") })
+	if script.daemons == 0 {
+		r.await("the message", func() bool { return strings.Contains(r.screen.String(), "the job was stopped") })
+		return
+	}
+	require.NotContains(t, r.screen.String(), "stopped")
+	require.Regexp(t, `without the lock.* (`+strings.ReplaceAll(r.read("workers"), "\n", "|")+`) \(sh\)`, r.screen.String())
 }
 
 func TestSystemLockRunsRealScripts(t *testing.T) {
@@ -261,4 +268,52 @@ func TestSystemCtrlCWhileWaitingForALockEndsTheScript(t *testing.T) {
 	r.await("the note", func() bool { return strings.Contains(r.screen.String(), "waiting for the lock") })
 	r.press("\x03")
 	require.Empty(t, r.next())
+}
+
+// su -c starts a session in the same way as setsid.
+func TestSystemLockNamesWorkInAnotherSession(t *testing.T) {
+	t.Parallel()
+	script := jobScript{text: `setsid -w sh work`, workers: 1, daemons: 1}
+	endByLoss(t, startJob(t, script, false), script)
+	r := startJob(t, script, false)
+	endBySIGTERM(t, r, script)
+	r.await("the warning", func() bool { return strings.Contains(r.screen.String(), r.read("workers")+" (sh)") })
+}
+
+// nestedLocks calls the job under a second lock, m. The files "outer" and "holder" name the two raftkv processes.
+const nestedLocks = `"$@" sh -c 'echo $PPID >outer; exec "$0" lock m --timeout 100s -- dash job' "$1"`
+
+func TestSystemNestedLocksSendOneSIGTERMAndThenSIGKILL(t *testing.T) {
+	t.Parallel()
+	// Two signals that arrive together count as one, so a single run could miss the second signal.
+	for run := range 4 {
+		t.Run(strconv.Itoa(run), func(t *testing.T) {
+			t.Parallel()
+			r := startJob(t, jobScript{call: nestedLocks, workers: 1,
+				text: `trap 'echo TERM >>signals' TERM; echo $$ >>workers; until [ -e finish ]; do sleep 1 & wait; done`}, false)
+			r.signal("outer", syscall.SIGTERM)
+			require.Equal(t, "137", r.next())
+			require.Equal(t, "TERM", r.read("signals"))
+			require.Zero(t, r.alive("workers"))
+		})
+	}
+}
+
+func TestSystemNestedLocksAreSuspendedTogether(t *testing.T) {
+	t.Parallel()
+	r := startJob(t, jobScript{call: "set -m; " + nestedLocks + "; read -r _; fg; read -r _; fg", workers: 1,
+		text: `mkfifo idle; trap 'echo CONT >>signals' CONT; echo $$ >>workers; until [ -e finish ]; do read -r _ <>idle; done`}, false)
+	suspend := func() {
+		r.press("\x1a")
+		r.await("all are suspended", func() bool { return r.states("workers")+r.states("holder")+r.states("outer") == "TTT" })
+	}
+	suspend()
+	r.press("\n")
+	r.await("the job goes on", func() bool { return r.read("signals") != "" })
+
+	suspend()
+	require.Zero(t, r.run("put", "m", "other").code)
+	r.press("\n")
+	require.Equal(t, "5", r.next())
+	require.Equal(t, "CONT", r.read("signals"), "the job went on beside the next holder of the inner lock")
 }

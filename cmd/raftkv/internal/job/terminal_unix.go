@@ -1,13 +1,12 @@
 //go:build unix
 
-package main
+package job
 
 import (
-	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -88,13 +87,16 @@ func (j *job) pause(by os.Signal) {
 		j.signal(syscall.SIGCONT) // there is no shell that could continue raftkv
 		return
 	}
+	// If a nested raftkv lock has suspended its job, only that raftkv can continue the job, because it
+	// must confirm its own lock first.
+	notOurs := slices.DeleteFunc(j.others.outside(j.group), func(p descendant) bool { return !p.nested || !p.suspended })
 	j.freeze()
 	hadTerminal := j.takeTerminal()
 	drain(j.continued)
 	_ = syscall.Kill(os.Getpid(), syscall.SIGSTOP) // cannot fail
 	<-j.continued
 	drain(j.pauses)
-	if !j.stillHeld() {
+	if !j.StillHeld() {
 		j.signal(syscall.SIGKILL) // no SIGTERM, because even the cleanup would run concurrently with the next holder
 		j.killAt = time.Now()
 		return
@@ -102,7 +104,7 @@ func (j *job) pause(by os.Signal) {
 	if hadTerminal && j.terminal.belongsTo(syscall.Getpgrp()) {
 		j.giveTerminal(j.group)
 	}
-	j.signal(syscall.SIGCONT)
+	j.signalExcept(syscall.SIGCONT, func(p descendant) bool { return slices.ContainsFunc(notOurs, p.is) })
 }
 
 func drain(c <-chan os.Signal) {
@@ -112,22 +114,22 @@ func drain(c <-chan os.Signal) {
 	}
 }
 
-// ctrlC passes Ctrl-C on to the script that has called raftkv. Bash ends a script only if both of these
+// CtrlC passes Ctrl-C on to the script that has called raftkv. Bash ends a script only if both of these
 // are true: bash itself has received SIGINT, and the program that it waits for has been ended by SIGINT.
-type ctrlC struct {
+type CtrlC struct {
 	interrupts chan os.Signal // SIGINTs that raftkv itself receives
 	wentToJob  bool           // the command had the terminal and has ended by SIGINT
 }
 
-func watchCtrlC() *ctrlC {
-	c := &ctrlC{interrupts: make(chan os.Signal, 1)}
+func WatchCtrlC() *CtrlC {
+	c := &CtrlC{interrupts: make(chan os.Signal, 1)}
 	signal.Notify(c.interrupts, syscall.SIGINT)
 	return c
 }
 
-// passOn does nothing if the user has not pressed Ctrl-C. Otherwise it prints err, and ends raftkv by
+// PassOn does nothing if the user has not pressed Ctrl-C. Otherwise it calls report, and ends raftkv by
 // SIGINT.
-func (c *ctrlC) passOn(stderr io.Writer, err error) {
+func (c *CtrlC) PassOn(report func()) {
 	signal.Stop(c.interrupts)
 	terminal := openTTY()
 	defer terminal.close()
@@ -140,9 +142,7 @@ func (c *ctrlC) passOn(stderr io.Writer, err error) {
 	default:
 		return
 	}
-	if err != nil {
-		_, _ = fmt.Fprintln(stderr, "raftkv:", oneLine(err.Error())) // there is no other place to report to
-	}
+	report()
 	signal.Reset(syscall.SIGINT)
 	_ = syscall.Kill(target, syscall.SIGINT) // cannot fail
 	time.Sleep(time.Second)                  // another thread may handle the signal, a moment later

@@ -1,6 +1,6 @@
 //go:build unix
 
-package main
+package job
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"runtime"
 	"slices"
 	"syscall"
 	"time"
@@ -24,7 +25,7 @@ const killPolls = int(time.Second / jobPoll)
 // job is the command of raftkv lock and all that it starts: the command's process group, and the
 // descendants in other groups that the system lets raftkv find.
 type job struct {
-	supervision
+	Options
 	group      int  // the ID of the command's process group, and also of the command's process
 	groupEnded bool // once true, the group must get no signal, because the system can reuse its number
 	others     descendants
@@ -37,14 +38,30 @@ type job struct {
 	killAt time.Time          // zero until the job is asked to stop
 }
 
-// supervise runs child until its whole job has ended. The context interrupt ends when raftkv is told to
-// stop, and the context held ends when the lock may be lost. In both cases supervise asks the job to stop,
+// descendant is one process of the job.
+type descendant struct {
+	pid       int
+	started   uint64 // distinguishes the process from a later process with the same ID
+	suspended bool
+	nested    bool // the process also belongs to the job of another raftkv lock, which this job has started
+}
+
+func (d descendant) is(other descendant) bool {
+	return d.pid == other.pid && d.started == other.started
+}
+
+// Run runs child until its whole job has ended. The context interrupt ends when raftkv is told to
+// stop, and the context held ends when the lock may be lost. In both cases Run asks the job to stop,
 // and later kills it.
 //
-// supervise reaps every child of this process, so no other code in the process may wait for a child.
-func supervise(interrupt, held context.Context, child *exec.Cmd, s supervision) (ending, error) {
+// Run reaps every child of this process, so no other code in the process may wait for a child.
+func Run(interrupt, held context.Context, child *exec.Cmd, s Options) (Ending, error) {
+	// dieWithParent asks Linux to kill the child when its parent ends. For Linux, the parent is the thread
+	// that started the child, not the whole process. So this goroutine must keep its thread alive.
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
 	j := &job{
-		supervision: s, terminal: openTTY(),
+		Options: s, terminal: openTTY(),
 		pauses: make(chan os.Signal, 1), continued: make(chan os.Signal, 1), children: make(chan os.Signal, 1),
 	}
 	defer j.terminal.close()
@@ -67,19 +84,20 @@ func supervise(interrupt, held context.Context, child *exec.Cmd, s supervision) 
 	j.others = adoptDescendants()
 	child.WaitDelay = time.Second
 	if err := child.Start(); err != nil {
-		return ending{}, err
+		return Ending{}, err
 	}
 	j.group = child.Process.Pid
 	survived := j.follow(interrupt.Done(), held.Done(), fatal)
 	_ = child.Wait() // follow has collected the status; this call only ends the copying of the streams
-	end := ending{code: j.status.ExitStatus(), text: fmt.Sprint("exit status ", j.status.ExitStatus()), survived: survived}
+	end := Ending{Code: j.status.ExitStatus(), Text: fmt.Sprint("exit status ", j.status.ExitStatus()), Survived: survived}
+	end.Detached = j.others.detached()
 	if j.status.Signaled() {
-		end.code, end.text = 128+int(j.status.Signal()), "signal: "+j.status.Signal().String()
+		end.Code, end.Text = 128+int(j.status.Signal()), "signal: "+j.status.Signal().String()
 	}
 	if j.stopping() {
-		end.stopped = "the command's process group"
+		end.Stopped = "the command's process group"
 		if j.others.visible() {
-			end.stopped = "the job"
+			end.Stopped = "the job"
 		}
 	}
 	return end, nil
@@ -110,18 +128,18 @@ func (j *job) follow(interrupted, lost <-chan struct{}, fatal <-chan os.Signal) 
 			}
 		case <-note:
 			if !j.stopping() {
-				warn(j.stderr, "the command has ended; keeping the lock for the rest of its process group %d", j.group)
+				j.Warn(fmt.Sprint("the command has ended; keeping the lock for the rest of its process group ", j.group))
 			}
 		case s := <-j.pauses:
 			j.pause(s)
 		case <-fatal:
-			j.stop(j.afterSignal)
+			j.stop(j.AfterSignal)
 		case <-interrupted:
 			interrupted = nil
-			j.stop(j.afterSignal)
+			j.stop(j.AfterSignal)
 		case <-lost:
 			lost = nil
-			j.stop(j.afterLoss)
+			j.stop(j.AfterLoss)
 		case <-poll.C:
 			if j.stopping() && time.Now().After(j.killAt) {
 				j.signal(syscall.SIGKILL)
@@ -149,8 +167,8 @@ func (j *job) reap() (commandEnded bool) {
 			commandEnded, j.ended, j.status = true, true, status
 			hadTerminal := j.takeTerminal()
 			if status.Signaled() {
-				j.keyboard.wentToJob = hadTerminal && status.Signal() == syscall.SIGINT
-				j.stop(j.afterSignal)
+				j.Keyboard.wentToJob = hadTerminal && status.Signal() == syscall.SIGINT
+				j.stop(j.AfterSignal)
 			}
 		}
 	}
@@ -168,10 +186,14 @@ func (j *job) signalGroup(s syscall.Signal) {
 	}
 }
 
-// signal sends s to the whole job. It lists the processes first, so that SIGTERM does not reach
-// the programs that the job starts in order to clean up.
-func (j *job) signal(s syscall.Signal) {
-	others := j.others.outside(j.group)
+// signal sends s to the whole job.
+func (j *job) signal(s syscall.Signal) { j.signalExcept(s, func(descendant) bool { return false }) }
+
+// signalExcept sends s to the command's process group, and to the other processes that are not spared. It
+// lists the processes first, so that SIGTERM does not reach the programs that the job starts in order to
+// clean up.
+func (j *job) signalExcept(s syscall.Signal, spared func(descendant) bool) {
+	others := slices.DeleteFunc(j.others.outside(j.group), spared)
 	j.signalGroup(s)
 	for _, p := range others {
 		p.signal(s)
@@ -186,7 +208,7 @@ func (j *job) freeze() {
 	var frozen []descendant
 	for range 10 {
 		found := j.others.outside(j.group)
-		if slices.Equal(found, frozen) {
+		if slices.EqualFunc(found, frozen, descendant.is) {
 			return
 		}
 		for _, p := range found {
@@ -203,7 +225,8 @@ func (j *job) stopping() bool { return !j.killAt.IsZero() }
 func (j *job) stop(grace time.Duration) {
 	at := time.Now().Add(grace)
 	if !j.stopping() {
-		j.signal(syscall.SIGTERM)
+		// A nested raftkv lock passes SIGTERM on to its job. A second SIGTERM would end that job's cleanup.
+		j.signalExcept(syscall.SIGTERM, func(p descendant) bool { return p.nested })
 		j.signal(syscall.SIGCONT)
 	} else if j.killAt.Before(at) {
 		return

@@ -1,6 +1,6 @@
 //go:build unix && !linux
 
-package main
+package job
 
 import "syscall"
 
@@ -17,6 +17,6 @@ func (descendants) visible() bool { return false }
 
 func (descendants) outside(int) []descendant { return nil }
 
-type descendant struct{}
+func (descendants) detached() []string { return nil }
 
 func (descendant) signal(syscall.Signal) {}

@@ -1,38 +1,37 @@
-package main
+package job
 
 import (
 	"context"
 	"errors"
-	"io"
 	"os/exec"
 	"time"
 )
 
-// supervise runs child until it has ended. It kills child when raftkv is told to stop (the context
+// Run runs child until it has ended. It kills child when raftkv is told to stop (the context
 // interrupt ends) or when the lock may be lost (the context held ends). There is no grace period, because
 // Windows has no signal that asks a process to stop.
-func supervise(interrupt, held context.Context, child *exec.Cmd, _ supervision) (ending, error) {
+func Run(interrupt, held context.Context, child *exec.Cmd, _ Options) (Ending, error) {
 	child.WaitDelay = time.Second
 	if err := child.Start(); err != nil {
-		return ending{}, err
+		return Ending{}, err
 	}
 	kill := func() { _ = child.Process.Kill() } // this fails only if the child has already ended
 	defer context.AfterFunc(interrupt, kill)()
 	cancelKill := context.AfterFunc(held, kill)
 	err := child.Wait()
-	var end ending
+	var end Ending
 	if !cancelKill() {
-		end.stopped = "the command's own process"
+		end.Stopped = "the command's own process"
 	}
 	if ended, ok := errors.AsType[*exec.ExitError](err); ok {
-		end.code, end.text, err = ended.ExitCode(), ended.Error(), nil
+		end.Code, end.Text, err = ended.ExitCode(), ended.Error(), nil
 	}
 	return end, err
 }
 
-// ctrlC has nothing to do on Windows, where every process of the console gets Ctrl-C.
-type ctrlC struct{}
+// CtrlC has nothing to do on Windows, where every process of the console gets Ctrl-C.
+type CtrlC struct{}
 
-func watchCtrlC() *ctrlC { return &ctrlC{} }
+func WatchCtrlC() *CtrlC { return &CtrlC{} }
 
-func (*ctrlC) passOn(io.Writer, error) {}
+func (*CtrlC) PassOn(func()) {}

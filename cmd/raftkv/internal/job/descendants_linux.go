@@ -1,7 +1,11 @@
-package main
+package job
 
 import (
+	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/prometheus/procfs"
@@ -45,12 +49,49 @@ func (d descendants) outside(group int) (found []descendant) {
 	if err != nil || !d.visible() {
 		return nil
 	}
+	lockGroup := map[int]int{} // for each nested raftkv lock and its descendants: the process group of that raftkv
 	for _, p := range processTree(d.foreign) {
+		inner, below := lockGroup[p.PPID]
+		if below {
+			lockGroup[p.PID] = inner
+		} else if isLockCommand(p) {
+			lockGroup[p.PID] = p.PGRP
+		}
 		if p.Session == session && p.PGRP != group {
-			found = append(found, descendant{p.PID, p.Starttime})
+			found = append(found, descendant{pid: p.PID, started: p.Starttime, suspended: p.State == "T", nested: below && p.PGRP != inner})
 		}
 	}
 	return found
+}
+
+// isLockCommand reports whether a process runs raftkv lock: from the same file as this process, or from
+// another program with the name raftkv.
+func isLockCommand(stat procfs.ProcStat) bool {
+	p, err := procfs.NewProc(stat.PID)
+	if err != nil {
+		return false
+	}
+	program, _ := p.Executable()                        // after an error it is empty, and matches nothing
+	program = strings.TrimSuffix(program, " (deleted)") // an upgrade has replaced the file
+	if own, err := os.Executable(); err != nil || program != own && filepath.Base(program) != "raftkv" {
+		return false
+	}
+	args, err := p.CmdLine()
+	return err == nil && slices.Contains(args, "lock")
+}
+
+// detached returns the value for [Ending.Detached].
+func (d descendants) detached() (names []string) {
+	session, err := unix.Getsid(0)
+	if err != nil || !d.visible() {
+		return nil
+	}
+	for _, p := range processTree(d.foreign) {
+		if p.Session != session && p.State != "Z" {
+			names = append(names, fmt.Sprintf("%d (%s)", p.PID, p.Comm))
+		}
+	}
+	return names
 }
 
 // processTree lists the descendants of raftkv, parents first. It leaves out the processes in the
@@ -68,12 +109,6 @@ func processTree(skipped map[int]bool) []procfs.ProcStat {
 		tree = append(tree, children[tree[i].PID]...)
 	}
 	return tree
-}
-
-// descendant is one process. Its start time distinguishes it from a later process with the same ID.
-type descendant struct {
-	pid     int
-	started uint64
 }
 
 // signal sends s to the process, unless another process has got its ID. It opens a handle to the process
