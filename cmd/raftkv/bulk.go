@@ -54,16 +54,24 @@ func (b *bulkWrites) stopped(done string, err error) error {
 		}
 		if timedOut(err) {
 			next = "repeat the command to do the rest, " + timeoutAdvice(err)
-		} else if temporary {
+		} else if temporary && !isFull(err) {
 			next = "repeat the command to do the rest"
 		}
-		return unknown("stopped halfway, with %s %s: %s; %s", count, done, err, next)
+		// A server's "nothing was done" is about one request, and would be read as being about the command.
+		why := strings.ReplaceAll(message("%s", err), "nothing was done", "this request did nothing")
+		return unknown("stopped halfway, with %s %s: %s; %s", count, done, why, next)
 	case timedOut(err):
 		return unavailable("nothing was %s (%s); try again later, %s", done, err, timeoutAdvice(err))
 	case temporary:
 		return unavailable("nothing was %s (%s); %s", done, err, tryLater)
 	}
 	return refused("nothing was %s: %s", done, err)
+}
+
+// isFull reports whether a write was refused for lack of memory or disk space.
+func isFull(err error) bool {
+	status, ok := errors.AsType[*kvclient.StatusError](err)
+	return ok && status.Status == api.StatusDiskFull
 }
 
 func keysText(n int) string {

@@ -3,13 +3,17 @@ package main
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"unicode/utf16"
 
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
+	"raftkv/cmd/raftkv/internal/records"
+	"raftkv/kvclient"
 )
 
 // numberedRecords returns an export of n keys that begin with "k/".
@@ -99,6 +103,25 @@ func TestDeletePrefixOnAFullStore(t *testing.T) {
 	)
 }
 
+func TestImportIntoAStoreThatFillsUp(t *testing.T) {
+	t.Parallel()
+	const limit = 1 << 20
+	s := newShell(t, startLimitedNode(t, "", limit).HTTPAddr())
+	s.expect(step{args: "put old -", stdin: strings.Repeat("x", limit-10_000), stdout: "OK\n"})
+	input := numberedRecords(1001)
+	first := s.runWith(input, "import")
+	require.Equal(t, api.ExitUnknown, first.code, first.stderr)
+	require.NotContains(t, first.stderr, "nothing was done")
+	blamed := regexp.MustCompile(`line \d+: `).FindString(first.stderr)
+	require.NotEmpty(t, blamed, first.stderr)
+	s.expect(
+		step{args: "import", stdin: input, code: api.ExitUnavailable, stderr: blamed},
+		step{args: "delete old", stdout: "OK\n"},
+	)
+	require.Zero(t, s.runWith(input, "import").code)
+	s.expect(step{args: "export", stdout: input})
+}
+
 func TestOlderServerLacksNewReads(t *testing.T) {
 	t.Parallel()
 	g := newGate(t, startNode(t).HTTPAddr())
@@ -108,8 +131,8 @@ func TestOlderServerLacksNewReads(t *testing.T) {
 
 func TestRecordsAsProgramsSaveThem(t *testing.T) {
 	t.Parallel()
-	read := func(text string) ([]numberedPut, error) {
-		return newRecordReader(strings.NewReader(text), func(check func(api.Limits) error) error { return check(defaultLimits) }).batch()
+	read := func(text string) ([]records.Put, error) {
+		return records.NewReader(iotest.OneByteReader(strings.NewReader(text)), func(put kvclient.Write) error { return checkSize(put, defaultLimits) }).Batch()
 	}
 	const a, b = `{"Key":"a","Value":"é"}`, `{"Key":"b","Value":"","TTLMillis":7}`
 	wide := []byte{0xff, 0xfe}
@@ -118,6 +141,7 @@ func TestRecordsAsProgramsSaveThem(t *testing.T) {
 	}
 	for _, text := range []string{
 		a + "\n\n" + b, a + "\r\n \r\n" + b + "\r\n\x1a", a + "\r\r" + b + "\r", "\uFEFF" + a + "\n\n\uFEFF" + b, string(wide),
+		a + "\r\r\n\r\r\n" + b, a + strings.Repeat(" ", 5000) + "\r\n\r\n" + b,
 		`{"value":"\u00e9", "key":"a", "TTLMillis":null, "Version":3}` + "\n\n" + strings.Replace(b, "7", "7.0", 1),
 	} {
 		puts, err := read(text)
@@ -125,7 +149,7 @@ func TestRecordsAsProgramsSaveThem(t *testing.T) {
 		require.Len(t, puts, 2)
 		require.Equal(t, "é", puts[0].Value)
 		require.Zero(t, puts[0].TTLMillis)
-		require.Equal(t, 3, puts[1].line, "%q", text)
+		require.Equal(t, "line 3", puts[1].Position(), "%q", text)
 		require.EqualValues(t, api.MinTTLMillis, puts[1].TTLMillis)
 	}
 	for text, want := range map[string]string{

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"errors"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
+	"raftkv/cmd/raftkv/internal/records"
+	"raftkv/kvclient"
 )
 
 // dumpedKeys is the export of the keys that etcd and Consul held when they wrote the dumps in testdata.
@@ -43,17 +43,38 @@ func TestImportOfRealDumps(t *testing.T) {
 	}
 }
 
-func readAllRecords(text string) (puts []numberedPut, _ error) {
-	for r := newRecordReader(strings.NewReader(text), nil); ; {
-		put, err := r.next()
-		if errors.Is(err, io.EOF) {
-			return puts, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		puts = append(puts, put)
-	}
+// readAllRecords reads an input that fits into one batch.
+func readAllRecords(text string) ([]records.Put, error) {
+	return records.NewReader(strings.NewReader(text), func(kvclient.Write) error { return nil }).Batch()
+}
+
+func TestDumpWithoutValuesEmptiesNoKey(t *testing.T) {
+	t.Parallel()
+	s := newShell(t, startNode(t).HTTPAddr())
+	const keysOnly = `{"kvs":[{"key":"YQ=="},{"key":"Yg=="}]}`                  // a, b
+	const withValues = `{"kvs":[{"key":"Yw=="},{"key":"ZA==","value":"NA=="}]}` // c is empty, d is 4
+	require.NoError(t, os.WriteFile(s.path("dump"), []byte(withValues+keysOnly), 0o600))
+	s.expect(step{args: "put a 1", stdout: "OK\n"}, step{args: "put c 3", stdout: "OK\n"})
+	got := s.run("import", "--overwrite", s.path("dump"))
+	require.Equal(t, api.ExitNotSwapped, got.code)
+	require.Contains(t, got.stderr, "empties no key")
+	s.expect(
+		step{args: "scan", stdout: "a\t1\nb\t\nc\t\nd\t4\n"},
+		step{args: "import --overwrite", stdin: keysOnly, stdout: "imported 2 keys\n", stderr: "--keys-only"},
+		step{args: "get a", stdout: "\n"},
+	)
+}
+
+func TestConsulNamespacesAreDroppedUnlessKeysCollide(t *testing.T) {
+	t.Parallel()
+	const plain = `[{"key":"a","flags":0,"value":"MQ=="}]`
+	newShell(t, startNode(t).HTTPAddr()).expect(
+		step{args: "import", stdin: plain + `[{"key":"a","flags":0,"value":"","namespace":"shop"}]`, code: 1, stderr: `both "default/default" and "default/shop"`},
+		step{args: "import", stdin: plain + `[{"key":"a","flags":0,"value":"","partition":"eu"}]`, code: 1, stderr: `"eu/default"`},
+		step{args: "import", stdin: plain + `[{"key":"b","flags":0,"value":"Mg==","namespace":"shop","partition":"eu"}]`,
+			stdout: "imported 2 keys\n", stderr: "namespace and partition of 1 key"},
+		step{args: "scan", stdout: "a\t1\nb\t2\n"},
+	)
 }
 
 func TestDumpsThatCouldBeMisread(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftkv/api"
+	"raftkv/cmd/raftkv/internal/records"
 	"raftkv/kvclient"
 )
 
@@ -127,7 +128,7 @@ func writeRecords(out io.Writer, items []api.Item) error {
 	var text bytes.Buffer
 	for _, item := range items {
 		value, encoding := api.EncodeValue(item.Value, api.EncodingText)
-		r := record{Key: &item.Key, Value: &value, Encoding: encoding}
+		r := records.Record{Key: &item.Key, Value: &value, Encoding: encoding}
 		if item.TTLMillis != 0 {
 			r.TTLMillis = new(float64(item.TTLMillis))
 		}

@@ -10,8 +10,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftkv/api"
+	"raftkv/cmd/raftkv/internal/records"
 	"raftkv/kvclient"
 )
+
+// standardStream, as the name of a file, means standard input or standard output.
+const standardStream = "-"
 
 func importCommand() *cobra.Command {
 	f := clientFlags{extra: []kvclient.Option{discardUnsent}}
@@ -34,7 +38,7 @@ read only once, so the lines before an error in a pipe may have been written. Th
 or UTF-16 with a byte order mark, with any line ends.
 
 It also reads the unchanged output of "etcdctl get --prefix PREFIX -w json" and of "consul kv export",
-and decodes their base64. Leases, revisions and flags are dropped.`,
+and decodes their base64. Leases, revisions, flags and namespaces are dropped.`,
 		Example: examples("raftkv import users.json", "raftkv import users.json --overwrite"),
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -55,10 +59,10 @@ and decodes their base64. Leases, revisions and flags are dropped.`,
 				return f.explain(cmd, i.stopped(err))
 			}
 			return call(&f, cmd, action{inSteps: true}, func(ctx context.Context, client *kvclient.KVClient) (struct{}, error) {
-				records := i.records(in)
-				err := i.eachBatch(records, "read", func(puts []numberedPut) error { return i.put(ctx, client, puts) })
-				if err == nil && records.dump != nil {
-					records.dump.warnOfLosses(cmd.ErrOrStderr())
+				input := i.reader(in)
+				err := i.eachBatch(input, "read", func(puts []records.Put) error { return i.put(ctx, client, puts) })
+				if err == nil {
+					warnOfLosses(cmd.ErrOrStderr(), input.Losses())
 				}
 				return struct{}{}, i.stopped(err)
 			}, func(out io.Writer, _ struct{}) error { return i.report(out) })
@@ -74,10 +78,11 @@ type importer struct {
 	f         *clientFlags
 	cmd       *cobra.Command
 	overwrite bool
+	checked   records.Losses // what checkFile has found
 
 	written        bulkWrites
 	same, differ   int         // keys that existed, with the same value as in the input or with a different value
-	firstDifferent numberedPut // valid if differ > 0
+	firstDifferent records.Put // valid if differ > 0
 }
 
 // checkFile parses a regular file to its end and then rewinds it, so that a bad line stops the import
@@ -91,23 +96,36 @@ func (i *importer) checkFile(in io.Reader) error {
 	if err != nil {
 		return err
 	}
-	if err := i.eachBatch(i.records(file), "checked", func([]numberedPut) error { return nil }); err != nil {
+	input := i.reader(file)
+	if err := i.eachBatch(input, "checked", func([]records.Put) error { return nil }); err != nil {
 		return err
 	}
+	i.checked = input.Losses()
 	_, err = file.Seek(start, io.SeekStart)
 	return err
 }
 
-func (i *importer) records(in io.Reader) *recordReader {
-	return newRecordReader(in, func(check func(api.Limits) error) error { return i.f.withinLimits(i.cmd, check) })
+func (i *importer) reader(in io.Reader) *records.Reader {
+	return records.NewReader(in, func(put kvclient.Write) error {
+		return i.f.withinLimits(i.cmd, func(l api.Limits) error { return checkSize(put, l) })
+	})
+}
+
+func checkSize(put kvclient.Write, l api.Limits) error {
+	if len(put.Key) <= l.KeyBytes && len(put.Value) <= l.ValueBytes {
+		return nil
+	}
+	failed := refused("the key has %d bytes and the value %d; the limits are %d and %d; shorten the key or split the value", len(put.Key), len(put.Value), l.KeyBytes, l.ValueBytes)
+	failed.tooLarge = true
+	return failed
 }
 
 // eachBatch calls do for each batch of the input. verb is for the progress line.
-func (i *importer) eachBatch(records *recordReader, verb string, do func([]numberedPut) error) error {
+func (i *importer) eachBatch(input *records.Reader, verb string, do func([]records.Put) error) error {
 	meter := newMeter(i.cmd, verb)
 	defer meter.clear()
 	for keys := 0; ; {
-		puts, err := untilSignal(i.cmd.Context(), 0, records.batch)
+		puts, err := untilSignal(i.cmd.Context(), 0, input.Batch)
 		if err != nil || len(puts) == 0 {
 			return err
 		}
@@ -120,28 +138,34 @@ func (i *importer) eachBatch(records *recordReader, verb string, do func([]numbe
 }
 
 // put writes one batch of keys. Without --overwrite, each put requires that its key is absent (IfVersion
-// 0).
-func (i *importer) put(ctx context.Context, client *kvclient.KVClient, puts []numberedPut) (first error) {
+// 0). So does a put from a dump without values, which would otherwise empty an existing value.
+func (i *importer) put(ctx context.Context, client *kvclient.KVClient, puts []records.Put) (first error) {
 	writes := make([]kvclient.Write, len(puts))
 	for n, put := range puts {
-		if writes[n] = put.Write; !i.overwrite {
+		if writes[n] = put.Write; !i.overwrite || i.checked.InKeysOnlyDump(put) {
 			writes[n].IfVersion = new(uint64(0))
 		}
 	}
-	var existing []numberedPut
+	var existing []refusedPut
 	for n, result := range i.f.batch(ctx, client, writes) {
 		switch {
 		case i.written.count(result):
-		case !i.overwrite && keyMayExist(result.Err):
-			existing = append(existing, puts[n])
+		case writes[n].IfVersion != nil && (keyMayExist(result.Err) || isFull(result.Err) && !i.written.uncertain):
+			existing = append(existing, refusedPut{puts[n], result.Err})
 		case first == nil:
-			first = fmt.Errorf("%s: %w", puts[n].position(), result.Err)
+			first = fmt.Errorf("%s: %w", puts[n].Position(), result.Err)
 		}
 	}
 	if first != nil {
 		return first
 	}
 	return i.compare(ctx, client, existing)
+}
+
+// refusedPut is a put that the store has refused, but that is not needed if its key exists.
+type refusedPut struct {
+	records.Put
+	refusal error
 }
 
 // keyMayExist reports whether a put with IfVersion 0 may have failed because its key exists. The answer to
@@ -152,9 +176,9 @@ func keyMayExist(err error) bool {
 		status.Status == api.StatusDuplicateRequest && status.Outcome == api.OutcomeNotApplied)
 }
 
-// compare reads the keys that the import has found to exist, and counts how many have the same value as in
+// compare reads the keys of refused puts, and counts how many have the same value as in
 // the input and how many differ. If the answer is too slow or too large, it splits the request.
-func (i *importer) compare(ctx context.Context, client *kvclient.KVClient, puts []numberedPut) error {
+func (i *importer) compare(ctx context.Context, client *kvclient.KVClient, puts []refusedPut) error {
 	keys := make([]string, len(puts))
 	for n, put := range puts {
 		keys[n] = put.Key
@@ -180,11 +204,13 @@ func (i *importer) compare(ctx context.Context, client *kvclient.KVClient, puts 
 		switch {
 		case result.KeyFound && result.Value == puts[n].Value:
 			i.same++
+		case !result.KeyFound && isFull(puts[n].refusal): // a full store refuses a put before it looks at the key
+			return fmt.Errorf("%s: %w", puts[n].Position(), puts[n].refusal)
 		case !result.KeyFound && puts[n].TTLMillis != 0: // the existing key has expired since the put was refused
 			i.same++
 		default:
 			if i.differ++; i.differ == 1 {
-				i.firstDifferent = puts[n]
+				i.firstDifferent = puts[n].Put
 			}
 		}
 	}
@@ -210,7 +236,27 @@ func (i *importer) report(out io.Writer) (err error) {
 	if err != nil || i.differ == 0 {
 		return err
 	}
+	advice := "use --overwrite to replace existing keys"
+	if i.checked.InKeysOnlyDump(i.firstDifferent) {
+		advice = "a dump without values empties no key; if you do want that, send the dump through a pipe to import --overwrite"
+	}
 	return &failure{code: api.ExitNotSwapped, text: fmt.Sprintf(
-		"not imported: %s that existed with another value, first %q on %s; use --overwrite to replace existing keys",
-		keysText(i.differ), i.firstDifferent.Key, i.firstDifferent.position())}
+		"not imported: %s that existed with another value, first %q on %s; %s",
+		keysText(i.differ), i.firstDifferent.Key, i.firstDifferent.Position(), advice)}
+}
+
+// warnOfLosses prints a warning for each kind of data in a dump that the import has dropped.
+func warnOfLosses(stderr io.Writer, lost records.Losses) {
+	if lost.Leases > 0 {
+		warn(stderr, "dropped the lease of %s: a dump of etcd has no TTLs, so the imported keys never expire", keysText(lost.Leases))
+	}
+	if lost.Flags > 0 {
+		warn(stderr, "dropped the flags of %s: raftkv stores no flags", keysText(lost.Flags))
+	}
+	if lost.Namespaces > 0 {
+		warn(stderr, "dropped the namespace and partition of %s: raftkv has neither", keysText(lost.Namespaces))
+	}
+	if lost.HasKeysOnlyDump() {
+		warn(stderr, "every value in the dump is empty; if it was made with --keys-only, make it again and import it with --overwrite")
+	}
 }

@@ -1,4 +1,6 @@
-package main
+// Package records reads the input of raftkv import: the lines of raftkv export ([Record]), and the dumps of
+// etcd and Consul. Start reading at [Reader.Batch].
+package records
 
 import (
 	"bufio"
@@ -19,11 +21,8 @@ import (
 	"raftkv/kvclient"
 )
 
-// standardStream, as the name of a file, means standard input or standard output.
-const standardStream = "-"
-
-// record is one line of an export. A field that is null counts as absent.
-type record struct {
+// Record is one line of an export. A field that is null counts as absent.
+type Record struct {
 	Key       *string
 	Value     *string
 	Encoding  api.Encoding `json:",omitzero"`
@@ -35,23 +34,25 @@ type record struct {
 // maxLineBytes limits the memory that is used for a file without line ends.
 const maxLineBytes = 256 << 20
 
-// numberedPut is the put for a record, with the record's position in the input.
-type numberedPut struct {
+// Put is the put for a record, with the record's position in the input.
+type Put struct {
 	kvclient.Write
 	line  int
 	entry int // in place of line, for a dump of etcd or Consul
+	dump  int // which of several concatenated dumps has the entry, from 1
 }
 
-func (p numberedPut) position() string {
+// Position returns a text such as "line 7".
+func (p Put) Position() string {
 	if p.entry > 0 {
 		return fmt.Sprintf("entry %d", p.entry)
 	}
 	return fmt.Sprintf("line %d", p.line)
 }
 
-// recordReader reads records as editors and other programs save them: in UTF-8 or UTF-16, with any
+// Reader reads records as editors and other programs save them: in UTF-8 or UTF-16, with any
 // line ends, and with empty lines. It leaves a dump of etcd or Consul to a dumpReader.
-type recordReader struct {
+type Reader struct {
 	text *bufio.Reader // in UTF-8
 
 	// The first call of next sets either lines or dump.
@@ -59,31 +60,48 @@ type recordReader struct {
 	line  int
 	dump  *dumpReader
 
-	// The function within runs a size check against the limits of the servers; see
-	// clientFlags.withinLimits.
-	within func(func(api.Limits) error) error
+	check func(kvclient.Write) error
 }
 
-func newRecordReader(in io.Reader, within func(func(api.Limits) error) error) *recordReader {
-	return &recordReader{text: bufio.NewReader(transform.NewReader(in, unicode.BOMOverride(transform.Nop))), within: within}
+// NewReader returns a Reader that stops at the first put for which check returns an error.
+func NewReader(in io.Reader, check func(kvclient.Write) error) *Reader {
+	return &Reader{text: bufio.NewReader(transform.NewReader(in, unicode.BOMOverride(transform.Nop))), check: check}
 }
 
-// splitAtLineEnd is like bufio.ScanLines, but a line can also end with CR alone.
-func splitAtLineEnd(data []byte, atEOF bool) (advance int, line []byte, err error) {
-	advance, line, err = bufio.ScanLines(data, atEOF)
-	searched := line
-	if advance == 0 { // a CR at the end can be the first half of CR LF
-		searched = data[:max(len(data)-1, 0)]
+// Losses returns what the puts so far lack, compared with the store that was dumped.
+func (r *Reader) Losses() Losses {
+	if r.dump == nil {
+		return Losses{}
 	}
-	if end := bytes.IndexByte(bytes.TrimRight(searched, "\r"), '\r'); end >= 0 {
-		return end + 1, data[:end], nil
-	}
-	return advance, line, err
+	return r.dump.losses
 }
 
-// batch returns the next puts, with about the same limits for their number and size as a page of a scan.
+// lineSplitter is like bufio.ScanLines, but a line can also end with CR alone. A Scanner offers an
+// unfinished line again after each read, so searching it from its start would take quadratic time.
+type lineSplitter struct {
+	searched int // this many bytes of the current line have no line end
+}
+
+func (s *lineSplitter) split(data []byte, atEOF bool) (advance int, line []byte, err error) {
+	for s.searched < len(data) && data[s.searched] != '\n' && data[s.searched] != '\r' {
+		s.searched++
+	}
+	line, rest := data[:s.searched], data[s.searched:]
+	for _, end := range [...]string{"\n", "\r\n", "\r\r\n", "\r", ""} {
+		switch {
+		case len(data) > 0 && bytes.HasPrefix(rest, []byte(end)):
+			s.searched = 0
+			return len(line) + len(end), line, nil
+		case !atEOF && bytes.HasPrefix([]byte(end), rest): // the next read can complete this line end
+			return 0, nil, nil
+		}
+	}
+	return 0, nil, nil
+}
+
+// Batch returns the next puts, with about the same limits for their number and size as a page of a scan.
 // At the end of the input it returns no puts.
-func (r *recordReader) batch() (puts []numberedPut, _ error) {
+func (r *Reader) Batch() (puts []Put, _ error) {
 	for size := 0; len(puts) < api.MaxScanLimit && size < api.MaxScanBytes; {
 		put, err := r.next()
 		if errors.Is(err, io.EOF) {
@@ -92,8 +110,8 @@ func (r *recordReader) batch() (puts []numberedPut, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		if err := r.within(func(l api.Limits) error { return checkSize(put.Write, l) }); err != nil {
-			return nil, fmt.Errorf("%s: %w", put.position(), err)
+		if err := r.check(put.Write); err != nil {
+			return nil, fmt.Errorf("%s: %w", put.Position(), err)
 		}
 		puts = append(puts, put)
 		size += len(put.Key) + len(put.Value)
@@ -102,13 +120,13 @@ func (r *recordReader) batch() (puts []numberedPut, _ error) {
 }
 
 // next returns the next put, or io.EOF.
-func (r *recordReader) next() (numberedPut, error) {
+func (r *Reader) next() (Put, error) {
 	if r.lines == nil && r.dump == nil {
 		beginning, _ := r.text.Peek(r.text.Size()) // the next read returns the same error
 		if r.dump = newDumpReader(r.text, beginning); r.dump == nil {
 			r.lines = bufio.NewScanner(r.text)
 			r.lines.Buffer(make([]byte, 64<<10), maxLineBytes)
-			r.lines.Split(splitAtLineEnd)
+			r.lines.Split(new(lineSplitter).split)
 		}
 	}
 	if r.dump != nil {
@@ -124,28 +142,19 @@ func (r *recordReader) next() (numberedPut, error) {
 		}
 		put, err := parseRecord(text)
 		if err != nil {
-			return numberedPut{}, fmt.Errorf("line %d: %w", r.line, err)
+			return Put{}, fmt.Errorf("line %d: %w", r.line, err)
 		}
-		return numberedPut{Write: put, line: r.line}, nil
+		return Put{Write: put, line: r.line}, nil
 	}
 	if err := r.lines.Err(); err != nil {
-		return numberedPut{}, fmt.Errorf("cannot read line %d: %w", r.line+1, err)
+		return Put{}, fmt.Errorf("cannot read line %d: %w", r.line+1, err)
 	}
-	return numberedPut{}, io.EOF
-}
-
-func checkSize(put kvclient.Write, l api.Limits) error {
-	if len(put.Key) <= l.KeyBytes && len(put.Value) <= l.ValueBytes {
-		return nil
-	}
-	failed := refused("the key has %d bytes and the value %d; the limits are %d and %d; shorten the key or split the value", len(put.Key), len(put.Value), l.KeyBytes, l.ValueBytes)
-	failed.tooLarge = true
-	return failed
+	return Put{}, io.EOF
 }
 
 // parseRecord returns the put for a line that is not empty.
 func parseRecord(text []byte) (put kvclient.Write, err error) {
-	var r record
+	var r Record
 	if err := json.Unmarshal(text, &r, json.RejectUnknownMembers(true), json.MatchCaseInsensitiveNames(true)); err != nil {
 		return put, explainRecord(text, err)
 	}

@@ -1,7 +1,8 @@
-package main
+package records
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -9,7 +10,9 @@ import (
 	"regexp"
 	"strings"
 	"unicode/utf8"
+	"unique"
 
+	"github.com/dustin/go-humanize/english"
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -23,7 +26,7 @@ const dumpAdvice = "import decodes the base64 of etcd and Consul only in the unc
 	"`etcdctl get --prefix -w json` or `consul kv export`"
 
 // dumpFields are the fields, in lower case, that show that a line comes from etcd or Consul.
-var dumpFields = []string{"header", "kvs", "create_revision", "mod_revision", "lease", "flags", "lockindex", "createindex"}
+var dumpFields = []string{"header", "kvs", "create_revision", "mod_revision", "lease", "flags", "namespace", "partition", "lockindex", "createindex"}
 
 // These match the first bytes of the two kinds of dump. No line of raftkv export matches either.
 var (
@@ -43,8 +46,27 @@ type dumpReader struct {
 	entries int // in all dumps so far
 	missing int // the field "count" of the current etcd dump, minus the entries read from that dump
 
-	leases, flags, values int // how many entries have a lease, flags, or a value that is not empty
+	dumps    int  // how many dumps have begun
+	hasValue bool // the current dump has a value that is not empty
+
+	scopes map[[sha256.Size]byte]unique.Handle[string] // Consul's partition and namespace, by the hash of the key
+	losses Losses
 }
+
+// Losses says which data of the dumped store an import cannot keep.
+type Losses struct {
+	Leases, Flags, Namespaces int // how many entries had one, other than the default
+
+	// The dumps of etcd that have entries, but no value. etcd omits an empty value, so a dump that was made
+	// with --keys-only looks like a dump of empty values.
+	keysOnly map[int]bool
+}
+
+// HasKeysOnlyDump reports whether a whole dump of etcd had no value.
+func (l Losses) HasKeysOnlyDump() bool { return len(l.keysOnly) > 0 }
+
+// InKeysOnlyDump reports whether p is from such a dump. p can be from a later pass over the same input.
+func (l Losses) InKeysOnlyDump(p Put) bool { return l.keysOnly[p.dump] }
 
 // newDumpReader returns nil if the input, which starts with beginning, is not a dump.
 func newDumpReader(in io.Reader, beginning []byte) *dumpReader {
@@ -52,11 +74,14 @@ func newDumpReader(in io.Reader, beginning []byte) *dumpReader {
 	if !etcd && !consulBeginning.Match(beginning) {
 		return nil
 	}
-	return &dumpReader{json: jsontext.NewDecoder(in), etcd: etcd}
+	return &dumpReader{
+		json: jsontext.NewDecoder(in), etcd: etcd,
+		scopes: map[[sha256.Size]byte]unique.Handle[string]{}, losses: Losses{keysOnly: map[int]bool{}},
+	}
 }
 
 // next returns the next put, or io.EOF.
-func (d *dumpReader) next() (put numberedPut, err error) {
+func (d *dumpReader) next() (put Put, err error) {
 	if err = d.findEntry(); err == nil {
 		if d.etcd {
 			put.Write, err = d.etcdEntry()
@@ -64,19 +89,22 @@ func (d *dumpReader) next() (put numberedPut, err error) {
 			put.Write, err = d.consulEntry()
 		}
 	}
-	put.entry = d.entries + 1
+	put.entry, put.dump = d.entries+1, d.dumps
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return put, fmt.Errorf("the dump is cut off after entry %d; make it again", d.entries)
 	case errors.Is(err, io.EOF):
 		return put, io.EOF
 	case err != nil:
-		return put, fmt.Errorf("%s: %w", put.position(), explainDump(err))
+		return put, fmt.Errorf("%s: %w", put.Position(), explainDump(err))
 	}
 	d.entries++
 	d.missing--
 	if put.Value != "" {
-		d.values++
+		d.hasValue = true
+		delete(d.losses.keysOnly, d.dumps)
+	} else if d.etcd && !d.hasValue {
+		d.losses.keysOnly[d.dumps] = true
 	}
 	return put, nil
 }
@@ -98,12 +126,13 @@ func (d *dumpReader) findEntry() error {
 		case depth == 0 && token.Kind() != opening:
 			err = errors.New("something else follows the dump; import each file by itself")
 		case depth == 0:
-			d.missing = 0
+			d.dumps++
+			d.missing, d.hasValue = 0, false
 		case token.Kind() == '"':
 			err = d.etcdField(token.String())
 		case token.Kind() == '}' && d.missing > 0:
 			err = fmt.Errorf(`the dump lacks %s of its "count"; make it without --limit and --count-only, `+
-				`or remove "count" to import only this part`, keysText(d.missing))
+				`or remove "count" to import only this part`, english.Plural(d.missing, "key", ""))
 		}
 		if err != nil {
 			return err
@@ -146,7 +175,7 @@ func (d *dumpReader) etcdEntry() (kvclient.Write, error) {
 		return kvclient.Write{}, err
 	}
 	if e.Lease != 0 {
-		d.leases++
+		d.losses.Leases++
 	}
 	key, err := base64.StdEncoding.DecodeString(e.Key)
 	if err != nil {
@@ -160,6 +189,9 @@ func (d *dumpReader) consulEntry() (kvclient.Write, error) {
 		Key   string   `json:"key"`
 		Flags *float64 `json:"flags"`
 		Value *string  `json:"value"`
+
+		Namespace string `json:"namespace"`
+		Partition string `json:"partition"`
 	}
 	if err := json.UnmarshalDecode(d.json, &e, json.RejectUnknownMembers(true)); err != nil {
 		return kvclient.Write{}, err
@@ -170,8 +202,18 @@ func (d *dumpReader) consulEntry() (kvclient.Write, error) {
 		return kvclient.Write{}, errors.New(`"flags" or "value" is missing; ` + dumpAdvice + "; other input must have one object on each line")
 	}
 	if *e.Flags != 0 {
-		d.flags++
+		d.losses.Flags++
 	}
+	scope := cmp.Or(e.Partition, "default") + "/" + cmp.Or(e.Namespace, "default")
+	if scope != "default/default" {
+		d.losses.Namespaces++
+	}
+	key := sha256.Sum256([]byte(e.Key))
+	if earlier, found := d.scopes[key]; found && earlier.Value() != scope {
+		return kvclient.Write{}, fmt.Errorf("the key %.100q is in both %.100q and %.100q (partition/namespace), and raftkv has no namespaces; "+
+			"rename one of the two keys, or import each namespace into its own cluster", e.Key, earlier.Value(), scope)
+	}
+	d.scopes[key] = unique.Make(scope)
 	return dumpedPut(e.Key, *e.Value)
 }
 
@@ -200,17 +242,4 @@ func explainDump(err error) error {
 		return fmt.Errorf("%.200s; a dump must be JSON in UTF-8", strings.TrimPrefix(err.Error(), "jsontext: "))
 	}
 	return err
-}
-
-// warnOfLosses prints a warning for each kind of data in the dump that the import has dropped.
-func (d *dumpReader) warnOfLosses(stderr io.Writer) {
-	if d.leases > 0 {
-		warn(stderr, "dropped the lease of %s: a dump of etcd has no TTLs, so the imported keys never expire", keysText(d.leases))
-	}
-	if d.flags > 0 {
-		warn(stderr, "dropped the flags of %s: raftkv stores no flags", keysText(d.flags))
-	}
-	if d.etcd && d.entries > 0 && d.values == 0 {
-		warn(stderr, "every value in the dump is empty; if it was made with --keys-only, make it again and import it with --overwrite")
-	}
 }
