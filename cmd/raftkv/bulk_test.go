@@ -107,7 +107,7 @@ func TestImportIntoAStoreThatFillsUp(t *testing.T) {
 	t.Parallel()
 	const limit = 1 << 20
 	s := newShell(t, startLimitedNode(t, "", limit).HTTPAddr())
-	s.expect(step{args: "put old -", stdin: strings.Repeat("x", limit-10_000), stdout: "OK\n"})
+	s.expect(step{args: "put old -", stdin: strings.Repeat("x", limit-2000), stdout: "OK\n"})
 	input := numberedRecords(1001)
 	first := s.runWith(input, "import")
 	require.Equal(t, api.ExitUnknown, first.code, first.stderr)
