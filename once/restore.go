@@ -81,7 +81,7 @@ func (t *Table[R]) LoadRequest(s *Session[R], number uint64, fingerprint [32]byt
 	if s.resultBytes+size > t.limits.SessionBytes || t.resultBytes+size > t.limits.ResultBytes {
 		return fmt.Errorf("there are %d bytes of results, %d of them in one session", t.resultBytes+size, s.resultBytes+size)
 	}
-	t.keep(s, number, fingerprint, result)
+	t.keep(s, number, fingerprint, unshared(result))
 	return t.checkPlaces(s.kind)
 }
 

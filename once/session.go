@@ -57,11 +57,11 @@ func (s *Session[R]) Info() Info {
 // Result returns the result of a request that was executed, or the short form of it.
 func (s *Session[R]) Result(number uint64) R {
 	r, _ := s.records.Get(number)
-	return r.result
+	return unshared(r.result)
 }
 
 // Scan calls f for each request that the table remembers, in the order of the numbers,
-// until f returns false.
+// until f returns false. f must not change what its arguments point to.
 func (s *Session[R]) Scan(f func(number uint64, fingerprint *[32]byte, result *R) bool) {
 	for i := range s.records.rows {
 		r := &s.records.rows[i]

@@ -39,12 +39,17 @@ type savedRequest struct {
 }
 
 // Write writes a table for a snapshot. To write while the table goes on, write a
-// [Table.Clone] in another goroutine. The error is w's.
+// [Table.Clone] in another goroutine. The error is w's, or says that the table exceeds its limits
+// after a wrong call of SetLimits or Record. Read would refuse such a table.
 func Write(w io.Writer, t *Table[Bytes]) error {
 	out := gob.NewEncoder(w)
 	err := out.Encode(savedTable{t.limits, t.now, t.Len()})
 	t.Scan(func(s *Session[Bytes]) bool {
 		if err != nil {
+			return false
+		}
+		if !t.fits(s) {
+			err = fmt.Errorf("once: the requests of client %q exceed the limits %+v; check the calls of SetLimits and Record", s.id, t.limits)
 			return false
 		}
 		saved := savedSession{ID: s.id, Acked: s.acked, LastUse: s.lastUse}
@@ -56,6 +61,13 @@ func Write(w io.Writer, t *Table[Bytes]) error {
 		return true
 	})
 	return err
+}
+
+// fits reports whether Load and LoadRequest would accept a session of this table.
+func (t *Table[R]) fits(s *Session[R]) bool {
+	rows := s.records.rows
+	inWindow := len(rows) == 0 || rows[0].number > s.acked && rows[len(rows)-1].number-s.acked <= t.limits.Window
+	return inWindow && s.resultBytes <= t.limits.SessionBytes && t.resultBytes <= t.limits.ResultBytes && t.checkPlaces(s.kind) == nil
 }
 
 // Read reads what Write wrote, and nothing after it. The error says why the bytes are not

@@ -1,0 +1,53 @@
+package once
+
+import (
+	"io"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func paid() Bytes { return Bytes("paid") }
+
+func TestCallerCanChangeLoadedAndRepeatedResults(t *testing.T) {
+	table := New[Bytes](DefaultLimits())
+	s, err := table.Load("a", 0, 0)
+	require.NoError(t, err)
+	result := paid()
+	require.NoError(t, table.LoadRequest(s, 1, [32]byte{}, result))
+	for range 2 {
+		clear(result)
+		result, _ = table.Do(&Request{ID: "a", Number: 1}, nil)
+		require.Equal(t, paid(), result)
+	}
+}
+
+func TestEmptyKeyAndTooManyRecordsAreRefused(t *testing.T) {
+	table := New[Bytes](DefaultLimits())
+	_, v := table.Begin(&Request{ID: NewKeyID(""), Number: 1})
+	require.Equal(t, NoSession, v)
+	_, v = table.Begin(&Request{ID: "a", Number: 1, Records: 1025})
+	require.Equal(t, TooFarAhead, v)
+}
+
+func TestMissingRetentionExecutesNothingTwice(t *testing.T) {
+	table := New[Bytes](Limits{Window: 1, Places: 1})
+	for _, want := range []Verdict{First, Repeated} {
+		table.Advance(1)
+		_, v := table.Do(&Request{ID: "a", Number: 1}, paid)
+		require.Equal(t, want, v)
+	}
+}
+
+func TestWriteRefusesWhatReadWouldRefuse(t *testing.T) {
+	for _, mistake := range []func(*Table[Bytes], *Session[Bytes]){
+		func(t *Table[Bytes], _ *Session[Bytes]) { t.SetLimits(Limits{}) },
+		func(t *Table[Bytes], s *Session[Bytes]) { t.Record(s, 0, [32]byte{}, nil) },
+		func(t *Table[Bytes], s *Session[Bytes]) { t.Record(s, 1025, [32]byte{}, nil) },
+	} {
+		table := New[Bytes](DefaultLimits())
+		s, _ := table.Begin(&Request{ID: "a", Number: 1})
+		mistake(&table, s)
+		require.ErrorContains(t, Write(io.Discard, &table), "exceed the limits")
+	}
+}
