@@ -21,7 +21,10 @@ type Engine interface {
 	Stop() error
 }
 
-func openRaft(config server.NodeConfig, _ *KVService) (Engine, error) { return server.Open(config) }
+func openRaft(config server.NodeConfig, _ *KVService) (Engine, error) {
+	config.ShareCommands = true // the service never changes an encoded command
+	return server.Open(config)
+}
 
 // StateAfter waits until the entry at index has been applied, and returns a copy of the state.
 // It is for an Engine that decides by itself when to take a snapshot. The only error is

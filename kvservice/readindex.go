@@ -57,7 +57,7 @@ func (s *KVService) canSkipRound(own raft.Status) bool {
 	if own.Term < raft.Term(s.askNowAgainAt.Load()) {
 		return false
 	}
-	c, _ := s.raft.Configuration()
+	c, _ := s.configuration()
 	return own.CommitIndex >= max(own.ConfigurationIndex, 1) && len(c.Voters) <= 3 && !c.Joint() && c.IsVoter(own.ID)
 }
 
@@ -92,7 +92,7 @@ func (s *KVService) answerReadIndexNow(_ context.Context, r *request) answerByte
 	if leader.State == raft.Leader && leader.Round == 0 {
 		return answerBytes{Status: api.StatusNotFound} // another Raft implementation, which does not number its heartbeat rounds
 	}
-	configuration, at := s.raft.Configuration() // can be newer than the status that was just read
+	configuration, at := s.configuration() // can be newer than the status that was just read
 	index, ok := leader.ReadIndexFor(follower, configuration)
 	if !ok || err != nil || at != leader.ConfigurationIndex {
 		return answerBytes{Status: api.StatusNotLeader}

@@ -59,9 +59,10 @@ func benchmarkCluster(b *testing.B) (leader *Server, applied <-chan struct{}) {
 		id := raft.ServerID(i + 1)
 		commits := make(chan raft.CommitEntry, 256)
 		s, err := New(Config{
-			Raft:       raft.Config{ID: id, Configuration: raft.NewConfiguration(1, 2, 3)},
-			Storage:    storage.NewMapStorage(),
-			CommitChan: commits,
+			Raft:          raft.Config{ID: id, Configuration: raft.NewConfiguration(1, 2, 3)},
+			Storage:       storage.NewMapStorage(),
+			CommitChan:    commits,
+			ShareCommands: true, // as in the store
 			Observe: func(now raft.Status) {
 				if now.State == raft.Leader {
 					leads <- servers[i]
@@ -97,8 +98,7 @@ func consume(s *Server, commits <-chan raft.CommitEntry, done chan<- struct{}) {
 			done <- struct{}{}
 		}
 		if e.Index%snapshotEvery == 0 {
-			configuration, _ := s.Configuration()
-			s.TakeSnapshot(raft.Snapshot{Index: e.Index, Term: e.Term, Configuration: configuration}, func(w io.Writer) error { return nil })
+			s.TakeSnapshot(raft.Snapshot{Index: e.Index}, func(w io.Writer) error { return writeState(w, []string{""}) })
 		}
 	}
 }

@@ -43,8 +43,17 @@ func AwaitFounding(ctx context.Context, config NodeConfig, waiting func(listens 
 	if err != nil {
 		return nil, err
 	}
-	report := func(reasons string) { waiting(listener.Addr(), reasons) }
-	if err := awaitFounding(ctx, config, listener.(*net.TCPListener), report); err != nil {
+	tcp, ok := listener.(*net.TCPListener)
+	if !ok {
+		listener.Close()
+		return nil, fmt.Errorf("%w: AwaitFounding needs a *net.TCPListener, not a %T", raft.ErrConfig, listener)
+	}
+	report := func(reasons string) {
+		if waiting != nil {
+			waiting(listener.Addr(), reasons)
+		}
+	}
+	if err := awaitFounding(ctx, config, tcp, report); err != nil {
 		listener.Close()
 		return nil, err
 	}

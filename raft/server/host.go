@@ -3,6 +3,7 @@ package server
 import (
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"time"
 
 	"raftkv/raft"
@@ -48,7 +49,12 @@ func (h host) SetTimers(changes raft.Timers) { h.Loop.SetTimers(h.s.now(), rand.
 func (s *Server) deliverCommits() {
 	for entries := range s.commits {
 		for _, e := range entries {
+			s.history.add(&e)
+			if !s.config.ShareCommands {
+				e.Command = slices.Clone(e.Command) // a follower can still need the log's bytes
+			}
 			if e.Kind == raft.EntrySnapshot {
+				e.Installed.Configuration = cloneConfiguration(e.Installed.Configuration)
 				var err error
 				if e.Installed.Data, err = s.config.Storage.OpenSnapshot(e.Index); err != nil {
 					s.fail(err)
@@ -58,6 +64,9 @@ func (s *Server) deliverCommits() {
 			select {
 			case s.config.CommitChan <- e:
 			case <-s.quit:
+				if e.Installed != nil {
+					_ = e.Installed.Data.Close() // nothing was written
+				}
 				return
 			}
 		}

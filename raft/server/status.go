@@ -1,6 +1,8 @@
 package server
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"raftkv/raft"
@@ -14,10 +16,18 @@ func (s *Server) Status() raft.Status { return s.view.Load().Status }
 // clock that the view uses. The caller must not change the view.
 func (s *Server) View() (view *loop.View, now time.Duration) { return s.view.Load(), s.now() }
 
-// Configuration returns the configuration in force and its place in the log.
+// Configuration returns a copy of the configuration in force and its place in the log.
 func (s *Server) Configuration() (raft.Configuration, raft.Index) {
 	v := s.view.Load()
-	return v.Configuration, v.Status.ConfigurationIndex
+	return cloneConfiguration(v.Configuration), v.Status.ConfigurationIndex
+}
+
+// cloneConfiguration copies the lists, so that a caller who edits them does not change the quorum.
+func cloneConfiguration(c raft.Configuration) raft.Configuration {
+	return raft.Configuration{
+		Voters: slices.Clone(c.Voters), OldVoters: slices.Clone(c.OldVoters),
+		Learners: slices.Clone(c.Learners), Addresses: slices.Clone(c.Addresses),
+	}
 }
 
 // LeaseIndex is like ReadIndex but asks no other server. The followers have
@@ -55,7 +65,7 @@ func (s *Server) CaughtUp(applied, lag raft.Index) (committed raft.Index, ok boo
 // Progress returns, for each follower, up to which index its log equalled this
 // leader's at the last heartbeat. It is nil if this server does not lead, or has
 // not sent a heartbeat yet.
-func (s *Server) Progress() map[raft.ServerID]raft.Index { return s.view.Load().Progress }
+func (s *Server) Progress() map[raft.ServerID]raft.Index { return maps.Clone(s.view.Load().Progress) }
 
 // SnapshotProgress returns the followers that needed a snapshot from this leader at the last
 // heartbeat. The caller must not change the map.
