@@ -118,6 +118,11 @@ type MembersRequest struct {
 	Promote  []uint64    `json:",omitzero"` // learners that become voters
 	Demote   []uint64    `json:",omitzero"` // voters become learners
 	Remove   []uint64    `json:",omitzero"`
+
+	// RequireLiveMajority makes the leader answer ConditionFailed unless a majority of the new voters
+	// has responded recently. Without it, a change can stop the cluster until the missing voters are
+	// back. Release 0.5 and older answer BadRequest to this field, and change nothing.
+	RequireLiveMajority bool `json:",omitzero"`
 }
 
 // NewMember is a server that joins.

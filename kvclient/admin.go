@@ -22,6 +22,13 @@ func (c *KVClient) Members(ctx context.Context) (*api.MembersResponse, error) {
 // ctx ends. A retry cannot change the members twice, because the change applies only to the
 // configuration r.Expected.
 //
+// Set r.RequireLiveMajority, so that the leader refuses a change that would stop the cluster:
+//
+//	client.ChangeMembers(ctx, api.MembersRequest{Expected: now.Index, Remove: []uint64{2}, RequireLiveMajority: true})
+//
+// The refusal is a *[StatusError] with api.StatusConditionFailed. A leader of release 0.5 or older
+// answers api.StatusBadRequest instead of checking. The client never retries without the field.
+//
 // A *[StatusError] with api.StatusConfigurationChanged means that another change came first.
 // One with api.StatusNotCaughtUp means that a server needs more of the log before it can vote.
 // After an [UnknownError] the change can still happen: ask Members.

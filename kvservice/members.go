@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"raftkv/api"
+	"raftkv/internal/kv/majority"
 	"raftkv/kvservice/replica"
 	"raftkv/raft"
 )
@@ -136,6 +137,11 @@ func (s *KVService) changeMembers(ctx context.Context, term raft.Term, r *api.Me
 	if err != nil {
 		return s.changeRefused(err)
 	}
+	if begin && r.RequireLiveMajority {
+		if refusal := s.awaitLiveMajority(ctx, r); refusal != nil {
+			return refusal
+		}
+	}
 	if begin {
 		if _, err := s.raft.ChangeConfiguration(ctx, index, next); err != nil {
 			return s.changeRefused(err)
@@ -164,6 +170,26 @@ func (s *KVService) changeMembers(ctx context.Context, term raft.Term, r *api.Me
 					"it continues when they come back; raftkv status shows which are missing")
 		case <-s.stopped:
 			return s.refuse(api.StatusFailedCommit, "this server is stopping; check with raftkv member list whether the change was made")
+		}
+	}
+}
+
+// awaitLiveMajority refuses a change that would stop the cluster. It tries for confirmTime, because a
+// new leader has not heard from all its followers yet.
+func (s *KVService) awaitLiveMajority(ctx context.Context, r *api.MembersRequest) api.Response {
+	ctx, cancel := context.WithTimeout(ctx, confirmTime)
+	defer cancel()
+	for {
+		voters, dead, ok := majority.After(s.membersResponse(), r)
+		if _, refusal := s.leading(); refusal != nil || ok {
+			return refusal
+		}
+		select {
+		case <-time.After(changePoll):
+		case <-ctx.Done():
+			return s.refuse(api.StatusConditionFailed, fmt.Sprintf(
+				"the voters would be %v, but the leader gets no response from %v, so the cluster would stop; "+
+					"this attempt did nothing; start or remove those servers first", voters, dead))
 		}
 	}
 }

@@ -3,12 +3,12 @@ package main
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"raftkv/api"
+	"raftkv/internal/kv/majority"
 	"raftkv/kvclient"
 )
 
@@ -25,10 +25,6 @@ func addForce(cmd *cobra.Command) {
 	cmd.Flags().Bool(forceFlag, false,
 		"change the voters even if no majority of them is alive afterwards; such a change cannot be undone")
 }
-
-// responds reports whether the leader considers a follower alive. A leader that runs an older release, or
-// another Raft implementation (see engines/), never sets m.Silent; then only the connection counts.
-func responds(m api.Member) bool { return m.Connected && !m.Silent }
 
 // confirmedMembers returns the members as the leader sees them, and retries until a majority has confirmed
 // that leader. A leader that was deposed without noticing could report an old configuration.
@@ -61,25 +57,11 @@ func (m *memberCall) awaitMajority(ctx context.Context, now *api.MembersResponse
 	return refusal
 }
 
-// checkMajority refuses a change after which no majority of the voters would be alive. Such a change
-// cannot commit, and no other change can undo it.
+// checkMajority refuses a change after which no majority of the voters would be alive. The command does
+// not leave this check to the leader, because an older leader refuses RequireLiveMajority.
 func checkMajority(now *api.MembersResponse, r api.MembersRequest) error {
-	if len(r.Promote)+len(r.Demote)+len(r.Remove) == 0 {
-		return nil
-	}
-	var voters, dead []uint64
-	for _, m := range now.Members {
-		promoted := slices.Contains(r.Promote, m.ID)
-		if !promoted && !slices.Contains(now.Voters, m.ID) || slices.Contains(r.Demote, m.ID) || slices.Contains(r.Remove, m.ID) {
-			continue
-		}
-		voters = append(voters, m.ID)
-		starting := promoted && m.Match == 0 // not counted as dead, because the leader promotes it only after it has answered
-		if m.ID != now.Leader && !responds(m) && !starting {
-			dead = append(dead, m.ID)
-		}
-	}
-	if len(dead) == 0 || 2*len(dead) < len(voters) {
+	voters, dead, ok := majority.After(now, &r)
+	if ok {
 		return nil
 	}
 	return refused("the voters would be %s, but the leader gets no response from %s, so the cluster would stop; "+

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"raftkv/api"
+	"raftkv/internal/kv/majority"
 )
 
 // clusterTable returns one row for each server, with its own answer.
@@ -92,7 +93,7 @@ func sight(s *api.StatusResponse, id uint64) string {
 	text := "no member"
 	if i >= 0 {
 		switch m := s.Members[i]; {
-		case responds(m):
+		case majority.Responds(m):
 			text = "connected"
 		case m.Connected:
 			text = "silent"
@@ -166,7 +167,7 @@ func hasMajority(leader *api.StatusResponse) bool {
 	for _, voters := range [][]uint64{leader.Configuration.Voters, leader.Configuration.OldVoters} {
 		alive := 0
 		for _, m := range leader.Members {
-			if slices.Contains(voters, m.ID) && (m.ID == leader.ID || responds(m)) {
+			if slices.Contains(voters, m.ID) && (m.ID == leader.ID || majority.Responds(m)) {
 				alive++
 			}
 		}
