@@ -123,7 +123,7 @@ func (h *harness) pair(ctx context.Context, clusters [2]*cluster, k kind, durati
 		}
 		defer s.Close()
 		leaders[i] = leader
-		loads[i] = requests.New(s, k.op(), k.clients, h.options.keys, h.options.valueBytes)
+		loads[i] = h.newLoad(s, k)
 		loads[i].Run(ctx, h.options.warm)
 	}
 	roundTrip := clusters[0].roundTrip

@@ -19,6 +19,9 @@ import (
 // shared asks for puts through one client of the system's own.
 const shared = "shared"
 
+// documents, after put or batch, asks for JSON documents as values.
+const documents = "-json"
+
 // requestTimeout bounds a try of a request in rates.
 const requestTimeout = 5 * time.Second
 
@@ -46,7 +49,14 @@ func (k kind) op() requests.Op {
 	if k.name == shared {
 		return requests.Put
 	}
-	return requests.Op(k.name)
+	return requests.Op(strings.TrimSuffix(k.name, documents))
+}
+
+// newLoad returns the requests of a kind on a new session.
+func (h *harness) newLoad(s requests.Session, k kind) *requests.Load {
+	l := requests.New(s, k.op(), k.clients, h.options.keys, h.options.valueBytes)
+	l.Documents = strings.HasSuffix(k.name, documents)
+	return l
 }
 
 // parseKinds reads a list such as put@1/64,get@64.
@@ -54,8 +64,8 @@ func parseKinds(requests string) ([]kind, error) {
 	var kinds []kind
 	for _, item := range list(requests) {
 		name, counts, ok := strings.Cut(item, "@")
-		if !ok || !slices.Contains([]string{"put", "get", "batch", "transfer", "hot", shared}, name) {
-			return nil, fmt.Errorf("%q is no request; give put, get, batch, transfer, hot or shared, and clients: put@1/64", item)
+		if !ok || !slices.Contains([]string{"put", "get", "batch", "put" + documents, "batch" + documents, "transfer", "hot", shared}, name) {
+			return nil, fmt.Errorf("%q is no request; give put, get, batch, put-json, batch-json, transfer, hot or shared, and clients: put@1/64", item)
 		}
 		for count := range strings.SplitSeq(counts, "/") {
 			clients, err := strconv.Atoi(count)
@@ -176,7 +186,7 @@ func (h *harness) rate(ctx context.Context, c *cluster, k kind, duration time.Du
 		servers[i], leaders[i], client[i], machine[i] = c.fleet.CPU(), c.fleet.CPUOf(leader), fleet.OwnCPU(), fleet.MachineCPU()
 		relay[i] = c.relay.CPU()
 	}
-	requested := requests.New(s, k.op(), k.clients, h.options.keys, h.options.valueBytes)
+	requested := h.newLoad(s, k)
 	requested.Run(ctx, h.options.warm)
 	at(0)
 	result := requested.Run(ctx, duration)

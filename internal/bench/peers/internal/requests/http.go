@@ -15,7 +15,7 @@ type Dialect struct {
 	// client's first write, with the same connection.
 	Open func(*Conn) (Identity, error)
 
-	// Write appends the body of a request and returns its path.
+	// Write appends the body of a request and returns its path. r.Value has its JSON escapes.
 	Write func(body []byte, id Identity, r Request) (path string, _ []byte)
 
 	// Good reports whether the answer says that the whole request was carried out. For
@@ -79,6 +79,7 @@ func (s *httpSession) ask(c *httpClient, node int, r Request) (err error) {
 		}
 		c.opened = true
 	}
+	r.Value = escaped(r.Value)
 	path, body := s.dialect.Write(c.body[:0], c.id, r)
 	c.body = body
 	status, answer, err := c.connections[node].Post(path, body)

@@ -3,6 +3,7 @@
 // server.
 //
 //	requests.go  Request and Load: many clients send requests
+//	values.go    JSON documents as values
 //	conn.go      Conn, one connection of HTTP/1.1
 //	http.go      a Session of such connections, for any store with JSON over HTTP
 //	raftkv.go    the JSON of raftkv
@@ -79,6 +80,9 @@ type Load struct {
 	// takes gigabytes, and stops the process for a second.
 	WholeBatches bool
 
+	// Documents makes each value a JSON document. Otherwise values have only letters and digits.
+	Documents bool
+
 	session Session
 	op      Op
 	keys    int
@@ -145,6 +149,9 @@ func (l *Load) do(ctx context.Context, client, key int) []error {
 	c.number++
 	from := rand.IntN(values)
 	request := Request{Op: l.op, Key: key, Value: l.text[from : from+l.size], Number: c.number}
+	if l.Documents {
+		request.Value = document(request.Value)
+	}
 	sent := time.Now()
 	for {
 		err := l.session.Do(client, request)
