@@ -41,7 +41,7 @@ func (s *KVService) readPost(out *fasthttp.RequestCtx, r *request) (refusal api.
 	// application/json.
 	if !isJSON(string(header.ContentType())) {
 		return api.Refuse(api.StatusUnsupportedMedia,
-			`Content-Type must be application/json; with curl: curl --json '{"Key":"x"}' http://HOST/get`)
+			`Content-Type must be application/json; with curl, send the body with --json, or --json '{}' if the request has no fields`)
 	}
 	var keys []string
 	for _, key := range header.PeekAll(api.HeaderIdempotencyKey) {
