@@ -94,7 +94,8 @@ func (c *Change) add(line string) error {
 // Apply returns the changed files of the repository at root. It writes nothing.
 //
 // The lines of each hunk must stand in exactly one place of the file. With two such
-// places, the change could be another one than the author meant.
+// places, the change could be another one than the author meant. In a Go file the
+// comments need not match.
 func (c Change) Apply(root string) (Files, error) {
 	changed := Files{}
 	for _, h := range c {
@@ -106,10 +107,11 @@ func (c Change) Apply(root string) (Files, error) {
 			}
 			text = string(data)
 		}
-		if n := strings.Count("\n"+text, "\n"+h.Before); h.Before == "" || n != 1 {
-			return nil, fmt.Errorf("%s: these lines must stand in exactly one place, and stand in %d:\n%s", h.File, n, h.Before)
+		places := h.places(text)
+		if len(places) != 1 {
+			return nil, fmt.Errorf("%s: these lines must stand in exactly one place, and stand in %d:\n%s", h.File, len(places), h.Before)
 		}
-		changed[h.File] = strings.Replace("\n"+text, "\n"+h.Before, "\n"+h.After, 1)[1:]
+		changed[h.File] = text[:places[0].start] + h.After + text[places[0].end:]
 	}
 	return changed, nil
 }
