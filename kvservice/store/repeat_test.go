@@ -1,0 +1,36 @@
+package store
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/raft"
+)
+
+func TestRepeatAnswersAsApplyDoes(t *testing.T) {
+	st := New()
+	apply := func(c Command) Applied {
+		a, err := st.Apply(raft.CommitEntry{Index: st.AppliedIndex() + 1, Command: c.Encode()})
+		require.NoError(t, err)
+		return a
+	}
+	apply(Command{Kind: KindSettings, Settings: DefaultSettings()})
+	anonymous := Command{Kind: KindAppend, Key: "x", Value: "v"}
+	writes := []Command{
+		appending("a", 1, "x", "1"),
+		{Kind: KindAppend, ClientID: "a", RequestID: 2, AckedThrough: 1, Key: "x", Value: "2"},
+		{Kind: KindBatch, Operations: []Command{appending("b", 1, "x", "3"), {Kind: KindGet, Key: "x"}}},
+		{Kind: KindBatch, ClientID: NewKeyID("k"), RequestID: 1, Operations: []Command{anonymous, anonymous}},
+	}
+	for _, c := range append(writes, anonymous) {
+		_, ok := st.Repeat(&c)
+		require.False(t, ok, "a new write needs an entry")
+		apply(c)
+	}
+	for _, c := range append(writes, appending("a", 2, "x", "other"), appending("unknown", 2, "x", "4")) {
+		got, ok := st.Repeat(&c)
+		require.True(t, ok)
+		require.Equal(t, apply(c), got)
+	}
+}
