@@ -6,7 +6,6 @@ import (
 	"io"
 	"strconv"
 	"sync"
-	"time"
 
 	"raftkv/api"
 	"raftkv/kvservice/replica"
@@ -21,11 +20,9 @@ import (
 // stops at that entry or at the snapshot, with an error that says why.
 
 // formatPath names the call with which the leader asks a member for the newest format that it can read.
-// A version that knows only the first format answers NotFound.
+// A version that knows only the first format answers NotFound. The periodic report (peers.go) cannot
+// replace this call: older releases report no format, and an upgrade needs a fresh answer, also from learners.
 const formatPath = "format"
-
-// askFormatTime is how long the leader waits for the answers.
-const askFormatTime = 2 * time.Second
 
 func (s *KVService) answerFormat(context.Context, *request) answerBytes {
 	return answerBytes{Status: api.StatusOK, Body: []byte(strconv.Itoa(store.NewestFormat))}
@@ -76,8 +73,6 @@ func (s *KVService) upgrade(ctx context.Context, id string) (refusal api.Respons
 // read the given format, and the servers that have not answered. A gateway (a server that keeps its log
 // in another system, such as etcd) knows no other members, so it asks no other server.
 func (s *KVService) askFormats(ctx context.Context, ids []raft.ServerID, format int) (older, silent []raft.ServerID) {
-	ctx, cancel := context.WithTimeout(ctx, askFormatTime)
-	defer cancel()
 	formats := make([]int, len(ids)) // 0 without an answer
 	var asking sync.WaitGroup
 	for i, id := range ids {
@@ -99,11 +94,11 @@ func (s *KVService) askFormat(ctx context.Context, id raft.ServerID) int {
 	if id == s.config.ID {
 		return store.NewestFormat
 	}
-	status, body, _ := s.call(ctx, id, formatPath, nil) // after an error the status is ""
-	if api.Status(status) == api.StatusNotFound {
+	status, body := s.askPeer(ctx, id, formatPath)
+	if status == api.StatusNotFound {
 		return api.FormatFirst
 	}
-	if format, err := strconv.Atoi(string(body)); err == nil && api.Status(status) == api.StatusOK {
+	if format, err := strconv.Atoi(string(body)); err == nil && status == api.StatusOK {
 		return format
 	}
 	return 0

@@ -63,6 +63,7 @@ func (a *account) Restore(r io.Reader) (err error) {
 		return err
 	}
 	a.requests, err = once.Read(bufio.NewReader(r))
+	a.setClock()
 	return err
 }
 

@@ -27,7 +27,7 @@ var ErrLeadershipLost = errors.New("raft server: the leader has changed; the com
 
 // Machine is a Node that runs a StateMachine. It applies the committed commands, returns their
 // results, and takes and restores snapshots. To write a large snapshot while commands go on,
-// use [Open] and [Server.TakeSnapshot] instead.
+// or to read without a command in the log, use [Open] instead.
 type Machine[R any] struct {
 	*Node
 	state StateMachine[R]
