@@ -114,5 +114,11 @@ Start three servers of your code, each in its own terminal:
 
 Each server prints what you can type, and its process id for kill -9. If it reaches a function that
 you have not written yet, it panics with "write me".
+
+To start afresh, stop all servers. From lab 3 on, also delete their .data files in the current folder.
+
+If you share the machine with other students, work in your own folder and choose your own ports.
+Otherwise your servers and theirs can join one cluster. Give all three servers the same list, such as
+-ports 6001,6002,6003. From lab 4 on, also give each server its own port for clients, such as -http 6011.
 %[6]s`, l.Checks[0].ID, l.Dir+"/", strings.Join(l.Files, ", "), strings.Join(l.Allowed, ", "), posts, next)
 }
