@@ -114,14 +114,11 @@ func (t *Table[R]) UntilExpiry() (left Time, ok bool) {
 			left, ok = min(left, t.limits.Retention-min(t.now-first.at, t.limits.Retention)), true
 		}
 	}
-	return left, ok && t.limits.Retention > 0
+	return left, ok
 }
 
 // expire forgets one session whose retention is over. It reports whether there was one.
 func (t *Table[R]) expire(k Kind) bool {
-	if t.limits.Retention == 0 {
-		return false
-	}
 	if t.now < t.limits.Retention {
 		return false
 	}

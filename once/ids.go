@@ -44,7 +44,7 @@ const keyPrefix = "\xff"
 func NewIssuedID(text string) string { return issuedPrefix + text }
 
 // NewKeyID returns the id for a request with an idempotency key, which must not be empty.
-// The request has the number 1.
+// The request has the number 1. Refuse an empty key before the log, or all such requests count as one.
 func NewKeyID(key string) string { return keyPrefix + key }
 
 // IsKey reports whether id is a result of NewKeyID. It is quicker than KindOf.

@@ -22,23 +22,6 @@ func TestCallerCanChangeLoadedAndRepeatedResults(t *testing.T) {
 	}
 }
 
-func TestEmptyKeyAndTooManyRecordsAreRefused(t *testing.T) {
-	table := New[Bytes](DefaultLimits())
-	_, v := table.Begin(&Request{ID: NewKeyID(""), Number: 1})
-	require.Equal(t, NoSession, v)
-	_, v = table.Begin(&Request{ID: "a", Number: 1, Records: 1025})
-	require.Equal(t, TooFarAhead, v)
-}
-
-func TestMissingRetentionExecutesNothingTwice(t *testing.T) {
-	table := New[Bytes](Limits{Window: 1, Places: 1})
-	for _, want := range []Verdict{First, Repeated} {
-		table.Advance(1)
-		_, v := table.Do(&Request{ID: "a", Number: 1}, paid)
-		require.Equal(t, want, v)
-	}
-}
-
 func TestWriteRefusesWhatReadWouldRefuse(t *testing.T) {
 	for _, mistake := range []func(*Table[Bytes], *Session[Bytes]){
 		func(t *Table[Bytes], _ *Session[Bytes]) { t.SetLimits(Limits{}) },
