@@ -66,7 +66,7 @@ func TestBrowserFailedChecks(t *testing.T) {
 			}
 			require.Regexp(t, `(?s)Server \d after step \d+.*(ConsensusModule|KVService)`, b.text("#inside"))
 			if c.name == "scripted" {
-				require.Regexp(t, `commitIndex\s*\d+ → \d+`, b.text("#inside"))
+				require.Regexp(t, `matchIndex\s*\{.*\} → \{`, b.text("#inside"))
 				b.run(`[...document.querySelectorAll('[data-fields^=AppendEntriesReply]')].at(-1).dispatchEvent(new MouseEvent('click', { bubbles: true }))`)
 				require.Contains(t, b.text("#menu"), "AskedTerm=")
 			}
