@@ -46,6 +46,19 @@ func (c *call) note(fault string) {
 	c.faults = append(c.faults, fault)
 }
 
+func (c *call) wasHit() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.faults) > 0
+}
+
+// looksLikeLocking reports whether a write sets a TTL or deletes a key.
+func (c *call) looksLikeLocking() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return bytes.Contains(c.request, []byte(`"TTLMillis"`)) || secondWord(c.request) == api.PathDelete
+}
+
 // isWrite reports whether the request can change keys.
 func (c *call) isWrite() bool {
 	c.mu.Lock()

@@ -129,11 +129,7 @@ func (c *clientConn) passRequest() bool {
 		if c.server.hung != nil {
 			c.call.note("SERVER HUNG")
 		}
-		f := &c.cluster.faults
-		if f.oneClient && f.slowClient == nil && c.call.isWrite() {
-			f.slowClient = &c.call.client
-		}
-		if !f.oneClient || f.slowClient != nil && *f.slowClient == c.call.client {
+		if f := c.cluster.faults; f.only == nil || f.only.sent(c.call) {
 			delay, healed = f.requestDelay, c.cluster.healed
 		}
 	})
@@ -186,7 +182,7 @@ func (c *clientConn) passAnswer(call *call, answer []byte) bool {
 		call.note(fmt.Sprintf("ANSWER DELAYED by %v", f.answerDelay))
 		// The server must not take the delay for a client that does not read.
 		return c.delay(f.answerDelay, healed) && c.SetWriteDeadline(time.Time{}) == nil
-	case applied:
+	case applied && !call.wasHit(): // the client of a delayed request has probably given up
 		c.cluster.chaos.countWrite()
 	}
 	return true

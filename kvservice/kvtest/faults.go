@@ -14,13 +14,29 @@ type clientFaults struct {
 	loseUntil    time.Time
 	answerDelay  time.Duration
 	requestDelay time.Duration
-
-	// If oneClient is set, requestDelay applies only to slowClient. While slowClient is nil, the next
-	// client that sends a write takes its place.
-	oneClient  bool
-	slowClient *clientID
+	only         *slowClient // the client to which requestDelay applies; nil means all
 
 	crashed []chan<- raft.ServerID // one for each CrashLeaderBeforeAnswer that waits for its write
+}
+
+// slowClient is the one client whose requests are delayed. It is chosen when it sends a write.
+type slowClient struct {
+	id      *clientID // nil until it is chosen
+	skipped int       // how many writes have not led to a choice
+}
+
+// sent reports whether a request comes from the slow client. The worst moment for a pause is the write
+// under a lock, so the choice skips a few writes that seem to take, renew or release a lock.
+func (s *slowClient) sent(request *call) bool {
+	const mostSkipped = 5
+	switch {
+	case s.id != nil || !request.isWrite():
+	case request.looksLikeLocking() && s.skipped < mostSkipped:
+		s.skipped++
+	default:
+		s.id = &request.client
+	}
+	return s.id != nil && *s.id == request.client
 }
 
 // CrashLeader waits for a leader, crashes it and returns its id.
@@ -127,14 +143,14 @@ func (c *Cluster) DelayAnswers(d time.Duration) {
 // even if the client has given up. After DelayRequests(0), new requests overtake the delayed ones.
 func (c *Cluster) DelayRequests(d time.Duration) {
 	c.journal.fault("requests are delayed by %v", d)
-	c.locked(func() { c.faults.requestDelay, c.faults.oneClient = d, false })
+	c.locked(func() { c.faults.requestDelay, c.faults.only = d, nil })
 }
 
-// delayOneClient is DelayRequests for the next client that sends a write, beginning with that write.
+// delayOneClient is DelayRequests for one client, beginning with one of its next writes.
 // To the other clients it looks as if that client's process were paused.
 func (c *Cluster) delayOneClient(d time.Duration) {
-	c.journal.fault("the requests of the next client that writes are delayed by %v", d)
-	c.locked(func() { c.faults.requestDelay, c.faults.oneClient, c.faults.slowClient = d, true, nil })
+	c.journal.fault("the requests of one client are delayed by %v", d)
+	c.locked(func() { c.faults.requestDelay, c.faults.only = d, new(slowClient) })
 }
 
 // Heal ends every fault, and delivers the delayed requests and answers at once. Servers that are down

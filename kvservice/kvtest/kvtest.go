@@ -73,7 +73,8 @@ func (c *Cluster) start() {
 		c.Restart(s.id)
 	}
 	// The upgrade needs all servers, so the test must not crash one before it.
-	client := kvclient.New(c.Addrs(), withDial(c.dialer(anonymous)), kvclient.WithDefaultTimeout(patience))
+	join := func(_ *kvclient.KVClient, t *http.Transport) { t.DialContext = c.dialer(anonymous) }
+	client := kvclient.New(c.Addrs(), join, kvclient.WithDefaultTimeout(patience))
 	defer client.Close()
 	c.await("the new cluster has not upgraded itself", func() bool {
 		status, err := client.Status(context.Background(), c.Addrs()[c.Leader()-1])
@@ -83,7 +84,6 @@ func (c *Cluster) start() {
 }
 
 func (c *Cluster) close() {
-	c.t.Helper()
 	c.journal.end()
 	c.chaos.stop()
 	for _, s := range c.servers {
@@ -129,10 +129,6 @@ func (c *Cluster) Transport() *http.Transport {
 }
 
 type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
-
-func withDial(dial dialFunc) kvclient.Option {
-	return func(_ *kvclient.KVClient, t *http.Transport) { t.DialContext = dial }
-}
 
 func (c *Cluster) newClientDialer() dialFunc {
 	if c.network == nil {

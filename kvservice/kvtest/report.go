@@ -15,7 +15,8 @@ import (
 
 const (
 	keptEvents = 20_000 // limits the memory of a long test
-	shownLines = 60     // before these last lines, a report shows only the faults
+	shownLines = 40     // before these last lines, a report shows only each fault and the first requests that it has hit
+	shownHits  = 2      // how many such requests
 )
 
 // journal records the faults and the clients' requests until the test fails.
@@ -117,13 +118,18 @@ func (c *Cluster) report() string {
 	if dropped > 0 {
 		fmt.Fprintf(&b, "(the first %d were not kept)\n", dropped)
 	}
-	hidden := 0
+	hidden, hits := 0, 0
 	for i, l := range lines {
-		if l.call == nil || i >= len(lines)-shownLines || *seedFlag != 0 {
-			fmt.Fprintln(&b, l)
-		} else {
+		switch {
+		case l.call == nil:
+			hits = 0
+		case l.call.wasHit() && hits < shownHits:
+			hits++
+		case i < len(lines)-shownLines && *seedFlag == 0:
 			hidden++
+			continue
 		}
+		fmt.Fprintln(&b, l)
 	}
 	if hidden > 0 {
 		fmt.Fprintf(&b, "%d earlier requests are not shown; -kvtest.seed=%d shows them.\n", hidden, c.seed)

@@ -3,6 +3,7 @@ package kvtest
 import (
 	"cmp"
 	"math/rand/v2"
+	"runtime/debug"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -42,13 +43,11 @@ func run(t *testing.T, seed uint64, test func(*testing.T, *Cluster)) {
 		}
 		dog.watch(c)
 		c.start()
-		returned := false
 		defer func() {
-			if !returned && !t.Skipped() {
-				t.Fail() // so that a panic, too, prints the report
+			if p := recover(); p != nil { // a panic that leaves the bubble loses the test's log, with the report
+				t.Errorf("panic: %v\n%s", p, debug.Stack())
 			}
 		}()
 		test(t, c)
-		returned = true
 	})
 }

@@ -2,6 +2,7 @@ package kvtest
 
 import (
 	"fmt"
+	"os"
 	"regexp"
 	"runtime"
 	"strings"
@@ -9,8 +10,11 @@ import (
 	"time"
 )
 
-// The watchdog reports a stall if stallChecks checks in a row, in real time, have found one.
-const stallChecks = 5
+// How many checks in a row must find that virtual time stands still.
+const (
+	stallChecks = 5  // with all goroutines blocked: the watchdog ends the test
+	busyChecks  = 30 // otherwise: it prints a hint, because the goroutines can be doing useful work
+)
 
 var checkInterval = time.Second
 
@@ -23,6 +27,12 @@ Or use kvtest.Start with Cluster.StartChaos, which run in real time.
 %s
 
 %s`
+
+const busyText = `kvtest: virtual time does not advance in %s, because a goroutine is always running.
+If that is not a long computation, look for a loop that retries with a context that has ended, or with a closed client.
+
+%s
+`
 
 // watchdog explains why virtual time has stopped. Without it, the test would hang silently until the
 // timeout of go test. Its goroutine runs outside the synctest bubble, in real time.
@@ -64,19 +74,21 @@ func (w *watchdog) watch(c *Cluster) {
 func (w *watchdog) run(check *time.Ticker) {
 	defer check.Stop()
 	var before int64
-	for stalls := 0; ; {
+	for still, stalls := 0, 0; ; {
 		select {
 		case <-check.C:
 		case <-w.done:
 			return
 		}
-		var stacks []string
 		c, ticks := w.cluster.Load(), w.ticks.Load()
-		if c != nil && ticks == before {
-			stacks = w.blockers()
+		if c == nil || ticks != before {
+			before, still, stalls = ticks, 0, 0
+			continue
 		}
-		before = ticks
-		if len(stacks) == 0 {
+		if still++; still == busyChecks {
+			fmt.Fprintf(os.Stderr, busyText, c.t.Name(), c.report())
+		}
+		if stacks := w.blockers(); len(stacks) == 0 {
 			stalls = 0
 		} else if stalls++; stalls == stallChecks {
 			// Nothing can end the blocked goroutines, so the test cannot fail in the usual way.

@@ -1,0 +1,151 @@
+//go:build long
+
+package kvtest
+
+import (
+	"bufio"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"regexp"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// inChild runs the calling test again in a process of its own, where it calls Chaos with test and must
+// fail. The returned function starts that process with more flags, and returns its output.
+func inChild(t *testing.T, test func(*testing.T, *Cluster)) func(flags ...string) string {
+	const variable = "KVTEST_CHILD"
+	if os.Getenv(variable) != "" {
+		checkInterval, longestRun = 100*time.Millisecond, time.Minute
+		Chaos(t, 3, test)
+		t.SkipNow()
+	}
+	return func(flags ...string) string {
+		child := exec.Command(os.Args[0], append([]string{"-test.run=^" + t.Name() + "$", "-test.timeout=2m"}, flags...)...)
+		child.Env = append(os.Environ(), variable+"=1")
+		out, err := child.CombinedOutput()
+		require.Error(t, err, "%s", out)
+		return string(out)
+	}
+}
+
+func TestFailurePrintsFaultsRequestsAndCommand(t *testing.T) {
+	run := inChild(t, func(t *testing.T, c *Cluster) {
+		c.StopChaos()
+		kv := c.Client()
+		put := func(key string) {
+			_, err := kv.Put(t.Context(), key, "v")
+			require.NoError(t, err)
+		}
+		put("early")
+		c.LoseAnswers(time.Second)
+		put("lost")
+		for i := range shownLines {
+			put(fmt.Sprint("key", i))
+		}
+		if c.Seed() >= 2 {
+			t.Error("wrong result")
+		}
+		put("later")
+	})
+	out := run()
+	require.Contains(t, out, "== answers to writes are lost for 1s")
+	require.Regexp(t, `client 1 to server \d: /put {"Key":"lost".* -> OK, ANSWER LOST\n`, out)
+	require.Regexp(t, `"Duplicate":true, ANSWER LOST \(\d+ times\)`, out)
+	require.Contains(t, out, `"key39"`)
+	for _, absent := range []string{`"early"`, `"later"`, "seed=1", "seed=3"} {
+		require.NotContains(t, out, absent)
+	}
+
+	command := regexp.MustCompile(`go test .*-tags=\S*long.* -run '(.*)' -count=20 -failfast (\S+)`).FindStringSubmatch(out)
+	require.NotNil(t, command, out)
+	again := run("-test.run="+command[1], command[2])
+	require.Contains(t, again, "/seed=2 ")
+	require.Contains(t, again, `"early"`)
+}
+
+func TestFlagsChooseTheSeeds(t *testing.T) {
+	run := inChild(t, func(t *testing.T, c *Cluster) {
+		c.Client()
+		require.Less(t, c.Seed(), uint64(5))
+	})
+	require.Equal(t, 4, strings.Count(run("-test.v", "-kvtest.seeds=9"), "--- PASS"))
+	require.Contains(t, run("-kvtest.seed=77"), "/seed=77 ")
+	require.Contains(t, run("-kvtest.seeds=-1"), "at least 1 seed")
+}
+
+func TestPanicPrintsTheCommand(t *testing.T) {
+	out := inChild(t, func(*testing.T, *Cluster) { panic("a bug") })()
+	require.Contains(t, out, "panic: a bug")
+	require.Contains(t, out, "-kvtest.seed=1")
+}
+
+func TestChaosWithoutAClientFails(t *testing.T) {
+	require.Contains(t, inChild(t, func(*testing.T, *Cluster) {})(), "no client has joined")
+}
+
+func TestEndlessWaitIsExplained(t *testing.T) {
+	out := inChild(t, func(t *testing.T, _ *Cluster) { <-t.Context().Done() })()
+	require.Contains(t, out, "has not returned after 1m0s of virtual time")
+}
+
+func TestStallAtAMutexIsExplained(t *testing.T) {
+	out := inChild(t, func(t *testing.T, c *Cluster) {
+		var mu sync.Mutex
+		var callers sync.WaitGroup
+		for range 2 {
+			callers.Go(func() {
+				mu.Lock()
+				defer mu.Unlock()
+				_, _ = c.Client().Get(t.Context(), "x")
+			})
+		}
+		callers.Wait()
+	})()
+	require.Regexp(t, `(?s)virtual time has stopped.*kvtest\.Start.*\[sync.Mutex.Lock.*report_long_test.go`, out)
+}
+
+func TestStallAtASocketIsExplained(t *testing.T) {
+	out := inChild(t, func(t *testing.T, _ *Cluster) {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		_, _ = l.Accept()
+	})()
+	require.Regexp(t, `(?s)virtual time has stopped.*kvtest\.Start.*\[IO wait`, out)
+}
+
+func TestGoroutineThatIsLeftBehindDoesNotHideTheReport(t *testing.T) {
+	out := inChild(t, func(t *testing.T, _ *Cluster) {
+		go func() { select {} }()
+		t.Fatal("wrong result")
+	})()
+	require.Regexp(t, `(?s)wrong result.*-kvtest.seed=1`, out)
+}
+
+func TestBusyGoroutineGetsAHintButGoesOn(t *testing.T) {
+	r, w, err := os.Pipe()
+	require.NoError(t, err)
+	defer r.Close()
+	defer w.Close()
+	defer func(stderr *os.File, usual time.Duration) { os.Stderr, checkInterval = stderr, usual }(os.Stderr, checkInterval)
+	os.Stderr, checkInterval = w, 10*time.Millisecond
+	var hint atomic.Pointer[string]
+	go func() {
+		line, _ := bufio.NewReader(r).ReadString('\n')
+		hint.Store(&line)
+	}()
+	Run(t, func(t *testing.T, _ *Cluster) {
+		for hint.Load() == nil {
+			runtime.Gosched()
+		}
+		require.Contains(t, *hint.Load(), "a goroutine is always running")
+	})
+}
