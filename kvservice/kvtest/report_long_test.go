@@ -135,8 +135,10 @@ func TestBusyGoroutineGetsAHintButGoesOn(t *testing.T) {
 	require.NoError(t, err)
 	defer r.Close()
 	defer w.Close()
-	defer func(stderr *os.File, usual time.Duration) { os.Stderr, checkInterval = stderr, usual }(os.Stderr, checkInterval)
-	os.Stderr, checkInterval = w, 10*time.Millisecond
+	defer func(stderr *os.File, interval time.Duration, checks int) {
+		os.Stderr, checkInterval, busyChecks = stderr, interval, checks
+	}(os.Stderr, checkInterval, busyChecks)
+	os.Stderr, checkInterval, busyChecks = w, 250*time.Millisecond, stallChecks+1
 	var hint atomic.Pointer[string]
 	go func() {
 		line, _ := bufio.NewReader(r).ReadString('\n')

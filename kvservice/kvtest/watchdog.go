@@ -6,12 +6,13 @@ import (
 	"regexp"
 	"runtime"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 )
 
 // How many checks in a row must find that virtual time stands still.
-const (
+var (
 	stallChecks = 5  // with all goroutines blocked: the watchdog ends the test
 	busyChecks  = 30 // otherwise: it prints a hint, because the goroutines can be doing useful work
 )
@@ -38,6 +39,7 @@ If that is not a long computation, look for a loop that retries with a context t
 // timeout of go test. Its goroutine runs outside the synctest bubble, in real time.
 type watchdog struct {
 	done    chan struct{}
+	running sync.WaitGroup
 	ticks   atomic.Int64 // grows while virtual time passes
 	cluster atomic.Pointer[Cluster]
 	bubble  string // the bubble's name in stack traces; set before cluster
@@ -45,11 +47,14 @@ type watchdog struct {
 
 func startWatchdog() *watchdog {
 	w := &watchdog{done: make(chan struct{})}
-	go w.run(time.NewTicker(checkInterval))
+	w.running.Go(w.run)
 	return w
 }
 
-func (w *watchdog) stop() { close(w.done) }
+func (w *watchdog) stop() {
+	close(w.done)
+	w.running.Wait()
+}
 
 var bubbleName = regexp.MustCompile(`synctest bubble \d+`)
 
@@ -71,7 +76,8 @@ func (w *watchdog) watch(c *Cluster) {
 	}()
 }
 
-func (w *watchdog) run(check *time.Ticker) {
+func (w *watchdog) run() {
+	check := time.NewTicker(checkInterval)
 	defer check.Stop()
 	var before int64
 	for still, stalls := 0, 0; ; {
