@@ -19,7 +19,8 @@
 // whenever all goroutines wait for a timer, a channel or a sync.WaitGroup. So:
 //
 //   - Create clients, channels and goroutines inside the function, and end the goroutines before the
-//     test ends. The function cannot call t.Run or t.Parallel.
+//     test ends, or synctest panics with "deadlock". An HTTP response whose body is not closed also
+//     keeps a goroutine. The function cannot call t.Run or t.Parallel.
 //   - Connect with [Cluster.Client], [Cluster.ClientOption] or [Cluster.Transport]. Call your own HTTP
 //     handlers directly, with httptest.NewRecorder.
 //   - A goroutine that waits for a sync.Mutex or a real socket stops the clock. After five seconds of

@@ -21,7 +21,10 @@ var faultTests = map[string]func(*testing.T, *kvtest.Cluster){
 		done := startAppend(t, c)
 		awaitValue(t, c, "a")
 		client := &http.Client{Transport: c.Transport()}
-		_, err := client.Post("http://"+c.Addrs()[0]+"/put/", "application/json", strings.NewReader(`{"Key": "y", "Value": "b"}`))
+		answer, err := client.Post("http://"+c.Addrs()[0]+"/put/", "application/json", strings.NewReader(`{"Key": "y", "Value": "b"}`))
+		if err == nil {
+			answer.Body.Close()
+		}
 		require.Error(t, err)
 		require.Empty(t, done)
 		c.Heal()
