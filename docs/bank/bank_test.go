@@ -23,38 +23,40 @@ func transfer(ctx context.Context, c *kvclient.KVClient, id, from, to string, am
 }
 
 func TestTransfer(t *testing.T) {
-	cluster, ctx := kvtest.Start(t), t.Context()
-	c := cluster.Client()
-	expect := func(what, want string) {
-		t.Helper()
-		got, err := c.GetMany(ctx, "ann", "bob")
+	kvtest.Run(t, func(t *testing.T, cluster *kvtest.Cluster) {
+		ctx := t.Context()
+		c := cluster.Client()
+		expect := func(what, want string) {
+			t.Helper()
+			got, err := c.GetMany(ctx, "ann", "bob")
+			require.NoError(t, err)
+			accounts := fmt.Sprintf("ann %s, bob %s", got[0].Value, got[1].Value)
+			t.Logf("%s: %s", what, accounts)
+			require.Equal(t, want, accounts)
+		}
+		_, err := c.Add(ctx, "ann", 100)
 		require.NoError(t, err)
-		accounts := fmt.Sprintf("ann %s, bob %s", got[0].Value, got[1].Value)
-		t.Logf("%s: %s", what, accounts)
-		require.Equal(t, want, accounts)
-	}
-	_, err := c.Add(ctx, "ann", 100)
-	require.NoError(t, err)
 
-	_, err = transfer(ctx, c, "order 17", "ann", "bob", 30)
-	require.NoError(t, err)
-	expect("order 17 moves 30", "ann 70, bob 30")
+		_, err = transfer(ctx, c, "order 17", "ann", "bob", 30)
+		require.NoError(t, err)
+		expect("order 17 moves 30", "ann 70, bob 30")
 
-	cluster.CrashLeader()
-	again, err := transfer(ctx, cluster.Client(), "order 17", "ann", "bob", 30)
-	require.NoError(t, err)
-	require.True(t, again.Duplicate)
-	expect("order 17 again, from a new client to a new leader", "ann 70, bob 30")
+		cluster.CrashLeader()
+		again, err := transfer(ctx, cluster.Client(), "order 17", "ann", "bob", 30)
+		require.NoError(t, err)
+		require.True(t, again.Duplicate)
+		expect("order 17 again, from a new client to a new leader", "ann 70, bob 30")
 
-	_, err = transfer(ctx, c, "order 18", "ann", "bob", 80)
-	require.ErrorIs(t, err, kvclient.ErrConditionFailed)
-	expect("order 18 wants 80 and is refused", "ann 70, bob 30")
+		_, err = transfer(ctx, c, "order 18", "ann", "bob", 80)
+		require.ErrorIs(t, err, kvclient.ErrConditionFailed)
+		expect("order 18 wants 80 and is refused", "ann 70, bob 30")
 
-	_, err = c.Add(ctx, "ann", 50)
-	require.NoError(t, err)
-	_, err = transfer(ctx, c, "order 18", "ann", "bob", 80)
-	require.ErrorIs(t, err, kvclient.ErrConditionFailed)
-	expect("ann gets 50, and order 18 is still refused", "ann 120, bob 30")
+		_, err = c.Add(ctx, "ann", 50)
+		require.NoError(t, err)
+		_, err = transfer(ctx, c, "order 18", "ann", "bob", 80)
+		require.ErrorIs(t, err, kvclient.ErrConditionFailed)
+		expect("ann gets 50, and order 18 is still refused", "ann 120, bob 30")
+	})
 }
 
 // tryLock takes the lock if it is free, and returns its token.
@@ -81,9 +83,9 @@ func saveFenced(ctx context.Context, c *kvclient.KVClient, token uint64, report 
 
 // pausedHolder lets Ann and Bob each add a name to the report, under the lock. Ann is paused
 // between her read and her write. It returns the report in the end, and what Ann's write returned.
-func pausedHolder(t *testing.T, save saver) (string, error) {
+func pausedHolder(t *testing.T, cluster *kvtest.Cluster, save saver) (string, error) {
 	t.Helper()
-	cluster, ctx := kvtest.Start(t), t.Context()
+	ctx := t.Context()
 	ann, bob := cluster.Client(), cluster.Client()
 	read := func(c *kvclient.KVClient) string {
 		got, err := c.Get(ctx, "report")
@@ -110,13 +112,17 @@ func pausedHolder(t *testing.T, save saver) (string, error) {
 }
 
 func TestLockAloneLosesAWrite(t *testing.T) {
-	report, err := pausedHolder(t, saveTrusting)
-	require.NoError(t, err)
-	require.Equal(t, "ann;", report)
+	kvtest.Run(t, func(t *testing.T, cluster *kvtest.Cluster) {
+		report, err := pausedHolder(t, cluster, saveTrusting)
+		require.NoError(t, err)
+		require.Equal(t, "ann;", report)
+	})
 }
 
 func TestTokenRefusesTheOldHolder(t *testing.T) {
-	report, err := pausedHolder(t, saveFenced)
-	require.ErrorIs(t, err, kvclient.ErrConditionFailed)
-	require.Equal(t, "bob;", report)
+	kvtest.Run(t, func(t *testing.T, cluster *kvtest.Cluster) {
+		report, err := pausedHolder(t, cluster, saveFenced)
+		require.ErrorIs(t, err, kvclient.ErrConditionFailed)
+		require.Equal(t, "bob;", report)
+	})
 }

@@ -61,9 +61,9 @@
 //	Asking the members before an upgrade
 //	    kvservice       TestSystemUpgradeAsksEveryMember
 //	The order in which kvclient acknowledges and repeats, also one write of a batch
-//	    kvclient        TestSystemEachWriteOnceUnderFaults TestSystemAbandonedWriteCannotOvertake
+//	    kvclient        TestSystemEachWriteOnceUnderFaults TestAbandonedWriteCannotOvertake
 //	How kvclient opens, replaces and closes a session, and finds the members
-//	    kvclient        TestSystemSessionIsOpenedReplacedAndClosed TestSystemClientOutlivesItsOnlyAddress
+//	    kvclient        TestSessionIsOpenedReplacedAndClosed TestClientOutlivesItsOnlyAddress
 //	Limits
 //	    kvservice       TestSystemOverloadOfACluster TestSystemSlowClientsAreCutOff
 //	Hash marks

@@ -37,33 +37,34 @@ func TestCallWithoutAMajorityEnds(t *testing.T) {
 }
 
 func TestAllFeaturesAfterAnEarlyCrash(t *testing.T) {
-	c := Start(t)
-	dead := c.CrashLeader()
-	kv := c.Client()
-	lock, err := kv.Lock(t.Context(), "lock", "ann", time.Minute)
-	require.NoError(t, err)
-	_, err = kv.Txn(t.Context(), []kvclient.Write{
-		lock.Check(),
-		{Op: kvclient.OpAdd, Key: "n", Amount: 2},
-		{Op: kvclient.OpPut, Key: "brief", TTLMillis: 100},
-	})
-	require.NoError(t, err)
-	for items, err := range kv.Watch(t.Context(), kvclient.Watch{Key: "brief"}) {
+	Run(t, func(t *testing.T, c *Cluster) {
+		dead := c.CrashLeader()
+		kv := c.Client()
+		lock, err := kv.Lock(t.Context(), "lock", "ann", time.Minute)
 		require.NoError(t, err)
-		if len(items) == 0 {
-			break
+		_, err = kv.Txn(t.Context(), []kvclient.Write{
+			lock.Check(),
+			{Op: kvclient.OpAdd, Key: "n", Amount: 2},
+			{Op: kvclient.OpPut, Key: "brief", TTLMillis: 100},
+		})
+		require.NoError(t, err)
+		for items, err := range kv.Watch(t.Context(), kvclient.Watch{Key: "brief"}) {
+			require.NoError(t, err)
+			if len(items) == 0 {
+				break
+			}
 		}
-	}
-	c.Snapshot()
-	status, err := kv.Status(t.Context(), c.Addrs()[c.Leader()-1])
-	require.NoError(t, err)
-	require.NotZero(t, status.SnapshotIndex)
+		c.Snapshot()
+		status, err := kv.Status(t.Context(), c.Addrs()[c.Leader()-1])
+		require.NoError(t, err)
+		require.NotZero(t, status.SnapshotIndex)
 
-	c.Restart(dead)
-	c.CrashLeader()
-	_, err = kv.Put(t.Context(), "lock", "bob", kvclient.IfVersion(0))
-	var held *kvclient.VersionError
-	require.ErrorAs(t, err, &held)
-	require.Equal(t, lock.Token(), held.Version)
-	require.NoError(t, lock.Unlock(t.Context()))
+		c.Restart(dead)
+		c.CrashLeader()
+		_, err = kv.Put(t.Context(), "lock", "bob", kvclient.IfVersion(0))
+		var held *kvclient.VersionError
+		require.ErrorAs(t, err, &held)
+		require.Equal(t, lock.Token(), held.Version)
+		require.NoError(t, lock.Unlock(t.Context()))
+	})
 }
