@@ -39,6 +39,9 @@ func (e *memoryEngine) Stop() error {
 
 func openInMemory(network *transport.Network, config server.NodeConfig) (kvservice.Engine, error) {
 	identity := config.Identity
+	if err := storage.CheckSegmentSizes(config.Dir, storage.Options{}); err != nil { // as raftkv serve does
+		return nil, err
+	}
 	files, err := storage.Open(config.Dir, storage.Options{Identity: identity})
 	if err != nil {
 		return nil, err

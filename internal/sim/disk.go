@@ -68,6 +68,9 @@ func (d *disk) open() (raft.PersistentState, error) {
 		d.storage = d.memory
 		return d.memory.Load()
 	}
+	if err := storage.CheckSegmentSizes(dataDir, d.options); err != nil { // as raftkv serve does
+		return raft.PersistentState{}, err
+	}
 	files, err := storage.Open(dataDir, d.options)
 	if err != nil {
 		return raft.PersistentState{}, err

@@ -62,7 +62,8 @@ func (l logSegments) unneeded(upTo raft.Index) (n int) {
 func (s *FileStorage) Compact(upTo raft.Index) error { return s.remove(upTo, upTo, nil) }
 
 // PruneSnapshots removes the snapshots before an index, except the listed ones, the two newest,
-// and those that are open. The log stays. Errors are final, as for Save.
+// and those that are open. The log stays, except for segments that an earlier Compact kept only for
+// the older of two snapshots. Errors are final, as for Save.
 func (s *FileStorage) PruneSnapshots(before raft.Index, except []raft.Index) error {
 	return s.remove(0, before, except)
 }
@@ -72,7 +73,10 @@ func (s *FileStorage) remove(upTo, before raft.Index, except []raft.Index) error
 	s.compacting.Lock()
 	defer s.compacting.Unlock()
 
-	segments, kept, err := s.forget(upTo, before, except)
+	if upTo != 0 {
+		s.compactTo = upTo
+	}
+	segments, kept, err := s.forget(s.compactTo, before, except)
 	if err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ func liveBusily(disk *simdisk.Disk) (*busyLife, error) {
 	l := &busyLife{Disk: disk, left: life, possible: []twin{{}}}
 	o := options(disk)
 	o.FS = l
-	s, err := storage.Open(dir, o)
+	s, err := openChecked(o)
 	if err != nil {
 		return l, err
 	}

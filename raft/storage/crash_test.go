@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/raft"
-	"raftkv/raft/storage"
 	"raftkv/raft/storage/simdisk"
 )
 
@@ -20,7 +19,7 @@ var errDisk = errors.New("the disk says no")
 // was acknowledged, what else a restart may find, and the error.
 func run(disk *simdisk.Disk, saves []raft.Save) (acknowledged raft.PersistentState, possible []raft.PersistentState, err error) {
 	possible = []raft.PersistentState{{}}
-	s, err := storage.Open(dir, options(disk))
+	s, err := openChecked(options(disk))
 	if err != nil {
 		return acknowledged, possible, err
 	}
@@ -55,7 +54,7 @@ func atEveryOperation(t *testing.T, everything func(*simdisk.Disk) error, seeds 
 func startThroughCrashes(t *testing.T, disk *simdisk.Disk) {
 	for n := 0; ; n++ {
 		disk.CrashAfter(n)
-		s, err := storage.Open(dir, options(disk))
+		s, err := openChecked(options(disk))
 		if err == nil {
 			require.NoError(t, s.Close())
 			break
@@ -143,7 +142,7 @@ func TestFailureOfEveryOperationPoisons(t *testing.T) {
 	harmless := map[int]bool{}
 	atEveryOperation(t, saveTruncation, 4, func(t *testing.T, disk *simdisk.Disk, n int) {
 		disk.FailAfter(n, errDisk)
-		s, err := storage.Open(dir, options(disk))
+		s, err := openChecked(options(disk))
 		if err != nil {
 			require.ErrorIs(t, err, errDisk)
 			disk.Crash()
@@ -229,7 +228,7 @@ func TestFirstStartCrashAtEveryOperation(t *testing.T) {
 		testSeeds(t, 20, func(t *testing.T, seed uint64) {
 			disk := newDisk(seed)
 			disk.CrashAfter(n)
-			_, err := storage.Open(dir, options(disk))
+			_, err := openChecked(options(disk))
 			require.ErrorIs(t, err, simdisk.ErrPowerOff)
 			disk.Crash()
 			recoverAndGoOn(t, disk, []raft.PersistentState{{}})
@@ -244,7 +243,7 @@ func TestFirstStartCrashAtEveryOperation(t *testing.T) {
 func TestRememberStoreCrashAtEveryOperation(t *testing.T) {
 	t.Parallel()
 	remember := func(disk *simdisk.Disk, n int) error {
-		s, err := storage.Open(dir, options(disk))
+		s, err := openChecked(options(disk))
 		if err != nil {
 			return err
 		}

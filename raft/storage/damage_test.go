@@ -214,12 +214,12 @@ func TestCutAtEveryByteOfTheLastRecord(t *testing.T) {
 		if size < last.end {
 			want.Entries = want.Entries[:5]
 		}
-		require.Equal(t, want, reopen(t, disk), "size %d", size)
+		require.Equal(t, want, load(t, restartUnchecked(t, disk)), "size %d", size)
 
 		disk.Kill()
 		next := saveAt(4, raft.Index(len(want.Entries)+1), entries(4, 2, 100)...)
-		save(t, open(t, disk), next)
-		require.Equal(t, apply(want, next), reopen(t, disk), "size %d", size)
+		save(t, restartUnchecked(t, disk), next)
+		require.Equal(t, apply(want, next), load(t, restartUnchecked(t, disk)), "size %d", size)
 
 		// Back to one segment for the next round.
 		require.NoError(t, disk.Remove(segmentFile(2)))

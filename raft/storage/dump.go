@@ -156,14 +156,7 @@ func dumpIdentity(w *bufio.Writer, dir string, names []string, fsys FS) (raft.St
 	id, store, err := readIdentity(fsys, dir)
 	if err != nil {
 		fmt.Fprintf(w, "DAMAGED: %v\n", err)
-		for _, sequence := range segmentSequences(names) {
-			file := filepath.Join(dir, segmentName(sequence))
-			b, _ := readFile(fsys, file)
-			if info, segErr := parseSegment(file, b); segErr == nil {
-				return info.store, err
-			}
-		}
-		return store, err
+		return storeOfSegments(fsys, dir, names), err
 	}
 	fmt.Fprintf(w, "server %d of cluster %q (%016x), members %s, store %x\n",
 		id.Server, id.ClusterName, uint64(id.Cluster), memberList(id.Members), store)
@@ -175,6 +168,18 @@ func dumpIdentity(w *bufio.Writer, dir string, names []string, fsys FS) (raft.St
 		fmt.Fprintf(w, "server %d has store %x\n", server, known[server].store)
 	}
 	return store, err
+}
+
+// storeOfSegments returns the store id in the first segment with a sound header, or zero.
+func storeOfSegments(fsys FS, dir string, names []string) raft.StoreID {
+	for _, sequence := range segmentSequences(names) {
+		file := filepath.Join(dir, segmentName(sequence))
+		b, _ := readFile(fsys, file)
+		if info, err := parseSegment(file, b); err == nil {
+			return info.store
+		}
+	}
+	return raft.StoreID{}
 }
 
 // dumpRest prints the records after a damage.

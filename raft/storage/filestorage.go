@@ -25,6 +25,7 @@ type FileStorage struct {
 
 	// Held while files of the log are removed or read again. Lock it before mu.
 	compacting sync.Mutex
+	compactTo  raft.Index // of the last Compact; compacting guards it
 
 	logBytes, snapshotBytes atomic.Uint64 // see Sizes
 

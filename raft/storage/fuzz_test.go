@@ -50,11 +50,11 @@ func FuzzRecovery(f *testing.F) {
 		}
 		found := load(t, s)
 		disk.Crash()
-		s = open(t, disk)
+		s = restartUnchecked(t, disk)
 		require.Equal(t, found, load(t, s))
 		next := saveAt(5, raft.Index(len(found.Entries)+1), entries(5, 2, 50)...)
 		save(t, s, next)
-		require.Equal(t, apply(found, next), reopen(t, disk))
+		require.Equal(t, apply(found, next), load(t, restartUnchecked(t, disk)))
 	})
 }
 

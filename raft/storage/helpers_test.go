@@ -39,8 +39,25 @@ func options(disk *simdisk.Disk) storage.Options {
 
 func newDisk(seed uint64) *simdisk.Disk { return simdisk.New(rand.New(rand.NewPCG(seed, 0))) }
 
-func open(t require.TestingT, disk *simdisk.Disk) *storage.FileStorage {
+// openChecked opens the directory as raftkv serve does. So each crash test also shows that no crash
+// looks like a segment that was cut short.
+func openChecked(o storage.Options) (*storage.FileStorage, error) {
+	if err := storage.CheckSegmentSizes(dir, o); err != nil {
+		return nil, err
+	}
+	return storage.Open(dir, o)
+}
+
+// restartUnchecked is for tests that cut a segment short themselves. Open alone accepts any size.
+func restartUnchecked(t require.TestingT, disk *simdisk.Disk) *storage.FileStorage {
+	disk.Kill()
 	s, err := storage.Open(dir, options(disk))
+	require.NoError(t, err)
+	return s
+}
+
+func open(t require.TestingT, disk *simdisk.Disk) *storage.FileStorage {
+	s, err := openChecked(options(disk))
 	require.NoError(t, err)
 	return s
 }
@@ -191,7 +208,7 @@ func segmentFile(n int) string { return filepath.Join(dir, segmentName(n)) }
 func segmentName(n int) string { return fmt.Sprintf("log-%010d", n) }
 
 func openWith(t require.TestingT, o storage.Options) *storage.FileStorage {
-	s, err := storage.Open(dir, o)
+	s, err := openChecked(o)
 	require.NoError(t, err)
 	return s
 }

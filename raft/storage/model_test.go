@@ -169,7 +169,7 @@ func (u *user) restart(t require.TestingT, possible ...twin) {
 	if u.disk != nil {
 		u.disk.Kill()
 		for {
-			files, err := storage.Open(dir, options(u.disk))
+			files, err := openChecked(options(u.disk))
 			if err == nil {
 				u.s = files
 				break

@@ -41,3 +41,14 @@ func TestPruneSnapshotsKeepsWhatIsNeeded(t *testing.T) {
 		})
 	}
 }
+
+// After a few small entries the module has no new index for Compact, but the snapshot frees the log.
+func TestPruneSnapshotsFinishesACompaction(t *testing.T) {
+	disk := newDisk(1)
+	s := fourSegments(t, disk, 7)
+	require.NoError(t, s.Compact(5))
+	require.Contains(t, contents(t, disk), segmentName(1))
+	require.NoError(t, take(s, snapshotOf(8, 1, []byte("state")), []byte("state")))
+	require.NoError(t, s.PruneSnapshots(8, nil))
+	require.EqualValues(t, 5, reopen(t, disk).Start.Index)
+}

@@ -38,6 +38,7 @@ type replay struct {
 	// The first segments were removed by Compact. Then the lowest entry tells
 	// where the log begins, and state.Start is its place. A Reset ends this.
 	compacted bool
+	first     raft.LogEntry // that lowest entry
 
 	// In the segment that was read last, offsets in bytes.
 	start int    // of the last batch; 0 if there is none
@@ -46,12 +47,13 @@ type replay struct {
 }
 
 // readLog reads all segments of a directory and also returns the last one. names
-// are the names in the directory. It changes nothing.
+// are the names in the directory. It changes nothing. After an error, the replay
+// has the records before the damage.
 func readLog(fsys FS, dir string, names []string, store raft.StoreID, onRecord func(*segment, int, record)) (*replay, *segment, error) {
 	r := &replay{sum: newChecksum(store), onRecord: onRecord}
 	sequences := segmentSequences(names)
 	if len(sequences) == 0 {
-		return nil, nil, &CorruptError{filepath.Join(dir, segmentName(1)), 0, "it is missing"}
+		return r, nil, &CorruptError{filepath.Join(dir, segmentName(1)), 0, "it is missing"}
 	}
 	r.compacted = sequences[0] != 1
 	var seg *segment
@@ -59,20 +61,20 @@ func readLog(fsys FS, dir string, names []string, store raft.StoreID, onRecord f
 		before := seg
 		var err error
 		if seg, err = readSegment(fsys, dir, sequence, sequences[0]+uint64(i), store); err != nil {
-			return nil, nil, err
+			return r, nil, err
 		}
 		if before == nil && r.compacted {
 			r.batch = seg.firstBatch - 1
 		}
 		if seg.firstBatch != r.batch+1 {
 			if before == nil {
-				return nil, nil, &CorruptError{seg.file, 0, "the first segment does not begin with the first batch"}
+				return r, nil, &CorruptError{seg.file, 0, "the first segment does not begin with the first batch"}
 			}
-			return nil, nil, &CorruptError{before.file, int64(r.end), fmt.Sprintf("batch %d is missing", r.batch+1)}
+			return r, nil, &CorruptError{before.file, int64(r.end), fmt.Sprintf("batch %d is missing", r.batch+1)}
 		}
 		r.segments = append(r.segments, logSegment{sequence, noEntry, int64(len(seg.bytes))})
 		if err := r.segment(seg, i == len(sequences)-1); err != nil {
-			return nil, nil, err
+			return r, nil, err
 		}
 	}
 	return r, seg, nil
@@ -224,6 +226,7 @@ func (r *replay) acceptEntry(payload []byte) (problem string) {
 	switch {
 	case index != 0 && r.compacted && (start == 0 || index <= start):
 		r.state.Start, r.state.Entries = raft.LogPosition{Index: index, Term: e.Term}, nil
+		r.first = e
 	case index <= start || index > last+1:
 		return fmt.Sprintf("entry %d follows entry %d", index, last)
 	default:

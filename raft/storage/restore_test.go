@@ -51,7 +51,7 @@ func TestRestoreCrashAtEveryOperation(t *testing.T) {
 			disk.CrashAfter(n)
 			require.ErrorIs(t, restore(disk), simdisk.ErrPowerOff)
 			disk.Crash()
-			s, err := storage.Open(dir, restoreOptions(disk))
+			s, err := openChecked(restoreOptions(disk))
 			if err != nil {
 				var corrupt *storage.CorruptError
 				require.ErrorAs(t, err, &corrupt)
@@ -88,7 +88,7 @@ func TestRestoreRefuses(t *testing.T) {
 	for _, data := range [][]byte{restoredState[:2999], append(restoredState[:3000:3000], 'x'), bytes.ToUpper(restoredState)} {
 		disk = newDisk(1)
 		require.ErrorIs(t, storage.Restore(dir, restoreOptions(disk), snapshot, bytes.NewReader(data)), storage.ErrDamagedSnapshot)
-		_, err := storage.Open(dir, restoreOptions(disk))
+		_, err := openChecked(restoreOptions(disk))
 		require.Error(t, err, "no server starts from half a snapshot")
 	}
 	disk = newDisk(1)
@@ -107,10 +107,10 @@ func TestJoiner(t *testing.T) {
 	require.Equal(t, o.Identity, openWith(t, o).Identity())
 	disk.Kill()
 	o.Identity = storage.JoinIdentity(identity.Cluster+1, "test", 9, 7)
-	_, err := storage.Open(dir, o)
+	_, err := openChecked(o)
 	require.ErrorIs(t, err, storage.ErrIdentity)
 	require.ErrorContains(t, err, "its cluster id is a89cca42c19625c5, not a89cca42c19625c6")
 	o.Identity = storage.NewIdentity("test", 9, []storage.Member{{ID: 9, Addr: "i:9"}})
-	_, err = storage.Open(dir, o)
+	_, err = openChecked(o)
 	require.ErrorContains(t, err, "it was first started with the members of a cluster that it joined, not 9=i:9")
 }

@@ -109,7 +109,7 @@ var life = []step{
 // live does the steps until one fails. It returns what a restart may find.
 func live(disk *simdisk.Disk, steps []step) (possible []twin, at string, err error) {
 	var w twin
-	s, err := storage.Open(dir, options(disk))
+	s, err := openChecked(options(disk))
 	if err != nil {
 		return []twin{w}, "open", err
 	}
@@ -192,7 +192,7 @@ func TestDeathAtEveryOperationOfALife(t *testing.T) {
 		for n := 0; ; n++ {
 			disk.Kill()
 			disk.CrashAfter(n)
-			if s, err := storage.Open(dir, options(disk)); err == nil {
+			if s, err := openChecked(options(disk)); err == nil {
 				require.NoError(t, s.Close())
 				break
 			}
@@ -209,7 +209,7 @@ func TestFailureOfEveryOperationOfALife(t *testing.T) {
 	atEveryOperation(t, liveALife, 4, func(t *testing.T, disk *simdisk.Disk, n int) {
 		disk.FailAfter(n, errDisk)
 		var w twin
-		s, err := storage.Open(dir, options(disk))
+		s, err := openChecked(options(disk))
 		if err != nil {
 			disk.Crash()
 			recoverAndLive(t, disk, []twin{w})

@@ -17,8 +17,18 @@ import (
 //
 // If a server uses the directory, the error is ErrLocked. No server can start there until
 // ReadStopped returns. The other errors are those of Open and of read.
-func ReadStopped(dir string, read func(state raft.PersistentState, snapshot io.Reader) error) (err error) {
-	fsys := OSFS{}
+func ReadStopped(dir string, read func(state raft.PersistentState, snapshot io.Reader) error) error {
+	return readLocked(OSFS{}, dir, func(names []string) (*directoryState, error) {
+		_, store, err := readIdentity(OSFS{}, dir)
+		if err != nil {
+			return nil, err
+		}
+		return readState(OSFS{}, dir, names, store, nil)
+	}, read)
+}
+
+// readLocked holds the lock of a directory while it passes the result of find to read.
+func readLocked(fsys FS, dir string, find func(names []string) (*directoryState, error), read func(raft.PersistentState, io.Reader) error) (err error) {
 	names, err := fsys.ReadDir(dir)
 	if err != nil {
 		return err
@@ -37,11 +47,7 @@ func ReadStopped(dir string, read func(state raft.PersistentState, snapshot io.R
 			return err
 		}
 	}
-	_, store, err := readIdentity(fsys, dir)
-	if err != nil {
-		return err
-	}
-	f, err := readState(fsys, dir, names, store, nil)
+	f, err := find(names)
 	if err != nil {
 		return err
 	}

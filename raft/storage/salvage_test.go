@@ -1,0 +1,103 @@
+package storage_test
+
+import (
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/raft"
+	"raftkv/raft/storage"
+	"raftkv/raft/storage/simdisk"
+)
+
+var eightEntries = entries(1, 8, 300)
+
+// fourSegments stores two of eightEntries in each segment, and the given snapshots.
+func fourSegments(t *testing.T, disk *simdisk.Disk, snapshots ...raft.Index) *storage.FileStorage {
+	s := open(t, disk)
+	for i, e := range eightEntries {
+		save(t, s, saveAt(1, raft.Index(i+1), e))
+	}
+	for _, index := range snapshots {
+		require.NoError(t, take(s, snapshotOf(index, 1, []byte("state")), []byte("state")))
+	}
+	return s
+}
+
+// salvaged returns the last index that Salvage finds, and its warnings. The entries must be the saved ones.
+func salvaged(t *testing.T, disk *simdisk.Disk) (last int, warnings string) {
+	disk.Kill()
+	before := contents(t, disk)
+	lines, err := storage.Salvage(dir, options(disk), func(state raft.PersistentState, _ io.Reader) error {
+		require.LessOrEqual(t, state.Start.Index, state.Snapshot.Index)
+		last = int(state.Start.Index)
+		for _, e := range state.Entries {
+			require.Equal(t, eightEntries[last], e)
+			last++
+		}
+		return nil
+	})
+	require.NoError(t, err)
+	require.Equal(t, before, contents(t, disk))
+	return last, strings.Join(lines, "\n")
+}
+
+func TestSegmentCutShortIsNeverSilent(t *testing.T) {
+	disk := newDisk(1)
+	fourSegments(t, disk, 2)
+	for n := 1; n <= 4; n++ {
+		whole := disk.ReadFile(segmentFile(n))
+		for size := 0; size < len(whole); size += 8 {
+			disk.WriteFile(segmentFile(n), whole[:size])
+			var damage *storage.CorruptError
+			require.ErrorAs(t, storage.CheckSegmentSizes(dir, options(disk)), &damage)
+			require.Equal(t, segmentFile(n), damage.File)
+
+			want := 8
+			if records := spans(whole); n > 1 && size < records[1].end {
+				want = 2*n - 2
+			} else if n > 1 && size < records[3].end {
+				want = 2*n - 1
+			}
+			last, warnings := salvaged(t, disk)
+			require.Equal(t, want, last, "segment %d with %d bytes", n, size)
+			if last < 8 || n == 4 {
+				require.Contains(t, warnings, fmt.Sprintf("after index %d can be missing", last))
+			}
+		}
+		disk.WriteFile(segmentFile(n), whole)
+	}
+}
+
+func TestSalvageSkipsWhatItDoesNotNeed(t *testing.T) {
+	snapshot := func(index int) string { return fmt.Sprintf("snapshot-%020d", index) }
+	for _, name := range []string{"identity", "peers", segmentName(1), segmentName(2), snapshot(3), snapshot(5)} {
+		disk := newDisk(1)
+		fourSegments(t, disk, 3, 5)
+		path := filepath.Join(dir, name)
+		check := func() {
+			last, warnings := salvaged(t, disk)
+			require.Equal(t, 8, last, name)
+			require.NotContains(t, warnings, "can be missing", name)
+		}
+		b := disk.ReadFile(path)
+		b[len(b)/2] ^= 1
+		disk.WriteFile(path, b)
+		check()
+		require.NoError(t, disk.Remove(path))
+		check()
+	}
+}
+
+func TestSalvageNeedsABeginning(t *testing.T) {
+	disk := newDisk(1)
+	fourSegments(t, disk)
+	disk.Kill()
+	disk.WriteFile(segmentFile(1), []byte("junk"))
+	_, err := storage.Salvage(dir, options(disk), nil)
+	require.ErrorContains(t, err, segmentName(1)+" is damaged")
+}
