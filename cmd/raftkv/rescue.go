@@ -20,17 +20,22 @@ import (
 type rescued struct {
 	store  *store.Store
 	header kvservice.SnapshotHeader
+
+	warnings []string // about damaged files
 }
 
 // saveDirectory writes the content of a data directory to a snapshot file. It changes nothing in the
 // directory.
-func saveDirectory(ctx context.Context, dir, path string) (*content, error) {
+func saveDirectory(ctx context.Context, stderr io.Writer, dir, path string) (*content, error) {
 	if isIn(dir, path) {
 		return nil, refused("nothing was saved: %s is in the data directory; use a file outside %s", path, dir)
 	}
 	r, err := untilSignal(ctx, 0, func() (rescued, error) { return readDirectory(dir) })
 	if err != nil {
 		return nil, refused("nothing was saved: %v", err)
+	}
+	for _, warning := range r.warnings {
+		warn(stderr, "%s", warning)
 	}
 	return saveFile(path, func(w io.Writer) error { return kvservice.WriteSnapshotFile(w, r.header, r.store.WriteSnapshot) })
 }
@@ -43,15 +48,17 @@ func isIn(dir, path string) bool {
 	return errors.Join(pathErr, parentErr, err) == nil && os.SameFile(parent, info)
 }
 
-// readDirectory applies the whole log in the data directory of a stopped server. The result has
-// every committed entry that was stored there. Its last entries were perhaps never committed.
+// readDirectory applies the whole log in the data directory of a stopped server. Unless it has
+// warnings, the result has every committed entry that was stored there. Its last entries were
+// perhaps never committed.
 func readDirectory(dir string) (r rescued, err error) {
 	identity, err := storage.ReadIdentity(dir, nil)
-	if errors.Is(err, fs.ErrNotExist) {
+	names, _ := fs.Glob(os.DirFS(dir), "log-[0-9]*") // the pattern is valid
+	if errors.Is(err, fs.ErrNotExist) && len(names) == 0 {
 		return r, fmt.Errorf("%s is not a data directory: no server was ever started there", dir)
 	}
-	if err != nil {
-		return r, err
+	if err != nil { // Salvage reports it. The identity only labels the backup.
+		identity = storage.Identity{ClusterName: defaultClusterName}
 	}
 	r.store = store.New()
 	r.header = kvservice.SnapshotHeader{
@@ -60,7 +67,7 @@ func readDirectory(dir string) (r rescued, err error) {
 		Server:        uint64(identity.Server),
 		Configuration: kvservice.ConfigurationOf(server.FirstConfiguration(identity.Members), 0),
 	}
-	err = storage.ReadStopped(dir, r.replay)
+	r.warnings, err = storage.Salvage(dir, storage.Options{}, r.replay)
 	if err == nil && r.header.Index == 0 {
 		err = fmt.Errorf("the log in %s is empty", dir)
 	}

@@ -141,13 +141,15 @@ func snapshotSaveCommand() *cobra.Command {
 		Use:   "save FILE",
 		Short: "Write a backup of the store to a file",
 		Long: `Save downloads the store from a server to FILE. FILE has every write that was acknowledged before the
-command. With --consistency stale, save needs no leader: it asks the server that has applied most.
+command. With --consistency stale, save needs no leader: it asks the server that has applied most, and
+warns if that server knows no leader or has not caught up since it started.
 
 FILE is replaced only when the backup is complete and checked, also if two backups run at once. Save
 follows a symbolic link, and refuses a pipe, a device or -.
 
 With --data, save reads the data directory of a stopped server without changing it, and holds the
-store in memory. Such a backup can end with entries that were never committed.`,
+store in memory. Such a backup can end with entries that were never committed. If a file is damaged,
+save keeps the unbroken part of the log, and a warning says whether writes can be missing.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if l := api.Consistency(level); l != api.ConsistencyLinearizable && l != api.ConsistencyStale {
@@ -160,14 +162,14 @@ store in memory. Such a backup can end with entries that were never committed.`,
 				if err := f.checkFormat(); err != nil {
 					return err
 				}
-				content, err := saveDirectory(cmd.Context(), data, args[0])
+				content, err := saveDirectory(cmd.Context(), cmd.ErrOrStderr(), data, args[0])
 				if err != nil {
 					return f.explain(cmd, err)
 				}
 				return f.printContent(cmd.OutOrStdout(), args[0], content)
 			}
 			return call(&f, cmd, action{inSteps: true, silent: true}, func(ctx context.Context, client *kvclient.KVClient) (*content, error) {
-				return f.save(ctx, client, args[0], api.Consistency(level))
+				return f.save(ctx, cmd.ErrOrStderr(), client, args[0], api.Consistency(level))
 			}, func(out io.Writer, c *content) error { return f.printContent(out, args[0], c) })
 		},
 	}
@@ -180,7 +182,7 @@ store in memory. Such a backup can end with entries that were never committed.`,
 
 // save asks one server after the other until one has sent its store. During an election all
 // refuse, so it asks again until the timeout.
-func (f *clientFlags) save(ctx context.Context, client *kvclient.KVClient, path string, level api.Consistency) (*content, error) {
+func (f *clientFlags) save(ctx context.Context, stderr io.Writer, client *kvclient.KVClient, path string, level api.Consistency) (*content, error) {
 	askCtx, cancel := context.WithTimeout(ctx, f.timeout)
 	views := survey(askCtx, client, f.list(), retry.DefaultTiming.FirstTimeout)
 	cancel()
@@ -207,7 +209,12 @@ func (f *clientFlags) save(ctx context.Context, client *kvclient.KVClient, path 
 	for round := 1; round == 1 || trying.Err() == nil; round++ {
 		temporary := false
 		for _, v := range views {
+			doubt := f.whyIncomplete(ctx, client, v, level)
 			c, err := f.saveFrom(ctx, client, v.Endpoint, path, level)
+			if err == nil && doubt != "" {
+				warn(stderr, "this backup can lack acknowledged writes: server %d %s; the backup ends at index %d, and the server's log at %d; %s",
+					v.Status.ID, doubt, c.Index, max(c.Index, v.Status.LastIndex), rescueAdvice)
+			}
 			var ready *failure
 			if err == nil || errors.As(err, &ready) {
 				return c, err
@@ -225,11 +232,31 @@ func (f *clientFlags) save(ctx context.Context, client *kvclient.KVClient, path 
 		case <-trying.Done():
 		}
 	}
-	hint := "`raftkv status` shows the servers"
-	if level == api.ConsistencyLinearizable {
-		hint += "; without a majority use --consistency stale"
+	return nil, unavailable("nothing was saved (%s); `raftkv status` shows the servers; %s", reason(last), rescueAdvice)
+}
+
+const rescueAdvice = "if the majority is lost, stop the most up-to-date survivor and run `raftkv snapshot save FILE --data DIR`, " +
+	"which can include uncommitted writes (docs/operate.md#most-servers-have-lost-their-disks)"
+
+// whyIncomplete says why a backup from this server can lack more than the latest writes, or returns "".
+func (f *clientFlags) whyIncomplete(ctx context.Context, client *kvclient.KVClient, v nodeView, level api.Consistency) string {
+	if level != api.ConsistencyStale {
+		return ""
 	}
-	return nil, unavailable("nothing was saved (%s); %s", reason(last), hint)
+	if v.Status.Leader == 0 {
+		return "knows no leader"
+	}
+	page, err := inTime(ctx, f, func(ctx context.Context) (kvclient.ScanResult, error) {
+		// Only the age matters. The unusual prefix keeps the answer empty.
+		return client.Scan(ctx, kvclient.Scan{Prefix: "\x7f", Limit: 1, Consistency: level, Server: v.Endpoint})
+	})
+	switch {
+	case err != nil || hostPort(page.Server) != hostPort(v.Endpoint):
+		return "does not say how old its state is"
+	case !page.AgeKnown:
+		return notCaughtUp
+	}
+	return ""
 }
 
 // saveFrom downloads the store of one server. The timeout begins again with each part, because a

@@ -3,6 +3,7 @@ package main
 import (
 	"io"
 	"net/http"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -44,4 +45,27 @@ func TestSnapshotSaveWaitsForALeader(t *testing.T) {
 	})
 	require.NotZero(t, s.run("snapshot", "save", "third.snap").code)
 	require.Equal(t, before+1, g.count(api.PathAdminSnapshot))
+}
+
+// A server can know a leader long before it has caught up. Then its stale answers have no age.
+func TestStaleCommandsWarnOfAServerThatHasNotCaughtUp(t *testing.T) {
+	t.Parallel()
+	g := newGate(t, startNode(t).HTTPAddr())
+	s := newShell(t, g.URL)
+	require.Zero(t, s.run("put", "k", "v").code)
+	check := func(stderr string) {
+		for _, args := range [][]string{{"snapshot", "save", "x.snap"}, {"get", "k"}, {"scan"}, {"scan", "--count"}} {
+			got := s.run(append(args, "--consistency", "stale")...)
+			require.Zero(t, got.code, got.stderr)
+			require.Regexp(t, stderr, got.stderr, args)
+		}
+	}
+	check("^$")
+	g.set(func(w http.ResponseWriter, _ request, forward func() (int, []byte)) {
+		pass(w, func() (int, []byte) {
+			code, body := forward()
+			return code, regexp.MustCompile(`,"AgeMillis":\d+`).ReplaceAll(body, nil)
+		})
+	})
+	check("warning: .* has not caught up")
 }
