@@ -126,11 +126,14 @@ groups:
           summary: "the session table is more than 90 % full for clients of the kind {{ $labels.kind }}"
           runbook: "docs/runbook.md#the-session-table-is-full"
 
+      # Without evictions, a missing session is normal: a weekly job finds its session expired, and opens a new one.
       - alert: RaftkvPrematureEviction
-        expr: increase(dedup_premature_eviction_total[1h]) > 0
+        expr: >-
+          (increase(dedup_premature_eviction_total[1h])
+          and ignoring (reason) increase(raftkv_sessions_ended_total{reason="evicted"}[1d]) > 0) > 0
         labels: {severity: warning}
         annotations:
-          summary: "clients write with sessions that the store no longer has"
+          summary: "the session table has evicted sessions, and clients write with sessions that the store no longer has"
           runbook: "docs/runbook.md#clients-get-sessionexpired"
 
       - alert: RaftkvDiskFull
