@@ -92,7 +92,7 @@ func (f fileStream) Read(b []byte) (int, error) {
 // storeSnapshot takes a snapshot. That can take longer than other requests.
 func (s *KVService) storeSnapshot(context.Context, *request, *api.SnapshotRequest) answerBytes {
 	start := time.Now()
-	index, size, err := s.TakeSnapshot(s.requests)
+	index, size, err := s.takeAndFreeDisk(s.requests)
 	if err != nil {
 		return encode(s.refuse(api.StatusBusy, fmt.Sprintf(
 			"server %d could not take a snapshot: %v; try again", s.config.ID, err)))

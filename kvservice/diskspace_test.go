@@ -65,3 +65,20 @@ func TestSnapshotWaitsUntilTheDiskGetsFull(t *testing.T) {
 		require.Equal(t, 2, taken)
 	})
 }
+
+func TestRunningSnapshotIsReservedOnce(t *testing.T) {
+	var d diskSpace
+	const now = time.Minute
+	d.left.Store(100)
+	d.Write(make([]byte, 60))
+	require.EqualValues(t, 60, d.snapshotCredit(40, now))
+	require.Zero(t, d.snapshotCredit(-1, now), "the log's reserve is in use")
+	d.endSnapshot(60, now)
+	require.EqualValues(t, 60, d.snapshotCredit(40, now), "the oldest snapshot is still there")
+	require.EqualValues(t, 60, d.snapshotCredit(10, now), "another program has taken the rest")
+	require.Zero(t, d.snapshotCredit(100, now), "the oldest snapshot is gone")
+	require.Zero(t, d.snapshotCredit(40, now+removalTime), "no snapshot was removed")
+	d.Write(make([]byte, 30))
+	d.endSnapshot(0, now)
+	require.Zero(t, d.snapshotCredit(40, now), "the snapshot has failed")
+}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -70,4 +71,52 @@ func TestSystemNearlyFullDisksOfBothFollowers(t *testing.T) {
 	require.Contains(t, s.insist(1, api.PathPut, put), `"Duplicate":true`)
 	require.Contains(t, s.insist(1, api.PathGet, `{"Key":"x"}`), `"Value":"1"`)
 	s.insist(1, api.PathDelete, `{"Key":"x"}`)
+}
+
+// smallDisk is a real Raft node whose files share a disk of the given size.
+type smallDisk struct {
+	*server.Node
+	size *atomic.Uint64
+}
+
+func (d smallDisk) FreeBytes() (uint64, bool) {
+	log, snapshots := d.DiskBytes()
+	return d.size.Load() - log - snapshots, true
+}
+
+// The deleted value is in a snapshot and in the log of each follower. One snapshot take must remove both.
+func TestSystemFullDisksRecoverByTheirAdvice(t *testing.T) {
+	s := newSteadySystem(t)
+	var size atomic.Uint64
+	size.Store(1 << 40)
+	open := s.open
+	s.open = func(config server.NodeConfig, service *KVService) (Engine, error) {
+		config.SegmentBytes, config.TrailingBytes = 4096, 1000
+		engine, err := open(config, service)
+		return smallDisk{engine.(*server.Node), &size}, err
+	}
+	for _, id := range []raft.ServerID{2, 3} {
+		s.stop(id)
+		s.start(id)
+	}
+	take := func() {
+		s.catchUp()
+		s.insist(2, api.PathAdminSnapshot, `{}`)
+		s.insist(3, api.PathAdminSnapshot, `{}`)
+	}
+	putGets := func(text string) {
+		s.eventually(text, func() bool {
+			_, answer := s.post(1, api.PathPut, `{"Key":"y","Value":"1"}`)
+			return strings.Contains(answer, text)
+		})
+	}
+	for _, bytes := range []int{600_000, 600_000, 2000} { // more than the first segment holds
+		s.insist(1, api.PathPut, fmt.Sprintf(`{"Key":"k%d","Value":%q}`, bytes, strings.Repeat("v", bytes)))
+	}
+	take()
+	size.Store(reservedLog + 500_000)
+	putGets("delete keys and run raftkv snapshot take")
+	s.insist(1, api.PathDelete, `{"Key":"k600000"}`)
+	take()
+	putGets(`"RespStatus":"OK"`)
 }
