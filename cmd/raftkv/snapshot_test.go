@@ -67,5 +67,5 @@ func TestStaleCommandsWarnOfAServerThatHasNotCaughtUp(t *testing.T) {
 			return code, regexp.MustCompile(`,"AgeMillis":\d+`).ReplaceAll(body, nil)
 		})
 	})
-	check("warning: .* has not caught up")
+	check("warning: .* may not have caught up")
 }
