@@ -2,6 +2,8 @@
 package part2
 
 import (
+	"errors"
+
 	raft "raftkv/part2-commands"
 	"raftkv/rafttest"
 )
@@ -18,8 +20,18 @@ func NewNode(id raft.ServerID, peerIDs []raft.ServerID, _ *struct{}) (Node, raft
 func (n Node) ElectionTimeout() rafttest.Effects  { return effects(n.cm.Step(raft.ElectionTimeout{})) }
 func (n Node) HeartbeatTimeout() rafttest.Effects { return effects(n.cm.Step(raft.HeartbeatTimeout{})) }
 func (n Node) Receive(body any) rafttest.Effects  { return effects(n.cm.Step(body.(raft.Message))) }
+
+// Submit also checks the error, for which rafttest.Effects has no field.
 func (n Node) Submit(command []byte) rafttest.Effects {
-	return effects(n.cm.Step(raft.Submit{Command: command}))
+	out := n.cm.Step(raft.Submit{Command: command})
+	refusal, refused := errors.AsType[*raft.NotLeaderError](out.Submitted.Err)
+	if now := n.cm.Status(); now.State != raft.Leader && (!refused || refusal.Leader != now.LeaderID) {
+		panic(rafttest.Failure("does not lead, and must answer Submit with a *NotLeaderError that has its leaderID"))
+	}
+	if (out.Submitted.Index == 0) == (out.Submitted.Err == nil) {
+		panic(rafttest.Failure("must answer Submit with either an index or an error"))
+	}
+	return effects(out)
 }
 
 func (n Node) Status() rafttest.Status {

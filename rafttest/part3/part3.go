@@ -3,6 +3,8 @@
 package part3
 
 import (
+	"errors"
+
 	raft "raftkv/part3-persistence"
 	"raftkv/rafttest"
 )
@@ -23,10 +25,22 @@ func NewNode(id raft.ServerID, peerIDs []raft.ServerID, disk *raft.MapStorage) (
 
 func (n Node) step(event raft.Event) rafttest.Effects { return n.effects(n.cm.Step(event)) }
 
-func (n Node) ElectionTimeout() rafttest.Effects      { return n.step(raft.ElectionTimeout{}) }
-func (n Node) HeartbeatTimeout() rafttest.Effects     { return n.step(raft.HeartbeatTimeout{}) }
-func (n Node) Receive(body any) rafttest.Effects      { return n.step(body.(raft.Message)) }
-func (n Node) Submit(command []byte) rafttest.Effects { return n.step(raft.Submit{Command: command}) }
+func (n Node) ElectionTimeout() rafttest.Effects  { return n.step(raft.ElectionTimeout{}) }
+func (n Node) HeartbeatTimeout() rafttest.Effects { return n.step(raft.HeartbeatTimeout{}) }
+func (n Node) Receive(body any) rafttest.Effects  { return n.step(body.(raft.Message)) }
+
+// Submit also checks the error, for which rafttest.Effects has no field.
+func (n Node) Submit(command []byte) rafttest.Effects {
+	out := n.cm.Step(raft.Submit{Command: command})
+	refusal, refused := errors.AsType[*raft.NotLeaderError](out.Submitted.Err)
+	if now := n.cm.Status(); now.State != raft.Leader && (!refused || refusal.Leader != now.LeaderID) {
+		panic(rafttest.Failure("does not lead, and must answer Submit with a *NotLeaderError that has its leaderID"))
+	}
+	if (out.Submitted.Index == 0) == (out.Submitted.Err == nil) {
+		panic(rafttest.Failure("must answer Submit with either an index or an error"))
+	}
+	return n.effects(out)
+}
 
 func (n Node) Status() rafttest.Status {
 	s := n.cm.Status()

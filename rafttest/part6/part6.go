@@ -2,6 +2,7 @@
 package part6
 
 import (
+	"errors"
 	"fmt"
 
 	raft "raftkv/part6-snapshots"
@@ -67,10 +68,22 @@ func (n Node) Watch(f func(raft.Effects)) { *n.watch = f }
 
 func (n Node) step(event raft.Event) rafttest.Effects { return n.effects(n.cm.Step(event)) }
 
-func (n Node) ElectionTimeout() rafttest.Effects      { return n.step(raft.ElectionTimeout{}) }
-func (n Node) HeartbeatTimeout() rafttest.Effects     { return n.step(raft.HeartbeatTimeout{}) }
-func (n Node) Receive(body any) rafttest.Effects      { return n.step(body.(raft.Event)) }
-func (n Node) Submit(command []byte) rafttest.Effects { return n.step(raft.Submit{Command: command}) }
+func (n Node) ElectionTimeout() rafttest.Effects  { return n.step(raft.ElectionTimeout{}) }
+func (n Node) HeartbeatTimeout() rafttest.Effects { return n.step(raft.HeartbeatTimeout{}) }
+func (n Node) Receive(body any) rafttest.Effects  { return n.step(body.(raft.Event)) }
+
+// Submit also checks the error, for which rafttest.Effects has no field.
+func (n Node) Submit(command []byte) rafttest.Effects {
+	out := n.cm.Step(raft.Submit{Command: command})
+	refusal, refused := errors.AsType[*raft.NotLeaderError](out.Submitted.Err)
+	if now := n.cm.Status(); now.State != raft.Leader && (!refused || refusal.Leader != now.LeaderID) {
+		panic(rafttest.Failure("does not lead, and must answer Submit with a *NotLeaderError that has its leaderID"))
+	}
+	if (out.Submitted.Index == 0) == (out.Submitted.Err == nil) {
+		panic(rafttest.Failure("must answer Submit with either an index or an error"))
+	}
+	return n.effects(out)
+}
 
 func (n Node) SnapshotDue() bool         { return n.machine.due(n.cm.Status()).Index != 0 }
 func (n Node) Compact() rafttest.Effects { return n.step(n.machine.due(n.cm.Status())) }

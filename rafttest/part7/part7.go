@@ -2,6 +2,7 @@
 package part7
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -80,11 +81,23 @@ func (n Node) Watch(f func(raft.Effects)) { *n.watch = f }
 
 func (n Node) step(event raft.Event) rafttest.Effects { return n.effects(n.cm.Step(event)) }
 
-func (n Node) ElectionTimeout() rafttest.Effects      { return n.step(raft.ElectionTimeout{}) }
-func (n Node) HeartbeatTimeout() rafttest.Effects     { return n.step(raft.HeartbeatTimeout{}) }
-func (n Node) ContactTimeout() rafttest.Effects       { return n.step(raft.ContactTimeout{}) }
-func (n Node) Receive(body any) rafttest.Effects      { return n.step(body.(raft.Event)) }
-func (n Node) Submit(command []byte) rafttest.Effects { return n.step(raft.Submit{Command: command}) }
+func (n Node) ElectionTimeout() rafttest.Effects  { return n.step(raft.ElectionTimeout{}) }
+func (n Node) HeartbeatTimeout() rafttest.Effects { return n.step(raft.HeartbeatTimeout{}) }
+func (n Node) ContactTimeout() rafttest.Effects   { return n.step(raft.ContactTimeout{}) }
+func (n Node) Receive(body any) rafttest.Effects  { return n.step(body.(raft.Event)) }
+
+// Submit also checks the error, for which rafttest.Effects has no field.
+func (n Node) Submit(command []byte) rafttest.Effects {
+	out := n.cm.Step(raft.Submit{Command: command})
+	refusal, refused := errors.AsType[*raft.NotLeaderError](out.Submitted.Err)
+	if now := n.cm.Status(); now.State != raft.Leader && (!refused || refusal.Leader != now.LeaderID) {
+		panic(rafttest.Failure("does not lead, and must answer Submit with a *NotLeaderError that has its leaderID"))
+	}
+	if (out.Submitted.Index == 0) == (out.Submitted.Err == nil) {
+		panic(rafttest.Failure("must answer Submit with either an index or an error"))
+	}
+	return n.effects(out)
+}
 
 func (n Node) UseClock(now func() time.Duration) { n.reads.now = now }
 

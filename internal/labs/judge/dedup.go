@@ -111,7 +111,10 @@ func gets(t *T) {
 		r := s.carryOut(command("get", 1, 2, "x", ""), rafttest.OK)
 		t.Want(r.ResultValue == "1" && r.ResultFound, "Results: a get has a value, also the second time", "x is 1, and the get answers %q", r.ResultValue)
 	}
-	s.carryOut(command("append", 1, 3, "x", "2"), rafttest.OK)
+	write := command("append", 1, 3, "x", "2")
+	first := s.carryOut(write, rafttest.OK)
+	s.carryOut(command("get", 1, 2, "x", ""), rafttest.OK, rafttest.Duplicate) // a late copy must not lower the client's number
+	s.repeat(write, first)
 }
 
 func failedCAS(t *T) {

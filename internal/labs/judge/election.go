@@ -63,8 +63,9 @@ func votesCounted(t *T) {
 	s.granted(3, first)
 	s.granted(4, first)
 	s.isNotLeader("the votes that it has received were given in an earlier term than the one in which it is a candidate")
-	s.granted(2, s.term())
 	s.granted(3, s.term())
+	s.isNotLeader("two of five have voted for it in this term; the vote of server 2 was for the election before")
+	s.granted(2, s.term())
 	s.is("leader", "three of five have voted for it in this term")
 
 	s = t.start(4)
@@ -82,6 +83,9 @@ func newerTermWins(t *T) {
 		raft.AppendEntriesArgs{Term: 7, LeaderID: 2},
 		raft.AppendEntriesReply{Term: 7},
 	} {
+		if _, asksForVote := body.(raft.RequestVoteArgs); asksForVote && t.since("part7") {
+			continue // see sticksToLeader
+		}
 		s := t.start(3)
 		s.elect(1)
 		led := s.term()
@@ -133,9 +137,6 @@ func timers(t *T) {
 	t.Want(s.voteFor(3, 9, 9, 8, true).ElectionTimer == restart, "Election timer: a vote restarts it (FOL-2)",
 		"server 1 is in term 9 already, votes for server 3 and does not restart its timer")
 }
-
-// electionRules are the checks of part 1 that send messages to one server.
-var electionRules = []func(*T){oneVoteATerm, votesCounted, newerTermWins, timers}
 
 // stepsDown is beyond the paper: a leader that a majority does not answer must stop leading.
 func stepsDown(t *T) {

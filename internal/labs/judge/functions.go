@@ -30,12 +30,12 @@ var functions = map[string]map[string]func(*T){
 		"votes/2":    votesCounted,
 		"terms/1":    newerTermWins,
 		"timers/1":   timers,
-		"chaos/1":    story("network"),
+		"chaos/1":    all(firstSeed(randomEvents), story("network")),
 		"extra/1":    stepsDown,
 	},
 	"part2": {
 		"election/1":    leaderStays,
-		"election/2":    all(electionRules...),
+		"election/2":    all(), // see repeats
 		"replication/1": story("commands"),
 		"replication/2": story("behind"),
 		"replication/3": all(conflictingTail, story("conflicts")),
@@ -48,23 +48,23 @@ var functions = map[string]map[string]func(*T){
 		"commit/4":      inherited,
 		"commit/5":      shortMessage,
 		"alone/1":       story("alone"),
-		"chaos/1":       story("chaos"),
+		"chaos/1":       all(firstSeed(randomEvents), story("chaos")),
 		"extra/1":       smallMessages,
 	},
 	"part3": {
 		"replication/1": story("commands"),
-		"election/1":    all(electionRules...),
-		"replication/2": all(replicationRules...),
+		"election/1":    all(), // see repeats
+		"replication/2": all(), // see repeats
 		"save/1":        changesAreSaved,
 		"save/2":        promisesWait,
-		"save/3":        ownCopyWaits,
+		"save/3":        all(ownCopyWaits, replyBeforeOwnCopy),
 		"alone/1":       story("alone"),
 		"storage/1":     storage,
 		"restart/1":     restored,
 		"crash/1":       story("crashes"),
 		"crash/2":       story("votes"),
 		"conflict/1":    conflictSearch,
-		"chaos/1":       story("chaos"),
+		"chaos/1":       all(firstSeed(randomEvents), story("chaos")),
 	},
 	"part4": {
 		"store/1":    results,
@@ -76,7 +76,7 @@ var functions = map[string]map[string]func(*T){
 		"waiters/3":  fastCommit,
 		"reads/1":    reads,
 		"crash/1":    serversCrash,
-		"chaos/1":    writesSurvive,
+		"chaos/1":    all(firstSeed(randomRequests), writesSurvive),
 	},
 	"part5": {
 		"store/1":   newRequests,
@@ -91,7 +91,7 @@ var functions = map[string]map[string]func(*T){
 		"waiters/2": lostCommands,
 		"waiters/3": fastCommit,
 		"crash/1":   notesSurvive,
-		"chaos/1":   everythingOnce,
+		"chaos/1":   all(firstSeed(randomRequests), everythingOnce),
 		"extra/1":   originalResult,
 	},
 	"part6": {
@@ -105,11 +105,11 @@ var functions = map[string]map[string]func(*T){
 		"install/2": keepsOnlyWhatFollows,
 		"install/3": olderSnapshot,
 		"reply/1":   all(snapshotReply, oldSnapshotReply, lateSnapshotReply, sentEntriesStayAfterSnapshot, majority, figure8),
-		"cluster/1": all(compactedFollower, catchesUpBySnapshot, story("differences"), story("crashes")),
-		"service/1": all(snapshotsAreTaken, dataSurvive),
-		"service/2": all(retryAfterSnapshot, retryAfterInstall),
+		"cluster/1": all(compactedFollower, notRepeated(catchesUpBySnapshot), story("differences"), story("crashes")),
+		"service/1": all(snapshotsAreTaken, notRepeated(dataSurvive)),
+		"service/2": all(notRepeated(retryAfterSnapshot), retryAfterInstall),
 		"service/3": coveredRequest,
-		"chaos/1":   all(story("chaos"), serviceInChaos),
+		"chaos/1":   all(bothWalks, story("chaos"), serviceInChaos),
 	},
 	"part7": {
 		"prevote/1": asksFirst,
@@ -123,8 +123,8 @@ var functions = map[string]map[string]func(*T){
 		"read/3":    all(readsAfterOwnEntry, readsUnderLoad),
 		"read/4":    readsOfNoLeader,
 		"cluster/1": all(story("elections"), story("replaced"), returnsQuietly, deafLeader),
-		"service/1": all(getWaitsForStore, getAfterSnapshot, getFindsEmptyValue, getTakesLock),
-		"chaos/1":   all(cutOffLeaderReads, serviceInChaos),
+		"service/1": all(getWaitsForStore, getAfterSnapshot, getFindsEmptyValue, notRepeated(getTakesLock)),
+		"chaos/1":   all(bothWalks, cutOffLeaderReads, serviceInChaos),
 		"extra/1":   all(lease, cutOffLeaderReads, serviceInChaos),
 	},
 	"part8": {
@@ -141,23 +141,25 @@ var functions = map[string]map[string]func(*T){
 		"change/2":   all(twoEntries, finishedByNextLeader, secondChange, changesUnderLoad),
 		"change/3":   oneChangeAtATime,
 		"leave/1":    leaderLeaves,
-		"cluster/1":  all(allServersReplaced, sendsNewerData, ownCopyIsDurable),
-		"chaos/1":    changesInChaos,
+		"cluster/1":  all(allServersReplaced, sendsNewerData),
+		"chaos/1":    all(bothWalks, changesInChaos),
 		"extra/1":    all(handsOver, takesOver, transferEndsLease),
 	},
 }
+
+var bothWalks = firstSeed(all(randomEvents, randomRequests))
 
 func functionOf(part, id string) func(*T) {
 	if part == Any {
 		return story(id)
 	}
-	return functions[part][id]
+	return all(firstSeed(repeat(repeats[origin{part, id}])), functions[part][id])
 }
 
 // story returns a check that plays a story of rafttest.
 func story(name string) func(*T) {
 	i := slices.IndexFunc(rafttest.Stories, func(s rafttest.Story) bool { return s.Name == name })
-	return func(t *T) { rafttest.Stories[i].Play(t.Cluster) }
+	return notRepeated(func(t *T) { rafttest.Stories[i].Play(t.Cluster) })
 }
 
 // all returns a check that consists of several.

@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -33,7 +34,8 @@ func Run(ctx context.Context, args []string, part string, checks []Check, o Opti
 			r.Status, r.Points = Fail, 0
 			r.Property, r.Event, r.Seed = t.property, t.event, t.seed
 			r.Replay = fmt.Sprintf("raftlab check --only %s --seed %d --trace", c.ID, t.seed)
-			r.Hint = fmt.Sprintf("raftlab hint %s --part %s", c.ID, part)
+			hints := cmp.Or(t.origin, origin{part, c.ID})
+			r.Hint = fmt.Sprintf("raftlab hint %s --part %s", hints.id, hints.part)
 		}
 		if ctx.Err() != nil {
 			return v, ctx.Err()
@@ -75,8 +77,10 @@ func (c Check) run(args []string, part string, seeds []uint64, memory uint64) (t
 			seeds = append(seeds, seed+1)
 		}
 	}
-	for _, seed := range seeds {
-		if t = newT(args, part, seed, memory).run(part, c.ID); t.failed {
+	for i, seed := range seeds {
+		t = newT(args, part, seed, memory)
+		t.laterSeed = i > 0
+		if t.run(part, c.ID).failed {
 			break
 		}
 	}
@@ -100,7 +104,7 @@ func Show(args []string, part string, c Check, seed uint64, w io.Writer) error {
 }
 
 func newT(args []string, part string, seed, memory uint64) *T {
-	t := &T{args: args, seed: seed, program: program.Program{Args: args}, forgets: part == "part1" || part == "part2", logless: part == "part1", hasMembers: part == "part8"}
+	t := &T{part: part, args: args, seed: seed, program: program.Program{Args: args}, forgets: part == "part1" || part == "part2", logless: part == "part1", hasMembers: part == "part8"}
 	if memory != 0 {
 		t.program.Limits = program.DefaultLimits()
 		t.program.Limits.Memory = memory
@@ -125,5 +129,6 @@ func (t *T) run(part, id string) *T {
 		functionOf(part, id)(t)
 	}()
 	<-done
+	t.nameOrigin()
 	return t
 }

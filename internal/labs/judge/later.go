@@ -45,11 +45,9 @@ func (t *T) services(n int, founders ...int) *rafttest.KV {
 // requests, so that a check can answer them as a follower would.
 type scriptedServer struct {
 	*server
-	applied                     int              // the last index that the state machine has applied
-	delayedEntries              []rafttest.Entry // committed, and not yet given to the service
-	delayEntries                bool             // delay committed entries until releaseEntries is called
-	contactRuns                 bool             // the contact timer is running; see contactTimeout
-	heartbeatRuns, electionRuns bool
+	applied        int              // the last index that the state machine has applied
+	delayedEntries []rafttest.Entry // committed, and not yet given to the service
+	delayEntries   bool             // delay committed entries until releaseEntries is called
 
 	preVote  raft.PreVoteArgs        // the latest pre-vote request that the server has sent
 	requests map[int]raft.Body       // by follower: the latest AppendEntries or InstallSnapshot
@@ -61,6 +59,7 @@ type scriptedServer struct {
 func (t *T) startFromDisk(n int, saved raft.PersistentState) *scriptedServer {
 	s := &scriptedServer{server: &server{t: t}, requests: map[int]raft.Body{}, reads: map[int]raftwire.Output{}}
 	if saved.CurrentTerm != 0 {
+		saved.Snapshot = t.withVoters(saved.Snapshot, n)
 		s.disk.Saved, _ = json.Marshal(saved) // cannot fail for numbers and bytes
 	}
 	s.after = s.observe
@@ -71,18 +70,9 @@ func (t *T) startFromDisk(n int, saved raft.PersistentState) *scriptedServer {
 // startEmpty starts server 1 of n with an empty disk.
 func (t *T) startEmpty(n int) *scriptedServer { return t.startFromDisk(n, raft.PersistentState{}) }
 
-// observe is called after each event. It records the server's timers and requests, and checks what the
+// observe is called after each event. It records the server's requests, and checks what the
 // server delivers to its state machine.
 func (s *scriptedServer) observe(d did) {
-	if d.ContactTimer != rafttest.LeaveTimer {
-		s.contactRuns = d.ContactTimer == rafttest.RestartTimer
-	}
-	if d.HeartbeatTimer != rafttest.LeaveTimer {
-		s.heartbeatRuns = d.HeartbeatTimer == rafttest.RestartTimer
-	}
-	if d.ElectionTimer != rafttest.LeaveTimer {
-		s.electionRuns = d.ElectionTimer == rafttest.RestartTimer
-	}
 	for _, m := range d.SendAfter {
 		switch body := bodyOf(m).(type) {
 		case raft.PreVoteArgs:
@@ -151,7 +141,7 @@ func (s *scriptedServer) call(r rafttest.Request) (answer func() (rafttest.Answe
 // during an event. d holds what the server did in that event.
 func lastSent[B any](d did, to int) (body B, ok bool) {
 	for _, m := range slices.Backward(d.SendAfter) {
-		if body, ok = bodyOf(m).(B); ok && m.To == to {
+		if body, ok = bodyAs[B](m); ok && m.To == to {
 			return body, true
 		}
 	}
@@ -218,7 +208,7 @@ func (s *scriptedServer) confirm(match int, followers ...int) {
 // contactTimeout fires the contact timer if it is running. That timer fires after the minimum election
 // timeout. It tells a follower that it has not heard a leader recently, and it makes a leader check that a
 // majority still answers.
-func (s *scriptedServer) contactTimeout() {
+func (s *server) contactTimeout() {
 	if s.contactRuns {
 		s.contactRuns = false
 		s.do("its contact timer fires", func() rafttest.Effects { return s.node.ContactTimeout() })
@@ -226,13 +216,14 @@ func (s *scriptedServer) contactTimeout() {
 }
 
 // timeOut fires the contact timer and then the election timer, as if no leader had been heard.
-func (s *scriptedServer) timeOut() did {
+func (s *server) timeOut() did {
 	s.contactTimeout()
-	return s.electionTimeout()
+	s.electionRuns = false
+	return s.do("its election timer fires", func() rafttest.Effects { return s.node.ElectionTimeout() })
 }
 
 // answerPreVote answers a pre-vote.
-func (s *scriptedServer) answerPreVote(from int, args raft.PreVoteArgs, yes bool) did {
+func (s *server) answerPreVote(from int, args raft.PreVoteArgs, yes bool) did {
 	return s.deliver(from, raft.PreVoteReply{Term: args.Term, VoteGranted: yes, AskedTerm: args.Term, Attempt: args.Attempt})
 }
 
@@ -260,7 +251,7 @@ func (s *scriptedServer) lead(voters ...int) {
 	s.confirm(s.last(), voters...)
 }
 
-func (s *scriptedServer) leads() bool { return s.node.Status().State == "leader" }
+func (s *server) leads() bool { return s.node.Status().State == "leader" }
 
 // hasStoppedHeartbeats checks that a leader that has just stepped down sends no more heartbeats.
 func (s *scriptedServer) hasStoppedHeartbeats() {

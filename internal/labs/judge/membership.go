@@ -139,15 +139,6 @@ func sendsNewerData(t *T) {
 		"the snapshot of server 1 has the voters [1 2 3], and its message has %s", describeVoters(c.Voters, c.OldVoters))
 }
 
-// ownCopyIsDurable repeats a check of part 3, because advanceCommitIndex changes in part 8.
-func ownCopyIsDurable(t *T) {
-	t.arguments(false, 1)
-	s := t.startEmpty(1)
-	s.timeOut()
-	before := s.submit("x=1").unsaved.CommitIndex
-	t.Want(before < s.last(), "Durability: the leader's own copy counts only when it is on its disk (LEAD-4)", "entry %d is not written yet, and server 1, the only voter, treats it as committed", s.last())
-}
-
 // campaigns lets the election timer fire, and reports whether the server asks for pre-votes.
 func (s *scriptedServer) campaigns() bool {
 	return slices.ContainsFunc(s.timeOut().SendAfter, func(m rafttest.Message) bool {
@@ -315,10 +306,17 @@ func cancelledChange(t *T) {
 	t.Want(!slices.Contains(c.Voters, 4), "Changes: a request for the present voters cancels a change whose servers have not caught up (CONF-5)",
 		"an operator has asked for the voters [1 2 3 4], and then for [1 2 3] again; server 4 catches up, and server 1 uses %s", describeVoters(c.Voters, c.OldVoters))
 
-	s = t.startMember()
+	forgetsChange(t, func(s *scriptedServer) { s.heartbeat(2, s.term()+1) })
+	forgetsChange(t, func(s *scriptedServer) {
+		s.stopsLeading("Quorum check: a leader that hears no server steps down (PV-3)", "no follower answers", func() {})
+	})
+}
+
+func forgetsChange(t *T, depose func(*scriptedServer)) {
+	s := t.startMember()
 	s.lead(2)
 	s.beginChange(1, 2, 3, 4)
-	s.heartbeat(2, s.term()+1)
+	depose(s)
 	s.win(2)
 	s.heartbeatTimeout()
 	s.accept(4, s.request(2), s.last()) // server 4 claims the whole log, even if it was sent nothing
@@ -399,8 +397,9 @@ func oneChangeAtATime(t *T) {
 	}
 	s := t.startMember()
 	refuses(s, "Changes: only the leader can change the voters", "server 1 is a follower", 1, 2)
+	s.heartbeat(2, 1)
 	err := s.change(1, 2)
-	t.Want(strings.Contains(fmt.Sprint(err), "not the leader"), "Changes: a follower returns a *NotLeaderError, so that the operator asks another server", "server 1 is a follower, and returns the error: %v", err)
+	t.Want(strings.Contains(fmt.Sprint(err), "ask server 2"), "Changes: a follower returns a *NotLeaderError with its leader, so that the operator asks that server", "server 1 follows server 2, and returns the error: %v", err)
 	s.lead(2)
 	refuses(s, "Changes: a cluster needs a voter", "server 1 leads")
 	refuses(s, "Changes: ids begin at 1", "server 1 leads", 1, 0)

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part3-persistence"
 	"raftkv/rafttest"
 )
@@ -32,6 +33,7 @@ func (s *server) durable(after string) {
 
 func changesAreSaved(t *T) {
 	s := t.start(3)
+	s.contactTimeout()
 	s.receive(2, raft.RequestVoteArgs{Term: 3, CandidateID: 2})
 	s.durable("a vote")
 	s.receive(3, raft.RequestVoteReply{Term: 4, AskedTerm: 1})
@@ -65,10 +67,11 @@ func storage(t *T) {
 func promisesWait(t *T) {
 	early := func(what string, d did) {
 		for _, m := range d.early {
-			t.Want(false, "Durability: no promise is sent before it is on the disk (§5.1)", "%s: %s stands in Send and not in SendAfter; after a crash the server would not have the snapshot that it has confirmed", what, rafttest.Describe(m.Body))
+			t.Want(false, "Durability: no promise is sent before it is on the disk (§5.1)", "%s: %s stands in Send and not in SendAfter; after a crash the server would not have what it has promised", what, rafttest.Describe(m.Body))
 		}
 	}
 	s := t.start(3)
+	s.contactTimeout()
 	early("server 1 votes", s.receive(2, raft.RequestVoteArgs{Term: 3, CandidateID: 2}))
 	early("server 1 confirms entries", s.append(2, 3, 0, 0, 0, 3, 3))
 	early("server 1 asks for votes in a new term", s.electionTimeout())
@@ -81,6 +84,20 @@ func ownCopyWaits(t *T) {
 	t.Want(s.electionTimeout().unsaved.State != "leader", "Durability: a candidate's own vote counts only when it is on its disk", "server 1, alone, leads before its vote is written")
 	before := s.submit("x=1").unsaved.CommitIndex
 	t.Want(before < s.last() || s.last() == 0, "Durability: the leader's own copy counts only when it is on its disk (LEAD-4)", "entry %d is not written yet, and server 1, alone, treats it as committed", s.last())
+}
+
+// replyBeforeOwnCopy lets a follower confirm an entry that the leader has sent, but is still writing.
+func replyBeforeOwnCopy(t *T) {
+	t.withArgument(raftwire.SlowDisk, func() {
+		s := t.start(3)
+		s.elect(1)
+		s.ack(2, s.last())
+		if s.submit("x=1").tells(2, s.term()) {
+			s.ack(2, s.last())
+			t.Want(s.latest.unsaved.CommitIndex < s.last(), "Durability: the leader's own copy counts only when it is on its disk (LEAD-4)",
+				"entry %d is only on the disk of server 2, because server 1 has not had the event Saved yet; server 1 treats the entry as committed", s.last())
+		}
+	})
 }
 
 func restored(t *T) {
@@ -113,13 +130,13 @@ func conflictSearch(t *T) {
 			t.Want(rounds < 50, "Liveness: after every refusal the leader tries an earlier index", "the leader has entries of terms %v, the follower had %v; after 50 messages the follower has %v", leader.log(), had, follower.log())
 			var replies []rafttest.Message
 			for _, m := range waiting {
-				if args, ok := bodyOf(m).(raft.AppendEntriesArgs); ok && m.To == 2 {
+				if args, ok := bodyAs[raft.AppendEntriesArgs](m); ok && m.To == 2 {
 					replies = append(replies, follower.receive(2, args).SendAfter...)
 				}
 			}
 			waiting = nil
 			for _, m := range replies {
-				if reply, ok := bodyOf(m).(raft.AppendEntriesReply); ok {
+				if reply, ok := bodyAs[raft.AppendEntriesReply](m); ok {
 					waiting = append(waiting, leader.receive(2, reply).SendAfter...)
 				}
 			}

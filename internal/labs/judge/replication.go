@@ -44,15 +44,15 @@ func staleMessages(t *T) {
 }
 
 func sentEntriesStay(t *T) {
-	t.keepingSent(func() {
+	t.withArgument(raftwire.KeepSent, func() {
 		t.start(3).losesSentEntries("the log was cut with log[:i], and append has reused its array; cut with log[:i:i]", func() {})
 	})
 }
 
-// keepingSent runs a part of a check with servers that notice if a sent message changes.
-func (t *T) keepingSent(part func()) {
+// withArgument runs a part of a check with servers whose program gets one more argument.
+func (t *T) withArgument(argument string, part func()) {
 	args := t.program.Args
-	t.program.Args = append(slices.Clone(args), raftwire.KeepSent)
+	t.program.Args = append(slices.Clone(args), argument)
 	part()
 	t.program.Args = args
 }
@@ -199,9 +199,6 @@ func followersCommit(t *T) {
 	}
 	t.Want(slices.Equal(applied, []int{1, 2, 3}), "What is committed is applied, each entry once and in order (ALL-1)", "commitIndex went from 0 to 3, and these entries were applied: %v", applied)
 }
-
-// replicationRules are the checks of part 2 that send messages to one server.
-var replicationRules = []func(*T){conflictingTail, staleMessages, sentEntriesStay, gapsRefused, upToDate, majority, figure8, inherited, followersCommit, shortMessage}
 
 // smallMessages gives server 2 the entries that it has missed. A message can have four.
 func smallMessages(t *T) {

@@ -3,9 +3,11 @@ package judge
 import (
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 
 	raft "raftkv/part3-persistence"
+	part8 "raftkv/part8-membership"
 	"raftkv/rafttest"
 	"raftkv/rafttest/program"
 )
@@ -30,6 +32,10 @@ type server struct {
 	t    *T
 	node *program.Node
 	disk program.Disk
+	size int // of its cluster
+
+	electionRuns, heartbeatRuns, contactRuns bool // which timers are running
+	latest                                   did  // in the latest event
 
 	after func(did) // can be nil; gets what the server did after each event
 
@@ -59,12 +65,17 @@ func (t *T) restart(n int, saved raft.PersistentState) *server {
 
 // begin starts the server as one of n, with its disk.
 func (s *server) begin(n int) {
+	s.size, s.script = n, s.t.newScript(n, s.state)
+	s.boot()
+}
+
+// boot starts a process with the server's disk.
+func (s *server) boot() {
 	var peers []uint64
-	for peer := 2; peer <= n; peer++ {
+	for peer := 2; peer <= s.size; peer++ {
 		peers = append(peers, uint64(peer))
 	}
-	s.script = s.t.newScript(n, s.state)
-	s.do(fmt.Sprintf("it starts, one of %d", n), func() (e rafttest.Effects) {
+	s.do(fmt.Sprintf("it starts, one of %d", s.size), func() (e rafttest.Effects) {
 		s.node, e = s.t.program.Start(1, peers, &s.disk)
 		return e
 	})
@@ -76,10 +87,24 @@ func (s *server) do(what string, event func() rafttest.Effects) (all did) {
 	s.t.Logf("%s", s.t.step)
 	all = s.carryOut(what, event)
 	s.t.showPrints()
+	s.latest = all
+	s.noteTimers(all)
 	if s.after != nil {
 		s.after(all)
 	}
 	return all
+}
+
+func (s *server) noteTimers(d did) {
+	if d.ContactTimer != rafttest.LeaveTimer {
+		s.contactRuns = d.ContactTimer == rafttest.RestartTimer
+	}
+	if d.HeartbeatTimer != rafttest.LeaveTimer {
+		s.heartbeatRuns = d.HeartbeatTimer == rafttest.RestartTimer
+	}
+	if d.ElectionTimer != rafttest.LeaveTimer {
+		s.electionRuns = d.ElectionTimer == rafttest.RestartTimer
+	}
 }
 
 // carryOut is do without the callback. It records the step also if the server fails in it.
@@ -107,8 +132,16 @@ func latest(before, after rafttest.TimerAction) rafttest.TimerAction {
 	return after
 }
 
+// electionTimeout begins an election. From lab 7 on, the other servers first say yes to the pre-vote.
 func (s *server) electionTimeout() did {
-	return s.do("its election timer fires", func() rafttest.Effects { return s.node.ElectionTimeout() })
+	d := s.timeOut()
+	args, asks := lastSent[part8.PreVoteArgs](d, 2)
+	for from := 2; asks && from <= s.size && s.term() == int(args.Term); from++ {
+		timer := d.ElectionTimer
+		d = s.answerPreVote(from, args, true)
+		d.ElectionTimer = latest(timer, d.ElectionTimer)
+	}
+	return d
 }
 
 func (s *server) submit(command string) did {
@@ -116,6 +149,7 @@ func (s *server) submit(command string) did {
 }
 
 func (s *server) heartbeatTimeout() did {
+	s.heartbeatRuns = false
 	return s.do("its heartbeat timer fires", func() rafttest.Effects { return s.node.HeartbeatTimeout() })
 }
 
@@ -153,7 +187,7 @@ func entries(terms ...raft.Term) (list []raft.LogEntry) {
 // reply returns the server's answer to AppendEntries. Without one, the check fails.
 func (d did) reply(s *server) raft.AppendEntriesReply {
 	for _, m := range d.SendAfter {
-		if reply, ok := bodyOf(m).(raft.AppendEntriesReply); ok {
+		if reply, ok := bodyAs[raft.AppendEntriesReply](m); ok {
 			return reply
 		}
 	}
@@ -163,10 +197,24 @@ func (d did) reply(s *server) raft.AppendEntriesReply {
 
 func bodyOf(m rafttest.Message) any { return m.Body.(program.Packet).Body }
 
+// bodyAs returns the body of a message as a B, if its type has the same name. B can be the type of another part.
+func bodyAs[B any](m rafttest.Message) (body B, ok bool) {
+	if body, ok = bodyOf(m).(B); ok || reflect.TypeOf(bodyOf(m)).Name() != reflect.TypeFor[B]().Name() {
+		return body, ok
+	}
+	data, _ := json.Marshal(bodyOf(m)) // numbers and bytes
+	err := json.Unmarshal(data, &body)
+	return body, err == nil
+}
+
+func termOf(m rafttest.Message) int {
+	return int(reflect.ValueOf(bodyOf(m)).FieldByName("Term").Uint())
+}
+
 // tells reports whether the server has sent a message of this term to another one.
 func (d did) tells(to, term int) bool {
 	return slices.ContainsFunc(d.SendAfter, func(m rafttest.Message) bool {
-		return m.To == to && bodyOf(m).(raft.Body).SenderTerm() == raft.Term(term)
+		return m.To == to && termOf(m) == term
 	})
 }
 
@@ -178,6 +226,7 @@ func (s *server) vote(candidate, term int, want bool) did {
 
 // voteFor is vote for a candidate whose log ends with this entry.
 func (s *server) voteFor(candidate, term, lastIndex, lastTerm int, want bool) did {
+	s.contactTimeout() // from lab 7 on, a server that has just heard a leader gives no vote
 	before := s.node.Status()
 	d := s.receive(candidate, raft.RequestVoteArgs{
 		Term: raft.Term(term), CandidateID: raft.ServerID(candidate), LastLogIndex: raft.Index(lastIndex), LastLogTerm: raft.Term(lastTerm),

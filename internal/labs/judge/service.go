@@ -23,6 +23,8 @@ type remote struct {
 	data     map[string]string
 	requests map[int64]int64 // the latest request of each client
 
+	subscriptions int // the size of commitSubs
+
 	// If unheard is true, clients do not ask for their answers. Then a check can pass before
 	// the function that answers is written.
 	unheard bool
@@ -42,7 +44,7 @@ func (r *remote) do(q kvwire.Request) kvwire.Response {
 	var w kvwire.Response
 	defer r.script.exchange(q, &w)
 	r.process.Ask(q, &w)
-	r.data, r.requests, r.fields = w.Data, w.Requests, w.Fields
+	r.data, r.requests, r.fields, r.subscriptions = w.Data, w.Requests, w.Fields, w.Subscriptions
 	for _, a := range w.Answers {
 		done := answer{status: rafttest.Result(a.Status)}
 		if err := json.Unmarshal(a.Result, &done.result); err != nil {
@@ -117,10 +119,13 @@ type service struct {
 	last    raft.Index
 	refuse  bool
 	entries []raft.CommitEntry // of all commands so far
+
+	highest map[int64]int64 // by client: the highest RequestID that the check has committed
 }
 
 func (t *T) service() *service {
-	s := &service{remote: t.remote(), t: t, term: 1}
+	s := &service{t: t, term: 1, highest: map[int64]int64{}}
+	t.withArgument(kvwire.Alone, func() { s.remote = t.remote() })
 	s.script = t.newServiceScript()
 	return s
 }
@@ -131,6 +136,7 @@ func (s *service) ask(cmd kvservice.Command) (answer func() (rafttest.Result, kv
 }
 
 func (s *service) askWith(cmd kvservice.Command, early bool) (answer func() (rafttest.Result, kvservice.Result, bool)) {
+	cmd = s.t.identify(cmd)
 	s.doing("a client asks: " + words(cmd))
 	var place raft.CommitEntry
 	if !s.refuse {
@@ -138,14 +144,38 @@ func (s *service) askWith(cmd kvservice.Command, early bool) (answer func() (raf
 	}
 	call, submitted := s.call(cmd, place, early)
 	if !s.refuse {
-		s.t.Want(submitted != nil, "Every command goes into the log", "%s: the service does not submit it", words(cmd))
-		place.Command = submitted
+		s.t.Want(submitted != nil || s.needsNoEntry(cmd), "Every command goes into the log", "%s: the service does not submit it", words(cmd))
+		switch place.Command = submitted; {
+		case submitted != nil:
+		case cmd.Kind == kvservice.CommandGet:
+			place.Kind = raft.EntryEmpty
+		default: // a leader that is behind would have submitted this copy, so the service must also skip it in the log
+			place.Command, _ = json.Marshal(cmd) // texts and numbers
+		}
 		s.entries = append(s.entries, place)
 	}
 	return func() (rafttest.Result, kvservice.Result, bool) {
 		a, ok := s.answers[call]
 		return a.status, a.result, ok
 	}
+}
+
+// needsNoEntry reports whether a service can answer a command without Submit: a get from lab 7 on, and
+// from lab 5 on a write that it knows to be a duplicate (§8).
+func (s *service) needsNoEntry(cmd kvservice.Command) bool {
+	if cmd.Kind == kvservice.CommandGet {
+		return s.t.since("part7")
+	}
+	return s.t.since("part5") && cmd.RequestID <= s.highest[cmd.ClientID]
+}
+
+// identify gives a command of lab 4 a client of its own, if a later lab repeats the check.
+func (t *T) identify(cmd kvservice.Command) kvservice.Command {
+	if cmd.ClientID == 0 && t.since("part5") {
+		t.clients++
+		cmd.ClientID, cmd.RequestID = t.clients, 1
+	}
+	return cmd
 }
 
 func (s *service) doing(what string) {
@@ -163,6 +193,9 @@ func (s *service) next(term raft.Term, kind raft.EntryKind) raft.CommitEntry {
 func (s *service) commit(e raft.CommitEntry) {
 	s.doing(strings.TrimSuffix(fmt.Sprintf("entry %d of term %d is committed: %s", e.Index, e.Term, e.Command), ": "))
 	s.do(kvwire.Request{Commit: &e})
+	if cmd := (kvservice.Command{}); json.Unmarshal(e.Command, &cmd) == nil {
+		s.highest[cmd.ClientID] = max(s.highest[cmd.ClientID], cmd.RequestID)
+	}
 }
 
 // newest returns the entry of the latest command.

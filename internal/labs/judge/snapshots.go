@@ -24,10 +24,25 @@ func (s *scriptedServer) compact(index int) did {
 
 // install sends the server a leader's snapshot.
 func (s *scriptedServer) install(from, term int, snapshot raft.Snapshot) did {
-	return s.deliver(from, raft.InstallSnapshotArgs{
+	return s.deliver(from, s.snapshotArgs(from, term, snapshot))
+}
+
+// withVoters makes all n servers the voters of a snapshot, if the lab needs voters and the check has named none.
+func (t *T) withVoters(s raft.Snapshot, n int) raft.Snapshot {
+	if t.hasMembers && s.Index > 0 && len(s.Configuration.Voters) == 0 {
+		for id := range raft.ServerID(n) {
+			s.Configuration.Voters = append(s.Configuration.Voters, id+1)
+		}
+	}
+	return s
+}
+
+func (s *scriptedServer) snapshotArgs(from, term int, snapshot raft.Snapshot) raft.InstallSnapshotArgs {
+	snapshot = s.t.withVoters(snapshot, s.size)
+	return raft.InstallSnapshotArgs{
 		Term: raft.Term(term), LeaderID: raft.ServerID(from),
 		LastIncludedIndex: snapshot.Index, LastIncludedTerm: snapshot.Term, Configuration: snapshot.Configuration, Data: snapshot.Data,
-	})
+	}
 }
 
 // wantLog checks that the server's snapshot ends at the given index and term. The argument log lists the

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 
+	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part8-membership"
 	"raftkv/rafttest"
 )
@@ -192,6 +193,9 @@ func snapshotReply(t *T) {
 	s.deliver(2, raft.InstallSnapshotReply{Term: first.Term + 1, AskedTerm: first.Term})
 	s.is("follower", "a reply to its snapshot has a newer term (ALL-2)")
 	s.accept(2, first, 0) // a late reply must not crash the follower, which has no nextIndex
+
+	s = t.startFromDisk(3, raft.PersistentState{CurrentTerm: first.Term, VotedFor: 1, Snapshot: snapshotOf(4, 2)})
+	s.accept(2, first, 0) // nor a server that has restarted in the term that it led
 }
 
 // oldSnapshotReply checks that a leader ignores the reply to a snapshot that it sent in an earlier term.
@@ -226,7 +230,7 @@ func lateSnapshotReply(t *T) {
 // compaction. That can happen if the shortened log shares its array with the message or with the
 // storage.
 func sentEntriesStayAfterSnapshot(t *T) {
-	t.keepingSent(func() {
+	t.withArgument(raftwire.KeepSent, func() {
 		s := t.startEmpty(3)
 		s.losesSentEntries("MapStorage.Save must copy s.Entries and not keep that slice, and appendAfter must cut the log with slices.Clip", func() { s.compact(1) })
 	})

@@ -12,7 +12,11 @@ import (
 
 // T is one run of a check. It is the rafttest.TB of the clusters that the check starts.
 type T struct {
+	part        string
 	seed        uint64
+	laterSeed   bool      // the check has already run with another seed
+	origin      origin    // the check that is being repeated, or whose hints explain the failure; zero for this check
+	clients     int64     // how many ClientIDs T.identify has given out
 	trace       io.Writer // nil if nothing is traced
 	args        []string  // the program, without what T.arguments adds
 	program     program.Program
@@ -110,9 +114,11 @@ var properties = []struct{ says, name string }{
 	{"more than", "Bounded work"},
 }
 
+const toBeWritten = "To be written: "
+
 func named(sentence string) string {
 	if _, hole, ok := strings.Cut(sentence, "has panicked: write me: "); ok {
-		return "To be written: " + hole
+		return toBeWritten + hole
 	}
 	for _, p := range properties {
 		if strings.Contains(sentence, p.says) {

@@ -8,12 +8,16 @@ package kvwire
 import (
 	"encoding/json"
 	"errors"
+	"reflect"
 	"runtime"
 
 	"raftkv/internal/labs/fields"
 	raft "raftkv/part3-persistence"
 	"raftkv/rafttest/program"
 )
+
+// Alone is the argument that makes the program of part 6, 7 or 8 run only its service, with [Serve].
+const Alone = "service-alone"
 
 // Request is an event for a key/value service. Either a client calls, or an entry is
 // committed.
@@ -34,6 +38,8 @@ type Response struct {
 	Data      map[string]string
 	Requests  map[int64]int64 `json:",omitempty"` // the latest request of each client
 	Fields    json.RawMessage `json:",omitempty"` // see [fields.Report]
+
+	Subscriptions int `json:",omitempty"` // the size of commitSubs
 }
 
 // Answer is the answer to a call.
@@ -71,7 +77,7 @@ func Serve[C any, S ~string, R any, V service[C, S, R]](start func(log *Log) V) 
 			}
 			log.applied()
 		}
-		response := Response{Submitted: log.submitted, Data: kvs.Data()}
+		response := Response{Submitted: log.submitted, Data: kvs.Data(), Subscriptions: subscriptions(reflect.ValueOf(kvs))}
 		for call, answer := range open {
 			if status, result, ok := answer(); ok {
 				data, err := json.Marshal(result)
@@ -86,6 +92,14 @@ func Serve[C any, S ~string, R any, V service[C, S, R]](start func(log *Log) V) 
 		response.Fields = fields.Report(kvs)
 		return response
 	})
+}
+
+// subscriptions returns the size of commitSubs in a kvservice.Virtual, or 0 if the student has replaced that map.
+func subscriptions(virtual reflect.Value) int {
+	if subs := virtual.FieldByName("kvs").Elem().FieldByName("commitSubs"); subs.Kind() == reflect.Map {
+		return subs.Len()
+	}
+	return 0
 }
 
 func must(err error) {

@@ -9,6 +9,7 @@ package raftwire
 import (
 	"encoding/json"
 	"os"
+	"slices"
 	"strconv"
 
 	"raftkv/internal/labs/fields"
@@ -82,10 +83,16 @@ func (p Part[ID, D, E]) Serve() {
 	}, p.Format)
 }
 
-// Serve is [program.Serve] for a lab: it also obeys the arguments [KeepSent] and [fields.Argument].
+// Serve is [program.Serve] for a lab: it also obeys the arguments [KeepSent], [SlowDisk] and [fields.Argument].
 func Serve[ID ~uint64, D any, N rafttest.Node](start rafttest.Start[ID, D, N], f program.Format[D]) {
 	f.Fields = fields.Report
-	program.Serve(start, GuardSent(f))
+	program.Serve(func(id ID, peers []ID, disk *D) (node rafttest.Node, effects rafttest.Effects) {
+		node, effects = start(id, peers, disk)
+		if slices.Contains(os.Args[1:], SlowDisk) {
+			node = slowDisk{node.(rafttest.LogNode)}
+		}
+		return node, effects
+	}, GuardSent(f))
 }
 
 // Silently runs f and drops what it prints with package fmt.

@@ -16,6 +16,9 @@ import (
 )
 
 func main() {
+	if serveAlone() {
+		return
+	}
 	if slices.Contains(os.Args[1:], raftwire.Overlap) {
 		program.Loop(func([]byte) any { return getOverlapsApply() })
 		return

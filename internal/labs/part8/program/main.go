@@ -14,6 +14,9 @@ import (
 )
 
 func main() {
+	if serveAlone() {
+		return
+	}
 	format := program.FormatOf[raft.MapStorage](
 		[]raft.Body{
 			raft.RequestVoteArgs{}, raft.RequestVoteReply{}, raft.AppendEntriesArgs{}, raft.AppendEntriesReply{},

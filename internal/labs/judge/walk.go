@@ -1,0 +1,137 @@
+package judge
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	part3 "raftkv/part3-persistence"
+	raft "raftkv/part8-membership"
+	"raftkv/rafttest"
+)
+
+// The other checks each try a case that we have thought of. A walk gives one server random events, as a
+// correct cluster with a bad network could cause them, and checks the rules after every event. It finds
+// more than a cluster does, because a broken rule rarely leads to visible damage in a short run.
+//
+// This file chooses the events. walk_follower.go and walk_leader.go have the rules for each event, and
+// walk_rules.go has those that hold after all events.
+
+const (
+	walks     = 16
+	walkSteps = 120
+)
+
+// walk is a server, and what the check knows of the cluster around it. A log is a list of terms that
+// begins with a 0 for index 0.
+type walk struct {
+	*scriptedServer
+	random *rand.Rand
+	steps  int
+
+	before    rafttest.Status // of the server, before the current event
+	terms     []raft.Term     // the log that the server must have, including what its snapshot covers
+	committed []raft.Term     // the longest log that any leader has committed
+	leaders   []*rival        // the other leaders so far, in the order of their terms
+	replies   []lateReply     // to the server's requests; each can arrive at any time, and more than once
+
+	// The rest is about the server's latest election, and its leadership in that term.
+	votes        map[int]bool
+	stored       map[int]int // by follower: how much of the server's log it has
+	match        map[int]int // by follower: how much of that the server has been told
+	heard        map[int]int // by follower: the step in which the newest request left that it has answered
+	waitingReads []waitingRead
+}
+
+func randomEvents(t *T) {
+	for i := range walks {
+		t.arguments(false)
+		w := &walk{random: rand.New(rand.NewPCG(t.seed, uint64(i))), terms: []raft.Term{0}, committed: []raft.Term{0}}
+		w.scriptedServer = t.startEmpty(2 + (i+1)%4)
+		for w.steps = 1; w.steps <= walkSteps; w.steps++ {
+			w.before = w.node.Status()
+			w.step()
+		}
+		t.program.Close()
+	}
+}
+
+// step causes one event. A candidate and a leader mostly get replies, so that they get somewhere.
+func (w *walk) step() {
+	n := w.random.IntN(20)
+	if w.before.State != "follower" && w.chance(4, 5) {
+		n = 12 + w.random.IntN(8)
+	}
+	switch {
+	case n < 6:
+		w.hearLeader()
+	case n < 8:
+		w.askForVote()
+	case n == 8:
+		w.hearNewerTerm()
+	case n == 9 && !w.t.forgets:
+		w.crash()
+	case n <= 12 && w.leads():
+		w.sendHeartbeats()
+	case n <= 12:
+		w.startElection()
+	case n == 13 && !w.t.logless:
+		w.takeCommand()
+	case n == 14 && w.t.since("part7") && w.chance(1, 2):
+		w.takeRead()
+	case n == 14 && w.t.since("part6"):
+		w.check(w.compact(w.upTo(w.commit())))
+	case len(w.replies) > 0:
+		w.hearReply(recent(w, w.replies, 2*w.size))
+	}
+}
+
+func (w *walk) chance(n, of int) bool { return w.random.IntN(of) < n }
+func (w *walk) upTo(n int) int        { return w.random.IntN(n + 1) }
+func (w *walk) peer() int             { return 2 + w.random.IntN(w.size-1) }
+
+// recent returns an element of a list, usually one of the last n.
+func recent[E any](w *walk, list []E, n int) E {
+	if w.chance(4, 5) {
+		list = list[max(len(list)-n, 0):]
+	}
+	return list[w.random.IntN(len(list))]
+}
+
+// electable reports whether a log has all committed entries. No other log can win an election.
+func (w *walk) electable(log []raft.Term) bool {
+	return len(log) >= len(w.committed) && slices.Equal(log[:len(w.committed)], w.committed)
+}
+
+// hearNewerTerm delivers a refusal from a server in the next term.
+func (w *walk) hearNewerTerm() {
+	term := w.term()
+	var reply any = raft.AppendEntriesReply{Term: raft.Term(term + 1), AskedTerm: raft.Term(term)}
+	if w.chance(1, 2) {
+		reply = part3.RequestVoteReply{Term: part3.Term(term + 1), AskedTerm: part3.Term(term)}
+	}
+	w.check(w.hear(w.peer(), term+1, reply))
+}
+
+// hear delivers a message of the given term, and checks the server's term afterwards.
+func (w *walk) hear(from, term int, body any) did {
+	d := w.deliver(from, body)
+	now := w.node.Status()
+	w.want(newerTerms, now.Term == max(term, w.before.Term) && (term <= w.before.Term || now.State == "follower"), "now it is a %s in term %d", now.State, now.Term)
+	if term < w.before.Term {
+		w.want(oldTerms, now == w.before && d.ElectionTimer == rafttest.LeaveTimer && d.ContactTimer == rafttest.LeaveTimer,
+			"it changes its state or a timer, and is a %s that takes %s for the leader", now.State, who(now.LeaderID))
+	}
+	return d
+}
+
+func (w *walk) crash() {
+	w.node.Stop()
+	w.applied, w.waitingReads, w.before.CommitIndex = 0, nil, 0
+	w.electionRuns, w.heartbeatRuns, w.contactRuns = false, false, false
+	w.t.Logf("server 1: it crashes")
+	w.boot()
+	now := w.node.Status()
+	w.want(restarts, now.State == "follower" && now.Term == w.before.Term && now.VotedFor == w.before.VotedFor,
+		"it is a %s in term %d, and has voted for %s", now.State, now.Term, who(now.VotedFor))
+	w.check(did{})
+}

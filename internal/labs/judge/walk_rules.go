@@ -1,0 +1,102 @@
+package judge
+
+import (
+	"fmt"
+	"slices"
+
+	raft "raftkv/part8-membership"
+	"raftkv/rafttest"
+)
+
+// rule is a rule of a walk, with the check whose hints explain it.
+type rule struct{ part, id, property string }
+
+var (
+	newerTerms          = rule{"part1", "terms/1", "Newer terms win: a server that sees a newer term becomes a follower in it (ALL-2)"}
+	oldTerms            = rule{"part1", "terms/1", "Old terms: a message of an earlier term changes nothing (AE-1, RV-1)"}
+	ownTerm             = rule{"part1", "terms/1", "Terms: every message has the current term of its sender"}
+	follows             = rule{"part1", "terms/1", "Roles: a server follows the leader of its term (CAN-3)"}
+	knowsLeader         = rule{"part1", "terms/1", "Roles: leaderID names the leader of the current term, or no server"}
+	answers             = rule{"part1", "terms/1", "Replies: every request of a leader is answered"}
+	oneVote             = rule{"part1", "votes/1", "Votes: one in a term, for the first candidate that qualifies (RV-1, RV-2)"}
+	counts              = rule{"part1", "votes/2", "Election safety: a candidate leads when a majority has voted for it in this term, and no earlier (CAN-2)"}
+	campaigns           = rule{"part1", "election/1", "Elections: a candidate begins a new term, votes for itself, and asks all others in its own name (CAN-1)"}
+	heartbeats          = rule{"part1", "election/2", "Heartbeats: only a leader sends them, to all others and in its own name (LEAD-1)"}
+	timerRuns           = rule{"part1", "timers/1", "Timers: a leader's heartbeat timer runs, and every other server's election timer"}
+	leaderRestartsTimer = rule{"part1", "timers/1", "Election timer: each request of the leader restarts it, also a refused one (FOL-2)"}
+	voteRestartsTimer   = rule{"part1", "timers/1", "Election timer: a vote restarts it, and a refused vote does not, even in a newer term (FOL-2)"}
+
+	restriction    = rule{"part2", "votes/1", "Votes: a candidate says how its log ends, and wins only with a log that is up to date (RV-2)"}
+	submits        = rule{"part2", "replication/1", "Commands: only a leader appends a command, and returns its place (LEAD-2)"}
+	sendsItsLog    = rule{"part2", "replication/1", "Log matching: AppendEntries has a part of the leader's log, and the entry before that part (LEAD-3)"}
+	keepsLog       = rule{"part2", "replication/3", "Log matching: a log gets the new entries, and loses only those from a conflict on (AE-3, AE-4)"}
+	matchIndex     = rule{"part2", "replication/4", "Replies: MatchIndex is the last index that is known to match"}
+	nextIndex      = rule{"part2", "replication/4", "Late replies: nextIndex stays above matchIndex (LEAD-3)"}
+	repeatsRequest = rule{"part2", "replication/2", "Replies: a reply has the term of its request as AskedTerm, and a refusal has its PrevLogIndex"}
+	consistency    = rule{"part2", "replication/5", "Log matching: a follower accepts its leader's request exactly if it has the entry before the new ones (AE-1, AE-2)"}
+	leaderCommit   = rule{"part2", "commit/1", "Commit rule: a leader commits the entries of its term that a majority has confirmed in this term (LEAD-4)"}
+	followerCommit = rule{"part2", "commit/3", "Commit rule: a follower commits up to LeaderCommit, as far as an accepted message reaches (AE-5)"}
+	applies        = rule{"part2", "commit/3", "Committed stays committed, and is applied (ALL-1)"}
+	emptyKind      = rule{"part2", "commit/4", "Commands: a new leader's first entry has the kind EntryEmpty"}
+
+	promises = rule{"part3", "save/2", "Durability: only a leader's requests can leave before the disk has written (§5.1)"}
+	restarts = rule{"part3", "restart/1", "Restart: a server begins as a follower, with its term and its vote"}
+
+	snapshots = rule{"part6", "send/1", "Snapshots: a leader sends its snapshot only to a follower that has not confirmed those entries (SNAP-2)"}
+	installed = rule{"part6", "install/1", "Snapshots: a follower commits and confirms what the leader's snapshot covers (SNAP-4)"}
+
+	contact       = rule{"part7", "sticky/1", "Stickiness: each request of the leader restarts the contact timer, also a refused one (PV-2)"}
+	confirmsReads = rule{"part7", "read/2", "Reads: a majority must answer requests that were sent after the read arrived (READ-2)"}
+	readIndex     = rule{"part7", "read/3", "Reads: the read index covers every entry that was committed when the read arrived (READ-1)"}
+	refusesReads  = rule{"part7", "read/4", "Reads: a server that does not lead answers each read with an error (READ-4)"}
+)
+
+// want ends the run if ok is false. The other arguments say what the server did in the current event.
+func (w *walk) want(r rule, ok bool, format string, args ...any) {
+	if !ok {
+		w.t.origin = origin{r.part, r.id}
+		w.t.fail(r.property, fmt.Sprintf("%s; it was a %s in term %d; ", w.t.step, w.before.State, w.before.Term)+fmt.Sprintf(format, args...))
+	}
+}
+
+// check checks what must hold after every event.
+func (w *walk) check(d did) {
+	now := w.node.Status()
+	w.want(oneVote, now.Term > w.before.Term || w.before.VotedFor == 0 || now.VotedFor == w.before.VotedFor, "its vote changes from %s to %s", who(w.before.VotedFor), who(now.VotedFor))
+	w.want(applies, now.CommitIndex >= w.before.CommitIndex && w.applied == now.CommitIndex, "its commitIndex goes from %d to %d, and it has applied entry %d", w.before.CommitIndex, now.CommitIndex, w.applied)
+	log := rafttest.Map(w.log(), func(term int) raft.Term { return raft.Term(term) })
+	covered, term := w.node.Snapshot()
+	w.want(keepsLog, w.has(covered, raft.Term(term)) && slices.Equal(log, w.terms[covered+1:]), "its whole log must have the terms %v; after entry %d of term %d it has %v", w.terms[1:], covered, term, log)
+	if w.leads() {
+		w.want(timerRuns, w.heartbeatRuns, "now it leads without a heartbeat timer")
+		w.want(knowsLeader, now.LeaderID == 1, "now it leads, and takes %s for the leader", who(now.LeaderID))
+		w.checkCommit()
+	} else {
+		l := w.leaderOf(now.Term)
+		w.want(timerRuns, w.electionRuns, "now it is a %s without an election timer", now.State)
+		w.want(knowsLeader, now.LeaderID == 0 || l != nil && now.LeaderID == l.id, "now it takes %s for the leader of term %d", who(now.LeaderID), now.Term)
+	}
+	for _, m := range d.SendAfter {
+		w.want(ownTerm, termOf(m) == now.Term, "in term %d it sends %s", now.Term, rafttest.Describe(bodyOf(m)))
+		w.answerRequest(m)
+	}
+	w.waitingReads = slices.DeleteFunc(w.waitingReads, w.checkRead)
+	if !w.t.forgets {
+		w.checkDisk(d)
+	}
+}
+
+func (w *walk) checkDisk(d did) {
+	for _, m := range d.early {
+		w.want(promises, w.leads() || d.Save == nil, "%s stands in Send and not in SendAfter", rafttest.Describe(bodyOf(m)))
+	}
+	after := "this event (" + w.t.step + ")"
+	if w.covered() > 0 {
+		w.t.origin = origin{"part6", "storage/1"}
+		w.wantStored(after)
+	} else {
+		w.t.origin = origin{"part3", "save/1"}
+		w.durable(after)
+	}
+	w.t.origin = origin{}
+}

@@ -1,0 +1,45 @@
+package main
+
+import (
+	"os"
+	"slices"
+
+	"raftkv/internal/labs/kvwire"
+	part3 "raftkv/part3-persistence"
+	raft "raftkv/part8-membership"
+	"raftkv/part8-membership/kvservice"
+)
+
+// serveAlone runs the service without Raft, for the checks of labs 4 and 5. It returns false at once if
+// the program's arguments do not ask for that.
+func serveAlone() bool {
+	if !slices.Contains(os.Args[1:], kvwire.Alone) {
+		return false
+	}
+	kvwire.Serve(func(log *kvwire.Log) alone { return alone{kvservice.NewVirtual(1, checkLog{log}, 5)} })
+	return true
+}
+
+// alone and checkLog translate between the types of part 3, which kvwire uses, and those of this part.
+type (
+	alone    struct{ kvservice.Virtual }
+	checkLog struct{ *kvwire.Log }
+)
+
+func (a alone) Apply(e part3.CommitEntry) {
+	a.Virtual.Apply(raft.CommitEntry{Index: raft.Index(e.Index), Term: raft.Term(e.Term), Kind: raft.EntryKind(e.Kind), Command: e.Command})
+}
+
+func (l checkLog) Submit(command []byte) (raft.Index, raft.Term, error) {
+	index, term, err := l.Log.Submit(command)
+	return raft.Index(index), raft.Term(term), err
+}
+
+func (checkLog) Compact(raft.Index, []byte) {}
+
+// ReadIndex lets a get read at once, because the service has applied all that the check has committed.
+func (checkLog) ReadIndex() <-chan raft.ReadResult {
+	result := make(chan raft.ReadResult, 1)
+	result <- raft.ReadResult{}
+	return result
+}
