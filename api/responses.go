@@ -143,6 +143,7 @@ type BatchResponse struct {
 	Leader     uint64 `json:",omitzero"`
 	LeaderHTTP string `json:",omitzero"`
 	Error      string `json:",omitzero"`
+	Damaged    bool   `json:",omitzero"` // see ErrorResponse
 }
 
 // Age says how old the state is that a read has seen. An answer that can be old has Stale
@@ -214,7 +215,7 @@ func (r *GetResponse) Head() ErrorResponse {
 
 // Head returns the fields that all answers share.
 func (r *BatchResponse) Head() ErrorResponse {
-	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error, false}
+	return ErrorResponse{r.RespStatus, r.Outcome, r.Leader, r.LeaderHTTP, 0, r.Error, r.Damaged}
 }
 
 // Head returns the fields that all answers share.
