@@ -107,7 +107,18 @@ func (s *Server) recordedState(before *recordedState) *recordedState {
 		now.Data = s.data()
 	}
 	now.Status, now.Snapshot, now.life, now.applied = s.status, s.snapshot, s.life, len(s.applied)
-	return &now
+	if before != nil && now.equals(before) { // most steps are heartbeats
+		return before
+	}
+	return new(now)
+}
+
+// equals compares a state with the one from which recordedState has made it.
+func (s *recordedState) equals(before *recordedState) bool {
+	a, b := s.Configuration, before.Configuration
+	return s.Status == before.Status && s.Snapshot == before.Snapshot && s.life == before.life && s.applied == before.applied &&
+		len(s.Data) == len(before.Data) && len(s.log) == len(before.log) && (len(s.log) == 0 || &s.log[0] == &before.log[0]) &&
+		a.Index == b.Index && slices.Equal(a.Voters, b.Voters) && slices.Equal(a.OldVoters, b.OldVoters)
 }
 
 // data returns a copy of the keys and values of a Service, or nil.

@@ -8,12 +8,12 @@ func (c *Cluster) step(s *Server, what string, body any, event func() Effects) {
 	line := c.trace.add(c.Now(), s, what, body)
 	c.stepping = true
 	defer func() {
-		c.t.Helper()
 		c.stepping = false
 		broken := recover()
 		c.panicked = broken != nil
 		c.emitStep(s, what)
 		if broken != nil {
+			c.t.Helper()
 			if c.failure != "" {
 				panic(broken) // from Fatalf, not from the server
 			}

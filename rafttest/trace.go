@@ -73,8 +73,8 @@ func (t *trace) lost(at time.Duration, from *Server, m Message) {
 
 // print prints the new lines if -rafttest.trace is set.
 func (t *trace) print(tb TB) {
-	tb.Helper()
 	for ; *traceFlag && t.printed < t.total; t.printed++ {
+		tb.Helper()
 		tb.Logf("%v", t.lines[t.printed%len(t.lines)])
 	}
 }
