@@ -18,6 +18,7 @@ import (
 
 	"raftkv/internal/anyraft"
 	"raftkv/internal/bugs"
+	"raftkv/internal/explore"
 	"raftkv/internal/labs"
 	"raftkv/internal/labs/judge"
 	"raftkv/internal/trace"
@@ -30,14 +31,17 @@ const explorePort = 8001
 func newExplore() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "explore [LINK | FILE.jsonl]",
-		Short: "Step through the code, a story or a seed in a browser",
-		Long: `Serve a page on this machine that runs a part of the course, or the store, one event
+		Short: "Read the book in a browser, and step through its code",
+		Long: `Serve the book on this machine, with its live figures and lessons.
+
+Its player is a page that runs a part of the course, or the store, one event
 at a time. You can go forward and back, crash servers and lose messages. If you go back and do
 something else, the page keeps both runs, so that you can compare them.
 
 The URL of the page always describes what you see. LINK is the part of such a URL after #.
 docs/explore.md lists its fields. FILE.jsonl is the trace of a run, as a failed test writes it.`,
-		Example: `  raftlab explore lesson=1
+		Example: `  raftlab explore
+  raftlab explore lesson=1
   raftlab explore 'part=part1&bug=double-vote'
   raftlab explore story=figure8
   raftlab explore replay=17`,
@@ -85,6 +89,7 @@ docs/explore.md lists its fields. FILE.jsonl is the trace of a run, as a failed 
 			if v.Own != nil || strings.Contains(link, "bug=") {
 				fmt.Fprintln(c.ErrOrStderr(), "compiling …")
 			}
+			v.Book = v.Own == nil && v.Trace == ""
 			return servePage(c.Context(), v, link, *port, c.OutOrStdout())
 		}
 		if err = v.WriteSite(c.Context(), *out); err == nil {
@@ -140,7 +145,11 @@ func servePage(ctx context.Context, v viewer.Viewer, link string, port int, out 
 	if err != nil {
 		return fmt.Errorf("%w; use another port with --port", err)
 	}
-	fmt.Fprintf(out, "open http://%s/%s\n", listener.Addr(), strings.TrimSuffix("#"+link, "#"))
+	first := "/"
+	if v.Book && link != "" {
+		first = viewer.PlayerPath
+	}
+	fmt.Fprintf(out, "open http://%s%s%s\n", listener.Addr(), first, strings.TrimSuffix("#"+link, "#"))
 	defer context.AfterFunc(ctx, func() { listener.Close() })()
 	if err := http.Serve(listener, handler); ctx.Err() == nil {
 		return err
@@ -153,7 +162,7 @@ func servePage(ctx context.Context, v viewer.Viewer, link string, port int, out 
 func printRun(c *cobra.Command, v viewer.Viewer, link string) error {
 	if !strings.Contains(link, "replay=") { // the simulator has its own limits
 		limit := time.AfterFunc(20*time.Second, func() {
-			fmt.Fprintln(c.ErrOrStderr(), "raftlab: the run has not ended after 20 s; look for an infinite loop")
+			fmt.Fprintln(c.ErrOrStderr(), "raftlab: "+explore.Stuck())
 			os.Exit(1)
 		})
 		defer limit.Stop()

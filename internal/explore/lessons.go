@@ -230,7 +230,7 @@ var Lessons = append([]Lesson{{
 		}
 		return when(allAnswered(latest(run)), "The client got its answer before the leader and one more server were down. Crash both, then send again.")
 	},
-	Way: "seed=1&servers=5&do=60:crash+4;61:crash+5;62:A+append+x+bar", Wrong: "seed=1&servers=5&do=60:crash+4;61:crash+5;62:crash+1;63:A+append+x+bar",
+	Way: "seed=1&servers=5&do=60:crash+4;61:crash+2;62:A+append+x+bar", Wrong: "seed=1&servers=5&do=60:crash+4;61:crash+5;62:crash+1;63:A+append+x+bar",
 }, {
 	Number: 12, Title: "A server that votes twice", Begin: "bug=double-vote&" + firstCandidate,
 	Task:   "This code has a bug: a server does not check whether it has voted. Make the bug break a rule of Raft.",

@@ -97,6 +97,8 @@ func (p person) solve() {
 	steps, _ := p.run(`[...$('steps').children].map(li => li.innerText)`).([]any)
 	for _, step := range steps {
 		require.Empty(p.t, p.text("#verdict"), "a verdict before %q", step)
+		require.Equal(p.t, 1.0, p.run(`document.querySelectorAll('main .main').length`))
+		require.Equal(p.t, stepUntil.MatchString(fmt.Sprint(step)), p.text("main .main") == "Next ▶", "%s: the primary button before %q", p.text("#task"), step)
 		p.obey(fmt.Sprint(step))
 		if p.pressed != nil {
 			p.pressed(fmt.Sprint(step))
@@ -115,6 +117,7 @@ func TestBrowserLessons(t *testing.T) {
 		for _, l := range explore.Lessons {
 			b.await(fmt.Sprintf(`!loading && $('task').innerText === %q`, l.Task))
 			require.NotZero(t, b.run(`$('lanes').querySelectorAll('.message').length`), "%s begins with an empty picture", l.Title)
+			require.Less(t, b.run(`$('names').getBoundingClientRect().top + scrollY`), float64(size[1]/2), l.Title)
 			p.pressed = func(step string) {
 				if (l.Number == 7 || l.Number == 14) && step != "Press Send." {
 					b.picture(fmt.Sprintf("lesson-%d-%d-%s", l.Number, size[0], strings.ToLower(regexp.MustCompile(`\W+`).ReplaceAllString(step, "-"))))

@@ -52,7 +52,16 @@ func (v Viewer) WriteSite(ctx context.Context, dir string) error {
 	return nil
 }
 
+// book returns the book of the static site.
 func (v Viewer) book(ctx context.Context) (*book.Book, error) {
+	licences, err := v.notices(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return v.bookWith(ctx, licences)
+}
+
+func (v Viewer) bookWith(ctx context.Context, licences []byte) (*book.Book, error) {
 	runs, err := v.figures()
 	if err != nil {
 		return nil, err
@@ -61,11 +70,8 @@ func (v Viewer) book(ctx context.Context) (*book.Book, error) {
 	if err != nil {
 		return nil, err
 	}
-	options := book.Options{Runs: runs, Repository: webAddress(origin(ctx, v.Root)), ElectionLink: link}
+	options := book.Options{Runs: runs, Repository: webAddress(origin(ctx, v.Root)), ElectionLink: link, Notices: licences}
 	if options.Election, err = json.Marshal(frames); err != nil {
-		return nil, err
-	}
-	if options.Notices, err = v.notices(ctx); err != nil {
 		return nil, err
 	}
 	return book.New(os.DirFS(v.Root), options)
@@ -73,7 +79,7 @@ func (v Viewer) book(ctx context.Context) (*book.Book, error) {
 
 // addPage adds the page of explore, with all stories, and the code that the lessons need.
 func (s site) addPage(ctx context.Context) (err error) {
-	for _, name := range []string{"explore.html", "explore.css", "page.css", "picture.js", "sequence.js", "sequence.css", "explore.js", "runs.js", "inside.js"} {
+	for _, name := range []string{"explore.html", "explore.css", "page.css", "picture.js", "sequence.js", "sequence.css", "explore.js", "runs.js", "inside.js", "suggest.js"} {
 		if s.files["explore/"+name], err = fs.ReadFile(page.Files, name); err != nil {
 			return err
 		}
@@ -90,7 +96,7 @@ func (s site) addPage(ctx context.Context) (err error) {
 	if s.files["explore/data/wasm_exec.js"], err = os.ReadFile(loader); err != nil {
 		return err
 	}
-	offered := contents{Lessons: explore.Lessons, Static: true}
+	offered := contents{Lessons: explore.Lessons, Static: true, Book: true}
 	for _, l := range explore.Lessons {
 		if fields, _ := explore.Fields(l.Begin); fields.Has("bug") {
 			offered.Bugs = append(offered.Bugs, fields.Get("bug"))

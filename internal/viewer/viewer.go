@@ -38,6 +38,7 @@ import (
 // Viewer runs links on the code of a repository.
 type Viewer struct {
 	Root string // of the repository
+	Book bool   // the handler serves the book at the top, and the page at PlayerPath
 
 	// Own returns a student's files, which run in place of ours. It can be nil. The viewer calls
 	// it for each run, so the student can change the code and load the page again.
@@ -56,6 +57,7 @@ type contents struct {
 	Lessons []explore.Lesson
 	Bugs    []string
 	Static  bool // there is no server, so the page runs the code itself
+	Book    bool // the book is in the folder above the page
 }
 
 // Handler serves the page.
@@ -64,7 +66,7 @@ func (v Viewer) Handler() (http.Handler, error) {
 	if err != nil {
 		return nil, err
 	}
-	offered := contents{Lessons: explore.Lessons}
+	offered := contents{Lessons: explore.Lessons, Book: v.Book}
 	for _, b := range zoo {
 		offered.Bugs = append(offered.Bugs, b.Name)
 	}
@@ -86,12 +88,13 @@ func (v Viewer) Handler() (http.Handler, error) {
 		}
 		sendJSON(w, run)
 	})
+	if v.Book {
+		mux.Handle("GET "+bookPath, v.bookHandler())
+	}
 	files := page.Handler("explore.js", mux)
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-		if req.URL.Path == "/" { // index.html is the page of the demo
-			req = req.Clone(req.Context())
-			req.URL.Path = "/explore.html"
-		}
+		req = req.Clone(req.Context())
+		req.URL.Path, req.URL.RawPath = v.route(req.URL.Path), ""
 		files.ServeHTTP(w, req)
 	}), nil
 }

@@ -15,7 +15,7 @@ var Files, _ = fs.Sub(files, "files") // the name is valid, so there is no error
 
 // policy lets the page load only what comes from its own server.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; " +
-	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+	"base-uri 'none'; form-action 'none'; frame-ancestors 'self'"
 
 // Handler serves the page at /, and lets orders handle everything else. source is the script that
 // brings the frames: live.js or explore.js.

@@ -2,12 +2,14 @@
 // The first page plays a recorded election. It only draws: all states, messages and sentences come from
 // election.json, which has frames of package page.
 
-// The README had this address, so a link can name one of its sections.
-function forwardToReadme () {
-  if (location.hash && !$(location.hash.slice(1))) location.replace($('Readme').href + location.hash)
+// The README had this address, so a link can name one of its sections. So had the page of raftlab explore,
+// whose links have fields such as lesson=1.
+function forwardOldLink () {
+  if (location.hash.includes('=')) location.replace($('try').href + location.hash)
+  else if (location.hash && !$(location.hash.slice(1))) location.replace($('Readme').href + location.hash)
 }
-forwardToReadme()
-addEventListener('hashchange', forwardToReadme)
+forwardOldLink()
+addEventListener('hashchange', forwardOldLink)
 
 // How many milliseconds the reader sees for one of the run: while a message of an election travels,
 // while only heartbeats travel, and while the servers wait. And how long the run stops for a sentence.

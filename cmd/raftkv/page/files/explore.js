@@ -9,7 +9,7 @@ const parts = {
 }
 // A link without fields opens here: an election, a write, and its answer on the way.
 const opening = 'part=store&seed=5&do=18:A+append+x+bar&at=25'
-let contents = null // { Lessons, Bugs, Static }
+let contents = null // { Lessons, Bugs, Static, Book }
 let fields = null // of the link, without its orders and its moment
 let futures = [] // each { orders: [[after, words]], frames, rows, solved, remarks, about, fromZero, insides, seen }
 let mine = null // the future that is shown
@@ -60,9 +60,15 @@ function drawFrame (n) {
   $('back').disabled = n === 0
   $('next').disabled = $('play').disabled = n === mine.frames.length - 1
   drawVerdict(n)
-  if (mine.about) return drawEvents(n)
-  drawTalk()
-  drawFutures()
+  if (mine.about) drawEvents(n); else { drawTalk(); drawFutures() }
+  drawSuggestion(n)
+}
+
+// drawSuggestion offers the next action. Which server to harm is the puzzle of most lessons, so that waits for a hint.
+function drawSuggestion (n) {
+  let step = lesson() && dueStep(lesson(), mine, n)
+  if (opening.startsWith(link(fields, mine.orders) + '&at=')) step = 'Beside “Done.”, press Lose it.'
+  suggest(step?.startsWith('At server') && !help.level ? null : step, n >= mine.solved)
 }
 
 // calm tells of a moment at which the last sentence is old.
@@ -78,7 +84,6 @@ function drawVerdict (n) {
   const text = solved ? '✓ ' + lesson().Done : mine.remarks.findLast(r => r.At <= n)?.Text || over
   if ($('verdict').textContent !== text) $('verdict').textContent = text
   $('verdict').classList.toggle('solved', solved)
-  $('onward').classList.toggle('main', solved)
 }
 
 // help shows nothing, the idea of the lesson, or what to press: level is 0, 1 or 2.
@@ -233,7 +238,7 @@ async function follow (hash) {
   const asked = fieldsOf(opens ? opening : hash)
   for (const [name, value] of fieldsOf(lessonOf(asked)?.Begin ?? '')) if (!asked.has(name)) asked.set(name, value)
   const kept = new URLSearchParams([...asked].filter(([name, value]) => value && !['do', 'at', 'from', 'lines', 'show', 'hide', 'skip'].includes(name)))
-  const orders = [...(asked.get('do') ?? '').matchAll(/(\d+):([^;]*)/g)].map(m => [+m[1], m[2]])
+  const orders = ordersIn(asked)
   const before = fields && lesson()
   const first = await load(kept, orders)
   if (first) { fields = kept; futures = [first]; mine = first }
@@ -296,7 +301,7 @@ $('find').onkeydown = e => { if (e.key === 'Enter') search(e.shiftKey) }
 $('part').onchange = $('bug').onchange = () => follow(new URLSearchParams({ ...mine?.about ? Object.fromEntries(fields) : { part: $('part').value }, bug: $('bug').value }).toString())
 $('lessons').onchange = $('retry').onclick = () => follow($('lessons').value && 'lesson=' + $('lessons').value)
 $('onward').onclick = () => follow('lesson=' + contents.Lessons[(contents.Lessons.indexOf(lesson()) + 1) % contents.Lessons.length].Number)
-$('help-me').onclick = () => help((help.level + 1) % 3)
+$('help-me').onclick = () => { help((help.level + 1) % 3); drawSuggestion(at()) }
 $('book').onclick = e => { // back to the place in the text, if the reader came from there
   if (history.length > 1 && document.referrer.startsWith(new URL('..', location).href)) { e.preventDefault(); history.back() }
 }
@@ -337,7 +342,7 @@ download('data/contents.json').then(answer => answer.json()).then(offered => {
   for (const l of contents.Lessons) $('lessons').add(new Option('Lesson: ' + l.Title, l.Number))
   $('lessons').hidden = !contents.Lessons.length
   document.body.classList.toggle('embedded', parent !== window)
-  $('book').hidden = !contents.Static || parent !== window
+  $('book').hidden = !contents.Book || parent !== window
   addEventListener('hashchange', e => follow(new URL(e.newURL).hash))
   follow(location.hash)
 }, e => say(e.message, true))

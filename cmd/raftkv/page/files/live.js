@@ -9,7 +9,7 @@ let arrived = 0 // when the last frame came, by the clock of the browser
 let moment = null // the frame that is shown in slow motion; null shows now
 let began = 0 // when its slow motion began, by the clock of the browser
 
-const seconds = () => innerWidth < 600 ? 10 : 20 // in the picture
+const seconds = () => innerWidth < 600 || innerWidth > 900 ? 10 : 20 // in the picture
 serverName = id => (moment ? 'Server ' : 'S') + id
 const told = () => frames.filter(f => f.Line?.Turn) // what is worth to be looked at again
 

@@ -91,7 +91,7 @@ function drawLogs (box, world) {
       const last = i + (e.More ?? 0); const sure = last <= s.Commit
       const text = e.More ? `${e.More + 1} ${safe(e.Text)}s` : safe(e.Text)
       const about = `${text}: ${e.More ? `entries ${i} to ${last}` : 'entry ' + i} of term ${e.Term}, ${sure ? 'committed' : 'only written'}${e.Repeated ? '; it repeats an earlier request and was not done again' : ''}`
-      return `<td><div role="img" aria-label="${about}" class="entry ${color(e.Term)}${sure ? ' sure' : ''}${e.Text.startsWith('voters ') ? ' whole' : ''}" title="${about}"><small>${safe(e.By ?? 'term ' + e.Term)}</small>${e.Repeated ? `<s>${text}</s><em>again</em>` : text}</div></td>`
+      return `<td><div role="img" aria-label="${about}" class="entry ${color(e.Term)}${sure ? ' sure' : ''}${e.Text.startsWith('voters ') ? ' whole' : e.Text.length <= 20 ? ' short' : ''}" title="${about}"><small>${safe(e.By ?? 'term ' + e.Term)}</small>${e.Repeated ? `<s>${text}</s><em>again</em>` : text}</div></td>`
     })
     const data = Object.entries(s.Data ?? {}).map(([key, value]) => `<b>${safe(key)} = ${safe(value)}</b>`).join(' ')
     const holds = s.Unsaved > 0 ? `the last ${s.Unsaved} not on its disk` : s.State === 'down' ? 'on its disk' : data && 'data: ' + data

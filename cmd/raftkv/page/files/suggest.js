@@ -1,0 +1,37 @@
+'use strict'
+// What a lesson wants the reader to press next. The page offers that as its one primary button, beside Next.
+
+const ordersIn = fields => [...(fields.get('do') ?? '').matchAll(/(\d+):([^;]*)/g)].map(m => [+m[1], m[2]])
+
+// dueStep returns the step of a lesson that is due in frame n. It returns nothing if time must pass first,
+// or if the reader has left the lesson's way.
+function dueStep ({ Begin: begin, Way: way, Steps: steps }, { orders, frames }, n) {
+  const gist = words => words?.match(/^(crash|restart|isolate|timeout) \d|^message \w+|^(heal|cut|voters)/)?.[0] ?? 'request'
+  const done = orders.filter(([after]) => after < n); const planned = ordersIn(fieldsOf(way))
+  if (done.some(([, words], i) => gist(words) !== gist(planned[i]?.[1]))) return
+  const actions = [...steps.keys()].filter(i => !steps[i].startsWith('Press Next until'))
+  const i = actions[done.length - ordersIn(fieldsOf(begin)).length]
+  const awaited = steps[i - 1]?.match(/the page says “(.+)”/)?.[1]
+  if (!awaited || frames.slice((done.at(-1)?.[0] ?? -1) + 1, n + 1).some(f => f.Line?.Text.includes(awaited))) return steps[i]
+}
+
+// buttonFor returns the button that a step names, if the page has it, and a label that is clear without the
+// button's surroundings.
+function buttonFor (step) {
+  const [, server, message, words] = step?.match(/^(?:At server (\d), p|Beside (“.+”), p|P)ress (?:••• and then )?(.+)\.$/) ?? []
+  let place = $('orders'); let label = words
+  if (server) [place, label] = [document.querySelector(`[aria-label="Server ${server}"]`), `S${server}: ${words}`]
+  if (message) [place, label] = [[...$('talk').querySelectorAll('li')].find(li => li.textContent.includes(message)), words.replace(/( it)?$/, ' ' + message)]
+  return [[...place?.querySelectorAll('button') ?? []].find(b => !b.hidden && b.textContent === words), label]
+}
+
+// suggest makes one button the primary one: that of the step, or else Next, or in a solved lesson Next lesson.
+function suggest (step, solved) {
+  const [button, label] = solved ? [] : buttonFor(step)
+  const isFar = !!button && !$('orders').contains(button)
+  if (!isFar && document.activeElement === $('suggested')) $('next').focus()
+  Object.assign($('suggested'), { hidden: !isFar, textContent: label ?? '', onclick: () => button.click() })
+  const primary = isFar ? $('suggested') : button ?? $(solved ? 'onward' : 'next')
+  for (const other of document.querySelectorAll('main .main')) other.classList.toggle('main', other === primary)
+  primary.classList.add('main')
+}
