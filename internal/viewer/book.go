@@ -36,7 +36,7 @@ func (v Viewer) route(path string) string {
 }
 
 // bookHandler serves the book from memory. It renders the pages at the first request. The runs come from
-// this server, so the book needs neither WebAssembly nor the go command.
+// this server, so the book needs no WebAssembly, and only a run with a bug needs the go command.
 func (v Viewer) bookHandler() http.HandlerFunc {
 	render := sync.OnceValues(func() (*book.Book, error) { return v.bookWith(context.Background(), nil) })
 	return func(w http.ResponseWriter, req *http.Request) {
