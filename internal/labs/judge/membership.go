@@ -131,11 +131,11 @@ func sendsNewerData(t *T) {
 	t.arguments(false, 1, 2, 3)
 	snapshot := snapshotOf(4, 2)
 	snapshot.Configuration = voters(1, 2, 3)
-	s := t.startFromDisk(3, raft.PersistentState{CurrentTerm: 3, Snapshot: snapshot})
+	s := t.startFromDisk(3, raft.PersistentState{CurrentTerm: 3, Snapshot: snapshot, Entries: []raft.LogEntry{configurationEntry(3, jointWith(1, 3))}})
 	s.win(3)
 	s.keepsNewerData()
 	c := s.snapshotFor(0).Configuration
-	t.Want(slices.Equal(c.Voters, snapshot.Configuration.Voters), "InstallSnapshot has the configuration of the snapshot (CONF-1)",
+	t.Want(slices.Equal(c.Voters, snapshot.Configuration.Voters) && len(c.OldVoters) == 0, "InstallSnapshot has the configuration of the snapshot (CONF-1)",
 		"the snapshot of server 1 has the voters [1 2 3], and its message has %s", describeVoters(c.Voters, c.OldVoters))
 }
 
@@ -175,6 +175,21 @@ func whoCampaigns(t *T) {
 	s.staysInTerm(1, "Majorities: only voters count (CONF-2)", "one of the two voters has said yes, and server 1 is not a voter")
 	s.append(4, 2, 2, 1, 2)
 	t.Want(!s.campaigns(), onlyVoters, "the configuration without server 1 is committed, and server 1 asks for pre-votes")
+}
+
+// everyServerVotes asks a server whose configuration lacks either itself or the candidate. The
+// candidate can have a later configuration, in which it needs this vote.
+func everyServerVotes(t *T) {
+	for _, founders := range [][]int{{2, 3, 4}, {1, 3, 4}} {
+		t.arguments(false, founders...)
+		s := t.startEmpty(5)
+		s.contactTimeout()
+		pre, _ := s.preVoteFor(2, 1, 5, 1)
+		vote, _ := lastSent[raft.RequestVoteReply](s.deliver(2, raft.RequestVoteArgs{Term: 2, CandidateID: 2, LastLogIndex: 5, LastLogTerm: 1}), 2)
+		entries, _ := lastSent[raft.AppendEntriesReply](s.heartbeat(2, 2), 2)
+		t.Want(pre.VoteGranted && vote.VoteGranted && entries.Success, "Configurations: a server answers requests whatever its own configuration is, because that can be out of date",
+			"server 1 knows the voters %v, and server 2 has a longer log; pre-vote given: %t, vote given: %t, heartbeat accepted: %t", founders, pre.VoteGranted, vote.VoteGranted, entries.Success)
+	}
 }
 
 // campaignsAfterSecondChange restarts a server whose log has two membership changes. After the restart,

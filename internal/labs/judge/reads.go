@@ -177,15 +177,19 @@ func overtakenReply(t *T) {
 }
 
 func readsAfterOwnEntry(t *T) {
-	for _, known := range []int{0, 1} {
+	for _, c := range []struct{ known, compacted int }{{0, 0}, {1, 0}, {1, 1}} {
+		known := c.known
 		s := t.startEmpty(3)
 		s.append(2, 1, 0, 0, known, 1, 1) // server 2 has committed entry 2, but has not told server 1
+		if c.compacted > 0 {
+			s.compact(c.compacted)
+		}
 		s.win(3)
 		read := s.read()
 		for range maxRounds {
 			s.heartbeatTimeout()
-			s.refuse(3, s.request(3), 0)
-			s.refuse(2, s.request(2), 0)
+			s.refuse(3, s.request(3), c.compacted)
+			s.refuse(2, s.request(2), c.compacted)
 		}
 		// The read can wait, or be refused, or get the index of the leader's empty entry.
 		tooEarly := func() {

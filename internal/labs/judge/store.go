@@ -106,6 +106,19 @@ func lostCommands(t *T) {
 	t.Want(ok && status == rafttest.FailedCommit, "Waiting: a request stops waiting when the server is no longer the leader", "x=1 waits for an entry of term 3; an empty entry of term 4 is committed; answered: %t, %s (wanted: %s)", ok, status, rafttest.FailedCommit)
 }
 
+// sameIndexTwice lets a server lose its entry, and lead again before it has applied anything.
+func sameIndexTwice(t *T) {
+	s := t.service()
+	lost := s.ask(put(1, 1, "x", "1"))
+	s.term, s.last = 3, 0
+	kept := s.ask(put(2, 1, "y", "2"))
+	s.commit(s.newest())
+	first, _, _ := lost()
+	second, _, _ := kept()
+	t.Want(first == rafttest.FailedCommit && second == rafttest.OK, "Answers: requests of different terms can wait for the same index",
+		"x=1 waits for entry 1 of term 1, and y=2 for entry 1 of term 3, which is committed; they must get %s and %s", rafttest.FailedCommit, rafttest.OK)
+}
+
 // fastCommit commits an entry before Submit returns. A fast cluster can do that.
 func fastCommit(t *T) {
 	s := t.service()
