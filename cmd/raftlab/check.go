@@ -30,6 +30,9 @@ type checkFlags struct {
 	seed                  uint64
 	trace, explore, watch bool
 	port                  int
+
+	named  string    // the folder as the user has named it
+	stderr io.Writer // gets the notes if the output is JSON
 }
 
 func newCheck() *cobra.Command {
@@ -37,8 +40,9 @@ func newCheck() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "check [DIR]",
 		Short: "Check a part that you have written",
-		Long: `Run the checks of a lab on the code in DIR, or in the current folder. If a check fails,
-the checks that depend on it do not run. The same code has the same result on every machine.
+		Long: `Run the checks of a lab on the code in DIR, or in the current folder. Any folder of the lab
+will do. If a check fails, the checks that depend on it do not run.
+The same code has the same result on every machine.
 The exit code is 0 if all checks pass.
 
 A failed check prints two commands that repeat the failed run. The command with --trace
@@ -66,6 +70,7 @@ prints each step. The command with --explore opens the run in a browser, at the 
 		}
 		ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt)
 		defer stop()
+		f.named, f.stderr = dir, c.ErrOrStderr()
 		return f.run(ctx, dir, c.OutOrStdout())
 	}
 	return c
@@ -84,6 +89,10 @@ func (f checkFlags) run(ctx context.Context, dir string, out io.Writer) error {
 	}
 	if f.trace && f.only == "" {
 		return errors.New("--trace needs --only CHECK")
+	}
+	dir = lab.Locate(dir)
+	if err := f.printIgnored(out, lab, dir); err != nil {
+		return err
 	}
 	if f.explore {
 		return f.serve(ctx, lab, dir, out)
@@ -105,7 +114,24 @@ func (f checkFlags) run(ctx context.Context, dir string, out io.Writer) error {
 			}
 		}
 		fmt.Fprintln(out)
+		if err := f.printIgnored(out, lab, dir); err != nil {
+			return err
+		}
 	}
+}
+
+// printIgnored names the given files that the student has edited, because no check sees these edits.
+func (f checkFlags) printIgnored(out io.Writer, lab labs.Lab, dir string) error {
+	edited, err := lab.IgnoredEdits(dir)
+	if len(edited) == 0 {
+		return err
+	}
+	if f.format == "json" {
+		out = f.stderr
+	}
+	fmt.Fprintf(out, "%s\n\n", wrap(fmt.Sprintf("The checks ignore your edits to %s, because they use their own copy of each given file. "+
+		"You can change %s, and add files beside them.", strings.Join(edited, ", "), strings.Join(lab.Files, ", ")), 90))
+	return nil
 }
 
 // once checks the code in dir. It returns errNotAll if a check has not passed.
@@ -119,7 +145,7 @@ func (f checkFlags) once(ctx context.Context, lab labs.Lab, dir string, out io.W
 		if err != nil {
 			return err
 		}
-		f.addCommands(v, dir)
+		f.addCommands(v, f.named)
 		if err := f.print(out, lab, v); err != nil {
 			return err
 		}
@@ -161,7 +187,7 @@ func (f checkFlags) addCommands(v labs.Verdict, dir string) {
 }
 
 // labOf returns the lab with the name part. If part is empty, it looks for the folder of a
-// part: dir itself, or a folder in it.
+// part: dir itself, or a folder in the module to which dir belongs.
 func labOf(dir, part string) (labs.Lab, error) {
 	if part != "" {
 		return labs.Load(part)
@@ -182,7 +208,7 @@ func labOf(dir, part string) (labs.Lab, error) {
 		if filepath.Base(full) == lab.Dir {
 			return lab, nil
 		}
-		if _, err := os.Stat(filepath.Join(full, lab.Dir)); err == nil {
+		if _, err := os.Stat(filepath.Join(lab.Locate(full), lab.Dir)); err == nil {
 			found = append(found, lab)
 		}
 	}

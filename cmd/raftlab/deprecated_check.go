@@ -49,6 +49,7 @@ func oldCheckFlags(c *cobra.Command) {
 		if o.lab, err = labOf(o.dir, valueOf(c, "part")); err != nil {
 			return err
 		}
+		o.dir = o.lab.Locate(o.dir)
 		if o.only != "" && !slices.ContainsFunc(o.lab.Checks, func(c labs.Check) bool { return c.ID == o.only }) {
 			return current(c, args) // the current command reports the unknown name
 		}

@@ -73,7 +73,7 @@ func takeFunction(out io.Writer, part, function string) error {
 	if err != nil {
 		return err
 	}
-	file, err := lab.Take(".", function)
+	file, err := lab.Take(lab.Locate("."), function)
 	if err != nil {
 		return err
 	}

@@ -27,7 +27,15 @@ the new lab conflict, the command does the following, and reports it:
   - If you have deleted a function that the new lab uses, you get our version.
   - If you have edited a file that the README does not list as yours, such as server.go, you
     get the new lab's file. Your version stays in the old folder.
-  - Files other than .go, .md and .txt, such as .git or a server's data, stay in the old folder.`,
+  - Tests that you have added to a given file, and the given helpers that your tests use, move
+    to a file such as my_chaos_test.go.
+  - If a test file of yours does not compile with the new lab's types, it gets the first line
+    "//go:build ignore", so that the other tests still run.
+  - README.md and files other than .go, .md and .txt, such as .git or a server's data, stay in
+    the old folder.
+
+If you have skipped the previous lab, leave out --from. You then get our solutions of all
+earlier labs.`,
 		Example: `  raftlab skeleton part1 --out mine
   raftlab skeleton part2 --from mine --out mine2
   raftlab skeleton part2 --out mine2 --drop handleAppendEntries,advanceCommitIndex`,

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"go/parser"
-	"go/token"
 	"io/fs"
 	"maps"
 	"os"
@@ -92,22 +90,22 @@ func (c *carrier) isStudents(d *decl) bool {
 }
 
 // moduleRoot checks that fromDir holds the previous lab and that outDir is outside it. It returns the
-// root of the old module; fromDir can also name the part's folder in that module.
+// root of the old module; fromDir can also name a folder in that module.
 func (c *carrier) moduleRoot(fromDir, outDir string) (string, error) {
+	previous := c.previous()
+	fromDir = previous.Locate(fromDir)
 	from, errFrom := filepath.Abs(fromDir)
 	out, errOut := filepath.Abs(outDir)
 	if err := errors.Join(errFrom, errOut); err != nil {
 		return "", err
 	}
-	previous := c.previous()
-	if _, err := os.Stat(filepath.Join(from, "..", "go.mod")); err == nil && filepath.Base(from) == previous.Dir {
-		from, fromDir = filepath.Dir(from), filepath.Join(fromDir, "..")
-	}
 	switch below, err := filepath.Rel(from, out); {
 	case isFolder(filepath.Join(from, c.lab.Dir)):
 		return "", fmt.Errorf("%s already has %s; --from needs your folder of %s", fromDir, c.lab.Dir, previous.Part)
 	case !isFolder(filepath.Join(from, previous.Dir)):
-		return "", fmt.Errorf("%s has no folder %s; --from needs your folder of %s, the lab before %s", fromDir, previous.Dir, previous.Part, c.lab.Part)
+		return "", fmt.Errorf("%s has no folder %s; --from needs your folder of %s, the lab before %s. "+
+			"If you have skipped that lab, leave out --from: the new lab then begins with our solutions of all earlier labs",
+			fromDir, previous.Dir, previous.Part, c.lab.Part)
 	case err == nil && filepath.IsLocal(below):
 		return "", fmt.Errorf("%s is inside %s; choose a new folder beside it", outDir, fromDir)
 	}
@@ -121,8 +119,11 @@ func (c *carrier) read(dir string) error {
 	var others []string
 	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
 		switch hidden := strings.HasPrefix(path.Base(name), "."); {
-		case err != nil || name == "." || e.IsDir() && !hidden || name == "README.md" || name == "go.sum":
+		case err != nil || name == "." || e.IsDir() && !hidden || name == "go.sum":
 			return err
+		case name == "README.md":
+			c.notef("Each lab has its own README.md, so any notes that you wrote there stay in the old folder. Other .md files are carried.")
+			return nil
 		case hidden || !slices.Contains([]string{".go", ".md", ".txt", ".mod"}, strings.ToLower(path.Ext(name))):
 			if others = append(others, name); e.IsDir() {
 				return fs.SkipDir
@@ -182,6 +183,9 @@ func (c *carrier) carry() (err error) {
 			return err
 		}
 	}
+	if err := c.finishTests(mine, next); err != nil {
+		return err
+	}
 	c.out["README.md"] = c.readme()
 	return nil
 }
@@ -205,9 +209,15 @@ func (c *carrier) sortFiles() (mine, base module, err error) {
 		}
 		for _, folder := range m.from.Folders() {
 			for name, text := range c.base.goFilesIn(path.Join(m.from.Dir, folder)) {
-				base[c.newPath(name)] = c.withNewImports(text)
+				if !isTest(name) {
+					base[c.newPath(name)] = c.withNewImports(text)
+				}
 			}
 		}
+	}
+	ownParts, err := c.ownPartsOfGivenTests()
+	if err != nil {
+		return nil, nil, err
 	}
 	var changed []string
 	for _, name := range slices.Sorted(maps.Keys(c.old)) {
@@ -218,20 +228,20 @@ func (c *carrier) sortFiles() (mine, base module, err error) {
 		case given && to == name && c.out[name] == nil && strings.HasSuffix(name, "_test.go"):
 			// The skeletons of labs 4 and 5 do not include the tests of lab 3. Carry them with the
 			// student's Raft.
-		case given:
-			if !bytes.Equal(text, ours) {
+		case given || isReleased(name, text) && !isTest(name):
+			if isEdited(name, text, ours) {
 				changed = append(changed, name)
 			}
-			continue
-		case strings.HasSuffix(name, ".go") && !c.fitsPackage(to, text):
+			if text = ownParts[name]; text == nil {
+				continue
+			}
+			to = c.freePath(name, path.Join(path.Dir(to), "my_"+path.Base(to)), mine)
+			c.notef("%s has what your tests need from %s: the helpers that they use, and any tests that you added there.", to, name)
+		case strings.HasSuffix(name, ".go") && !isTest(name) && !c.fitsPackage(to, text):
 			c.notef("%s stays in the old folder, because this lab has no such package.", name)
 			continue
 		default:
-			wanted := to
-			for c.out.hasName(to) || mine.hasName(to) || to != wanted && c.old[path.Join(path.Dir(name), path.Base(to))] != nil {
-				to = path.Join(path.Dir(to), "my_"+path.Base(to))
-			}
-			if to != wanted {
+			if to = c.freePath(name, to, mine); to != c.newPath(name) {
 				c.notef("Your file %s is renamed to %s, because this lab uses the name.", name, to)
 			}
 		}
@@ -241,12 +251,24 @@ func (c *carrier) sortFiles() (mine, base module, err error) {
 			}
 			text = c.withNewImports(text)
 		}
+		if isTest(name) {
+			text = c.inNewPackage(to, text)
+		}
 		mine[to] = text
 	}
 	if len(changed) > 0 {
 		c.notef("These files differ from ours, but each lab brings its own. Your versions stay in the old folder: %s.", strings.Join(changed, ", "))
 	}
 	return mine, base, nil
+}
+
+// freePath returns the path to, with "my_" before the file's name as often as needed so that no other
+// file has or gets that path. name is the file's path in the old module.
+func (c *carrier) freePath(name, to string, mine module) string {
+	for c.out.hasName(to) || mine.hasName(to) || path.Base(to) != path.Base(name) && c.old[path.Join(path.Dir(name), path.Base(to))] != nil {
+		to = path.Join(path.Dir(to), "my_"+path.Base(to))
+	}
+	return to
 }
 
 // newPath returns the path in the new module for a file or package of the old module.
@@ -266,8 +288,18 @@ func (c *carrier) newPath(name string) string {
 
 var ourImport = regexp.MustCompile(`"raftkv/[^"\n]+"`)
 
+// adapterImport matches an import without a name of a package such as rafttest/part1.
+var adapterImport = regexp.MustCompile(`(?m)^(\s*(?:import\s*\(?\s*)?)("raftkv/(rafttest/(part\d))")`)
+
 // withNewImports rewrites a file's imports of the old lab's packages to their paths in the new module.
+// If the name of a package changes with its path, the import keeps the old name.
 func (c *carrier) withNewImports(text []byte) []byte {
+	text = adapterImport.ReplaceAllFunc(text, func(line []byte) []byte {
+		if old := string(adapterImport.FindSubmatch(line)[3]); c.newPath(old) == old {
+			return line
+		}
+		return adapterImport.ReplaceAll(line, []byte("$1$4 $2"))
+	})
 	return ourImport.ReplaceAllFunc(text, func(quoted []byte) []byte {
 		old := strings.TrimPrefix(strings.Trim(string(quoted), `"`), "raftkv/")
 		addedByStudent := len(c.base.goFilesIn(old)) == 0
@@ -281,10 +313,7 @@ func (c *carrier) withNewImports(text []byte) []byte {
 // fitsPackage reports whether a student's file has the same package name as our files in its new folder.
 // It also reports true if we have no files there, or if the student's file has no valid package clause.
 func (c *carrier) fitsPackage(name string, text []byte) bool {
-	packageOf := func(text []byte) string {
-		file, _ := parser.ParseFile(token.NewFileSet(), "", text, parser.PackageClauseOnly)
-		return strings.TrimSuffix(file.Name.Name, "_test")
-	}
+	packageOf := func(text []byte) string { return strings.TrimSuffix(packageClause(text).Name, "_test") }
 	for _, ours := range c.out.goFilesIn(path.Dir(name)) {
 		return packageOf(ours) == packageOf(text) || packageOf(text) == ""
 	}
@@ -294,6 +323,8 @@ func (c *carrier) fitsPackage(name string, text []byte) bool {
 // carryPackage merges the Go files of one folder into c.out. base is our solution of the old lab, mine is
 // the student's code, and next is the skeleton of the new lab.
 func (c *carrier) carryPackage(base, mine, next module) error {
+	mine, _ = mine.split() // finishTests takes care of the external tests
+	next, _ = next.split()
 	notes, err := renameCollisions(base, mine, next)
 	if err != nil {
 		return err

@@ -190,6 +190,7 @@ func TestCarryKeepsTheStudentsWork(t *testing.T) {
 		dir + "read.go":              []byte(myHelpers + "\n// quorum reports" + moved),
 		dir + "kvservice/my_test.go": []byte("package kvservice\n\nimport raft \"raftkv/part6-snapshots\"\n\nvar _ raft.Index\n"),
 		"notes.md":                   []byte("my notes"),
+		"README.md":                  []byte("more notes"),
 		"1.data":                     []byte("state"),
 	}.write(old))
 	before := snapshotOf(t, old)
@@ -217,7 +218,7 @@ func TestCarryKeepsTheStudentsWork(t *testing.T) {
 		}
 	}
 	require.NotContains(t, readFile(t, next, "part7-reads/election.go"), ") quorum(")
-	for _, told := range []string{"1.data", "server.go", "my_read.go", "`readsMine`", "merge `CMState.String` by hand", "`ConsensusModule.handleMessage` has both"} {
+	for _, told := range []string{"1.data", "README.md", "server.go", "my_read.go", "`readsMine`", "merge `CMState.String` by hand", "`ConsensusModule.handleMessage` has both"} {
 		require.Contains(t, strings.Join(notes, "\n"), told)
 	}
 	_, err := load(t, "part7").Take(next, "CMState.String")
@@ -248,6 +249,7 @@ func TestCarryRefuses(t *testing.T) {
 	for _, c := range []struct{ part, from, out, why string }{
 		{"part1", old, out, "the first lab"},
 		{"part3", old, out, "needs your folder of part2"},
+		{"part3", old, out, "If you have skipped that lab, leave out --from"},
 		{"part2", solved(t, "part2"), out, "already has part2-commands"},
 		{"part2", old, filepath.Join(old, "new"), "is inside"},
 		{"part2", old, solved(t, "part1"), "is not empty"},

@@ -6,6 +6,7 @@ import (
 	"archive/zip"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -28,6 +29,8 @@ func TestSolutionsOfEveryReleaseGetAllPoints(t *testing.T) {
 	require.Len(t, releases, len(labs))
 	for _, release := range releases {
 		dir := unpack(t, release)
+		commit := strings.TrimSuffix(strings.TrimPrefix(filepath.Base(release), "solved-"), ".zip")
+		require.True(t, strings.Contains(released, "# "+commit), "released.txt lacks the files of %s", commit)
 		require.Contains(t, labs, filepath.Base(release))
 		for _, part := range Parts()[:labs[filepath.Base(release)]] {
 			t.Run(filepath.Base(release)+"/"+part, func(t *testing.T) {
@@ -49,9 +52,14 @@ func TestALabThatAReleaseCarriedGoesOn(t *testing.T) {
 	for _, part := range []string{"part6", "part7", "part8"} {
 		l := load(t, part)
 		if part != "part6" {
-			dir, _ = carry(t, part, dir)
+			var notes []string
+			dir, notes = carry(t, part, dir)
+			require.NotRegexp(t, `differ from ours|_test\.go|by hand`, notes, "only our release has changed the given files")
 			finish(t, l, dir, "")
 		}
+		edited, err := l.IgnoredEdits(dir)
+		require.NoError(t, err)
+		require.Empty(t, edited, part)
 		v, err := l.check(dir)
 		require.NoError(t, err, part)
 		require.Equal(t, l.Points(), v.Points, "%s: %+v", part, v)

@@ -19,8 +19,8 @@ type typedPackage struct {
 	info types.Info
 }
 
-// resolve type-checks the files of one folder. It ignores type errors, so it needs no imported
-// package, and the student's code does not have to compile. It skips external test packages.
+// resolve type-checks the files of one package. It ignores type errors, so it needs no imported
+// package, and the student's code does not have to compile.
 func resolve(files module) (typedPackage, error) {
 	c := typedPackage{fset: token.NewFileSet(), info: types.Info{Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{}}}
 	var parsed []*ast.File
@@ -29,9 +29,7 @@ func resolve(files module) (typedPackage, error) {
 		if err != nil {
 			return c, err
 		}
-		if !strings.HasSuffix(file.Name.Name, "_test") {
-			parsed = append(parsed, file)
-		}
+		parsed = append(parsed, file)
 	}
 	c.pkg, _ = (&types.Config{Error: func(error) {}}).Check("", c.fset, parsed, &c.info)
 	return c, nil
