@@ -29,6 +29,9 @@ type cluster struct {
 	ports   []string // for Raft; the index is id-1
 	http    []string
 	servers map[int]*process // the servers that run
+
+	launched  []*process // also those that have ended
+	responses string     // all that post has received
 }
 
 // process collects what a server prints.
@@ -107,6 +110,7 @@ func (c *cluster) launch(id int) *process {
 	p.input, err = p.cmd.StdinPipe()
 	require.NoError(c.t, err)
 	require.NoError(c.t, p.cmd.Start())
+	c.launched = append(c.launched, p)
 	go func() {
 		_ = p.cmd.Wait() // the tests look at ProcessState
 		close(p.ended)
@@ -215,6 +219,7 @@ func (c *cluster) post(route, body string) (response string) {
 		data, err := io.ReadAll(r.Body)
 		require.NoError(c.t, err)
 		response = string(data)
+		c.responses += response
 		return !strings.Contains(response, "NotLeader") && !strings.Contains(response, "FailedCommit")
 	})
 	return response

@@ -5,6 +5,8 @@ package node_test
 import (
 	"fmt"
 	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -12,6 +14,43 @@ import (
 )
 
 // These tests follow the sections "Run it, and kill it" of the chapters.
+
+// awaitChapter waits until each line that the chapter's section quotes has been printed, answered or saved.
+// Numbers and values can differ. If typed is not empty, it types that line into all terminals meanwhile.
+// The lines of kvlog do not count, because its calls are in functions that the reader writes.
+func (c *cluster) awaitChapter(typed string) {
+	c.t.Helper()
+	number := []string{"02", "03", "04", "05", "07", "08", "09", "10"}[c.part-1]
+	chapters, err := filepath.Glob("../../docs/chapters/" + number + "-*.md")
+	require.NoError(c.t, err)
+	text, err := os.ReadFile(chapters[0])
+	require.NoError(c.t, err)
+	_, section, found := strings.Cut(string(text), "## Run it, and kill it")
+	require.True(c.t, found)
+
+	command := regexp.MustCompile(`^(go run|(\$ )?curl) `)
+	kvlog := regexp.MustCompile(`\[kv \d+\].*`)
+	varies := regexp.MustCompile(`[0-9a-f]{8} \{|\d+( \d+)*\b|true|false|Value":"\w*"`)
+	for line := range strings.Lines(section) {
+		quoted, isQuote := strings.CutPrefix(strings.TrimRight(line, "\r\n"), "    ")
+		if !isQuote || command.MatchString(quoted) {
+			continue
+		}
+		c.await("the chapter's line "+quoted, func() bool {
+			seen := c.responses
+			for _, p := range c.launched {
+				seen += kvlog.ReplaceAllString(p.String(), "")
+			}
+			for id, p := range c.servers {
+				data, _ := os.ReadFile(c.dataFile(id)) // parts 1 and 2 have no file
+				seen += string(data)
+				_, err := fmt.Fprintln(p.input, typed)
+				require.NoError(c.t, err)
+			}
+			return strings.Contains(varies.ReplaceAllString(seen, "_"), varies.ReplaceAllString(quoted, "_"))
+		})
+	}
+}
 
 func TestSystemPart1ElectsAnotherLeader(t *testing.T) {
 	c := newCluster(t, 1)
@@ -21,6 +60,7 @@ func TestSystemPart1ElectsAnotherLeader(t *testing.T) {
 	c.await("a leader in a later term", func() bool { _, term := c.leader(); return term > oldTerm })
 	c.start(old)
 	c.awaitOutput("follower in term", old)
+	c.awaitChapter("")
 }
 
 func TestSystemCommandsSurviveTheLeader(t *testing.T) {
@@ -37,6 +77,7 @@ func TestSystemCommandsSurviveTheLeader(t *testing.T) {
 			if part == 2 {
 				// The server has lost its log. It catches up only if it still led when it was
 				// killed, and on a busy machine that is not certain.
+				c.awaitChapter("")
 				return
 			}
 			c.awaitOutput(`: "world"`, old)
@@ -44,6 +85,7 @@ func TestSystemCommandsSurviveTheLeader(t *testing.T) {
 			c.start(1, 2, 3)
 			c.awaitOutput(`: "hello"`, 1, 2, 3)
 			c.awaitOutput(`: "world"`, 1, 2, 3)
+			c.awaitChapter("")
 		})
 	}
 }
@@ -60,6 +102,7 @@ func TestSystemPart4AppendsARetryTwice(t *testing.T) {
 	c.kill(1, 2, 3)
 	c.start(1, 2, 3)
 	c.typeUntil("get x", `"Value":"foofoo`) // on a busy machine, post itself can retry too
+	c.awaitChapter("append y 1")
 }
 
 // notAppendedAgain matches the two correct responses to a retry. If the retry arrives before the new
@@ -91,6 +134,7 @@ func TestSystemRetryIsAppendedOnce(t *testing.T) {
 			c.start(1, 2, 3)
 			require.Regexp(t, notAppendedAgain, c.post("/append", request))
 			c.typeUntil("get x", `"Value":"foo"`)
+			require.Contains(t, c.post("/append", request), "DuplicateRequest")
 			c.typeUntil("get y", `"Value":"1234567890"`)
 			c.typeUntil("put z old", `"PrevValue":"old"`) // typeUntil repeats the line
 			c.typeUntil("cas z old new", `"PrevValue":"new"`)
@@ -98,6 +142,17 @@ func TestSystemRetryIsAppendedOnce(t *testing.T) {
 				data, err := os.ReadFile(c.dataFile(old))
 				require.NoError(t, err)
 				require.Regexp(t, `"Snapshot":\{"Index":[1-9]`, strings.Split(string(data), "\n")[1], "a snapshot replaces the file")
+			}
+			if part == 6 {
+				beforeRole, _, _ := strings.Cut(c.servers[old].String(), " in term ")
+				require.Contains(t, beforeRole, "has a snapshot")
+			}
+			if part == 7 {
+				leader, _ := c.leader()
+				c.kill(leader%3+1, (leader+1)%3+1)
+			}
+			if part < 8 { // the next test follows the chapter of part 8
+				c.awaitChapter("get x")
 			}
 		})
 	}
@@ -114,6 +169,7 @@ func TestSystemPart8AddsAndRemovesAServer(t *testing.T) {
 	c.typeUntil("voters 1 2 3 4", "voters [1 2 3 4]\n")
 	c.typeUntil("voters 2 3 4", "voters [2 3 4]\n")
 	c.awaitOutput("voters [2 3 4]\n", 2, 3, 4)
+	c.awaitChapter("")
 
 	// Servers 3 and 4 are a majority only of the new voters, which they must find in their files.
 	c.kill(1, 2, 3, 4)

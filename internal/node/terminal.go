@@ -26,6 +26,20 @@ func (c *Changes) Printf(format string, args ...any) {
 	}
 }
 
+// Progress prints how far a server's log is committed and compacted. The zero value is ready to use.
+type Progress[Index ~uint64] struct{ commit, snapshot Index }
+
+// Print prints each of the two indexes that has changed.
+func (p *Progress[Index]) Print(commit, snapshot Index) {
+	if commit != p.commit {
+		log.Printf("committed up to entry %d", commit)
+	}
+	if snapshot != p.snapshot {
+		log.Printf("has a snapshot up to entry %d", snapshot)
+	}
+	p.commit, p.snapshot = commit, snapshot
+}
+
 // ReadLines calls the function do with each non-empty line that the user types, and prints any
 // error that the function returns. ReadLines never returns, because a server must keep running
 // after the end of its input.

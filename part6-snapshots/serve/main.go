@@ -25,8 +25,11 @@ func main() {
 	server.ElectionTimeout = n.ElectionTimeout
 
 	var role node.Changes
+	var progress node.Progress[raft.Index]
+	progress.Print(server.Status().CommitIndex, server.Status().SnapshotIndex)
 	server.Trace = func(s raft.Status, _ raft.Event, _ raft.Effects) {
 		role.Printf("%v in term %d", s.State, s.Term)
+		progress.Print(s.CommitIndex, s.SnapshotIndex)
 	}
 	server.Serve()
 
