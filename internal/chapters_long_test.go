@@ -3,6 +3,7 @@
 package internal
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,76 +18,140 @@ import (
 	"raftkv/internal/labs"
 )
 
-// checkOutput matches a block in which a chapter quotes the output of raftlab check. The HTML comment
-// above the block names the lab, and the patch in the lab's folder "wrong" that has the naive
-// solution.
-var checkOutput = regexp.MustCompile("(?s)<!-- check (\\S+) (\\S+) -->\n```text\n(.*?)```")
+var (
+	// task matches a box that asks the reader to write or change code.
+	task = regexp.MustCompile(`(?m)^> \*\*(Try|Your earlier code).*\n(>.*\n)*`)
 
-// A chapter asks the reader for the naive version of a function, and quotes the check that it fails.
-// The reader must get the same output at that point of the chapter, when the functions of later tasks
-// are still empty.
-func TestChaptersQuoteWhatTheChecksPrint(t *testing.T) {
+	// solution matches a folded block that answers a task.
+	solution = regexp.MustCompile(`(?s)<details( class="solution"|><summary>The ).*?</details>`)
+
+	// checkOutput matches a block in which a chapter quotes the output of raftlab check. The HTML comment
+	// above the block names the lab, and patches in testdata/reader, joined by "+". The patches turn our
+	// functions into the reader's: they put in the obvious version, and take out what a later task asks for.
+	checkOutput = regexp.MustCompile("(?s)<!-- check \\S+ (\\S+) -->\n```text\n(.*?)```")
+
+	// namedCheck matches the name of a check in a sentence, and the claim that it passes.
+	namedCheck = regexp.MustCompile("`([a-z]+/\\d+)`(,?[\\s>]+passes)?")
+
+	// failingGroup matches the claim that no check of a group passes.
+	failingGroup = regexp.MustCompile("`([a-z]+/)` checks\\s+still fail")
+)
+
+// A reader carries the code of the previous lab, and writes only what each task asks for. What the chapter
+// says about the checks between one task and the next must be true for that code. After the last task,
+// all checks pass. TestChaptersShowTheExtraSteps covers the optional exercises.
+func TestChaptersAreTrueForTheReadersCode(t *testing.T) {
 	root, err := filepath.Abs("..")
 	require.NoError(t, err)
+	t.Setenv("RAFTKV", root)
 	raftlab := filepath.Join(t.TempDir(), "raftlab.exe")
 	out, err := exec.Command("go", "build", "-o", raftlab, "../cmd/raftlab").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 
-	for _, chapter := range []string{"08-snapshots.md", "09-reads.md", "10-membership.md"} {
-		text := read(t, filepath.Join("../docs/chapters", chapter))
-		quotes := checkOutput.FindAllStringSubmatch(text, -1)
-		require.GreaterOrEqual(t, len(quotes), 2, chapter)
-		for _, m := range quotes {
-			part, mistake, transcript := m[1], m[2], m[3]
-			t.Run(part+"/"+mistake, func(t *testing.T) {
-				before, _, _ := strings.Cut(text, m[0])
-				mine := labWithMistake(t, part, mistake, holesAfter(t, part, before))
-				for _, call := range strings.Split(transcript, "$ raftlab ")[1:] {
-					args, quoted, _ := strings.Cut(call, "\n")
-					cmd := exec.Command(raftlab, strings.Fields(args)...)
-					cmd.Dir, cmd.Env = mine, append(os.Environ(), "RAFTKV="+root)
-					printed, _ := cmd.CombinedOutput() // the check fails, so its exit code is not 0
-					require.Regexp(t, linesInOrder(quoted), string(printed), "raftlab %s", args)
-				}
-			})
+	r := reader{raftlab: raftlab}
+	for i, chapter := range []string{
+		"02-elections", "03-commands", "04-persistence", "05-a-key-value-service", "07-exactly-once", "08-snapshots", "09-reads", "10-membership",
+	} {
+		r.begin(t, labs.Parts()[i])
+		text := read(t, filepath.Join("../docs/chapters", chapter+".md"))
+		between := task.Split(text, -1)
+		require.NotRegexp(t, namedCheck, between[0])
+		for n, box := range task.FindAllString(text, -1) {
+			r.write(t, box, between[n+1])
+			if step := box + between[n+1]; namedCheck.MatchString(step) || checkOutput.MatchString(step) {
+				t.Run(fmt.Sprint(chapter, "/task", n+1), func(t *testing.T) { r.testClaims(t, step) })
+			}
 		}
+		t.Run(chapter+"/end", func(t *testing.T) {
+			require.Empty(t, r.lab.Todos(r.dir), "no task asks for these changes")
+			printed, err := r.run("check")
+			require.NoError(t, err, printed)
+		})
 	}
 }
 
-// holesAfter returns the holes of a lab that no task in the text has asked for.
-func holesAfter(t *testing.T, part, text string) (holes []string) {
-	tasks := strings.Join(regexp.MustCompile(`(?m)^> \*\*Try .*\n(?:>.*\n)*`).FindAllString(text, -1), "")
-	for _, m := range regexp.MustCompile(`(?m)^drop ((?:\w+\.)?(\w+))`).FindAllStringSubmatch(read(t, filepath.Join("labs", part, "cut.txt")), -1) {
-		if !strings.Contains(tasks, m[2]+"`") {
-			holes = append(holes, m[1])
-		}
-	}
-	return holes
+// reader is the folder of a reader who follows the chapters.
+type reader struct {
+	raftlab, dir string
+	lab          labs.Lab
 }
 
-// labWithMistake writes our solution with these holes and this mistake, and returns its folder.
-func labWithMistake(t *testing.T, part, mistake string, holes []string) string {
+// begin carries the reader's code into the next lab.
+func (r *reader) begin(t *testing.T, part string) {
 	lab, err := labs.Load(part)
 	require.NoError(t, err)
-	mine := filepath.Join(t.TempDir(), "mine")
-	write := func(name string, text []byte) {
-		require.NoError(t, os.WriteFile(filepath.Join(mine, name), text, 0o600))
+	dir := t.TempDir()
+	if r.dir == "" {
+		err = lab.Skeleton(dir, nil)
+	} else {
+		_, err = lab.Carry(r.dir, dir)
 	}
-	require.NoError(t, lab.Skeleton(mine, holes))
-	if len(holes) == 0 { // Skeleton has cut the usual holes
-		for _, file := range lab.Files {
-			write(filepath.Join(lab.Dir, file), []byte(read(t, filepath.Join("..", lab.Dir, file))))
+	require.NoError(t, err)
+	r.lab, r.dir = lab, dir
+}
+
+// write takes our version of the functions that a task names. A task can also ask which carried functions
+// must change. Then the solution in the text after the task names them.
+func (r *reader) write(t *testing.T, box, after string) {
+	asks := map[string]string{"drop": box, "change": box + strings.Join(solution.FindAllString(after, -1), "")}
+	cut := read(t, filepath.Join("labs", r.lab.Part, "cut.txt"))
+	for _, m := range regexp.MustCompile(`(?m)^(drop|change) ((?:\w+\.)?(\w+))`).FindAllStringSubmatch(cut, -1) {
+		if regexp.MustCompile(fmt.Sprintf("[`.]%[1]s`|#%[1]s -->|func \\(.*?\\) %[1]s\\(", m[3])).MatchString(asks[m[1]]) {
+			_, err := r.lab.Take(r.dir, m[2])
+			require.NoError(t, err)
 		}
 	}
-	_, patch, _ := strings.Cut(read(t, filepath.Join("labs", part, "wrong", mistake+".txt")), "\n\n")
-	change, err := bugs.ParseChange(patch)
-	require.NoError(t, err)
-	changed, err := change.Apply(mine)
-	require.NoError(t, err)
-	for name, text := range changed {
-		write(name, []byte(text))
+}
+
+// testClaims tests what a task and the text after it say about the checks.
+func (r *reader) testClaims(t *testing.T, text string) {
+	quotes := checkOutput.FindAllStringSubmatch(text, -1)
+	require.LessOrEqual(t, len(quotes), 1)
+	transcript := ""
+	if len(quotes) == 1 {
+		r, transcript = r.withPatches(t, strings.Split(quotes[0][1], "+")), quotes[0][2]
 	}
-	return mine
+	for _, call := range strings.Split(transcript, "$ raftlab ")[1:] {
+		args, quoted, _ := strings.Cut(call, "\n")
+		printed, _ := r.run(args) // the check fails, so its exit code is not 0
+		require.Regexp(t, linesInOrder(quoted), printed, "raftlab %s", args)
+	}
+	for _, m := range namedCheck.FindAllStringSubmatch(text, -1) {
+		if m[2] == "" {
+			require.Contains(t, transcript, m[1], "the chapter must say that the check passes, or quote its output")
+			continue
+		}
+		printed, err := r.run("check --only " + m[1])
+		require.NoError(t, err, printed)
+	}
+	for _, m := range failingGroup.FindAllStringSubmatch(text, -1) {
+		printed, _ := r.run("check")
+		require.Regexp(t, "FAIL +"+m[1], printed)
+		require.NotRegexp(t, "ok +"+m[1], printed)
+	}
+}
+
+// withPatches returns a copy of the reader's folder with these patches.
+func (r *reader) withPatches(t *testing.T, patches []string) *reader {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(r.dir)))
+	for _, patch := range patches {
+		change, err := bugs.ParseChange(read(t, filepath.Join("testdata/reader", r.lab.Part, patch+".txt")))
+		require.NoError(t, err)
+		changed, err := change.Apply(dir)
+		require.NoError(t, err, patch)
+		for name, text := range changed {
+			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+		}
+	}
+	return &reader{r.raftlab, dir, r.lab}
+}
+
+func (r *reader) run(args string) (printed string, err error) {
+	cmd := exec.Command(r.raftlab, strings.Fields(args)...)
+	cmd.Dir = r.dir
+	out, err := cmd.CombinedOutput()
+	return string(out), err
 }
 
 // linesInOrder returns a pattern for output that has the quoted lines, with any others between them.

@@ -112,7 +112,7 @@ type InstallSnapshotArgs struct {
 	LastIncludedIndex Index
 	LastIncludedTerm  Term
 
-	Configuration Configuration // as of LastIncludedIndex
+	Configuration Configuration // of the snapshot
 
 	Data []byte // shares memory with the sender's snapshot and never changes
 

@@ -241,6 +241,8 @@ func TestRaftIsCarriedThroughTheService(t *testing.T) {
 	require.Contains(t, readFile(t, dir, "part6-snapshots/mine.go"), "log{}.atMine")
 	require.Contains(t, readFile(t, dir, "part6-snapshots/kvservice/datastore.go"), "// my store")
 	require.Contains(t, notes, "`carryOut` is still a hole of an earlier lab.")
+	require.Contains(t, readFile(t, dir, "part6-snapshots/kvservice/kvservice.go"), "not higher than the highest", "lab 5 hides this comment")
+	require.NotContains(t, readFile(t, dir, "part6-snapshots/log.go"), "always matches", "lab 6 hides this comment")
 	require.NoDirExists(t, filepath.Join(dir, "part3-persistence"))
 }
 

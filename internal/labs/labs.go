@@ -13,6 +13,9 @@
 // student's program. wrong and variants have wrong and right submissions, which test the
 // checks. The checks themselves are in package judge.
 //
+// A line "comment NAME TEXT" in cut.txt replaces the doc comment of a function or type in the skeleton. It is
+// for published comments that answer a question of the chapter, or give away a trap that the chapter sets.
+//
 // Three kinds of lines in cut.txt are for code that a student carries from the lab before:
 //
 //	carries FILE...                  files that have holes only in earlier labs
@@ -61,6 +64,8 @@ type Lab struct {
 	ships []string // patterns of other files of a student's module
 	drops []drop   // the functions that a student writes, in the order of the chapter
 
+	comments map[string]string // the skeleton's own doc comments, by function or type
+
 	// For a student who carries code from the lab before.
 	carried   []string // those of Files that only earlier labs have holes in; if one is missing, ours counts
 	changes   []Change
@@ -106,7 +111,7 @@ func Load(part string) (Lab, error) {
 	if err != nil {
 		return Lab{}, err
 	}
-	l := Lab{Part: part, root: root}
+	l := Lab{Part: part, root: root, comments: map[string]string{}}
 	folder := filepath.Join(root, "internal", "labs", part)
 	checks, err := os.ReadFile(filepath.Join(folder, "checks.txt"))
 	if err != nil {
@@ -151,6 +156,11 @@ func (l *Lab) parseCut(text string) error {
 				return fmt.Errorf("line %d: %w", n+1, err)
 			}
 			l.breakages = append(l.breakages, breakage{errors, why})
+		case "comment":
+			if len(words) < 2 {
+				return fmt.Errorf("line %d: comment needs a function or type, and a text", n+1)
+			}
+			l.comments[words[0]] = strings.Join(words[1:], " ")
 		case "allow":
 			l.Allowed = append(l.Allowed, words...)
 		case "work":

@@ -106,7 +106,9 @@ func (l Lab) skeleton(names []string) (module, []string, error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		m[name] = holes
+		if m[name], err = l.withOwnComments(name, holes); err != nil {
+			return nil, nil, err
+		}
 		solution = append(solution, lines...)
 		for _, function := range here {
 			found[function] = file
@@ -119,4 +121,26 @@ func (l Lab) skeleton(names []string) (module, []string, error) {
 	}
 	m["README.md"] = l.readme(found)
 	return m, solution, nil
+}
+
+// withOwnComments returns a file with the doc comments that cut.txt has for the skeleton.
+func (l Lab) withOwnComments(name string, text []byte) ([]byte, error) {
+	f, err := parseGoFile(name, string(text))
+	if err != nil {
+		return nil, err
+	}
+	for _, d := range f.decls {
+		if doc := l.commentOf(d); doc != "" {
+			d.doc = doc
+		}
+	}
+	return []byte(f.String()), nil
+}
+
+// commentOf returns the doc comment that cut.txt has for d, or "" if it has none.
+func (l Lab) commentOf(d *decl) string {
+	if len(d.names) == 0 || l.comments[d.shortName()] == "" {
+		return ""
+	}
+	return comment(d.shortName() + " " + l.comments[d.shortName()])
 }

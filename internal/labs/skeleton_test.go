@@ -131,3 +131,36 @@ func (l Lab) leak(m module, solution []string) error {
 // minSecret is the length from which a line of the solution tells something.
 // Shorter ones, such as return or cm.state = Leader, stand everywhere.
 const minSecret = 18
+
+// The chapters of labs 5 to 8 let the reader find these rules. Our solution explains them, and the
+// skeleton must not. The earlier chapters explain each rule before they ask for the code.
+func TestSkeletonsGiveAwayNoTrap(t *testing.T) {
+	prose := func(l Lab, m module) (all string) {
+		for name, text := range m {
+			if strings.HasPrefix(name, l.Dir) && !isTest(name) {
+				all += strings.Join(strings.Fields(strings.ReplaceAll(string(text), "//", "")), " ")
+			}
+		}
+		return all
+	}
+	for part, answers := range map[string][]string{
+		"part5": {"not higher than the highest"},
+		"part6": {"always matches", "take a retry for a new request", "snapshot that was sent"},
+		"part7": {"deposed and not know it", "sent after a read arrived", "earlier round would prove nothing", "commitIndex can be lower"},
+		"part8": {"in force at its index", "until it knows that its removal", "joint configuration", "majority of the old voters"},
+	} {
+		l := load(t, part)
+		ours, err := l.published()
+		require.NoError(t, err)
+		m, _, err := l.skeleton(nil)
+		require.NoError(t, err)
+		solution, skeleton := prose(l, ours), prose(l, m)
+		for _, answer := range answers {
+			require.True(t, strings.Contains(solution, answer), "the solution of %s does not say %q", part, answer)
+			require.False(t, strings.Contains(skeleton, answer), "the skeleton of %s says %q", part, answer)
+		}
+		for name, text := range l.comments {
+			require.True(t, strings.Contains(skeleton, name+" "+text), "%s/cut.txt has a comment for %s, which does not exist", part, name)
+		}
+	}
+}

@@ -97,6 +97,9 @@ func (u upgrade) restoreOne(fixed module) bool {
 // update changes the student's version of a declaration (mine) for the new lab. base and next are our
 // versions in the old and the new lab.
 func (u upgrade) update(base, mine, next *decl) {
+	if short := u.previous().commentOf(base); short != "" { // the student has passed the trap, and gets the explanation
+		mine.doc = strings.Replace(mine.doc, short, base.doc, 1)
+	}
 	mine.doc = mergeDoc(base.doc, mine.doc, next.doc)
 	switch {
 	case mine.isHole() && next.isHole():

@@ -9,12 +9,11 @@ import (
 )
 
 // snapshot is all of the service's state that is computed from the log. The entries are deleted after
-// a snapshot, so a server cannot rebuild any state that is missing here.
+// a snapshot, so a server cannot rebuild any state that is missing here. Without
+// LastRequestIDPerClient, a server that starts from the snapshot would take a retry for a new request,
+// and carry it out a second time.
 type snapshot struct {
-	Data map[string]string
-
-	// Without this map, a server that starts from the snapshot would take a retry for a
-	// new request, and carry it out a second time.
+	Data                   map[string]string
 	LastRequestIDPerClient map[int64]int64
 }
 
