@@ -1,6 +1,7 @@
 package raft_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -100,7 +101,8 @@ func TestReplaceMultipleLogEntries(t *testing.T) {
 // entry, which commits it.
 func TestCrashAfterSubmit(t *testing.T) {
 	c, old := start(t)
-	eight := old.Submit("8") // sent, but not acknowledged
+	eight := old.Submit("8")
+	waitForACopy(c, old) // received, but not acknowledged
 	c.Crash(old)
 	require.False(t, eight.Committed())
 	c.WaitForLeader()
@@ -116,12 +118,19 @@ func TestDisconnectAfterSubmit(t *testing.T) {
 		c.CutOneWay(s, old) // their acknowledgements get lost
 	}
 	eight := old.Submit("8")
-	c.RunFor(2 * rafttest.MaxDelay)
+	waitForACopy(c, old)
 	c.Isolate(old)
 	require.False(t, eight.Committed())
 	c.WaitForLeader().Submit("9")
 	c.Heal()
 	c.WaitAllApplied("5", "6", "7", "8", "9")
+}
+
+// waitForACopy waits until a follower has the leader's last entry. A leader can send the entry at
+// once, or with its next heartbeat.
+func waitForACopy(c *rafttest.Cluster, leader *rafttest.Server) {
+	hasCopy := func(s *rafttest.Server) bool { return len(s.Log()) == len(leader.Log()) }
+	c.RunUntil(func() bool { return slices.ContainsFunc(c.Others(leader), hasCopy) })
 }
 
 func TestBug_StartElectionMissingPersist(t *testing.T) {

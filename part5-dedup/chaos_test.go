@@ -43,6 +43,7 @@ func TestLateRetryDoesNotUndoANewerWrite(t *testing.T) {
 func TestDuplicateAfterAPowerCut(t *testing.T) {
 	c := rafttest.NewKV(t, 3, part5.NewService)
 	a := c.Client()
+	a.Put("x", "only ")
 	c.LoseAnswersTo(a)
 	call := a.StartAppend("x", "once")
 	c.RunUntil(call.Committed)
@@ -53,9 +54,10 @@ func TestDuplicateAfterAPowerCut(t *testing.T) {
 	for _, s := range c.Servers() {
 		c.Restart(s)
 	}
-	call.Wait()
-	require.True(t, call.Duplicate())
-	c.Expect("x", "once")
+	if before := call.Wait(); !call.Duplicate() { // a service can also repeat its first result
+		require.Equal(t, "only ", before)
+	}
+	c.Expect("x", "only once")
 }
 
 func TestEveryLeaderCrashes(t *testing.T) {

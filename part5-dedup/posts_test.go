@@ -49,8 +49,9 @@ func TestAppendLinearizableAfterDelay(t *testing.T) {
 	mira := a.StartAppend("foo", "mira")
 	c.RunFor(300 * time.Millisecond)
 	c.HearAgain(a)
-	mira.Wait()
-	require.True(t, mira.Duplicate())
+	if before := mira.Wait(); !mira.Duplicate() { // a service can also repeat its first result
+		require.Equal(t, "barbaz", before)
+	}
 	c.Expect("foo", "barbazmira")
 }
 

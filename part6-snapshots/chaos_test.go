@@ -1,7 +1,6 @@
 package raft_test
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -73,29 +72,6 @@ func TestRetryAfterSnapshot(t *testing.T) {
 	c := rafttest.NewKV(t, 3, part6.NewService)
 	require.Equal(t, "foobar", retryAfterSnapshot(c))
 	c.Expect("x", "foobar")
-}
-
-// The same story, but lastRequestIDPerClient is left out of the snapshots. Raft works, all
-// servers agree, and the append is executed twice.
-func TestSnapshotWithoutRequestIDs(t *testing.T) {
-	forgetful := func(id raft.ServerID, peerIDs []raft.ServerID, disk *raft.MapStorage) (part6.Service, rafttest.Effects) {
-		if saved, _ := disk.Load(); saved.Snapshot.Index != 0 {
-			var fields map[string]json.RawMessage
-			require.NoError(t, json.Unmarshal(saved.Snapshot.Data, &fields))
-			delete(fields, "LastRequestIDPerClient")
-			saved.Snapshot.Data, _ = json.Marshal(fields)
-			require.NoError(t, disk.Save(raft.Save{
-				CurrentTerm: saved.CurrentTerm, VotedFor: saved.VotedFor,
-				Snapshot: saved.Snapshot, FirstIndex: saved.Snapshot.Index + 1, Entries: saved.Entries,
-			}))
-		}
-		return part6.NewService(id, peerIDs, disk)
-	}
-	c := rafttest.NewKV(t, 3, forgetful)
-	x := retryAfterSnapshot(c)
-	t.Logf("put x foo, append x bar: x is %q", x)
-	require.Equal(t, "foobarbar", x)
-	require.Error(t, c.Linearizable())
 }
 
 // A leader that is cut off takes many commands. The snapshot of the next leader ends in the

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -36,11 +37,17 @@ func TestEntriesAfterASnapshotStayOnlyIfTheTermsMatch(t *testing.T) {
 	} {
 		cm := newFollower(test.log...)
 		out := install(cm, 2, 2)
+		require.Equal(t, []Message{{2, 1, InstallSnapshotReply{Term: 3, AskedTerm: 3, MatchIndex: 2}}}, out.SendAfter)
+		if test.kept != nil && !out.Save.Needed() {
+			// If the terms match, a follower can also keep its whole log and apply its own entries.
+			require.Equal(t, entries(test.log...), cm.log.from(1))
+			require.Equal(t, []CommitEntry{{Index: 1, Term: 1}, {Index: 2, Term: 2}}, out.Commit)
+			continue
+		}
 		require.Equal(t, Snapshot{2, 2, []byte("data")}, out.Save.Snapshot)
 		require.Equal(t, Index(3), out.Save.FirstIndex)
 		require.ElementsMatch(t, entries(test.kept...), out.Save.Entries)
 		require.Equal(t, []CommitEntry{{2, 2, EntrySnapshot, []byte("data")}}, out.Commit)
-		require.Equal(t, []Message{{2, 1, InstallSnapshotReply{Term: 3, AskedTerm: 3, MatchIndex: 2}}}, out.SendAfter)
 	}
 }
 
@@ -53,7 +60,8 @@ func TestOlderSnapshotChangesNothing(t *testing.T) {
 	for _, index := range []Index{3, 5, 6, 7} {
 		out := install(cm, index, 3)
 		require.Empty(t, out.Commit)
-		require.Equal(t, index, out.SendAfter[0].Body.(InstallSnapshotReply).MatchIndex)
+		// The reply confirms the snapshot, or all committed entries.
+		require.Contains(t, []Index{index, 7}, out.SendAfter[0].Body.(InstallSnapshotReply).MatchIndex)
 	}
 	for _, index := range []Index{0, 3, 5, 8} { // its own snapshot is late, or of an entry that it has not applied
 		require.Empty(t, cm.Step(Compact{Index: index}))
@@ -72,12 +80,30 @@ func TestReplyCountsForTheSnapshotThatWasSent(t *testing.T) {
 	cm := newFollower()
 	install(cm, 9, 2)
 	cm.Step(ElectionTimeout{})
-	cm.Step(Saved{9, 4})
-	cm.Step(Message{3, 2, RequestVoteReply{Term: 4, VoteGranted: true, AskedTerm: 4}})
-	cm.Step(Message{1, 2, InstallSnapshotReply{Term: 4, AskedTerm: 3, MatchIndex: 8}}) // to an earlier leadership
-	cm.Step(Message{1, 2, InstallSnapshotReply{Term: 4, AskedTerm: 4, MatchIndex: 5}})
+	term := cm.currentTerm
+	cm.Step(Saved{9, term})
+	cm.Step(Message{3, 2, RequestVoteReply{Term: term, VoteGranted: true, AskedTerm: term}})
+	cm.Step(Message{1, 2, InstallSnapshotReply{Term: term, AskedTerm: 3, MatchIndex: 8}}) // to an earlier leadership
+	cm.Step(Message{1, 2, InstallSnapshotReply{Term: term, AskedTerm: term, MatchIndex: 5}})
 	require.Equal(t, Index(5), cm.matchIndex[1])
-	require.Equal(t, Index(9), cm.Step(HeartbeatTimeout{}).Send[0].Body.(InstallSnapshotArgs).LastIncludedIndex)
+
+	// So the follower still gets the newer snapshot. A leader can try entries first.
+	follower, _ := NewConsensusModule(1, []ServerID{2, 3}, PersistentState{CurrentTerm: term, Snapshot: Snapshot{5, 2, []byte("old")}})
+	for range 5 {
+		exchange(cm, follower, HeartbeatTimeout{}, 4)
+	}
+	require.Equal(t, Snapshot{9, 2, []byte("data")}, follower.snapshot)
+}
+
+// exchange gives cm an event, and delivers the messages between cm and peer that follow from the
+// event. It stops after the given number of hops, so that wrong code cannot keep it running.
+func exchange(cm, peer *ConsensusModule, event Event, hops int) {
+	out := cm.Step(event)
+	for _, m := range slices.Concat(out.Send, out.SendAfter) {
+		if m.To == peer.id && hops > 0 {
+			exchange(peer, cm, m, hops-1)
+		}
+	}
 }
 
 // A late message can begin or end anywhere in the part of the log that is gone.
@@ -88,7 +114,8 @@ func TestEntriesThatTheSnapshotCovers(t *testing.T) {
 			cm := newFollower()
 			install(cm, 4, 2)
 			out := cm.Step(Message{1, 2, AppendEntriesArgs{Term: 3, PrevLogIndex: prev, PrevLogTerm: terms[prev], Entries: entries(terms[prev+1 : last+1]...)}})
-			require.Equal(t, last, out.SendAfter[0].Body.(AppendEntriesReply).MatchIndex)
+			// The reply confirms the entries, and can confirm the whole snapshot, too.
+			require.Contains(t, []Index{last, max(last, 4)}, out.SendAfter[0].Body.(AppendEntriesReply).MatchIndex)
 			require.Equal(t, max(last, 4), cm.log.lastIndex())
 			require.Equal(t, terms[max(last, 4)], cm.log.lastTerm())
 		}

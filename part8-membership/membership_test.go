@@ -23,7 +23,7 @@ var moving = Configuration{Voters: []ServerID{4, 5, 6}, OldVoters: founders}
 
 // has is the reply of a follower that has the whole log of cm, to its latest round.
 func has(cm *ConsensusModule, from ServerID) Message {
-	return Message{from, 1, AppendEntriesReply{Term: 2, Success: true, AskedTerm: 2, MatchIndex: cm.log.lastIndex(), Round: cm.reads.round}}
+	return Message{from, 1, AppendEntriesReply{Term: cm.currentTerm, Success: true, AskedTerm: cm.currentTerm, MatchIndex: cm.log.lastIndex(), Round: cm.reads.round}}
 }
 
 // newServer returns server 1 in term 1, with these entries, after an election timeout.
@@ -41,7 +41,7 @@ func preVotes(cm *ConsensusModule, from ...ServerID) {
 
 func votes(cm *ConsensusModule, from ...ServerID) {
 	for _, id := range from {
-		step(cm, Message{id, 1, RequestVoteReply{Term: 2, VoteGranted: true, AskedTerm: 2}})
+		step(cm, Message{id, 1, RequestVoteReply{Term: cm.currentTerm, VoteGranted: true, AskedTerm: cm.currentTerm}})
 	}
 }
 
@@ -59,6 +59,7 @@ func TestEveryDecisionNeedsBothMajorities(t *testing.T) {
 			votes(cm, other...)
 			require.Equal(t, Leader, cm.state)
 			step(cm, Read{ID: 7})
+			step(cm, HeartbeatTimeout{}) // a leader can begin the round with its next heartbeat
 			for _, id := range one {
 				require.Empty(t, step(cm, has(cm, id)))
 			}
