@@ -29,7 +29,7 @@ var (
 	lab7 = checksOf("part7", "prevote/1 prevote/2 prevote/3 sticky/1 sticky/2 quorum/1 read/1 read/2 read/3 read/4 service/1")
 )
 
-// repeats has the earlier checks with which a check begins. From lab 5 on that is the lab's last check,
+// repeats has the earlier checks that earlierLabs runs in a check. From lab 5 on that is the lab's last check,
 // because the earlier rules cannot run while the lab still has holes.
 var repeats = map[origin][]origin{
 	{"part2", "election/2"}:    lab1,
@@ -41,15 +41,15 @@ var repeats = map[origin][]origin{
 	{"part8", "chaos/1"}:       slices.Concat(lab1, lab2, lab3, lab4, lab5, lab6, lab7),
 }
 
+func earlierLabs(t *T) { t.earlier(t) }
+
 // repeat returns a check that runs checks of earlier labs.
 func repeat(checks []origin) func(*T) {
 	return func(t *T) {
 		for _, c := range checks {
 			t.origin = c
-			t.Logf("check %s of %s", c.id, c.part)
-			functions[c.part][c.id](t)
-			t.program.Close()
-			t.arguments(false)
+			t.aside(func() { functions[c.part][c.id](t) })
+			t.Logf("check %s of %s passes", c.id, c.part)
 		}
 		t.origin = origin{}
 	}

@@ -35,7 +35,7 @@ var functions = map[string]map[string]func(*T){
 	},
 	"part2": {
 		"election/1":    leaderStays,
-		"election/2":    all(), // see repeats
+		"election/2":    earlierLabs,
 		"replication/1": story("commands"),
 		"replication/2": story("behind"),
 		"replication/3": all(conflictingTail, story("conflicts")),
@@ -53,8 +53,8 @@ var functions = map[string]map[string]func(*T){
 	},
 	"part3": {
 		"replication/1": story("commands"),
-		"election/1":    all(), // see repeats
-		"replication/2": all(), // see repeats
+		"election/1":    earlierLabs,
+		"replication/2": earlierLabs,
 		"save/1":        changesAreSaved,
 		"save/2":        promisesWait,
 		"save/3":        all(ownCopyWaits, replyBeforeOwnCopy),
@@ -91,7 +91,7 @@ var functions = map[string]map[string]func(*T){
 		"waiters/2": all(lostCommands, sameIndexTwice),
 		"waiters/3": fastCommit,
 		"crash/1":   notesSurvive,
-		"chaos/1":   all(firstSeed(randomRequests), everythingOnce),
+		"chaos/1":   all(earlierLabs, firstSeed(randomRequests), everythingOnce),
 		"extra/1":   originalResult,
 	},
 	"part6": {
@@ -109,7 +109,7 @@ var functions = map[string]map[string]func(*T){
 		"service/1": all(snapshotsAreTaken, notRepeated(dataSurvive)),
 		"service/2": all(notRepeated(retryAfterSnapshot), retryAfterInstall),
 		"service/3": coveredRequest,
-		"chaos/1":   all(bothWalks, story("chaos"), serviceInChaos),
+		"chaos/1":   all(earlierLabs, bothWalks, story("chaos"), serviceInChaos),
 	},
 	"part7": {
 		"prevote/1": asksFirst,
@@ -124,7 +124,7 @@ var functions = map[string]map[string]func(*T){
 		"read/4":    readsOfNoLeader,
 		"cluster/1": all(story("elections"), story("replaced"), returnsQuietly, deafLeader),
 		"service/1": all(getWaitsForStore, getAfterSnapshot, getFindsEmptyValue, notRepeated(getTakesLock)),
-		"chaos/1":   all(bothWalks, cutOffLeaderReads, serviceInChaos),
+		"chaos/1":   all(cutOffLeaderReads, earlierLabs, bothWalks, serviceInChaos),
 		"extra/1":   all(lease, cutOffLeaderReads, serviceInChaos),
 	},
 	"part8": {
@@ -142,7 +142,7 @@ var functions = map[string]map[string]func(*T){
 		"change/3":   oneChangeAtATime,
 		"leave/1":    leaderLeaves,
 		"cluster/1":  all(allServersReplaced, sendsNewerData),
-		"chaos/1":    all(bothWalks, changesInChaos),
+		"chaos/1":    all(earlierLabs, bothWalks, changesInChaos),
 		"extra/1":    all(handsOver, takesOver, transferEndsLease),
 	},
 }
@@ -153,7 +153,10 @@ func functionOf(part, id string) func(*T) {
 	if part == Any {
 		return story(id)
 	}
-	return all(firstSeed(repeat(repeats[origin{part, id}])), functions[part][id])
+	return func(t *T) {
+		t.earlier = firstSeed(repeat(repeats[origin{part, id}]))
+		functions[part][id](t)
+	}
 }
 
 // story returns a check that plays a story of rafttest.

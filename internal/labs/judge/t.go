@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"runtime"
@@ -16,6 +17,7 @@ type T struct {
 	seed        uint64
 	laterSeed   bool      // the check has already run with another seed
 	origin      origin    // the check that is being repeated, or whose hints explain the failure; zero for this check
+	earlier     func(*T)  // see earlierLabs
 	clients     int64     // how many ClientIDs T.identify has given out
 	trace       io.Writer // nil if nothing is traced
 	args        []string  // the program, without what T.arguments adds
@@ -47,6 +49,25 @@ func (t *T) Logf(format string, args ...any) {
 		fmt.Fprintf(t.trace, format+"\n", args...)
 		t.showPrints()
 	}
+}
+
+// aside runs a part of a check with servers of its own. The trace shows that part only if it fails,
+// because it would otherwise bury the failure under thousands of lines.
+func (t *T) aside(part func()) {
+	var lines bytes.Buffer
+	if trace := t.trace; trace != nil {
+		t.trace = &lines
+		defer func() {
+			t.trace = trace
+			fmt.Fprint(trace, &lines)
+		}()
+	}
+	t.arguments(false)
+	part()
+	t.showPrints()
+	t.program.Close()
+	t.arguments(false)
+	lines.Reset()
 }
 
 // showPrints adds to the trace what the program has printed since the last call.

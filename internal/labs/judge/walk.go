@@ -44,14 +44,14 @@ type walk struct {
 
 func randomEvents(t *T) {
 	for i := range walks {
-		t.arguments(false)
-		w := &walk{random: rand.New(rand.NewPCG(t.seed, uint64(i))), terms: []raft.Term{0}, committed: []raft.Term{0}}
-		w.scriptedServer = t.startEmpty(2 + (i+1)%4)
-		for w.steps = 1; w.steps <= walkSteps; w.steps++ {
-			w.before = w.node.Status()
-			w.step()
-		}
-		t.program.Close()
+		t.aside(func() {
+			w := &walk{random: rand.New(rand.NewPCG(t.seed, uint64(i))), terms: []raft.Term{0}, committed: []raft.Term{0}}
+			w.scriptedServer = t.startEmpty(2 + (i+1)%4)
+			for w.steps = 1; w.steps <= walkSteps; w.steps++ {
+				w.before = w.node.Status()
+				w.step()
+			}
+		})
 	}
 }
 

@@ -33,22 +33,23 @@ type submitted struct {
 
 func randomRequests(t *T) {
 	for i := range uint64(walks / 2) {
-		w := serviceWalk{
-			service: t.service(), random: rand.New(rand.NewPCG(t.seed, i)),
-			model: map[string]string{}, results: map[kvservice.Command]kvservice.Result{}, latest: map[int64]kvservice.Command{},
-		}
-		for range walkSteps {
-			switch n := w.random.IntN(16); {
-			case n < 7 || len(w.log) == 0:
-				w.request(w.choose())
-			case n < 14:
-				w.commitNext()
-			default:
-				w.changeLeader()
+		t.aside(func() {
+			w := serviceWalk{
+				service: t.service(), random: rand.New(rand.NewPCG(t.seed, i)),
+				model: map[string]string{}, results: map[kvservice.Command]kvservice.Result{}, latest: map[int64]kvservice.Command{},
 			}
-			w.check()
-		}
-		t.program.Close()
+			for range walkSteps {
+				switch n := w.random.IntN(16); {
+				case n < 7 || len(w.log) == 0:
+					w.request(w.choose())
+				case n < 14:
+					w.commitNext()
+				default:
+					w.changeLeader()
+				}
+				w.check()
+			}
+		})
 	}
 }
 
