@@ -74,7 +74,7 @@ docs/explore.md lists its fields. FILE.jsonl is the trace of a run, as a failed 
 				link = strings.TrimSuffix("part="+lab.Part+"&"+link, "&")
 			}
 			v.Own = func() (bugs.Files, error) {
-				written, err := lab.Read(*folder)
+				written, err := lab.Read(lab.Locate(*folder))
 				files := bugs.Files{}
 				for name, text := range written {
 					files[path.Join(lab.Dir, name)] = string(text)
