@@ -6,7 +6,6 @@ import (
 	"go/token"
 	"io/fs"
 	"maps"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -14,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/kv/pages"
 )
 
 // The chapters promise to show every function of the parts' algorithm and service. Each part builds
@@ -43,7 +44,7 @@ func inBook(file, function string) bool {
 }
 
 func TestPagesShowEveryFunction(t *testing.T) {
-	chapters, err := filepath.Glob("../docs/chapters/*.md")
+	chapters, err := filepath.Glob("../docs/chapters/[0-9][0-9]*.md")
 	require.NoError(t, err)
 	quoted := map[string][]string{} // by file
 	for _, chapter := range chapters {
@@ -51,14 +52,15 @@ func TestPagesShowEveryFunction(t *testing.T) {
 			quoted[m[1]] = append(quoted[m[1]], strings.Join(codeLines(m[2]), "\n"))
 		}
 	}
+	project := pages.Project(t, "..")
 	for part, before := range partBefore {
-		functions, known := functionsOf(t, part), map[function][]string{}
+		functions, known := functionsOf(t, project, part), map[function][]string{}
 		require.NotEmpty(t, functions, part)
 		if before != "" {
-			known = functionsOf(t, before)
+			known = functionsOf(t, project, before)
 		}
 		if part == "part6-snapshots" { // it joins the Raft of part 3 and the service of part 5
-			maps.Copy(known, functionsOf(t, "part5-dedup"))
+			maps.Copy(known, functionsOf(t, project, "part5-dedup"))
 		}
 		for f, lines := range functions {
 			file := path.Join(part, f.file)
@@ -84,10 +86,12 @@ func TestPagesShowEveryFunction(t *testing.T) {
 type function struct{ file, name string }
 
 // functionsOf returns the lines of each function of a part that belongs in the book.
-func functionsOf(t *testing.T, part string) map[function][]string {
+func functionsOf(t *testing.T, project fs.FS, part string) map[function][]string {
 	t.Helper()
 	functions := map[function][]string{}
-	err := fs.WalkDir(os.DirFS(filepath.Join("..", part)), ".", func(file string, _ fs.DirEntry, err error) error {
+	folder, err := fs.Sub(project, part)
+	require.NoError(t, err)
+	err = fs.WalkDir(folder, ".", func(file string, _ fs.DirEntry, err error) error {
 		if err != nil || path.Ext(file) != ".go" || strings.HasSuffix(file, "_test.go") {
 			return err
 		}

@@ -22,7 +22,7 @@ var repository = os.DirFS("..")
 // packages, tests, flags, targets and stages that exist. The tests of the same name in cmd/ check the
 // commands of raftkv and raftlab.
 func TestCommandsOfThePages(t *testing.T) {
-	all, err := pages.Commands(repository)
+	all, err := pages.Commands(pages.Project(t, ".."))
 	require.NoError(t, err)
 	checked := 0
 	for _, c := range all {
@@ -51,7 +51,7 @@ func TestCommandsOfThePages(t *testing.T) {
 // A reader has installed nothing but Go. So a page that tells the reader to type raftlab must say how
 // to get that program, either earlier or within the next few lines.
 func TestPagesSayHowToGetRaftlab(t *testing.T) {
-	all, err := pages.Commands(repository)
+	all, err := pages.Commands(pages.Project(t, ".."))
 	require.NoError(t, err)
 	seen := map[string]bool{"CHANGELOG.md": true}
 	how := regexp.MustCompile("install\\.md|go install |`go run \\./cmd/raftlab`")

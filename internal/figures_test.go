@@ -23,7 +23,7 @@ func TestFiguresRunWithTheRulesOfTheirChapter(t *testing.T) {
 	for _, m := range regexp.MustCompile(`(?m)^([\w-]+) (\S+)$`).FindAllStringSubmatch(read(t, "../docs/figures/runs.txt"), -1) {
 		runs[m[1]] = m[2]
 	}
-	chapters, err := filepath.Glob("../docs/chapters/*.md")
+	chapters, err := filepath.Glob("../docs/chapters/[0-9][0-9]*.md")
 	require.NoError(t, err)
 	picture := regexp.MustCompile(`!\[([^\]]*)\]\(\.\./figures/([\w-]+)\.svg\)`)
 	for _, chapter := range chapters {

@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"raftkv/internal/kv/pages"
 )
 
 // rooms are the three groups of folders in CONTRIBUTING.md. A group can
@@ -39,7 +41,8 @@ type goPackage struct {
 }
 
 func TestBorders(t *testing.T) {
-	cmd := exec.Command("go", "list", "-json=ImportPath,Dir,GoFiles,Imports,TestImports,XTestImports", "./...")
+	cmd := exec.Command("go", "list", "-e", "-json=ImportPath,Dir,GoFiles,Imports,TestImports,XTestImports")
+	cmd.Args = append(cmd.Args, pages.Packages(t, "..")...)
 	cmd.Dir = ".."
 	out, err := cmd.Output()
 	if err != nil {
@@ -111,7 +114,7 @@ var (
 // Every link leads to a file, every `folder/file.go#name` to a declaration, and every
 // line of quoted code stands in the file that it is quoted from.
 func TestPages(t *testing.T) {
-	err := filepath.WalkDir("..", func(page string, e fs.DirEntry, err error) error {
+	err := walkProject(t, func(page string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() || filepath.Ext(page) != ".md" {
 			return err
 		}
@@ -170,4 +173,11 @@ func read(t *testing.T, file string) string {
 		t.Error(err)
 	}
 	return string(text)
+}
+
+// walkProject is like filepath.WalkDir("..", visit), but leaves out a reader's own files.
+func walkProject(t *testing.T, visit fs.WalkDirFunc) error {
+	return fs.WalkDir(pages.Project(t, ".."), ".", func(name string, e fs.DirEntry, err error) error {
+		return visit(filepath.Join("..", name), e, err)
+	})
 }

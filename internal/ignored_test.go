@@ -38,7 +38,7 @@ func TestGitIgnoresWhatPagesMake(t *testing.T) {
 		t.Skip("needs git")
 	}
 	madeBy := map[string]string{}
-	require.NoError(t, filepath.WalkDir("..", func(page string, _ fs.DirEntry, err error) error {
+	require.NoError(t, walkProject(t, func(page string, _ fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(page) != ".md" {
 			return err
 		}

@@ -1,20 +1,22 @@
 package internal
 
 import (
-	"os"
+	"io/fs"
 	"path"
 	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/kv/pages"
 )
 
 // README.md has one row for each folder here, and for each in kv.
 func TestReadmeListsEveryFolder(t *testing.T) {
 	var folders, listed []string
 	for _, parent := range []string{".", "kv"} {
-		entries, err := os.ReadDir(parent)
+		entries, err := fs.ReadDir(pages.Project(t, ".."), path.Join("internal", parent))
 		require.NoError(t, err)
 		for _, entry := range entries {
 			if entry.IsDir() && entry.Name() != "kv" && entry.Name() != "testdata" {

@@ -23,7 +23,7 @@ var releaseRow = regexp.MustCompile("(?m)^\\| (\\d+\\.[\\d.]+) \\| `([0-9a-f]{7,
 func TestPagesCallReleasesByNumber(t *testing.T) {
 	releases := releaseRow.FindAllStringSubmatch(read(t, changelog), -1)
 	require.GreaterOrEqual(t, len(releases), 3, "rows in the table of %s", changelog)
-	require.NoError(t, filepath.WalkDir("..", func(page string, _ fs.DirEntry, err error) error {
+	require.NoError(t, walkProject(t, func(page string, _ fs.DirEntry, err error) error {
 		if ext := filepath.Ext(page); err != nil || ext != ".md" && ext != ".html" {
 			return err
 		}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,7 +11,7 @@ import (
 // Every raftkv command in the documentation, also in running text, has a valid subcommand, flags and
 // arguments.
 func TestCommandsOfThePages(t *testing.T) {
-	all, err := pages.Commands(os.DirFS("../.."))
+	all, err := pages.Commands(pages.Project(t, "../.."))
 	require.NoError(t, err)
 	checked := 0
 	for _, c := range all {

@@ -23,7 +23,7 @@ import (
 // right. The bugs, stories, labs, checks and lessons that it names exist.
 func TestCommandsOfThePages(t *testing.T) {
 	known := loadKnownNames(t)
-	all, err := pages.Commands(os.DirFS(known.root))
+	all, err := pages.Commands(pages.Project(t, known.root))
 	require.NoError(t, err)
 	checked := 0
 	for _, c := range all {

@@ -28,7 +28,7 @@ func TestPublishedAddressesLeadToTheirSubject(t *testing.T) {
 // realChapters renders only the chapters, because the whole site takes seconds.
 func realChapters(t *testing.T) *Book {
 	t.Helper()
-	chapters, err := filepath.Glob("../../docs/chapters/*.md")
+	chapters, err := filepath.Glob("../../docs/chapters/[0-9][0-9]*.md")
 	require.NoError(t, err)
 	repository := fstest.MapFS{"README.md": {}, "docs/README.md": {}}
 	for _, chapter := range chapters {

@@ -30,7 +30,7 @@ func (b *Book) contents() []group {
 			groups[len(groups)-1].Pages = append(groups[len(groups)-1].Pages, d)
 		}
 	}
-	chapters, err := fs.Glob(b.repository, "docs/chapters/*.md")
+	chapters, err := fs.Glob(b.repository, "docs/chapters/[0-9][0-9]*.md")
 	b.recordError(err)
 	for _, name := range chapters {
 		list(name)

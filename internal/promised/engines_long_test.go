@@ -31,7 +31,7 @@ func TestPromisedEngines(t *testing.T) {
 	require.NoError(t, err)
 	var lines []string
 	for _, module := range modules {
-		lines = append(lines, exportedNames(t, filepath.Dir(module))...)
+		lines = append(lines, exportedNames(t, filepath.Dir(module), "./...")...)
 	}
 	const programs = "../../engines/store"
 	for _, p := range goList(t, programs, "-find", "./...") {

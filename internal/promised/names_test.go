@@ -20,11 +20,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/kv/pages"
 	"raftkv/internal/kv/promise"
 )
 
 func TestPromisedNames(t *testing.T) {
-	promise.Keep(t, "go.txt", exportedNames(t, "../.."))
+	promise.Keep(t, "go.txt", exportedNames(t, "../..", pages.Packages(t, "../..")...))
 }
 
 type listedPackage struct{ ImportPath, Name, Export string }
@@ -43,8 +44,8 @@ func goList(t *testing.T, module string, args ...string) (all []listedPackage) {
 	return all
 }
 
-// exportedNames returns the lines for all packages of a module that another module can import.
-func exportedNames(t *testing.T, module string) (lines []string) {
+// exportedNames returns the lines for those of the packages of a module that another module can import.
+func exportedNames(t *testing.T, module string, packages ...string) (lines []string) {
 	// Read all folders here, so that go test does not use a cached result after a file has changed.
 	// Its cache tracks only the files that the test process itself reads.
 	require.NoError(t, filepath.WalkDir(module, func(_ string, e fs.DirEntry, err error) error {
@@ -54,9 +55,9 @@ func exportedNames(t *testing.T, module string) (lines []string) {
 		return err
 	}))
 	var public []string
-	for _, p := range goList(t, module, "-find", "./...") {
+	for _, p := range goList(t, module, append([]string{"-e", "-find"}, packages...)...) {
 		folders := strings.Split(p.ImportPath, "/")
-		if p.Name != "main" && !slices.Contains(folders, "internal") && !slices.Contains(folders, "examples") {
+		if p.Name != "" && p.Name != "main" && !slices.Contains(folders, "internal") && !slices.Contains(folders, "examples") {
 			public = append(public, p.ImportPath)
 		}
 	}
