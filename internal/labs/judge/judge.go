@@ -120,13 +120,15 @@ func newT(args []string, part string, seed, memory uint64) *T {
 }
 
 // run runs the check id, and returns t with the result.
-func (t *T) run(part, id string) *T {
+func (t *T) run(part, id string) *T { return t.play(functionOf(part, id)) }
+
+func (t *T) play(check func(*T)) *T {
 	done := make(chan struct{})
 	go func() { // because Fatalf ends the goroutine
 		defer close(done)
 		defer t.program.Close()
 		defer t.recover()
-		functionOf(part, id)(t)
+		check(t)
 	}()
 	<-done
 	t.nameOrigin()

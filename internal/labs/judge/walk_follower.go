@@ -95,6 +95,9 @@ func (w *walk) hearEntries(l *rival, current bool) did {
 	w.want(repeatsRequest, reply.AskedTerm == args.Term && (reply.Success || !current || reply.PrevLogIndex == args.PrevLogIndex), "it replies %s", said)
 	fits, compacted := current && w.has(prev, args.PrevLogTerm), prev < w.covered() // see appendsAcrossSnapshot
 	w.want(consistency, reply.Success == fits || compacted && !reply.Success, "its log had the terms %v, and it replies %s", w.terms[1:], said)
+	if current && !fits && prev < len(w.terms) && w.last() == prev-1 {
+		w.terms = w.terms[:prev] // a follower can delete a conflicting entry when it refuses
+	}
 	commit := w.before.CommitIndex
 	if reply.Success {
 		if !w.has(last, l.log[last]) {

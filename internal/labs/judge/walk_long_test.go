@@ -1,0 +1,27 @@
+//go:build long
+
+package judge
+
+import (
+	"flag"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+var walkSeeds = flag.Uint64("walks", 5, "the number of seeds for TestWalksAcceptTheSolutions")
+
+// A teacher can mark with any seeds, so a walk must not invent events that no cluster could cause.
+func TestWalksAcceptTheSolutions(t *testing.T) {
+	for part, walk := range map[string]func(*T){"part1": randomEvents, "part2": randomEvents, "part4": randomRequests, "part6": bothWalks, "part8": bothWalks} {
+		program := filepath.Join(t.TempDir(), "program.exe")
+		out, err := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", program, "../"+part+"/program").CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		for seed := range *walkSeeds {
+			run := newT([]string{program}, part, seed+2, 0).play(walk)
+			require.False(t, run.failed, "%s, seed %d: %s: %s", part, run.seed, run.property, run.event)
+		}
+	}
+}
