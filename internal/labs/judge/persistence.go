@@ -62,6 +62,8 @@ func storage(t *T) {
 	s.durable("an entry that replaces two others (entries replace everything from FirstIndex on)")
 	s.append(2, 3, 2, 3, 0, 3, 3)
 	s.durable("two entries more")
+	s.append(3, 4, 1, 1, 0, 1, 1, 2)
+	s.durable("a new leader's entries that replace as many entries of a higher term (Figure 8)")
 }
 
 func promisesWait(t *T) {

@@ -188,7 +188,10 @@ func snapshotReply(t *T) {
 	s.confirm(s.last(), 3)
 	s.compact(s.last())
 	s.accept(2, first, 0) // this reply confirms only the first snapshot, not the new snapshot
-	s.snapshotFor(4)
+	s.accept(2, s.snapshotFor(4), 0)
+	s.heartbeatTimeout()
+	_, again := s.request(2).(raft.InstallSnapshotArgs)
+	t.Want(!again, "Liveness: a follower can confirm a snapshot that covers the leader's whole log", "server 2 has confirmed the snapshot up to entry %d, and is sent it again", s.last())
 
 	s.deliver(2, raft.InstallSnapshotReply{Term: first.Term + 1, AskedTerm: first.Term})
 	s.is("follower", "a reply to its snapshot has a newer term (ALL-2)")
