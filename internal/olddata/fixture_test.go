@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -84,20 +85,24 @@ func eachRelease(t *testing.T, test func(*testing.T, *fixture)) {
 	archives, err := filepath.Glob("testdata/data-*.tar.gz")
 	require.NoError(t, err)
 	require.Len(t, archives, len(contents))
+	// The tests mostly wait for elections. With t.Parallel, only as many would run as there are cores.
+	var tests sync.WaitGroup
 	for _, archive := range archives {
-		t.Run(filepath.Base(archive), func(t *testing.T) {
-			t.Parallel()
-			f := &fixture{dir: t.TempDir()}
-			unpack(t, archive, f.dir)
-			expected, err := os.ReadFile(filepath.Join(f.dir, "expected.json"))
-			require.NoError(t, err)
-			fields := json.NewDecoder(bytes.NewReader(expected))
-			fields.DisallowUnknownFields() // an unknown field would be data that no test compares
-			require.NoError(t, fields.Decode(f))
-			require.Equal(t, contents[filepath.Base(archive)], content{len(f.Keys), len(f.Repeats), f.Settings != nil})
-			test(t, f)
-		})
+		tests.Go(func() { t.Run(filepath.Base(archive), func(t *testing.T) { test(t, load(t, archive)) }) })
 	}
+	tests.Wait()
+}
+
+func load(t *testing.T, archive string) *fixture {
+	f := &fixture{dir: t.TempDir()}
+	unpack(t, archive, f.dir)
+	expected, err := os.ReadFile(filepath.Join(f.dir, "expected.json"))
+	require.NoError(t, err)
+	fields := json.NewDecoder(bytes.NewReader(expected))
+	fields.DisallowUnknownFields() // an unknown field would be data that no test compares
+	require.NoError(t, fields.Decode(f))
+	require.Equal(t, contents[filepath.Base(archive)], content{len(f.Keys), len(f.Repeats), f.Settings != nil})
+	return f
 }
 
 func unpack(t *testing.T, archive, dir string) {
