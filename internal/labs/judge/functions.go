@@ -141,7 +141,7 @@ var functions = map[string]map[string]func(*T){
 		"change/2":   all(twoEntries, finishedByNextLeader, secondChange, changesUnderLoad),
 		"change/3":   oneChangeAtATime,
 		"leave/1":    leaderLeaves,
-		"cluster/1":  all(allServersReplaced, sendsNewerData),
+		"cluster/1":  all(allServersReplaced, sendsNewerData, changeAfterCompaction),
 		"chaos/1":    all(earlierLabs, bothWalks, changesInChaos),
 		"extra/1":    all(handsOver, takesOver, transferEndsLease),
 	},

@@ -139,6 +139,22 @@ func sendsNewerData(t *T) {
 		"the snapshot of server 1 has the voters [1 2 3], and its message has %s", describeVoters(c.Voters, c.OldVoters))
 }
 
+// changeAfterCompaction begins a joint configuration whose new voters lack entries that the leader has
+// committed and compacted. The search for an entry to commit must not go back into the snapshot.
+func changeAfterCompaction(t *T) {
+	s := t.startMember()
+	s.lead(2)
+	s.beginChange(1, 4)
+	s.heartbeatTimeout()
+	first := s.request(4)
+	s.submit("x=1")
+	s.confirm(s.last(), 2)
+	s.compact(s.last())
+	s.accept(4, first, 1)
+	s.answerRounds(2, 4)
+	s.wantConfiguration(jointWith(1, 4), "Changes: when the new servers have caught up, the leader appends the joint configuration (CONF-5)", "server 4 has the snapshot of server 1")
+}
+
 // campaigns lets the election timer fire, and reports whether the server asks for pre-votes.
 func (s *scriptedServer) campaigns() bool {
 	return slices.ContainsFunc(s.timeOut().SendAfter, func(m rafttest.Message) bool {

@@ -73,11 +73,18 @@ func sendsSnapshot(t *T) {
 	t.compactedLeader().keepsNewerData()
 
 	// The leader must not look for the follower's term in the part of the log that is gone.
-	s := t.compactedLeader()
-	if args, ok := s.request(2).(raft.AppendEntriesArgs); ok {
-		s.deliver(2, raft.AppendEntriesReply{Term: args.Term, AskedTerm: args.Term, PrevLogIndex: args.PrevLogIndex, ConflictTerm: 1, ConflictIndex: 1})
+	for _, compactsMeanwhile := range []bool{false, true} {
+		s := t.compactedLeader()
+		args, ok := s.request(2).(raft.AppendEntriesArgs)
+		if compactsMeanwhile {
+			s.ack(3, s.last())
+			s.compact(s.last())
+		}
+		if ok {
+			s.deliver(2, raft.AppendEntriesReply{Term: args.Term, AskedTerm: args.Term, PrevLogIndex: args.PrevLogIndex, ConflictTerm: 1, ConflictIndex: 1})
+		}
+		s.snapshotFor(0)
 	}
-	s.snapshotFor(0)
 }
 
 // keepsNewerData asks a leader whose snapshot ends at entry 4 to compact up to entry 2. The leader must

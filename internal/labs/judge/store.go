@@ -86,6 +86,13 @@ func whoseEntry(t *T) {
 	t.Want(!ok || status != rafttest.OK, "Answers: an entry is recognised by index and term", "x=mine waits for entry 1 of term 1; entry 1 of term 2 is x=other, and x=mine is answered %s", status)
 
 	s = t.service()
+	s.term = e.Term + 1 // the entry that takes the place can also be older (Figure 8)
+	mine = s.ask(put(0, 0, "x", "mine"))
+	s.commit(e)
+	status, _, ok = mine()
+	t.Want(!ok || status != rafttest.OK, "Answers: an entry is recognised by index and term", "x=mine waits for entry 1 of term 3; entry 1 of term 2 is x=other, and x=mine is answered %s", status)
+
+	s = t.service()
 	one, two := s.ask(put(0, 0, "x", "1")), s.ask(put(0, 0, "y", "2"))
 	s.commit(s.entries[0])
 	_, _, first := one()
