@@ -108,7 +108,7 @@ func TestImportIntoAStoreThatFillsUp(t *testing.T) {
 	const limit = 1 << 20
 	s := newShell(t, startLimitedNode(t, "", limit).HTTPAddr())
 	s.expect(step{args: "put old -", stdin: strings.Repeat("x", limit-2000), stdout: "OK\n"})
-	input := numberedRecords(1001)
+	input := numberedRecords(260) // a few more than the client sends in its first request
 	first := s.runWith(input, "import")
 	require.Equal(t, api.ExitUnknown, first.code, first.stderr)
 	require.NotContains(t, first.stderr, "nothing was done")

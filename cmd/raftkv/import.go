@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -149,17 +151,17 @@ func (i *importer) put(ctx context.Context, client *kvclient.KVClient, puts []re
 	var existing []refusedPut
 	for n, result := range i.f.batch(ctx, client, writes) {
 		switch {
-		case i.written.count(result):
+		case i.written.count(result), first != nil:
 		case writes[n].IfVersion != nil && (keyMayExist(result.Err) || isFull(result.Err) && !i.written.uncertain):
 			existing = append(existing, refusedPut{puts[n], result.Err})
-		case first == nil:
+		default:
 			first = fmt.Errorf("%s: %w", puts[n].Position(), result.Err)
 		}
 	}
-	if first != nil {
+	if first != nil && !slices.ContainsFunc(existing, func(p refusedPut) bool { return isFull(p.refusal) }) {
 		return first
 	}
-	return i.compare(ctx, client, existing)
+	return cmp.Or(i.compare(ctx, client, existing), first) // a full store can have refused an earlier line
 }
 
 // refusedPut is a put that the store has refused, but that is not needed if its key exists.
