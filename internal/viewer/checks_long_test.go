@@ -51,12 +51,20 @@ func lastLine(t *testing.T, binary, part string, c labs.Check) string {
 	run, err := Viewer{Record: func(context.Context) ([]trace.Line, error) { return lines, nil }}.Follow(t.Context(), "trace=yes")
 	require.NoError(t, err)
 	require.NotEmpty(t, run.Rows, c.ID)
+	var unsaved []string
 	for _, steps := range run.Insides {
 		for _, group := range steps[0].Groups {
 			for _, field := range group.Fields {
-				require.Empty(t, field.Warning, "%s: %s", c.ID, field.Name)
+				if field.Warning != "" {
+					unsaved = append(unsaved, field.Name)
+				}
 			}
 		}
+	}
+	if part == "part3" && c.ID == "save/3" { // this check keeps the disk from writing the last entry
+		require.Equal(t, []string{"log"}, slices.Compact(unsaved))
+	} else {
+		require.Empty(t, unsaved, c.ID)
 	}
 	for _, line := range lines {
 		if send, ok := line.(trace.Send); ok {
