@@ -5,7 +5,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -89,18 +88,16 @@ func (c *Cluster) StartChaos() {
 }
 
 // StopChaos stops the random faults, heals the cluster and restarts all servers. It waits until the
-// delayed requests have been executed and all servers have caught up. To prepare data without faults,
+// delayed writes have been executed and all servers have caught up. To prepare data without faults,
 // call StopChaos first, and StartChaos afterwards.
 func (c *Cluster) StopChaos() {
 	c.t.Helper()
 	c.chaos.stop()
 	c.heal()
 	c.restartAll()
-	time.Sleep(time.Second) // enough for an election, for the delayed requests, and to notice the disks
-	committed := c.server(c.Leader()).status().CommitIndex
-	c.await("the servers have not caught up", func() bool {
-		return !slices.ContainsFunc(c.servers, func(s *server) bool { return s.status().CommitIndex < committed })
-	})
+	c.awaitSentWrites()
+	c.awaitDisks() // its write also commits the entries that an earlier leader has left
+	c.awaitFollowers()
 }
 
 // execute carries out one step of the plan.

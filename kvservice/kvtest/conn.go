@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"raftkv/raft"
@@ -33,10 +34,12 @@ type conn struct {
 	cluster *Cluster
 	server  *server
 	closed  chan struct{}
+
+	unanswered atomic.Pointer[call] // the request of a client that has no answer yet, or nil
 }
 
 func (c *Cluster) newConn(s *server, raw net.Conn) *conn {
-	wrapped := &conn{raw, c, s, make(chan struct{})}
+	wrapped := &conn{Conn: raw, cluster: c, server: s, closed: make(chan struct{})}
 	c.locked(func() { s.conns[wrapped] = true })
 	return wrapped
 }
@@ -97,21 +100,19 @@ func (c *conn) delay(d time.Duration, healed <-chan struct{}) bool {
 // In HTTP/1.1 the two sides take turns. So a request begins with the first Read after a Write, and its
 // answer with the next Write. Pipelined requests count as one request. The server never calls Read
 // and Write at the same time.
-type clientConn struct {
-	*conn
-	call *call // the request that has no answer yet, or nil
-}
+type clientConn struct{ *conn }
 
 func (c *clientConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	switch {
+	switch call := c.unanswered.Load(); {
 	case n == 0:
-	case c.call != nil:
-		c.call.addRequest(b[:n])
+	case call != nil:
+		call.addRequest(b[:n])
 	default:
 		client, _ := c.RemoteAddr().(clientID)
-		c.call = c.cluster.journal.request(client, c.server.id, b[:n])
-		if !c.passRequest() {
+		call = c.cluster.journal.request(client, c.server.id, b[:n])
+		c.unanswered.Store(call)
+		if !c.passRequest(call) {
 			return 0, net.ErrClosed
 		}
 	}
@@ -122,27 +123,27 @@ func (c *clientConn) Read(b []byte) (int, error) {
 }
 
 // passRequest applies the faults to a new request, and reports whether the server gets it.
-func (c *clientConn) passRequest() bool {
+func (c *clientConn) passRequest(call *call) bool {
 	var delay time.Duration
 	var healed chan struct{}
 	c.cluster.locked(func() {
 		if c.server.hung != nil {
-			c.call.note("SERVER HUNG")
+			call.note("SERVER HUNG")
 		}
-		if f := c.cluster.faults; f.only == nil || f.only.sent(c.call) {
+		if f := c.cluster.faults; f.only == nil || f.only.sent(call) {
 			delay, healed = f.requestDelay, c.cluster.healed
 		}
 	})
 	if delay <= 0 {
 		return true
 	}
-	c.call.note(fmt.Sprintf("REQUEST DELAYED by %v", delay))
+	call.note(fmt.Sprintf("REQUEST DELAYED by %v", delay))
 	return c.delay(delay, healed)
 }
 
 func (c *clientConn) Write(b []byte) (int, error) {
-	if call := c.call; call != nil && !bytes.HasPrefix(b, []byte("HTTP/1.1 100 ")) {
-		c.call = nil
+	if call := c.unanswered.Load(); call != nil && !bytes.HasPrefix(b, []byte("HTTP/1.1 100 ")) {
+		c.unanswered.Store(nil)
 		if !c.awaitServer() || !c.passAnswer(call, b) {
 			c.Close()
 			return 0, net.ErrClosed

@@ -24,6 +24,17 @@ type disk interface {
 	setFull(bool)
 }
 
+// watchedDisk clears a flag whenever the server checks its free space.
+type watchedDisk struct {
+	disk
+	changed *atomic.Bool
+}
+
+func (d watchedDisk) FreeBytes() (free uint64, ok bool) {
+	d.changed.Store(false)
+	return d.disk.FreeBytes()
+}
+
 // memoryDisk is the disk in virtual time. A crash can lose whatever was not synced.
 type memoryDisk struct{ *simdisk.Disk }
 

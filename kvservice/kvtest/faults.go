@@ -6,9 +6,6 @@ import (
 	"raftkv/raft"
 )
 
-// diskNoticed is how long the leader needs to learn the free space of its own disk and of the others.
-const diskNoticed = 300 * time.Millisecond
-
 // clientFaults are the faults between the clients and the servers. The zero value means none.
 type clientFaults struct {
 	loseUntil    time.Time
@@ -109,19 +106,16 @@ func (c *Cluster) hang(s *server) {
 
 // FillDisk makes the disk of a server nearly full until Heal. If the disk is the leader's, or if the
 // leader needs the server for a majority, then writes that store more get api.StatusDiskFull. Reads
-// and deletes go on. FillDisk waits 300 ms, so that the leader has noticed the change.
+// and deletes go on. FillDisk waits until the leader has noticed the change.
 func (c *Cluster) FillDisk(id raft.ServerID) {
 	c.t.Helper()
 	c.fillDisk(c.server(id))
-	time.Sleep(diskNoticed)
+	c.awaitDisks()
 }
 
 func (c *Cluster) fillDisk(s *server) {
 	c.journal.fault("the disk of %v is full", s)
-	c.locked(func() {
-		s.full = true
-		s.disk.setFull(true)
-	})
+	c.locked(func() { s.setFull(true) })
 }
 
 // LoseAnswers loses the answers to all writes for the duration d, or until Heal. It does not wait. The
@@ -156,8 +150,9 @@ func (c *Cluster) delayOneClient(d time.Duration) {
 // Heal ends every fault, and delivers the delayed requests and answers at once. Servers that are down
 // stay down. If a disk was full, Heal waits like FillDisk.
 func (c *Cluster) Heal() {
+	c.t.Helper()
 	if wasFull := c.heal(); wasFull {
-		time.Sleep(diskNoticed)
+		c.awaitDisks()
 	}
 }
 
@@ -184,9 +179,9 @@ func (c *Cluster) endFaults() (wasFull bool) {
 			close(s.hung)
 		}
 		wasFull = wasFull || s.full
-		s.cut, s.full, s.hung = false, false, nil
+		s.cut, s.hung = false, nil
 		s.applyCut()
-		s.disk.setFull(false)
+		s.setFull(false)
 	}
 	return wasFull
 }
@@ -194,7 +189,7 @@ func (c *Cluster) endFaults() (wasFull bool) {
 // noteOutage explains in the test's log why calls will wait.
 func (c *Cluster) noteOutage() {
 	c.t.Helper()
-	if working := len(c.working()); working <= clusterSize/2 {
+	if working := len(c.working()); working < majority {
 		c.t.Logf("kvtest: no majority: %d of %d servers run and are not cut off; calls wait until Restart or Heal", working, clusterSize)
 	}
 }

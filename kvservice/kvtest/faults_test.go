@@ -2,6 +2,7 @@ package kvtest_test
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -75,7 +76,7 @@ var faultTests = map[string]func(*testing.T, *kvtest.Cluster){
 		require.ErrorAs(t, <-startAppend(t, c), &refused)
 		require.Equal(t, api.StatusDiskFull, refused.Status)
 		c.Heal()
-		require.Eventually(t, func() bool { return <-startAppend(t, c) == nil }, time.Minute, time.Millisecond)
+		require.NoError(t, <-startAppend(t, c))
 		require.Equal(t, "a", value(t, c))
 	},
 }
@@ -171,6 +172,50 @@ func TestFullFollowersStopWritesUntilHeal(t *testing.T) {
 		require.ErrorContains(t, <-startAppend(t, c), "needs for a majority")
 		c.Heal()
 		require.NoError(t, <-startAppend(t, c))
+	})
+}
+
+// The leader must not combine an old report of one follower with a new report of the other.
+func TestOneFullFollowerAtATimeStopsNoWrite(t *testing.T) {
+	kvtest.Run(t, func(t *testing.T, c *kvtest.Cluster) {
+		first := c.Leader()%3 + 1
+		second := first%3 + 1
+		for range 10 {
+			c.Hang(first) // so that the followers check their disks at different times
+			time.Sleep(60 * time.Millisecond)
+			c.Heal()
+			for range 4 {
+				c.FillDisk(first)
+				require.NoError(t, <-startAppend(t, c))
+				c.Heal()
+				first, second = second, first
+			}
+		}
+	})
+}
+
+func TestFillDiskWithoutAMajorityReturns(t *testing.T) {
+	kvtest.Run(t, func(t *testing.T, c *kvtest.Cluster) {
+		c.Crash(1)
+		c.Crash(2)
+		c.FillDisk(3)
+		c.StopChaos()
+		status, err := c.Client().Status(t.Context(), c.Addrs()[2])
+		require.NoError(t, err)
+		require.Zero(t, status.Keys, "the cluster's own writes must store nothing")
+	})
+}
+
+func TestStopChaosWaitsForASlowWrite(t *testing.T) {
+	kvtest.Run(t, func(t *testing.T, c *kvtest.Cluster) {
+		conn, err := c.Transport().DialContext(t.Context(), "tcp", c.Addrs()[0])
+		require.NoError(t, err)
+		defer conn.Close()
+		const body = `{"Key": "x", "Value": "late"}`
+		fmt.Fprintf(conn, "POST /put HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n", len(body))
+		time.AfterFunc(2*time.Second, func() { fmt.Fprint(conn, body) })
+		c.StopChaos()
+		require.Equal(t, "late", value(t, c))
 	})
 }
 

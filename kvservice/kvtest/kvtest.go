@@ -20,9 +20,12 @@ import (
 )
 
 // patience is how long the cluster can fail to serve.
-var patience = 20 * time.Second
+const patience = 20 * time.Second
 
-const clusterSize = 3
+const (
+	clusterSize = 3
+	majority    = clusterSize/2 + 1
+)
 
 // Cluster is three servers, with the ids 1 to 3. Its methods can be called concurrently. They end
 // the test with t.Fatal if something does not work.

@@ -21,9 +21,11 @@ type network struct {
 	clients atomic.Int64           // the highest clientID
 }
 
+const longestLatency = 5 * time.Millisecond
+
 // latency returns the time for one message. It is never zero, so that time passes for a program that
 // retries without a pause.
-func latency() time.Duration { return time.Millisecond + rand.N(4*time.Millisecond) }
+func latency() time.Duration { return time.Millisecond + rand.N(longestLatency-time.Millisecond) }
 
 // clientID numbers the clients from 1. It is also a client's address in the network.
 type clientID int

@@ -20,20 +20,20 @@ type listener struct {
 func (l *listener) Logf(format string, args ...any) { l.log += fmt.Sprintf(format, args...) }
 
 func TestCallWithoutAMajorityEnds(t *testing.T) {
-	test := &listener{TB: t}
-	c := Start(test)
-	c.CrashLeader()
-	require.Empty(t, test.log)
-	c.CrashLeader()
-	require.Contains(t, test.log, "no majority: 1 of 3 servers")
+	Run(t, func(t *testing.T, c *Cluster) {
+		test := &listener{TB: t}
+		c.t = test
+		c.CrashLeader()
+		require.Empty(t, test.log)
+		c.CrashLeader()
+		require.Contains(t, test.log, "no majority: 1 of 3 servers")
 
-	defer func(usual time.Duration) { patience = usual }(patience)
-	patience = 100 * time.Millisecond
-	_, err := c.Client().Put(t.Context(), "k", "v")
-	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.ErrorContains(t, err, "has not served the call within the default timeout")
-	_, err = c.Client().Get(t.Context(), "k")
-	require.ErrorIs(t, err, context.DeadlineExceeded)
+		_, err := c.Client().Put(t.Context(), "k", "v")
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.ErrorContains(t, err, "has not served the call within the default timeout")
+		_, err = c.Client().Get(t.Context(), "k")
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+	})
 }
 
 func TestAllFeaturesAfterAnEarlyCrash(t *testing.T) {

@@ -70,7 +70,7 @@ func (p *plan) next() step {
 	case 0, 1:
 		s.faults, s.length.writes = []fault{server}, 2+p.rnd.IntN(4*p.steps)
 		if server == fillDisk { // writes succeed until the leader has noticed
-			s.length = period{time: p.between(diskNoticed, time.Second)}
+			s.length = period{time: p.between(300*time.Millisecond, time.Second)}
 		}
 	case 2:
 		s.faults = []fault{server, network}

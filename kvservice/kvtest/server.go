@@ -19,8 +19,9 @@ type server struct {
 	disk       disk
 	dir        string
 
-	switching lock                    // held while the server starts or stops
-	process   atomic.Pointer[process] // nil while the server is down
+	switching   lock                    // held while the server starts or stops
+	process     atomic.Pointer[process] // nil while the server is down
+	diskChanged atomic.Bool             // the disk was filled or freed, and the server has not checked it since
 
 	// Cluster.mu guards the rest.
 	conns map[*conn]bool // the open connections
@@ -72,6 +73,15 @@ func (s *server) applyCut() {
 	}
 }
 
+// setFull fills or frees the disk. Cluster.mu is held.
+func (s *server) setFull(full bool) {
+	s.disk.setFull(full)
+	if s.full != full {
+		s.full = full
+		s.diskChanged.Store(true)
+	}
+}
+
 // restart starts s if it is down.
 func (c *Cluster) restart(s *server) error {
 	s.switching.acquire()
@@ -89,11 +99,11 @@ func (c *Cluster) restart(s *server) error {
 	node, err := kvservice.Start(kvservice.NodeConfig{
 		ID:           s.id,
 		Data:         s.dir,
-		HTTPListener: wrappingListener{s.http, func(raw net.Conn) net.Conn { return &clientConn{conn: c.newConn(s, raw)} }},
+		HTTPListener: wrappingListener{s.http, func(raw net.Conn) net.Conn { return &clientConn{c.newConn(s, raw)} }},
 		RaftListener: wrappingListener{s.raft, func(raw net.Conn) net.Conn { return c.newConn(s, raw) }},
 		Members:      members,
 		Open: func(config raftserver.NodeConfig, service *kvservice.KVService) (kvservice.Engine, error) {
-			config.FS, config.Dial = s.disk, c.peerDialer(s)
+			config.FS, config.Dial = watchedDisk{s.disk, &s.diskChanged}, c.peerDialer(s)
 			if c.network != nil {
 				config.SegmentBytes, config.HeartbeatInterval = memorySegmentBytes, virtualHeartbeat
 			}
