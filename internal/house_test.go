@@ -161,7 +161,7 @@ func TestPages(t *testing.T) {
 // anchors returns the names by which a page's headings can be linked to.
 func anchors(text string) (names []string) {
 	for _, heading := range regexp.MustCompile(`(?m)^#+ (.+)$`).FindAllStringSubmatch(text, -1) {
-		name := regexp.MustCompile(`[^\p{L}\p{N} _-]`).ReplaceAllString(strings.ToLower(heading[1]), "")
+		name := notInAnchor.ReplaceAllString(strings.ToLower(heading[1]), "")
 		names = append(names, strings.ReplaceAll(name, " ", "-"))
 	}
 	return names
@@ -181,3 +181,5 @@ func walkProject(t *testing.T, visit fs.WalkDirFunc) error {
 		return visit(filepath.Join("..", name), e, err)
 	})
 }
+
+var notInAnchor = regexp.MustCompile(`[^\p{L}\p{N} _-]`)

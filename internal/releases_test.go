@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -35,6 +36,9 @@ func TestPagesCallReleasesByNumber(t *testing.T) {
 			text = releaseRow.ReplaceAllString(text, "")
 		}
 		for _, release := range releases {
+			if !strings.Contains(text, release[2]) { // much faster than the pattern
+				continue
+			}
 			// After a slash or a hyphen, the commit is part of a file's name.
 			named := regexp.MustCompile(`(?m)^(.*[^/\n-])?` + release[2] + `.*`)
 			assert.Empty(t, named.FindAllString(text, -1), "%s: write %s in place of the commit", page, release[1])

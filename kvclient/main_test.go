@@ -1,6 +1,7 @@
 package kvclient
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"testing"
@@ -11,6 +12,7 @@ import (
 
 // TestMain fails if a test leaves a goroutine. One check for all lets tests run in parallel.
 func TestMain(m *testing.M) {
+	flag.Set("test.parallel", "8") // most tests wait for timers, not for a core
 	left := &leaks{}
 	check := leaktest.CheckTimeout(left, 5*time.Second)
 	code := m.Run()

@@ -34,6 +34,7 @@ func TestConfigurationChangedNamesTheLeader(t *testing.T) {
 }
 
 func TestHurryEndsTheWaitOfStop(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, defaultTimeouts)
 	l.nodes[1].Hurry()
 	require.Error(t, l.nodes[1].stopCtx.Err())

@@ -270,6 +270,7 @@ func TestSystemMemoryOfARequestIsReused(t *testing.T) {
 // Clients go while their writes wait for the disk. The writes are executed, and nothing of
 // the clients is left.
 func TestSystemClientsThatLeave(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, defaultTimeouts)
 	hang := l.disk.hangOn("log-")
 	s := l.nodes[1].service

@@ -95,6 +95,7 @@ func TestSystemStopAnswersEveryRequest(t *testing.T) {
 // A snapshot of a large store is being written to a slow disk: the node does not
 // wait for all of it, and the next start finds what was acknowledged.
 func TestSystemStopEndsASnapshotUnderWay(t *testing.T) {
+	t.Parallel()
 	l := newLone(t, defaultTimeouts)
 	for i := range 8 {
 		_, body := l.post(1, "/put", fmt.Sprintf(`{"Key":"k%d","Value":"%s"}`, i, strings.Repeat("x", 1<<20)))

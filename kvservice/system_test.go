@@ -143,7 +143,8 @@ func newSystemWith(t *testing.T, prepare func(s *system)) *system {
 		s.members[id] = l.Addr().String()
 	}
 	t.Cleanup(func() {
-		for id := range s.nodes {
+		for id, n := range s.nodes {
+			n.StopNow() // or the last leader would wait for a successor
 			s.stop(id)
 		}
 		for _, l := range s.ports {

@@ -116,7 +116,9 @@ func (k *checker) logMatching(s *Server) error {
 			return fmt.Errorf("Log matching: entry %d of term %d is %q after term %d in the log of %v, but elsewhere it was %q after term %d",
 				e.Index, e.Term, is.command, is.prevTerm, s, first.command, first.prevTerm)
 		}
-		k.places[key] = is
+		if !seen {
+			k.places[key] = is
+		}
 		if done := k.committed[e.Index]; e.Index <= s.status.CommitIndex && done.by != nil && done.Term != e.Term {
 			return fmt.Errorf("Committed stays committed: %v has replaced entry %d (%s, term %d), which was committed, by one of term %d",
 				s, e.Index, done.text(), done.Term, e.Term)

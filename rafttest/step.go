@@ -58,7 +58,8 @@ func (s *Server) observe() {
 	}
 	log := node.Log()
 	if node, ok := s.node.(SnapshotNode); ok {
-		log = append(s.covered(node.Snapshot()), log...)
+		index, term := node.Snapshot()
+		log = s.withCovered(index, term, log)
 	}
 	for i := range log {
 		log[i].Index = i + 1
@@ -66,10 +67,10 @@ func (s *Server) observe() {
 	s.log = log
 }
 
-// covered returns the entries that a snapshot covers, up to the given one. The checker knows
-// them, because a snapshot covers only what a server has applied.
-func (s *Server) covered(index, term int) []Entry {
-	var entries []Entry
+// withCovered returns the entries that a snapshot covers, up to the given one, followed by rest. The
+// checker knows these entries, because a snapshot covers only what a server has applied.
+func (s *Server) withCovered(index, term int, rest []Entry) []Entry {
+	entries := make([]Entry, 0, len(s.log)+1) // a step rarely adds more
 	for i := 1; i <= index; i++ {
 		e := s.c.check.committed[i]
 		switch {
@@ -86,7 +87,7 @@ func (s *Server) covered(index, term int) []Entry {
 			s, index, term, entries[index-1].Term)
 	}
 	s.snapshot = index
-	return entries
+	return append(entries, rest...)
 }
 
 func (c *Cluster) carryOut(s *Server, e Effects) {

@@ -51,9 +51,9 @@ func gcPercent(f *fleet) int {
 }
 
 func TestServerSetsItsHeadroomAnew(t *testing.T) {
-	t.Setenv("GOGC", "")
-	t.Setenv("GOMEMLIMIT", "")
+	t.Parallel()
 	f := newFleet(t, 1)
+	f.env = []string{"GOGC=", "GOMEMLIMIT="}
 	f.begin(1)
 	first := gcPercent(f)
 	require.Greater(t, first, 100)
@@ -64,13 +64,13 @@ func TestServerSetsItsHeadroomAnew(t *testing.T) {
 }
 
 func TestHeadroomYieldsToTheOperator(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		gogc, limit string
 		percent     int
 	}{{"77", "", 77}, {"", "4GiB", 100}} {
-		t.Setenv("GOGC", c.gogc)
-		t.Setenv("GOMEMLIMIT", c.limit)
 		f := newFleet(t, 1)
+		f.env = []string{"GOGC=" + c.gogc, "GOMEMLIMIT=" + c.limit}
 		f.begin(1)
 		require.Equal(t, c.percent, gcPercent(f), "%+v", c)
 	}

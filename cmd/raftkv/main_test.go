@@ -58,6 +58,7 @@ type shell struct {
 	t         *testing.T
 	dir       string
 	endpoints string
+	env       []string // further variables for its processes
 }
 
 func newShell(t *testing.T, endpoints ...string) *shell {
@@ -76,6 +77,7 @@ func (s *shell) command(args ...string) *exec.Cmd {
 	cmd := exec.Command(binary, s.withFlags(args)...)
 	cmd.Dir = s.dir
 	cmd.Env = append(os.Environ(), endpointsEnv+"="+s.endpoints)
+	cmd.Env = append(cmd.Env, s.env...)
 	return cmd
 }
 

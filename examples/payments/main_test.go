@@ -119,6 +119,7 @@ func (s *shop) charge(key, body string) response {
 // Customers pay while the service and the leader are killed. Then all servers restart from a
 // snapshot, and each customer asks again.
 func TestEachChargeIsOneDebit(t *testing.T) {
+	t.Parallel()
 	cluster := kvtest.Start(t)
 	s := newShop(t, cluster.Addrs())
 	var responses sync.Map
@@ -171,6 +172,7 @@ func TestEachChargeIsOneDebit(t *testing.T) {
 
 // The tests in the folder engines set EXAMPLE_ENDPOINTS, to run this test against their own clusters.
 func TestRefusals(t *testing.T) {
+	t.Parallel()
 	store := strings.Split(os.Getenv("EXAMPLE_ENDPOINTS"), ",")
 	if store[0] == "" {
 		store = kvtest.Start(t).Addrs()

@@ -75,6 +75,7 @@ func (f *fixture) start(t *testing.T) (addrs []string, stop func()) {
 	var nodes []*kvservice.Node
 	stop = func() {
 		for _, n := range nodes {
+			n.StopNow() // or the last leader would wait for a successor
 			require.NoError(t, n.Stop())
 		}
 		nodes = nil
