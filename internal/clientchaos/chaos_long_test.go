@@ -26,6 +26,7 @@ func TestManySeedsReachTheHardCases(t *testing.T) {
 	}
 	for _, name := range []string{
 		"unknown and applied", "unknown and not applied", "resumed in time", "cancelled by a sibling", "disk full", "lock lost",
+		"session expired",
 	} {
 		require.Positive(t, reached[name], name)
 	}

@@ -144,8 +144,11 @@ func (h *history) checkOutcome(r *record, log string) {
 	if !r.mustFail && r.token == 0 {
 		require.NotErrorIs(h.t, r.err, kvclient.ErrConditionFailed, "%v has no condition", r)
 	}
-	if statusOf(r.err) == api.StatusDiskFull {
+	switch statusOf(r.err) {
+	case api.StatusDiskFull:
 		h.count("disk full")
+	case api.StatusSessionExpired:
+		h.count("session expired")
 	}
 }
 

@@ -47,6 +47,10 @@ func runProgram(t *testing.T, c *kvtest.Cluster) *history {
 		})
 	}
 	workers.Go(func() { h.watch(shared, end) })
+	if c.Seed()%3 == 0 {
+		operator := worker{h, c.Client(), rand.New(rand.NewPCG(c.Seed(), math.MaxUint64))}
+		workers.Go(func() { operator.closeSessions(end) })
+	}
 	if c.Seed()%2 == 0 { // the disks recover with the end of the next random fault
 		time.Sleep(duration / 4)
 		c.FillDisk(1)
@@ -213,6 +217,23 @@ func (w worker) useLock() {
 		}
 	}
 	_ = lock.Unlock(ctx) // after an error the key must expire
+}
+
+// closeSessions closes the sessions of the other clients again and again. To these clients it looks as
+// if their sessions had expired.
+func (w worker) closeSessions(end time.Time) {
+	ctx, cancel := context.WithDeadline(w.t.Context(), end)
+	defer cancel()
+	for ctx.Err() == nil {
+		time.Sleep(w.upTo(duration / 2))
+		table, err := w.kv.Sessions(ctx, "issued", 10)
+		if err != nil {
+			continue
+		}
+		for _, session := range table.Sessions {
+			_ = w.kv.CloseSession(ctx, session.ClientID) // the checks hold with either outcome
+		}
+	}
 }
 
 func (h *history) watch(kv *kvclient.KVClient, end time.Time) {
