@@ -357,6 +357,8 @@ func confine(ctx context.Context, binary string, args ...string) (string, *os.Pr
 	out := &cappedBuffer{full: cancel}
 	cmd := exec.CommandContext(limited, binary, args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = filepath.Dir(binary), out, out
+	// A failed test saves its run in the cache folder. These variables name that folder on the three systems.
+	cmd.Env = append(os.Environ(), "XDG_CACHE_HOME="+cmd.Dir, "HOME="+cmd.Dir, "LocalAppData="+cmd.Dir)
 	if err := limits.Start(cmd); err != nil {
 		return "", nil, err
 	}
