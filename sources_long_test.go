@@ -3,6 +3,7 @@
 package raftkv
 
 import (
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,8 +22,14 @@ func TestACloneIsAPlaceToWorkIn(t *testing.T) {
 	require.NoError(t, os.Chmod(filepath.Join(clone, ".ci", "run"), 0o700))
 	const notes = "See [this](nowhere.md) and 88035eb.\n\n    raftkv frobnicate --out results\n    raftlab frobnicate\n    go run ./nowhere\n"
 	const code = "package mine\n\nfunc Mine() {}\n"
+	require.NoError(t, fs.WalkDir(Sources, ".", func(folder string, e fs.DirEntry, err error) error {
+		if err != nil || !e.IsDir() {
+			return err
+		}
+		return os.WriteFile(filepath.Join(clone, folder, "ann's notes.md"), []byte(notes), 0o600)
+	}))
 	for name, text := range map[string]string{
-		"Ann's notes.md": notes, "notes/week1.md": notes, "docs/notes – week 1.md": notes, "docs/chapters/my-notes.md": notes,
+		"notes/week1.md": notes, "engines/notes.md": notes, "docs/notes – week 1.md": notes, "docs/chapters/my-notes.md": notes,
 		"docs/Screenshot at 10.15\u202fAM.png": "", "part1-election/README.md:Zone.Identifier": "", "raft/why?.txt": "",
 		"myapp/mine.go": code, "internal/mine/mine.go": code, "part1-election/try/mine.go": code,
 		"part1-mine/go.mod": "module mine\n", "part1-mine/mine.go": code,
@@ -32,7 +39,7 @@ func TestACloneIsAPlaceToWorkIn(t *testing.T) {
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 	}
 	for _, args := range [][]string{
-		{"./internal", "./internal/book", "./internal/viewer", "./internal/promised"},
+		{"./internal", "./internal/book", "./internal/bugs", "./internal/labs", "./internal/viewer", "./internal/promised"},
 		{"-run", "Pages", "./cmd/raftkv", "./cmd/raftlab"},
 	} {
 		test := exec.CommandContext(t.Context(), "go", append([]string{"test", "-vet=off"}, args...)...)

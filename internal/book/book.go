@@ -28,7 +28,7 @@ import (
 	"strings"
 )
 
-//go:embed files
+//go:embed files/*.html files/*.css files/*.js
 var assets embed.FS
 
 var layout = template.Must(template.ParseFS(assets, "files/page.html", "files/front.html"))

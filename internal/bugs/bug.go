@@ -87,6 +87,9 @@ func Bugs(root string) ([]Bug, error) {
 		if err != nil {
 			return nil, err
 		}
+		if !partOfAPage.Match(text) { // a reader's notes
+			continue
+		}
 		b, err := parse(strings.TrimSuffix(filepath.Base(file), ".md"), string(text))
 		if err != nil {
 			return nil, fmt.Errorf("%s/%s%w", Folder, filepath.Base(file), err)
@@ -135,6 +138,9 @@ func (b Bug) fails() []string {
 	}
 	return []string{b.Property}
 }
+
+// partOfAPage matches a text that is meant to be the page of a bug, even if the page has a mistake.
+var partOfAPage = regexp.MustCompile("## The bug|```diff")
 
 var page = regexp.MustCompile("(?s)^# ([^\n]+)\n.*\n## The bug\n\n```text\n(.*?\n)```\n\n```diff\n(.*?\n)```\n$")
 

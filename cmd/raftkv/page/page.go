@@ -7,7 +7,7 @@ import (
 	"net/http"
 )
 
-//go:embed files
+//go:embed files/*.html files/*.css files/*.js
 var files embed.FS
 
 // Files are the files of the page.

@@ -53,7 +53,7 @@ var parts = map[string]part{
 // A student's tests are compiled in the part's package. An adapter file for each part gives them
 // the function NewNode or NewService.
 //
-//go:embed adapters
+//go:embed adapters/*.go.txt
 var adapters embed.FS
 
 const adapterFile = "adapter_rafttest_test.go"

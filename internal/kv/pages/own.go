@@ -1,6 +1,7 @@
 package pages
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path"
@@ -9,7 +10,7 @@ import (
 	"testing"
 )
 
-// nestedModules are the project's folders that sources.go cannot embed.
+// nestedModules are the project's folders that sources.go cannot embed. Their only pages are READMEs.
 var nestedModules = []string{"engines", "internal/bench/peers", "internal/others"}
 
 // Project returns the clone at root without the notes, programs and labs that a reader keeps in it. The
@@ -22,7 +23,7 @@ func Project(t *testing.T, root string) fs.FS {
 	if err != nil {
 		t.Fatal(err)
 	}
-	patterns := slices.Clone(nestedModules)
+	var patterns []string
 	for line := range strings.Lines(string(source)) {
 		if list, ok := strings.CutPrefix(line, "//go:embed "); ok {
 			patterns = append(patterns, strings.Fields(list)...)
@@ -31,9 +32,18 @@ func Project(t *testing.T, root string) fs.FS {
 	for _, pattern := range patterns {
 		names, _ := fs.Glob(p.clone, pattern) // the compiler has checked the pattern
 		for _, name := range names {
-			if err := fs.WalkDir(p.clone, name, p.add); err != nil {
-				t.Fatal(err)
+			p.add(name)
+		}
+	}
+	for _, module := range nestedModules {
+		err := fs.WalkDir(p.clone, module, func(name string, _ fs.DirEntry, err error) error {
+			if path.Ext(name) != ".md" || path.Base(name) == "README.md" {
+				p.add(name)
 			}
+			return err
+		})
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // the sources of an installed raftlab lack these modules
+			t.Fatal(err)
 		}
 	}
 	return p
@@ -44,11 +54,10 @@ type project struct {
 	own   map[string]bool // the project's files, and the folders above them
 }
 
-func (p project) add(name string, _ fs.DirEntry, err error) error {
+func (p project) add(name string) {
 	for ; !p.own[name]; name = path.Dir(name) {
 		p.own[name] = true
 	}
-	return err
 }
 
 func (p project) Open(name string) (fs.File, error) {
