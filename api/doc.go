@@ -17,8 +17,8 @@
 //	admin.go      the same for operators; sessions.go: the session table; upgrade.go: formats
 //	json.go       Decode and Encode
 //
-// fastjson.go does the same as json.go, faster, for the most common requests and answers.
-// You can skip it.
+// fastjson.go and fastjson_text.go do the same as json.go, faster, for the most common requests and answers.
+// You can skip them.
 //
 // The field names are those of the posts. docs/http.md shows every endpoint.
 package api

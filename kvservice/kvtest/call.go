@@ -83,7 +83,7 @@ var (
 	keyHeader     = regexp.MustCompile(`(?i)\n(` + api.HeaderIdempotencyKey + `:[^\r]*)`)
 	sessionFields = regexp.MustCompile(`,"(ClientID|AckedThrough)":[^,}]*`)
 	statusField   = regexp.MustCompile(`"RespStatus":"(\w+)"`)
-	resultFields  = regexp.MustCompile(`"Value":"(\\.|[^"\\])*"?|"Duplicate":true|"Swapped":false|"Outcome":"unknown"`)
+	resultFields  = regexp.MustCompile(`"Value":"(\\.|[^"\\])*"?|"PrevValue":"-?\d+"|"Duplicate":true|"Swapped":false|"Outcome":"unknown"`)
 )
 
 // describe returns the request and its result, as the report shows them.

@@ -171,6 +171,9 @@ func (c *clientConn) passAnswer(call *call, answer []byte) bool {
 		return false
 	}
 	call.setAnswer(answer)
+	if applied && call.wasHit() && !bytes.Contains(answer, []byte(`"Duplicate":true`)) {
+		c.cluster.journal.add(event{call: call, late: true})
+	}
 	switch {
 	case crash:
 		call.note("ANSWER LOST in the crash")

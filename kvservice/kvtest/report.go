@@ -15,7 +15,7 @@ import (
 
 const (
 	keptEvents = 20_000 // limits the memory of a long test
-	shownLines = 40     // before these last lines, a report shows only each fault and the first requests that it has hit
+	shownLines = 40     // before these last lines, a report shows only each fault, the first requests that it has hit, and late writes
 	shownHits  = 2      // how many such requests
 )
 
@@ -33,6 +33,7 @@ type event struct {
 	at    time.Duration
 	fault string
 	call  *call
+	late  bool // a delayed write is executed; the call has an earlier event for the time when it was sent
 }
 
 func (j *journal) begin(t testing.TB) {
@@ -88,6 +89,10 @@ func (j *journal) lines() (lines []*line, dropped int) {
 			continue
 		}
 		request, result := e.call.describe()
+		if e.late {
+			lines = append(lines, &line{event: e, text: request + " IS EXECUTED NOW"})
+			continue
+		}
 		l := &line{event: e, text: request + " -> " + result}
 		if before := latest[e.call.client]; before != nil && before.text == l.text {
 			before.repeats++
@@ -118,16 +123,22 @@ func (c *Cluster) report() string {
 	if dropped > 0 {
 		fmt.Fprintf(&b, "(the first %d were not kept)\n", dropped)
 	}
-	hidden, hits := 0, 0
+	hidden, gap, hits := 0, 0, 0
 	for i, l := range lines {
 		switch {
 		case l.call == nil:
 			hits = 0
+		case l.late:
 		case l.call.wasHit() && hits < shownHits:
 			hits++
 		case i < len(lines)-shownLines && *seedFlag == 0:
 			hidden++
+			gap++
 			continue
+		}
+		if gap > 0 {
+			fmt.Fprintf(&b, "%9s (%d not shown)\n", "…", gap)
+			gap = 0
 		}
 		fmt.Fprintln(&b, l)
 	}
