@@ -65,6 +65,12 @@ func newShell(t *testing.T, endpoints ...string) *shell {
 	return &shell{t: t, dir: t.TempDir(), endpoints: strings.Join(endpoints, ",")}
 }
 
+// commandTree is only for looking up commands and flags. It needs the mutex, because Find changes it.
+var (
+	commandTree   = sync.OnceValue(rootCommand)
+	commandTreeMu sync.Mutex
+)
+
 // sessionName is the session file of a shell.
 const sessionName = "session"
 
@@ -123,13 +129,17 @@ func (s *shell) runUntilSent(stdin string, args ...string) (o output) {
 // the shell. It is false for commands with other files than the session file, and for lock,
 // which reaps every child of its process.
 func inThisProcess(args []string) bool {
-	cmd, _, err := rootCommand().Find(args)
+	commandTreeMu.Lock()
+	defer commandTreeMu.Unlock()
+	cmd, _, err := commandTree().Find(args)
 	return err != nil || !slices.Contains([]string{"save", "inspect", "restore", "dump", "serve", "demo", "lock"}, cmd.Name())
 }
 
 // withFlags adds the shell's endpoints and session file to a command line.
 func (s *shell) withFlags(args []string) []string {
-	cmd, _, err := rootCommand().Find(args)
+	commandTreeMu.Lock()
+	defer commandTreeMu.Unlock()
+	cmd, _, err := commandTree().Find(args)
 	if err != nil {
 		return args
 	}
