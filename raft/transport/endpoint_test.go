@@ -696,3 +696,25 @@ func TestRemovedPeerIsNotDialled(t *testing.T) {
 		require.NoError(t, e.Close())
 	})
 }
+
+// Removing a peer ends the pause between two attempts, and no further attempt may follow.
+// Its hello would make this server a guest of the other one, which dials back. Then each
+// server would keep the other as a guest for ever.
+func TestPeerRemovedDuringThePauseIsNotDialled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var dialled atomic.Int32
+		cfg, err := config(1, nil, &logbook{}).withDefaults()
+		require.NoError(t, err)
+		cfg.Peers = map[raft.ServerID]string{2: "b"}
+		e := start(cfg, &pipes{made: make(chan net.Conn), closed: make(chan struct{})}, func(context.Context, raft.ServerID, string) (net.Conn, error) {
+			dialled.Add(1)
+			return nil, net.ErrClosed
+		})
+		synctest.Wait()
+		require.EqualValues(t, 1, dialled.Load())
+		e.SetPeers(nil)
+		settle()
+		require.NoError(t, e.Close())
+		require.EqualValues(t, 1, dialled.Load())
+	})
+}

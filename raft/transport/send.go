@@ -13,7 +13,7 @@ import (
 // until that fails, and connects again, until the peer is removed.
 func (e *endpoint) keepConnected(p *peer) {
 	backoff := e.cfg.MinBackoff
-	for {
+	for p.ctx.Err() == nil { // the removal of the peer also ends a pause
 		began := time.Now()
 		connected, err := e.connectAndWrite(p)
 		p.disconnected(err)
