@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"raftkv/api"
 	"raftkv/raft"
 )
 
@@ -74,10 +75,12 @@ func (j *journal) add(e event) {
 type line struct {
 	event
 	text    string
-	repeats int // how often the client has sent the same request again, with the same result
+	repeats int             // how often the client has sent the same request again, with the same result
+	others  []raft.ServerID // the servers of these repeats, except the server of the first attempt
 }
 
-// lines returns the events, with one line for the equal attempts of a client.
+// lines returns the events, with one line for the equal attempts of a client. A successful request joins
+// only the line directly above it, because its order among the other clients' requests can explain the failure.
 func (j *journal) lines() (lines []*line, dropped int) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -94,8 +97,9 @@ func (j *journal) lines() (lines []*line, dropped int) {
 			continue
 		}
 		l := &line{event: e, text: request + " -> " + result}
-		if before := latest[e.call.client]; before != nil && before.text == l.text {
-			before.repeats++
+		before, succeeded := latest[e.call.client], strings.HasPrefix(result, string(api.StatusOK))
+		if before != nil && before.text == l.text && (!succeeded || before == lines[len(lines)-1]) {
+			before.repeatAt(e.call.server)
 			continue
 		}
 		latest[e.call.client] = l
@@ -104,11 +108,22 @@ func (j *journal) lines() (lines []*line, dropped int) {
 	return slices.CompactFunc(lines, func(a, b *line) bool { return a.call == nil && a.fault == b.fault }), j.dropped
 }
 
+func (l *line) repeatAt(server raft.ServerID) {
+	l.repeats++
+	if server != l.call.server && !slices.Contains(l.others, server) {
+		l.others = append(l.others, server)
+	}
+}
+
 func (l *line) String() string {
 	if l.call == nil {
 		return fmt.Sprintf("%8.3fs == %s", l.at.Seconds(), l.text)
 	}
-	text := fmt.Sprintf("%8.3fs %v to server %d: %s", l.at.Seconds(), l.call.client, l.call.server, l.text)
+	text := fmt.Sprintf("%8.3fs %v to server %d", l.at.Seconds(), l.call.client, l.call.server)
+	for _, server := range l.others {
+		text += fmt.Sprintf(", %d", server)
+	}
+	text += ": " + l.text
 	if l.repeats > 0 {
 		text += fmt.Sprintf(" (%d times)", l.repeats+1)
 	}
@@ -119,6 +134,7 @@ func (l *line) String() string {
 func (c *Cluster) report() string {
 	var b strings.Builder
 	b.WriteString("kvtest: the faults (==) and the requests before the failure:\n")
+	b.WriteString("(each result is the server's, even if the client had given up)\n")
 	lines, dropped := c.journal.lines()
 	if dropped > 0 {
 		fmt.Fprintf(&b, "(the first %d were not kept)\n", dropped)
@@ -143,7 +159,7 @@ func (c *Cluster) report() string {
 		fmt.Fprintln(&b, l)
 	}
 	if hidden > 0 {
-		fmt.Fprintf(&b, "%d earlier requests are not shown; -kvtest.seed=%d shows them.\n", hidden, c.seed)
+		fmt.Fprintf(&b, "%d requests are not shown; -kvtest.seed=%d shows them.\n", hidden, c.seed)
 	}
 	if c.chaos.used.Load() {
 		fmt.Fprintf(&b, "The seed fixes the plan of faults, but not the timing. To try it again, in the test's folder:\n\t%s\n",
