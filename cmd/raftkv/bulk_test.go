@@ -109,16 +109,19 @@ func TestImportIntoAStoreThatFillsUp(t *testing.T) {
 	s := newShell(t, startLimitedNode(t, "", limit).HTTPAddr())
 	s.expect(step{args: "put old -", stdin: strings.Repeat("x", limit-2000), stdout: "OK\n"})
 	input := numberedRecords(260) // a few more than the client sends in its first request
-	first := s.runWith(input, "import")
+	// A full store refuses the batch, and the client then sends each write alone, all within one --timeout.
+	// If that time ran out on a loaded machine, the write in flight would rightly be reported as unknown.
+	const patiently = "--timeout=2m"
+	first := s.runWith(input, "import", patiently)
 	require.Equal(t, api.ExitUnknown, first.code, first.stderr)
 	require.NotContains(t, first.stderr, "nothing was done")
 	blamed := regexp.MustCompile(`line \d+: `).FindString(first.stderr)
 	require.NotEmpty(t, blamed, first.stderr)
 	s.expect(
-		step{args: "import", stdin: input, code: api.ExitUnavailable, stderr: blamed},
+		step{args: "import " + patiently, stdin: input, code: api.ExitUnavailable, stderr: blamed},
 		step{args: "delete old", stdout: "OK\n"},
 	)
-	require.Zero(t, s.runWith(input, "import").code)
+	require.Zero(t, s.runWith(input, "import", patiently).code)
 	s.expect(step{args: "export", stdout: input})
 }
 
