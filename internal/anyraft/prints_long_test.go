@@ -104,6 +104,19 @@ func TestOwnPrintsAndFiles(t *testing.T) {
 	require.Equal(t, []string{"No panic", "after the flood"}, []string{bad.Rule, bad.Text})
 	all := strings.Join(bad.Steps(true), "\n")
 	require.Contains(t, all[:100], "has printed more than 8 MB")
-	require.InDelta(t, drive.OutputLimit/len("a long line of output\n"), strings.Count(all, " prints | "), 50)
+	// The latest OutputLimit bytes end with the runtime's report of the panic, which is not shown as a print.
+	// Its length depends on the paths of this machine. Each byte before it is either shown or counted as left out.
+	const line, longestDump = "a long line of output\n", 8 << 10
+	const perVote = int64(len("fmt 1 one two three\nlog 1\nbuiltin 1\n") + 5<<19*len(line))
+	kept := 0
+	for _, e := range bad.Events {
+		if e.Kind == drive.Printed {
+			kept += len(e.Text)
+		}
+	}
+	require.Zero(t, (bad.printsLeftOut+int64(kept))%perVote)
+	require.LessOrEqual(t, kept, drive.OutputLimit)
+	require.Greater(t, kept, drive.OutputLimit-longestDump)
+	require.Equal(t, (kept+len(line)-1)/len(line), strings.Count(all, " prints | "), "the first line can be cut")
 	require.Less(t, len(bad.LastSteps()), 100)
 }
