@@ -128,6 +128,11 @@ type blockPlace struct {
 func (p blockPlace) key() string  { return p.node.keys[p.index] }
 func (p blockPlace) block() block { return p.node.blocks[p.index] }
 
+// nextIsAbove reports whether the node has another block after p, with a key above key.
+func (p blockPlace) nextIsAbove(key string) bool {
+	return p.index+1 < len(p.node.keys) && key < p.node.keys[p.index+1]
+}
+
 // find returns the place of the last block whose key is not above key.
 func (t *blockTree) find(key string) blockPlace {
 	n := t.root
@@ -143,13 +148,14 @@ func (t *blockTree) floor(key string) (from string, b block) {
 	return p.key(), p.block()
 }
 
-// replace puts b in the place p.
-func (t *blockTree) replace(p blockPlace, b block) {
+// replace puts b in the place p. It reports whether p is still valid.
+func (t *blockTree) replace(p blockPlace, b block) (valid bool) {
 	if p.node.owner == t.owner { // then t owns all nodes above it, too
 		p.node.blocks[p.index] = b
-		return
+		return true
 	}
 	t.set(p.key(), b)
+	return false
 }
 
 // after returns the block after the one under from. ok is false if there is none.

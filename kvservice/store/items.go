@@ -18,6 +18,17 @@ type items struct {
 	// key of the next block. Invariant: only the block under "" can be empty.
 	blocks blockTree
 	count  int // of the items
+
+	// last is the item that the latest change has set, if that change left the nodes of the
+	// tree as they were. Otherwise it is the zero value. See searchFrom.
+	last writtenItem
+}
+
+// writtenItem is an item in its block. It is valid until the next change.
+type writtenItem struct {
+	at  blockPlace
+	key []byte // a part of the block
+	end int    // of the item in the block
 }
 
 // block is a sequence of items in the order of their keys. Each is: the lengths of key
@@ -44,7 +55,7 @@ func newItems() *items { return &items{blocks: newBlockTree()} }
 func (t *items) Len() int { return t.count }
 
 // IsoCopy returns an independent copy, for any goroutine.
-func (t *items) IsoCopy() *items { return &items{t.blocks.clone(), t.count} }
+func (t *items) IsoCopy() *items { return &items{blocks: t.blocks.clone(), count: t.count} }
 
 // Get returns what key holds.
 func (t *items) Get(key string) (i item, found bool) {
@@ -69,9 +80,9 @@ type place struct {
 // otherwise search twice.
 func (t *items) find(key string) place {
 	p := place{key: key}
-	p.at = t.blocks.find(key)
+	p.at, p.start = t.searchFrom(key)
 	p.block = p.at.block()
-	p.start, p.end, p.found = p.block.find(key)
+	p.start, p.end, p.found = p.block.find(key, p.start)
 	if p.found {
 		e, _ := p.block.at(p.start)
 		p.item = item{e.text(), e.version}
@@ -79,8 +90,19 @@ func (t *items) find(key string) place {
 	return p
 }
 
+// searchFrom returns the block of key, and an offset before which that block has only lower
+// keys. Keys are often written in their order, for example by an import. Then key belongs
+// right after the last one, and neither the tree nor the start of the block is searched.
+func (t *items) searchFrom(key string) (at blockPlace, start int) {
+	if last := &t.last; last.at.node != nil && string(last.key) < key && last.at.nextIsAbove(key) {
+		return last.at, last.end
+	}
+	return t.blocks.find(key), 0
+}
+
 // setAt sets the key of p to i. Nothing can have changed since find.
 func (t *items) setAt(p place, i item) {
+	t.last = writtenItem{}
 	left := p.block.size()
 	if p.found {
 		left -= p.end - p.start + len(p.block.owner.large)
@@ -99,8 +121,10 @@ func (t *items) setAt(p place, i item) {
 		t.split(p, block{pack(make(packed, 0, size), header, p.key, i.value), t.blocks.owner})
 	default:
 		b, gap := t.resize(p.block, p.start, p.end, size)
-		t.blocks.replace(p.at, b)
 		pack(gap[:0], header, p.key, i.value)
+		if t.blocks.replace(p.at, b) {
+			t.last = writtenItem{p.at, gap[len(header):][:len(p.key)], p.start + size}
+		}
 	}
 }
 
@@ -178,11 +202,12 @@ func (t *items) join(a, b block) block {
 // is joined with its neighbour.
 func (t *items) Delete(key string) (found bool) {
 	from, b := t.blocks.floor(key)
-	start, end, found := b.find(key)
+	start, end, found := b.find(key, 0)
 	if !found {
 		return false
 	}
 	t.count--
+	t.last = writtenItem{}
 	rest, _ := t.resize(b, start, end, 0)
 	if next, following, ok := t.blocks.after(from); ok && rest.size()+following.size() <= blockBytes/2 {
 		t.blocks.remove(next)
@@ -212,7 +237,7 @@ func (t *items) Ascend(pivot string, f func(entry) bool) {
 // Drain is Scan for a copy that is not needed afterwards. t is empty from then on, and
 // each block is freed after f has seen it, unless another copy has it.
 func (t *items) Drain(f func(entry) bool) {
-	t.count = 0
+	t.count, t.last = 0, writtenItem{}
 	t.blocks.drain(func(b block) bool { return b.each(f) })
 }
 
@@ -274,9 +299,9 @@ func (b packed) number(start int) (v uint64, end int) {
 }
 
 // find returns the start and end of the item with this key. If there is none, both are
-// the place to insert it.
-func (b packed) find(key string) (start, end int, found bool) {
-	for start < len(b) {
+// the place to insert it. The items before the offset from must have lower keys.
+func (b packed) find(key string, from int) (start, end int, found bool) {
+	for start = from; start < len(b); {
 		keyBytes, at := b.number(start)
 		valueBytes, at := b.number(at)
 		for b[at] >= 0x80 { // skip the version
