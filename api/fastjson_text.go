@@ -14,6 +14,15 @@ var (
 	byteOf   = [256]byte{'"': '"', '\\': '\\', 'n': '\n', 'r': '\r', 't': '\t'}
 )
 
+// needsEscape tells which bytes a JSON string cannot hold as they are. With it, the loops below
+// need one test for an ordinary byte.
+var needsEscape = func() (needs [256]bool) {
+	for c := range needs {
+		needs[c] = c < ' ' || c == '"' || c == '\\'
+	}
+	return needs
+}()
+
 func (p *plainReader) text() string {
 	p.space()
 	quoted := p.rest
@@ -22,14 +31,18 @@ func (p *plainReader) text() string {
 	}
 	text, common := make([]byte, 0, 256), true
 	end := 1
-	for ; end < len(quoted)-1 && quoted[end] != '"'; end++ {
+	for ; end < len(quoted)-1; end++ {
 		c := quoted[end]
-		if c == '\\' {
-			end++
-			c = byteOf[quoted[end]]
-			common = common && c != 0
-		} else if c < ' ' {
-			common = false
+		if needsEscape[c] {
+			if c == '"' {
+				break
+			}
+			escape := c == '\\'
+			if escape {
+				end++
+				c = byteOf[quoted[end]]
+			}
+			common = common && escape && c != 0
 		}
 		text = append(text, c)
 	}
@@ -50,15 +63,14 @@ func appendQuoted(b []byte, text string) []byte {
 		return append(append(b, text...), '"')
 	}
 	for _, c := range []byte(text) {
-		switch {
-		case escapeOf[c] != 0:
-			b = append(b, '\\', escapeOf[c])
-		case c < ' ':
-			b, _ = jsontext.AppendQuote(b[:begin], text) // fails only for invalid UTF-8
-			return b
-		default:
-			b = append(b, c)
+		if needsEscape[c] {
+			if c = escapeOf[c]; c == 0 {
+				b, _ = jsontext.AppendQuote(b[:begin], text) // fails only for invalid UTF-8
+				return b
+			}
+			b = append(b, '\\')
 		}
+		b = append(b, c)
 	}
 	return append(b, '"')
 }
@@ -77,7 +89,7 @@ func isPlain(text string) bool {
 		}
 	}
 	for i := range len(text) {
-		if c := text[i]; c < ' ' || c == '"' || c == '\\' {
+		if needsEscape[text[i]] {
 			return false
 		}
 	}
