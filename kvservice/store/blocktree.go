@@ -128,9 +128,15 @@ type blockPlace struct {
 func (p blockPlace) key() string  { return p.node.keys[p.index] }
 func (p blockPlace) block() block { return p.node.blocks[p.index] }
 
-// nextIsAbove reports whether the node has another block after p, with a key above key.
+// nextIsAbove reports whether the node has another block after p, with a key above key. Like
+// index, it avoids reading that block's key. For a key without the node's prefix it says no.
 func (p blockPlace) nextIsAbove(key string) bool {
-	return p.index+1 < len(p.node.keys) && key < p.node.keys[p.index+1]
+	n, next := p.node, p.index+1
+	if next == len(n.keys) || !strings.HasPrefix(key, n.prefix) {
+		return false
+	}
+	head := headOf(key[len(n.prefix):])
+	return head < n.heads[next] || head == n.heads[next] && key < n.keys[next]
 }
 
 // find returns the place of the last block whose key is not above key.

@@ -74,3 +74,15 @@ func TestSearchAfterEachKindOfChange(t *testing.T) {
 		})
 	}
 }
+
+// All blocks are under keys with one prefix, and the last block also has a key without it.
+func TestSearchForAKeyWithAnotherPrefix(t *testing.T) {
+	m, other := newItems(), item{"other", 1}
+	for n := range 50 {
+		m.Set("key/"+orderedKey(n), item{strings.Repeat("v", blockBytes/8), 1})
+	}
+	m.Set("zzz/000", other)
+	m.Set("key/010", item{"written last", 2})
+	got, _ := m.Get("zzz/000")
+	require.Equal(t, other, got)
+}
