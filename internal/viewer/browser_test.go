@@ -70,27 +70,6 @@ func (b *browser) fits(name string) {
 	b.picture(name + "-dark")
 }
 
-// drawsQuickly demands that 60 frames a second are possible. It counts the processor time of the
-// page, layout included. The quickest of many frames counts, because a busy machine is slow.
-func (b *browser) drawsQuickly(draw string) {
-	b.call("Performance.enable", object{"timeDomain": "threadTicks"}, nil)
-	used := func() (millis float64) {
-		var all struct{ Metrics []object }
-		b.call("Performance.getMetrics", nil, &all)
-		i := slices.IndexFunc(all.Metrics, func(m object) bool { return m["name"] == "ThreadTime" })
-		return 1000 * all.Metrics[i]["value"].(float64)
-	}
-	var times []float64
-	for range 50 {
-		before := used()
-		b.run(`%s; document.body.offsetHeight`, draw)
-		times = append(times, used()-before)
-	}
-	slices.Sort(times)
-	b.t.Logf("a frame takes %.1f ms, the quickest %.1f", times[25], times[0])
-	require.Less(b.t, times[0], 16.0)
-}
-
 // startDemo starts real servers, and returns the address of their page.
 func startDemo(t *testing.T) string {
 	program := filepath.Join(t.TempDir(), "raftkv")
@@ -142,7 +121,8 @@ func TestBrowserDemo(t *testing.T) {
 	b.picture("demo-election")
 	b.press("Escape")
 	b.await(`$('talk').hidden`)
-	b.drawsQuickly(`draw(performance.now())`)
+	// The real servers decide how much there is to draw, so these limits are about twice the usual counts.
+	b.drawsWithin(work{Elements: 100, Layouts: 1.5, Calls: 10_000}, `draw(performance.now())`)
 	b.fits("demo")
 }
 
@@ -171,7 +151,8 @@ func TestBrowserFutures(t *testing.T) {
 	b.await(`document.querySelector('#names .leader')`)
 	b.press(" ")
 	b.fits("futures")
-	b.drawsQuickly(`jump(findNext(Boolean))`)
+	b.run(`jump(mine.frames[0])`) // the frame at which Space has paused the run depends on the machine
+	b.drawsWithin(work{Elements: 150, Layouts: 2.5, Calls: 4000}, `jump(findNext(Boolean))`)
 }
 
 // The page shows the logs that the simulator has.
@@ -185,7 +166,7 @@ func TestBrowserSeed(t *testing.T) {
 	found := b.run(`at()`).(float64)
 	b.press("Escape", "j", "j", "k")
 	require.Equal(t, found+1, b.run(`at()`))
-	b.drawsQuickly(`jump(findNext(Boolean))`)
+	b.drawsWithin(work{Elements: 400, Layouts: 2.5, Calls: 60_000}, `jump(findNext(Boolean))`)
 	b.fits("seed")
 
 	terms := map[raft.ServerID][]any{}
