@@ -45,12 +45,12 @@ func TestErrorIsAboutItsOwnCall(t *testing.T) {
 			f := newFakeCluster()
 			ctx, cancel := context.WithCancelCause(t.Context())
 			defer cancel(nil)
-			c := scripted(t, func(_ context.Context, _ string, op operation) attempt {
+			c := scripted(t, func(attemptCtx context.Context, _ string, op operation) attempt {
 				if op.path == api.PathSession || ctx.Err() != nil {
 					return f.try(op)
 				}
 				if op.path == api.PathStatus {
-					<-ctx.Done()
+					<-attemptCtx.Done() // as HTTP does; ctx ends a moment before the contexts that the client derives from it
 				}
 				return attempt{outcome: attempts, err: io.EOF}
 			})
