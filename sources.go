@@ -249,30 +249,31 @@ import "embed"
 //go:embed internal/labs/platform/*.go internal/labs/platform/marks.yml internal/labs/platform/run_autograder
 //go:embed internal/labs/platform/setup.sh internal/labs/raftwire/*.go internal/labs/released.txt internal/labs/survivors.txt
 //go:embed internal/labs/testdata/carried-ff9f6f1.zip internal/labs/testdata/solved-1b1ac4a.zip internal/labs/testdata/solved-88035eb.zip
-//go:embed internal/labs/testdata/solved-99c9d3f.zip internal/labs/testdata/solved-d8cf94f.zip internal/labs/testdata/solved-ff9f6f1.zip
-//go:embed internal/node/*.go internal/node/testdata/ff9f6f1/part3-server1.data internal/node/testdata/ff9f6f1/part4-server1.data
-//go:embed internal/node/testdata/ff9f6f1/part5-server1.data internal/node/testdata/ff9f6f1/part6-server1.data
-//go:embed internal/node/testdata/ff9f6f1/part7-server1.data internal/node/testdata/ff9f6f1/part8-server1.data internal/notices/*.go
-//go:embed internal/olddata/*.go internal/olddata/testdata/data-1b1ac4a.tar.gz internal/olddata/testdata/data-88035eb.tar.gz
-//go:embed internal/olddata/testdata/data-99c9d3f.tar.gz internal/olddata/testdata/data-d8cf94f.tar.gz
-//go:embed internal/olddata/testdata/data-ff9f6f1.tar.gz internal/parts/*.go internal/promised/*.go internal/promised/engines.txt
-//go:embed internal/promised/go.txt internal/promised/http.txt internal/promised/raftkv.txt internal/promised/raftlab.txt
-//go:embed internal/promised/testdata/1b1ac4a/scan_test.go.txt internal/promised/testdata/88035eb/backup.go.txt
-//go:embed internal/promised/testdata/88035eb/client.go.txt internal/promised/testdata/88035eb/part3.go.txt
-//go:embed internal/promised/testdata/88035eb/statemachine.go.txt internal/promised/testdata/88035eb/story_test.go.txt
-//go:embed internal/promised/testdata/99c9d3f/txn_test.go.txt internal/promised/testdata/d8cf94f/kvtest_test.go.txt
-//go:embed internal/promised/testdata/d8cf94f/once_test.go.txt internal/promised/testdata/d8cf94f/part3_test.go.txt
-//go:embed internal/promised/testdata/d8cf94f/statemachine_test.go.txt internal/promised/testdata/d8cf94f/store_test.go.txt
-//go:embed internal/scenario/*.go internal/scenario/testdata/breaks.md internal/shrink/*.go internal/sim/*.go internal/sim/model/*.go
-//go:embed internal/testdata/reader/part2/commits-old-terms.txt internal/testdata/reader/part6/no-request-ids.txt
-//go:embed internal/testdata/reader/part6/obvious-install.txt internal/testdata/reader/part7/no-round.txt
-//go:embed internal/testdata/reader/part7/obvious-read.txt internal/testdata/reader/part7/older-heartbeat-confirms.txt
-//go:embed internal/testdata/reader/part7/trusts-commit-index.txt internal/testdata/reader/part8/obvious-switch.txt
-//go:embed internal/testdata/reader/part8/one-majority.txt internal/testdata/reader/part8/removed-too-early.txt
-//go:embed internal/testdata/reader/part8/snapshot-has-the-latest.txt internal/trace/*.go internal/trace/scene/*.go internal/viewer/*.go
-//go:embed kvclient/*.go kvclient/load/*.go kvclient/numbering/*.go kvclient/retry/*.go kvservice/*.go kvservice/kvtest/*.go
-//go:embed kvservice/machine/*.go kvservice/openapi.json kvservice/replica/*.go kvservice/store/*.go
-//go:embed kvservice/store/testdata/88035eb/README.md kvservice/store/testdata/88035eb/full-table-report.txt
+//go:embed internal/labs/testdata/solved-99c9d3f.zip internal/labs/testdata/solved-d79177d.zip internal/labs/testdata/solved-d8cf94f.zip
+//go:embed internal/labs/testdata/solved-ff9f6f1.zip internal/node/*.go internal/node/testdata/ff9f6f1/part3-server1.data
+//go:embed internal/node/testdata/ff9f6f1/part4-server1.data internal/node/testdata/ff9f6f1/part5-server1.data
+//go:embed internal/node/testdata/ff9f6f1/part6-server1.data internal/node/testdata/ff9f6f1/part7-server1.data
+//go:embed internal/node/testdata/ff9f6f1/part8-server1.data internal/notices/*.go internal/olddata/*.go
+//go:embed internal/olddata/testdata/data-1b1ac4a.tar.gz internal/olddata/testdata/data-88035eb.tar.gz
+//go:embed internal/olddata/testdata/data-99c9d3f.tar.gz internal/olddata/testdata/data-d79177d.tar.gz
+//go:embed internal/olddata/testdata/data-d8cf94f.tar.gz internal/olddata/testdata/data-ff9f6f1.tar.gz internal/parts/*.go
+//go:embed internal/promised/*.go internal/promised/engines.txt internal/promised/go.txt internal/promised/http.txt
+//go:embed internal/promised/raftkv.txt internal/promised/raftlab.txt internal/promised/testdata/1b1ac4a/scan_test.go.txt
+//go:embed internal/promised/testdata/88035eb/backup.go.txt internal/promised/testdata/88035eb/client.go.txt
+//go:embed internal/promised/testdata/88035eb/part3.go.txt internal/promised/testdata/88035eb/statemachine.go.txt
+//go:embed internal/promised/testdata/88035eb/story_test.go.txt internal/promised/testdata/99c9d3f/txn_test.go.txt
+//go:embed internal/promised/testdata/d8cf94f/kvtest_test.go.txt internal/promised/testdata/d8cf94f/once_test.go.txt
+//go:embed internal/promised/testdata/d8cf94f/part3_test.go.txt internal/promised/testdata/d8cf94f/statemachine_test.go.txt
+//go:embed internal/promised/testdata/d8cf94f/store_test.go.txt internal/scenario/*.go internal/scenario/testdata/breaks.md
+//go:embed internal/shrink/*.go internal/sim/*.go internal/sim/model/*.go internal/testdata/reader/part2/commits-old-terms.txt
+//go:embed internal/testdata/reader/part6/no-request-ids.txt internal/testdata/reader/part6/obvious-install.txt
+//go:embed internal/testdata/reader/part7/no-round.txt internal/testdata/reader/part7/obvious-read.txt
+//go:embed internal/testdata/reader/part7/older-heartbeat-confirms.txt internal/testdata/reader/part7/trusts-commit-index.txt
+//go:embed internal/testdata/reader/part8/obvious-switch.txt internal/testdata/reader/part8/one-majority.txt
+//go:embed internal/testdata/reader/part8/removed-too-early.txt internal/testdata/reader/part8/snapshot-has-the-latest.txt
+//go:embed internal/trace/*.go internal/trace/scene/*.go internal/viewer/*.go kvclient/*.go kvclient/load/*.go kvclient/numbering/*.go
+//go:embed kvclient/retry/*.go kvservice/*.go kvservice/kvtest/*.go kvservice/machine/*.go kvservice/openapi.json kvservice/replica/*.go
+//go:embed kvservice/store/*.go kvservice/store/testdata/88035eb/README.md kvservice/store/testdata/88035eb/full-table-report.txt
 //go:embed kvservice/store/testdata/88035eb/full-table.txt kvservice/store/testdata/commands.txt kvservice/store/testdata/snapshot-1.bin
 //go:embed kvservice/store/testdata/snapshot-1.hex kvservice/store/testdata/snapshot-4.bin kvservice/testdata/forwarded.txt
 //go:embed kvservice/testdata/fuzz/FuzzHTTP/f5f2261ca82f4f59 kvservice/testdata/openapi/*.go kvservice/waiters/*.go once/*.go

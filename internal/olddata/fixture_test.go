@@ -73,6 +73,7 @@ var contents = map[string]content{
 	"data-99c9d3f.tar.gz": {keys: 55, repeats: 102, settings: true},
 	"data-1b1ac4a.tar.gz": {keys: 55, repeats: 102, settings: true},
 	"data-ff9f6f1.tar.gz": {keys: 55, repeats: 102, settings: true},
+	"data-d79177d.tar.gz": {keys: 55, repeats: 102, settings: true},
 }
 
 type content struct {
