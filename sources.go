@@ -36,9 +36,9 @@ import "embed"
 //go:embed docs/figures/read.svg docs/figures/restart.svg docs/figures/roles.svg docs/figures/runs.txt docs/figures/short-message.svg
 //go:embed docs/figures/snapshot-parts.svg docs/figures/snapshot.svg docs/figures/split-vote.svg docs/figures/the-other-four.svg
 //go:embed docs/figures/transfer.svg docs/figures/two-disks.svg docs/figures/two-leaders.svg docs/figures/two-majorities.svg
-//go:embed docs/figures/vote-on-disk.svg docs/formats.md docs/http.md docs/install.md docs/labs.md docs/once.md docs/operate.md
-//go:embed docs/own-raft.md docs/performance.md docs/protocol/README.md docs/protocol/raft.py docs/questions.md docs/recipes.md
-//go:embed docs/runbook.md docs/sessions.md docs/site.md docs/stories/README.md docs/stories/ack-of-earlier-leadership.txt
+//go:embed docs/figures/vote-on-disk.svg docs/formats.md docs/http.md docs/install.md docs/labs.md docs/machine.md docs/once.md
+//go:embed docs/operate.md docs/own-raft.md docs/performance.md docs/protocol/README.md docs/protocol/raft.py docs/questions.md
+//go:embed docs/recipes.md docs/runbook.md docs/sessions.md docs/site.md docs/stories/README.md docs/stories/ack-of-earlier-leadership.txt
 //go:embed docs/stories/ack-waits-for-disk.txt docs/stories/already-there.txt docs/stories/append-below-beginning.txt docs/stories/apply.txt
 //go:embed docs/stories/asked-twice.txt docs/stories/backlog.txt docs/stories/bad-configuration.txt
 //go:embed docs/stories/boundary-of-another-term.txt docs/stories/came-another-way.txt docs/stories/candidate-meets-leader.txt

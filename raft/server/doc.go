@@ -4,7 +4,7 @@
 // There are four main types here. [Server] is one loop around the module. [Config] says
 // how it runs, and [Transport] is the network it needs. [Node] is a Server with the
 // files and sockets of a process; [Open] starts one. To replicate a state machine of your own,
-// begin with [OpenMachine], which also handles results and snapshots.
+// begin with [OpenMachine], which also handles results, reads and snapshots (docs/machine.md).
 //
 // In each round, the loop takes all events that are waiting, steps the module with each,
 // merges the effects and carries them out ([raft.Effects.CarryOut]). While the disk writes,
@@ -26,7 +26,7 @@
 //	snapshot.go    storing a snapshot with the right term and configuration
 //	status.go      what other goroutines see of the loop, and how fresh it is
 //	node.go        a server with its data directory and its port
-//	machine.go     a node that runs a state machine
+//	machine.go     a node that runs a state machine; machine_snapshot.go has its snapshots
 //	founding.go    waiting until a new cluster can begin
 //
 // Package raft/loop has the decisions of the loop. The simulator runs the same package.

@@ -12,6 +12,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -31,7 +32,6 @@ type deposit struct {
 type account struct {
 	balance  int64
 	requests once.Table[once.Bytes]
-	clock    atomic.Pointer[once.Clock] // no part of the state; it runs on from the last command
 }
 
 func (a *account) Apply(command []byte) string {
@@ -40,7 +40,6 @@ func (a *account) Apply(command []byte) string {
 		return err.Error()
 	}
 	a.requests.Advance(d.Time)
-	a.setClock()
 	answer, verdict := a.requests.Do(&d.Request, func() once.Bytes {
 		a.balance += d.Amount
 		return fmt.Append(nil, "balance ", a.balance)
@@ -63,48 +62,114 @@ func (a *account) Restore(r io.Reader) (err error) {
 		return err
 	}
 	a.requests, err = once.Read(bufio.NewReader(r))
-	a.setClock()
 	return err
-}
-
-var processStart = time.Now()
-
-func (a *account) setClock() {
-	var clock once.Clock
-	clock.Start(a.requests.Now(), time.Since(processStart).Milliseconds())
-	a.clock.Store(&clock)
 }
 
 // bank is one server.
 type bank struct {
 	*server.Machine[string]
 	account *account
+	clock   *atomic.Pointer[leaderClock] // no part of the state
 }
 
 func openBank(config server.NodeConfig) bank {
 	a := &account{requests: once.New[once.Bytes](once.DefaultLimits())}
-	a.setClock()
 	machine, err := server.OpenMachine(config, a, 3) // a real program takes a snapshot every few thousand entries
 	check(err)
-	return bank{machine, a}
+	return bank{machine, a, new(atomic.Pointer[leaderClock])}
 }
 
-// pay is the client. It tries each server until one answers. The key makes every retry safe.
-func pay(banks []bank, key string, amount int64) string {
-	request := once.Request{ID: once.NewKeyID(key), Number: 1, Fingerprint: sha256.Sum256(fmt.Append(nil, amount))}
+// startBank starts a server: at the founding of its cluster, when it joins, and at each restart.
+func startBank(ctx context.Context, config server.NodeConfig) bank {
+	listener, err := server.AwaitFounding(ctx, config, nil)
+	check(err)
+	config.Listener = listener
+	return openBank(config)
+}
+
+// leaderClock is the clock of one leadership.
+type leaderClock struct {
+	once.Clock
+	term raft.Term
+}
+
+var processStart = time.Now()
+
+// stamp returns the time for a command. The clock starts once in each leadership. Read waits until the
+// table has the commands of all earlier leaders, so the clock continues from their time.
+func (b bank) stamp(ctx context.Context) (once.Time, error) {
+	clock := b.clock.Load()
+	if term := b.Status().Term; clock == nil || clock.term != term {
+		clock = &leaderClock{term: term}
+		err := b.Read(ctx, func() { clock.Start(b.account.requests.Now(), time.Since(processStart).Milliseconds()) })
+		if err != nil {
+			return 0, err
+		}
+		b.clock.Store(clock)
+	}
+	return clock.Stamp(time.Since(processStart).Milliseconds()), nil
+}
+
+func (b bank) deposit(ctx context.Context, request once.Request, amount int64) (string, error) {
+	now, err := b.stamp(ctx)
+	if err != nil {
+		return "", err
+	}
+	var command bytes.Buffer
+	check(gob.NewEncoder(&command).Encode(deposit{now, request, amount}))
+	return b.Apply(ctx, command.Bytes())
+}
+
+func (b bank) balance(ctx context.Context) (balance int64, err error) {
+	err = b.Read(ctx, func() { balance = b.account.balance })
+	return balance, err
+}
+
+// retry tries each server in turn until one succeeds, which only the leader can.
+func retry(banks []bank, try func(context.Context, bank) error) {
 	for attempt := 0; ; attempt++ {
-		b := banks[attempt%len(banks)]
-		now := b.account.clock.Load().Stamp(time.Since(processStart).Milliseconds())
-		var command bytes.Buffer
-		check(gob.NewEncoder(&command).Encode(deposit{now, request, amount}))
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		answer, err := b.Apply(ctx, command.Bytes())
+		err := try(ctx, banks[attempt%len(banks)])
 		cancel()
 		if err == nil {
-			return answer
+			return
 		}
 		<-time.After(10 * time.Millisecond)
 	}
+}
+
+// pay is the client. The key makes every retry safe.
+func pay(banks []bank, key string, amount int64) (answer string) {
+	request := once.Request{ID: once.NewKeyID(key), Number: 1, Fingerprint: sha256.Sum256(fmt.Append(nil, amount))}
+	retry(banks, func(ctx context.Context, b bank) (err error) {
+		answer, err = b.deposit(ctx, request, amount)
+		return err
+	})
+	return answer
+}
+
+func printBalance(banks []bank) {
+	retry(banks, func(ctx context.Context, b bank) error {
+		balance, err := b.balance(ctx)
+		if err == nil {
+			fmt.Println("the balance is", balance)
+		}
+		return err
+	})
+}
+
+// startBanks starts the servers at the same time, because the servers of a new cluster wait for each other.
+func startBanks(configs []server.NodeConfig) []bank {
+	banks := make([]bank, len(configs))
+	var starting sync.WaitGroup
+	for i := range configs {
+		starting.Go(func() {
+			banks[i] = startBank(context.Background(), configs[i])
+			configs[i].Listener = nil // the next start listens at Addr
+		})
+	}
+	starting.Wait()
+	return banks
 }
 
 // threeServers returns the configs of a cluster on free ports. A real program runs one server in
@@ -136,14 +201,11 @@ func ExampleOpenMachine() {
 	defer os.RemoveAll(dir)
 	configs := threeServers(dir)
 	for _, orders := range [][]string{{"order 1", "order 2"}, {"order 1", "order 3"}} {
-		var banks []bank
-		for i := range configs {
-			banks = append(banks, openBank(configs[i]))
-			configs[i].Listener = nil // the next start listens at Addr
-		}
+		banks := startBanks(configs)
 		for _, order := range orders {
 			fmt.Println(order+":", pay(banks, order, 5))
 		}
+		printBalance(banks)
 		for _, b := range banks {
 			check(b.Stop())
 		}
@@ -151,6 +213,8 @@ func ExampleOpenMachine() {
 	// Output:
 	// order 1: balance 5
 	// order 2: balance 10
+	// the balance is 10
 	// order 1: balance 5
 	// order 3: balance 15
+	// the balance is 15
 }

@@ -21,6 +21,8 @@ type sum struct {
 	changed sync.Cond
 	total   int
 	terms   map[raft.Index]raft.Term // of the applied entries; a real program forgets old ones
+	term    raft.Term                // of the last applied entry
+	stopped bool
 }
 
 // run applies committed entries. All servers get the same ones in the same order.
@@ -31,36 +33,57 @@ func (s *sum) run(commitChan <-chan raft.CommitEntry) {
 			n, _ := strconv.Atoi(string(e.Command))
 			s.total += n
 		}
-		s.terms[e.Index] = e.Term
+		s.terms[e.Index], s.term = e.Term, e.Term
 		s.changed.Broadcast()
 		s.mu.Unlock()
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.stopped = true
+	s.changed.Broadcast()
 }
 
 var errOverwritten = errors.New("a new leader has replaced this command: submit it again")
 
-// add submits a number and returns a total that includes it. It waits until the entry at the
-// command's index is applied. That can be another entry, if a new leader has come.
+// add submits a number and returns a total that includes it.
+//
+// A new leader can replace the command's entry. Then another entry is applied at that index, or, if the
+// new leader's log is shorter, an entry of a later term is applied before that index. A server that is
+// cut off gets no entries at all, so add also needs a timeout.
 func (s *sum) add(node *server.Node, n int) (total int, err error) {
-	index, term, err := node.Submit(context.Background(), []byte(strconv.Itoa(n)))
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	index, term, err := node.Submit(ctx, []byte(strconv.Itoa(n)))
 	if err != nil {
 		return 0, err
 	}
+	context.AfterFunc(ctx, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.changed.Broadcast()
+	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for s.terms[index] == 0 {
+	for {
+		switch {
+		case s.terms[index] == term:
+			return s.total, nil
+		case s.terms[index] != 0 || s.term > term:
+			return 0, errOverwritten
+		case s.stopped:
+			return 0, server.ErrStopped
+		case ctx.Err() != nil:
+			return 0, ctx.Err()
+		}
 		s.changed.Wait()
 	}
-	if s.terms[index] != term {
-		return 0, errOverwritten
-	}
-	return s.total, nil
 }
 
 // Example runs a state machine of your own on three servers.
 //
 // A real program runs one server in each process, with a fixed Addr and Dir. When
-// its log grows, it calls TakeSnapshot, and an EntrySnapshot replaces its state.
+// its log grows, it calls TakeSnapshot, and an EntrySnapshot replaces its state. It also
+// calls AwaitFounding before Open, as the example of OpenMachine does.
 func Example() {
 	dir, _ := os.MkdirTemp("", "sum")
 	defer os.RemoveAll(dir)
@@ -101,9 +124,8 @@ func Example() {
 			n++
 		case errors.As(err, &notLeader) && notLeader.Leader != raft.None:
 			leader = notLeader.Leader
-		case errors.Is(err, server.ErrStopped):
-			// The number may have been added, as after an error of the context. Package once
-			// makes a retry safe in such a case.
+		case errors.Is(err, server.ErrStopped), errors.Is(err, context.DeadlineExceeded):
+			// The number may have been added. Package once makes a retry safe in such a case.
 			return
 		default:
 			<-time.After(10 * time.Millisecond) // nothing was added; probably there is an election

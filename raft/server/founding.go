@@ -2,7 +2,9 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"net"
 	"slices"
@@ -12,6 +14,7 @@ import (
 
 	"raftkv/raft"
 	"raftkv/raft/loop"
+	"raftkv/raft/storage"
 	"raftkv/raft/transport"
 )
 
@@ -32,7 +35,8 @@ const (
 )
 
 // AwaitFounding blocks until a server with an empty data directory can begin its new
-// cluster. Call it before Open, and give Open the listener that it returns.
+// cluster. Call it before Open, and give Open the listener that it returns. If Dir has been
+// used before, or if the server joins a cluster, AwaitFounding returns at once.
 // AwaitFounding needs Identity, TLS, and Addr or a TCP Listener. It asks the other members,
 // and answers their questions. After each round without success it calls waiting with
 // the address of the listener and the reasons. The error is a *LostDiskError, the cause
@@ -42,6 +46,11 @@ func AwaitFounding(ctx context.Context, config NodeConfig, waiting func(listens 
 	listener, err := config.listen()
 	if err != nil {
 		return nil, err
+	}
+	if config.Dir != "" {
+		if _, err := storage.ReadIdentity(config.Dir, config.FS); !errors.Is(err, fs.ErrNotExist) {
+			return listener, nil // if the directory is damaged, Open says so
+		}
 	}
 	tcp, ok := listener.(*net.TCPListener)
 	if !ok {

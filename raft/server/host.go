@@ -70,10 +70,16 @@ func (s *Server) deliverCommits() {
 				return
 			}
 		}
-		applied := entries[len(entries)-1].Index
-		s.inbox.addApplied(applied)
-		if applied >= s.Status().LastApplied+raft.MaxUnapplied/2 {
-			s.inbox.signal() // otherwise the module would soon stop handing out entries
+		if s.owner == nil { // a Machine reports each entry when its state has it
+			s.noteApplied(entries[len(entries)-1].Index)
 		}
+	}
+}
+
+// noteApplied tells the module that the entries up to applied have reached the state machine.
+func (s *Server) noteApplied(applied raft.Index) {
+	s.inbox.addApplied(applied)
+	if applied >= s.Status().LastApplied+raft.MaxUnapplied/2 {
+		s.inbox.signal() // otherwise the module would soon stop handing out entries
 	}
 }

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"time"
 
 	"raftkv/raft"
 )
 
 // StateMachine is the state that a [Machine] replicates. R is the result of a command.
-// One goroutine calls all three methods.
+// The Machine calls one method at a time, so the state needs no lock. The methods must not call
+// the Machine. docs/machine.md has all rules.
 type StateMachine[R any] interface {
 	// Apply executes a committed command. It must do the same on every server.
 	Apply(command []byte) R
@@ -21,20 +23,35 @@ type StateMachine[R any] interface {
 	Restore(io.Reader) error
 }
 
-// ErrLeadershipLost reports that another leader took over before this server learned the result
-// of a command. The command may have been applied.
+// ErrLeadershipLost reports that this server lost its leadership before it learned the result
+// of a command. The command may have been applied, or may still be.
 var ErrLeadershipLost = errors.New("raft server: the leader has changed; the command may have been applied")
 
+// patienceTimeouts is how many election timeouts a former leader waits for its entries. That is
+// enough for an election, after which the next leader usually commits them.
+const patienceTimeouts = 4
+
+// handOverTime is how long Stop waits for another server to take over the leadership.
+const handOverTime = time.Second
+
 // Machine is a Node that runs a StateMachine. It applies the committed commands, returns their
-// results, and takes and restores snapshots. To write a large snapshot while commands go on,
-// or to read without a command in the log, use [Open] instead.
+// results, and takes and restores snapshots. Its Status counts an entry in LastApplied only after
+// the state has it. To write a large snapshot while commands go on, use [Open] instead.
 type Machine[R any] struct {
 	*Node
-	state StateMachine[R]
-	ended chan struct{} // closed when run has returned
+	ended   chan struct{} // closed when run has returned
+	leading raft.Term     // the term in which this server leads, or 0; only the loop uses it
 
-	mu      sync.Mutex
-	waiting map[raft.LogPosition]chan<- outcome[R] // the calls of Apply, by their entries
+	// turn holds a value while a goroutine uses state, and for ever after run has returned. It
+	// is not a mutex, because a caller must stop waiting when its context ends.
+	turn  chan struct{}
+	state StateMachine[R]
+
+	mu       sync.Mutex
+	applied  raft.Index                             // changes only while run also has the turn
+	advanced chan struct{}                          // closed when applied changes; nil if no read waits for that
+	waiting  map[raft.LogPosition]chan<- outcome[R] // the calls of Apply, by their entries
+	givenUp  raft.Term                              // no call waits for an entry of this term or an earlier one
 }
 
 type outcome[R any] struct {
@@ -45,33 +62,59 @@ type outcome[R any] struct {
 // OpenMachine is like [Open], but reads the committed entries itself, so config.CommitChan must be
 // nil. state must be empty; the Machine rebuilds it in the background. It takes a snapshot after
 // every snapshotEvery entries. If a snapshot fails, the Machine logs the error and keeps its log.
+// Call [AwaitFounding] first. docs/machine.md is the manual.
 func OpenMachine[R any](config NodeConfig, state StateMachine[R], snapshotEvery int) (*Machine[R], error) {
 	if config.CommitChan != nil || state == nil || snapshotEvery < 1 {
 		return nil, fmt.Errorf("%w: OpenMachine needs a state machine, a positive snapshotEvery, and no CommitChan", raft.ErrConfig)
 	}
-	commits := make(chan raft.CommitEntry)
+	m, commits, observe := newMachine(state), make(chan raft.CommitEntry), config.Observe
 	config.CommitChan = commits
-	node, err := Open(config)
-	if err != nil {
+	config.Observe = func(now raft.Status) {
+		m.observeRole(now)
+		if observe != nil {
+			observe(now)
+		}
+	}
+	if _, err := open(config, m.attach); err != nil {
 		return nil, err
 	}
-	m := &Machine[R]{Node: node, state: state, ended: make(chan struct{}), waiting: map[raft.LogPosition]chan<- outcome[R]{}}
 	go m.run(commits, raft.Index(snapshotEvery))
 	return m, nil
 }
 
+func newMachine[R any](state StateMachine[R]) *Machine[R] {
+	return &Machine[R]{
+		state: state, ended: make(chan struct{}), turn: make(chan struct{}, 1),
+		waiting: map[raft.LogPosition]chan<- outcome[R]{},
+	}
+}
+
+// owner is what a Server needs of the Machine that reads its CommitChan.
+type owner interface{ requestSnapshot() error }
+
+// attach connects m with a node that has not started yet.
+func (m *Machine[R]) attach(n *Node) { m.Node, n.owner = n, m }
+
 // Apply submits a command, waits until this server has applied it, and returns its result. The
-// errors are those of [Server.Submit], and ErrLeadershipLost. Package once makes a retry safe.
+// errors are those of [Server.Submit], and ErrLeadershipLost, which comes at the latest four election
+// timeouts after this server has stepped down. If ctx has already ended, Apply submits nothing.
+// Package once makes a retry safe.
 func (m *Machine[R]) Apply(ctx context.Context, command []byte) (result R, err error) {
+	if err := ctx.Err(); err != nil {
+		return result, err
+	}
 	outcomes := make(chan outcome[R], 1)
 	err = m.Propose(command, func(a raft.Submitted) { // runs before the entry can be delivered
-		if a.Err != nil {
-			outcomes <- outcome[R]{err: a.Err}
-			return
-		}
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.waiting[raft.LogPosition{Index: a.FirstIndex, Term: a.Term}] = outcomes
+		switch {
+		case a.Err != nil:
+			outcomes <- outcome[R]{err: a.Err}
+		case a.Term <= m.givenUp: // the disk took that long to save the entry
+			outcomes <- outcome[R]{err: ErrLeadershipLost}
+		default:
+			m.waiting[raft.LogPosition{Index: a.FirstIndex, Term: a.Term}] = outcomes
+		}
 	})
 	if err != nil {
 		return result, err
@@ -83,62 +126,154 @@ func (m *Machine[R]) Apply(ctx context.Context, command []byte) (result R, err e
 	return o.result, o.err
 }
 
-// Stop is like [Node.Stop]. It also waits for the last call of the state machine.
+// Read is a linearizable read without an entry in the log. It waits until the state has every
+// command that was committed before the call, and then calls read on the caller's goroutine.
+// Nothing else uses the state meanwhile, so read must be quick. It must not change the state or
+// call the Machine.
+//
+// Only the leader answers. The errors are those of [Server.ReadIndex]. After an error, read has not
+// been called and will not be.
+func (m *Machine[R]) Read(ctx context.Context, read func()) error {
+	if read == nil {
+		return errNilFunc
+	}
+	index, err := m.ReadIndex(ctx)
+	if err != nil {
+		return err
+	}
+	for advanced := m.behind(index); advanced != nil; advanced = m.behind(index) {
+		if _, err := await(ctx, m.Server, advanced); err != nil {
+			return err
+		}
+	}
+	return m.withState(ctx, func() error { read(); return nil })
+}
+
+// behind returns nil if the state has the entry at index. Otherwise it returns a channel that is
+// closed when the state advances.
+func (m *Machine[R]) behind(index raft.Index) <-chan struct{} {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.applied >= index {
+		return nil
+	}
+	if m.advanced == nil {
+		m.advanced = make(chan struct{})
+	}
+	return m.advanced
+}
+
+// withState calls use while nothing else uses the state.
+func (m *Machine[R]) withState(ctx context.Context, use func() error) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	select {
+	case m.turn <- struct{}{}:
+		defer func() { <-m.turn }()
+		return use()
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-m.quit:
+		return ErrStopped
+	}
+}
+
+// Stop is like [Node.Stop]. But a leader first hands over, for at most a second, so that the cluster
+// need not wait for an election timeout. Stop also waits for the last use of the state machine.
 func (m *Machine[R]) Stop() error {
+	ctx, cancel := context.WithTimeout(context.Background(), handOverTime)
+	defer cancel()
+	for m.Status().State == raft.Leader && errors.Is(m.TransferLeadership(ctx, raft.None), raft.ErrTransferAborted) {
+		m.config.Logger.Debug("no server has taken over the leadership yet")
+	}
 	_ = m.Server.Stop() // Node.Stop returns the same error
 	<-m.ended
 	return m.Node.Stop()
 }
 
+// run applies the committed entries and takes the snapshots, until the server ends.
 func (m *Machine[R]) run(commits <-chan raft.CommitEntry, snapshotEvery raft.Index) {
 	defer close(m.ended)
+	// A damaged snapshot cannot wait for the next entry: if the follower that needs the snapshot
+	// is part of the majority, no entry is committed.
+	check := time.NewTimer(m.config.ElectionTimeout)
+	defer check.Stop()
 	var term raft.Term
-	for e := range commits {
-		switch e.Kind {
-		case raft.EntryCommand:
-			m.answer(raft.LogPosition{Index: e.Index, Term: e.Term}, m.state.Apply(e.Command))
-		case raft.EntrySnapshot:
-			if err := m.restore(e.Installed.Data); err != nil {
-				m.fail(fmt.Errorf("cannot restore the snapshot of index %d: %w", e.Index, err))
+	for {
+		select {
+		case e, ok := <-commits:
+			m.turn <- struct{}{}
+			// After a failed Restore the state is incomplete, so run keeps the turn.
+			if !ok || !m.apply(e) {
 				return
 			}
-		}
-		if e.Term != term || e.Kind == raft.EntrySnapshot {
-			term = e.Term
-			m.abandon(e)
-		}
-		if e.Index%snapshotEvery == 0 || m.SnapshotDamaged() {
-			if err := m.TakeSnapshot(raft.Snapshot{Index: e.Index}, m.state.Snapshot); err != nil {
-				m.config.Logger.Error("cannot take a snapshot, so the log keeps growing", "err", err)
+			if e.Term != term || e.Kind == raft.EntrySnapshot {
+				term = e.Term
+				m.abandon(e.Term-1, e.Index) // these entries cannot come after e
 			}
+			if e.Index%snapshotEvery == 0 {
+				m.snapshotOrLog("cannot take a snapshot, so the log keeps growing")
+			}
+		case <-check.C:
+			m.turn <- struct{}{}
+			check.Reset(m.replaceDamaged())
+		}
+		<-m.turn
+	}
+}
+
+// apply gives an entry to the state machine, and answers the calls that wait for the entry. If it
+// returns false, the server is ending.
+func (m *Machine[R]) apply(e raft.CommitEntry) bool {
+	var result R
+	switch e.Kind {
+	case raft.EntryCommand:
+		result = m.state.Apply(e.Command)
+	case raft.EntrySnapshot:
+		if err := m.restore(e.Installed.Data); err != nil {
+			m.fail(fmt.Errorf("cannot restore the snapshot of index %d: %w", e.Index, err))
+			return false
 		}
 	}
-}
-
-func (m *Machine[R]) restore(data io.ReadCloser) error {
-	defer data.Close()
-	if err := m.state.Restore(data); err != nil {
-		return err
-	}
-	_, err := io.Copy(io.Discard, data) // a wrong checksum can show only at the end
-	return err
-}
-
-func (m *Machine[R]) answer(at raft.LogPosition, result R) {
+	m.noteApplied(e.Index)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if caller, ok := m.waiting[at]; ok {
+	m.applied = e.Index
+	if m.advanced != nil {
+		close(m.advanced)
+		m.advanced = nil
+	}
+	at := raft.LogPosition{Index: e.Index, Term: e.Term}
+	// A snapshot can end at the position of a waiting command, but it does not have the result.
+	if caller, ok := m.waiting[at]; ok && e.Kind == raft.EntryCommand {
 		caller <- outcome[R]{result: result}
 		delete(m.waiting, at)
 	}
+	return true
 }
 
-// abandon ends the calls whose entries cannot come after e.
-func (m *Machine[R]) abandon(e raft.CommitEntry) {
+// observeRole limits how long the calls of Apply wait after a leadership has ended. A server that is
+// cut off gets no entry that would end them.
+func (m *Machine[R]) observeRole(now raft.Status) {
+	led := m.leading
+	if m.leading = 0; now.State == raft.Leader {
+		m.leading = now.Term
+	}
+	if led != 0 && led != m.leading {
+		time.AfterFunc(m.patience(), func() { m.abandon(led, 0) })
+	}
+}
+
+func (m *Machine[R]) patience() time.Duration { return patienceTimeouts * m.config.ElectionTimeout }
+
+// abandon ends the calls whose entries have at most this term, or at most this index.
+func (m *Machine[R]) abandon(term raft.Term, index raft.Index) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.givenUp = max(m.givenUp, term)
 	for at, caller := range m.waiting {
-		if at.Term < e.Term || at.Index <= e.Index {
+		if at.Term <= term || at.Index <= index {
 			caller <- outcome[R]{err: ErrLeadershipLost}
 			delete(m.waiting, at)
 		}

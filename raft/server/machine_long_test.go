@@ -36,7 +36,7 @@ func leaderOf(t *testing.T, banks []bank) (i int) {
 	return i
 }
 
-// Stop neither hands over nor saves anything, so the other servers see a crash.
+// Server.Stop neither hands over nor saves anything, so the other servers see a crash.
 func TestSystemExampleSurvivesCrashesOfItsLeader(t *testing.T) {
 	banks, configs := openBanks(t)
 	for round := range 3 {
@@ -52,6 +52,7 @@ func TestSystemExampleSurvivesCrashesOfItsLeader(t *testing.T) {
 			})
 		}
 		<-answers
+		require.NoError(t, banks[leader].Server.Stop())
 		require.NoError(t, banks[leader].Stop())
 		clients.Wait()
 		banks[leader] = openBank(configs[leader])

@@ -34,7 +34,8 @@ func TestEachCallerOfABatchGetsItsOwnResult(t *testing.T) {
 			},
 		})
 		require.NoError(t, err)
-		m := &Machine[string]{Node: &Node{Server: s}, state: echo{}, ended: make(chan struct{}), waiting: map[raft.LogPosition]chan<- outcome[string]{}}
+		m := newMachine[string](echo{})
+		m.attach(&Node{Server: s})
 		go m.run(commits, 7)
 		s.Start(&link{})
 		<-leads

@@ -9,8 +9,22 @@ import (
 	"raftkv/raft/loop"
 )
 
-// Status returns the state after the last round of the loop.
+// Status returns the state after the last round of the loop. A server that has ended is a follower
+// that knows no leader.
 func (s *Server) Status() raft.Status { return s.view.Load().Status }
+
+// publishEnd makes the last view say that the server does not lead. The reader of CommitChan learns
+// of the end when the channel is closed. The user of a Machine has no such channel, so Observe is told.
+func (s *Server) publishEnd() {
+	v := *s.view.Load()
+	before := v.Status
+	v.Status.State, v.Status.LeaderID, v.Status.TransferTo = raft.Follower, raft.None, raft.None
+	v.Lease, v.Settled, v.Progress, v.Snapshots = false, false, nil, nil
+	s.view.Store(&v)
+	if s.owner != nil && v.Status != before {
+		s.config.Observe(v.Status)
+	}
+}
 
 // View returns all that the loop published after its last round, and the present time on the
 // clock that the view uses. The caller must not change the view.
