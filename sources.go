@@ -160,36 +160,38 @@ import "embed"
 //go:embed internal/labs/part1/cut.txt internal/labs/part1/program/*.go internal/labs/part1/variants/last-is-asked-first.txt
 //go:embed internal/labs/part1/variants/no-vote-beside-a-leader.txt internal/labs/part1/variants/steps-down.txt
 //go:embed internal/labs/part1/variants/terms-skip-numbers.txt internal/labs/part1/variants/votes-in-a-list.txt
-//go:embed internal/labs/part1/wrong/calls-what-is-not-there.txt internal/labs/part1/wrong/counts-refusals.txt
-//go:embed internal/labs/part1/wrong/does-not-compile.txt internal/labs/part1/wrong/eats-memory.txt
-//go:embed internal/labs/part1/wrong/forgets-its-vote.txt internal/labs/part1/wrong/holds-up-the-compiler.txt
-//go:embed internal/labs/part1/wrong/is-another-package.txt internal/labs/part1/wrong/late-votes.txt
-//go:embed internal/labs/part1/wrong/loops-for-ever.txt internal/labs/part1/wrong/majority-of-peers.txt
-//go:embed internal/labs/part1/wrong/one-heartbeat.txt internal/labs/part1/wrong/only-new-terms-restart.txt
-//go:embed internal/labs/part1/wrong/opens-a-socket.txt internal/labs/part1/wrong/own-term-only.txt
-//go:embed internal/labs/part1/wrong/prints-the-verdict.txt internal/labs/part1/wrong/shares-memory.txt
-//go:embed internal/labs/part1/wrong/vote-restarts-nothing.txt internal/labs/part1/wrong/votes-for-everyone.txt
-//go:embed internal/labs/part2/checks.txt internal/labs/part2/cut.txt internal/labs/part2/program/*.go
-//go:embed internal/labs/part2/variants/begins-at-the-beginning.txt internal/labs/part2/variants/commit-by-sorting.txt
-//go:embed internal/labs/part2/variants/copies-its-entries.txt internal/labs/part2/variants/cuts-when-it-refuses.txt
-//go:embed internal/labs/part2/variants/one-entry-a-message.txt internal/labs/part2/variants/sends-everything-twice.txt
-//go:embed internal/labs/part2/variants/small-messages.txt internal/labs/part2/variants/terms-skip-numbers.txt
-//go:embed internal/labs/part2/wrong/commits-at-once.txt internal/labs/part2/wrong/commits-old-terms.txt
-//go:embed internal/labs/part2/wrong/commits-only-the-last-entry.txt internal/labs/part2/wrong/commits-to-its-end.txt
-//go:embed internal/labs/part2/wrong/longer-log-wins.txt internal/labs/part2/wrong/never-looks-before.txt
-//go:embed internal/labs/part2/wrong/overwrites-sent-entries.txt internal/labs/part2/wrong/truncates-always.txt
-//go:embed internal/labs/part3/checks.txt internal/labs/part3/cut.txt internal/labs/part3/program/*.go
-//go:embed internal/labs/part3/variants/commit-by-sorting.txt internal/labs/part3/variants/entries-wait-for-the-disk.txt
-//go:embed internal/labs/part3/variants/steps-back-one-by-one.txt internal/labs/part3/variants/terms-skip-numbers.txt
+//go:embed internal/labs/part1/wrong/asks-only-who-has-not-voted.txt internal/labs/part1/wrong/calls-what-is-not-there.txt
+//go:embed internal/labs/part1/wrong/counts-refusals.txt internal/labs/part1/wrong/does-not-compile.txt
+//go:embed internal/labs/part1/wrong/eats-memory.txt internal/labs/part1/wrong/forgets-its-vote.txt
+//go:embed internal/labs/part1/wrong/holds-up-the-compiler.txt internal/labs/part1/wrong/is-another-package.txt
+//go:embed internal/labs/part1/wrong/late-votes.txt internal/labs/part1/wrong/loops-for-ever.txt
+//go:embed internal/labs/part1/wrong/majority-of-peers.txt internal/labs/part1/wrong/one-heartbeat.txt
+//go:embed internal/labs/part1/wrong/only-new-terms-restart.txt internal/labs/part1/wrong/opens-a-socket.txt
+//go:embed internal/labs/part1/wrong/own-term-only.txt internal/labs/part1/wrong/prints-the-verdict.txt
+//go:embed internal/labs/part1/wrong/shares-memory.txt internal/labs/part1/wrong/vote-restarts-nothing.txt
+//go:embed internal/labs/part1/wrong/votes-for-everyone.txt internal/labs/part2/checks.txt internal/labs/part2/cut.txt
+//go:embed internal/labs/part2/program/*.go internal/labs/part2/variants/begins-at-the-beginning.txt
+//go:embed internal/labs/part2/variants/commit-by-sorting.txt internal/labs/part2/variants/copies-its-entries.txt
+//go:embed internal/labs/part2/variants/cuts-when-it-refuses.txt internal/labs/part2/variants/one-entry-a-message.txt
+//go:embed internal/labs/part2/variants/sends-everything-twice.txt internal/labs/part2/variants/small-messages.txt
+//go:embed internal/labs/part2/variants/terms-skip-numbers.txt internal/labs/part2/wrong/commits-at-once.txt
+//go:embed internal/labs/part2/wrong/commits-old-terms.txt internal/labs/part2/wrong/commits-only-the-last-entry.txt
+//go:embed internal/labs/part2/wrong/commits-to-its-end.txt internal/labs/part2/wrong/longer-log-wins.txt
+//go:embed internal/labs/part2/wrong/never-looks-before.txt internal/labs/part2/wrong/overwrites-sent-entries.txt
+//go:embed internal/labs/part2/wrong/truncates-always.txt internal/labs/part3/checks.txt internal/labs/part3/cut.txt
+//go:embed internal/labs/part3/program/*.go internal/labs/part3/variants/commit-by-sorting.txt
+//go:embed internal/labs/part3/variants/entries-wait-for-the-disk.txt internal/labs/part3/variants/steps-back-one-by-one.txt
+//go:embed internal/labs/part3/variants/terms-skip-numbers.txt internal/labs/part3/wrong/empty-entries-saved-lazily.txt
 //go:embed internal/labs/part3/wrong/forgets-its-term.txt internal/labs/part3/wrong/hint-stands-still.txt
 //go:embed internal/labs/part3/wrong/saves-entries-only.txt internal/labs/part3/wrong/sends-before-saving.txt
 //go:embed internal/labs/part3/wrong/starts-anew.txt internal/labs/part3/wrong/vote-not-saved.txt internal/labs/part4/checks.txt
 //go:embed internal/labs/part4/cut.txt internal/labs/part4/program/*.go internal/labs/part4/variants/lost-before-carried-out.txt
-//go:embed internal/labs/part4/wrong/answers-at-once.txt internal/labs/part4/wrong/append-replaces.txt
-//go:embed internal/labs/part4/wrong/carries-out-its-own.txt internal/labs/part4/wrong/forges-its-marks.txt
-//go:embed internal/labs/part4/wrong/never-gives-up.txt internal/labs/part4/wrong/reads-its-own-copy.txt
-//go:embed internal/labs/part4/wrong/subscribes-too-late.txt internal/labs/part4/wrong/waits-by-index.txt internal/labs/part5/checks.txt
-//go:embed internal/labs/part5/cut.txt internal/labs/part5/program/*.go internal/labs/part5/variants/duplicate-before-submit.txt
+//go:embed internal/labs/part4/variants/wait-ends-when-its-index-is-taken.txt internal/labs/part4/wrong/answers-at-once.txt
+//go:embed internal/labs/part4/wrong/append-replaces.txt internal/labs/part4/wrong/carries-out-its-own.txt
+//go:embed internal/labs/part4/wrong/forges-its-marks.txt internal/labs/part4/wrong/never-gives-up.txt
+//go:embed internal/labs/part4/wrong/reads-its-own-copy.txt internal/labs/part4/wrong/subscribes-too-late.txt
+//go:embed internal/labs/part4/wrong/waits-by-index.txt internal/labs/part5/checks.txt internal/labs/part5/cut.txt
+//go:embed internal/labs/part5/program/*.go internal/labs/part5/variants/duplicate-before-submit.txt
 //go:embed internal/labs/part5/variants/original-result.txt internal/labs/part5/variants/unknown-clients-apart.txt
 //go:embed internal/labs/part5/wrong/a-get-is-a-duplicate.txt internal/labs/part5/wrong/equal-only.txt
 //go:embed internal/labs/part5/wrong/no-notes.txt internal/labs/part5/wrong/notes-at-submit.txt internal/labs/part5/wrong/notes-first.txt
@@ -215,25 +217,26 @@ import "embed"
 //go:embed internal/labs/part7/variants/compacts-without-the-lock.txt internal/labs/part7/variants/lease.txt
 //go:embed internal/labs/part7/variants/new-leader-names-its-entry.txt internal/labs/part7/variants/new-leader-refuses.txt
 //go:embed internal/labs/part7/variants/reads-share-a-round.txt internal/labs/part7/wrong/asks-nobody.txt
-//go:embed internal/labs/part7/wrong/empty-value-is-missing.txt internal/labs/part7/wrong/get-does-not-wait.txt
-//go:embed internal/labs/part7/wrong/get-is-answered-again.txt internal/labs/part7/wrong/get-without-the-lock.txt
-//go:embed internal/labs/part7/wrong/half-confirms-a-read.txt internal/labs/part7/wrong/half-passes-the-quorum-check.txt
-//go:embed internal/labs/part7/wrong/index-from-the-arrival.txt internal/labs/part7/wrong/joins-a-round-under-way.txt
-//go:embed internal/labs/part7/wrong/late-pre-votes.txt internal/labs/part7/wrong/leader-gives-votes.txt
-//go:embed internal/labs/part7/wrong/obvious-read.txt internal/labs/part7/wrong/older-heartbeat-confirms.txt
-//go:embed internal/labs/part7/wrong/pre-vote-ignores-the-log.txt internal/labs/part7/wrong/read-before-own-entry.txt
-//go:embed internal/labs/part7/wrong/reads-outlive-the-leader.txt internal/labs/part7/wrong/reads-starve-under-reads.txt
-//go:embed internal/labs/part7/wrong/reads-starve-under-writes.txt internal/labs/part7/wrong/remembers-all-answers.txt
-//go:embed internal/labs/part7/wrong/round-goes-back.txt internal/labs/part7/wrong/round-of-an-earlier-term.txt
-//go:embed internal/labs/part7/wrong/votes-right-after-a-restart.txt internal/labs/part7/wrong/waits-for-exactly-its-index.txt
-//go:embed internal/labs/part8/checks.txt internal/labs/part8/cut.txt internal/labs/part8/program/*.go
-//go:embed internal/labs/part8/variants/carries-a-pipeline.txt internal/labs/part8/variants/carries-a-slow-raft.txt
-//go:embed internal/labs/part8/variants/carries-an-eager-raft.txt internal/labs/part8/variants/catches-up-to-the-commit.txt
-//go:embed internal/labs/part8/variants/own-entry-before-the-end.txt internal/labs/part8/variants/transfer-with-lease.txt
-//go:embed internal/labs/part8/variants/transfer.txt internal/labs/part8/wrong/cancelled-change-goes-on.txt
-//go:embed internal/labs/part8/wrong/change-before-own-entry.txt internal/labs/part8/wrong/change-begins-again.txt
-//go:embed internal/labs/part8/wrong/change-outlives-the-leader.txt internal/labs/part8/wrong/change-starves-under-writes.txt
-//go:embed internal/labs/part8/wrong/chases-the-end.txt internal/labs/part8/wrong/configuration-before-is-the-committed-one.txt
+//go:embed internal/labs/part7/wrong/empty-value-is-missing.txt internal/labs/part7/wrong/first-commit-confirms-reads.txt
+//go:embed internal/labs/part7/wrong/get-does-not-wait.txt internal/labs/part7/wrong/get-is-answered-again.txt
+//go:embed internal/labs/part7/wrong/get-without-the-lock.txt internal/labs/part7/wrong/half-confirms-a-read.txt
+//go:embed internal/labs/part7/wrong/half-passes-the-quorum-check.txt internal/labs/part7/wrong/index-from-the-arrival.txt
+//go:embed internal/labs/part7/wrong/joins-a-round-under-way.txt internal/labs/part7/wrong/late-pre-votes.txt
+//go:embed internal/labs/part7/wrong/leader-gives-votes.txt internal/labs/part7/wrong/obvious-read.txt
+//go:embed internal/labs/part7/wrong/older-heartbeat-confirms.txt internal/labs/part7/wrong/pre-vote-ignores-the-log.txt
+//go:embed internal/labs/part7/wrong/read-before-own-entry.txt internal/labs/part7/wrong/reads-outlive-the-leader.txt
+//go:embed internal/labs/part7/wrong/reads-starve-under-reads.txt internal/labs/part7/wrong/reads-starve-under-writes.txt
+//go:embed internal/labs/part7/wrong/remembers-all-answers.txt internal/labs/part7/wrong/round-goes-back.txt
+//go:embed internal/labs/part7/wrong/round-of-an-earlier-term.txt internal/labs/part7/wrong/votes-right-after-a-restart.txt
+//go:embed internal/labs/part7/wrong/waits-for-exactly-its-index.txt internal/labs/part8/checks.txt internal/labs/part8/cut.txt
+//go:embed internal/labs/part8/program/*.go internal/labs/part8/variants/carries-a-pipeline.txt
+//go:embed internal/labs/part8/variants/carries-a-slow-raft.txt internal/labs/part8/variants/carries-an-eager-raft.txt
+//go:embed internal/labs/part8/variants/catches-up-to-the-commit.txt internal/labs/part8/variants/own-entry-before-the-end.txt
+//go:embed internal/labs/part8/variants/transfer-with-lease.txt internal/labs/part8/variants/transfer.txt
+//go:embed internal/labs/part8/wrong/cancelled-change-goes-on.txt internal/labs/part8/wrong/change-before-own-entry.txt
+//go:embed internal/labs/part8/wrong/change-begins-again.txt internal/labs/part8/wrong/change-outlives-the-leader.txt
+//go:embed internal/labs/part8/wrong/change-starves-under-writes.txt internal/labs/part8/wrong/chases-the-end.txt
+//go:embed internal/labs/part8/wrong/configuration-before-is-the-committed-one.txt
 //go:embed internal/labs/part8/wrong/configuration-before-is-the-snapshots.txt internal/labs/part8/wrong/everybody-counts.txt
 //go:embed internal/labs/part8/wrong/index-that-was-asked-for.txt internal/labs/part8/wrong/leader-stays.txt
 //go:embed internal/labs/part8/wrong/leaves-without-becomefollower.txt internal/labs/part8/wrong/obvious-switch.txt

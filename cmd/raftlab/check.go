@@ -255,5 +255,9 @@ func (f checkFlags) print(w io.Writer, lab labs.Lab, v labs.Verdict) error {
 			fmt.Fprintf(w, "  more  %-14s %-62s raftlab check --only %s\n", c.ID, c.Title, c.ID)
 		}
 	}
+	if unsafe := judge.Unsafe(v.Checks); len(unsafe) > 0 {
+		fmt.Fprintf(w, "\n%s\n", wrap(fmt.Sprintf("A safety rule is broken: see %s. Whatever its points, this code can lose a write, "+
+			"repeat a write, or give a wrong answer. Fix this first.", strings.Join(unsafe, ", ")), 90))
+	}
 	return nil
 }

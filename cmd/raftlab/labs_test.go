@@ -53,3 +53,12 @@ func TestCarriedCodeIsPointedAt(t *testing.T) {
 	_, err = lab(t, "skeleton", "part3", "--from", old, "--drop", "save", "--out", t.TempDir())
 	require.ErrorContains(t, err, "[from drop]")
 }
+
+func TestCheckSaysThatSafetyIsBroken(t *testing.T) {
+	for _, safety := range []bool{false, true} {
+		var out strings.Builder
+		v := labs.Verdict{Checks: []labs.Result{{ID: "chaos/1", Status: labs.Fail, Safety: safety}}}
+		require.NoError(t, checkFlags{}.print(&out, labs.Lab{}, v))
+		require.Equal(t, safety, strings.Contains(out.String(), "A safety rule is broken: see chaos/1."), "%s", &out)
+	}
+}

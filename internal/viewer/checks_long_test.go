@@ -121,6 +121,27 @@ func TestOldRepliesLeaveBeforeTheRead(t *testing.T) {
 	require.Equal(t, slices.Repeat([]string{"AppendEntriesReply MatchIndex=1 Round=0"}, 2), labels)
 }
 
+// In a walk, too, a reply starts at the request that it answers, and not at a later request that is equal.
+func TestOldReplyOfAWalkLeavesBeforeTheRead(t *testing.T) {
+	rows := recordEdited(t, "part7", "first-commit-confirms-reads", "chaos/1", "read.go").Rows
+	var read, reply figure.Row
+	for _, r := range rows {
+		switch {
+		case r.Column < 0 && r.Message == nil && read.Frame == 0:
+			read = r
+		case r.Message != nil && r.Message.Kind == "ack":
+			reply = r
+		}
+	}
+	require.Positive(t, reply.SentIn)
+	require.Less(t, reply.SentIn, read.Frame)
+}
+
+func TestAnswerBeforeTheDiskWriteIsCalledDurability(t *testing.T) {
+	run := recordEdited(t, "part3", "empty-entries-saved-lazily", "chaos/1", "raft.go")
+	require.Contains(t, run.Frames[len(run.Frames)-1].Line.Text, "The run fails at “Durability”")
+}
+
 func TestPictureOfADeadlockHasItsLineAndPrints(t *testing.T) {
 	run := recordEdited(t, "part4", "", "refuse/1", "kvservice/kvservice.go", "kvs.dropLostSubscriptions(", "println(42)\nkvs.mu.Lock()\nkvs.dropLostSubscriptions(")
 	require.Regexp(t, `waits for ever.* It is in apply \(kvservice/kvservice.go:\d+\)`, run.Frames[len(run.Frames)-1].Line.Text)

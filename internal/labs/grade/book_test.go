@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/labs"
 )
 
 func record(t *testing.T, o Outputs, points int, logins ...string) {
@@ -92,9 +94,9 @@ func TestEachOutputShowsALateUpload(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, b.Write(Class{Part: "part1", Marks: []Mark{late, {Login: "007"}}}, io.Discard))
 	}
-	require.Regexp(t, `,remarks,exact login,late upload\n007,.*,id:007,\nada,.*,late\n$`, contents(t, "m.csv"))
+	require.Regexp(t, `,remarks,exact login,late upload,safety broken\n007,.*,id:007,,\nada,.*,late,\n$`, contents(t, "m.csv"))
 	require.Equal(t, 1, strings.Count(contents(t, "m.json"), `"late": true`))
-	require.Regexp(t, `<th>same as<th>late upload\n.*007.*<td>\n.*ada.*<td>late\n`, contents(t, "pages", "index.html"))
+	require.Regexp(t, `<th>same as<th>late upload<th>safety broken\n.*007.*<td><td>\n.*ada.*<td>late<td>\n`, contents(t, "pages", "index.html"))
 	require.Contains(t, contents(t, "pages", "ada.html"), "The upload is late.")
 	require.Contains(t, contents(t, "scope", "ada.json"), "the upload is late")
 	require.Contains(t, late.Summary(), "late")
@@ -119,5 +121,31 @@ func TestNoFormulaAtAnySeparator(t *testing.T) {
 	}
 	require.Equal(t, "101-5001 - Ada L", cell("101-5001 - Ada L"))
 	table := markInto(t, markInto(t, "", "a;=1"), "a;=1", "b")
-	require.Regexp(t, `^.*\na;'=1,.*,id:a%3B%3D1\nb,.*\n$`, markInto(t, table, "b"))
+	require.Regexp(t, `^.*\na;'=1,.*,id:a%3B%3D1,\nb,.*\n$`, markInto(t, table, "b"))
+}
+
+// A broken safety rule is in each output. A table of an earlier run keeps the positions of its columns.
+func TestEachOutputShowsABrokenSafetyRule(t *testing.T) {
+	m := Mark{Login: "ada", Checks: []labs.Result{
+		{ID: "timers/1", Status: labs.Fail, Property: "Timers"},
+		{ID: "chaos/1", Status: labs.Fail, Property: "Exactly once", Safety: true},
+	}}
+	const columns = "login,part,points,max,status,timers/1,chaos/1,first failure,property,event,seed,same as,remarks,mine"
+	table, err := ReadTable([]byte(columns+"\nada,part5,,,,,,,,,,,,good\n"), "part5")
+	require.NoError(t, err)
+	table.Set("part5", m)
+	var csv, json, results strings.Builder
+	require.NoError(t, table.Write(&csv))
+	require.Regexp(t, "^"+columns+",safety broken\nada,.*,good,chaos/1\n$", csv.String())
+
+	class, dir := Class{Marks: []Mark{m}}, t.TempDir()
+	require.NoError(t, class.WriteJSON(&json))
+	require.Equal(t, 1, strings.Count(json.String(), `"safety": true`))
+	require.NoError(t, m.WriteGradescope(&results))
+	require.Equal(t, 1, strings.Count(results.String(), "this is a safety rule"))
+	require.Contains(t, m.Summary(), "safety broken in chaos/1")
+	require.NoError(t, class.WriteHTML(dir))
+	page, err := os.ReadFile(filepath.Join(dir, "index.html"))
+	require.NoError(t, err)
+	require.Contains(t, string(page), "<td>chaos/1\n")
 }

@@ -98,7 +98,11 @@ func found(m Mark) map[string][]string {
 		return map[string][]string{"points": {"0"}, "no program": m.Notes[:1]}
 	}
 	f, _ := m.FirstFailure()
-	return map[string][]string{"points": {strconv.Itoa(m.Points)}, "first": {f.ID + " " + f.Property}}
+	fields := map[string][]string{"points": {strconv.Itoa(m.Points)}, "first": {f.ID + " " + f.Property}}
+	if m.Unsafe() != "" {
+		fields["safety"] = []string{"broken"}
+	}
+	return fields
 }
 
 // lineNumber is where a message names a line of a student's file.
@@ -108,7 +112,7 @@ var lineNumber = regexp.MustCompile(`\.go:\d+(:\d+)?`)
 // every edit of a part.
 func expectation(fields map[string][]string) string {
 	var lines []string
-	for _, key := range []string{"points", "first", "no program"} {
+	for _, key := range []string{"points", "first", "safety", "no program"} {
 		for _, value := range fields[key] {
 			lines = append(lines, key+": "+lineNumber.ReplaceAllString(value, ".go"))
 		}

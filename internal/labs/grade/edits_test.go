@@ -22,7 +22,7 @@ import (
 type edit struct {
 	part, name string
 	title      string
-	fields     map[string][]string // what it must get: points, first, "no program"
+	fields     map[string][]string // what it must get: points, first, safety, "no program"
 	change     bugs.Change
 }
 
@@ -49,7 +49,7 @@ func edits(t *testing.T, part, folder string) (all []edit) {
 				e.title = value
 				continue
 			}
-			require.Contains(t, []string{"points", "first", "no program"}, key, file)
+			require.Contains(t, []string{"points", "first", "safety", "no program"}, key, file)
 			e.fields[key] = append(e.fields[key], value)
 		}
 		require.NotEmpty(t, e.title, file)

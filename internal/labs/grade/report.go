@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"raftkv/internal/labs"
+	"raftkv/internal/labs/judge"
 )
 
 // WriteJSON writes a class as JSON.
@@ -59,6 +60,9 @@ func (m Mark) FirstFailure() (labs.Result, bool) {
 	return labs.Result{}, false
 }
 
+// Unsafe names the checks that have found a broken safety rule, or returns "".
+func (m Mark) Unsafe() string { return strings.Join(judge.Unsafe(m.Checks), " ") }
+
 // gradescope is a mark in the form that Gradescope reads as results.json.
 type gradescope struct {
 	Score      int              `json:"score"`
@@ -106,6 +110,9 @@ func words(r labs.Result) []string {
 			lines = append(lines, line.before+line.text)
 		}
 	}
+	if r.Safety {
+		lines = append(lines, "this is a safety rule")
+	}
 	if len(lines) == 0 && r.Status == labs.Wait {
 		return []string{"not run"}
 	}
@@ -119,7 +126,11 @@ func (m Mark) Summary() string {
 		line += "  late"
 	}
 	if f, ok := m.FirstFailure(); ok {
-		return line + "  " + f.ID + ": " + f.Property
+		line += "  " + f.ID + ": " + f.Property
+		if unsafe := m.Unsafe(); unsafe != "" {
+			line += "; safety broken in " + unsafe
+		}
+		return line
 	}
 	if len(m.Notes) > 0 {
 		return line + "  " + string(m.Status) + ": " + m.Notes[0]

@@ -30,6 +30,10 @@ const exactLogin = "exact login"
 // name themselves.
 const lateUpload = "late upload"
 
+// safetyBroken is the column with the checks that have found a broken safety rule. It is added after the
+// other columns, so that a formula that names a column by its position keeps working.
+const safetyBroken = "safety broken"
+
 // ReadTable reads what [Table.Write] has written, also after a spreadsheet has saved it. It
 // returns an error if the text is not the marks of this part.
 func ReadTable(text []byte, part string) (Table, error) {
@@ -183,6 +187,7 @@ func (t *Table) Set(part string, m Mark) {
 	set("seed", seed)
 	set("same as", cell(m.SameAs))
 	set("remarks", cell(strings.Join(slices.Concat(m.Remarks, t.remarks[m.Login]), "; ")))
+	t.rows[i][safetyBroken] = m.Unsafe() // Write adds the column
 	delete(t.rows[i], lateUpload)
 	if m.Late {
 		t.rows[i][lateUpload] = "late" // Write adds the column
@@ -198,6 +203,9 @@ func (t *Table) Set(part string, m Mark) {
 func (t *Table) Write(w io.Writer) error {
 	if !t.has(lateUpload) && slices.ContainsFunc(t.rows, func(row map[string]string) bool { return row[lateUpload] != "" }) {
 		t.columns = append(t.columns, lateUpload)
+	}
+	if !t.has(safetyBroken) && len(t.rows) > 0 {
+		t.columns = append(t.columns, safetyBroken)
 	}
 	lines := append(slices.Clone(t.above), t.columns)
 	for _, row := range t.rows {

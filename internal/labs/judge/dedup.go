@@ -40,7 +40,7 @@ func (s *service) repeat(cmd kvservice.Command, first kvservice.Result) {
 	s.commit(s.newest())
 	status, result, ok := answer()
 	result.IsDuplicate = false
-	s.t.Want(ok && (status == rafttest.Duplicate || status == rafttest.OK && result == first), "Answers: a duplicate gets DuplicateRequest or its first result",
+	s.t.wantBoth(status != rafttest.OK || result == first, ok && (status == rafttest.Duplicate || status == rafttest.OK), "Answers: a duplicate gets DuplicateRequest or its first result",
 		"%s comes again; answered: %t, %s with the value %q; the first result was %q", words(cmd), ok, status, result.ResultValue, first.ResultValue)
 }
 
@@ -98,7 +98,7 @@ func everyReplica(t *T) {
 	s := t.service()
 	s.unheard = true
 	s.ask(put(1, 1, "x", "1")) // never committed
-	s.term = 2
+	s.term, s.last = 2, 0
 	s.ask(put(1, 1, "x", "1"))
 	s.commit(s.newest())
 	t.Want(s.data["x"] == "1", "Exactly once: a lost request is not carried out, and its number is not recorded", "client 1 has put x=1; the first copy of its request is lost, the second one is committed; now x is %q", s.data["x"])
@@ -130,10 +130,11 @@ func failedCAS(t *T) {
 
 func byIdentity(t *T) {
 	s := t.service()
+	s.term, s.last = 2, 5
 	waits := s.ask(put(1, 1, "x", "1"))
-	// The client has also asked another leader, and that copy is committed first.
+	// The client has also asked the previous leader, and that copy is committed first.
 	e := s.newest()
-	e.Index += 5
+	e.Index, e.Term = 1, 1
 	s.commit(e)
 	status, _, ok := waits()
 	t.Want(ok && status == rafttest.OK, "Answers: a request is recognised by client and number, at any index", "request 1 of client 1 waits; it is committed at another index than this server had put it; answered: %t, %s", ok, status)
@@ -150,7 +151,7 @@ func byIdentity(t *T) {
 	s.commit(s.entries[0])
 	_, _, first = a()
 	_, _, second = b()
-	t.Want(first && !second, "Answers: each request gets only its own answer", "request 1 of client 1 is committed, that of client 2 is not; answered are client 1: %t, client 2: %t", first, second)
+	t.wantBoth(!second, first, "Answers: each request gets only its own answer", "request 1 of client 1 is committed, that of client 2 is not; answered are client 1: %t, client 2: %t", first, second)
 }
 
 func notesSurvive(t *T) {

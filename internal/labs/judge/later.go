@@ -36,7 +36,7 @@ func (t *T) arguments(service bool, founders ...int) {
 // services starts n servers with the student's Raft and the student's service.
 func (t *T) services(n int, founders ...int) *rafttest.KV {
 	t.arguments(true, founders...)
-	return rafttest.NewKVSeed(t, t.seed, n, t.program.Start)
+	return rafttest.NewKVSeed(t, t.seed, n, t.startNode)
 }
 
 // scriptedServer is a single server of part 6, 7 or 8 that runs the student's code. The check plays the
@@ -141,7 +141,10 @@ func (s *scriptedServer) call(r rafttest.Request) (answer func() (rafttest.Answe
 // during an event. d holds what the server did in that event.
 func lastSent[B any](d did, to int) (body B, ok bool) {
 	for _, m := range slices.Backward(d.SendAfter) {
-		if body, ok = bodyAs[B](m); ok && m.To == to {
+		if m.To != to {
+			continue
+		}
+		if body, ok := bodyAs[B](m); ok {
 			return body, true
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part3-persistence"
 	"raftkv/rafttest"
+	"raftkv/rafttest/program"
 )
 
 // The checks of part 3.
@@ -29,6 +30,32 @@ func (s *server) durable(after string) {
 	terms := rafttest.Map(disk.Entries, func(e raft.LogEntry) int { return int(e.Term) })
 	s.t.Want(slices.Equal(terms, s.log()), "Durability: the log is on the disk (Figure 2, persistent state)",
 		"after %s server 1 has entries of terms %v; its disk has %v", after, s.log(), terms)
+}
+
+// durableNode is a server of a cluster that must save a change before it answers. Otherwise the cluster
+// would fail only after a later crash, and at another rule.
+type durableNode struct{ *program.Node }
+
+const unsavedAnswer = "answers before its disk has"
+
+func (t *T) startNode(id uint64, peers []uint64, disk *program.Disk) (durableNode, rafttest.Effects) {
+	node, effects := t.program.Start(id, peers, disk)
+	return durableNode{node}, effects
+}
+
+func (n durableNode) Receive(body any) rafttest.Effects {
+	before, log := n.Status(), n.Log()
+	e := n.Node.Receive(body)
+	if e.Save != nil || len(e.Send)+len(e.SendAfter) == 0 {
+		return e
+	}
+	if now := n.Status(); now.Term != before.Term || now.VotedFor != before.VotedFor {
+		panic(rafttest.Failure(unsavedAnswer + " its term and its vote"))
+	}
+	if !slices.EqualFunc(log, n.Log(), func(a, b rafttest.Entry) bool { return a.Term == b.Term }) {
+		panic(rafttest.Failure(unsavedAnswer + " its new entries"))
+	}
+	return e
 }
 
 func changesAreSaved(t *T) {

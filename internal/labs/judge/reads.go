@@ -16,7 +16,7 @@ import (
 func (s *scriptedServer) hasReadIndex(read, atLeast int, why string) {
 	s.t.Want(s.readAllowed(read), "Reads: a leader that a majority answers gives the read its read index (READ-2)", "%s, and read %d has no read index", why, read)
 	index := s.reads[read].Index
-	s.t.Want(atLeast <= index && index <= s.last(), "Reads: the read index covers every entry that was committed when the read arrived (READ-1, READ-2)",
+	s.t.wantBoth(atLeast <= index, index <= s.last(), "Reads: the read index covers every entry that was committed when the read arrived (READ-1, READ-2)",
 		"entry %d was committed before read %d arrived, and the log ends at %d; the read index is %d", atLeast, read, s.last(), index)
 }
 

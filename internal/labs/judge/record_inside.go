@@ -80,6 +80,9 @@ func diskGroup(status rafttest.Status, index, term int, log []rafttest.Entry) tr
 // inside returns the disk and the fields of a server of a cluster.
 func (s clusterScene) inside(server *rafttest.Server, now scene.State) []trace.Group {
 	switch node := server.Node().(type) {
+	case durableNode:
+		s.nodes[server.ID()] = node.Node
+		return s.t.inside(node.Node, node.Disk())
 	case *program.Node:
 		s.nodes[server.ID()] = node
 		return s.t.inside(node, node.Disk())

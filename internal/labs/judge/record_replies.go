@@ -31,6 +31,21 @@ func (s *script) pick(to int) {
 	}
 }
 
+// requestsSent returns how many messages server 1 had sent at the end of its latest step.
+func (s *script) requestsSent() int {
+	if s == nil {
+		return 0
+	}
+	return s.sentInSteps
+}
+
+// answer records that the next reply answers the nth message of server 1. If n is 0, it records nothing.
+func (s *script) answer(n int) {
+	if s != nil && n > 0 {
+		s.sent[n-1].picked = true
+	}
+}
+
 // requestOf returns the number of the message that a reply answers, or 0 if server 1 has sent none that fits.
 func (s *script) requestOf(reply trace.Send) (latest uint64) {
 	for i := len(s.sent) - 1; i >= 0; i-- {

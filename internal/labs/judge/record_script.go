@@ -27,6 +27,8 @@ type script struct {
 	idle    bool // the server has started, and its latest step is recorded
 	waiting []waitingCall
 	sent    []sentRequest
+
+	sentInSteps int // see requestsSent
 }
 
 // waitingCall is a call that the server has not answered.
@@ -116,6 +118,7 @@ func (s *script) stepped(what string, d did) {
 		sent[i].Early = d.Save != nil && i < len(d.early)
 	}
 	s.deliver(sent...)
+	s.sentInSteps = len(s.sent)
 }
 
 // catchUp records what has happened since the latest step: the service has applied entries, or has

@@ -186,7 +186,7 @@ func followersCommit(t *T) {
 	s := t.start(3)
 	s.append(2, 1, 0, 0, 0, 1, 1, 1)
 	s.append(3, 2, 1, 1, 3, 2, 2, 2)
-	t.Want(s.commit() == 3, "Commit rule: a follower learns from the leader what is committed (AE-5)", "the leader says commit 3, and the message reaches up to index 4; commitIndex is %d", s.commit())
+	t.wantBoth(s.commit() <= 3, s.commit() >= 3, "Commit rule: a follower learns from the leader what is committed (AE-5)", "the leader says commit 3, and the message reaches up to index 4; commitIndex is %d", s.commit())
 	s.append(3, 2, 1, 1, 2) // late
 	t.Want(s.commit() == 3, "Committed stays committed", "an older message says commit 2, and commitIndex has gone from 3 to %d", s.commit())
 

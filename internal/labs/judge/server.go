@@ -244,7 +244,7 @@ func (s *server) voteFor(candidate, term, lastIndex, lastTerm int, want bool) di
 	if s.t.logless {
 		property = "Votes: one in a term, for the first candidate that asks (RV-1, RV-2)"
 	}
-	s.t.Want(granted == want, property,
+	s.t.wantBoth(want || !granted, granted || !want, property,
 		"server 1, a %s in term %d that has voted for %s%s, is asked by server %d for its vote in term %d, and %s",
 		before.State, before.Term, who(before.VotedFor), has, candidate, term, did[granted])
 	return d

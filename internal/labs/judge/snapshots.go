@@ -130,7 +130,7 @@ func appendsAcrossSnapshot(t *T) {
 		want       bool
 	}{{4, 2, true}, {6, 2, true}, {5, 3, false}, {9, 2, false}} {
 		reply, _ := lastSent[raft.AppendEntriesReply](s.append(3, 3, m.prev, m.term, 4), 3)
-		t.Want(reply.Success == m.want, "Log matching: from the last entry of the snapshot on, index and term must match (AE-2)",
+		t.wantBoth(m.want || !reply.Success, reply.Success || !m.want, "Log matching: from the last entry of the snapshot on, index and term must match (AE-2)",
 			"server 1 has a snapshot up to entry 4 of term 2, then entries of terms %v, and is asked for entry %d of term %d; success is %t", s.log(), m.prev, m.term, reply.Success)
 	}
 }

@@ -8,7 +8,6 @@ import (
 
 	raft "raftkv/part8-membership"
 	"raftkv/rafttest"
-	"raftkv/rafttest/program"
 )
 
 // The checks of part 6 for the key/value service. Package rafttest/part6 configures the service to take a
@@ -62,7 +61,7 @@ func snapshotsAreTaken(t *T) {
 func (t *T) compactAll(c *rafttest.KV) {
 	index, writer := c.WaitForLeader().Status().CommitIndex, c.Client()
 	behind := func(s *rafttest.Server) bool {
-		covered, _ := s.Node().(*program.Node).Snapshot()
+		covered, _ := s.Node().(durableNode).Snapshot()
 		return covered < index
 	}
 	for i := 0; slices.ContainsFunc(c.Running(), behind); i++ {

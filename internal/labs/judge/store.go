@@ -97,14 +97,14 @@ func whoseEntry(t *T) {
 	s.commit(s.entries[0])
 	_, _, first := one()
 	_, _, second := two()
-	t.Want(first && !second, "Answers: each request gets only its own answer", "x=1 is committed, y=2 is not; answered are x: %t, y: %t", first, second)
+	t.wantBoth(!second, first, "Answers: each request gets only its own answer", "x=1 is committed, y=2 is not; answered are x: %t, y: %t", first, second)
 }
 
 func lostCommands(t *T) {
 	s := t.service()
-	s.term = 3
+	s.term, s.last = 3, 2
 	lost := s.ask(put(1, 1, "x", "1"))
-	s.last = 0 // the entries of other leaders take its place
+	s.last = 0 // both entries are before its index, because a service can also end a wait whose index is taken
 	s.commit(s.next(2, raft.EntryEmpty))
 	_, _, ok := lost()
 	t.Want(!ok, "Waiting: an entry of an older term does not end the wait", "x=1 waits for an entry of term 3; one of term 2 is committed, and x=1 is answered")

@@ -34,6 +34,7 @@ type T struct {
 	failed          bool
 	property, event string // what is broken, and the first wrong event
 	eventIsStep     bool   // event only repeats the last step of a cluster
+	tooCautious     bool   // see wantBoth
 }
 
 func (t *T) Helper()      {}
@@ -122,7 +123,10 @@ func (t *T) Cluster(n int) *rafttest.Cluster {
 			return t.program.Start(id, peers, new(program.Disk))
 		})
 	}
-	return rafttest.NewSeed(t, t.seed, n, t.program.Start)
+	if t.part == Any { // such a Raft chooses when it saves
+		return rafttest.NewSeed(t, t.seed, n, t.program.Start)
+	}
+	return rafttest.NewSeed(t, t.seed, n, t.startNode)
 }
 
 // properties names what a program can do wrong. rafttest names the rules of Raft.
@@ -133,6 +137,8 @@ var properties = []struct{ says, name string }{
 	{"waits for ever", "Termination"},
 	{"MB of memory", "Bounded memory"},
 	{"more than", "Bounded work"},
+	{unsavedAnswer, "Durability"},
+	{"after it was sent", "Sent messages do not change"},
 }
 
 const toBeWritten = "To be written: "

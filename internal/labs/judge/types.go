@@ -44,6 +44,16 @@ type Verdict struct {
 	Checks []Result `json:"checks"`
 }
 
+// Unsafe returns the checks that have found a broken safety rule.
+func Unsafe(checks []Result) (ids []string) {
+	for _, r := range checks {
+		if r.Safety {
+			ids = append(ids, r.ID)
+		}
+	}
+	return ids
+}
+
 // Result is the outcome of one check.
 type Result struct {
 	ID     string `json:"id"`
@@ -56,6 +66,7 @@ type Result struct {
 	// waits, Property names the check that it waits for.
 	Property string `json:"property,omitempty"`
 	Event    string `json:"event,omitempty"`
+	Safety   bool   `json:"safety,omitempty"` // Property is a safety rule
 	Seed     uint64 `json:"seed,omitempty"`
 	Replay   string `json:"replay,omitempty"`  // the command that shows the failing run
 	Explore  string `json:"explore,omitempty"` // the command that opens it in a browser; only raftlab check sets it

@@ -94,7 +94,7 @@ func (w *walk) hearEntries(l *rival, current bool) did {
 	said := rafttest.Describe(reply)
 	w.want(repeatsRequest, reply.AskedTerm == args.Term && (reply.Success || !current || reply.PrevLogIndex == args.PrevLogIndex), "it replies %s", said)
 	fits, compacted := current && w.has(prev, args.PrevLogTerm), prev < w.covered() // see appendsAcrossSnapshot
-	w.want(consistency, reply.Success == fits || compacted && !reply.Success, "its log had the terms %v, and it replies %s", w.terms[1:], said)
+	w.wantBoth(consistency, fits || !reply.Success, reply.Success || !fits || compacted, "its log had the terms %v, and it replies %s", w.terms[1:], said)
 	if current && !fits && prev < len(w.terms) && w.last() == prev-1 {
 		w.terms = w.terms[:prev] // a follower can delete a conflicting entry when it refuses
 	}
@@ -106,7 +106,7 @@ func (w *walk) hearEntries(l *rival, current bool) did {
 		commit = max(commit, min(l.commit, last))
 		w.want(matchIndex, last <= int(reply.MatchIndex) && int(reply.MatchIndex) <= max(last, commit), "it replies %s", said)
 	}
-	w.want(followerCommit, w.commit() == commit, "its commitIndex goes from %d to %d, and not to %d", w.before.CommitIndex, w.commit(), commit)
+	w.wantBoth(followerCommit, w.commit() <= commit, w.commit() >= commit, "its commitIndex goes from %d to %d, and not to %d", w.before.CommitIndex, w.commit(), commit)
 	return d
 }
 
@@ -153,7 +153,7 @@ func (w *walk) askForVote() {
 		w.want(restriction, upToDate, "its log has the terms %v, and it says yes", w.terms[1:])
 		votedFor = from
 	} else { // a server can also refuse because the term has its leader
-		w.want(oneVote, !free || !upToDate || w.leaderOf(term) != nil, "its vote is free and its log is not ahead, but it does not say yes")
+		w.wantBoth(oneVote, true, !free || !upToDate || w.leaderOf(term) != nil, "its vote is free and its log is not ahead, but it does not say yes")
 	}
 	w.want(oneVote, w.node.Status().VotedFor == votedFor, "it replies %s, and votedFor names %s", rafttest.Describe(reply), who(w.node.Status().VotedFor))
 	restarted := d.ElectionTimer == rafttest.RestartTimer

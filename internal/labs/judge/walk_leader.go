@@ -14,6 +14,7 @@ import (
 type lateReply struct {
 	from, term int
 	askedAt    int // the step in which the request left
+	request    int // its place among the recorded requests, see script.answer
 	body       any
 	vote       bool // the reply grants a vote
 	match      int  // the index that the reply confirms
@@ -76,6 +77,7 @@ func (w *walk) takeRead() {
 }
 
 func (w *walk) hearReply(r lateReply) {
+	w.script.answer(r.request)
 	d := w.hear(r.from, r.term, r.body)
 	state := w.before.State
 	switch {
@@ -91,13 +93,13 @@ func (w *walk) hearReply(r lateReply) {
 		w.match[r.from], w.heard[r.from] = max(w.match[r.from], r.match), max(w.heard[r.from], r.askedAt)
 	}
 	now := w.node.Status().State
-	w.want(counts, now == state, "%d of %d servers have voted for it in its last election, and now it is a %s", len(w.votes), w.size, now)
+	w.wantBoth(counts, now != "leader" || state == "leader", now == state, "%d of %d servers have voted for it in its last election, and now it is a %s", len(w.votes), w.size, now)
 	w.check(d)
 }
 
 // answerRequest checks a message of the leader, and prepares the follower's reply.
-func (w *walk) answerRequest(m rafttest.Message) {
-	r := lateReply{from: m.To, term: w.term(), askedAt: w.steps}
+func (w *walk) answerRequest(m rafttest.Message, request int) {
+	r := lateReply{from: m.To, term: w.term(), askedAt: w.steps, request: request}
 	var leader raft.ServerID
 	if args, ok := bodyAs[raft.AppendEntriesArgs](m); ok {
 		w.checkEntries(m.To, args)
@@ -140,7 +142,7 @@ func (w *walk) checkCommit() {
 			commit, w.committed = n, slices.Clone(w.terms[:n+1])
 		}
 	}
-	w.want(leaderCommit, w.commit() == commit, "its log has the terms %v, the followers have confirmed %v in this term, and commitIndex is %d, not %d", w.terms[1:], w.match, w.commit(), commit)
+	w.wantBoth(leaderCommit, w.commit() <= commit, w.commit() >= commit, "its log has the terms %v, the followers have confirmed %v in this term, and commitIndex is %d, not %d", w.terms[1:], w.match, w.commit(), commit)
 }
 
 // checkRead reports whether a read has its answer, and checks that answer.

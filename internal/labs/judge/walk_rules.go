@@ -59,11 +59,17 @@ func (w *walk) want(r rule, ok bool, format string, args ...any) {
 	}
 }
 
+// wantBoth is want for a rule with two sides; see [T.wantBoth].
+func (w *walk) wantBoth(r rule, safe, acts bool, format string, args ...any) {
+	w.t.tooCautious = safe && !acts
+	w.want(r, safe && acts, format, args...)
+}
+
 // check checks what must hold after every event.
 func (w *walk) check(d did) {
 	now := w.node.Status()
 	w.want(oneVote, now.Term > w.before.Term || w.before.VotedFor == 0 || now.VotedFor == w.before.VotedFor, "its vote changes from %s to %s", who(w.before.VotedFor), who(now.VotedFor))
-	w.want(applies, now.CommitIndex >= w.before.CommitIndex && w.applied == now.CommitIndex, "its commitIndex goes from %d to %d, and it has applied entry %d", w.before.CommitIndex, now.CommitIndex, w.applied)
+	w.wantBoth(applies, now.CommitIndex >= w.before.CommitIndex, w.applied == now.CommitIndex, "its commitIndex goes from %d to %d, and it has applied entry %d", w.before.CommitIndex, now.CommitIndex, w.applied)
 	log := rafttest.Map(w.log(), func(term int) raft.Term { return raft.Term(term) })
 	covered, term := w.node.Snapshot()
 	w.want(keepsLog, w.has(covered, raft.Term(term)) && slices.Equal(log, w.terms[covered+1:]), "its whole log must have the terms %v; after entry %d of term %d it has %v", w.terms[1:], covered, term, log)
@@ -76,9 +82,9 @@ func (w *walk) check(d did) {
 		w.want(timerRuns, w.electionRuns, "now it is a %s without an election timer", now.State)
 		w.want(knowsLeader, now.LeaderID == 0 || l != nil && now.LeaderID == l.id, "now it takes %s for the leader of term %d", who(now.LeaderID), now.Term)
 	}
-	for _, m := range d.SendAfter {
+	for i, m := range d.SendAfter {
 		w.want(ownTerm, termOf(m) == now.Term, "in term %d it sends %s", now.Term, rafttest.Describe(bodyOf(m)))
-		w.answerRequest(m)
+		w.answerRequest(m, w.script.requestsSent()-len(d.SendAfter)+i+1)
 	}
 	w.waitingReads = slices.DeleteFunc(w.waitingReads, w.checkRead)
 	if !w.t.forgets {

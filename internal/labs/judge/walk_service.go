@@ -120,7 +120,7 @@ func (w *serviceWalk) wantAnswer(s *submitted) {
 		want = first
 	}
 	needsResult := !repeated || isGet && w.latest[s.cmd.ClientID] == s.cmd
-	w.t.Want(ok && (status == rafttest.OK && got == want || status == rafttest.Duplicate && !needsResult), "Results: a committed request gets the value before its command",
+	w.t.wantBoth(status != rafttest.OK || got == want, ok && (status == rafttest.OK || status == rafttest.Duplicate && !needsResult), "Results: a committed request gets the value before its command",
 		"%s; answered: %t, %s with %q, found %t (wanted: %q, found %t)", words(s.cmd), ok, status, got.ResultValue, got.ResultFound, want.ResultValue, want.ResultFound)
 }
 
