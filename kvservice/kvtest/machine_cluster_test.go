@@ -90,6 +90,8 @@ type machineCluster struct {
 	network       *network
 	hosts         []*machineHost
 	snapshotEvery int
+	trailingBytes int
+	noSnapshots   atomic.Bool // clients must not ask for a snapshot, because it would replace a damaged one
 	damaged       atomic.Bool // a snapshot was damaged, so a server can log that
 
 	mu      sync.Mutex
@@ -99,9 +101,9 @@ type machineCluster struct {
 	seen    uint64            // the highest count that a client has seen
 }
 
-func newMachineCluster(t *testing.T, seed uint64, snapshotEvery int) *machineCluster {
+func newMachineCluster(t *testing.T, seed uint64, snapshotEvery, trailingBytes int) *machineCluster {
 	c := &machineCluster{
-		t: t, network: &network{ports: map[string]*memoryPort{}}, snapshotEvery: snapshotEvery,
+		t: t, network: &network{ports: map[string]*memoryPort{}}, snapshotEvery: snapshotEvery, trailingBytes: trailingBytes,
 		counts: map[uint64]uint64{}, refused: map[uint64]error{},
 	}
 	var members []raftserver.Member
@@ -148,7 +150,7 @@ func (c *machineCluster) start(h *machineHost) {
 	p.Machine, err = raftserver.OpenMachine(raftserver.NodeConfig{
 		Identity: h.identity, Dir: "/ledger", FS: h.disk, Listener: h.port,
 		Dial:         func(ctx context.Context, _, to string) (net.Conn, error) { return c.network.dial(ctx, anonymous, to) },
-		SegmentBytes: memorySegmentBytes, HeartbeatInterval: virtualHeartbeat, TrailingBytes: 1,
+		SegmentBytes: memorySegmentBytes, HeartbeatInterval: virtualHeartbeat, TrailingBytes: c.trailingBytes,
 		Observe: func(now raft.Status) { p.leads.Store(now.State == raft.Leader) },
 		Logger:  slog.New(slog.NewTextHandler(machineErrorLog{c, p}, &slog.HandlerOptions{Level: slog.LevelError})),
 	}, p.state, c.snapshotEvery)

@@ -40,7 +40,8 @@ func runMachineSeeds(t *testing.T, first uint64, seeds int) {
 
 func runMachineSeed(t *testing.T, seed uint64) {
 	plan := rand.New(rand.NewPCG(seed, 0))
-	c := newMachineCluster(t, seed, 2+plan.IntN(20))
+	// With a long log, the server that joins gets all entries in place of a snapshot.
+	c := newMachineCluster(t, seed, 2+plan.IntN(20), []int{1, 1, 500, 1 << 20}[plan.IntN(4)])
 	ctx, stopClients := context.WithCancel(context.Background())
 	var clients sync.WaitGroup
 	defer func() {
@@ -120,6 +121,8 @@ func (c *machineCluster) inject(plan *rand.Rand, leader *machineHost) {
 	case 5: // some links work in only one direction, or not at all
 		c.cut(func(_, _ *machineHost) bool { return plan.IntN(4) == 0 })
 	case 6: // a follower that is part of the majority needs a damaged snapshot
+		c.noSnapshots.Store(true)
+		defer c.noSnapshots.Store(false)
 		c.crash(others[0], 0)
 		time.Sleep(2 * time.Second)
 		c.crash(others[1], 0)
@@ -220,6 +223,9 @@ func (c *machineCluster) checkLastApplied(leader *machineProcess) {
 
 // unusualCall makes a call that must do no harm.
 func (c *machineCluster) unusualCall(p *machineProcess) {
+	if c.noSnapshots.Load() {
+		return
+	}
 	switch rand.N(8) {
 	case 0:
 		ctx, cancel := context.WithCancel(context.Background())
