@@ -6,12 +6,20 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/parttest"
 	"raftkv/rafttest"
 	"raftkv/rafttest/part1"
 )
 
 // Stories in virtual time, see package rafttest. A server forgets its vote in a crash.
 // So these tests never restart a server. They cut it off and heal the network.
+
+// TestMain runs the tests in virtual time first, and stops at the first failure.
+func TestMain(m *testing.M) { parttest.Main(m) }
+
+// Conformance has the tests that every Raft must pass. This one has neither a log nor a
+// disk, so there are fewer of them.
+func TestConformance(t *testing.T) { rafttest.Conformance(t, part1.NewNode) }
 
 func TestLeaderDies(t *testing.T) {
 	c := rafttest.New(t, 3, part1.NewNode)
@@ -54,7 +62,3 @@ func TestVotesComeLate(t *testing.T) {
 		c.CheckSingleLeader()
 	})
 }
-
-// Conformance has the tests that every Raft must pass. This one has neither a log nor a
-// disk, so there are fewer of them.
-func TestConformance(t *testing.T) { rafttest.Conformance(t, part1.NewNode) }

@@ -6,12 +6,20 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/parttest"
 	"raftkv/rafttest"
 	"raftkv/rafttest/part2"
 )
 
 // Stories in virtual time, see package rafttest. A server forgets its log in a crash.
 // So these tests never restart a server. They cut it off and heal the network.
+
+// TestMain runs the tests in virtual time first, and stops at the first failure.
+func TestMain(m *testing.M) { parttest.Main(m) }
+
+// Conformance has the tests that every Raft must pass. This one has no disk, so none of
+// them restarts a server.
+func TestConformance(t *testing.T) { rafttest.Conformance(t, part2.NewNode) }
 
 func TestCommandSurvivesItsLeader(t *testing.T) {
 	c := rafttest.New(t, 3, part2.NewNode)
@@ -47,7 +55,3 @@ func TestFollowerCatchesUp(t *testing.T) {
 	c.Heal()
 	require.Subset(t, c.WaitAllEqual(), []string{"x=1", "x=2", "x=3"})
 }
-
-// Conformance has the tests that every Raft must pass. This one has no disk, so none of
-// them restarts a server.
-func TestConformance(t *testing.T) { rafttest.Conformance(t, part2.NewNode) }

@@ -7,11 +7,18 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/parttest"
 	"raftkv/rafttest"
 	"raftkv/rafttest/part3"
 )
 
 // Stories in virtual time, see package rafttest.
+
+// TestMain runs the tests in virtual time first, and stops at the first failure.
+func TestMain(m *testing.M) { parttest.Main(m) }
+
+// Conformance has the tests that every Raft must pass.
+func TestConformance(t *testing.T) { rafttest.Conformance(t, part3.NewNode) }
 
 func TestCommittedCommandSurvivesItsLeader(t *testing.T) {
 	c := rafttest.New(t, 3, part3.NewNode)
@@ -64,6 +71,3 @@ func TestVoterCrashesInItsVote(t *testing.T) {
 	c.Chaos(time.Second) // Chaos ends CrashInSave
 	c.CheckSingleLeader()
 }
-
-// Conformance has the tests that every Raft must pass.
-func TestConformance(t *testing.T) { rafttest.Conformance(t, part3.NewNode) }

@@ -8,11 +8,23 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/parttest"
 	"raftkv/rafttest"
 	"raftkv/rafttest/part4"
 )
 
 // Stories in virtual time, see package rafttest.
+
+// TestMain runs the tests in virtual time first, and stops at the first failure.
+func TestMain(m *testing.M) { parttest.Main(m) }
+
+// Clients append and read while servers crash and messages get lost. No write is lost, but a retry
+// can be executed again. Each seed draws its own kinds of faults, and its own sizes.
+func TestSwarm(t *testing.T) {
+	rafttest.EachSeed(t, 12, func(t *testing.T) {
+		rafttest.NewKV(t, 3, part4.NewService).Swarm(rafttest.SwarmOptions{AtLeastOnce: true})
+	})
+}
 
 // The answer to client A gets lost, so A asks again. Part 4 carries out the command twice.
 func TestAnswerLostWithTheLeader(t *testing.T) {

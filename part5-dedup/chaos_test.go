@@ -8,11 +8,24 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/parttest"
 	"raftkv/rafttest"
 	"raftkv/rafttest/part5"
 )
 
 // Stories in virtual time, see package rafttest.
+
+// TestMain runs the tests in virtual time first, and stops at the first failure.
+func TestMain(m *testing.M) { parttest.Main(m) }
+
+// Clients write and read while servers crash and messages get lost. Each write is executed once,
+// and one order of the calls explains all answers. Each seed draws its own kinds of faults, and
+// its own sizes.
+func TestSwarm(t *testing.T) {
+	rafttest.EachSeed(t, 12, func(t *testing.T) {
+		rafttest.NewKV(t, 3, part5.NewService).Swarm(rafttest.SwarmOptions{})
+	})
+}
 
 func TestAnswerLostWithTheLeader(t *testing.T) {
 	c := rafttest.NewKV(t, 3, part5.NewService)

@@ -8,12 +8,27 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/parttest"
 	raft "raftkv/part6-snapshots"
 	"raftkv/rafttest"
 	"raftkv/rafttest/part6"
 )
 
 // Stories in virtual time, see package rafttest.
+
+// TestMain runs the tests in virtual time first, and stops at the first failure.
+func TestMain(m *testing.M) { parttest.Main(m) }
+
+// Conformance has the tests that every Raft must pass.
+func TestConformance(t *testing.T) { rafttest.Conformance(t, part6.NewNode) }
+
+// Clients write and read while servers crash and messages get lost. Servers fall behind, and catch
+// up with snapshots. Each seed draws its own kinds of faults, and its own sizes.
+func TestSwarm(t *testing.T) {
+	rafttest.EachSeed(t, 12, func(t *testing.T) {
+		rafttest.NewKV(t, 3, part6.NewService).Swarm(rafttest.SwarmOptions{})
+	})
+}
 
 // A server takes a snapshot after every five entries.
 
@@ -132,9 +147,6 @@ func TestChaosWithSnapshots(t *testing.T) {
 		require.Positive(t, installed)
 	})
 }
-
-// Conformance has the tests that every Raft must pass.
-func TestConformance(t *testing.T) { rafttest.Conformance(t, part6.NewNode) }
 
 // clients are five clients. Two append words to x, and three read x.
 type clients struct {

@@ -8,12 +8,27 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/parttest"
 	raft "raftkv/part7-reads"
 	"raftkv/rafttest"
 	"raftkv/rafttest/part7"
 )
 
 // Stories in virtual time, see package rafttest.
+
+// TestMain runs the tests in virtual time first, and stops at the first failure.
+func TestMain(m *testing.M) { parttest.Main(m) }
+
+// Conformance has the tests that every Raft must pass.
+func TestConformance(t *testing.T) { rafttest.Conformance(t, part7.NewNode) }
+
+// Clients write and read while servers crash and messages get lost. Every get is linearizable.
+// Each seed draws its own kinds of faults, and its own sizes.
+func TestSwarm(t *testing.T) {
+	rafttest.EachSeed(t, 12, func(t *testing.T) {
+		rafttest.NewKV(t, 3, part7.NewService).Swarm(rafttest.SwarmOptions{})
+	})
+}
 
 // PV-1. In part 6 this server comes back with a higher term, and deposes the leader.
 func TestServerThatWasCutOffDoesNotDisturb(t *testing.T) {
@@ -140,9 +155,6 @@ func TestChaosWithReads(t *testing.T) {
 		}
 	})
 }
-
-// Conformance has the tests that every Raft must pass.
-func TestConformance(t *testing.T) { rafttest.Conformance(t, part7.NewNode) }
 
 // clients are five clients. Two append words to x, and three read x.
 type clients struct {

@@ -9,12 +9,27 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/parttest"
 	raft "raftkv/part8-membership"
 	"raftkv/rafttest"
 	"raftkv/rafttest/part8"
 )
 
 // Stories in virtual time, see package rafttest.
+
+// TestMain runs the tests in virtual time first, and stops at the first failure.
+func TestMain(m *testing.M) { parttest.Main(m) }
+
+// Conformance has the tests that every Raft must pass.
+func TestConformance(t *testing.T) { rafttest.Conformance(t, part8.NewNode) }
+
+// The cluster grows and shrinks while clients write and read, servers crash and messages get lost.
+// Each seed draws its own kinds of faults, and its own sizes.
+func TestSwarm(t *testing.T) {
+	rafttest.EachSeed(t, 12, func(t *testing.T) {
+		rafttest.NewKV(t, 5, part8.NewServiceOf(1, 2, 3)).Swarm(rafttest.SwarmOptions{ChangeVoters: true})
+	})
+}
 
 // newCluster returns five servers, of which 1 to 3 vote, and their leader. x is "1".
 func newCluster(t *testing.T) (*rafttest.KV, *rafttest.Server) {
@@ -160,9 +175,6 @@ func TestChaosWithChanges(t *testing.T) {
 		require.GreaterOrEqual(t, len(committed), 4) // two for each change
 	})
 }
-
-// Conformance has the tests that every Raft must pass.
-func TestConformance(t *testing.T) { rafttest.Conformance(t, part8.NewNode) }
 
 // clients are five clients. Two append words to x, and three read x.
 type clients struct {

@@ -30,7 +30,12 @@ func (kv *KV) Client() *Client {
 	return a
 }
 
-func (a *Client) String() string { return "client " + string(rune('A'+a.id-1)) }
+func (a *Client) String() string {
+	if a.id > 26 {
+		return fmt.Sprint("client ", a.id)
+	}
+	return "client " + string(rune('A'+a.id-1))
+}
 
 // AskFirst makes the client send its next request to this server.
 func (a *Client) AskFirst(s *Server) { a.assumedLeader = s.id }

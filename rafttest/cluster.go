@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"raftkv/internal/parttest"
 	"raftkv/rafttest/virtual"
 )
 
@@ -28,6 +29,13 @@ type Cluster struct {
 	network virtual.Network
 	loss    float64 // the part of the messages that gets lost, from 0 to 1
 	late    float64 // the part of the messages that arrives very late
+	holding *Server // see hold
+	held    []*event
+
+	commands int            // see command
+	window   Waiting        // the first event of the window of checkStorm
+	saves    int            // in this step
+	watch    parttest.Watch // notices a step that never ends
 
 	check    checker
 	trace    trace
@@ -68,6 +76,8 @@ type Server struct {
 	dropAfter      int  // how many messages it can still send; below 0: no limit
 	crashInSave    bool // see CrashInSave
 	crashAfterVote bool // see CrashAfterVote
+	patient        bool // see letTimeOut
+	received       int  // counts its messages
 }
 
 // New starts n servers. start starts the algorithm of each server. If a server
@@ -117,6 +127,7 @@ func newCluster[ID ~uint64, D any, N Node](t TB, seed uint64, n int, start Start
 	}
 	if test, ok := t.(finishingTB); ok {
 		c.recording = recordingOf(test)
+		test.Cleanup(c.watch.Start(c.explainStuck))
 	}
 	c.forgets = !saves[D]()
 	for i := range disks {
@@ -335,7 +346,7 @@ func (c *Cluster) Commit(commands ...string) {
 		end := c.Now() + time.Minute
 		for done := false; !done; {
 			if c.Now() > end {
-				c.fail("Liveness: %s was submitted again and again, and not committed within a minute of virtual time", command)
+				c.failLiveness("%s was submitted again and again, and not committed within a minute of virtual time", command)
 			}
 			c.runUntil(func() bool { return len(c.leaders()) > 0 }, func() string { return "no leader" })
 			leaders := c.leaders()

@@ -148,11 +148,7 @@ func (c *Cluster) LoseMessage(number int) bool {
 
 // DelayMessage is like LoseMessage, but the message only arrives later.
 func (c *Cluster) DelayMessage(number int, by time.Duration) bool {
-	return c.tamper(number, "delays", func(m *event) {
-		c.clock.Cancel(func(e *event) bool { return e == m })
-		m.what.At += by
-		c.clock.Schedule(m.what.At, m)
-	})
+	return c.tamper(number, "delays", func(m *event) { c.move(m, m.what.At+by) })
 }
 
 // DoubleMessage is like LoseMessage, but the message arrives twice.

@@ -34,15 +34,19 @@ func (r *recording) report(t finishingTB) {
 		}
 		return
 	}
+	say(t, text+r.picture(t))
+}
+
+// picture saves the run, and returns the command that opens it in the explorer.
+func (r *recording) picture(t finishingTB) string {
 	file, err := r.save(t)
 	if err != nil {
-		say(t, fmt.Sprintf("%sThe run cannot be saved for raftlab explore: %v", text, err))
-		return
+		return fmt.Sprintf("The run cannot be saved for raftlab explore: %v", err)
 	}
 	if strings.ContainsAny(file, ` \'&()`) {
 		file = `"` + file + `"`
 	}
-	say(t, text+"To step through this run in a browser:\n  raftlab explore "+file)
+	return "To step through this run in a browser:\n  raftlab explore " + file
 }
 
 // say logs a text. Without -v the log of a passing test is not shown, so then it prints the text.
@@ -131,7 +135,7 @@ func (r *recording) encode(t finishingTB) ([]byte, error) {
 	out := json.NewEncoder(&text)
 	err := out.Encode(fileHead{
 		Kind: "rafttest", Test: strings.Join(pathOf(t), "/"), Failure: r.c.failure,
-		Seed: r.c.seed, Servers: len(r.c.servers), Failed: t.Failed(), Dropped: r.dropped,
+		Seed: r.c.seed, Servers: len(r.c.servers), Failed: t.Failed() || r.c.stepping, Dropped: r.dropped,
 	})
 	logs := map[*Server][]Entry{}
 	for _, e := range r.events {

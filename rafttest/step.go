@@ -1,12 +1,17 @@
 package rafttest
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // step gives one event to a server, carries out the effects, and checks the rules.
 func (c *Cluster) step(s *Server, what string, body any, event func() Effects) {
 	c.t.Helper()
 	line := c.trace.add(c.Now(), s, what, body)
-	c.stepping = true
+	c.stepping, c.saves = true, 0
+	c.watch.Toggle()
+	defer c.watch.Toggle()
 	defer func() {
 		c.stepping = false
 		broken := recover()
@@ -17,10 +22,7 @@ func (c *Cluster) step(s *Server, what string, body any, event func() Effects) {
 			if c.failure != "" {
 				panic(broken) // from Fatalf, not from the server
 			}
-			if failure, ok := broken.(Failure); ok {
-				c.fail("%v %s", s, failure)
-			}
-			c.fail("%v has panicked: %v", s, broken)
+			c.failPanic(s, broken)
 		}
 	}()
 	status, log, configuration := s.status, s.log, s.configuration
@@ -101,6 +103,9 @@ func (c *Cluster) carryOut(s *Server, e Effects) {
 			c.crash(s, "crashes in its disk write")
 			return
 		}
+		if c.saves++; c.saves > mostSaves {
+			c.fail("Termination: %v asks for another save after each save. It must remember what it has saved", s)
+		}
 		saved = e.Save()
 		s.observe()
 	}
@@ -163,7 +168,9 @@ func (c *Cluster) tick(s *Server, life int) {
 	}
 	c.schedule(Tick, Waiting{Kind: "timer", From: s.id, Text: ticks}, func() bool { return s.life == life }, func() {
 		c.t.Helper()
-		c.step(s, ticks, nil, node.Tick)
+		if !s.patient {
+			c.step(s, ticks, nil, node.Tick)
+		}
 		c.tick(s, life)
 	})
 }
@@ -192,7 +199,14 @@ func (c *Cluster) setTimer(s *Server, timer int, action TimerAction) {
 	}
 	c.schedule(wait, Waiting{Kind: "timer", From: s.id, Text: what},
 		func() bool { return s.life == life && s.timers[timer] == number },
-		func() { c.t.Helper(); c.step(s, "the "+what+" fires", nil, fire) })
+		func() {
+			c.t.Helper()
+			if s.patient && timer == electionTimer {
+				c.setTimer(s, timer, RestartTimer)
+				return
+			}
+			c.step(s, "the "+what+" fires", nil, fire)
+		})
 }
 
 // send schedules the arrival of a message, or loses the message. If the receiver is
@@ -217,9 +231,13 @@ func (c *Cluster) send(from *Server, m Message) {
 	if c.late > 0 && c.rng.Float64() < c.late {
 		wait += c.upTo(2 * ElectionTimeout)
 	}
-	c.schedule(wait, Waiting{Kind: "message", From: from.id, To: m.To, Body: m.Body}, nil, func() {
+	held := c.holding == from
+	if held {
+		wait = time.Hour // until release
+	}
+	arrival := c.schedule(wait, Waiting{Kind: "message", From: from.id, To: m.To, Body: m.Body}, nil, func() {
 		c.t.Helper()
-		if to.node == nil || !c.Connected(from, to) {
+		if to.node == nil || !held && !c.Connected(from, to) {
 			c.trace.lost(c.Now(), from, m)
 			if to.node == nil {
 				c.emitArrival(lostByCrash)
@@ -229,6 +247,10 @@ func (c *Cluster) send(from *Server, m Message) {
 			return
 		}
 		c.emitArrival("")
+		to.received++
 		c.step(to, "hears from "+from.String(), m.Body, func() Effects { return to.node.Receive(m.Body) })
 	})
+	if held {
+		c.held = append(c.held, arrival)
+	}
 }

@@ -32,6 +32,15 @@ var Stories = []Story{
 	{Name: "crashes", Title: "commands survive when one server or all servers crash", After: "commands", Seeds: 2, NeedsLog: true, NeedsDisk: true, Play: playCrashes},
 	{Name: "votes", Title: "one vote in a term, also after a crash", After: "elections", Seeds: 3, NeedsDisk: true, Play: playVotes},
 	{Name: "chaos", Title: "nothing committed is lost, whatever fails", After: "commands", Seeds: 5, NeedsLog: true, Play: playChaos},
+	{Name: "steady", Title: "a leader stays while nothing fails", After: "elections", Seeds: 1, Play: playSteady},
+	{Name: "late-votes", Title: "a vote of an earlier election does not count", After: "elections", Seeds: 1, Play: playLateVotes},
+	{Name: "saved-vote", Title: "a restarted server remembers its vote", After: "elections", Seeds: 1, NeedsDisk: true, Play: playSavedVote},
+	{Name: "reply-term", Title: "a newer term in a reply deposes a leader or a candidate", After: "elections", Seeds: 1, Play: playReplyTerm},
+	{Name: "figure8", Title: "an entry of an old term is not committed by counting", After: "commands", Seeds: 1, NeedsLog: true, Play: playFigure8},
+	{Name: "second-term", Title: "what a leader has heard in an earlier term does not count", After: "commands", Seeds: 1, NeedsLog: true, Play: playSecondTerm},
+	{Name: "late-snapshot", Title: "late entries and late snapshots change nothing", After: "commands", Seeds: 1, NeedsLog: true, Play: playLateSnapshot},
+	{Name: "swarm-elections", Title: "every majority can elect a leader, whatever has failed before", After: "elections", Seeds: 1, Play: playSwarmOfElections},
+	{Name: "swarm", Title: "all rules hold in runs of many shapes and sizes", After: "commands", Seeds: 3, NeedsLog: true, Play: playSwarm},
 }
 
 func playElections(start func(n int) *Cluster) {

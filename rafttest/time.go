@@ -39,13 +39,22 @@ func (w Waiting) isMessage() bool {
 
 func (e *event) isValid() bool { return e.valid == nil || e.valid() }
 
-func (c *Cluster) schedule(wait time.Duration, what Waiting, valid func() bool, do func()) {
+func (c *Cluster) schedule(wait time.Duration, what Waiting, valid func() bool, do func()) *event {
 	c.serial++
 	what.Number, what.At = c.serial, c.Now()+wait
-	c.clock.Schedule(what.At, &event{valid, do, what})
+	e := &event{valid, do, what}
+	c.clock.Schedule(what.At, e)
 	if what.isMessage() {
 		c.emit(Event{Kind: "send", Message: what})
 	}
+	return e
+}
+
+// move gives a scheduled event another time.
+func (c *Cluster) move(e *event, at time.Duration) {
+	c.clock.Cancel(func(other *event) bool { return other == e })
+	e.what.At = at
+	c.clock.Schedule(at, e)
 }
 
 // upTo returns a random whole number of milliseconds below limit.
@@ -80,6 +89,7 @@ func (c *Cluster) Step() bool {
 	for c.clock.Step() != h { // the events before it are not valid
 	}
 	c.due = h.what
+	c.checkStorm()
 	h.do()
 	return true
 }
@@ -121,7 +131,7 @@ func (c *Cluster) runUntil(cond func() bool, problem func() string) {
 	end := c.Now() + waitLimit
 	for !cond() {
 		if h := c.next(); h == nil || h.what.At > end {
-			c.fail("Liveness: %s within %v of virtual time", problem(), waitLimit)
+			c.failLiveness("%s within %v of virtual time", problem(), waitLimit)
 		}
 		c.Step()
 	}

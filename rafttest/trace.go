@@ -176,6 +176,10 @@ func describeValue(v reflect.Value) string {
 func (c *Cluster) fail(format string, args ...any) {
 	c.t.Helper()
 	c.failure = fmt.Sprintf(format, args...)
+	c.t.Fatalf("%s", c.explain())
+}
+
+func (c *Cluster) explain() string {
 	var b strings.Builder
 	b.WriteString(c.failure)
 	b.WriteString("\n\nThe last steps:\n")
@@ -187,5 +191,5 @@ func (c *Cluster) fail(format string, args ...any) {
 		again = "This Raft also depends on chance, so the next run can differ. To try again:"
 	}
 	fmt.Fprintf(&b, "\nSeed %d. %s\n  %s\n", c.seed, again, repeat(c.t, c.seed))
-	c.t.Fatalf("%s", b.String())
+	return b.String()
 }

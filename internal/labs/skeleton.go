@@ -55,7 +55,7 @@ func (l Lab) published() (module, error) {
 	var err error
 	for _, pattern := range slices.Concat([]string{
 		"go.mod", "go.sum", "rafttest/*.go", "rafttest/lincheck/*.go", "rafttest/virtual/*.go",
-		"rafttest/" + l.Part + "/*.go", "internal/node/*.go", l.Dir + "/*.go", l.Dir + "/*/*.go",
+		"rafttest/" + l.Part + "/*.go", "internal/node/*.go", "internal/parttest/*.go", l.Dir + "/*.go", l.Dir + "/*/*.go",
 	}, l.ships) {
 		err = errors.Join(err, l.add(m, pattern))
 	}

@@ -5,21 +5,23 @@ package part3
 import (
 	"errors"
 
+	"raftkv/internal/parttest"
 	raft "raftkv/part3-persistence"
 	"raftkv/rafttest"
 )
 
 // Node is one server, and the disk that survives its crashes.
 type Node struct {
-	cm   *raft.ConsensusModule
-	disk *raft.MapStorage
+	cm    *raft.ConsensusModule
+	disk  *raft.MapStorage
+	saved *parttest.Unchanged
 }
 
 // NewNode starts a server: rafttest.New(t, 3, part3.NewNode).
 func NewNode(id raft.ServerID, peerIDs []raft.ServerID, disk *raft.MapStorage) (Node, rafttest.Effects) {
 	saved, _ := disk.Load() // never fails
 	cm, out := raft.NewConsensusModule(id, peerIDs, saved)
-	n := Node{cm, disk}
+	n := Node{cm, disk, new(parttest.Unchanged)}
 	return n, n.effects(out)
 }
 
@@ -83,6 +85,9 @@ func (n Node) effects(out raft.Effects) rafttest.Effects {
 	}
 	if out.Save.Needed() {
 		e.Save = func() rafttest.Effects {
+			if entries := out.Save.Entries; len(entries) > 0 {
+				n.saved.Hand("a command", entries[len(entries)-1].Command)
+			}
 			n.disk.Save(out.Save) // never fails
 			now := n.cm.Status()
 			return n.step(raft.Saved{Index: now.LastIndex, Term: now.Term})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"raftkv/internal/parttest"
 	raft "raftkv/part6-snapshots"
 	"raftkv/rafttest"
 )
@@ -17,6 +18,7 @@ const snapshotEvery = 5
 type Node struct {
 	cm      *raft.ConsensusModule
 	disk    *raft.MapStorage
+	saved   *parttest.Unchanged
 	machine machine
 	watch   *func(raft.Effects)
 }
@@ -59,7 +61,7 @@ func NewNode(id raft.ServerID, peerIDs []raft.ServerID, disk *raft.MapStorage) (
 func start(id raft.ServerID, peerIDs []raft.ServerID, disk *raft.MapStorage, m machine) (Node, rafttest.Effects) {
 	saved, _ := disk.Load() // never fails
 	cm, out := raft.NewConsensusModule(id, peerIDs, saved)
-	n := Node{cm: cm, disk: disk, machine: m, watch: new(func(raft.Effects))}
+	n := Node{cm: cm, disk: disk, saved: new(parttest.Unchanged), machine: m, watch: new(func(raft.Effects))}
 	return n, n.effects(out)
 }
 
@@ -143,6 +145,10 @@ func (n Node) effects(out raft.Effects) rafttest.Effects {
 	}
 	if out.Save.Needed() {
 		e.Save = func() rafttest.Effects {
+			if entries := out.Save.Entries; len(entries) > 0 {
+				n.saved.Hand("a command", entries[len(entries)-1].Command)
+			}
+			n.saved.Hand("a snapshot", out.Save.Snapshot.Data)
 			_ = n.disk.Save(out.Save) // never fails
 			now := n.cm.Status()
 			return n.step(raft.Saved{Index: now.LastIndex, Term: now.Term})

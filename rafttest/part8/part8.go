@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"raftkv/internal/parttest"
 	raft "raftkv/part8-membership"
 	"raftkv/rafttest"
 )
@@ -19,6 +20,7 @@ const snapshotEvery = 5
 type Node struct {
 	cm      *raft.ConsensusModule
 	disk    *raft.MapStorage
+	saved   *parttest.Unchanged
 	machine machine
 	watch   *func(raft.Effects)
 	reads   *reads
@@ -77,7 +79,7 @@ func NewNodeOf(founders ...raft.ServerID) rafttest.Start[raft.ServerID, raft.Map
 func start(id raft.ServerID, founders []raft.ServerID, disk *raft.MapStorage, m machine) (Node, rafttest.Effects) {
 	saved, _ := disk.Load() // never fails
 	cm, out := raft.NewConsensusModule(id, founders, saved)
-	n := Node{cm: cm, disk: disk, machine: m, watch: new(func(raft.Effects))}
+	n := Node{cm: cm, disk: disk, saved: new(parttest.Unchanged), machine: m, watch: new(func(raft.Effects))}
 	n.reads = &reads{
 		now:     func() time.Duration { return 0 }, // until UseClock sets the real function
 		waiting: map[raft.ReadID]chan raft.ReadResult{},
@@ -229,6 +231,10 @@ func (n Node) effects(out raft.Effects) rafttest.Effects {
 	}
 	if out.Save.Needed() {
 		e.Save = func() rafttest.Effects {
+			if entries := out.Save.Entries; len(entries) > 0 {
+				n.saved.Hand("a command", entries[len(entries)-1].Command)
+			}
+			n.saved.Hand("a snapshot", out.Save.Snapshot.Data)
 			_ = n.disk.Save(out.Save) // never fails
 			now := n.cm.Status()
 			return n.step(raft.Saved{Index: now.LastIndex, Term: now.Term})

@@ -1,0 +1,35 @@
+package parttest
+
+import (
+	"bytes"
+	"fmt"
+)
+
+// Unchanged remembers bytes that a server has handed to Raft or to its disk. The receiver keeps such
+// bytes without a copy, so a buffer that is used again changes a log entry or a snapshot afterwards.
+type Unchanged struct{ latest []handed }
+
+type handed struct {
+	what        string
+	bytes, copy []byte
+}
+
+// remembered is enough for a few snapshots and the entries between them.
+const remembered = 16
+
+// Hand remembers b, and checks the bytes of the latest calls. If one of them has changed, it panics with
+// a Changed.
+func (u *Unchanged) Hand(what string, b []byte) {
+	if len(b) == 0 {
+		return
+	}
+	for _, h := range u.latest {
+		if !bytes.Equal(h.bytes, h.copy) {
+			panic(Changed(fmt.Sprintf("%s was %.60q when it was saved, and is %.60q. Use new bytes each time", h.what, h.copy, h.bytes)))
+		}
+	}
+	u.latest = append(u.latest[max(len(u.latest)-remembered, 0):], handed{what, b, bytes.Clone(b)})
+}
+
+// Changed says which bytes have changed.
+type Changed string

@@ -1,0 +1,68 @@
+package rafttest
+
+import (
+	"fmt"
+	"runtime/debug"
+	"slices"
+	"time"
+
+	"raftkv/internal/parttest"
+)
+
+// This file explains the failures that break no rule in a step: a server panics, never finishes, or
+// makes no progress.
+
+// failPanic fails the test for a server that has panicked. The panic must still be on the stack.
+func (c *Cluster) failPanic(s *Server, broken any) {
+	c.t.Helper()
+	switch broken := broken.(type) {
+	case Failure:
+		c.fail("%v %s", s, broken)
+	case parttest.Changed:
+		c.fail("Durability: bytes that were handed over stay unchanged: on %v, %s", s, broken)
+	}
+	c.fail("%v has panicked: %v\nThe panic is at %s.", s, broken, parttest.Line(string(debug.Stack())))
+}
+
+// failLiveness fails the test after a wait. If the cluster is stuck because it has lost a committed
+// entry, failLiveness names that cause instead.
+func (c *Cluster) failLiveness(format string, args ...any) {
+	c.t.Helper()
+	for i := 1; c.check.committed[i].by != nil && !c.forgets; i++ {
+		e := c.check.committed[i]
+		if !slices.ContainsFunc(c.servers, func(s *Server) bool { return i <= len(s.log) && s.log[i-1].Term == e.Term }) {
+			c.fail("Durability: entry %d (%s, term %d) was committed, but after a restart no server has it. "+
+				"A server must save an entry before it confirms or counts the entry, and load it at its start", i, e.text(), e.Term)
+		}
+	}
+	c.fail("Liveness: "+format, args...)
+}
+
+// mostSaves limits the saves of one step. A step of a correct server needs two or three.
+const mostSaves = 1000
+
+// A part that schedules more than stormEvents in stormWindow would keep its test busy for minutes.
+const (
+	stormEvents = 20_000
+	stormWindow = 100 * time.Millisecond
+)
+
+// checkStorm fails the test of a part whose messages multiply.
+func (c *Cluster) checkStorm() {
+	if c.Now() > c.window.At+stormWindow {
+		c.window = Waiting{At: c.Now(), Number: c.serial}
+	} else if c.serial > c.window.Number+stormEvents && parttest.Running() {
+		c.t.Helper()
+		c.fail("Termination: the servers have sent more than %d messages in %v of virtual time. Does each reply cause a new request?", stormEvents, stormWindow)
+	}
+}
+
+// explainStuck is the report about a step that never ends. The watchdog of a part's tests prints it.
+func (c *Cluster) explainStuck(where string) string {
+	c.failure = fmt.Sprintf("Termination: %v does not finish its step. It loops or waits for a lock at %s", c.trace.latest().server, where)
+	text := fmt.Sprintf("--- FAIL: %s\n%s", c.t.Name(), c.explain())
+	if t, ok := c.t.(finishingTB); ok {
+		text += c.recording.picture(t)
+	}
+	return text
+}

@@ -1,0 +1,128 @@
+package rafttest
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// This file has the tools of the stories that steer a run: they choose who is elected, and which message
+// comes late. A Raft has the right to spoil such a plan, for example with pre-votes. So the tools report
+// whether they have succeeded, and only the rules of Raft can fail the test.
+
+// moment is enough for a few messages and their replies.
+const moment = 6 * MaxDelay
+
+// try runs events until cond is true, and reports whether that happened within the limit.
+func (c *Cluster) try(limit time.Duration, cond func() bool) bool {
+	c.t.Helper()
+	for end := c.Now() + limit; !cond(); c.Step() {
+		if h := c.next(); h == nil || h.what.At > end {
+			c.clock.SkipTo(end)
+			return false
+		}
+	}
+	return true
+}
+
+// connectOnly connects these servers with each other, and cuts all other connections.
+func (c *Cluster) connectOnly(group ...*Server) {
+	for _, a := range c.servers {
+		for _, b := range c.servers[a.id:] {
+			if slices.Contains(group, a) && slices.Contains(group, b) {
+				c.setCuts(a, b, 0)
+			} else {
+				c.setCuts(a, b, 1)
+			}
+		}
+	}
+	if len(group) < 2 {
+		c.noteNetwork("all connections are cut")
+	} else {
+		c.noteNetwork("only the servers %v are connected", ids(group))
+	}
+}
+
+func ids(servers []*Server) []int { return Map(servers, (*Server).ID) }
+
+// letTimeOut slows down the clocks of all other servers so much that they start no election. They
+// still answer.
+func (c *Cluster) letTimeOut(servers ...*Server) {
+	for _, s := range c.servers {
+		s.patient = !slices.Contains(servers, s)
+	}
+	if len(servers) < len(c.servers) {
+		c.noteNetwork("only the servers %v can time out", ids(servers))
+	}
+}
+
+// elect tries to make s the leader, with the votes of the others. It returns in the step in which s
+// wins, so the first messages of s are still in flight.
+func (c *Cluster) elect(s *Server, others ...*Server) bool {
+	c.t.Helper()
+	c.connectOnly(append([]*Server{s}, others...)...)
+	c.letTimeOut(s)
+	return c.try(3*time.Second, func() bool {
+		return s.node != nil && s.status.State == leader && !slices.ContainsFunc(others, func(o *Server) bool { return o.status.Term > s.status.Term })
+	})
+}
+
+// command returns a command that no server has seen.
+func (c *Cluster) command() string {
+	c.commands++
+	return fmt.Sprint("c=", c.commands)
+}
+
+// tryCommit gives n commands to s, one after the other, and reports whether all were committed.
+func (c *Cluster) tryCommit(s *Server, n int) bool {
+	c.t.Helper()
+	for range n {
+		if sub := s.Submit(c.command()); sub.Refused() || !c.try(time.Second, sub.Committed) {
+			return false
+		}
+	}
+	return true
+}
+
+// hold delays what s sends from now on, until release. hold(nil) lets later messages pass again.
+func (c *Cluster) hold(s *Server) {
+	if c.holding = s; s != nil {
+		c.noteNetwork("the network holds the messages of %v back", s)
+	} else {
+		c.noteNetwork("the network holds no further messages back")
+	}
+}
+
+// release lets the held messages arrive, also over a connection that has been cut since.
+func (c *Cluster) release() {
+	c.t.Helper()
+	if c.holding = nil; len(c.held) == 0 {
+		return
+	}
+	c.noteNetwork("%d held messages arrive", len(c.held))
+	for _, m := range c.held {
+		c.move(m, c.Now()+time.Millisecond)
+	}
+	c.held = nil
+	c.RunFor(moment)
+}
+
+// repair ends all faults.
+func (c *Cluster) repair() {
+	c.t.Helper()
+	c.release()
+	c.letTimeOut(c.servers...)
+	c.Heal()
+	for _, s := range c.servers {
+		c.Restart(s)
+	}
+}
+
+// cast waits until the cluster is calm, and returns its leader and the followers.
+func (c *Cluster) cast() (*Server, []*Server) {
+	c.t.Helper()
+	c.CheckSingleLeader()
+	c.RunFor(ElectionTimeout)
+	l := c.CheckSingleLeader()
+	return l, c.Others(l)
+}
