@@ -260,7 +260,7 @@ import "embed"
 //go:embed internal/olddata/testdata/data-1b1ac4a.tar.gz internal/olddata/testdata/data-88035eb.tar.gz
 //go:embed internal/olddata/testdata/data-99c9d3f.tar.gz internal/olddata/testdata/data-d79177d.tar.gz
 //go:embed internal/olddata/testdata/data-d8cf94f.tar.gz internal/olddata/testdata/data-ff9f6f1.tar.gz internal/parts/*.go
-//go:embed internal/promised/*.go internal/promised/engines.txt internal/promised/go.txt internal/promised/http.txt
+//go:embed internal/parttest/*.go internal/promised/*.go internal/promised/engines.txt internal/promised/go.txt internal/promised/http.txt
 //go:embed internal/promised/raftkv.txt internal/promised/raftlab.txt internal/promised/testdata/1b1ac4a/scan_test.go.txt
 //go:embed internal/promised/testdata/88035eb/backup.go.txt internal/promised/testdata/88035eb/client.go.txt
 //go:embed internal/promised/testdata/88035eb/part3.go.txt internal/promised/testdata/88035eb/statemachine.go.txt
