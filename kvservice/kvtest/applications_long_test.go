@@ -166,24 +166,3 @@ func moveMoney(t *testing.T, c *kvtest.Cluster, correct bool) error {
 	c.StopChaos()
 	return expect("coins", number(t, c, "ann")+number(t, c, "bob"), 100)
 }
-
-func stored(t *testing.T, c *kvtest.Cluster, key string) string {
-	got, err := c.Client().Get(t.Context(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return got.Value
-}
-
-// number returns 0 for a key that is absent.
-func number(t *testing.T, c *kvtest.Cluster, key string) int {
-	n, _ := strconv.Atoi(stored(t, c, key))
-	return n
-}
-
-func expect(what string, got, want int) error {
-	if got != want {
-		return fmt.Errorf("there are %d %s, not %d", got, what, want)
-	}
-	return nil
-}

@@ -2,41 +2,67 @@ package kvtest
 
 import (
 	"bytes"
-	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"raftkv/api"
 	"raftkv/raft"
 )
 
-const (
-	keptBytes  = 1024 // of a request and of an answer, with the headers
-	shownRunes = 120  // of a body
-)
-
 // call is one HTTP request of a client, and what became of it. Most calls are never printed, so a call
-// keeps the first bytes as they were sent, and only describe looks into them.
+// keeps the bytes as they were sent, and only the report decodes them.
 type call struct {
-	client clientID
+	from   *link
 	server raft.ServerID
+	sent   time.Duration // journal.mu guards it
 
 	mu              sync.Mutex
 	request, answer []byte
+	kept            *atomic.Int64 // the journal's count of bytes; nil if the journal does not hold the call
 	faults          []string
+	early           int // how many of the faults came before the answer
 }
 
 func (c *call) addRequest(b []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.request = append(c.request, b[:min(len(b), keptBytes-len(c.request))]...)
+	c.keep(&c.request, b)
 }
 
-func (c *call) setAnswer(b []byte) {
+// addAnswer adds a piece of the answer. It returns all pieces, or nil if more will follow.
+func (c *call) addAnswer(b []byte) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.answer = bytes.Clone(b[:min(len(b), keptBytes)])
+	c.keep(&c.answer, b)
+	c.early = len(c.faults)
+	header, body, _ := bytes.Cut(c.answer, []byte("\r\n\r\n"))
+	_, length, _ := bytes.Cut(header, []byte("\nContent-Length: "))
+	length, _, _ = bytes.Cut(length, []byte("\r"))
+	if n, _ := strconv.Atoi(string(length)); len(body) < n && bytes.HasPrefix(c.request, []byte("POST ")) {
+		return nil
+	}
+	return c.answer
+}
+
+func (c *call) keep(message *[]byte, b []byte) {
+	*message = append(*message, b...)
+	if c.kept != nil {
+		c.kept.Add(int64(len(b)))
+	}
+}
+
+// forget takes the call's bytes out of the journal's count.
+func (c *call) forget() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.kept != nil {
+		c.kept.Add(-int64(len(c.request) + len(c.answer)))
+		c.kept = nil
+	}
 }
 
 // note records a fault that has hit the call.
@@ -52,23 +78,49 @@ func (c *call) wasHit() bool {
 	return len(c.faults) > 0
 }
 
+// The faults look at a request before its end has arrived, so they cannot decode it as JSON.
+var (
+	writeInBatch = regexp.MustCompile(`(?i)"(put|append|cas|delete|add|renew)"\s*:`)
+	sessionField = regexp.MustCompile(`"ClientID"\s*:\s*([^,}\s]+)`)
+)
+
+// sender names the client. A client that has not joined the cluster's network is known only by its
+// session, or else by its connection.
+func (c *call) sender() string {
+	if c.from.client != outsider {
+		return c.from.client.name
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if session := sessionField.FindSubmatch(c.request); session != nil {
+		return "the client with the ClientID " + string(session[1])
+	}
+	return "the client at " + c.from.RemoteAddr().String()
+}
+
 // looksLikeLocking reports whether a write sets a TTL or deletes a key.
 func (c *call) looksLikeLocking() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return bytes.Contains(c.request, []byte(`"TTLMillis"`)) || secondWord(c.request) == api.PathDelete
+	return bytes.Contains(c.request, []byte(`"TTLMillis"`)) || c.path() == api.PathDelete
 }
 
 // isWrite reports whether the request can change keys.
 func (c *call) isWrite() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	path, _, _ := strings.Cut(secondWord(c.request), "?")
-	switch strings.TrimSuffix(path, "/") {
-	case api.PathPut, api.PathAppend, api.PathCAS, api.PathDelete, api.PathAdd, api.PathRenew, api.PathTxn, api.PathBatch:
+	switch c.path() {
+	case api.PathPut, api.PathAppend, api.PathCAS, api.PathDelete, api.PathAdd, api.PathRenew, api.PathTxn:
 		return true
+	case api.PathBatch:
+		return writeInBatch.Match(c.request)
 	}
 	return false
+}
+
+func (c *call) path() string {
+	path, _, _ := strings.Cut(secondWord(c.request), "?")
+	return strings.TrimSuffix(path, "/")
 }
 
 // secondWord returns the path of an HTTP request, or the status code of an answer.
@@ -76,41 +128,4 @@ func secondWord(message []byte) string {
 	_, rest, _ := bytes.Cut(message, []byte(" "))
 	word, _, _ := bytes.Cut(rest, []byte(" "))
 	return string(word)
-}
-
-// A body can be cut off, so it cannot be decoded as JSON.
-var (
-	keyHeader     = regexp.MustCompile(`(?i)\n(` + api.HeaderIdempotencyKey + `:[^\r]*)`)
-	sessionFields = regexp.MustCompile(`,"(ClientID|AckedThrough)":[^,}]*`)
-	statusField   = regexp.MustCompile(`"RespStatus":"(\w+)"`)
-	resultFields  = regexp.MustCompile(`"Value":"(\\.|[^"\\])*"?|"PrevValue":"-?\d+"|"Duplicate":true|"Swapped":false|"Outcome":"unknown"`)
-)
-
-// describe returns the request and its result, as the report shows them.
-func (c *call) describe() (request, result string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	header, body, _ := strings.Cut(string(c.request), "\r\n\r\n")
-	request = shorten(secondWord(c.request) + " " + sessionFields.ReplaceAllString(body, ""))
-	if key := keyHeader.FindStringSubmatch(header); key != nil {
-		request += " " + key[1]
-	}
-	switch status := statusField.FindSubmatch(c.answer); {
-	case c.answer == nil:
-		result = "no answer"
-	case status == nil:
-		result = "HTTP " + secondWord(c.answer)
-	default:
-		result = shorten(fmt.Sprintf("%s %s", status[1], bytes.Join(resultFields.FindAll(c.answer, -1), []byte(" "))))
-	}
-	return request, strings.Join(append([]string{result}, c.faults...), ", ")
-}
-
-// shorten returns the beginning of text, on one line.
-func shorten(text string) string {
-	runes := []rune(strings.NewReplacer("\r", "", "\n", " ").Replace(strings.TrimSpace(text)))
-	if len(runes) > shownRunes {
-		return string(runes[:shownRunes]) + "…"
-	}
-	return string(runes)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -19,13 +20,16 @@ var (
 // cannot notice a function that waits forever.
 var longestRun = time.Hour
 
+// chaosCalls counts the calls of Chaos in each running test.
+var chaosCalls sync.Map // from *testing.T to *atomic.Int64
+
 // Chaos calls test under random faults, once for each seed from 1 to seeds. Each seed is a subtest with
 // a new cluster in virtual time, as in [Run]. Chaos stops at the first seed that fails. The flag
 // -kvtest.seeds replaces the number of seeds, and -kvtest.seed runs a single seed.
 //
 // The faults are all those that [Cluster] has methods for. Each lasts up to 15 seconds, and any call
 // to the store can fail. So call [Cluster.StopChaos] before you check the result. If test has not
-// returned after an hour of virtual time, the test binary panics.
+// returned after an hour of virtual time, the test binary panics and shows where test waits.
 //
 // The seed fixes the plan of faults, but not the order of goroutines, the latencies or the election
 // timeouts. So a seed that has failed can need several runs to fail again.
@@ -38,26 +42,39 @@ func Chaos(t *testing.T, seeds int, test func(t *testing.T, c *Cluster)) {
 	if *seedFlag != 0 {
 		first, seeds = *seedFlag, 1
 	}
+	calls, _ := chaosCalls.LoadOrStore(t, new(atomic.Int64))
+	t.Cleanup(func() { chaosCalls.Delete(t) })
+	earlier := calls.(*atomic.Int64).Add(1) - 1
 	for i := range uint64(seeds) {
-		if !t.Run(fmt.Sprint("seed=", first+i), func(t *testing.T) { runChaos(t, first+i, test) }) {
+		// With -kvtest.seed all calls in a test have the same seed, so go test numbers their subtests.
+		name := fmt.Sprint("seed=", first+i)
+		alone := t.Name() + "/" + name + when(earlier > 0, "#%02d", earlier)
+		if !t.Run(name, func(t *testing.T) { runChaos(t, alone, first+i, test) }) {
 			return
 		}
 	}
 }
 
-func runChaos(t *testing.T, seed uint64, test func(*testing.T, *Cluster)) {
-	run(t, seed, func(t *testing.T, c *Cluster) {
-		defer time.AfterFunc(longestRun, func() {
-			panic(fmt.Sprintf("kvtest: %s has not returned after %v of virtual time; "+
-				"look for a wait without a deadline, or an endless retry\n\n%s", t.Name(), longestRun, c.report()))
-		}).Stop()
+func runChaos(t *testing.T, name string, seed uint64, test func(*testing.T, *Cluster)) {
+	run(t, name, seed, func(text string) { panic(text) }, func(t *testing.T, c *Cluster) {
 		c.StartChaos()
 		defer c.chaos.stop()
 		test(t, c)
-		if c.network.clients.Load() == 0 {
-			t.Error("kvtest: no client has joined the cluster's network; use Cluster.Client, Cluster.ClientOption or Cluster.Transport")
-		}
+		c.locked(func() {
+			if c.numbered+len(c.lives) == 0 {
+				t.Error("kvtest: no client has joined the cluster's network; use Cluster.Client, Cluster.ClientOption or Cluster.Transport")
+			}
+		})
 	})
+}
+
+// onlySeed returns the seed of a test that runs once.
+func onlySeed(t testing.TB, function string) uint64 {
+	t.Helper()
+	if *seedsFlag != 0 {
+		t.Logf("kvtest: -kvtest.seeds has no effect on %s; use Chaos, or choose one seed with -kvtest.seed", function)
+	}
+	return cmp.Or(*seedFlag, 1)
 }
 
 // Seed returns the seed of the random faults, so that a test can derive its own random choices from it.
@@ -72,7 +89,7 @@ func (c *Cluster) StartChaos() {
 	if c.chaos.end != nil {
 		return
 	}
-	c.chaos.used.Store(true)
+	c.chaos.running.Store(true)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	c.chaos.end = func() {
@@ -156,7 +173,7 @@ func (c *Cluster) restartAll() {
 // chaos is the state of the goroutine that causes the random faults.
 type chaos struct {
 	plan    *plan
-	used    atomic.Bool
+	running atomic.Bool
 	onWrite atomic.Pointer[func()] // see countWrite
 
 	switching lock   // held while the goroutine starts or stops
@@ -167,6 +184,7 @@ func (ch *chaos) stop() {
 	ch.switching.acquire()
 	defer ch.switching.release()
 	if ch.end != nil {
+		ch.running.Store(false)
 		ch.end()
 		ch.end = nil
 	}

@@ -100,7 +100,10 @@ func (c *conn) delay(d time.Duration, healed <-chan struct{}) bool {
 // In HTTP/1.1 the two sides take turns. So a request begins with the first Read after a Write, and its
 // answer with the next Write. Pipelined requests count as one request. The server never calls Read
 // and Write at the same time.
-type clientConn struct{ *conn }
+type clientConn struct {
+	*conn
+	from *link // nil before the first request
+}
 
 func (c *clientConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
@@ -109,8 +112,10 @@ func (c *clientConn) Read(b []byte) (int, error) {
 	case call != nil:
 		call.addRequest(b[:n])
 	default:
-		client, _ := c.RemoteAddr().(clientID)
-		call = c.cluster.journal.request(client, c.server.id, b[:n])
+		if c.from == nil {
+			c.from = c.cluster.linkOf(c.Conn)
+		}
+		call = c.cluster.journal.request(c.from, c.server.id, b[:n])
 		c.unanswered.Store(call)
 		if !c.passRequest(call) {
 			return 0, net.ErrClosed
@@ -124,13 +129,16 @@ func (c *clientConn) Read(b []byte) (int, error) {
 
 // passRequest applies the faults to a new request, and reports whether the server gets it.
 func (c *clientConn) passRequest(call *call) bool {
+	if call.isWrite() && c.from.client.life.diesAt(beforeWrite, call) {
+		return false
+	}
 	var delay time.Duration
 	var healed chan struct{}
 	c.cluster.locked(func() {
 		if c.server.hung != nil {
 			call.note("SERVER HUNG")
 		}
-		if f := c.cluster.faults; f.only == nil || f.only.sent(call) {
+		if f := c.cluster.faults; f.only == nil || f.only.sent(call, &c.cluster.journal) {
 			delay, healed = f.requestDelay, c.cluster.healed
 		}
 	})
@@ -141,15 +149,32 @@ func (c *clientConn) passRequest(call *call) bool {
 	return c.delay(delay, healed)
 }
 
+// Write holds the pieces of an answer back until it has them all, because the report needs the whole of a lost answer.
 func (c *clientConn) Write(b []byte) (int, error) {
-	if call := c.unanswered.Load(); call != nil && !bytes.HasPrefix(b, []byte("HTTP/1.1 100 ")) {
-		c.unanswered.Store(nil)
-		if !c.awaitServer() || !c.passAnswer(call, b) {
-			c.Close()
-			return 0, net.ErrClosed
-		}
+	call := c.unanswered.Load()
+	if call == nil || bytes.HasPrefix(b, []byte("HTTP/1.1 100 ")) {
+		return c.conn.Write(b)
 	}
-	return c.conn.Write(b)
+	var open bool
+	if c.awaitServer() {
+		c.cluster.locked(func() { open = c.server.conns[c.conn] })
+	}
+	if !open {
+		return 0, net.ErrClosed
+	}
+	answer := call.addAnswer(b)
+	if answer == nil {
+		return len(b), nil
+	}
+	c.unanswered.Store(nil)
+	if !c.passAnswer(call, answer) {
+		c.Close()
+		return 0, net.ErrClosed
+	}
+	if _, err := c.conn.Write(answer); err != nil {
+		return 0, err
+	}
+	return len(b), nil
 }
 
 // passAnswer applies the faults to an answer, and reports whether the client gets it.
@@ -167,12 +192,12 @@ func (c *clientConn) passAnswer(call *call, answer []byte) bool {
 			c.cluster.crashes.Go(func() { c.crashLeader(f.crashed[0]) })
 		}
 	})
-	if !open {
-		return false
-	}
-	call.setAnswer(answer)
-	if applied && call.wasHit() && !bytes.Contains(answer, []byte(`"Duplicate":true`)) {
+	if isWrite && call.wasHit() {
 		c.cluster.journal.add(event{call: call, late: true})
+	}
+	executed := applied && !bytes.Contains(answer, []byte(`"Duplicate":true`))
+	if !open || executed && c.from.client.life.diesAt(afterWrite, call) {
+		return false
 	}
 	switch {
 	case crash:

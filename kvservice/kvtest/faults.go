@@ -3,6 +3,7 @@ package kvtest
 import (
 	"time"
 
+	"raftkv/kvclient"
 	"raftkv/raft"
 )
 
@@ -16,24 +17,25 @@ type clientFaults struct {
 	crashed []chan<- raft.ServerID // one for each CrashLeaderBeforeAnswer that waits for its write
 }
 
-// slowClient is the one client whose requests are delayed. It is chosen when it sends a write.
+// slowClient is the one client whose requests are delayed. A random fault chooses it when it sends a write.
 type slowClient struct {
-	id      *clientID // nil until it is chosen
-	skipped int       // how many writes have not led to a choice
+	name    string // as call.sender returns it; "" until the client is chosen
+	skipped int    // how many writes have not led to a choice
 }
 
 // sent reports whether a request comes from the slow client. The worst moment for a pause is the write
 // under a lock, so the choice skips a few writes that seem to take, renew or release a lock.
-func (s *slowClient) sent(request *call) bool {
+func (s *slowClient) sent(request *call, j *journal) bool {
 	const mostSkipped = 5
 	switch {
-	case s.id != nil || !request.isWrite():
+	case s.name != "" || !request.isWrite():
 	case request.looksLikeLocking() && s.skipped < mostSkipped:
 		s.skipped++
 	default:
-		s.id = &request.client
+		s.name = request.sender()
+		j.fault("the delayed client is %s", s.name)
 	}
-	return s.id != nil && *s.id == request.client
+	return s.name == request.sender()
 }
 
 // CrashLeader waits for a leader, crashes it and returns its id.
@@ -140,8 +142,20 @@ func (c *Cluster) DelayRequests(d time.Duration) {
 	c.locked(func() { c.faults.requestDelay, c.faults.only = d, nil })
 }
 
-// delayOneClient is DelayRequests for one client, beginning with one of its next writes.
-// To the other clients it looks as if that client's process were paused.
+// DelayClient is DelayRequests for the requests of kv only. To the other clients it looks as if the
+// process of kv were paused. It replaces an earlier DelayClient or DelayRequests.
+func (c *Cluster) DelayClient(kv *kvclient.KVClient, d time.Duration) {
+	c.t.Helper()
+	var slow *client
+	c.locked(func() { slow = c.clients[kv] })
+	if slow == nil {
+		c.t.Fatalf("kvtest: DelayClient needs a client from Cluster.Client, Cluster.ClientOption or Cluster.RunProcess")
+	}
+	c.journal.fault("the requests of %s are delayed by %v", slow.name, d)
+	c.locked(func() { c.faults.requestDelay, c.faults.only = d, &slowClient{name: slow.name} })
+}
+
+// delayOneClient is DelayClient for a client that sends one of the next writes.
 func (c *Cluster) delayOneClient(d time.Duration) {
 	c.journal.fault("the requests of one client are delayed by %v", d)
 	c.locked(func() { c.faults.requestDelay, c.faults.only = d, new(slowClient) })

@@ -46,6 +46,17 @@ var faultTests = map[string]func(*testing.T, *kvtest.Cluster){
 		c.Heal()
 		require.NoError(t, <-done)
 	},
+	"DelayClient": func(t *testing.T, c *kvtest.Cluster) {
+		slow := c.Client()
+		c.DelayClient(slow, time.Hour)
+		_, err := slow.Get(within(t, 200*time.Millisecond), "x")
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.NoError(t, <-startAppend(t, c))
+		c.Heal()
+		_, err = slow.Get(t.Context(), "x")
+		require.NoError(t, err)
+	},
+	"Kill": killedHolderKeepsItsLock,
 	"CrashLeaderBeforeAnswer": func(t *testing.T, c *kvtest.Cluster) {
 		crashed := c.CrashLeaderBeforeAnswer()
 		result, err := c.Client().Append(t.Context(), "x", "a")

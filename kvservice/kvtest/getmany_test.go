@@ -1,9 +1,11 @@
 package kvtest_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -25,5 +27,29 @@ func TestGetManyAboveOneAnswerIsTooLarge(t *testing.T) {
 		require.ErrorAs(t, err, &refused)
 		require.Equal(t, api.StatusTooLarge, refused.Status)
 		require.Contains(t, fmt.Sprint(err), "the first 8 of 9 keys")
+	})
+}
+
+// A program that reads with GetMany must get as far as its write.
+func TestLoseAnswersSparesGetMany(t *testing.T) {
+	kvtest.Run(t, func(t *testing.T, c *kvtest.Cluster) {
+		kv := c.Client()
+		c.LoseAnswers(time.Minute)
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		_, err := kv.Get(ctx, "a")
+		require.NoError(t, err)
+		_, err = kv.GetMany(ctx, "a", "b")
+		require.NoError(t, err)
+	})
+}
+
+func TestGetManyIsNotTheNextWrite(t *testing.T) {
+	kvtest.Run(t, func(t *testing.T, c *kvtest.Cluster) {
+		crashed := c.CrashLeaderBeforeAnswer()
+		_, err := c.Client().GetMany(t.Context(), "a", "b")
+		require.NoError(t, err)
+		time.Sleep(time.Second)
+		require.Zero(t, len(crashed), "a read has used up the crash that was meant for the write")
 	})
 }

@@ -1,7 +1,6 @@
 package kvtest
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -31,6 +30,7 @@ const (
 // the test with t.Fatal if something does not work.
 type Cluster struct {
 	t       testing.TB
+	test    string // the name under which -kvtest.seed runs the test
 	seed    uint64
 	network *network  // nil with real sockets
 	servers []*server // in the order of their ids
@@ -42,13 +42,19 @@ type Cluster struct {
 	mu     sync.Mutex
 	faults clientFaults
 	healed chan struct{} // Heal closes and replaces it, which releases all delayed messages
+
+	clients  map[*kvclient.KVClient]*client
+	numbered int                // how many clients have a number as their name
+	links    map[linkID]*link   // the connections that have carried no request yet
+	lives    map[string][]*life // the runs of each process
 }
 
 // Start starts three servers with empty files, and waits until all features can be used. The
-// servers use real time, sockets and files, and stop when the test ends.
+// servers use real time, sockets and files, and stop when the test ends. [Cluster.StartChaos] causes the
+// faults of the seed 1, or of -kvtest.seed. The flag -kvtest.seeds has no effect.
 func Start(t testing.TB) *Cluster {
 	t.Helper()
-	c := newCluster(t, cmp.Or(*seedFlag, 1))
+	c := newCluster(t, onlySeed(t, "Start"))
 	dir := t.TempDir()
 	for _, s := range c.servers {
 		s.http, s.raft = newPort(t), newPort(t)
@@ -61,7 +67,10 @@ func Start(t testing.TB) *Cluster {
 
 // newCluster returns a cluster whose servers still need addresses and disks.
 func newCluster(t testing.TB, seed uint64) *Cluster {
-	c := &Cluster{t: t, seed: seed, healed: make(chan struct{})}
+	c := &Cluster{
+		t: t, test: t.Name(), seed: seed, healed: make(chan struct{}),
+		clients: map[*kvclient.KVClient]*client{}, links: map[linkID]*link{}, lives: map[string][]*life{},
+	}
 	c.chaos.plan, c.chaos.switching = newPlan(seed), newLock()
 	for id := raft.ServerID(1); id <= clusterSize; id++ {
 		c.servers = append(c.servers, &server{id: id, switching: newLock(), conns: map[*conn]bool{}})
@@ -71,6 +80,7 @@ func newCluster(t testing.TB, seed uint64) *Cluster {
 
 func (c *Cluster) start() {
 	c.t.Helper()
+	c.label()
 	c.t.Cleanup(c.close)
 	for _, s := range c.servers {
 		c.Restart(s.id)
@@ -121,23 +131,30 @@ func (c *Cluster) Client() *kvclient.KVClient {
 //
 //	kv := kvclient.New(c.Addrs(), c.ClientOption())
 func (c *Cluster) ClientOption() kvclient.Option {
-	return func(_ *kvclient.KVClient, t *http.Transport) { t.DialContext = c.newClientDialer() }
+	return func(kv *kvclient.KVClient, t *http.Transport) { c.join(c.newClient())(kv, t) }
+}
+
+func (c *Cluster) join(as *client) kvclient.Option {
+	return func(kv *kvclient.KVClient, t *http.Transport) {
+		c.locked(func() { c.clients[kv] = as })
+		t.DialContext = c.clientDialer(as)
+	}
 }
 
 // Transport returns a new transport that connects an http.Client to the cluster's network:
 //
 //	client := &http.Client{Transport: c.Transport(), Timeout: time.Second}
 func (c *Cluster) Transport() *http.Transport {
-	return &http.Transport{DialContext: c.newClientDialer()}
+	return &http.Transport{DialContext: c.clientDialer(c.newClient())}
 }
 
 type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
 
-func (c *Cluster) newClientDialer() dialFunc {
-	if c.network == nil {
-		return c.dialer(anonymous)
-	}
-	return c.dialer(clientID(c.network.clients.Add(1)))
+func (c *Cluster) newClient() *client {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.numbered++
+	return &client{name: "client " + strconv.Itoa(c.numbered)}
 }
 
 func (c *Cluster) dialer(from clientID) dialFunc {

@@ -17,8 +17,7 @@ import (
 
 // network is the network of a cluster in virtual time. It has latency, but no faults; see conn.go.
 type network struct {
-	ports   map[string]*memoryPort // by address; complete before the first dial
-	clients atomic.Int64           // the highest clientID
+	ports map[string]*memoryPort // by address; complete before the first dial
 }
 
 const longestLatency = 5 * time.Millisecond
@@ -27,20 +26,14 @@ const longestLatency = 5 * time.Millisecond
 // retries without a pause.
 func latency() time.Duration { return time.Millisecond + rand.N(longestLatency-time.Millisecond) }
 
-// clientID numbers the clients from 1. It is also a client's address in the network.
+// clientID is the address from which a connection is dialed.
 type clientID int
 
-// anonymous stands for the cluster itself, and for all clients on real sockets.
+// anonymous is the address of all clients and servers. A link tells the clients apart.
 const anonymous clientID = 0
 
 func (clientID) Network() string { return "memory" }
-
-func (id clientID) String() string {
-	if id == anonymous {
-		return "client"
-	}
-	return fmt.Sprintf("client %d", int(id))
-}
+func (clientID) String() string  { return "client" }
 
 func (n *network) newPort(number int) *memoryPort {
 	p := &memoryPort{addr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: number}, conns: make(chan net.Conn)}

@@ -1,6 +1,7 @@
 package kvtest
 
 import (
+	"hash/crc32"
 	"math/rand/v2"
 	"time"
 )
@@ -86,4 +87,48 @@ func (p *plan) oneOf(faults []fault) fault { return faults[p.rnd.IntN(len(faults
 
 func (p *plan) between(least, most time.Duration) time.Duration {
 	return (least + time.Duration(p.rnd.Int64N(int64(most-least)))).Round(10 * time.Millisecond)
+}
+
+// moment is a point in a write at which a process can be killed. Its value is the note in the report.
+type moment string
+
+const (
+	beforeWrite moment = "NEVER SENT, because the process is killed first"
+	afterWrite  moment = "ANSWER NOT SEEN, because the process is killed first"
+)
+
+// mostKills lets every program finish, also one that begins its work anew after each crash.
+const mostKills = 6
+
+// kill says how one run of a process ends: at the first such moment after a number of executed writes, or
+// after a time, whichever comes first. Without a moment and a time, the run is not killed.
+type kill struct {
+	period
+	moment   moment
+	downtime time.Duration // until the next run
+}
+
+// planKill returns the plan for a run of a process. It has its own random stream, so a process changes
+// neither the steps of a seed nor the kills of another process.
+func planKill(seed uint64, name string, run, kills int) kill {
+	p := plan{rnd: rand.New(rand.NewPCG(seed, uint64(crc32.ChecksumIEEE([]byte(name)))<<32|1<<31|uint64(run)))}
+	k := kill{period{time: p.between(longestFault, 2*longestFault)}, afterWrite, p.between(10*time.Millisecond, 500*time.Millisecond)}
+	var point int // 0 is after the first write, 1 is before it, 2 is after the second write, and so on
+	switch draw := p.rnd.IntN(5); {
+	case kills >= mostKills:
+		return kill{downtime: k.downtime}
+	case kills == 0: // A short program has few points, so any ten seeds in a row try the first ten.
+		point = int((seed + uint64(run) - 2) % 10)
+	case draw < 2: // A crash during the recovery from a crash.
+		point = p.rnd.IntN(6)
+	case draw < 3:
+		k.time = p.between(10*time.Millisecond, time.Second)
+		fallthrough
+	default:
+		point = p.rnd.IntN(8 * kills * kills)
+	}
+	if k.writes = point/2 + 1; point%2 == 1 {
+		k.moment, k.writes = beforeWrite, point/2
+	}
+	return k
 }

@@ -1,9 +1,14 @@
 package kvtest
 
 import (
+	"context"
+	"crypto/sha256"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"raftkv/kvclient"
 )
 
 func firstSteps(seed uint64) []step {
@@ -27,4 +32,44 @@ func TestTwentyShortRunsMeetEveryFault(t *testing.T) {
 		}
 	}
 	require.Len(t, met, int(fillDisk)+1)
+}
+
+// The hash is that of release 0.6. Users keep the seeds that have found their bugs.
+func TestReleasedSeedsKeepTheirPlans(t *testing.T) {
+	hash := sha256.New()
+	for seed := range uint64(100) {
+		p := newPlan(seed + 1)
+		for range 20 {
+			fmt.Fprintln(hash, p.next())
+		}
+	}
+	require.Equal(t, "748e53df3e5c3291", fmt.Sprintf("%x", hash.Sum(nil)[:8]))
+}
+
+func TestKillsDrawNothingFromThePlanOfFaults(t *testing.T) {
+	Run(t, func(t *testing.T, c *Cluster) {
+		runs := 0
+		c.RunProcess(t.Context(), "p", func(context.Context, *kvclient.KVClient) error {
+			if runs++; runs < 3 {
+				c.Kill("p")
+			}
+			return nil
+		})
+		require.Equal(t, firstSteps(c.seed)[0], c.chaos.plan.next())
+	})
+}
+
+func TestTenSeedsKillAroundEachOfTheFirstFiveWrites(t *testing.T) {
+	met := map[kill]bool{}
+	for seed := range uint64(10) {
+		k := planKill(seed+33, "p", 1, 0)
+		require.Equal(t, k, planKill(seed+33, "p", 1, 0))
+		met[kill{period: period{writes: k.writes}, moment: k.moment}] = true
+	}
+	for done := range 5 {
+		require.True(t, met[kill{period: period{writes: done}, moment: beforeWrite}])
+		require.True(t, met[kill{period: period{writes: done + 1}, moment: afterWrite}])
+	}
+	last := planKill(1, "p", 9, mostKills)
+	require.Equal(t, kill{downtime: last.downtime}, last)
 }

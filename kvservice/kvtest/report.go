@@ -2,11 +2,10 @@ package kvtest
 
 import (
 	"fmt"
-	"regexp"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,9 +14,11 @@ import (
 )
 
 const (
-	keptEvents = 20_000 // limits the memory of a long test
-	shownLines = 40     // before these last lines, a report shows only each fault, the first requests that it has hit, and late writes
-	shownHits  = 2      // how many such requests
+	keptEvents = 20_000   // limits the memory of a long test
+	keptBytes  = 64 << 20 // of their requests and answers
+	shownLines = 40       // before these last lines, a report shows only each fault, the first requests that it has hit, and late writes
+	shownHits  = 2        // how many such requests
+	shownEnds  = 6        // and this many lines at both ends of each run of a process
 )
 
 // journal records the faults and the clients' requests until the test fails.
@@ -26,7 +27,8 @@ type journal struct {
 	t       testing.TB // nil while the cluster starts or stops
 	began   time.Time
 	events  []event
-	dropped int // how many older events are not in events
+	dropped int          // how many older events are not in events
+	bytes   atomic.Int64 // of the calls in events
 }
 
 // event is either a fault or a call.
@@ -34,7 +36,7 @@ type event struct {
 	at    time.Duration
 	fault string
 	call  *call
-	late  bool // a delayed write is executed; the call has an earlier event for the time when it was sent
+	late  bool // a delayed write is answered; the call has an earlier event for the time when it was sent
 }
 
 func (j *journal) begin(t testing.TB) {
@@ -43,15 +45,20 @@ func (j *journal) begin(t testing.TB) {
 	j.t, j.began = t, time.Now()
 }
 
-func (j *journal) end() { j.begin(nil) }
+func (j *journal) end() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.t = nil
+}
 
 func (j *journal) fault(format string, args ...any) {
 	j.add(event{fault: fmt.Sprintf(format, args...)})
 }
 
 // request records a request that begins with b.
-func (j *journal) request(from clientID, to raft.ServerID, b []byte) *call {
-	c := &call{client: from, server: to}
+func (j *journal) request(from *link, to raft.ServerID, b []byte) *call {
+	c := &call{from: from, server: to, kept: &j.bytes}
+	from.last.Store(c)
 	c.addRequest(b)
 	j.add(event{call: c})
 	return c
@@ -63,54 +70,105 @@ func (j *journal) add(e event) {
 	if j.t == nil || j.t.Failed() {
 		return
 	}
-	if len(j.events) == keptEvents {
+	for len(j.events) == keptEvents || len(j.events) > shownLines && j.bytes.Load() > keptBytes {
+		if oldest := j.events[0].call; oldest != nil {
+			oldest.forget()
+		}
+		j.events[0] = event{}
 		j.events = j.events[1:]
 		j.dropped++
 	}
-	e.at = time.Since(j.began)
+	if e.at = time.Since(j.began); e.call != nil && !e.late {
+		e.call.sent = e.at
+	}
 	j.events = append(j.events, e)
 }
 
-// line is an event as the report shows it.
+// line is a fault or an operation, as the report shows it.
 type line struct {
 	event
+	operation
 	text    string
+	gaveUp  time.Duration   // when the client gave up the last attempt; 0 if it did not
 	repeats int             // how often the client has sent the same request again, with the same result
 	others  []raft.ServerID // the servers of these repeats, except the server of the first attempt
 }
 
-// lines returns the events, with one line for the equal attempts of a client. A successful request joins
-// only the line directly above it, because its order among the other clients' requests can explain the failure.
+// lines returns a line for each fault and each operation. The retries of an operation share a line.
 func (j *journal) lines() (lines []*line, dropped int) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	latest := map[clientID]*line{}
+	latest := map[*client][]*line{} // the lines of each client's previous call
 	for _, e := range j.events {
 		if e.call == nil {
 			clear(latest)
 			lines = append(lines, &line{event: e, text: e.fault})
 			continue
 		}
-		request, result := e.call.describe()
-		if e.late {
-			lines = append(lines, &line{event: e, text: request + " IS EXECUTED NOW"})
-			continue
+		from, own := e.call.from.client, j.linesOf(e)
+		for i, l := range own {
+			// The order of a successful read among the other clients' writes can explain the failure.
+			at := slices.IndexFunc(latest[from], l.canRepeat)
+			if at < 0 || l.ok && !l.write && latest[from][at] != lines[len(lines)-1] {
+				lines = append(lines, l)
+				continue
+			}
+			own[i] = latest[from][at]
+			own[i].add(l)
 		}
-		l := &line{event: e, text: request + " -> " + result}
-		before, succeeded := latest[e.call.client], strings.HasPrefix(result, string(api.StatusOK))
-		if before != nil && before.text == l.text && (!succeeded || before == lines[len(lines)-1]) {
-			before.repeatAt(e.call.server)
-			continue
+		if len(own) > 0 {
+			latest[from] = own
 		}
-		latest[e.call.client] = l
-		lines = append(lines, l)
 	}
 	return slices.CompactFunc(lines, func(a, b *line) bool { return a.call == nil && a.fault == b.fault }), j.dropped
 }
 
-func (l *line) repeatAt(server raft.ServerID) {
+// linesOf returns the lines of a call. A delayed write shows its result at the time of its execution.
+func (j *journal) linesOf(e event) (lines []*line) {
+	c := e.call
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.path() == api.PathStatus { // with these requests the client library looks for the servers
+		return nil
+	}
+	var gaveUp time.Duration
+	if at := c.from.gaveUp.Load(); at != nil && c.from.last.Load() == c && !e.late {
+		gaveUp = at.Sub(j.began)
+	}
+	before, after := c.faults[:c.early], c.faults[c.early:]
+	for _, o := range c.operations() {
+		results := append([]string{o.result}, after...)
+		switch {
+		case e.late && !o.executed:
+			continue
+		case e.late:
+			results[0] = fmt.Sprintf("IS EXECUTED NOW, sent at %.3fs: %s", c.sent.Seconds(), o.result)
+		case c.answer == nil && len(after) > 0:
+			results = after
+		case len(before) == 0:
+		case o.executed:
+			results = slices.Concat(before, []string{"executed later"})
+		case gaveUp > 0 && !o.write:
+			results = before
+		default:
+			results[0] = "later " + o.result
+			results = slices.Concat(before, results)
+		}
+		lines = append(lines, &line{event: e, operation: o, gaveUp: gaveUp, text: o.request + o.identity + " -> " + strings.Join(results, "; ")})
+	}
+	return lines
+}
+
+// canRepeat reports whether l is a retry with the same result. Without an identity, each write is a new one.
+func (l *line) canRepeat(before *line) bool {
+	return l.text == before.text && l.parts == before.parts && (l.gaveUp == 0) == (before.gaveUp == 0) &&
+		(!l.write || l.identity != "" && !l.executed)
+}
+
+func (l *line) add(retry *line) {
 	l.repeats++
-	if server != l.call.server && !slices.Contains(l.others, server) {
+	l.gaveUp = retry.gaveUp
+	if server := retry.call.server; server != l.call.server && !slices.Contains(l.others, server) {
 		l.others = append(l.others, server)
 	}
 }
@@ -119,32 +177,29 @@ func (l *line) String() string {
 	if l.call == nil {
 		return fmt.Sprintf("%8.3fs == %s", l.at.Seconds(), l.text)
 	}
-	text := fmt.Sprintf("%8.3fs %v to server %d", l.at.Seconds(), l.call.client, l.call.server)
+	text := fmt.Sprintf("%8.3fs %s to server %d", l.at.Seconds(), l.call.from.client.name, l.call.server)
 	for _, server := range l.others {
 		text += fmt.Sprintf(", %d", server)
 	}
-	text += ": " + l.text
-	if l.repeats > 0 {
-		text += fmt.Sprintf(" (%d times)", l.repeats+1)
-	}
-	return text
+	return text + ": " + l.text + when(l.repeats > 0, " (%d times)", l.repeats+1) +
+		when(l.gaveUp > 0, "; the client gave up at %.3fs", l.gaveUp.Seconds()) + l.parts
 }
 
 // report returns what a failed test prints.
 func (c *Cluster) report() string {
 	var b strings.Builder
-	b.WriteString("kvtest: the faults (==) and the requests before the failure:\n")
-	b.WriteString("(each result is the server's, even if the client had given up)\n")
+	b.WriteString("kvtest: the faults (==) and the operations before the failure:\n")
 	lines, dropped := c.journal.lines()
 	if dropped > 0 {
 		fmt.Fprintf(&b, "(the first %d were not kept)\n", dropped)
 	}
+	ends := endsOfRuns(lines)
 	hidden, gap, hits := 0, 0, 0
 	for i, l := range lines {
 		switch {
 		case l.call == nil:
 			hits = 0
-		case l.late:
+		case l.late, ends[l]:
 		case l.call.wasHit() && hits < shownHits:
 			hits++
 		case i < len(lines)-shownLines && *seedFlag == 0:
@@ -159,29 +214,24 @@ func (c *Cluster) report() string {
 		fmt.Fprintln(&b, l)
 	}
 	if hidden > 0 {
-		fmt.Fprintf(&b, "%d requests are not shown; -kvtest.seed=%d shows them.\n", hidden, c.seed)
+		fmt.Fprintf(&b, "%d operations are not shown; -kvtest.seed=%d shows them.\n", hidden, c.seed)
 	}
-	if c.chaos.used.Load() {
-		fmt.Fprintf(&b, "The seed fixes the plan of faults, but not the timing. To try it again, in the test's folder:\n\t%s\n",
-			repeatCommand(c.t.Name(), c.seed))
-	}
-	return strings.TrimSpace(b.String())
+	fmt.Fprintf(&b, "The seed fixes the plan of faults, but not the timing. To try it again, in the test's folder:\n\t%s", c.repeatCommand())
+	return b.String()
 }
 
-// repeatCommand returns the command that runs a seed of a test until it fails, at most 20 times.
-func repeatCommand(test string, seed uint64) string {
-	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^") + "$"
-	return fmt.Sprintf("go test%s -run '%s' -count=20 -failfast -kvtest.seed=%d", buildFlags(), strings.ReplaceAll(pattern, "'", "."), seed)
-}
-
-// buildFlags returns the flags without which the test might not exist, or not fail.
-func buildFlags() (flags string) {
-	if info, ok := debug.ReadBuildInfo(); ok {
-		for _, s := range info.Settings {
-			if s.Key == "-tags" || s.Key == "-race" {
-				flags += " " + s.Key + "=" + s.Value
-			}
+// endsOfRuns returns what each process did last before a crash, and first after it.
+func endsOfRuns(lines []*line) map[*line]bool {
+	runs, ends := map[*client][]*line{}, map[*line]bool{}
+	for _, l := range lines {
+		if l.call != nil && l.call.from.client.life != nil {
+			runs[l.call.from.client] = append(runs[l.call.from.client], l)
 		}
 	}
-	return flags
+	for _, run := range runs {
+		for i, l := range run {
+			ends[l] = i < shownEnds || i >= len(run)-shownEnds
+		}
+	}
+	return ends
 }

@@ -4,6 +4,7 @@ package kvtest
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"net"
 	"os"
@@ -17,15 +18,21 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"raftkv/kvclient"
 )
 
 // inChild runs the calling test again in a process of its own, where it calls Chaos with test and must
 // fail. The returned function starts that process with more flags, and returns its output.
 func inChild(t *testing.T, test func(*testing.T, *Cluster)) func(flags ...string) string {
+	return childOf(t, func() { Chaos(t, 3, test) })
+}
+
+func childOf(t *testing.T, body func()) func(flags ...string) string {
 	const variable = "KVTEST_CHILD"
 	if os.Getenv(variable) != "" {
 		checkInterval, longestRun = 100*time.Millisecond, time.Minute
-		Chaos(t, 3, test)
+		body()
 		t.SkipNow()
 	}
 	return func(flags ...string) string {
@@ -58,16 +65,16 @@ func TestFailurePrintsFaultsRequestsAndCommand(t *testing.T) {
 	})
 	out := run()
 	require.Contains(t, out, "== answers to writes are lost for 1s")
-	require.Regexp(t, `client 1 to server \d: /put {"Key":"lost".* -> OK, ANSWER LOST\n`, out)
-	require.Regexp(t, `"Duplicate":true, ANSWER LOST \(\d+ times\)`, out)
+	require.Regexp(t, `client 1 to server \d: put "lost".* -> OK, executed.*; ANSWER LOST\n`, out)
+	require.Regexp(t, `"Duplicate":true.*; ANSWER LOST \(\d+ times\)`, out)
 	require.Contains(t, out, `"key39"`)
 	for _, absent := range []string{`"early"`, `"later"`, "seed=1", "seed=3"} {
 		require.NotContains(t, out, absent)
 	}
 
-	command := regexp.MustCompile(`go test .*-tags=\S*long.* -run '(.*)' -count=20 -failfast (\S+)`).FindStringSubmatch(out)
-	require.NotNil(t, command, out)
-	again := run("-test.run="+command[1], command[2])
+	found := command.FindStringSubmatch(out)
+	require.NotNil(t, found, out)
+	again := run("-test.run="+found[1], found[2])
 	require.Contains(t, again, "/seed=2 ")
 	require.Contains(t, again, `"early"`)
 }
@@ -92,9 +99,79 @@ func TestChaosWithoutAClientFails(t *testing.T) {
 	require.Contains(t, inChild(t, func(*testing.T, *Cluster) {})(), "no client has joined")
 }
 
+func waitForever() { <-make(chan int) }
+
 func TestEndlessWaitIsExplained(t *testing.T) {
-	out := inChild(t, func(t *testing.T, _ *Cluster) { <-t.Context().Done() })()
-	require.Contains(t, out, "has not returned after 1m0s of virtual time")
+	out := inChild(t, func(*testing.T, *Cluster) { waitForever() })()
+	require.Regexp(t, `(?s)has not returned after 1m0s of virtual time.*waitForever\n\t\S+report_long_test.go:\d+.*-kvtest.seed=1`, out)
+	require.NotContains(t, out, "fasthttp")
+}
+
+func TestLongRunGetsAHintButGoesOn(t *testing.T) {
+	out := childOf(t, func() {
+		Run(t, func(t *testing.T, _ *Cluster) {
+			time.Sleep(longestRun + time.Second)
+			t.Error("the end")
+		})
+	})()
+	require.Regexp(t, `(?s)has not returned after.*report_long_test.go:\d+.*-kvtest.seed=1.*the end`, out)
+}
+
+var command = regexp.MustCompile(`go test .*-tags=\S*long.* -run '(.*)' -count=20 -failfast (-kvtest.seed=\d+)`)
+
+func TestPanicInAWorkerPrintsTheCommand(t *testing.T) {
+	run := inChild(t, func(_ *testing.T, c *Cluster) {
+		c.Client()
+		if c.Seed() == 2 {
+			go panic("a bug")
+			time.Sleep(time.Second)
+		}
+	})
+	out := run()
+	require.Regexp(t, `(?s)a bug.*"kvtest.seed": "2".*report_long_test.go`, out)
+	again := command.FindStringSubmatch(out)
+	require.NotNil(t, again, out)
+	require.Contains(t, run("-test.run="+again[1], again[2]), "a bug")
+}
+
+func TestPanicInAProcessFailsTheTest(t *testing.T) {
+	out := inChild(t, func(t *testing.T, c *Cluster) {
+		c.RunProcess(t.Context(), "worker", func(context.Context, *kvclient.KVClient) error { panic("a bug") })
+	})()
+	require.Regexp(t, `(?s)worker#1 panics: a bug.*report_long_test.go.*-kvtest.seed=1`, out)
+}
+
+func TestCommandRunsTheFunctionThatFailed(t *testing.T) {
+	run := childOf(t, func() {
+		Chaos(t, 1, func(t *testing.T, c *Cluster) {
+			c.Client()
+			require.EqualValues(t, 1, c.Seed(), "the first function")
+		})
+		Chaos(t, 2, func(t *testing.T, c *Cluster) {
+			c.Client()
+			require.EqualValues(t, 1, c.Seed(), "the second function")
+		})
+	})
+	again := command.FindStringSubmatch(run())
+	require.NotNil(t, again)
+	out := run("-test.run="+again[1], again[2])
+	require.Contains(t, out, "the second function")
+	require.NotContains(t, out, "the first function")
+}
+
+func TestSystemStartKeepsItsSeed(t *testing.T) {
+	run := childOf(t, func() { t.Error("the seed is", Start(t).Seed()) })
+	require.Regexp(t, `(?s)-kvtest.seeds has no effect on Start.*the seed is 1\n.*-kvtest.seed=1`, run("-kvtest.seeds=9"))
+	require.Contains(t, run("-kvtest.seed=7"), "the seed is 7")
+}
+
+func TestUnknownProcessOrClientIsRefused(t *testing.T) {
+	out := childOf(t, func() {
+		t.Run("Kill", func(t *testing.T) { Run(t, func(_ *testing.T, c *Cluster) { c.Kill("typo") }) })
+		Run(t, func(_ *testing.T, c *Cluster) { c.DelayClient(nil, time.Second) })
+	})()
+	require.Contains(t, out, `has not started a process "typo"`)
+	require.Contains(t, out, "DelayClient needs a client from")
 }
 
 func TestStallAtAMutexIsExplained(t *testing.T) {

@@ -99,7 +99,7 @@ func (c *Cluster) restart(s *server) error {
 	node, err := kvservice.Start(kvservice.NodeConfig{
 		ID:           s.id,
 		Data:         s.dir,
-		HTTPListener: wrappingListener{s.http, func(raw net.Conn) net.Conn { return &clientConn{c.newConn(s, raw)} }},
+		HTTPListener: wrappingListener{s.http, func(raw net.Conn) net.Conn { return &clientConn{conn: c.newConn(s, raw)} }},
 		RaftListener: wrappingListener{s.raft, func(raw net.Conn) net.Conn { return c.newConn(s, raw) }},
 		Members:      members,
 		Open: func(config raftserver.NodeConfig, service *kvservice.KVService) (kvservice.Engine, error) {

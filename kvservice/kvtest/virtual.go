@@ -1,8 +1,9 @@
 package kvtest
 
 import (
-	"cmp"
+	"fmt"
 	"math/rand/v2"
+	"os"
 	"runtime/debug"
 	"testing"
 	"testing/synctest"
@@ -19,13 +20,18 @@ const virtualHeartbeat = 50 * time.Millisecond
 // The only faults are those that test causes. The package comment has the rules of virtual time.
 func Run(t *testing.T, test func(t *testing.T, c *Cluster)) {
 	t.Helper()
-	if *seedsFlag != 0 {
-		t.Log("kvtest: -kvtest.seeds does not repeat a test that uses Run; use Chaos")
-	}
-	run(t, cmp.Or(*seedFlag, 1), test)
+	// A test can sleep for hours on purpose, so it only gets a hint.
+	run(t, t.Name(), onlySeed(t, "Run"), func(text string) { fmt.Fprintln(os.Stderr, text) }, test)
 }
 
-func run(t *testing.T, seed uint64, test func(*testing.T, *Cluster)) {
+const endlessText = `kvtest: %s has not returned after %v of virtual time.
+Look for a wait without a deadline, an endless retry, or a killed process that ignores the end of its context.
+
+%s
+%s`
+
+// run calls overdue with an explanation if test takes longer than longestRun.
+func run(t *testing.T, name string, seed uint64, overdue func(text string), test func(*testing.T, *Cluster)) {
 	t.Helper()
 	dog := startWatchdog()
 	defer dog.stop()
@@ -33,7 +39,7 @@ func run(t *testing.T, seed uint64, test func(*testing.T, *Cluster)) {
 		// Time stops when the last cleanup returns. Before that, the goroutines of idle connections must end.
 		t.Cleanup(func() { time.Sleep(time.Minute) })
 		c := newCluster(t, seed)
-		c.network = &network{ports: map[string]*memoryPort{}}
+		c.test, c.network = name, &network{ports: map[string]*memoryPort{}}
 		for _, s := range c.servers {
 			// A client that has not joined the network dials these ports on the real machine. They are
 			// so low that no real store listens there.
@@ -43,6 +49,9 @@ func run(t *testing.T, seed uint64, test func(*testing.T, *Cluster)) {
 		}
 		dog.watch(c)
 		c.start()
+		defer time.AfterFunc(longestRun, func() {
+			overdue(fmt.Sprintf(endlessText, t.Name(), longestRun, programLines(dog.bubble), c.report()))
+		}).Stop()
 		defer func() {
 			if p := recover(); p != nil { // a panic that leaves the bubble loses the test's log, with the report
 				t.Errorf("panic: %v\n%s", p, debug.Stack())

@@ -33,6 +33,7 @@ const busyText = `kvtest: virtual time does not advance in %s, because a gorouti
 If that is not a long computation, look for a loop that retries with a context that has ended, or with a closed client.
 
 %s
+%s
 `
 
 // watchdog explains why virtual time has stopped. Without it, the test would hang silently until the
@@ -55,8 +56,6 @@ func (w *watchdog) stop() {
 	close(w.done)
 	w.running.Wait()
 }
-
-var bubbleName = regexp.MustCompile(`synctest bubble \d+`)
 
 // watch must be called inside the bubble.
 func (w *watchdog) watch(c *Cluster) {
@@ -92,13 +91,13 @@ func (w *watchdog) run() {
 			continue
 		}
 		if still++; still == busyChecks {
-			fmt.Fprintf(os.Stderr, busyText, c.t.Name(), c.report())
+			fmt.Fprintf(os.Stderr, busyText, c.t.Name(), programLines(w.bubble), c.report())
 		}
-		if stacks := w.blockers(); len(stacks) == 0 {
+		if blocked := w.blockers(); len(blocked) == 0 {
 			stalls = 0
 		} else if stalls++; stalls == stallChecks {
 			// Nothing can end the blocked goroutines, so the test cannot fail in the usual way.
-			panic(fmt.Sprintf(stallText, c.t.Name(), strings.Join(stacks, "\n\n"), c.report()))
+			panic(fmt.Sprintf(stallText, c.t.Name(), strings.Join(blocked, "\n\n"), c.report()))
 		}
 	}
 }
@@ -108,16 +107,15 @@ var busy = regexp.MustCompile(`\[(running|runnable|preempted|copystack|GC |garba
 
 // blockers returns the stacks of the goroutines that keep virtual time from advancing. If a goroutine of
 // the bubble is busy, it returns none: a long computation or a slow machine is not a stall.
-func (w *watchdog) blockers() (stacks []string) {
-	all := make([]byte, 16<<20)
-	for stack := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
+func (w *watchdog) blockers() (blocked []string) {
+	for _, stack := range stacks(w.bubble) {
 		switch header, _, _ := strings.Cut(stack, "\n"); {
-		case bubbleName.FindString(header) != w.bubble, strings.Contains(header, "(durable)"):
+		case strings.Contains(header, "(durable)"):
 		case busy.MatchString(header):
 			return nil
 		default:
-			stacks = append(stacks, stack)
+			blocked = append(blocked, stack)
 		}
 	}
-	return stacks
+	return blocked
 }

@@ -1,0 +1,179 @@
+package kvtest
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+
+	"raftkv/api"
+)
+
+const (
+	shownRunes = 40 // of a value
+	shownItems = 5  // of a scan or a watch
+)
+
+// operation is a request, or one operation of a batch, as the report shows it.
+type operation struct {
+	request, identity, result string
+	parts                     string // the operations of a transaction, each on a new line
+	write, ok                 bool
+	executed                  bool // this attempt has applied the write
+}
+
+// result has the fields of all answers that the report shows.
+type result struct {
+	api.ErrorResponse
+	KeyFound, Swapped *bool
+	Value, PrevValue  string
+	Encoding          api.Encoding
+	Version           uint64
+	Duplicate         bool
+	Failed            *int
+	ClientID          api.ClientID
+	Items             []api.Item
+	Results           []result
+}
+
+// operations decodes the call. The caller holds c.mu.
+func (c *call) operations() (operations []operation) {
+	var body []byte
+	var key string
+	if r, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(c.request))); err == nil {
+		body, _ = io.ReadAll(r.Body) // a body that is cut off is shown as text
+		key = r.Header.Get(api.HeaderIdempotencyKey)
+	}
+	var answer result
+	if _, data, _ := bytes.Cut(c.answer, []byte("\r\n\r\n")); c.answer != nil && json.Unmarshal(data, &answer) != nil {
+		answer = result{ErrorResponse: api.ErrorResponse{RespStatus: api.Status("HTTP " + secondWord(c.answer))}}
+	}
+	request := api.NewRequest(c.path())
+	if request == nil || api.Decode(body, request) != nil {
+		o := operation{request: secondWord(c.request), write: bytes.HasPrefix(c.request, []byte("POST "))}
+		if len(body) > 0 {
+			o.request += " " + quote(string(body), "")
+		}
+		return []operation{o.with(answer)}
+	}
+	batch, isBatch := request.(*api.BatchRequest)
+	if !isBatch {
+		return []operation{describe(request, key, answer)}
+	}
+	for i, o := range batch.Operations {
+		own := answer // of a batch that was refused as a whole
+		if i < len(answer.Results) {
+			own = answer.Results[i]
+		}
+		operations = append(operations, describe(o.Request, key, own))
+	}
+	return operations
+}
+
+func describe(request api.Request, idempotencyKey string, answer result) (o operation) {
+	var id api.Operation
+	switch r := request.(type) {
+	case api.KeyRequest:
+		id = r.Operation()
+		o.request, o.write = describeKey(id), id.Path != api.PathGet
+		if get, ok := r.(*api.GetRequest); ok && get.Consistency != "" {
+			o.request += fmt.Sprintf(" (%s)", get.Consistency)
+		}
+	case *api.TxnRequest:
+		o.request, o.write, id.ClientID, id.RequestID = "txn", true, r.ClientID, r.RequestID
+		for i, part := range r.Operations {
+			o.parts += fmt.Sprintf("\n%13s %s", "+", describe(part.Request, "", result{}).request)
+			if answer.Failed != nil && *answer.Failed == i {
+				o.parts += " (this operation has failed)"
+			}
+		}
+	case *api.ScanRequest:
+		o.request = fmt.Sprintf("scan %q", r.Prefix) + when(r.After != "", " after %q", r.After)
+	case *api.WatchRequest:
+		if o.request = fmt.Sprintf("watch %q", r.Key); r.Prefix != nil {
+			o.request = fmt.Sprintf("watch prefix %q", *r.Prefix)
+		}
+	case *api.SessionRequest:
+		o.request = "open a session"
+	case *api.SessionCloseRequest:
+		o.request, answer.ClientID = fmt.Sprintf("close the session %q", string(r.ClientID)+r.IdempotencyKey), ""
+	}
+	o.identity = when(id.ClientID != "", ` ["ClientID":%q,"RequestID":%d]`, id.ClientID, id.RequestID) +
+		when(o.write && idempotencyKey != "", " [%s: %s]", api.HeaderIdempotencyKey, idempotencyKey)
+	return o.with(answer)
+}
+
+func describeKey(o api.Operation) string {
+	text := fmt.Sprintf("%s %q", o.Path[1:], o.Key)
+	switch o.Path {
+	case api.PathPut, api.PathAppend:
+		text += " " + quote(o.Value, o.Encoding)
+	case api.PathCAS:
+		text += " " + quote(o.Value, o.Encoding) + when(o.ExpectAbsent, " if absent") +
+			when(!o.ExpectAbsent, " if value %s", quote(o.CompareValue, o.Encoding))
+	case api.PathAdd:
+		text += fmt.Sprintf(" %+d", o.Amount)
+	}
+	if o.IfVersion != nil {
+		text += fmt.Sprintf(" if version %d", *o.IfVersion)
+	}
+	if o.Min != nil {
+		text += fmt.Sprintf(" min %d", *o.Min)
+	}
+	return text + when(o.TTLMillis != 0, " TTL %dms", o.TTLMillis)
+}
+
+// with returns o with its result.
+func (o operation) with(r result) operation {
+	o.result, o.ok = string(r.RespStatus), r.RespStatus == api.StatusOK
+	switch {
+	case r.RespStatus == "":
+		o.result = "no answer"
+	case !o.write:
+	case r.Duplicate:
+		o.result += `, not executed again ("Duplicate":true)`
+	case r.Outcome == api.OutcomeUnknown:
+		o.result += ", outcome unknown"
+	case o.ok:
+		o.result, o.executed = "OK, executed"+when(r.Swapped != nil && !*r.Swapped, ", not swapped"), true
+	case r.Outcome != "":
+		o.result += ", not executed"
+	}
+	if o.ok && r.KeyFound != nil {
+		o.result += ", " + when(o.write, "was ") + when(!*r.KeyFound, "absent") + when(*r.KeyFound, "%s", quote(r.Value+r.PrevValue, r.Encoding))
+	}
+	o.result += when(r.Version+r.PresentVersion != 0, ", version %d", max(r.Version, r.PresentVersion)) +
+		when(r.ClientID != "", ", ClientID %q", r.ClientID) + when(o.ok && r.Items != nil, ", keys: %d", len(r.Items))
+	for _, item := range r.Items[:min(len(r.Items), shownItems)] {
+		o.result += fmt.Sprintf(" %q=%s", item.Key, quote(item.Value, item.Encoding))
+	}
+	o.result += when(len(r.Items) > shownItems, " …")
+	return o
+}
+
+// when formats a text if the condition holds, and otherwise returns "".
+func when(condition bool, format string, args ...any) string {
+	if !condition {
+		return ""
+	}
+	return fmt.Sprintf(format, args...)
+}
+
+// quote returns a value in quotes. Of a long value it keeps both ends, because appends change only the end.
+func quote(value string, encoding api.Encoding) string {
+	if decoded, err := encoding.Decode(value); err == nil {
+		value = decoded
+	}
+	if runes := []rune(value); len(runes) > shownRunes {
+		return fmt.Sprintf("%q (%d bytes)", string(runes[:shownRunes/2])+"…"+string(runes[len(runes)-shownRunes/2:]), len(value))
+	}
+	if strings.Contains(value, `"`) && strconv.CanBackquote(value) {
+		return "`" + value + "`"
+	}
+	return strconv.Quote(value)
+}
