@@ -8,7 +8,8 @@
 //     [Cluster.LoseAnswers].
 //   - [Start] uses real time, sockets and files, so other processes can connect.
 //
-// A test that fails prints the faults and the clients' requests up to the failure.
+// [Cluster.RunProcess] runs your program as a simulated process, which the faults kill and start again.
+// A test that fails prints the faults and the clients' operations up to the failure.
 //
 // If the cluster cannot serve for 20 seconds, a method that waits for it ends the test, and a call
 // of [Cluster.Client] without a deadline returns an error.
