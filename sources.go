@@ -174,18 +174,19 @@ import "embed"
 //go:embed internal/labs/part2/variants/commit-by-sorting.txt internal/labs/part2/variants/copies-its-entries.txt
 //go:embed internal/labs/part2/variants/cuts-when-it-refuses.txt internal/labs/part2/variants/one-entry-a-message.txt
 //go:embed internal/labs/part2/variants/sends-everything-twice.txt internal/labs/part2/variants/small-messages.txt
-//go:embed internal/labs/part2/variants/terms-skip-numbers.txt internal/labs/part2/wrong/commits-at-once.txt
-//go:embed internal/labs/part2/wrong/commits-old-terms.txt internal/labs/part2/wrong/commits-only-the-last-entry.txt
-//go:embed internal/labs/part2/wrong/commits-to-its-end.txt internal/labs/part2/wrong/longer-log-wins.txt
-//go:embed internal/labs/part2/wrong/never-looks-before.txt internal/labs/part2/wrong/overwrites-sent-entries.txt
-//go:embed internal/labs/part2/wrong/truncates-always.txt internal/labs/part3/checks.txt internal/labs/part3/cut.txt
-//go:embed internal/labs/part3/program/*.go internal/labs/part3/variants/commit-by-sorting.txt
-//go:embed internal/labs/part3/variants/entries-wait-for-the-disk.txt internal/labs/part3/variants/steps-back-one-by-one.txt
-//go:embed internal/labs/part3/variants/terms-skip-numbers.txt internal/labs/part3/wrong/empty-entries-saved-lazily.txt
-//go:embed internal/labs/part3/wrong/forgets-its-term.txt internal/labs/part3/wrong/hint-stands-still.txt
-//go:embed internal/labs/part3/wrong/saves-entries-only.txt internal/labs/part3/wrong/sends-before-saving.txt
-//go:embed internal/labs/part3/wrong/starts-anew.txt internal/labs/part3/wrong/vote-not-saved.txt internal/labs/part4/checks.txt
-//go:embed internal/labs/part4/cut.txt internal/labs/part4/program/*.go internal/labs/part4/variants/lost-before-carried-out.txt
+//go:embed internal/labs/part2/variants/terms-skip-numbers.txt internal/labs/part2/wrong/batches-share-prev.txt
+//go:embed internal/labs/part2/wrong/commits-at-once.txt internal/labs/part2/wrong/commits-old-terms.txt
+//go:embed internal/labs/part2/wrong/commits-only-the-last-entry.txt internal/labs/part2/wrong/commits-to-its-end.txt
+//go:embed internal/labs/part2/wrong/longer-log-wins.txt internal/labs/part2/wrong/never-looks-before.txt
+//go:embed internal/labs/part2/wrong/overwrites-sent-entries.txt internal/labs/part2/wrong/truncates-always.txt
+//go:embed internal/labs/part3/checks.txt internal/labs/part3/cut.txt internal/labs/part3/program/*.go
+//go:embed internal/labs/part3/variants/commit-by-sorting.txt internal/labs/part3/variants/entries-wait-for-the-disk.txt
+//go:embed internal/labs/part3/variants/steps-back-one-by-one.txt internal/labs/part3/variants/terms-skip-numbers.txt
+//go:embed internal/labs/part3/wrong/empty-entries-saved-lazily.txt internal/labs/part3/wrong/forgets-its-term.txt
+//go:embed internal/labs/part3/wrong/hint-stands-still.txt internal/labs/part3/wrong/saves-entries-only.txt
+//go:embed internal/labs/part3/wrong/sends-before-saving.txt internal/labs/part3/wrong/starts-anew.txt
+//go:embed internal/labs/part3/wrong/vote-not-saved.txt internal/labs/part4/checks.txt internal/labs/part4/cut.txt
+//go:embed internal/labs/part4/program/*.go internal/labs/part4/variants/lost-before-carried-out.txt
 //go:embed internal/labs/part4/variants/wait-ends-when-its-index-is-taken.txt internal/labs/part4/wrong/answers-at-once.txt
 //go:embed internal/labs/part4/wrong/append-replaces.txt internal/labs/part4/wrong/carries-out-its-own.txt
 //go:embed internal/labs/part4/wrong/forges-its-marks.txt internal/labs/part4/wrong/never-gives-up.txt
@@ -195,39 +196,42 @@ import "embed"
 //go:embed internal/labs/part5/variants/original-result.txt internal/labs/part5/variants/unknown-clients-apart.txt
 //go:embed internal/labs/part5/wrong/a-get-is-a-duplicate.txt internal/labs/part5/wrong/equal-only.txt
 //go:embed internal/labs/part5/wrong/no-notes.txt internal/labs/part5/wrong/notes-at-submit.txt internal/labs/part5/wrong/notes-first.txt
-//go:embed internal/labs/part5/wrong/notes-of-the-leader.txt internal/labs/part5/wrong/one-note-for-all.txt internal/labs/part6/checks.txt
-//go:embed internal/labs/part6/cut.txt internal/labs/part6/program/*.go internal/labs/part6/variants/applies-its-own-entries.txt
+//go:embed internal/labs/part5/wrong/notes-of-the-leader.txt internal/labs/part5/wrong/one-note-for-all.txt
+//go:embed internal/labs/part5/wrong/table-keeps-64-clients.txt internal/labs/part6/checks.txt internal/labs/part6/cut.txt
+//go:embed internal/labs/part6/program/*.go internal/labs/part6/variants/applies-its-own-entries.txt
 //go:embed internal/labs/part6/variants/carries-a-pipeline.txt internal/labs/part6/variants/carries-a-slow-raft.txt
 //go:embed internal/labs/part6/variants/carries-an-eager-raft.txt internal/labs/part6/variants/carries-the-original-result.txt
 //go:embed internal/labs/part6/variants/confirms-all-that-is-committed.txt internal/labs/part6/variants/entries-follow-at-once.txt
 //go:embed internal/labs/part6/variants/snapshots-in-gob.txt internal/labs/part6/wrong/compares-only-snapshots.txt
 //go:embed internal/labs/part6/wrong/confirms-the-newest-snapshot.txt internal/labs/part6/wrong/covered-request-is-closed-twice.txt
 //go:embed internal/labs/part6/wrong/covered-request-waits.txt internal/labs/part6/wrong/drops-what-follows.txt
-//go:embed internal/labs/part6/wrong/keeps-without-comparing.txt internal/labs/part6/wrong/late-reply-lowers-the-match.txt
-//go:embed internal/labs/part6/wrong/no-request-ids.txt internal/labs/part6/wrong/obvious-install.txt
-//go:embed internal/labs/part6/wrong/older-data-replace-newer.txt internal/labs/part6/wrong/older-replaces-newer.txt
-//go:embed internal/labs/part6/wrong/one-too-late.txt internal/labs/part6/wrong/own-snapshot-is-late.txt
-//go:embed internal/labs/part6/wrong/refuses-below-the-snapshot.txt internal/labs/part6/wrong/reply-has-the-present-term.txt
-//go:embed internal/labs/part6/wrong/reply-of-an-earlier-term.txt internal/labs/part6/wrong/request-ids-only-at-a-start.txt
-//go:embed internal/labs/part6/wrong/restart-delivers-nothing.txt internal/labs/part6/wrong/silent-about-old-snapshots.txt
-//go:embed internal/labs/part6/wrong/snapshot-loses-the-vote.txt internal/labs/part6/wrong/storage-shares-the-log.txt
-//go:embed internal/labs/part6/wrong/term-of-the-server.txt internal/labs/part7/checks.txt internal/labs/part7/cut.txt
-//go:embed internal/labs/part7/program/*.go internal/labs/part7/variants/carries-a-pipeline.txt
-//go:embed internal/labs/part7/variants/carries-a-slow-raft.txt internal/labs/part7/variants/carries-an-eager-raft.txt
-//go:embed internal/labs/part7/variants/compacts-without-the-lock.txt internal/labs/part7/variants/lease.txt
-//go:embed internal/labs/part7/variants/new-leader-names-its-entry.txt internal/labs/part7/variants/new-leader-refuses.txt
-//go:embed internal/labs/part7/variants/reads-share-a-round.txt internal/labs/part7/wrong/asks-nobody.txt
-//go:embed internal/labs/part7/wrong/empty-value-is-missing.txt internal/labs/part7/wrong/first-commit-confirms-reads.txt
-//go:embed internal/labs/part7/wrong/get-does-not-wait.txt internal/labs/part7/wrong/get-is-answered-again.txt
-//go:embed internal/labs/part7/wrong/get-without-the-lock.txt internal/labs/part7/wrong/half-confirms-a-read.txt
-//go:embed internal/labs/part7/wrong/half-passes-the-quorum-check.txt internal/labs/part7/wrong/index-from-the-arrival.txt
-//go:embed internal/labs/part7/wrong/joins-a-round-under-way.txt internal/labs/part7/wrong/late-pre-votes.txt
-//go:embed internal/labs/part7/wrong/leader-gives-votes.txt internal/labs/part7/wrong/obvious-read.txt
-//go:embed internal/labs/part7/wrong/older-heartbeat-confirms.txt internal/labs/part7/wrong/pre-vote-ignores-the-log.txt
-//go:embed internal/labs/part7/wrong/read-before-own-entry.txt internal/labs/part7/wrong/reads-outlive-the-leader.txt
-//go:embed internal/labs/part7/wrong/reads-starve-under-reads.txt internal/labs/part7/wrong/reads-starve-under-writes.txt
-//go:embed internal/labs/part7/wrong/remembers-all-answers.txt internal/labs/part7/wrong/round-goes-back.txt
-//go:embed internal/labs/part7/wrong/round-of-an-earlier-term.txt internal/labs/part7/wrong/votes-right-after-a-restart.txt
+//go:embed internal/labs/part6/wrong/encoded-state-cached.txt internal/labs/part6/wrong/keeps-without-comparing.txt
+//go:embed internal/labs/part6/wrong/late-reply-lowers-the-match.txt internal/labs/part6/wrong/no-request-ids.txt
+//go:embed internal/labs/part6/wrong/obvious-install.txt internal/labs/part6/wrong/older-data-replace-newer.txt
+//go:embed internal/labs/part6/wrong/older-replaces-newer.txt internal/labs/part6/wrong/one-too-late.txt
+//go:embed internal/labs/part6/wrong/own-snapshot-is-late.txt internal/labs/part6/wrong/refuses-below-the-snapshot.txt
+//go:embed internal/labs/part6/wrong/reply-has-the-present-term.txt internal/labs/part6/wrong/reply-of-an-earlier-term.txt
+//go:embed internal/labs/part6/wrong/request-ids-only-at-a-start.txt internal/labs/part6/wrong/restart-delivers-nothing.txt
+//go:embed internal/labs/part6/wrong/silent-about-old-snapshots.txt internal/labs/part6/wrong/snapshot-buffer-reused.txt
+//go:embed internal/labs/part6/wrong/snapshot-loses-the-vote.txt internal/labs/part6/wrong/snapshot-request-cached.txt
+//go:embed internal/labs/part6/wrong/storage-shares-the-log.txt internal/labs/part6/wrong/term-of-the-server.txt
+//go:embed internal/labs/part7/checks.txt internal/labs/part7/cut.txt internal/labs/part7/program/*.go
+//go:embed internal/labs/part7/variants/carries-a-pipeline.txt internal/labs/part7/variants/carries-a-slow-raft.txt
+//go:embed internal/labs/part7/variants/carries-an-eager-raft.txt internal/labs/part7/variants/compacts-without-the-lock.txt
+//go:embed internal/labs/part7/variants/lease.txt internal/labs/part7/variants/new-leader-names-its-entry.txt
+//go:embed internal/labs/part7/variants/new-leader-refuses.txt internal/labs/part7/variants/reads-share-a-round.txt
+//go:embed internal/labs/part7/wrong/asks-nobody.txt internal/labs/part7/wrong/empty-value-is-missing.txt
+//go:embed internal/labs/part7/wrong/first-commit-confirms-reads.txt internal/labs/part7/wrong/get-does-not-wait.txt
+//go:embed internal/labs/part7/wrong/get-is-answered-again.txt internal/labs/part7/wrong/get-without-the-lock.txt
+//go:embed internal/labs/part7/wrong/half-confirms-a-read.txt internal/labs/part7/wrong/half-passes-the-quorum-check.txt
+//go:embed internal/labs/part7/wrong/index-from-the-arrival.txt internal/labs/part7/wrong/joins-a-round-under-way.txt
+//go:embed internal/labs/part7/wrong/late-pre-votes.txt internal/labs/part7/wrong/leader-gives-votes.txt
+//go:embed internal/labs/part7/wrong/obvious-read.txt internal/labs/part7/wrong/older-heartbeat-confirms.txt
+//go:embed internal/labs/part7/wrong/pre-vote-ignores-the-log.txt internal/labs/part7/wrong/read-before-own-entry.txt
+//go:embed internal/labs/part7/wrong/reads-outlive-the-leader.txt internal/labs/part7/wrong/reads-starve-under-reads.txt
+//go:embed internal/labs/part7/wrong/reads-starve-under-writes.txt internal/labs/part7/wrong/remembers-all-answers.txt
+//go:embed internal/labs/part7/wrong/round-goes-back.txt internal/labs/part7/wrong/round-of-an-earlier-term.txt
+//go:embed internal/labs/part7/wrong/silent-peer-given-up.txt internal/labs/part7/wrong/votes-right-after-a-restart.txt
 //go:embed internal/labs/part7/wrong/waits-for-exactly-its-index.txt internal/labs/part8/checks.txt internal/labs/part8/cut.txt
 //go:embed internal/labs/part8/program/*.go internal/labs/part8/variants/carries-a-pipeline.txt
 //go:embed internal/labs/part8/variants/carries-a-slow-raft.txt internal/labs/part8/variants/carries-an-eager-raft.txt

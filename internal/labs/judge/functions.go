@@ -30,7 +30,7 @@ var functions = map[string]map[string]func(*T){
 		"votes/2":    votesCounted,
 		"terms/1":    newerTermWins,
 		"timers/1":   timers,
-		"chaos/1":    all(firstSeed(randomEvents), story("network")),
+		"chaos/1":    all(raftWalks, story("network")),
 		"extra/1":    stepsDown,
 	},
 	"part2": {
@@ -48,7 +48,7 @@ var functions = map[string]map[string]func(*T){
 		"commit/4":      inherited,
 		"commit/5":      shortMessage,
 		"alone/1":       story("alone"),
-		"chaos/1":       all(firstSeed(randomEvents), story("chaos")),
+		"chaos/1":       all(raftWalks, story("chaos")),
 		"extra/1":       smallMessages,
 	},
 	"part3": {
@@ -64,7 +64,7 @@ var functions = map[string]map[string]func(*T){
 		"crash/1":       story("crashes"),
 		"crash/2":       story("votes"),
 		"conflict/1":    conflictSearch,
-		"chaos/1":       all(firstSeed(randomEvents), story("chaos")),
+		"chaos/1":       all(raftWalks, story("chaos")),
 	},
 	"part4": {
 		"store/1":    results,
@@ -76,7 +76,7 @@ var functions = map[string]map[string]func(*T){
 		"waiters/3":  fastCommit,
 		"reads/1":    reads,
 		"crash/1":    serversCrash,
-		"chaos/1":    all(firstSeed(randomRequests), writesSurvive),
+		"chaos/1":    all(serviceWalks, writesSurvive),
 	},
 	"part5": {
 		"store/1":   newRequests,
@@ -91,7 +91,7 @@ var functions = map[string]map[string]func(*T){
 		"waiters/2": all(lostCommands, sameIndexTwice),
 		"waiters/3": fastCommit,
 		"crash/1":   notesSurvive,
-		"chaos/1":   all(earlierLabs, firstSeed(randomRequests), everythingOnce),
+		"chaos/1":   all(earlierLabs, serviceWalks, everythingOnce),
 		"extra/1":   originalResult,
 	},
 	"part6": {
@@ -147,7 +147,11 @@ var functions = map[string]map[string]func(*T){
 	},
 }
 
-var bothWalks = firstSeed(all(randomEvents, randomRequests))
+var (
+	raftWalks    = firstSeed(all(randomEvents, swarmEvents))
+	serviceWalks = firstSeed(all(randomRequests, swarmRequests))
+	bothWalks    = firstSeed(all(randomEvents, randomRequests, swarmEvents, swarmRequests))
+)
 
 func functionOf(part, id string) func(*T) {
 	if part == Any {

@@ -147,8 +147,10 @@ func (s *scriptedServer) votesAgain(why string) {
 	s.voteFor(3, s.term()+1, 99, s.term(), true)
 }
 
+const sticks = "Stickiness: a server that leads, or hears a leader, ignores requests for votes and their term (PV-2)"
+
 func sticksToLeader(t *T) {
-	const property = "Stickiness: a server that leads, or hears a leader, ignores requests for votes and their term (PV-2)"
+	const property = sticks
 	s := t.startEmpty(3)
 	for range 2 {
 		d := s.heartbeat(2, 1)

@@ -76,9 +76,6 @@ func (s *script) receive(p program.Packet) {
 	if args, ok := p.Body.(raft.AppendEntriesArgs); ok {
 		for i, e := range args.Entries {
 			if c := e.Configuration; e.Kind == raft.EntryConfiguration {
-				numbers := func(ids []raft.ServerID) []int {
-					return rafttest.Map(ids, func(id raft.ServerID) int { return int(id) })
-				}
 				s.NoteConfiguration(int(e.Term), rafttest.Configuration{Index: int(args.PrevLogIndex) + i + 1, Voters: numbers(c.Voters), OldVoters: numbers(c.OldVoters)})
 			}
 		}
@@ -238,6 +235,9 @@ func (s *serviceScript) exchange(q kvwire.Request, w *kvwire.Response) {
 	if e := q.Commit; e != nil {
 		s.put(rafttest.At(e.Index, e.Term, e.Command), true)
 		what = fmt.Sprintf("entry %d of term %d is committed", e.Index, e.Term)
+		if e.Kind == kvwire.EntrySnapshot {
+			what = fmt.Sprint("it gets a snapshot up to entry ", e.Index)
+		}
 	}
 	if w.Fields != nil {
 		s.shown.Inside.Groups = groupsOf(w.Fields)

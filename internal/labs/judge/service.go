@@ -23,7 +23,9 @@ type remote struct {
 	data     map[string]string
 	requests map[int64]int64 // the latest request of each client
 
-	subscriptions int // the size of commitSubs
+	subscriptions int              // the size of commitSubs
+	snapshot      raft.CommitEntry // the latest that the service has taken; its Term is 0
+	readIndex     raft.Index       // for the next get
 
 	// If unheard is true, clients do not ask for their answers. Then a check can pass before
 	// the function that answers is written.
@@ -45,6 +47,9 @@ func (r *remote) do(q kvwire.Request) kvwire.Response {
 	defer r.script.exchange(q, &w)
 	r.process.Ask(q, &w)
 	r.data, r.requests, r.fields, r.subscriptions = w.Data, w.Requests, w.Fields, w.Subscriptions
+	if w.Snapshot != nil {
+		r.snapshot = *w.Snapshot
+	}
 	for _, a := range w.Answers {
 		done := answer{status: rafttest.Result(a.Status)}
 		if err := json.Unmarshal(a.Result, &done.result); err != nil {
@@ -60,7 +65,7 @@ func (r *remote) do(q kvwire.Request) kvwire.Response {
 func (r *remote) call(cmd kvservice.Command, place raft.CommitEntry, early bool) (int, []byte) {
 	r.calls++
 	data, _ := json.Marshal(cmd) // texts and numbers
-	return r.calls, r.do(kvwire.Request{Call: r.calls, Command: data, Place: place, Early: early, Unheard: r.unheard}).Submitted
+	return r.calls, r.do(kvwire.Request{Call: r.calls, Command: data, Place: place, Early: early, Unheard: r.unheard, ReadIndex: r.readIndex}).Submitted
 }
 
 // kvServer is a server of a cluster: part 3 as it is published, and the student's service.
@@ -154,6 +159,10 @@ func (s *service) askWith(cmd kvservice.Command, early bool) (answer func() (raf
 		}
 		s.entries = append(s.entries, place)
 	}
+	return s.answerTo(call)
+}
+
+func (s *service) answerTo(call int) func() (rafttest.Result, kvservice.Result, bool) {
 	return func() (rafttest.Result, kvservice.Result, bool) {
 		a, ok := s.answers[call]
 		return a.status, a.result, ok

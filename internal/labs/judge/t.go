@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"strings"
 
+	"raftkv/internal/labs/kvwire"
 	"raftkv/rafttest"
 	"raftkv/rafttest/program"
 )
@@ -137,6 +138,7 @@ var properties = []struct{ says, name string }{
 	{"waits for ever", "Termination"},
 	{"MB of memory", "Bounded memory"},
 	{"more than", "Bounded work"},
+	{kvwire.ChangedBytes, "State machine safety"},
 	{unsavedAnswer, "Durability"},
 	{"after it was sent", "Sent messages do not change"},
 }

@@ -14,7 +14,7 @@ import (
 // more than a cluster does, because a broken rule rarely leads to visible damage in a short run.
 //
 // This file chooses the events. walk_follower.go and walk_leader.go have the rules for each event, and
-// walk_rules.go has those that hold after all events.
+// walk_rules.go has those that hold after all events. walk_swarm.go has further walks, of other shapes.
 
 const (
 	walks     = 16
@@ -25,6 +25,7 @@ const (
 // begins with a 0 for index 0.
 type walk struct {
 	*scriptedServer
+	shape
 	random *rand.Rand
 	steps  int
 
@@ -34,22 +35,51 @@ type walk struct {
 	leaders   []*rival        // the other leaders so far, in the order of their terms
 	replies   []lateReply     // to the server's requests; each can arrive at any time, and more than once
 
+	entries  map[place]raft.LogEntry // of all logs
+	away     map[int]bool            // the servers that get no requests
+	allAgree bool                    // no server refuses its vote by chance
+	preVotes map[int]bool            // nil unless the server asks for pre-votes
+	wishes   [][]raft.ServerID       // the voters that operators have asked for
+	onDiskIs string                  // the state that the disk had when it was last checked
+
 	// The rest is about the server's latest election, and its leadership in that term.
 	votes        map[int]bool
-	stored       map[int]int // by follower: how much of the server's log it has
-	match        map[int]int // by follower: how much of that the server has been told
-	heard        map[int]int // by follower: the step in which the newest request left that it has answered
+	stored       map[int]int     // by follower: how much of the server's log it has
+	match        map[int]int     // by follower: how much of that the server has been told
+	heard        map[int]int     // by follower: the step in which the newest request left that it has answered
+	answeredAt   map[int]int     // by follower: the step in which its latest reply arrived
+	told         map[int]int     // by follower: the highest index that it knows to be committed
+	quorumChecks []int           // the steps of the election and of each quorum check
+	asked        []raft.ServerID // the voters of a change that is not in the log yet
+	mustHave     int             // what was committed when that change was asked for
 	waitingReads []waitingRead
+}
+
+// place identifies an entry.
+type place struct {
+	index int
+	term  raft.Term
+}
+
+func newWalk(random *rand.Rand) *walk {
+	return &walk{random: random, terms: []raft.Term{0}, committed: []raft.Term{0}, entries: map[place]raft.LogEntry{}, away: map[int]bool{}}
+}
+
+// event causes one event. An action can consist of several.
+func (w *walk) event(cause func()) {
+	w.steps++
+	w.before = w.node.Status()
+	cause()
 }
 
 func randomEvents(t *T) {
 	for i := range walks {
 		t.aside(func() {
-			w := &walk{random: rand.New(rand.NewPCG(t.seed, uint64(i))), terms: []raft.Term{0}, committed: []raft.Term{0}}
-			w.scriptedServer = t.startEmpty(2 + (i+1)%4)
-			for w.steps = 1; w.steps <= walkSteps; w.steps++ {
-				w.before = w.node.Status()
-				w.step()
+			w := newWalk(rand.New(rand.NewPCG(t.seed, uint64(i))))
+			w.shape = shape{burst: 2, reach: 4, commits: 1, lag: 2}
+			w.start(t, 2+(i+1)%4)
+			for range walkSteps {
+				w.event(w.step)
 			}
 		})
 	}
@@ -80,8 +110,8 @@ func (w *walk) step() {
 		w.takeRead()
 	case n == 14 && w.t.since("part6"):
 		w.check(w.compact(w.upTo(w.commit())))
-	case len(w.replies) > 0:
-		w.hearReply(recent(w, w.replies, 2*w.size))
+	default:
+		w.hearSomeReply()
 	}
 }
 
@@ -133,5 +163,6 @@ func (w *walk) crash() {
 	now := w.node.Status()
 	w.want(restarts, now.State == "follower" && now.Term == w.before.Term && now.VotedFor == w.before.VotedFor,
 		"it is a %s in term %d, and has voted for %s", now.State, now.Term, who(now.VotedFor))
+	w.before.State, w.preVotes = now.State, nil
 	w.check(did{})
 }

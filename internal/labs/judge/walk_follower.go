@@ -27,7 +27,8 @@ func (w *walk) leaderOf(term int) *rival {
 // newLeader elects another server. Its log begins like that of server 1 or of an earlier leader.
 func (w *walk) newLeader() *rival {
 	l := &rival{id: w.peer(), term: w.term() + 1, commit: w.upTo(len(w.committed) - 1)}
-	if w.before.State == "candidate" && w.isMajority(w.size-len(w.votes)) && !w.votes[l.id] {
+	c, _ := w.configuration()
+	if w.before.State == "candidate" && isQuorum(c, func(id int) bool { return !w.votes[id] }) && !w.votes[l.id] {
 		l.term-- // it has won the election in which server 1 is a candidate
 	}
 	log := w.terms
@@ -50,20 +51,62 @@ func (w *walk) hearLeader() {
 	} else if l == nil || w.chance(1, 5) {
 		l = w.newLeader()
 	}
+	w.hearRival(l, false)
+}
+
+// catchUp delivers a request with all entries that the server lacks.
+func (w *walk) catchUp() {
+	l := w.leaderOf(w.term())
+	if l == nil {
+		l = w.newLeader()
+	}
+	w.hearRival(l, true)
+}
+
+// extend appends n entries to the log of another leader.
+func (w *walk) extend(l *rival, n int) {
+	for range n {
+		at := place{len(l.log), raft.Term(l.term)}
+		e := commands(at.term)[0]
+		switch {
+		case !w.swarm:
+		case l.log[at.index-1] != at.term:
+			e = emptyEntry(l.term, 0)
+		default:
+			e.Command = []byte(text(w.random, len(w.entries)))
+			if c, ok := w.nextConfiguration(l); ok && w.changes && w.chance(2, 3) {
+				e = configurationEntry(l.term, c)
+			}
+		}
+		w.entries[at], l.log = e, append(l.log, at.term)
+	}
+}
+
+// hearRival lets another leader go on with its log, and delivers one of its requests. If whole is true, the
+// request has all entries that the server lacks.
+func (w *walk) hearRival(l *rival, whole bool) {
 	current := l.term >= w.term()
 	if current && !w.t.logless {
-		l.log = append(l.log, slices.Repeat([]raft.Term{raft.Term(l.term)}, w.upTo(2))...)
-		if last := len(l.log) - 1; int(l.log[last]) == l.term && w.chance(1, 4) {
+		w.extend(l, w.upTo(w.burst))
+		if last := len(l.log) - 1; int(l.log[last]) == l.term && w.chance(w.commits, 4) {
 			l.commit, w.committed = last, slices.Clone(l.log)
 		}
 	}
 	var d did
-	if w.t.since("part6") && l.commit > 0 && w.chance(1, 4) {
+	switch last := len(l.log) - 1; {
+	case whole:
+		d = w.hearEntries(l, current, w.commit(), last)
+	case w.t.since("part6") && l.commit > 0 && w.chance(1, 4):
 		d = w.hearSnapshot(l, current)
-	} else {
-		d = w.hearEntries(l, current)
+	default:
+		prev := max(min(last, len(w.terms))-w.upTo(w.reach), 0)
+		if w.chance(1, 2) {
+			last = prev + w.upTo(last-prev)
+		}
+		d = w.hearEntries(l, current, prev, last)
 	}
 	if now := w.node.Status(); current {
+		w.preVotes = nil
 		w.want(follows, now.State == "follower" && now.LeaderID == l.id, "now it is a %s, and takes %s for the leader", now.State, who(now.LeaderID))
 		w.want(leaderRestartsTimer, d.ElectionTimer == rafttest.RestartTimer, "it does not restart its election timer")
 		w.want(contact, !w.t.since("part7") || d.ContactTimer == rafttest.RestartTimer, "it does not restart its contact timer")
@@ -75,15 +118,13 @@ func (w *walk) has(index int, term raft.Term) bool {
 	return index < len(w.terms) && w.terms[index] == term
 }
 
-func (w *walk) hearEntries(l *rival, current bool) did {
-	prev := max(min(len(l.log)-1, len(w.terms))-w.upTo(4), 0)
-	last := len(l.log) - 1
-	if w.chance(1, 2) {
-		last = prev + w.upTo(last-prev)
-	}
+func (w *walk) hearEntries(l *rival, current bool, prev, last int) did {
 	args := raft.AppendEntriesArgs{
 		Term: raft.Term(l.term), LeaderID: raft.ServerID(l.id), PrevLogIndex: raft.Index(prev), PrevLogTerm: l.log[prev],
-		Entries: commands(l.log[prev+1 : last+1]...), LeaderCommit: raft.Index(l.commit),
+		LeaderCommit: raft.Index(l.commit),
+	}
+	for i := prev + 1; i <= last; i++ {
+		args.Entries = append(args.Entries, w.entries[place{i, l.log[i]}])
 	}
 	d := w.hear(l.id, l.term, args)
 	reply, ok := lastSent[raft.AppendEntriesReply](d, l.id)
@@ -112,7 +153,11 @@ func (w *walk) hearEntries(l *rival, current bool) did {
 
 func (w *walk) hearSnapshot(l *rival, current bool) did {
 	index := max(l.commit-w.upTo(2), 1)
-	d := w.hear(l.id, l.term, w.snapshotArgs(l.id, l.term, snapshotOf(index, int(l.log[index]))))
+	snapshot := snapshotOf(index, int(l.log[index]))
+	if w.changes {
+		snapshot.Configuration, _ = w.configurationIn(l.log[:index+1])
+	}
+	d := w.hear(l.id, l.term, w.snapshotArgs(l.id, l.term, snapshot))
 	reply, ok := lastSent[raft.InstallSnapshotReply](d, l.id)
 	w.want(answers, ok, "it sends no reply")
 	if current {

@@ -20,51 +20,73 @@ type lateReply struct {
 	match      int  // the index that the reply confirms
 }
 
-type waitingRead struct{ number, arrivedAt, committed int }
-
-func (w *walk) isMajority(servers int) bool { return 2*servers > w.size }
+type waitingRead struct {
+	number, arrivedAt, committed int
+	confirmed                    bool // a majority has answered requests that were sent after it arrived
+}
 
 // reached reports whether server 1 and the followers whose number is at least n are a majority.
 func (w *walk) reached(byFollower map[int]int, n int) bool {
-	servers := 1
-	for _, number := range byFollower {
-		if number >= n {
-			servers++
-		}
-	}
-	return w.isMajority(servers)
+	c, _ := w.configuration()
+	return isQuorum(c, func(id int) bool { return id == 1 || byFollower[id] >= n })
 }
 
-func (w *walk) startElection() {
-	d := w.electionTimeout()
+// led reports whether the server was the leader of its term at some time in the current event.
+func (w *walk) led() bool {
+	return w.leads() || w.before.State == "leader" && w.before.Term == w.term()
+}
+
+// agrees draws a server's answer to a request for a vote or a pre-vote.
+func (w *walk) agrees(id int) bool {
+	return w.electable(w.terms) && !w.away[id] && (w.allAgree || w.chance(5, 6))
+}
+
+func (w *walk) startElection() { w.checkElection(w.electionTimeout()) }
+
+// checkElection checks an event in which the server must begin an election, and prepares the replies.
+func (w *walk) checkElection(d did) {
 	now := w.node.Status()
 	w.want(campaigns, now.State == "candidate" && now.Term > w.before.Term && now.VotedFor == 1, "now it is a %s in term %d, and has voted for %s", now.State, now.Term, who(now.VotedFor))
 	w.votes, w.stored, w.match, w.heard = map[int]bool{1: true}, map[int]int{}, map[int]int{}, map[int]int{}
+	w.preVotes, w.answeredAt, w.told = nil, map[int]int{}, map[int]int{}
 	last := len(w.terms) - 1
 	for to := 2; to <= w.size; to++ {
-		args, _ := lastSent[part3.RequestVoteArgs](d, to)
-		w.want(campaigns, args.CandidateID == 1, "it sends server %d %s", to, rafttest.Describe(args))
-		w.want(restriction, int(args.LastLogIndex) == last && raft.Term(args.LastLogTerm) == w.terms[last], "its log has the terms %v, and it sends %s", w.terms[1:], rafttest.Describe(args))
-		yes := w.electable(w.terms) && w.chance(5, 6)
-		w.replies = append(w.replies, lateReply{from: to, term: now.Term, vote: yes, body: part3.RequestVoteReply{Term: args.Term, AskedTerm: args.Term, VoteGranted: yes}})
-		w.stored[to] = max(last-w.upTo(2)*w.upTo(2), 0)
+		if args, asks := lastSent[part3.RequestVoteArgs](d, to); asks || w.isVoter(to) {
+			w.want(campaigns, asks, "it does not ask server %d", to)
+			w.want(campaigns, args.CandidateID == 1, "it sends server %d %s", to, rafttest.Describe(args))
+			w.want(restriction, int(args.LastLogIndex) == last && raft.Term(args.LastLogTerm) == w.terms[last], "its log has the terms %v, and it sends %s", w.terms[1:], rafttest.Describe(args))
+			yes := w.agrees(to)
+			w.replies = append(w.replies, lateReply{from: to, term: now.Term, vote: yes, body: part3.RequestVoteReply{Term: args.Term, AskedTerm: args.Term, VoteGranted: yes}})
+		}
+		w.stored[to] = max(last-w.upTo(w.lag)*w.upTo(2), 0)
 	}
 	w.check(d)
 }
 
 func (w *walk) sendHeartbeats() {
 	d := w.heartbeatTimeout()
-	for to := 2; to <= w.size; to++ {
-		w.want(heartbeats, d.tells(to, w.term()), "it sends nothing to server %d", to)
+	for _, to := range w.followers() {
+		w.want(heartbeats, d.tells(to, w.term()) || w.isRemoved(), "it sends nothing to server %d", to)
 	}
 	w.check(d)
 }
 
+// appendOwn adds an entry of the server's term to the log that the server must have.
+func (w *walk) appendOwn(e raft.LogEntry) {
+	e.Term = raft.Term(w.term())
+	w.entries[place{len(w.terms), e.Term}], w.terms = e, append(w.terms, e.Term)
+}
+
 func (w *walk) takeCommand() {
-	d := w.submit("x=1")
+	command := "x=1"
+	if w.swarm {
+		command = text(w.random, len(w.entries))
+	}
+	d := w.submit(command)
 	index := 0
 	if w.before.State == "leader" {
-		index, w.terms = len(w.terms), append(w.terms, raft.Term(w.term()))
+		index = len(w.terms)
+		w.appendOwn(raft.LogEntry{Command: []byte(command)})
 	}
 	w.want(submits, d.Index == index && (index == 0 || d.Term == w.term()), "Submit returns index %d and term %d; the index must be %d", d.Index, d.Term, index)
 	w.check(d)
@@ -72,28 +94,33 @@ func (w *walk) takeCommand() {
 
 func (w *walk) takeRead() {
 	number := w.read()
-	w.waitingReads = append(w.waitingReads, waitingRead{number, w.steps, len(w.committed) - 1})
+	w.waitingReads = append(w.waitingReads, waitingRead{number: number, arrivedAt: w.steps, committed: len(w.committed) - 1})
 	w.check(w.latest)
 }
 
 func (w *walk) hearReply(r lateReply) {
+	if reply, ok := r.body.(raft.PreVoteReply); ok && r.term == w.before.Term {
+		w.hearPreVote(r.from, reply)
+		return
+	}
 	w.script.answer(r.request)
 	d := w.hear(r.from, r.term, r.body)
 	state := w.before.State
 	switch {
 	case r.term < w.before.Term:
-	case state == "candidate" && r.vote:
-		if w.votes[r.from] = true; w.isMajority(len(w.votes)) {
-			state = "leader"
+	case r.vote && (state == "candidate" || state == "precandidate"): // a server that asks again need not count the vote
+		if w.votes[r.from] = true; w.isQuorum(w.votes) && (state == "candidate" || w.leads()) {
+			state, w.quorumChecks = "leader", []int{w.steps}
 			if !w.t.logless {
-				w.terms = append(w.terms, raft.Term(r.term))
+				w.appendOwn(raft.LogEntry{Kind: raft.EntryEmpty})
 			}
 		}
 	case state == "leader":
+		w.answeredAt[r.from] = w.steps
 		w.match[r.from], w.heard[r.from] = max(w.match[r.from], r.match), max(w.heard[r.from], r.askedAt)
 	}
 	now := w.node.Status().State
-	w.wantBoth(counts, now != "leader" || state == "leader", now == state, "%d of %d servers have voted for it in its last election, and now it is a %s", len(w.votes), w.size, now)
+	w.wantBoth(counts, now != "leader" || state == "leader", now == state || w.isRemoved(), "the servers %v have voted for it in its last election, and now it is a %s", ids(w.votes), now)
 	w.check(d)
 }
 
@@ -101,57 +128,79 @@ func (w *walk) hearReply(r lateReply) {
 func (w *walk) answerRequest(m rafttest.Message, request int) {
 	r := lateReply{from: m.To, term: w.term(), askedAt: w.steps, request: request}
 	var leader raft.ServerID
+	told := 0
 	if args, ok := bodyAs[raft.AppendEntriesArgs](m); ok {
-		w.checkEntries(m.To, args)
+		w.checkEntries(m, args)
 		reply := raft.AppendEntriesReply{Term: args.Term, AskedTerm: args.Term, PrevLogIndex: args.PrevLogIndex, Round: args.Round}
 		if reply.Success = int(args.PrevLogIndex) <= w.stored[m.To]; reply.Success {
 			reply.MatchIndex = args.PrevLogIndex + raft.Index(len(args.Entries))
 		} else if w.t.since("part3") {
 			reply.ConflictIndex = raft.Index(w.stored[m.To] + 1)
+			if end := w.stored[m.To]; w.swarm && end > 0 && w.terms[end] != w.terms[end+1] { // its log goes on in the older term
+				reply.ConflictTerm, reply.ConflictIndex = w.terms[end], raft.Index(slices.Index(w.terms, w.terms[end]))
+			}
 		}
+		told = int(min(args.LeaderCommit, reply.MatchIndex))
 		leader, r.body, r.match = args.LeaderID, reply, int(reply.MatchIndex)
 	} else if args, ok := bodyAs[raft.InstallSnapshotArgs](m); ok {
-		leader, r.match = args.LeaderID, int(args.LastIncludedIndex)
-		w.want(snapshots, w.has(r.match, args.LastIncludedTerm) && string(args.Data) == string(snapshotOf(r.match, 0).Data) && r.match > w.match[m.To],
+		leader, r.match, told = args.LeaderID, int(args.LastIncludedIndex), int(args.LastIncludedIndex)
+		w.want(snapshots, w.has(r.match, args.LastIncludedTerm) && string(args.Data) == string(snapshotOf(r.match, 0).Data) && (r.match > w.match[m.To] || w.changes),
 			"server %d has confirmed entry %d, and is sent %s", m.To, w.match[m.To], rafttest.Describe(args))
+		w.checkSnapshotVoters(r.match, args.Configuration)
 		r.body = raft.InstallSnapshotReply{Term: args.Term, AskedTerm: args.Term, MatchIndex: args.LastIncludedIndex, Round: args.Round}
 	} else {
 		return
 	}
-	w.want(heartbeats, w.leads() && leader == 1, "as a %s it sends %s", w.node.Status().State, rafttest.Describe(bodyOf(m)))
-	w.stored[m.To] = max(w.stored[m.To], r.match)
-	w.replies = append(w.replies, r)
+	w.want(heartbeats, w.led() && leader == 1, "as a %s it sends %s", w.node.Status().State, described{m})
+	if !w.away[m.To] {
+		w.stored[m.To], w.told[m.To] = max(w.stored[m.To], r.match), max(w.told[m.To], told)
+		w.replies = append(w.replies, r)
+	}
 }
 
-func (w *walk) checkEntries(to int, args raft.AppendEntriesArgs) {
-	prev, sent := int(args.PrevLogIndex), rafttest.Describe(args)
+func (w *walk) checkEntries(m rafttest.Message, args raft.AppendEntriesArgs) {
+	to, prev, sent := m.To, int(args.PrevLogIndex), described{m}
 	fits := w.has(prev, args.PrevLogTerm) && int(args.LeaderCommit) <= w.commit()
 	for i, e := range args.Entries {
-		fits = fits && w.has(prev+1+i, e.Term)
-		w.want(emptyKind, len(e.Command) > 0 || e.Kind == raft.EntryEmpty, "entry %d has no command, but a service would try to decode one", prev+1+i)
+		want := w.entries[place{prev + 1 + i, e.Term}]
+		fits = fits && w.has(prev+1+i, e.Term) && hasCommand(want, e.Command) &&
+			slices.Equal(e.Configuration.Voters, want.Configuration.Voters) && slices.Equal(e.Configuration.OldVoters, want.Configuration.OldVoters)
+		w.want(emptyKind, len(e.Command) > 0 || e.Kind == want.Kind, "entry %d has no command, but a service would try to decode one", prev+1+i)
 	}
 	w.want(sendsItsLog, fits, "its log has the terms %v, its commitIndex is %d, and it sends %s", w.terms[1:], w.commit(), sent)
-	w.want(nextIndex, prev >= w.match[to], "server %d has confirmed entry %d, and is sent %s", to, w.match[to], sent)
+	w.want(nextIndex, prev >= w.match[to] || w.changes, "server %d has confirmed entry %d, and is sent %s", to, w.match[to], sent)
 }
 
-// checkCommit checks that a leader has committed exactly what the replies allow.
-func (w *walk) checkCommit() {
-	commit := w.before.CommitIndex
+// countReplies returns how far the leader can commit in its present configuration, but at least commit.
+// It also notes the reads that are confirmed.
+func (w *walk) countReplies(commit int) int {
 	for n := commit + 1; n < len(w.terms); n++ {
 		if int(w.terms[n]) == w.term() && w.reached(w.match, n) {
-			commit, w.committed = n, slices.Clone(w.terms[:n+1])
+			commit = n
 		}
 	}
-	w.wantBoth(leaderCommit, w.commit() <= commit, w.commit() >= commit, "its log has the terms %v, the followers have confirmed %v in this term, and commitIndex is %d, not %d", w.terms[1:], w.match, w.commit(), commit)
+	for i, r := range w.waitingReads {
+		w.waitingReads[i].confirmed = r.confirmed || w.reached(w.heard, r.arrivedAt)
+	}
+	return commit
+}
+
+// checkCommit checks that a leader has committed exactly what the replies allow. If the voters change, it
+// can commit less, because it can forget the replies of a server that it has removed.
+func (w *walk) checkCommit(commit int) {
+	w.wantBoth(leaderCommit, w.commit() <= commit, w.commit() >= commit || w.changes, "its log has the terms %v, the followers have confirmed %v in this term, and commitIndex is %d, not %d", w.terms[1:], w.match, w.commit(), commit)
+	if w.commit() >= len(w.committed) {
+		w.committed = slices.Clone(w.terms[:w.commit()+1])
+	}
 }
 
 // checkRead reports whether a read has its answer, and checks that answer.
 func (w *walk) checkRead(r waitingRead) (answered bool) {
 	answer, answered := w.reads[r.number]
-	w.want(refusesReads, w.leads() || answer.Refused, "it does not lead, and read %d has no error", r.number)
+	w.want(refusesReads, w.leads() || answer.Refused || answered && w.led(), "it does not lead, and read %d has no error", r.number)
 	if w.readAllowed(r.number) {
-		w.want(confirmsReads, w.reached(w.heard, r.arrivedAt), "read %d has its read index too early", r.number)
-		w.want(readIndex, answer.Index >= r.committed, "entry %d was committed before read %d arrived, and the read index is %d", r.committed, r.number, answer.Index)
+		w.want(confirmsReads, r.confirmed, "read %d has its read index too early", r.number)
+		w.wantBoth(readIndex, answer.Index >= r.committed, answer.Index <= w.last(), "entry %d was committed before read %d arrived, and the read index is %d", r.committed, r.number, answer.Index)
 	}
 	return answered
 }

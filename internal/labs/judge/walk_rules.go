@@ -38,6 +38,8 @@ var (
 	followerCommit = rule{"part2", "commit/3", "Commit rule: a follower commits up to LeaderCommit, as far as an accepted message reaches (AE-5)"}
 	applies        = rule{"part2", "commit/3", "Committed stays committed, and is applied (ALL-1)"}
 	emptyKind      = rule{"part2", "commit/4", "Commands: a new leader's first entry has the kind EntryEmpty"}
+	keepsCommands  = rule{"part2", "replication/1", "State machine safety: an entry keeps its command, in the log and when it is applied (Figure 3)"}
+	progress       = rule{"part2", "replication/2", "Liveness: if its followers answer, a leader gives them its whole log, commits it, and finishes what waits (LEAD-3)"}
 
 	promises = rule{"part3", "save/2", "Durability: only a leader's requests can leave before the disk has written (§5.1)"}
 	restarts = rule{"part3", "restart/1", "Restart: a server begins as a follower, with its term and its vote"}
@@ -49,7 +51,29 @@ var (
 	confirmsReads = rule{"part7", "read/2", "Reads: a majority must answer requests that were sent after the read arrived (READ-2)"}
 	readIndex     = rule{"part7", "read/3", "Reads: the read index covers every entry that was committed when the read arrived (READ-1)"}
 	refusesReads  = rule{"part7", "read/4", "Reads: a server that does not lead answers each read with an error (READ-4)"}
+	asksBefore    = rule{"part7", "prevote/1", "Pre-vote: a server keeps its term, and asks all other voters with the end of its log (PV-1)"}
+	saysYes       = rule{"part7", "prevote/2", "Pre-vote: a server that hears no leader says yes to a log that is up to date, and changes nothing (PV-1)"}
+	countsYes     = rule{"part7", "prevote/3", "Pre-vote: an election begins when a majority has said yes to the present attempt, and no earlier (PV-1)"}
+	quorumCheck   = rule{"part7", "quorum/1", "Quorum check: a leader steps down if no majority answers, and only then (PV-3)"}
+
+	usesLatest     = rule{"part8", "config/2", latestInLog}
+	snapshotVoters = rule{"part8", "snapshot/1", "A snapshot has the configuration that was in force at its last entry (CONF-1)"}
+	whoStands      = rule{"part8", "campaign/1", onlyVoters}
+	beginsJoint    = rule{"part8", "change/1", "Changes: a leader begins the change that was last asked for in its term, when the new servers have caught up (CONF-5)"}
+	oldVoters      = rule{"part8", "change/2", "Changes: the old voters of a joint configuration are those in force before it (CONF-2)"}
+	endsJoint      = rule{"part8", "change/2", newAfterJoint}
+	oneChange      = rule{"part8", "change/3", "Changes: only one change runs at a time, and a leader accepts it when an entry of its term is committed (CONF-4)"}
 )
+
+// described is a message that becomes text only if a rule fails, because a long message is costly to describe.
+type described struct{ rafttest.Message }
+
+func (d described) String() string { return rafttest.Describe(bodyOf(d.Message)) }
+
+// hasCommand reports whether an entry of the server has the right command. That of an empty entry is never used.
+func hasCommand(want raft.LogEntry, command []byte) bool {
+	return want.Kind != raft.EntryCommand || string(want.Command) == string(command)
+}
 
 // want ends the run if ok is false. The other arguments say what the server did in the current event.
 func (w *walk) want(r rule, ok bool, format string, args ...any) {
@@ -67,23 +91,40 @@ func (w *walk) wantBoth(r rule, safe, acts bool, format string, args ...any) {
 
 // check checks what must hold after every event.
 func (w *walk) check(d did) {
-	now := w.node.Status()
+	now, committable := w.node.Status(), 0
+	if w.led() {
+		committable = w.countReplies(w.before.CommitIndex)
+		w.takeConfiguration(committable)
+		committable = w.countReplies(committable)
+	}
 	w.want(oneVote, now.Term > w.before.Term || w.before.VotedFor == 0 || now.VotedFor == w.before.VotedFor, "its vote changes from %s to %s", who(w.before.VotedFor), who(now.VotedFor))
 	w.wantBoth(applies, now.CommitIndex >= w.before.CommitIndex, w.applied == now.CommitIndex, "its commitIndex goes from %d to %d, and it has applied entry %d", w.before.CommitIndex, now.CommitIndex, w.applied)
 	log := rafttest.Map(w.log(), func(term int) raft.Term { return raft.Term(term) })
 	covered, term := w.node.Snapshot()
 	w.want(keepsLog, w.has(covered, raft.Term(term)) && slices.Equal(log, w.terms[covered+1:]), "its whole log must have the terms %v; after entry %d of term %d it has %v", w.terms[1:], covered, term, log)
+	for i, e := range w.node.Log() {
+		w.checkCommand(covered+1+i, e)
+	}
+	for _, e := range d.Commit {
+		w.checkCommand(e.Index, e)
+	}
+	if w.changes {
+		w.checkConfiguration()
+	}
+	if w.led() {
+		w.checkCommit(committable)
+	}
 	if w.leads() {
 		w.want(timerRuns, w.heartbeatRuns, "now it leads without a heartbeat timer")
 		w.want(knowsLeader, now.LeaderID == 1, "now it leads, and takes %s for the leader", who(now.LeaderID))
-		w.checkCommit()
 	} else {
+		w.asked = nil
 		l := w.leaderOf(now.Term)
 		w.want(timerRuns, w.electionRuns, "now it is a %s without an election timer", now.State)
 		w.want(knowsLeader, now.LeaderID == 0 || l != nil && now.LeaderID == l.id, "now it takes %s for the leader of term %d", who(now.LeaderID), now.Term)
 	}
 	for i, m := range d.SendAfter {
-		w.want(ownTerm, termOf(m) == now.Term, "in term %d it sends %s", now.Term, rafttest.Describe(bodyOf(m)))
+		w.want(ownTerm, termOf(m) == now.Term, "in term %d it sends %s", now.Term, described{m})
 		w.answerRequest(m, w.script.requestsSent()-len(d.SendAfter)+i+1)
 	}
 	w.waitingReads = slices.DeleteFunc(w.waitingReads, w.checkRead)
@@ -92,10 +133,21 @@ func (w *walk) check(d did) {
 	}
 }
 
+func (w *walk) checkCommand(index int, e rafttest.Entry) {
+	if want := w.entries[place{index, raft.Term(e.Term)}]; !w.has(index, raft.Term(e.Term)) || !hasCommand(want, e.Command) {
+		w.want(keepsCommands, false, "entry %d of term %d has the command %q, and not %q", index, e.Term, e.Command, want.Command)
+	}
+}
+
 func (w *walk) checkDisk(d did) {
 	for _, m := range d.early {
-		w.want(promises, w.leads() || d.Save == nil, "%s stands in Send and not in SendAfter", rafttest.Describe(bodyOf(m)))
+		w.want(promises, w.led() || d.Save == nil, "%s stands in Send and not in SendAfter", described{m})
 	}
+	state := fmt.Sprint(w.term(), w.node.Status().VotedFor, w.covered(), len(w.terms), w.terms[len(w.terms)-1])
+	if state == w.onDiskIs && d.Save == nil {
+		return
+	}
+	w.onDiskIs = state
 	after := "this event (" + w.t.step + ")"
 	if w.covered() > 0 {
 		w.t.origin = origin{"part6", "storage/1"}

@@ -21,6 +21,23 @@ type serviceWalk struct {
 	executed []kvservice.Command
 	latest   map[int64]kvservice.Command // by client
 	log      []*submitted                // not committed yet
+	lost     []*submitted                // replaced in the log, which the service cannot know yet
+	history  []raft.CommitEntry          // all that is committed
+	gets     []waitingGet
+
+	foreignTerm raft.Term // the latest term that another server leads
+
+	clients      []int64
+	keys, values []string
+	stride       int64 // a RequestID grows by 1 to this much
+}
+
+func (t *T) newServiceWalk(i uint64) *serviceWalk {
+	return &serviceWalk{
+		service: t.service(), random: rand.New(rand.NewPCG(t.seed, i)),
+		model: map[string]string{}, results: map[kvservice.Command]kvservice.Result{}, latest: map[int64]kvservice.Command{},
+		clients: []int64{1, 2, 3}, keys: []string{"x", "y", "z"}, values: []string{"", "a", "b"}, stride: 2,
+	}
 }
 
 // submitted is a request and its entry.
@@ -34,10 +51,7 @@ type submitted struct {
 func randomRequests(t *T) {
 	for i := range uint64(walks / 2) {
 		t.aside(func() {
-			w := serviceWalk{
-				service: t.service(), random: rand.New(rand.NewPCG(t.seed, i)),
-				model: map[string]string{}, results: map[kvservice.Command]kvservice.Result{}, latest: map[int64]kvservice.Command{},
-			}
+			w := t.newServiceWalk(i)
 			for range walkSteps {
 				switch n := w.random.IntN(16); {
 				case n < 7 || len(w.log) == 0:
@@ -55,7 +69,7 @@ func randomRequests(t *T) {
 
 // choose returns a new command, or from lab 5 on also a retry or a late copy.
 func (w *serviceWalk) choose() kvservice.Command {
-	client := 1 + w.random.Int64N(3)
+	client := w.clients[w.random.Int64N(int64(len(w.clients)))]
 	before, known := w.latest[client]
 	switch n := w.random.IntN(4); {
 	case w.t.since("part5") && n == 0 && known:
@@ -64,9 +78,9 @@ func (w *serviceWalk) choose() kvservice.Command {
 		return w.executed[w.random.IntN(len(w.executed))]
 	}
 	oneOf := func(texts ...string) string { return texts[w.random.IntN(len(texts))] }
-	cmd := command(kvservice.CommandKind(oneOf("get", "put", "append", "cas")), client, before.RequestID+1+w.random.Int64N(2), oneOf("x", "y", "z"), "")
+	cmd := command(kvservice.CommandKind(oneOf("get", "put", "append", "cas")), client, before.RequestID+1+w.random.Int64N(w.stride), oneOf(w.keys...), "")
 	if cmd.Kind != kvservice.CommandGet {
-		cmd.Value = oneOf("", "a", "b")
+		cmd.Value = oneOf(w.values...)
 	}
 	if cmd.Kind == kvservice.CommandCAS {
 		cmd.CompareValue = oneOf("", "a", w.model[cmd.Key])
@@ -76,6 +90,9 @@ func (w *serviceWalk) choose() kvservice.Command {
 }
 
 func (w *serviceWalk) request(cmd kvservice.Command) {
+	if w.foreignTerm == w.term {
+		w.beginTerm(len(w.log))
+	}
 	s := &submitted{cmd: cmd, answer: w.ask(cmd)}
 	s.entry, w.log = w.newest(), append(w.log, s)
 	if _, _, ok := s.answer(); ok && w.needsNoEntry(cmd) {
@@ -84,15 +101,39 @@ func (w *serviceWalk) request(cmd kvservice.Command) {
 }
 
 func (w *serviceWalk) commitNext() {
-	cmd := w.log[0].cmd
-	w.commit(w.log[0].entry)
-	for _, s := range w.log {
-		if s.cmd == cmd && !s.answered {
+	cmd, entry := w.log[0].cmd, w.log[0].entry
+	w.commit(entry)
+	for _, s := range w.waiting() {
+		status, _, ok := s.answer()
+		switch {
+		case s.entry.Term < entry.Term:
+			w.t.Want(ok && status == rafttest.FailedCommit, "Waiting: an entry of a newer term ends the wait of all older requests",
+				"%s; %s has waited for entry %d of term %d; answered: %t, %s", w.t.step, words(s.cmd), s.entry.Index, s.entry.Term, ok, status)
+			s.answered = true
+		case s.cmd == cmd && !w.givenUp(s):
 			w.wantAnswer(s)
 		}
 	}
 	w.log = w.log[1:]
-	if _, repeated := w.results[cmd]; repeated {
+	w.execute(cmd, entry)
+}
+
+// waiting returns the requests that have no answer.
+func (w *serviceWalk) waiting() []*submitted {
+	return slices.DeleteFunc(slices.Concat(w.lost, w.log), func(s *submitted) bool { return s.answered })
+}
+
+// givenUp reports whether the service has ended a wait of an earlier term. It can do so at any time.
+func (w *serviceWalk) givenUp(s *submitted) bool {
+	status, _, _ := s.answer()
+	s.answered = s.answered || status == rafttest.FailedCommit && s.entry.Term < w.term
+	return s.answered
+}
+
+// execute applies a committed entry to the model. cmd is zero for the first entry of a term.
+func (w *serviceWalk) execute(cmd kvservice.Command, entry raft.CommitEntry) {
+	w.history = append(w.history, entry)
+	if _, repeated := w.results[cmd]; repeated || cmd.Kind == "" {
 		return
 	}
 	before := w.result(cmd.Key)
@@ -126,21 +167,23 @@ func (w *serviceWalk) wantAnswer(s *submitted) {
 
 // changeLeader lets the first entry of a new term replace the entries that are not committed.
 func (w *serviceWalk) changeLeader() {
+	w.beginTerm(0)
+	w.commitNext()
+}
+
+// beginTerm appends the first entry of a new term. Of the entries that are not committed, only so many stay.
+func (w *serviceWalk) beginTerm(kept int) {
 	w.term += 1 + raft.Term(w.random.IntN(2))
-	w.last = w.log[0].entry.Index - 1
-	w.commit(w.next(w.term, raft.EntryEmpty))
-	for _, s := range w.log {
-		status, _, ok := s.answer()
-		w.t.Want(s.answered || ok && status == rafttest.FailedCommit, "Waiting: an entry of a newer term ends the wait of all older requests",
-			"%s; %s has waited for entry %d of term %d; answered: %t, %s", w.t.step, words(s.cmd), s.entry.Index, s.entry.Term, ok, status)
-	}
-	w.log = nil
+	w.last = raft.Index(len(w.history) + kept)
+	w.lost = append(w.lost, w.log[kept:]...)
+	w.log = append(w.log[:kept:kept], &submitted{entry: w.next(w.term, raft.EntryEmpty), answered: true})
 }
 
 func (w *serviceWalk) check() {
 	w.t.Want(maps.Equal(w.data, w.model), "State machine safety: each committed request changes the store, and only once",
 		"%s; the store holds %q, and not %q", w.t.step, w.data, w.model)
-	waiting := slices.DeleteFunc(slices.Clone(w.log), func(s *submitted) bool { return s.answered })
+	w.gets = slices.DeleteFunc(w.gets, w.checkGet)
+	waiting := slices.DeleteFunc(w.waiting(), w.givenUp)
 	for _, s := range waiting {
 		status, _, ok := s.answer()
 		w.t.Want(!ok, "Answers: each request gets only its own answer", "%s; %s is not committed, and is answered %s", w.t.step, words(s.cmd), status)

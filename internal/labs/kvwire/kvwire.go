@@ -13,6 +13,7 @@ import (
 
 	"raftkv/internal/labs/fields"
 	raft "raftkv/part3-persistence"
+	"raftkv/rafttest"
 	"raftkv/rafttest/program"
 )
 
@@ -28,13 +29,19 @@ type Request struct {
 	Early   bool             `json:",omitempty"` // the entry is committed before Submit returns
 	Unheard bool             `json:",omitempty"` // the client never asks for the answer
 
+	ReadIndex raft.Index `json:",omitempty"` // of a get, from lab 7 on
+
 	Commit *raft.CommitEntry `json:",omitempty"`
 }
 
+// EntrySnapshot is the kind of a Request.Commit that has a snapshot, from lab 6 on.
+const EntrySnapshot = raft.EntryEmpty + 1
+
 // Response is what a service did after a Request.
 type Response struct {
-	Submitted []byte   `json:",omitempty"` // the command, for the log
-	Answers   []Answer `json:",omitempty"`
+	Submitted []byte            `json:",omitempty"` // the command, for the log
+	Snapshot  *raft.CommitEntry `json:",omitempty"` // the service has called Compact with this index and data
+	Answers   []Answer          `json:",omitempty"`
 	Data      map[string]string
 	Requests  map[int64]int64 `json:",omitempty"` // the latest request of each client
 	Fields    json.RawMessage `json:",omitempty"` // see [fields.Report]
@@ -65,7 +72,7 @@ func Serve[C any, S ~string, R any, V service[C, S, R]](start func(log *Log) V) 
 	program.Loop(func(line []byte) any {
 		var r Request
 		must(json.Unmarshal(line, &r))
-		log.request, log.submitted, log.applied = r, nil, func() {}
+		log.request, log.submitted, log.snapshot, log.applied = r, nil, nil, func() {}
 		if r.Commit != nil {
 			kvs.Apply(*r.Commit)
 		}
@@ -77,7 +84,8 @@ func Serve[C any, S ~string, R any, V service[C, S, R]](start func(log *Log) V) 
 			}
 			log.applied()
 		}
-		response := Response{Submitted: log.submitted, Data: kvs.Data(), Subscriptions: subscriptions(reflect.ValueOf(kvs))}
+		log.checkKept()
+		response := Response{Submitted: log.submitted, Snapshot: log.snapshot, Data: kvs.Data(), Subscriptions: subscriptions(reflect.ValueOf(kvs))}
 		for call, answer := range open {
 			if status, result, ok := answer(); ok {
 				data, err := json.Marshal(result)
@@ -112,9 +120,39 @@ func must(err error) {
 type Log struct {
 	request   Request
 	submitted []byte
+	snapshot  *raft.CommitEntry
+	kept      []keptBytes
 	apply     func(raft.CommitEntry)
 	applied   func() // waits for an early commit
 }
+
+// keptBytes is a command or a snapshot that Raft would still hold, and a copy of it.
+type keptBytes struct {
+	data []byte
+	was  string
+}
+
+func (l *Log) keep(data []byte) { l.kept = append(l.kept, keptBytes{data, string(data)}) }
+
+func (l *Log) checkKept() {
+	for _, k := range l.kept {
+		if string(k.data) != k.was {
+			panic(rafttest.Failure(ChangedBytes))
+		}
+	}
+}
+
+// ChangedBytes is the failure of a service that overwrites a command or a snapshot.
+const ChangedBytes = "has changed bytes that it gave to Submit or Compact, although the log, the disk and messages still hold them"
+
+// TakeSnapshot is raft.Server.Compact.
+func (l *Log) TakeSnapshot(index raft.Index, data []byte) {
+	l.keep(data)
+	l.snapshot = &raft.CommitEntry{Index: index, Kind: EntrySnapshot, Command: data}
+}
+
+// NextReadIndex returns the read index of the present get.
+func (l *Log) NextReadIndex() raft.Index { return l.request.ReadIndex }
 
 // Submit is raft.Server.Submit.
 func (l *Log) Submit(command []byte) (raft.Index, raft.Term, error) {
@@ -123,6 +161,7 @@ func (l *Log) Submit(command []byte) (raft.Index, raft.Term, error) {
 		return 0, 0, errors.New("not the leader")
 	}
 	l.submitted, e.Command = command, command
+	l.keep(command)
 	if l.request.Early {
 		// If the service holds its lock, apply waits. Otherwise it ends now.
 		done := Meanwhile(func() { l.apply(e) })

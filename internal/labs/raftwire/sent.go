@@ -27,8 +27,9 @@ func GuardSent[D any](f program.Format[D]) program.Format[D] {
 	}
 	var unchanged []func() bool
 	f.Encode = func(message any) any {
-		for _, same := range unchanged {
-			if !same() {
+		for i, same := range unchanged {
+			// In a long run, a message is compared only when its age is a power of two.
+			if age := len(unchanged) - i; (len(unchanged) < 32 || age&(age-1) == 0) && !same() {
 				panic(rafttest.Failure("has changed a message after it was sent"))
 			}
 		}

@@ -35,4 +35,4 @@ func (l checkLog) Submit(command []byte) (raft.Index, raft.Term, error) {
 	return raft.Index(index), raft.Term(term), err
 }
 
-func (checkLog) Compact(raft.Index, []byte) {}
+func (l checkLog) Compact(index raft.Index, data []byte) { l.TakeSnapshot(part3.Index(index), data) }

@@ -35,11 +35,11 @@ func (l checkLog) Submit(command []byte) (raft.Index, raft.Term, error) {
 	return raft.Index(index), raft.Term(term), err
 }
 
-func (checkLog) Compact(raft.Index, []byte) {}
+func (l checkLog) Compact(index raft.Index, data []byte) { l.TakeSnapshot(part3.Index(index), data) }
 
-// ReadIndex lets a get read at once, because the service has applied all that the check has committed.
-func (checkLog) ReadIndex() <-chan raft.ReadResult {
+// ReadIndex confirms a read at once.
+func (l checkLog) ReadIndex() <-chan raft.ReadResult {
 	result := make(chan raft.ReadResult, 1)
-	result <- raft.ReadResult{}
+	result <- raft.ReadResult{Index: raft.Index(l.NextReadIndex())}
 	return result
 }

@@ -1,0 +1,168 @@
+package judge
+
+import (
+	"maps"
+	"slices"
+
+	raft "raftkv/part8-membership"
+	"raftkv/rafttest"
+)
+
+// The voters of a walk, and their changes. Server 1 is never the only voter, because the walk decides who
+// can win an election by the replies that it gives.
+
+func numbers(ids []raft.ServerID) []int {
+	return rafttest.Map(ids, func(id raft.ServerID) int { return int(id) })
+}
+
+func ids(servers map[int]bool) []int { return slices.Sorted(maps.Keys(servers)) }
+
+func describeConfiguration(c raft.Configuration) string { return describeVoters(c.Voters, c.OldVoters) }
+
+// configurationIn returns the latest configuration in a log, and the index of its entry.
+func (w *walk) configurationIn(log []raft.Term) (raft.Configuration, int) {
+	for i := len(log) - 1; w.changes && i > 0; i-- {
+		if e := w.entries[place{i, log[i]}]; e.Kind == raft.EntryConfiguration {
+			return e.Configuration, i
+		}
+	}
+	return w.founders, 0
+}
+
+func (w *walk) configuration() (raft.Configuration, int) { return w.configurationIn(w.terms) }
+
+func hasVoter(c raft.Configuration, id int) bool {
+	return slices.Contains(c.Voters, raft.ServerID(id)) || slices.Contains(c.OldVoters, raft.ServerID(id))
+}
+
+func (w *walk) isVoter(id int) bool {
+	c, _ := w.configuration()
+	return hasVoter(c, id)
+}
+
+// isRemoved reports whether the server knows that a configuration without it is committed.
+func (w *walk) isRemoved() bool {
+	c, at := w.configuration()
+	return !hasVoter(c, 1) && at <= w.commit()
+}
+
+func (w *walk) mayCampaign() bool {
+	c, at := w.configuration()
+	before, _ := w.configurationIn(w.terms[:at])
+	return hasVoter(c, 1) || at > w.commit() && hasVoter(before, 1)
+}
+
+// followers returns the servers to which a leader must send.
+func (w *walk) followers() (list []int) {
+	for id := 2; id <= w.size; id++ {
+		if w.isVoter(id) || slices.Contains(w.asked, raft.ServerID(id)) {
+			list = append(list, id)
+		}
+	}
+	return list
+}
+
+func isQuorum(c raft.Configuration, yes func(id int) bool) bool {
+	majority := func(voters []raft.ServerID) bool {
+		return 2*len(slices.DeleteFunc(numbers(voters), yes)) < len(voters)
+	}
+	return majority(c.Voters) && (len(c.OldVoters) == 0 || majority(c.OldVoters))
+}
+
+func (w *walk) isQuorum(yes map[int]bool) bool {
+	c, _ := w.configuration()
+	return isQuorum(c, func(id int) bool { return yes[id] })
+}
+
+// otherVoters draws voters among n servers: more than the present ones, fewer, or any.
+func (w *walk) otherVoters(now []raft.ServerID, n int) (next []raft.ServerID) {
+	grows, shrinks := w.chance(1, 3), w.chance(1, 2)
+	for id := raft.ServerID(1); int(id) <= n; id++ {
+		is := slices.Contains(now, id)
+		if grows && (is || w.chance(2, 3)) || !grows && (is || !shrinks) && w.chance(1, 2) || id == 1 && w.chance(2, 3) {
+			next = append(next, id)
+		}
+	}
+	if len(next) == 0 || next[len(next)-1] == 1 {
+		next = append(next, raft.ServerID(2+w.upTo(n-2)))
+	}
+	return next
+}
+
+// nextConfiguration returns a configuration that another leader can append now, if there is one.
+func (w *walk) nextConfiguration(l *rival) (raft.Configuration, bool) {
+	c, at := w.configurationIn(l.log)
+	if len(c.OldVoters) > 0 {
+		return voters(c.Voters...), at <= l.commit
+	}
+	next := w.otherVoters(c.Voters, w.size)
+	return raft.Configuration{Voters: next, OldVoters: c.Voters}, at <= l.commit && int(l.log[l.commit]) == l.term && !slices.Equal(next, c.Voters)
+}
+
+func (w *walk) askForChange() {
+	if !w.changes {
+		return
+	}
+	c, at := w.configuration()
+	next := w.otherVoters(c.Voters, w.size)
+	if len(w.wishes) > 0 && w.chance(1, 3) {
+		next = recent(w, w.wishes, 2)
+	}
+	w.wishes = append(w.wishes, next)
+	finished, retry := at <= w.commit() && len(c.OldVoters) == 0, slices.Equal(next, w.asked)
+	ready := finished && w.leads() && int(w.terms[w.commit()]) == w.term()
+	err := w.change(numbers(next)...)
+	w.wantBoth(oneChange, finished || err != nil, ready == (err == nil) || retry, "it uses %s, has committed entry %d, and returns the error %v", describeConfiguration(c), w.before.CommitIndex, err)
+	if err == nil && !retry {
+		if w.asked, w.mustHave = next, w.before.CommitIndex; slices.Equal(next, c.Voters) {
+			w.asked = nil
+		}
+	}
+	w.check(w.latest)
+}
+
+// takeConfiguration checks a configuration that the leader has appended, and adds it to the walk's log. The
+// replies allow the leader to commit up to the given index.
+func (w *walk) takeConfiguration(committable int) {
+	reported := w.node.Configuration()
+	if !w.changes || reported.Index != len(w.terms) {
+		return
+	}
+	serverIDs := func(list []int) []raft.ServerID {
+		return rafttest.Map(list, func(id int) raft.ServerID { return raft.ServerID(id) })
+	}
+	next := raft.Configuration{Voters: serverIDs(reported.Voters), OldVoters: serverIDs(reported.OldVoters)}
+	c, at := w.configuration()
+	did := "after " + describeConfiguration(c) + " it appends " + describeConfiguration(next)
+	if len(c.OldVoters) > 0 {
+		w.want(endsJoint, at <= min(committable, w.commit()) && len(next.OldVoters) == 0 && slices.Equal(next.Voters, c.Voters), "%s", did)
+	} else {
+		w.want(beginsJoint, slices.Equal(next.Voters, w.asked), "%s, but the pending request is for %v", did, w.asked)
+		differ := 0
+		for id := 1; id <= w.size; id++ {
+			if hasVoter(c, id) != slices.Contains(reported.Voters, id) {
+				differ++
+				w.want(beginsJoint, hasVoter(c, id) || w.match[id] >= w.mustHave, "%s, but server %d has only %d entries", did, id, w.match[id])
+			}
+		}
+		// A change of one server is safe without a joint configuration (thesis 4.1).
+		w.want(oldVoters, slices.Equal(next.OldVoters, c.Voters) || len(next.OldVoters) == 0 && differ == 1, "%s", did)
+	}
+	w.asked = nil
+	w.appendOwn(raft.LogEntry{Kind: raft.EntryConfiguration, Configuration: next})
+}
+
+// checkConfiguration checks the configurations in the server's memory and in its snapshot.
+func (w *walk) checkConfiguration() {
+	c, _ := w.configuration()
+	now := w.node.Configuration()
+	w.want(usesLatest, describeVoters(now.Voters, now.OldVoters) == describeConfiguration(c), "it uses %s, and not %s", describeVoters(now.Voters, now.OldVoters), describeConfiguration(c))
+	if covered := w.covered(); covered > 0 && w.latest.Save != nil {
+		w.checkSnapshotVoters(covered, w.onDisk().Snapshot.Configuration)
+	}
+}
+
+func (w *walk) checkSnapshotVoters(index int, got raft.Configuration) {
+	c, _ := w.configurationIn(w.terms[:index+1])
+	w.want(snapshotVoters, !w.t.hasMembers || describeConfiguration(got) == describeConfiguration(c), "its snapshot up to entry %d has %s, and not %s", index, describeConfiguration(got), describeConfiguration(c))
+}

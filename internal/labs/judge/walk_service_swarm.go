@@ -1,0 +1,228 @@
+package judge
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"raftkv/internal/labs/kvwire"
+	raft "raftkv/part3-persistence"
+	"raftkv/part5-dedup/kvservice"
+	"raftkv/rafttest"
+)
+
+// The walks of a service that draw their shape, like those in walk_swarm.go.
+
+var serviceActions = []struct {
+	since  string
+	weight int
+	do     func(*serviceWalk)
+}{
+	{"part4", 6, func(w *serviceWalk) { w.request(w.choose()) }},
+	{"part4", 6, (*serviceWalk).commitAny},
+	{"part4", 3, func(w *serviceWalk) { w.appendForeign(w.choose()) }},
+	{"part4", 1, func(w *serviceWalk) { w.beginTerm(w.random.IntN(len(w.log) + 1)) }},
+	{"part4", 1, (*serviceWalk).refuseRequest},
+	{"part6", 1, (*serviceWalk).restart},
+	{"part6", 1, (*serviceWalk).fallBehind},
+	{"part6", 1, (*serviceWalk).idle},
+	{"part7", 3, (*serviceWalk).getLater},
+}
+
+// swarmRequests runs walks of different shapes. The first walk has hundreds of clients, and the second
+// has hundreds of requests that wait.
+func swarmRequests(t *T) {
+	for i := range uint64(walks / 2) {
+		t.aside(func() {
+			w := t.newServiceWalk(walks + i)
+			w.drawShape()
+			if i < 2 {
+				w.crowd(i == 0)
+			}
+			drawn := []func(*serviceWalk){serviceActions[0].do, serviceActions[1].do}
+			for _, a := range serviceActions {
+				if t.since(a.since) {
+					drawn = append(drawn, slices.Repeat([]func(*serviceWalk){a.do}, a.weight*w.random.IntN(3))...)
+				}
+			}
+			for range walkSteps / 2 {
+				drawn[w.random.IntN(len(drawn))](w)
+				w.check()
+			}
+			w.commitAll()
+			if t.since("part6") {
+				w.restart()
+			}
+			for _, cmd := range slices.Clone(w.executed) {
+				if t.since("part5") && cmd.Kind == kvservice.CommandAppend {
+					w.appendForeign(cmd)
+				}
+			}
+			w.commitAll()
+		})
+	}
+}
+
+func (w *serviceWalk) drawShape() {
+	large := func() int64 { return 1 << (w.random.IntN(3) * 27) } // also beyond 32 bits, and beyond the precision of a float64
+	w.stride, w.clients = 1+large()>>10, nil
+	for first, n := large(), 1+w.random.Int64N(8); n > 0; n-- {
+		w.clients = append(w.clients, first+n)
+	}
+	for n := range w.random.IntN(8) {
+		w.keys, w.values = append(w.keys, text(w.random, n)), append(w.values, text(w.random, n))
+	}
+	w.keys = w.keys[w.random.IntN(len(w.keys)):]
+	if w.random.IntN(4) == 0 {
+		w.keys, w.values = append(w.keys, "X", "x "), append(w.values, strings.Repeat("long", 300))
+	}
+}
+
+// crowd lets hundreds of new clients append. If oneByOne is false, they all wait at the same time.
+func (w *serviceWalk) crowd(oneByOne bool) {
+	for n := range 130 + w.random.Int64N(170) {
+		cmd := command(kvservice.CommandAppend, 1000+n, 1, fmt.Sprint("k", n%(1+n/4)), "c")
+		w.request(cmd)
+		if oneByOne {
+			w.commitAll()
+		}
+	}
+}
+
+func (w *serviceWalk) commitAny() {
+	if len(w.log) > 0 {
+		w.commitNext()
+	}
+}
+
+func (w *serviceWalk) commitAll() {
+	for len(w.log) > 0 {
+		w.commitNext()
+		w.check()
+	}
+}
+
+// appendForeign appends a write that a client has sent to another server, which leads a term of its own.
+func (w *serviceWalk) appendForeign(cmd kvservice.Command) {
+	if cmd.Kind == kvservice.CommandGet {
+		return
+	}
+	if w.foreignTerm != w.term {
+		w.beginTerm(len(w.log))
+		w.foreignTerm = w.term
+	}
+	s := &submitted{cmd: cmd, entry: w.next(w.term, raft.EntryCommand), answered: true}
+	s.entry.Command, _ = json.Marshal(cmd) // texts and numbers
+	w.log = append(w.log, s)
+}
+
+// refuseRequest sends a new write while the server does not lead.
+func (w *serviceWalk) refuseRequest() {
+	cmd := w.choose()
+	if w.needsNoEntry(cmd) {
+		return
+	}
+	w.refuse = true
+	status, _, _ := w.ask(cmd)()
+	w.refuse = false
+	w.t.Want(status == rafttest.NotLeader || slices.ContainsFunc(w.waiting(), func(s *submitted) bool { return s.cmd == cmd }) && status == "",
+		"A server that does not lead says so at once", "Submit has refused %s; the answer is %q", words(cmd), status)
+}
+
+// load gives a service a snapshot, unless it is empty, and then the committed entries after the index from.
+func (w *serviceWalk) load(s *service, snapshot raft.CommitEntry, from raft.Index) {
+	if snapshot.Index > from {
+		w.t.Want(int(snapshot.Index) <= len(w.history), "Log compaction: a snapshot covers only entries that are applied (SNAP-1)", "the service has taken a snapshot up to entry %d", snapshot.Index)
+		from, snapshot.Term, s.snapshot = snapshot.Index, w.history[snapshot.Index-1].Term, snapshot
+		s.doing(fmt.Sprintf("it gets a snapshot up to entry %d: %s", from, snapshot.Command))
+		s.do(kvwire.Request{Commit: &snapshot})
+	}
+	for _, e := range w.history[from:] {
+		s.commit(e)
+	}
+	w.t.Want(maps.Equal(s.data, w.model), "State machine safety: a snapshot and the entries after it give the same data as the whole log",
+		"after a snapshot up to entry %d and the entries up to %d, the store holds %q, and not %q", snapshot.Index, len(w.history), s.data, w.model)
+}
+
+// replica starts another service from the latest snapshot, and gives it all that is committed.
+func (w *serviceWalk) replica() *service {
+	s := w.t.service()
+	s.term, s.last, s.highest = w.term, w.last, w.highest
+	s.doing("it restarts")
+	w.load(s, w.snapshot, 0)
+	return s
+}
+
+func (w *serviceWalk) restart() {
+	w.changeLeader()
+	w.process.Stop()
+	w.service, w.gets = w.replica(), nil
+}
+
+// fallBehind commits entries without the service, which then gets the snapshot of another server.
+func (w *serviceWalk) fallBehind() {
+	applied := raft.Index(len(w.history))
+	w.beginTerm(w.random.IntN(len(w.log) + 1))
+	for range w.random.IntN(12) {
+		w.appendForeign(w.choose())
+	}
+	waiting := w.waiting()
+	for _, s := range w.log {
+		w.execute(s.cmd, s.entry)
+	}
+	other := w.replica()
+	other.process.Stop()
+	w.log, w.lost = nil, nil
+	w.load(w.service, other.snapshot, applied)
+	for _, s := range waiting {
+		status, _, ok := s.answer()
+		_, executed := w.results[s.cmd]
+		w.t.Want(ok && (executed || status == rafttest.FailedCommit), "Waiting: a request stops waiting when a snapshot covers its entry, and its result is unknown",
+			"%s has waited for entry %d of term %d; answered: %t, %s", words(s.cmd), s.entry.Index, s.entry.Term, ok, status)
+	}
+	for i, g := range w.gets {
+		_, _, w.gets[i].skipped = g.answer()
+	}
+	if w.random.IntN(2) == 0 {
+		w.check()
+		w.idle()
+	}
+}
+
+// idle commits entries without writes until the service has taken a snapshot, and checks that snapshot.
+func (w *serviceWalk) idle() {
+	for range 6 {
+		w.changeLeader()
+		w.check()
+	}
+	w.replica().process.Stop()
+}
+
+// waitingGet is a get whose read index the service may not have applied.
+type waitingGet struct {
+	*submitted
+	skipped bool // it was answered while the service applied several entries, so its value is not known
+}
+
+func (w *serviceWalk) getLater() {
+	cmd := command(kvservice.CommandGet, 999, int64(len(w.history)+1), w.keys[w.random.IntN(len(w.keys))], "")
+	w.readIndex = raft.Index(len(w.history) + w.random.IntN(len(w.log)+1))
+	w.doing(fmt.Sprintf("a client asks: %s; its read index is %d", words(cmd), w.readIndex))
+	call, _ := w.call(cmd, raft.CommitEntry{}, false)
+	w.gets = append(w.gets, waitingGet{submitted: &submitted{cmd: cmd, entry: raft.CommitEntry{Index: w.readIndex, Term: w.term}, answer: w.answerTo(call)}})
+	w.readIndex = 0
+}
+
+// checkGet reports whether a get has its answer, and checks that answer.
+func (w *serviceWalk) checkGet(g waitingGet) bool {
+	if w.givenUp(g.submitted) {
+		return true
+	}
+	status, got, ok := g.answer()
+	due, want := int(g.entry.Index) <= len(w.history), w.result(g.cmd.Key)
+	w.t.wantBoth(status != rafttest.OK || due && (got == want || g.skipped), ok == due, "Reads: a get waits until the store has applied its read index, and no longer (READ-3)",
+		"%s; %s has the read index %d; answered: %t, %s with %q (the store has %q)", w.t.step, words(g.cmd), g.entry.Index, ok, status, got.ResultValue, want.ResultValue)
+	return ok
+}
