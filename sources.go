@@ -242,12 +242,13 @@ import "embed"
 //go:embed internal/labs/part8/wrong/change-starves-under-writes.txt internal/labs/part8/wrong/chases-the-end.txt
 //go:embed internal/labs/part8/wrong/configuration-before-is-the-committed-one.txt
 //go:embed internal/labs/part8/wrong/configuration-before-is-the-snapshots.txt internal/labs/part8/wrong/everybody-counts.txt
-//go:embed internal/labs/part8/wrong/index-that-was-asked-for.txt internal/labs/part8/wrong/leader-stays.txt
-//go:embed internal/labs/part8/wrong/leaves-without-becomefollower.txt internal/labs/part8/wrong/obvious-switch.txt
-//go:embed internal/labs/part8/wrong/older-data-replace-newer.txt internal/labs/part8/wrong/one-majority-commits.txt
-//go:embed internal/labs/part8/wrong/one-majority-elects.txt internal/labs/part8/wrong/one-majority-is-heard.txt
-//go:embed internal/labs/part8/wrong/one-majority-of-all.txt internal/labs/part8/wrong/one-majority-of-the-new.txt
-//go:embed internal/labs/part8/wrong/one-majority-pre-votes.txt internal/labs/part8/wrong/one-majority-reads.txt
+//go:embed internal/labs/part8/wrong/fallback-lost-at-restart.txt internal/labs/part8/wrong/index-that-was-asked-for.txt
+//go:embed internal/labs/part8/wrong/leader-stays.txt internal/labs/part8/wrong/leaves-without-becomefollower.txt
+//go:embed internal/labs/part8/wrong/obvious-switch.txt internal/labs/part8/wrong/older-data-replace-newer.txt
+//go:embed internal/labs/part8/wrong/one-majority-commits.txt internal/labs/part8/wrong/one-majority-elects.txt
+//go:embed internal/labs/part8/wrong/one-majority-is-heard.txt internal/labs/part8/wrong/one-majority-of-all.txt
+//go:embed internal/labs/part8/wrong/one-majority-of-the-new.txt internal/labs/part8/wrong/one-majority-pre-votes.txt
+//go:embed internal/labs/part8/wrong/one-majority-reads.txt internal/labs/part8/wrong/overlap-shortcut.txt
 //go:embed internal/labs/part8/wrong/removed-too-early.txt internal/labs/part8/wrong/repetition-starts-again.txt
 //go:embed internal/labs/part8/wrong/second-request-keeps-the-first-index.txt internal/labs/part8/wrong/snapshot-has-the-latest.txt
 //go:embed internal/labs/part8/wrong/stranger-campaigns.txt internal/labs/part8/wrong/survives-at-the-same-index.txt

@@ -30,7 +30,7 @@ var functions = map[string]map[string]func(*T){
 		"votes/2":    votesCounted,
 		"terms/1":    newerTermWins,
 		"timers/1":   timers,
-		"chaos/1":    all(raftWalks, story("network")),
+		"chaos/1":    all(firstSeed(randomEvents), story("network"), swarms("steady", "late-votes", "reply-term", "swarm-elections")),
 		"extra/1":    stepsDown,
 	},
 	"part2": {
@@ -48,7 +48,7 @@ var functions = map[string]map[string]func(*T){
 		"commit/4":      inherited,
 		"commit/5":      shortMessage,
 		"alone/1":       story("alone"),
-		"chaos/1":       all(raftWalks, story("chaos")),
+		"chaos/1":       all(firstSeed(randomEvents), story("chaos"), swarms("figure8", "second-term", "swarm")),
 		"extra/1":       smallMessages,
 	},
 	"part3": {
@@ -64,7 +64,7 @@ var functions = map[string]map[string]func(*T){
 		"crash/1":       story("crashes"),
 		"crash/2":       story("votes"),
 		"conflict/1":    conflictSearch,
-		"chaos/1":       all(raftWalks, story("chaos")),
+		"chaos/1":       all(firstSeed(randomEvents), story("chaos"), swarms("saved-vote", "swarm")),
 	},
 	"part4": {
 		"store/1":    results,
@@ -76,7 +76,7 @@ var functions = map[string]map[string]func(*T){
 		"waiters/3":  fastCommit,
 		"reads/1":    reads,
 		"crash/1":    serversCrash,
-		"chaos/1":    all(serviceWalks, writesSurvive),
+		"chaos/1":    all(firstSeed(randomRequests), writesSurvive, serviceSwarms),
 	},
 	"part5": {
 		"store/1":   newRequests,
@@ -91,7 +91,7 @@ var functions = map[string]map[string]func(*T){
 		"waiters/2": all(lostCommands, sameIndexTwice),
 		"waiters/3": fastCommit,
 		"crash/1":   notesSurvive,
-		"chaos/1":   all(earlierLabs, serviceWalks, everythingOnce),
+		"chaos/1":   all(earlierLabs, firstSeed(randomRequests), everythingOnce, serviceSwarms),
 		"extra/1":   originalResult,
 	},
 	"part6": {
@@ -109,7 +109,7 @@ var functions = map[string]map[string]func(*T){
 		"service/1": all(snapshotsAreTaken, notRepeated(dataSurvive)),
 		"service/2": all(notRepeated(retryAfterSnapshot), retryAfterInstall),
 		"service/3": coveredRequest,
-		"chaos/1":   all(earlierLabs, bothWalks, story("chaos"), serviceInChaos),
+		"chaos/1":   all(earlierLabs, bothWalks, story("chaos"), serviceInChaos, swarms("late-snapshot"), serviceSwarms),
 	},
 	"part7": {
 		"prevote/1": asksFirst,
@@ -124,34 +124,52 @@ var functions = map[string]map[string]func(*T){
 		"read/4":    readsOfNoLeader,
 		"cluster/1": all(story("elections"), story("replaced"), returnsQuietly, deafLeader),
 		"service/1": all(getWaitsForStore, getAfterSnapshot, getFindsEmptyValue, notRepeated(getTakesLock)),
-		"chaos/1":   all(cutOffLeaderReads, earlierLabs, bothWalks, serviceInChaos),
+		"chaos/1":   all(cutOffLeaderReads, earlierLabs, bothWalks, serviceInChaos, swarms(), serviceSwarms),
 		"extra/1":   all(lease, cutOffLeaderReads, serviceInChaos),
 	},
 	"part8": {
 		"config/1":   all(indexOfConfiguration, latestConfiguration),
-		"config/2":   truncatedConfiguration,
+		"config/2":   all(truncatedConfiguration, truncatedAfterRestart),
 		"snapshot/1": all(configurationInSnapshot, lateCompaction),
 		"campaign/1": all(whoCampaigns, everyServerVotes, campaignsAfterSecondChange),
 		"joint/1":    jointPreVote,
 		"joint/2":    jointVotes,
 		"joint/3":    jointQuorumCheck,
-		"joint/4":    jointCommit,
+		"joint/4":    all(jointCommit, nestedCommit),
 		"joint/5":    jointReads,
 		"change/1":   all(changeInPartition, catchesUpFirst, catchesUpUnderLoad, replacedChange, cancelledChange),
 		"change/2":   all(twoEntries, finishedByNextLeader, secondChange, changesUnderLoad),
 		"change/3":   oneChangeAtATime,
 		"leave/1":    leaderLeaves,
 		"cluster/1":  all(allServersReplaced, sendsNewerData, changeAfterCompaction),
-		"chaos/1":    all(earlierLabs, bothWalks, changesInChaos),
+		"chaos/1":    all(earlierLabs, bothWalks, changesInChaos, swarms(), serviceSwarms),
 		"extra/1":    all(handsOver, takesOver, transferEndsLease),
 	},
 }
 
-var (
-	raftWalks    = firstSeed(all(randomEvents, swarmEvents))
-	serviceWalks = firstSeed(all(randomRequests, swarmRequests))
-	bothWalks    = firstSeed(all(randomEvents, randomRequests, swarmEvents, swarmRequests))
-)
+var bothWalks = firstSeed(all(randomEvents, randomRequests))
+
+// swarms returns the end of the last check of a Raft: the walks that draw their shape, and then the named
+// stories. They are costly, so they run only with the first seed.
+func swarms(stories ...string) func(*T) {
+	return firstSeed(all(swarmEvents, all(rafttest.Map(stories, story)...)))
+}
+
+// serviceSwarms is the same for a service.
+var serviceSwarms = firstSeed(all(swarmRequests, serviceSwarm))
+
+// serviceSwarm runs a cluster of services in a shape that the seed draws.
+func serviceSwarm(t *T) {
+	o := rafttest.SwarmOptions{AtLeastOnce: !t.since("part5"), ChangeVoters: t.hasMembers}
+	switch {
+	case t.hasMembers:
+		t.services(5, 1, 2, 3).Swarm(o)
+	case t.since("part6"):
+		t.services(3).Swarm(o)
+	default:
+		t.kv().Swarm(o)
+	}
+}
 
 func functionOf(part, id string) func(*T) {
 	if part == Any {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"raftkv/rafttest"
+
+	raft "raftkv/part8-membership"
 )
 
 // The checks of part 8 for the five decisions that need a majority: pre-vote, election, quorum check,
@@ -83,6 +85,21 @@ func jointCommit(t *T) {
 	s.confirm(1, 2, 4)
 	t.Want(s.commit() == 0, "Commit rule: copies of an older term's entry commit nothing (§5.4.2, Figure 8)",
 		"server 1 leads term %d; both majorities have only entry 1 of term 1, and commitIndex is %d", s.term(), s.commit())
+}
+
+// nestedCommit has changes that only add servers, or only remove servers. Even then, a majority of one
+// set of voters need not be a majority of the other.
+func nestedCommit(t *T) {
+	three, five := []raft.ServerID{1, 2, 3}, []raft.ServerID{1, 2, 3, 4, 5}
+	for _, c := range []raft.Configuration{{OldVoters: three, Voters: five}, {OldVoters: five, Voters: three}} {
+		for _, side := range [][]int{{2}, {4, 5}} {
+			t.arguments(false, numbers(c.OldVoters)...)
+			s := t.startFromDisk(5, raft.PersistentState{CurrentTerm: 1, Entries: []raft.LogEntry{configurationEntry(1, c)}})
+			s.win(2, 4)
+			s.confirm(s.last(), side...)
+			t.Want(s.commit() == 0, bothMajorities("a commit"), "server 1 uses %s; only it and the servers %v have entry %d, and commitIndex is %d", describeConfiguration(c), side, s.last(), s.commit())
+		}
+	}
 }
 
 func jointReads(t *T) {

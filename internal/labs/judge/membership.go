@@ -98,6 +98,18 @@ func truncatedConfiguration(t *T) {
 	s.wantConfiguration(jointWith(1, 2, 4), latestInLog, "a new leader has overwritten a configuration with another one at the same index")
 }
 
+// truncatedAfterRestart restarts a server at each step of two changes. Then a new leader overwrites that step.
+func truncatedAfterRestart(t *T) {
+	steps := []raft.Configuration{voters(1, 2, 3), jointWith(1, 2, 4), voters(1, 2, 4), {Voters: []raft.ServerID{1, 2, 5}, OldVoters: []raft.ServerID{1, 2, 4}}, voters(1, 2, 5)}
+	log := commands(1)
+	for i, c := range steps[1:] {
+		log = append(log, configurationEntry(1, c))
+		s := t.startMember(log...)
+		s.append(2, 2, len(log)-1, 1, 0, 2)
+		s.wantConfiguration(steps[i], overwrittenConfiguration, "server 1 has restarted, and a new leader has overwritten its latest configuration")
+	}
+}
+
 func configurationInSnapshot(t *T) {
 	const property = "A snapshot has the configuration that was in force at its last entry (CONF-1)"
 	s := t.startMember()

@@ -98,6 +98,7 @@ func (s kvServer) Call(r rafttest.Request) (func() (rafttest.Answer, bool), raft
 		place.Index, place.Term = raft.Index(len(s.Log())+1), raft.Term(now.Term)
 	}
 	cmd := command(kvservice.CommandKind(r.Op), int64(r.ClientID), int64(r.RequestID), r.Key, r.Value)
+	cmd.CompareValue = r.Compare
 	call, submitted := s.call(cmd, place, false)
 	var effects rafttest.Effects
 	if submitted != nil {

@@ -150,7 +150,7 @@ func named(sentence string) string {
 		return toBeWritten + hole
 	}
 	for _, p := range properties {
-		if strings.Contains(sentence, p.says) {
+		if strings.Contains(sentence, p.says) && !strings.HasPrefix(sentence, "Termination: ") {
 			return p.name + ": " + sentence
 		}
 	}
