@@ -149,6 +149,10 @@ func named(sentence string) string {
 	if _, hole, ok := strings.Cut(sentence, "has panicked: write me: "); ok {
 		return toBeWritten + hole
 	}
+	if _, change, ok := strings.Cut(sentence, `has panicked: parttest.Changed("`); ok {
+		change, _, _ = strings.Cut(change, `") (`)
+		return "Durability: bytes that were handed over stay unchanged: " + change
+	}
 	for _, p := range properties {
 		if strings.Contains(sentence, p.says) && !strings.HasPrefix(sentence, "Termination: ") {
 			return p.name + ": " + sentence

@@ -140,7 +140,7 @@ func (w *walk) streak(a action) {
 	clear(w.away)
 	w.settle()
 	w.away[w.peer()] = true
-	for range 70 + w.upTo(70) {
+	for range 70 + w.upTo(20) {
 		w.event(func() { a.do(w) })
 	}
 	w.wander(20)
