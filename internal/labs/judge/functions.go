@@ -1,9 +1,11 @@
 package judge
 
 import (
+	"cmp"
 	"slices"
 
 	"raftkv/rafttest"
+	"raftkv/rafttest/program"
 )
 
 // Any is the name of the checks for a Raft in any language. They use its messages only as
@@ -152,11 +154,24 @@ var bothWalks = firstSeed(all(randomEvents, randomRequests))
 // swarms returns the end of the last check of a Raft: the walks that draw their shape, and then the named
 // stories. They are costly, so they run only with the first seed.
 func swarms(stories ...string) func(*T) {
-	return firstSeed(all(swarmEvents, all(rafttest.Map(stories, story)...)))
+	return firstSeed(withHigherLimits(all(swarmEvents, all(rafttest.Map(stories, story)...))))
 }
 
 // serviceSwarms is the same for a service.
-var serviceSwarms = firstSeed(all(swarmRequests, serviceSwarm))
+var serviceSwarms = firstSeed(withHigherLimits(all(swarmRequests, serviceSwarm)))
+
+// withHigherLimits returns a part of a check in which a server can do ten times the usual work. A correct
+// server needs that if a seed draws hundreds of clients and a long absence.
+func withHigherLimits(part func(*T)) func(*T) {
+	return func(t *T) {
+		usual := t.program.Limits
+		l := cmp.Or(usual, program.DefaultLimits())
+		l.Output, l.Events, l.CPU = 10*l.Output, 10*l.Events, 10*l.CPU
+		t.program.Limits = l
+		part(t)
+		t.program.Limits = usual
+	}
+}
 
 // serviceSwarm runs a cluster of services in a shape that the seed draws.
 func serviceSwarm(t *T) {

@@ -15,7 +15,7 @@ var walkSeeds = flag.Uint64("walks", 5, "the number of seeds for TestWalksAccept
 
 // A teacher can mark with any seeds, so a walk must not invent events that no cluster could cause.
 func TestWalksAcceptTheSolutions(t *testing.T) {
-	raftWalks, serviceWalks := all(randomEvents, swarmEvents), all(randomRequests, swarmRequests)
+	raftWalks, serviceWalks := all(randomEvents, swarms()), all(randomRequests, withHigherLimits(swarmRequests))
 	bothWalks := all(raftWalks, serviceWalks)
 	for part, walk := range map[string]func(*T){"part1": raftWalks, "part2": raftWalks, "part4": serviceWalks, "part6": bothWalks, "part8": bothWalks} {
 		program := filepath.Join(t.TempDir(), "program.exe")
@@ -26,4 +26,13 @@ func TestWalksAcceptTheSolutions(t *testing.T) {
 			require.False(t, run.failed, "%s, seed %d: %s: %s", part, run.seed, run.property, run.event)
 		}
 	}
+}
+
+// With this seed, a correct server writes more than the usual limit allows.
+func TestLargeSwarmAcceptsTheSolution(t *testing.T) {
+	program := filepath.Join(t.TempDir(), "program.exe")
+	out, err := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", program, "../part6/program").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	run := newT([]string{program}, "part6", 19, 0).play(serviceSwarms)
+	require.False(t, run.failed, run.property)
 }
