@@ -33,7 +33,7 @@ type Options struct {
 // that both are durable. If a crash has cut a batch short, it drops the rest of
 // that batch. If the newest snapshot is damaged, it starts from the older one, or
 // from the beginning of the log. This works only if the log still has all later
-// entries. Then Warnings says so.
+// entries, up to the index of the damaged snapshot at least. Then Warnings says so.
 //
 // The error is ErrLocked, ErrNotDataDir, ErrIdentity, ErrNewerVersion, a
 // *CorruptError, raft.ErrConfig for an identity that no server can have, or an
@@ -181,7 +181,18 @@ func readState(fsys FS, dir string, names []string, store raft.StoreID, onRecord
 	if err := f.readSnapshots(fsys, dir, names, store); err != nil {
 		return nil, err
 	}
-	return f, f.combine(dir)
+	if err := f.combine(dir); err != nil {
+		return f, err
+	}
+	lost, own := lostEnd(fsys, dir, names, store, log.lastIndex())
+	if lost != nil {
+		lost.Reason += "; acknowledged writes can be missing"
+		if own {
+			return f, lost
+		}
+		f.warnings = append(f.warnings, lost)
+	}
+	return f, nil
 }
 
 // readSnapshots finds the newest undamaged snapshot, and the older ones. It reads

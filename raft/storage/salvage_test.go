@@ -65,7 +65,9 @@ func TestSegmentCutShortIsNeverSilent(t *testing.T) {
 			}
 			last, warnings := salvaged(t, disk)
 			require.Equal(t, want, last, "segment %d with %d bytes", n, size)
-			if last < 8 || n == 4 {
+			if n == 4 { // in the lost part, a later leader can have replaced all entries after the snapshot
+				require.Contains(t, warnings, "after index 2 can be missing")
+			} else if last < 8 {
 				require.Contains(t, warnings, fmt.Sprintf("after index %d can be missing", last))
 			}
 		}

@@ -29,6 +29,9 @@ const (
 	snapshotMagic  = "raftkvsn"
 	snapshotHeader = 72 // bytes, without the configuration
 
+	snapshotIndexAt = 16 // offsets in the header
+	snapshotStoreAt = 56
+
 	maxConfigurationBytes = 1 << 20 // so that a foreign file cannot fill the memory
 
 	// A file is synced each time that this many bytes were written. So the last
@@ -162,10 +165,10 @@ func readSnapshotHeader(fsys FS, dir string, index raft.Index, store raft.StoreI
 		return damaged(snapshotHeader, "the configuration cannot be decoded")
 	}
 	switch {
-	case raft.StoreID(h[56:72]) != store:
-		return damaged(56, "it belongs to another data directory")
+	case raft.StoreID(h[snapshotStoreAt:snapshotHeader]) != store:
+		return damaged(snapshotStoreAt, "it belongs to another data directory")
 	case s.Index != index:
-		return damaged(16, fmt.Sprintf("it is snapshot %d under another name", s.Index))
+		return damaged(snapshotIndexAt, fmt.Sprintf("it is snapshot %d under another name", s.Index))
 	case s.Size != uint64(size-s.dataAt):
 		return damaged(min(size, s.dataAt), fmt.Sprintf("there are %d bytes of data and not %d", size-s.dataAt, s.Size))
 	}
