@@ -18,7 +18,7 @@ type host struct {
 }
 
 func (h host) Send(messages []raft.Message) {
-	if filled := h.FillIn(messages); len(filled) > 0 {
+	if filled := h.s.dropUnsendable(h.FillIn(messages)); len(filled) > 0 {
 		h.s.transport.Send(filled)
 		// The transport writes in goroutines of its own. Let them run now, or the messages
 		// can wait for a processor while this one writes to the disk or applies entries.
@@ -34,6 +34,16 @@ func (h host) Save(save raft.Save) error {
 	h.Saved(save, time.Since(began))
 	h.s.since.Store(uint64(h.MemberSince()))
 	return nil
+}
+
+func (h host) Receive(chunk raft.Chunk) (raft.Event, error) {
+	event, err := h.Loop.Receive(chunk)
+	if chunk.Last() {
+		h.s.received.Store(nil)
+	} else {
+		h.s.received.Store(&receivedPart{chunk.Offset + uint64(len(chunk.Data)), time.Now()})
+	}
+	return event, err
 }
 
 func (h host) Commit(entries []raft.CommitEntry) {

@@ -17,7 +17,7 @@ import (
 type StateMachine[R any] interface {
 	// Apply executes a committed command. It must do the same on every server.
 	Apply(command []byte) R
-	// Snapshot writes the whole state, in at least one byte. No command is applied meanwhile.
+	// Snapshot writes the whole state, in at least one byte unless the cluster has one member. No command is applied meanwhile.
 	Snapshot(io.Writer) error
 	// Restore replaces the whole state by what Snapshot wrote. An error stops the server.
 	Restore(io.Reader) error

@@ -38,7 +38,7 @@ func (m *Machine[R]) requestSnapshot() error {
 
 // snapshot stores the state under the index of its last entry. The caller has the turn.
 func (m *Machine[R]) snapshot() error {
-	return m.takeSnapshot(m.applied, func(w io.Writer) error {
+	return m.takeSnapshot(raft.Snapshot{Index: m.applied}, func(w io.Writer) error {
 		return m.state.Snapshot(&untilStop{Writer: w, server: m.Server})
 	})
 }

@@ -75,6 +75,12 @@ func TestMistakesAreRefusedAtTheCall(t *testing.T) {
 	_, err = Open(NodeConfig{Dir: t.TempDir(), Addr: "127.0.0.1:0"})
 	require.ErrorIs(t, err, errNoCommitChan)
 	n := openAlone(t, t.TempDir(), io.Discard, nil)
+	_, err = n.ReadIndex(t.Context()) // a leader changes the members only after it has committed an entry
+	require.NoError(t, err)
+	members, at := n.Configuration()
+	members.Learners = []raft.ServerID{2}
+	_, err = n.ChangeConfiguration(t.Context(), at, members)
+	require.NoError(t, err)
 	_, _, err = n.Submit(t.Context(), make([]byte, 16<<20))
 	require.ErrorIs(t, err, ErrTooLarge)
 	require.ErrorIs(t, n.Propose(nil, nil), errNilFunc)

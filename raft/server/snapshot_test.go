@@ -334,3 +334,20 @@ func TestChangeConfiguration(t *testing.T) {
 		require.Equal(t, next, c.leader(), "the server that left does not depose the leader")
 	})
 }
+
+func TestReceivedBytesCountOnlyARunningTransfer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, err := New(Config{Raft: raft.Config{Cluster: 7, ID: 2}, Storage: mapStores(1)[0]})
+		require.NoError(t, err)
+		receive := func(offset uint64) uint64 {
+			_, err := host{s.loop, s}.Receive(raft.Chunk{Snapshot: raft.Snapshot{Index: 5, Term: 1, Size: 30}, Offset: offset, Data: make([]byte, 10)})
+			require.NoError(t, err)
+			return s.ReceivedBytes()
+		}
+		require.EqualValues(t, 10, receive(0))
+		pass(abandonedAfter)
+		require.Zero(t, s.ReceivedBytes())
+		require.EqualValues(t, 20, receive(10))
+		require.Zero(t, receive(20))
+	})
+}

@@ -87,6 +87,24 @@ func (s *Server) SnapshotProgress() map[raft.ServerID]raft.SnapshotProgress {
 	return s.view.Load().Snapshots
 }
 
+// receivedPart says where the latest part of a snapshot from the leader has ended, and when it came.
+type receivedPart struct {
+	end uint64
+	at  time.Time
+}
+
+// abandonedAfter is how long a transfer of a snapshot can pause and still count as running.
+const abandonedAfter = 10 * time.Second
+
+// ReceivedBytes returns how much of an unfinished snapshot from the leader this server has stored. It
+// is 0 if no part has arrived for ten seconds.
+func (s *Server) ReceivedBytes() uint64 {
+	if part := s.received.Load(); part != nil && time.Since(part.at) < abandonedAfter {
+		return part.end
+	}
+	return 0
+}
+
 // Rejected returns how many messages were dropped since the start because no correct
 // server sends them.
 func (s *Server) Rejected() uint64 { return s.rejected.Load() }
