@@ -2,11 +2,14 @@ package kvservice
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"math"
 	"sync/atomic"
 	"time"
 
 	"raftkv/api"
+	"raftkv/kvservice/store"
 	"raftkv/raft"
 )
 
@@ -25,6 +28,7 @@ type diskSpace struct {
 	left  atomic.Int64 // the free bytes less reservedLog, plus snapshotCredit
 
 	writing  atomic.Int64 // the bytes that the running snapshot has written
+	received atomic.Int64 // the same for a snapshot from the leader
 	stored   atomic.Int64 // the size of the last snapshot
 	storedAt atomic.Int64 // as time since start
 }
@@ -40,9 +44,19 @@ func (d *diskSpace) Write(b []byte) (int, error) {
 
 // endSnapshot notes that the running snapshot was stored with this size; 0 means that it was not.
 func (d *diskSpace) endSnapshot(size uint64, now time.Duration) {
+	d.noteStored(size, now)
+	d.writing.Store(0)
+}
+
+// noteStored notes a new snapshot, which will soon replace the oldest one.
+func (d *diskSpace) noteStored(size uint64, now time.Duration) {
 	d.storedAt.Store(int64(now))
 	d.stored.Store(int64(size))
-	d.writing.Store(0)
+}
+
+// removing reports whether the oldest snapshot can still be on the disk, although it is not needed.
+func (d *diskSpace) removing(now time.Duration) bool {
+	return now < time.Duration(d.storedAt.Load())+removalTime
 }
 
 // snapshotCredit returns how much of the space that is reserved for a snapshot is in use for one. That
@@ -51,8 +65,8 @@ func (d *diskSpace) snapshotCredit(left int64, now time.Duration) int64 {
 	if left < 0 {
 		return 0 // the log's reserve must really be free
 	}
-	credit := d.writing.Load()
-	if now < time.Duration(d.storedAt.Load())+removalTime {
+	credit := max(d.writing.Load(), d.received.Load())
+	if d.removing(now) {
 		// The oldest snapshot may or may not be gone yet, so only make up for a drop in free space.
 		credit = max(credit, min(d.stored.Load(), d.left.Load()-left))
 	}
@@ -63,27 +77,71 @@ func (d *diskSpace) snapshotCredit(left int64, now time.Duration) int64 {
 func (s *KVService) lookAtDisk(now time.Duration) {
 	next := s.disk.next.Load()
 	if int64(now) >= next && s.disk.next.CompareAndSwap(next, int64(now+roomCheck)) {
-		free, known := s.raft.FreeBytes()
-		left := int64(min(free, math.MaxInt64/2)) - reservedLog
+		left, known := s.diskLeft()
+		if engine, ok := s.raft.(interface{ ReceivedBytes() uint64 }); ok {
+			s.disk.received.Store(int64(engine.ReceivedBytes()))
+		}
 		s.disk.left.Store(left + s.disk.snapshotCredit(left, now))
 		s.disk.known.Store(known)
 	}
 }
 
+// diskLeft returns the free bytes less reservedLog.
+func (s *KVService) diskLeft() (left int64, known bool) {
+	free, known := s.raft.FreeBytes()
+	return int64(min(free, math.MaxInt64/2)) - reservedLog, known
+}
+
 // takeAndFreeDisk is TakeSnapshot for an operator. A server keeps two snapshots and the log between them,
-// so deleted keys leave the disk only with the second snapshot. If disk space is short, it takes both.
+// so deleted keys leave the disk only with the second snapshot. If disk space is short, it takes both,
+// if both fit.
 func (s *KVService) takeAndFreeDisk(ctx context.Context) (raft.Index, uint64, error) {
 	s.lookAtDisk(s.now())
 	var short bool // with a margin, because writes in flight need space, too
 	s.locked(func() {
 		short = s.disk.known.Load() && s.disk.left.Load() < int64(s.replica.Store().Bytes())+reservedLog
 	})
-	if short && s.advanceLog(ctx) { // then a follower, too, has applied the deletes
-		if index, size, err := s.TakeSnapshot(ctx); err != nil || !s.advanceLog(ctx) {
-			return index, size, err
-		}
+	twice := short && s.advanceLog(ctx) // then a follower, too, has applied the deletes
+	index, size, err := s.takeSnapshot(ctx, s.checkSpace)
+	if err != nil || !twice || !s.advanceLog(ctx) {
+		return index, size, err
 	}
-	return s.TakeSnapshot(ctx)
+	secondIndex, secondSize, err := s.takeSnapshot(ctx, s.checkSpace)
+	if errors.Is(err, errNoSpace) {
+		s.config.Logger.Warn("only one of the two snapshots was replaced, so deleted keys still take disk space", "err", err)
+		return index, size, nil
+	}
+	return secondIndex, secondSize, err
+}
+
+var errNoSpace = errors.New("the snapshot would use the disk space that is reserved for the log")
+
+// checkSpace returns errNoSpace if a snapshot of state does not fit beside the log's reserve.
+//
+// There is one exception, because otherwise a server that has reached its reserve could never free any
+// space: if two such snapshots are at most half of the present files, a snapshot can borrow half of the
+// reserve. The other half is enough for two segments of the log.
+func (s *KVService) checkSpace(state *store.Store) error {
+	if left, known := s.diskLeft(); !known || left >= int64(state.Bytes())+reservedLog {
+		return nil
+	}
+	var size counter // state.Bytes is the size in memory, which can be much larger
+	if err := state.WriteSnapshot(untilStop{s, &size}); err != nil {
+		return err
+	}
+	for {
+		left, _ := s.diskLeft()
+		if log, snapshots := s.raft.DiskBytes(); 4*uint64(size) <= log+snapshots {
+			left += reservedLog / 2
+		}
+		if left >= int64(size) {
+			return nil
+		}
+		if !s.disk.removing(s.now()) {
+			return fmt.Errorf("%w; free %d bytes on its disk, or delete more keys", errNoSpace, int64(size)-left)
+		}
+		time.Sleep(roomCheck)
+	}
 }
 
 // advanceLog puts a read into the log, because a new snapshot needs a new index. It reports whether

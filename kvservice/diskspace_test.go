@@ -1,6 +1,9 @@
 package kvservice
 
 import (
+	"cmp"
+	"errors"
+	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -81,4 +84,79 @@ func TestRunningSnapshotIsReservedOnce(t *testing.T) {
 	d.Write(make([]byte, 30))
 	d.endSnapshot(0, now)
 	require.Zero(t, d.snapshotCredit(40, now), "the snapshot has failed")
+}
+
+// meteredRaft has a disk on which each snapshot takes space, and nothing is ever removed.
+type meteredRaft struct {
+	*instantRaft
+	free, files, received uint64
+	failure               error // of a snapshot, after all its bytes were written
+	snapshots             int
+}
+
+func (r *meteredRaft) FreeBytes() (uint64, bool)   { return r.free, true }
+func (r *meteredRaft) DiskBytes() (uint64, uint64) { return 0, r.files }
+func (r *meteredRaft) ReceivedBytes() uint64       { return r.received }
+
+func (r *meteredRaft) TakeSnapshot(_ raft.Snapshot, write func(io.Writer) error) error {
+	var size counter
+	if err := cmp.Or(write(&size), r.failure); err != nil {
+		return err
+	}
+	r.free, r.snapshots = r.free-uint64(size), r.snapshots+1
+	return nil
+}
+
+// newMetered returns a leader whose snapshots have a little more than 10,000 bytes.
+func newMetered(t *testing.T) (*KVService, *meteredRaft) {
+	s, instant := newInstantWith(t, Config{ID: 1, Configuration: raft.NewConfiguration(1)})
+	r := &meteredRaft{instantRaft: instant, free: 1 << 40}
+	s.raft = r
+	code, answer := post(s, "/put", `{"Key":"x","Value":"`+strings.Repeat("v", 10_000)+`"}`)
+	require.Equal(t, 200, code, answer)
+	<-time.After(time.Minute)
+	return s, r
+}
+
+func TestSnapshotTakeKeepsTheReserveOfTheLog(t *testing.T) {
+	for _, c := range []struct {
+		free, files uint64
+		snapshots   int
+	}{
+		{1 << 40, 20_000, 1},
+		{reservedLog + 25_000, 20_000, 2},
+		{reservedLog + 15_000, 20_000, 1},
+		{reservedLog + 5_000, 20_000, 0},
+		{reservedLog - 1, 20_000, 0},
+		{reservedLog - 1, 1 << 30, 2}, // most keys were deleted
+		{reservedLog/2 + 15_000, 1 << 30, 1},
+		{reservedLog / 2, 1 << 30, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, r := newMetered(t)
+			r.free, r.files = c.free, c.files
+			_, _, err := s.takeAndFreeDisk(t.Context())
+			require.Equal(t, c.snapshots, r.snapshots, "%+v", c)
+			require.Equal(t, c.snapshots == 0, errors.Is(err, errNoSpace), "%+v: %v", c, err)
+		})
+	}
+}
+
+func TestOnlyARunningSnapshotCountsAsFreeSpace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, r := newMetered(t)
+		room := func() int64 {
+			<-time.After(roomCheck)
+			s.lookAtDisk(s.now())
+			return s.room().DiskBytes
+		}
+		r.free, r.failure = reservedLog+50_000, io.ErrShortWrite
+		_, _, err := s.TakeSnapshot(t.Context())
+		require.ErrorIs(t, err, r.failure)
+		require.EqualValues(t, 50_000, room(), "a failed snapshot has left nothing on the disk")
+		r.free, r.received = r.free-7000, 7000
+		require.EqualValues(t, 50_000, room(), "a snapshot from the leader is reserved once")
+		r.received = 0
+		require.EqualValues(t, 43_000, room())
+	})
 }
