@@ -20,7 +20,8 @@ func awaitFounding(ctx context.Context, progress *daemon.Progress, config *kvser
 	case errors.As(err, &lost):
 		return refused("server %[1]d cannot start: %[2]s has no data, but server %[3]d has met server %[1]d before; "+
 			"is its disk mounted? If the disk is lost, run `raftkv member remove %[1]d`, and start server %[1]d "+
-			"with --join in place of --cluster", lost.Server, config.Data, lost.MetBy)
+			"with --join in place of --cluster; if the other servers have no majority, see %[4]s",
+			lost.Server, config.Data, lost.MetBy, lostDataRunbook)
 	}
-	return refused("server %d cannot start: %v", config.ID, err)
+	return cannotStart(config.ID, err)
 }

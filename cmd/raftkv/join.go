@@ -126,7 +126,7 @@ func (f *serveFlags) announcedRaft() string { return cmp.Or(f.advertiseRaft, f.r
 func (f *serveFlags) checkCluster(address string, status *api.StatusResponse) (joined, error) {
 	cluster, err := strconv.ParseUint(status.Cluster, 16, 64)
 	if err != nil || cluster == 0 {
-		return joined{}, refused("--join: the server at %s reports the invalid cluster id %q",
+		return joined{}, refused("--join: the server at %s reports the invalid cluster id %q; use the HTTP address of a raftkv server",
 			address, status.Cluster)
 	}
 	if f.nameGiven && f.clusterName != status.ClusterName {

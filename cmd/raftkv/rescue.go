@@ -53,8 +53,7 @@ func isIn(dir, path string) bool {
 // perhaps never committed.
 func readDirectory(dir string) (r rescued, err error) {
 	identity, err := storage.ReadIdentity(dir, nil)
-	names, _ := fs.Glob(os.DirFS(dir), "log-[0-9]*") // the pattern is valid
-	if errors.Is(err, fs.ErrNotExist) && len(names) == 0 {
+	if errors.Is(err, fs.ErrNotExist) && !hasDataFiles(dir) {
 		return r, fmt.Errorf("%s is not a data directory: no server was ever started there", dir)
 	}
 	if err != nil { // Salvage reports it. The identity only labels the backup.

@@ -43,7 +43,7 @@ func snapshotRestoreCommand() *cobra.Command {
 		Use:   "restore FILE --data DIR --id N --raft ADDR",
 		Short: "Create a data directory from a snapshot file",
 		Long: `Restore creates the data directory of a new cluster with one server and the content of
-FILE. Start the server with raftkv serve and the same --data, --id and --raft. Add other
+FILE. Start the server with raftkv serve and the same --data, --id and --raft, but without --cluster. Add other
 servers with raftkv member add. The new cluster has a new id, so servers of the old
 cluster cannot join it by mistake. If FILE is a pipe, restore holds it in memory.`,
 		Args: cobra.ExactArgs(1),
@@ -86,21 +86,21 @@ func (r *restoreFlags) restore(ctx context.Context, path string) (*content, stri
 	}
 	before, err := os.ReadDir(r.data)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, "", refused("nothing was restored: %v", err)
+		return nil, "", refused("nothing was restored: %v; for --data, use a new directory that this user can write", err)
 	}
 	existed := err == nil
 	// Read the whole file first, so that a damaged file leaves no directory.
 	b, err := untilSignal(ctx, 0, func() (*backup, error) { return openBackup(path) })
 	if err != nil {
-		return nil, "", refused("cannot use %s: %v", path, err)
+		return nil, "", unusableBackup(path, err)
 	}
 	defer b.close()
 	c, err := inspectBytes(b.read(ctx))
 	if err != nil {
-		return nil, "", refused("cannot use %s: %v", path, err)
+		return nil, "", unusableBackup(path, err)
 	}
 	if _, err := r.body(ctx, b); err != nil && ctx.Err() == nil { // the file is good, so it is the number
-		return nil, "", refused("invalid --skip-versions %d: %v", r.skipVersions, err)
+		return nil, "", refused("invalid --skip-versions %d: %v; use a smaller number", r.skipVersions, err)
 	}
 	identity := storage.Identity{
 		Cluster:     newClusterID(),
@@ -110,11 +110,27 @@ func (r *restoreFlags) restore(ctx context.Context, path string) (*content, stri
 	}
 	switch err := r.fill(ctx, b, c.SnapshotHeader, identity); {
 	case errors.Is(err, storage.ErrInUse), errors.Is(err, storage.ErrLocked): // the files are not ours
-		return nil, "", refused("nothing was restored: %s is not empty; use a new directory", r.data)
+		return nil, "", refused("nothing was restored: %s is not empty; use a new directory, and keep this one until the new cluster works", r.data)
 	case err != nil:
-		return nil, "", refused("nothing was restored: %v", errors.Join(err, r.undo(before, existed)))
+		return nil, "", refused("nothing was restored: %v; see %s", errors.Join(err, r.undo(before, existed)), restoreRunbook)
 	}
 	return c, fmt.Sprintf("%016x", uint64(identity.Cluster)), nil
+}
+
+// unusableBackup is the refusal of a file, with the next step.
+func unusableBackup(path string, err error) error {
+	advice := "; use another copy or an older backup (" + restoreRunbook + ")"
+	switch info, statErr := os.Stat(path); {
+	case errors.Is(err, kvservice.ErrNoSnapshotFile), errors.Is(err, errInterrupted):
+		advice = "" // the error says enough
+	case errors.Is(err, store.ErrNewerVersion):
+		advice = "; use the release that wrote it"
+	case statErr == nil && info.IsDir():
+		advice = "; make a backup from a data directory with `raftkv snapshot save FILE --data DIR`"
+	case errors.As(err, new(*fs.PathError)):
+		advice = "; check the path and its permissions"
+	}
+	return refused("cannot use %s: %v%s", path, err, advice)
 }
 
 // undo removes what a failed restore has made. The directory can be a mount point, or a link.

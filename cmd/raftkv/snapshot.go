@@ -356,7 +356,7 @@ func snapshotInspectCommand() *cobra.Command {
 			}
 			c, err := untilSignal(cmd.Context(), 0, func() (*content, error) { return inspect(args[0]) })
 			if err != nil {
-				return f.explain(cmd, refused("cannot use %s: %v", args[0], err))
+				return f.explain(cmd, unusableBackup(args[0], err))
 			}
 			return f.printContent(cmd.OutOrStdout(), args[0], c)
 		},
