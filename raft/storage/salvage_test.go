@@ -103,3 +103,17 @@ func TestSalvageNeedsABeginning(t *testing.T) {
 	_, err := storage.Salvage(dir, options(disk), nil)
 	require.ErrorContains(t, err, segmentName(1)+" is damaged")
 }
+
+// No other leader can have replaced the entries of the only voter.
+func TestSalvageTrustsTheLogOfTheOnlyVoter(t *testing.T) {
+	for voters, want := range map[int]string{1: "after index 2 can", 2: "after index 0 can"} {
+		disk := newDisk(1)
+		members := raft.NewConfiguration([]raft.ServerID{1, 2}[:voters]...)
+		save(t, open(t, disk), saveAt(1, 1, raft.LogEntry{Term: 1, Kind: raft.EntryConfiguration, Command: members.AppendTo(nil)}, command(1, "x")))
+		disk.Kill()
+		disk.WriteFile(segmentFile(1), disk.ReadFile(segmentFile(1))[:segmentBytes-1])
+		warnings, err := storage.Salvage(dir, options(disk), func(raft.PersistentState, io.Reader) error { return nil })
+		require.NoError(t, err)
+		require.Contains(t, strings.Join(warnings, "\n"), want)
+	}
+}
