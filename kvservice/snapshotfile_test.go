@@ -75,3 +75,19 @@ func TestSnapshotFileDamaged(t *testing.T) {
 	require.ErrorContains(t, newer, `it has the format "raftkv-snapshot-2"`)
 	require.ErrorIs(t, read(make([]byte, 200<<10)), ErrNoSnapshotFile)
 }
+
+func TestOtherFilesAreNamed(t *testing.T) {
+	for file, want := range map[string]string{
+		"\x1f\x8b\x08\x00":     "(gzip)",
+		"\x28\xb5\x2f\xfd\x04": "(zstd)",
+		"\xfd7zXZ\x00":         "(xz)",
+		"BZh91AY":              "(bzip2)",
+		"PK\x03\x04\x14":       "(zip)",
+		"b.snap" + string(make([]byte, 251)) + "ustar\x0000": "(tar)",
+		"raftkvsn" + string(make([]byte, 200<<10)):           "own snapshot",
+	} {
+		_, _, err := ReadSnapshotFile(bytes.NewReader([]byte(file)))
+		require.ErrorIs(t, err, ErrNoSnapshotFile)
+		require.ErrorContains(t, err, want)
+	}
+}
