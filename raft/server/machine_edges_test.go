@@ -3,6 +3,7 @@ package server_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -436,7 +437,7 @@ func TestAddOfTheSumExampleAlwaysReturns(t *testing.T) {
 				config.CommitChan = commitChan
 				node, err := server.Open(config)
 				require.NoError(s, err)
-				defer node.Stop()
+				defer func() { _ = node.Stop() }()
 				state := &sum{terms: map[raft.Index]raft.Term{}}
 				state.changed.L = &state.mu
 				go state.run(commitChan)
@@ -452,10 +453,10 @@ func TestAddOfTheSumExampleAlwaysReturns(t *testing.T) {
 				go func() { _, err := sums[leader].add(nodes[leader], 1); errs <- err }()
 			}
 			time.Sleep(2 * time.Second)
-			switch want {
-			case server.ErrStopped:
+			switch {
+			case errors.Is(want, server.ErrStopped):
 				require.NoError(s, nodes[leader].Stop())
-			case errOverwritten:
+			case errors.Is(want, errOverwritten):
 				for id := range nodes {
 					nodes[leader].Heal(id)
 				}
