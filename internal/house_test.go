@@ -129,6 +129,8 @@ func TestPages(t *testing.T) {
 				t.Errorf("%s: %s does not exist", page, m[1])
 			} else if anchor != "" && strings.HasSuffix(target, ".md") && !slices.Contains(anchors(read(t, target)), anchor) {
 				t.Errorf("%s: %s has no such heading", page, m[1])
+			} else if anchor != "" && strings.HasSuffix(target, ".go") && !declarations(t, target, read(t, target))[anchor] {
+				t.Errorf("%s: %s has no such declaration", page, m[1])
 			}
 		}
 		for _, m := range symbol.FindAllStringSubmatch(text, -1) {

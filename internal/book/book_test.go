@@ -112,3 +112,16 @@ func TestPagesLinkToTheNotices(t *testing.T) {
 	require.NoError(t, err)
 	require.NotContains(t, string(b.Files["index.html"]), "NOTICES.txt")
 }
+
+func TestFirstPageLeadsFromAPostToItsPart(t *testing.T) {
+	b, err := New(fstest.MapFS{
+		"README.md": {}, "docs/README.md": {},
+		"part1-a/README.md": {Data: []byte("# Part 1: votes\n## Beside the post\n")},
+		"part6-b/README.md": {Data: []byte("# Part 6: snapshots\n")},
+	}, Options{})
+	require.NoError(t, err)
+	front := string(b.Files["index.html"])
+	require.Contains(t, front, `<a href="part1-a/index.html#beside-the-post"><span>1</span> votes</a>`)
+	require.NotContains(t, front, "<span>6</span>", "part 6 has no post")
+	require.Contains(t, string(b.Files["readme.html"]), `<li><a href="part6-b/index.html">Part 6: snapshots</a>`)
+}

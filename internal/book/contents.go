@@ -15,14 +15,19 @@ type group struct {
 	Pages []*document
 }
 
-const bookTitle = "The book" // the title of the group that has the chapters
+// The titles of the groups that have the chapters and the parts of the course.
+const (
+	bookTitle  = "The book"
+	partsTitle = "The code, part by part"
+)
 
 var headingOrLink = regexp.MustCompile(`(?m)^## (.+)$|\]\(([^):#\s]+\.md)\)`)
 
 // contents returns the groups of the table of contents. The first group has the chapters, in the
-// order of their file names. Then come README.md and the other pages, grouped as in docs/README.md.
+// order of their file names. Then come the parts, README.md, and the other pages, grouped as in
+// docs/README.md.
 func (b *Book) contents() []group {
-	groups := []group{{Title: bookTitle}}
+	var groups []group
 	listed := map[*document]bool{nil: true}
 	list := func(name string) {
 		if d := b.add(name); !listed[d] {
@@ -30,11 +35,16 @@ func (b *Book) contents() []group {
 			groups[len(groups)-1].Pages = append(groups[len(groups)-1].Pages, d)
 		}
 	}
-	chapters, err := fs.Glob(b.repository, "docs/chapters/[0-9][0-9]*.md")
-	b.recordError(err)
-	for _, name := range chapters {
-		list(name)
+	listAll := func(title, pattern string) {
+		groups = append(groups, group{Title: title})
+		names, err := fs.Glob(b.repository, pattern)
+		b.recordError(err)
+		for _, name := range names {
+			list(name)
+		}
 	}
+	listAll(bookTitle, "docs/chapters/[0-9][0-9]*.md")
+	listAll(partsTitle, "part[0-9]-*/README.md")
 	overview, err := fs.ReadFile(b.repository, "docs/README.md")
 	b.recordError(err)
 	groups = append(groups, group{Title: "The project"})

@@ -3,24 +3,33 @@ package book
 import (
 	"html/template"
 	"regexp"
+	"slices"
 	"strings"
 )
 
-var numberedTitle = regexp.MustCompile(`^(?:(\d+[a-z]?)\. )?(.*)`)
+var numberedTitle = regexp.MustCompile(`^(?:(?:Part )?(\d+[a-z]?)[.:] )?(.*)`)
+
+// postSection is the anchor of the section in which a part goes through its post.
+const postSection = "beside-the-post"
 
 // addFront adds the first page of the site. It links only to pages that the site has.
 func (b *Book) addFront(groups []group) {
-	type chapter struct{ Number, Title, Address string }
+	type item struct{ Number, Title, Address string }
 	view := struct {
 		Repository string
 		Player     template.URL // the link that opens Options.Election in the player; "" if there is no election
-		Chapters   []chapter
+		Chapters   []item
+		Posts      []item // the parts that follow one of the posts
 		Pages      map[string]string // each document's address in the site, by its path in the repository
 	}{Repository: b.options.Repository, Pages: map[string]string{}}
-	if groups[0].Title == bookTitle {
-		for _, d := range groups[0].Pages {
+	for _, g := range groups {
+		for _, d := range g.Pages {
 			m := numberedTitle.FindStringSubmatch(d.Title)
-			view.Chapters = append(view.Chapters, chapter{m[1], m[2], d.Address})
+			if g.Title == bookTitle {
+				view.Chapters = append(view.Chapters, item{m[1], m[2], d.Address})
+			} else if slices.ContainsFunc(d.Sections, func(s section) bool { return s.Name == postSection }) {
+				view.Posts = append(view.Posts, item{m[1], m[2], d.at("#" + postSection)})
+			}
 		}
 	}
 	for name, d := range b.documents {
