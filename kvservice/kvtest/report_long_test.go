@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"reflect"
 	"regexp"
 	"runtime"
 	"strings"
@@ -102,9 +103,18 @@ func TestChaosWithoutAClientFails(t *testing.T) {
 func waitForever() { <-make(chan int) }
 
 func TestEndlessWaitIsExplained(t *testing.T) {
-	out := inChild(t, func(*testing.T, *Cluster) { waitForever() })()
-	require.Regexp(t, `(?s)has not returned after 1m0s of virtual time.*waitForever\n\t\S+report_long_test.go:\d+.*-kvtest.seed=1`, out)
+	run := inChild(t, func(*testing.T, *Cluster) { waitForever() })
+	out := run()
+	require.Contains(t, out, t.Name()+"/seed=1 has not returned after 1m0s of virtual time")
+	entry := reflect.ValueOf(waitForever).Pointer()
+	file, line := runtime.FuncForPC(entry).FileLine(entry)
+	// Go adds a tab to each line of a panic's message.
+	require.Contains(t, out, fmt.Sprintf("waitForever\n\t\t%s:%d\n", file, line))
 	require.NotContains(t, out, "fasthttp")
+	again := command.FindStringSubmatch(out)
+	require.NotNil(t, again, out)
+	require.Equal(t, "-kvtest.seed=1", again[2])
+	require.Contains(t, run("-test.run="+again[1], again[2]), "has not returned after")
 }
 
 func TestLongRunGetsAHintButGoesOn(t *testing.T) {
