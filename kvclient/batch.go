@@ -128,6 +128,9 @@ func batchOperation(writes []operation) operation {
 
 // writeTogether sends writes in one request. If the answer to a write is not final, or the
 // server refuses the whole batch, the write is sent again alone, under the same identity.
+//
+// The exception is a full store. It would refuse each write that stores more, so such a write shares
+// the refusal of the batch. But a delete is sent alone, and can make room for the writes after it.
 func (c *KVClient) writeTogether(ctx context.Context, ids []Identity, writes []Write) []verdict {
 	var known retry.Known
 	if len(writes) == 1 {
@@ -139,8 +142,16 @@ func (c *KVClient) writeTogether(ctx context.Context, ids []Identity, writes []W
 	}
 	answer, err := c.call(ctx, batchOperation(operations), &known)
 	verdicts := make([]verdict, len(writes))
+	refusal := headOf(answer)
+	// With another outcome, the batch has retries, and only their own answers say how they have ended.
+	refusedAsFull := refusal.RespStatus == api.StatusDiskFull && refusal.Outcome == api.OutcomeNotApplied
+	full := refusedAsFull
 	for i, w := range writes {
 		one := known.Operation()
+		if full && w.Op != OpDelete && w.Op != OpRenew {
+			verdicts[i] = w.conclude(ids[i], answer, err, &one)
+			continue
+		}
 		if err == nil {
 			a := operationResult(operations[i], answer.(*api.BatchResponse), i)
 			one.Add(a.outcome)
@@ -150,6 +161,7 @@ func (c *KVClient) writeTogether(ctx context.Context, ids []Identity, writes []W
 			}
 		}
 		verdicts[i] = c.writeAlone(ctx, ids[i], w, &one)
+		full = refusedAsFull && verdicts[i].refusal.RespStatus == api.StatusDiskFull
 	}
 	return verdicts
 }

@@ -1,6 +1,8 @@
 package kvclient
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -139,4 +141,57 @@ func TestBatchOperationThatStaysUnknown(t *testing.T) {
 		var unknown *UnknownError
 		require.ErrorAs(t, c.Batch(within(t, 200*time.Millisecond), appends(2))[0].Err, &unknown)
 	})
+}
+
+func TestBatchInAFullStore(t *testing.T) {
+	put, remove := Write{Op: OpPut, Key: "k"}, Write{Op: OpDelete, Key: "old"}
+	for name, c := range map[string]struct {
+		lost    bool        // the first attempt gets no answer
+		outcome api.Outcome // of the batch
+		writes  []Write
+		want    string // a letter for each write: applied, refused or unknown
+		alone   int
+	}{
+		"puts share the refusal":  {false, api.OutcomeNotApplied, []Write{put, put, put}, "rrr", 0},
+		"after a lost attempt":    {true, api.OutcomeNotApplied, []Write{put, put}, "uu", 0},
+		"a delete makes room":     {false, api.OutcomeNotApplied, []Write{put, remove, put, put, put}, "raarr", 3},
+		"the batch has a retry":   {false, api.OutcomeUnknown, []Write{put, put}, "uu", 2},
+		"a renewal is sent alone": {false, api.OutcomeNotApplied, []Write{put, {Op: OpRenew, Key: "k", IfVersion: new(uint64(1)), TTLMillis: 100}, put}, "rrr", 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f, room, alone := newFakeCluster(), false, 0
+			client := scripted(t, func(_ context.Context, _ string, op operation) attempt {
+				switch op.path {
+				case api.PathBatch:
+					if c.lost {
+						c.lost = false
+						return lost()
+					}
+					return judged(&api.ErrorResponse{RespStatus: api.StatusDiskFull, Outcome: c.outcome})
+				case api.PathDelete, api.PathPut, api.PathRenew:
+					alone++
+					if op.path != api.PathDelete && !room {
+						return refuse(api.StatusDiskFull)
+					}
+					room = op.path == api.PathDelete
+				}
+				return f.try(op)
+			})
+			got := ""
+			for _, r := range client.Batch(t.Context(), c.writes) {
+				switch {
+				case r.Err == nil:
+					got += "a"
+					continue
+				case errors.As(r.Err, new(*UnknownError)):
+					got += "u"
+				default:
+					got += "r"
+				}
+				require.ErrorContains(t, r.Err, "DiskFull", name)
+			}
+			require.Equal(t, c.want, got, name)
+			require.Equal(t, c.alone, alone, name)
+		})
+	}
 }

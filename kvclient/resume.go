@@ -107,6 +107,10 @@ func (s *session) endResume(id Identity, u *unknownWrite, v verdict) verdict {
 	known := v.outcome != api.OutcomeUnknown
 	if known {
 		s.numbers.Resolve(id.RequestID)
+		// The client's own resume runs in the goroutine of a waiting write, and so would delay that write.
+		if id.RequestID == s.numbers.AckedThrough()+1 || s.numbers.Room() > 0 {
+			s.stopOwnResume()
+		}
 	}
 	if u == nil {
 		return v
@@ -160,8 +164,8 @@ func (c *KVClient) awaitRoom(ctx context.Context, s *session) {
 	s.endResume(u.id, u, v)
 }
 
-// stopOwnResume interrupts awaitRoom, which must not go on sending if no write waits. The caller holds
-// the lock.
+// stopOwnResume interrupts awaitRoom, which must not go on sending if no write needs its result. The
+// caller holds the lock.
 func (s *session) stopOwnResume() {
 	if u := s.unknown[s.numbers.AckedThrough()+1]; u != nil && u.stop != nil {
 		u.stop()

@@ -141,6 +141,49 @@ func TestResolvedWriteDelaysNobody(t *testing.T) {
 	})
 }
 
+// A held write waits for two unknown writes, so the client resumes the first itself, and gets no answer.
+// If the caller resolves either of them, the held write does not wait for that answer.
+func TestResumeEndsTheClientsOwnResume(t *testing.T) {
+	for name, put := range map[string]func(context.Context, *KVClient, string) error{"Put": waysToPut["Put"], "Batch": waysToPut["Batch"]} {
+		for resolved := range 2 {
+			withMuted(t, func(t *testing.T, m *muted) {
+				first := m.append(within(t, 500*time.Millisecond), "mute")
+				second := <-m.append(within(t, 100*time.Millisecond), "mute 2")
+				held := inBackground(func() error { return put(t.Context(), m.client, "held") })
+				unknown := []error{<-first, second}
+				sleep(t.Context(), 10*time.Millisecond)
+				require.Empty(t, held, name)
+
+				m.speaks.Store(true)
+				require.NoError(t, <-m.resume(t, unknown[resolved]), name)
+				require.Len(t, held, 1, "%s still waits after write %d was resolved", name, resolved)
+				require.NoError(t, <-held, name)
+			})
+		}
+	}
+}
+
+// A copy of an unknown write is still in the network when its caller gives up the lock.
+func TestNoWriteLandsAfterUnlock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, delayed := newFakeCluster(), make(chan operation, 1)
+		c := scripted(t, func(ctx context.Context, _ string, op operation) attempt {
+			if op.path != api.PathAppend {
+				return f.try(op)
+			}
+			delayed <- op
+			<-ctx.Done()
+			return lost()
+		})
+		lock, err := c.Lock(t.Context(), "lock", "", time.Minute)
+		require.NoError(t, err)
+		require.ErrorAs(t, errOf(c.Append(within(t, time.Millisecond), "guarded", "x")), new(*UnknownError))
+		require.NoError(t, lock.Unlock(t.Context()))
+		require.Equal(t, api.StatusStaleRequest, f.try(<-delayed).status())
+		require.Empty(t, f.value("guarded"))
+	})
+}
+
 // The cluster has accepted a batch, but the client cannot read the results. A refusal of the retry says
 // nothing about the batch.
 func TestUnreadableResultInABatchIsUnknown(t *testing.T) {
