@@ -3,6 +3,7 @@ package store
 import (
 	"io"
 	"math"
+	"slices"
 
 	"raftkv/api"
 )
@@ -15,6 +16,7 @@ func CountSnapshot(r io.Reader) (keys, clients int, err error) {
 	if err != nil {
 		return 0, 0, err
 	}
+	in.counts = true
 	in.number() // the write counter
 	in.each(func() {
 		in.skipText()
@@ -53,8 +55,21 @@ func (in *snapshotReader) each(read func()) {
 	}
 }
 
-func (in *snapshotReader) skipText() {
-	if _, err := in.r.Discard(int(min(in.number(), math.MaxInt))); err != nil {
+// beginning reads a length-prefixed string, and returns at most its first piece. So a damaged length
+// cannot make the reader keep the rest of the file.
+func (in *snapshotReader) beginning() []byte {
+	length := in.number()
+	kept := int(min(length, snapshotPiece))
+	in.buf = slices.Grow(in.buf[:0], kept)[:kept]
+	in.fill(in.buf)
+	in.skip(length - uint64(kept))
+	return in.buf
+}
+
+func (in *snapshotReader) skipText() { in.skip(in.number()) }
+
+func (in *snapshotReader) skip(length uint64) {
+	if _, err := in.r.Discard(int(min(length, math.MaxInt))); err != nil {
 		in.failed(err)
 	}
 }

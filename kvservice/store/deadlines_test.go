@@ -78,6 +78,20 @@ func TestWhatBecomesOfADeadline(t *testing.T) {
 }
 
 // A key can be longer than a block of the maps that hold its deadline.
+func TestKeysOfACloneExpireIndependently(t *testing.T) {
+	l := newLog(t)
+	l.apply(expiring("old", 100))
+	copied := l.a.Clone()
+	require.Equal(t, 1, l.tick(500).ExpiredKeys)
+	l.apply(expiring("new", 100))
+
+	applyNext(t, copied, Command{Kind: KindGet, Key: "old", Stamp: 1000}.Encode())
+	require.Equal(t, []string{"old"}, copied.Changed())
+	require.Zero(t, copied.Keys())
+	require.Equal(t, 1, l.tick(1000).ExpiredKeys)
+	require.Equal(t, []string{"new"}, l.a.Changed())
+}
+
 func TestLongKeysExpire(t *testing.T) {
 	l := newLog(t)
 	for i, length := range []int{3000, 1, 2040, 5000, 0} {

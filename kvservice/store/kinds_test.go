@@ -1,7 +1,10 @@
 package store
 
 import (
+	"bufio"
 	"bytes"
+	"encoding/binary"
+	"runtime"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -165,6 +168,25 @@ func TestCountSnapshot(t *testing.T) {
 		_, _, err = CountSnapshot(bytes.NewReader(append(whole, 0)))
 		require.ErrorContains(t, err, "more bytes follow")
 	}
+}
+
+func TestCountSnapshotKeepsNoLongString(t *testing.T) {
+	const length = 1 << 20
+	text := append(binary.AppendUvarint(nil, length), make([]byte, length)...)
+	in := &snapshotReader{r: bufio.NewReader(bytes.NewReader(append(text, 7))), counts: true}
+	require.Len(t, in.bytes(), snapshotPiece)
+	require.EqualValues(t, 7, in.number())
+
+	// The store is empty but for one session, whose ID claims the rest of the file.
+	empty := snapshotOf(t, New())
+	damaged := binary.AppendUvarint(append(empty[:len(empty)-1], 1), 1<<40)
+	file := bytes.NewReader(append(damaged, make([]byte, 16*length)...))
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, _, err := CountSnapshot(file)
+	runtime.ReadMemStats(&after)
+	require.ErrorContains(t, err, "cut off")
+	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(8*length))
 }
 
 // goldenStoreOfFormat4 has deadlines and a refused transaction.

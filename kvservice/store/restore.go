@@ -61,6 +61,7 @@ type snapshotReader struct {
 	err error
 
 	version byte
+	counts  bool // the caller needs no long string, so the method bytes returns only its beginning
 }
 
 // refuse records in in.err why the input is not a valid snapshot. Only the first reason is kept.
@@ -175,6 +176,9 @@ func (in *snapshotReader) word() string {
 
 // The method bytes reads a length-prefixed string into a buffer that the next call reuses.
 func (in *snapshotReader) bytes() []byte {
+	if in.counts {
+		return in.beginning()
+	}
 	in.buf = in.appendText(in.buf[:0])
 	return in.buf
 }
