@@ -108,10 +108,8 @@ func TestImportIntoAStoreThatFillsUp(t *testing.T) {
 	const limit = 1 << 20
 	s := newShell(t, startLimitedNode(t, "", limit).HTTPAddr())
 	s.expect(step{args: "put old -", stdin: strings.Repeat("x", limit-2000), stdout: "OK\n"})
-	input := numberedRecords(260) // a few more than the client sends in its first request
-	// A full store refuses the batch, and the client then sends each write alone, all within one --timeout.
-	// If that time ran out on a loaded machine, the write in flight would rightly be reported as unknown.
-	const patiently = "--timeout=2m"
+	input := numberedRecords(260)    // a few more than the client sends in its first request
+	const patiently = "--timeout=2m" // if the time ran out on a loaded machine, the batch would rightly be reported as unknown
 	first := s.runWith(input, "import", patiently)
 	require.Equal(t, api.ExitUnknown, first.code, first.stderr)
 	require.NotContains(t, first.stderr, "nothing was done")
@@ -135,7 +133,7 @@ func TestOlderServerLacksNewReads(t *testing.T) {
 func TestRecordsAsProgramsSaveThem(t *testing.T) {
 	t.Parallel()
 	read := func(text string) ([]records.Put, error) {
-		return records.NewReader(iotest.OneByteReader(strings.NewReader(text)), func(put kvclient.Write) error { return checkSize(put, defaultLimits) }).Batch()
+		return records.NewReader(iotest.OneByteReader(strings.NewReader(text)), func(put kvclient.Write) error { return checkSize(put, defaultLimits) }, anyLength).Batch()
 	}
 	const a, b = `{"Key":"a","Value":"é"}`, `{"Key":"b","Value":"","TTLMillis":7}`
 	wide := []byte{0xff, 0xfe}

@@ -45,8 +45,10 @@ func TestImportOfRealDumps(t *testing.T) {
 
 // readAllRecords reads an input that fits into one batch.
 func readAllRecords(text string) ([]records.Put, error) {
-	return records.NewReader(strings.NewReader(text), func(kvclient.Write) error { return nil }).Batch()
+	return records.NewReader(strings.NewReader(text), func(kvclient.Write) error { return nil }, anyLength).Batch()
 }
+
+func anyLength(int) error { return nil }
 
 func TestDumpWithoutValuesEmptiesNoKey(t *testing.T) {
 	t.Parallel()

@@ -88,5 +88,12 @@ func usageAdvice(cmd *cobra.Command, err error) string {
 	if cmd.HasSubCommands() {
 		return "see `" + cmd.CommandPath() + " --help`"
 	}
-	return "usage: " + cmd.UseLine()
+	usage := "usage: " + cmd.UseLine()
+	// A value such as "-word" is read as -w with the format "ord", and then an argument is missing.
+	format, _ := cmd.Flags().GetString("write-out")
+	if takesData(cmd) && (errors.As(err, new(*pflag.NotExistError)) || errors.As(err, new(*pflag.InvalidSyntaxError)) ||
+		(&clientFlags{format: format}).checkFormat() != nil) {
+		return "if a key or a value begins with -, write the flags first, then --, and then the arguments; " + usage
+	}
+	return usage
 }

@@ -86,7 +86,7 @@ func TestHelpGroupsCommandsAndHasValidExamples(t *testing.T) {
 	require.NoError(t, err)
 	require.Greater(t, len(commands), 50)
 	for _, c := range commands {
-		c.Args = markAmounts(c.Args)
+		c.Args = allowNegativeNumbers(rootCommand(), c.Args)
 		_, err := c.Parse(rootCommand())
 		require.NoError(t, err, c)
 	}

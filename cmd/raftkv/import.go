@@ -110,7 +110,22 @@ func (i *importer) checkFile(in io.Reader) error {
 func (i *importer) reader(in io.Reader) *records.Reader {
 	return records.NewReader(in, func(put kvclient.Write) error {
 		return i.f.withinLimits(i.cmd, func(l api.Limits) error { return checkSize(put, l) })
+	}, func(length int) error {
+		return i.f.withinLimits(i.cmd, func(l api.Limits) error { return checkLength(length, l) })
 	})
+}
+
+// checkLength refuses a line or an entry of a dump that is too long for any key and value. In JSON, a byte
+// can take six bytes. The rest is for the other fields and for spaces.
+func checkLength(length int, l api.Limits) error {
+	const most = 256 << 20 // also for servers that report no limits
+	limit := min(6*(int64(l.KeyBytes)+int64(l.ValueBytes))+2<<20, most)
+	if int64(length) <= limit {
+		return nil
+	}
+	failed := refused("it has more than %d bytes, and the limit for a value is %d bytes; check that this is the right file, or split the value", limit, l.ValueBytes)
+	failed.tooLarge = true
+	return failed
 }
 
 func checkSize(put kvclient.Write, l api.Limits) error {

@@ -201,7 +201,7 @@ func (f *clientFlags) runLocked(cmd *cobra.Command, client *kvclient.KVClient, l
 	}
 	if len(end.Detached) > 0 && (lost != nil || end.Stopped != "") {
 		warn(cmd.ErrOrStderr(), "these processes go on without the lock, because raftkv sends no signal to another Unix session: %s; "+
-			"if su -c has started them, use runuser -u instead", strings.Join(end.Detached, ", "))
+			"if su -c has started them, use setpriv instead", strings.Join(end.Detached, ", "))
 	}
 	switch unlockErr := lock.Unlock(ctx); {
 	case lost != nil && end.Survived:

@@ -3,13 +3,16 @@
 package main
 
 import (
+	"bufio"
+	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -47,28 +50,42 @@ func TestUnconfirmedMembersAreShownButNotBelieved(t *testing.T) {
 		"no leader":      `{"RespStatus":"NotLeader","Outcome":"not_applied"}`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				w.Header().Set("Content-Type", "application/json")
-				if r.URL.Path == api.PathStatus {
-					fmt.Fprint(w, `{"RespStatus":"OK","Outcome":"applied","ID":1,"Configuration":{"Index":0,"Voters":[1]},`+members+`}`)
-					return
-				}
-				fmt.Fprint(w, list)
-			}))
-			defer server.Close()
-			f := &clientFlags{endpoints: server.URL, timeout: 2 * time.Second}
-			client := kvclient.New(f.list())
-			defer client.Close()
-			now, err := f.listMembers(t.Context(), client)
-			require.NoError(t, err)
-			require.True(t, now.Unconfirmed)
-			require.Equal(t, []uint64{1}, now.Voters)
+			// The commands divide --timeout among their requests. In virtual time, no request can miss its part.
+			synctest.Test(t, func(t *testing.T) {
+				f := &clientFlags{endpoints: "http://127.0.0.1:1", timeout: 2 * time.Second}
+				client := kvclient.New(f.list(), answerInMemory(func(path string) string {
+					if path == api.PathStatus {
+						return `{"RespStatus":"OK","Outcome":"applied","ID":1,"Configuration":{"Index":0,"Voters":[1]},` + members + `}`
+					}
+					return list
+				}))
+				defer client.Close()
+				now, err := f.listMembers(t.Context(), client)
+				require.NoError(t, err)
+				require.True(t, now.Unconfirmed)
+				require.Equal(t, []uint64{1}, now.Voters)
 
-			f.timeout = 200 * time.Millisecond
-			_, err = remove(t.Context(), &memberCall{client: client, flags: f, notes: io.Discard}, []uint64{4})
-			require.ErrorContains(t, err, "cannot read the members")
+				_, err = remove(t.Context(), &memberCall{client: client, flags: f, notes: io.Discard}, []uint64{4})
+				require.ErrorContains(t, err, "cannot read the members")
+			})
 		})
+	}
+}
+
+// answerInMemory makes a client get its answers from a function, without a socket.
+func answerInMemory(answer func(path string) string) kvclient.Option {
+	return func(_ *kvclient.KVClient, transport *http.Transport) {
+		transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
+			client, server := net.Pipe()
+			go func() {
+				defer server.Close()
+				if r, err := http.ReadRequest(bufio.NewReader(server)); err == nil {
+					_, _ = io.Copy(io.Discard, r.Body)
+					fmt.Fprint(server, "HTTP/1.0 200 OK\r\nContent-Type: application/json\r\n\r\n"+answer(r.URL.Path))
+				}
+			}()
+			return client, nil
+		}
 	}
 }
 

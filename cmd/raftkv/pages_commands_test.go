@@ -19,7 +19,7 @@ func TestCommandsOfThePages(t *testing.T) {
 			continue
 		}
 		checked++
-		c.Args = markAmounts(c.Args)
+		c.Args = allowNegativeNumbers(rootCommand(), c.Args)
 		if _, err := c.Parse(rootCommand()); err != nil {
 			t.Errorf("%s: %v", c, err)
 		}

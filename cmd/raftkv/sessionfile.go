@@ -39,6 +39,10 @@ func userSessionFile() string {
 // errNewerSession means that a newer program has written the session file.
 var errNewerSession = errors.New("it was written by a newer raftkv")
 
+// maxSessionBytes limits the session file, which is read into memory. It has room for the largest pending
+// writes of many clusters.
+const maxSessionBytes = 256 << 20
+
 // lockRetry is how often a process tries to get the lock.
 const lockRetry = 10 * time.Millisecond
 
@@ -147,6 +151,9 @@ func readSections(path string) (sections, error) {
 	if _, err := plainFile(path); err != nil {
 		return nil, refused("cannot use the session file: %v; use another with --session", err)
 	}
+	if info, err := os.Stat(path); err == nil && info.Size() > maxSessionBytes {
+		return nil, refused("%s has %d bytes, and the limit for a session file is %d; use another with --session", path, info.Size(), maxSessionBytes)
+	}
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return sections{}, nil
@@ -219,6 +226,9 @@ func (f *sessionFile) save() error {
 	data, err := f.sections.bytes()
 	if err != nil {
 		return err
+	}
+	if len(data) >= maxSessionBytes { // the next command could not read the file
+		return fmt.Errorf("it would have more than %d bytes, the limit for a session file", maxSessionBytes)
 	}
 	// The lock protects this name. A file that a crash has left is overwritten.
 	temp := f.path + ".tmp"

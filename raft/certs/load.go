@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -64,10 +65,21 @@ func reloading[T any](read func() (*T, error)) (func() *T, error) {
 	}, err
 }
 
+// maxPEMBytes is far more than the bundle of all public CAs needs.
+const maxPEMBytes = 16 << 20
+
 // readPEM reads a file and removes the byte order marks that some editors add. A file that was
 // concatenated from several files can have a mark before each block.
 func readPEM(file string) ([]byte, error) {
-	text, err := os.ReadFile(file)
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, maxPEMBytes+1))
+	if len(text) > maxPEMBytes {
+		return nil, fmt.Errorf("%s has more than %d bytes, the limit for a file of certificates or keys; check that it is the right file", file, maxPEMBytes)
+	}
 	return bytes.ReplaceAll(text, []byte("\uFEFF"), nil), err
 }
 

@@ -40,7 +40,8 @@ var (
 //	etcd:   {"header":{…},"kvs":[{"key":BASE64,"value":BASE64,"lease":7,…}],"count":1}
 //	Consul: [{"key":"text","flags":0,"value":BASE64}]
 type dumpReader struct {
-	json *jsontext.Decoder
+	in   *entryLimit
+	json *jsontext.Decoder // reads from in
 	etcd bool
 
 	entries int // in all dumps so far
@@ -69,13 +70,13 @@ func (l Losses) HasKeysOnlyDump() bool { return len(l.keysOnly) > 0 }
 func (l Losses) InKeysOnlyDump(p Put) bool { return l.keysOnly[p.dump] }
 
 // newDumpReader returns nil if the input, which starts with beginning, is not a dump.
-func newDumpReader(in io.Reader, beginning []byte) *dumpReader {
+func newDumpReader(in *entryLimit, beginning []byte) *dumpReader {
 	etcd := etcdBeginning.Match(beginning)
 	if !etcd && !consulBeginning.Match(beginning) {
 		return nil
 	}
 	return &dumpReader{
-		json: jsontext.NewDecoder(in), etcd: etcd,
+		in: in, json: jsontext.NewDecoder(in), etcd: etcd,
 		scopes: map[[sha256.Size]byte]unique.Handle[string]{}, losses: Losses{keysOnly: map[int]bool{}},
 	}
 }
@@ -91,6 +92,8 @@ func (d *dumpReader) next() (put Put, err error) {
 	}
 	put.entry, put.dump = d.entries+1, d.dumps
 	switch {
+	case d.in.err != nil:
+		return put, fmt.Errorf("cannot read %s: %w", put.Position(), d.in.err)
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return put, fmt.Errorf("the dump is cut off after entry %d; make it again", d.entries)
 	case errors.Is(err, io.EOF):
@@ -116,6 +119,7 @@ func (d *dumpReader) findEntry() error {
 		opening, listDepth = '{', 2
 	}
 	for {
+		d.in.bytes = 0
 		depth := d.json.StackDepth()
 		if depth == listDepth && d.json.PeekKind() != ']' {
 			return nil

@@ -31,9 +31,6 @@ type Record struct {
 	Version jsontext.Value `json:",omitzero"` // ignored, but accepted because the JSON output of scan has it
 }
 
-// maxLineBytes limits the memory that is used for a file without line ends.
-const maxLineBytes = 256 << 20
-
 // Put is the put for a record, with the record's position in the input.
 type Put struct {
 	kvclient.Write
@@ -53,7 +50,8 @@ func (p Put) Position() string {
 // Reader reads records as editors and other programs save them: in UTF-8 or UTF-16, with any
 // line ends, and with empty lines. It leaves a dump of etcd or Consul to a dumpReader.
 type Reader struct {
-	text *bufio.Reader // in UTF-8
+	text  *bufio.Reader // in UTF-8
+	entry *entryLimit   // reads from text
 
 	// The first call of next sets either lines or dump.
 	lines *bufio.Scanner
@@ -63,9 +61,30 @@ type Reader struct {
 	check func(kvclient.Write) error
 }
 
-// NewReader returns a Reader that stops at the first put for which check returns an error.
-func NewReader(in io.Reader, check func(kvclient.Write) error) *Reader {
-	return &Reader{text: bufio.NewReader(transform.NewReader(in, unicode.BOMOverride(transform.Nop))), check: check}
+// NewReader returns a Reader that stops at the first put for which check returns an error. While a line
+// or an entry of a dump is incomplete, the Reader calls checkLength with the number of bytes that it has
+// at least, and stops at an error too. That limits the memory for input that never ends its entry.
+func NewReader(in io.Reader, check func(kvclient.Write) error, checkLength func(int) error) *Reader {
+	text := bufio.NewReader(transform.NewReader(in, unicode.BOMOverride(transform.Nop)))
+	return &Reader{text: text, entry: &entryLimit{in: text, check: checkLength}, check: check}
+}
+
+// entryLimit counts the bytes that are read for one line or entry. A parser reads only if its entry is
+// incomplete, so at that moment all counted bytes belong to the entry.
+type entryLimit struct {
+	in    io.Reader
+	check func(int) error
+	bytes int   // the parser sets this to 0 when an entry begins
+	err   error // of check
+}
+
+func (l *entryLimit) Read(p []byte) (int, error) {
+	if l.err = l.check(l.bytes); l.err != nil {
+		return 0, l.err
+	}
+	n, err := l.in.Read(p)
+	l.bytes += n
+	return n, err
 }
 
 // Losses returns what the puts so far lack, compared with the store that was dumped.
@@ -123,17 +142,18 @@ func (r *Reader) Batch() (puts []Put, _ error) {
 func (r *Reader) next() (Put, error) {
 	if r.lines == nil && r.dump == nil {
 		beginning, _ := r.text.Peek(r.text.Size()) // the next read returns the same error
-		if r.dump = newDumpReader(r.text, beginning); r.dump == nil {
-			r.lines = bufio.NewScanner(r.text)
-			r.lines.Buffer(make([]byte, 64<<10), maxLineBytes)
+		if r.dump = newDumpReader(r.entry, beginning); r.dump == nil {
+			r.lines = bufio.NewScanner(r.entry)
+			r.lines.Buffer(make([]byte, 64<<10), math.MaxInt)
 			r.lines.Split(new(lineSplitter).split)
 		}
 	}
 	if r.dump != nil {
 		return r.dump.next()
 	}
-	for r.lines.Scan() {
+	for r.lines.Scan() && r.entry.err == nil { // after an error, Scan returns the incomplete line
 		r.line++
+		r.entry.bytes = 0
 		// Concatenated files can have byte order marks in the middle, and DOS programs end a file with
 		// Ctrl-Z.
 		text := bytes.Trim(r.lines.Bytes(), " \t\r\uFEFF\x1a")

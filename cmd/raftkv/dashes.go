@@ -1,0 +1,52 @@
+package main
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+var negativeNumber = regexp.MustCompile(`^-\.?\d`)
+
+// takesData reports whether the arguments of cmd are keys and values, which can begin with a dash. For
+// lock, "--" has another meaning: it begins the job.
+func takesData(cmd *cobra.Command) bool {
+	return cmd.Name() != "lock" && (strings.Contains(cmd.Use, "KEY") || strings.Contains(cmd.Use, "PREFIX"))
+}
+
+// allowNegativeNumbers lets `raftkv put KEY -5` work. If an argument is a negative number, it returns the
+// command line with the flags first, then "--", and then the arguments.
+func allowNegativeNumbers(root *cobra.Command, line []string) []string {
+	cmd, rest, err := root.Find(line)
+	if err != nil || !takesData(cmd) || !slices.ContainsFunc(rest, negativeNumber.MatchString) {
+		return line
+	}
+	flags, args := strings.Fields(cmd.CommandPath())[1:], []string{"--"}
+	for i := 0; i < len(rest); i++ {
+		switch word := rest[i]; {
+		case word == "--":
+			return slices.Concat(flags, args, rest[i+1:])
+		case word == "-" || !strings.HasPrefix(word, "-") || negativeNumber.MatchString(word):
+			args = append(args, word)
+		case !needsValue(cmd, word):
+			flags = append(flags, word)
+		case i+1 == len(rest):
+			return append(flags, word) // cobra reports the missing value
+		default:
+			i++
+			flags = append(flags, word, rest[i])
+		}
+	}
+	return append(flags, args...)
+}
+
+// needsValue reports whether word is a flag of cmd that takes the next word as its value.
+func needsValue(cmd *cobra.Command, word string) bool {
+	flag := cmd.Flags().Lookup(strings.TrimPrefix(word, "--"))
+	if len(word) == 2 {
+		flag = cmd.Flags().ShorthandLookup(word[1:])
+	}
+	return flag != nil && flag.NoOptDefVal == ""
+}
