@@ -93,7 +93,7 @@ func usageAdvice(cmd *cobra.Command, err error) string {
 	format, _ := cmd.Flags().GetString("write-out")
 	if takesData(cmd) && (errors.As(err, new(*pflag.NotExistError)) || errors.As(err, new(*pflag.InvalidSyntaxError)) ||
 		(&clientFlags{format: format}).checkFormat() != nil) {
-		return "if a key or a value begins with -, write the flags first, then --, and then the arguments; " + usage
+		return "if a key or a value begins with -, write -- before it, and all flags before that; " + usage
 	}
 	return usage
 }
