@@ -38,6 +38,8 @@ func TestACloneIsAPlaceToWorkIn(t *testing.T) {
 		require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o700))
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 	}
+	// Emacs keeps such a dangling link beside a file with unsaved changes.
+	require.NoError(t, os.Symlink("ann@laptop.4711", filepath.Join(clone, "part1-election", ".#raft.go")))
 	for _, args := range [][]string{
 		{"./internal", "./internal/book", "./internal/bugs", "./internal/labs", "./internal/viewer", "./internal/promised"},
 		{"-run", "Pages", "./cmd/raftkv", "./cmd/raftlab"},

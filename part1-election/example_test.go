@@ -36,7 +36,8 @@ func Example() {
 		servers = append(servers, s)
 	}
 
-	for range time.Tick(10 * time.Millisecond) {
+	for range 2000 { // 20 seconds
+		time.Sleep(10 * time.Millisecond)
 		leaders, followers := 0, 0
 		for _, s := range servers {
 			switch status := s.Status(); {

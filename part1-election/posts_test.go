@@ -37,6 +37,7 @@ func TestElectionLeaderAndAnotherDisconnect(t *testing.T) {
 
 func TestDisconnectAllThenRestore(t *testing.T) {
 	c := rafttest.New(t, 3, part1.NewNode)
+	c.RunFor(100 * time.Millisecond)
 	c.Isolate(c.Servers()...)
 	c.CheckNoLeader()
 	c.Heal()
@@ -53,6 +54,7 @@ func oldLeaderReturns(t *testing.T, servers int) {
 	next := c.WaitForLeader()
 	term := next.Status().Term
 	c.Heal()
+	c.RunFor(150 * time.Millisecond)
 	require.Equal(t, next, c.CheckSingleLeader())
 	require.Equal(t, term, next.Status().Term)
 }
@@ -76,6 +78,7 @@ func TestElectionDisconnectLoop(t *testing.T) {
 		c.Isolate(leader, c.Others(leader)[0])
 		c.CheckNoLeader()
 		c.Heal()
+		c.RunFor(150 * time.Millisecond)
 	}
 	c.CheckSingleLeader()
 }

@@ -39,7 +39,8 @@ func Example() {
 	}
 
 	submit := func(command string) {
-		for range time.Tick(10 * time.Millisecond) {
+		for range 2000 { // 20 seconds
+			time.Sleep(10 * time.Millisecond)
 			for _, s := range servers {
 				if s.IsLeader() {
 					if _, _, err := s.Submit([]byte(command)); err == nil {
@@ -53,8 +54,12 @@ func Example() {
 	submit("x=2")
 	for _, commitChan := range commitChans {
 		for range 3 { // the first is the leader's empty entry
-			e := <-commitChan
-			fmt.Printf("%d:%s ", e.Index, e.Command)
+			select {
+			case e := <-commitChan:
+				fmt.Printf("%d:%s ", e.Index, e.Command)
+			case <-time.After(20 * time.Second):
+				return
+			}
 		}
 		fmt.Println("on every server")
 	}

@@ -41,6 +41,7 @@ func TestCommitWithDisconnectionAndRecover(t *testing.T) {
 	c.WaitAllApplied("5", "6")
 	follower := c.Others(leader)[0]
 	c.Isolate(follower)
+	c.RunFor(250 * time.Millisecond)
 	leader.Submit("7").WaitCommitted()
 	require.Equal(t, []string{"5", "6"}, follower.Applied())
 	c.Heal()
@@ -73,6 +74,7 @@ func TestCommitsWithLeaderDisconnects(t *testing.T) {
 	next := c.WaitForLeader()
 	next.Submit("8").WaitCommitted()
 	c.Heal()
+	c.RunFor(600 * time.Millisecond)
 	require.Equal(t, next, c.CheckSingleLeader())
 	next.Submit("9")
 	c.WaitAllApplied("5", "6", "8", "9")

@@ -39,6 +39,7 @@ func TestDisconnectLeaderBriefly(t *testing.T) {
 	c.Isolate(leader)
 	c.RunFor(90 * time.Millisecond) // less than an election timeout
 	c.Heal()
+	c.RunFor(200 * time.Millisecond)
 	leader.Submit("8")
 	c.WaitAllApplied("5", "6", "7", "8")
 }
@@ -218,6 +219,7 @@ func TestElectionSafetyStress(t *testing.T) {
 		c.Isolate(old)
 		c.WaitForLeader()
 		c.Heal()
+		c.RunFor(150 * time.Millisecond)
 	}
 	c.CheckSingleLeader()
 }

@@ -184,6 +184,7 @@ func TestSystemServerThatCannotSaveStops(t *testing.T) {
 	require.NoError(t, err)
 	s.ElectionTimeout = 10 * time.Millisecond
 	s.Serve()
+	require.Eventually(t, func() bool { return len(commitChan) > 0 }, 20*time.Second, time.Millisecond)
 	require.Equal(t, EntryEmpty, (<-commitChan).Kind)
 	_, _, err = s.Submit([]byte("x=1"))
 	require.NoError(t, err) // appended, but not committed

@@ -134,13 +134,13 @@ func TestSystemThreeClientsInParallel(t *testing.T) {
 		wg.Go(func() {
 			c := s.client()
 			for i := range 5 {
-				_, _, err := c.Append(t.Context(), "x", fmt.Sprint(name, i, " "))
+				_, _, err := c.Append(inTime(t), "x", fmt.Sprint(name, i, " "))
 				requireDone(t, err)
 			}
 		})
 	}
 	wg.Wait()
-	value, _, err := s.client().Get(t.Context(), "x")
+	value, _, err := s.client().Get(inTime(t), "x")
 	require.NoError(t, err)
 	words := strings.Fields(value)
 	slices.Sort(words)
@@ -151,16 +151,23 @@ func TestSystemThreeClientsInParallel(t *testing.T) {
 func TestSystemLeaderCrashes(t *testing.T) {
 	s := newSystem(t, 3)
 	c := s.client()
-	_, _, err := c.Put(t.Context(), "x", "1")
+	_, _, err := c.Put(inTime(t), "x", "1")
 	requireDone(t, err)
 	old := s.leader()
 	s.crash(old)
 	requireValue(t, c, "x", "1")
-	_, _, err = c.Put(t.Context(), "x", "2")
+	_, _, err = c.Put(inTime(t), "x", "2")
 	requireDone(t, err)
 	s.restart(old)
 	s.crash(s.leader()) // now the restarted server is needed for a majority
 	requireValue(t, c, "x", "2")
+}
+
+// inTime is the context of one call. Without a deadline, a client would retry for ever.
+func inTime(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	t.Cleanup(cancel)
+	return ctx
 }
 
 // requireDone checks that a call was carried out. If an answer got lost on the
@@ -174,7 +181,7 @@ func requireDone(t *testing.T, err error) {
 
 func requireValue(t *testing.T, c *kvclient.KVClient, key, value string) {
 	t.Helper()
-	got, found, err := c.Get(t.Context(), key)
+	got, found, err := c.Get(inTime(t), key)
 	require.NoError(t, err)
 	require.Equal(t, value != "", found)
 	require.Equal(t, value, got)
@@ -213,10 +220,12 @@ func alone(t *testing.T, story func(t *testing.T, c *kvclient.KVClient, lose *lo
 		c := kvclient.New([]string{"kv"})
 		lose := &losing{RoundTripper: transport}
 		c.HTTPClient = &http.Client{Transport: lose}
+		defer func() { // also after a failure
+			transport.CloseIdleConnections()
+			kvs.Shutdown()
+			require.NoError(t, rs.Shutdown())
+		}()
 		story(t, c, lose)
-		transport.CloseIdleConnections()
-		kvs.Shutdown()
-		require.NoError(t, rs.Shutdown())
 	})
 }
 
@@ -240,13 +249,13 @@ func (l *losing) RoundTrip(req *http.Request) (*http.Response, error) {
 func TestHTTPAllCalls(t *testing.T) {
 	alone(t, func(t *testing.T, c *kvclient.KVClient, _ *losing) {
 		requireValue(t, c, "x", "")
-		prev, found, err := c.Append(t.Context(), "x", "foo")
+		prev, found, err := c.Append(inTime(t), "x", "foo")
 		require.NoError(t, err)
 		require.Equal(t, `"" false`, fmt.Sprintf("%q %v", prev, found))
-		prev, found, err = c.Put(t.Context(), "x", "bar")
+		prev, found, err = c.Put(inTime(t), "x", "bar")
 		require.NoError(t, err)
 		require.Equal(t, `"foo" true`, fmt.Sprintf("%q %v", prev, found))
-		prev, found, err = c.CAS(t.Context(), "x", "foo", "no")
+		prev, found, err = c.CAS(inTime(t), "x", "foo", "no")
 		require.NoError(t, err)
 		require.Equal(t, `"bar" true`, fmt.Sprintf("%q %v", prev, found))
 		requireValue(t, c, "x", "bar")
@@ -257,10 +266,10 @@ func TestHTTPAllCalls(t *testing.T) {
 // carried out, but not the old value.
 func TestHTTPAnswerIsLost(t *testing.T) {
 	alone(t, func(t *testing.T, c *kvclient.KVClient, lose *losing) {
-		_, _, err := c.Put(t.Context(), "x", "foo")
+		_, _, err := c.Put(inTime(t), "x", "foo")
 		require.NoError(t, err)
 		lose.answers = 1
-		_, _, err = c.Append(t.Context(), "x", "bar")
+		_, _, err = c.Append(inTime(t), "x", "bar")
 		require.ErrorIs(t, err, kvclient.ErrDuplicate)
 		requireValue(t, c, "x", "foobar")
 	})

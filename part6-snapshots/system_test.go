@@ -1,6 +1,7 @@
 package raft_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -130,7 +131,7 @@ func TestSystemServerCatchesUpWithASnapshot(t *testing.T) {
 	old := s.leader()
 	s.crash(old)
 	for i := range 12 {
-		_, _, err := c.Append(t.Context(), "x", fmt.Sprintf("%x", i))
+		_, _, err := c.Append(inTime(t), "x", fmt.Sprintf("%x", i))
 		requireDone(t, err)
 	}
 	require.Eventually(t, func() bool {
@@ -140,6 +141,13 @@ func TestSystemServerCatchesUpWithASnapshot(t *testing.T) {
 	s.crash(old%3 + 1)
 	requireValue(t, c, "x", "0123456789ab")
 	require.GreaterOrEqual(t, s.running[old].rs.Status().SnapshotIndex, raft.Index(10))
+}
+
+// inTime is the context of one call. Without a deadline, a client would retry for ever.
+func inTime(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	t.Cleanup(cancel)
+	return ctx
 }
 
 // requireDone checks that a call was carried out. If an answer got lost on the
@@ -153,7 +161,7 @@ func requireDone(t *testing.T, err error) {
 
 func requireValue(t *testing.T, c *kvclient.KVClient, key, value string) {
 	t.Helper()
-	got, found, err := c.Get(t.Context(), key)
+	got, found, err := c.Get(inTime(t), key)
 	require.NoError(t, err)
 	require.Equal(t, value != "", found)
 	require.Equal(t, value, got)

@@ -1,6 +1,7 @@
 package raft_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -127,7 +128,7 @@ func TestSystemGetsSkipTheLog(t *testing.T) {
 	s := newSystem(t, 3)
 	c := s.client()
 	for i := range 2 {
-		_, _, err := c.Put(t.Context(), "x", fmt.Sprint(i))
+		_, _, err := c.Put(inTime(t), "x", fmt.Sprint(i))
 		requireDone(t, err)
 		old := s.leader()
 		stopped := s.running[old].rs
@@ -145,6 +146,13 @@ func TestSystemGetsSkipTheLog(t *testing.T) {
 	require.LessOrEqual(t, uint64(after.LastIndex), uint64(before.LastIndex)+uint64(after.Term-before.Term))
 }
 
+// inTime is the context of one call. Without a deadline, a client would retry for ever.
+func inTime(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	t.Cleanup(cancel)
+	return ctx
+}
+
 // requireDone checks that a call was carried out. If an answer got lost on the
 // way, the client knows that and no more.
 func requireDone(t *testing.T, err error) {
@@ -156,7 +164,7 @@ func requireDone(t *testing.T, err error) {
 
 func requireValue(t *testing.T, c *kvclient.KVClient, key, value string) {
 	t.Helper()
-	got, found, err := c.Get(t.Context(), key)
+	got, found, err := c.Get(inTime(t), key)
 	require.NoError(t, err)
 	require.Equal(t, value != "", found)
 	require.Equal(t, value, got)

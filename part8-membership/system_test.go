@@ -1,6 +1,7 @@
 package raft_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -128,7 +129,7 @@ func TestSystemClusterMoves(t *testing.T) {
 	s := newSystem(t, 5)
 	c := s.client()
 	for i := range 12 {
-		_, _, err := c.Append(t.Context(), "x", fmt.Sprintf("%x", i))
+		_, _, err := c.Append(inTime(t), "x", fmt.Sprintf("%x", i))
 		requireDone(t, err)
 	}
 	require.ErrorContains(t, s.running[s.leader()].rs.ChangeConfiguration(4, 6), "server 6 has no address")
@@ -149,6 +150,13 @@ func TestSystemClusterMoves(t *testing.T) {
 	requireValue(t, c, "x", "0123456789ab")
 }
 
+// inTime is the context of one call. Without a deadline, a client would retry for ever.
+func inTime(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	t.Cleanup(cancel)
+	return ctx
+}
+
 // requireDone checks that a call was carried out. If an answer got lost on the
 // way, the client knows that and no more.
 func requireDone(t *testing.T, err error) {
@@ -160,7 +168,7 @@ func requireDone(t *testing.T, err error) {
 
 func requireValue(t *testing.T, c *kvclient.KVClient, key, value string) {
 	t.Helper()
-	got, found, err := c.Get(t.Context(), key)
+	got, found, err := c.Get(inTime(t), key)
 	require.NoError(t, err)
 	require.Equal(t, value != "", found)
 	require.Equal(t, value, got)

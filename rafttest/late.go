@@ -9,13 +9,14 @@ func playSteady(start func(n int) *Cluster) {
 	c.CheckSingleLeader()
 	c.RunFor(time.Second)
 	l := c.CheckSingleLeader()
-	term := l.status.Term
+	term, heard := l.status.Term, l.received
 	for _, s := range c.servers {
 		if c.try(time.Second, func() bool { return s.status.Term > term }) {
 			c.fail("Heartbeats prevent elections (LEAD-1, FOL-2): %v led term %d and nothing has failed, but %v has reached term %d. "+
 				"A leader sends heartbeats again and again, and each of them restarts the election timer of its receiver", l, term, s, s.status.Term)
 		}
 	}
+	c.checkPartIsSteady(l, heard)
 }
 
 // askForVote lets a candidate ask the voter, and returns in the step in which the voter votes.
@@ -178,7 +179,9 @@ func playLateSnapshot(start func(n int) *Cluster) {
 		elected := c.elect(first, rest[0], second)
 		if i == 1 {
 			c.checkReplyTerm(l, second)
-		} else if elected && c.tryCommit(first, 1) {
+		} else if elected {
+			c.letTimeOut(c.servers...)
+			c.Commit(c.command()) // the majority includes the second follower, so it must catch up
 			c.RunFor(moment)
 		}
 		c.repair()

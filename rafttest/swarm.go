@@ -207,10 +207,11 @@ func (s *Server) isBehind(other *Server) bool {
 func playSwarmOfElections(start func(n int) *Cluster) { newSwarm(start(5)).run() }
 
 func playSwarm(start func(n int) *Cluster) {
+	// Only a cluster knows the seed, so the first cluster draws whether a larger one replaces it.
 	c := start(3)
-	if c.rng.IntN(2) == 0 { // only a cluster knows the seed
+	if c.rng.IntN(2) == 0 {
 		c = start(5)
-		c.rng.IntN(2)
+		c.rng.IntN(2) // the new cluster has the same seed, and its first draw would always be 0
 	}
 	w := newSwarm(c)
 	w.work = func(n int) {

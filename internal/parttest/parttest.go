@@ -8,19 +8,26 @@ package parttest
 import (
 	"flag"
 	"fmt"
+	"strings"
 )
 
-// realTime matches the tests that run real servers. A failure there cannot name a rule or be replayed.
-const realTime = "^(TestSystem|TestHTTP|Example)"
+const (
+	// shared matches the runs of package rafttest, in which every failure has a rule and a picture.
+	shared = "^(TestConformance|TestSwarm)$"
 
-// Main is the TestMain of a part; m is its *testing.M. It runs the tests in virtual time up to the
-// first failure, and the tests on real servers only if none has failed. If a flag such as -run selects
-// tests, Main runs just those tests.
+	// realTime matches the tests that run real servers. A failure there cannot name a rule or be replayed.
+	realTime = "^(TestSystem|TestHTTP|Example)"
+)
+
+// Main is the TestMain of a part; m is its *testing.M. It runs the shared runs, then the other tests in
+// virtual time, then the tests on real servers, and stops at the first failure. If a flag such as -run
+// selects tests, Main runs just those tests.
 func Main(m interface{ Run() int }) {
 	flag.Parse()
 	defer startWatchdog()()
 	selected := false
-	for _, name := range []string{"run", "skip", "list", "bench", "fuzz"} {
+	// Package testing writes coverage and profiles after the first Run, so those need a single Run, too.
+	for _, name := range strings.Fields("run skip list bench fuzz gocoverdir coverprofile cpuprofile memprofile blockprofile mutexprofile trace") {
 		selected = selected || flag.Lookup("test."+name).Value.String() != ""
 	}
 	if selected {
@@ -29,12 +36,12 @@ func Main(m interface{ Run() int }) {
 	}
 	set := func(name, value string) { _ = flag.Set("test."+name, value) } // package testing has these flags
 	set("failfast", "true")
-	set("skip", realTime)
-	if m.Run() != 0 {
-		fmt.Println("The tests have stopped at the first failure. To run all of them: go test -run .")
-		return
+	for _, stage := range []struct{ run, skip string }{{run: shared}, {skip: shared + "|" + realTime}, {run: realTime}} {
+		set("run", stage.run)
+		set("skip", stage.skip)
+		if m.Run() != 0 { // the program's exit code is that of the last Run
+			fmt.Println("The tests have stopped at the first failure. To run all of them: go test -run .")
+			return
+		}
 	}
-	set("skip", "")
-	set("run", realTime)
-	m.Run() // the program's exit code is that of the last Run
 }

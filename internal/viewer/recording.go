@@ -198,7 +198,7 @@ func tellChange(before, now trace.Step) (turn, text string) {
 	case now.Down && !before.Down:
 		return "fault", fmt.Sprintf("Server %d crashes.", now.Server)
 	case !now.Down && before.Down:
-		return "fault", fmt.Sprintf("Server %d starts again with what is on its disk.", now.Server)
+		return "fault", fmt.Sprintf("Server %d starts again with what it has saved, if anything.", now.Server)
 	case now.State == "precandidate" && before.State != now.State:
 		return "candidate", fmt.Sprintf("Server %d asks whether it could win an election.", now.Server)
 	case now.State == "candidate" && now.Term != before.Term:

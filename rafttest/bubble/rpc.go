@@ -72,16 +72,29 @@ func (c *codec) Close() error {
 	return nil
 }
 
+// A copier is both ends of a gob stream. It is used again, because a new stream would spend most of
+// its time on the description of the message's type.
+type copier struct {
+	*gob.Encoder
+	*gob.Decoder
+}
+
+var copiers = sync.Pool{New: func() any {
+	var b bytes.Buffer
+	return &copier{gob.NewEncoder(&b), gob.NewDecoder(&b)}
+}}
+
 // clone returns a copy of a message, so that two servers never share memory.
 func clone(message any) any {
-	var b bytes.Buffer
+	c := copiers.Get().(*copier)
 	to := reflect.New(reflect.TypeOf(message))
-	err := gob.NewEncoder(&b).Encode(message)
+	err := c.Encode(message)
 	if err == nil {
-		err = gob.NewDecoder(&b).DecodeValue(to)
+		err = c.DecodeValue(to)
 	}
 	if err != nil {
 		panic(fmt.Sprintf("package bubble cannot copy a %T: %v", message, err))
 	}
+	copiers.Put(c)
 	return to.Elem().Interface()
 }

@@ -94,7 +94,7 @@ function drawLogs (box, world) {
       return `<td><div role="img" aria-label="${about}" class="entry ${color(e.Term)}${sure ? ' sure' : ''}${e.Text.startsWith('voters ') ? ' whole' : e.Text.length <= 20 ? ' short' : ''}" title="${about}"><small>${safe(e.By ?? 'term ' + e.Term)}</small>${e.Repeated ? `<s>${text}</s><em>again</em>` : text}</div></td>`
     })
     const data = Object.entries(s.Data ?? {}).map(([key, value]) => `<b>${safe(key)} = ${safe(value)}</b>`).join(' ')
-    const holds = s.Unsaved > 0 ? `the last ${s.Unsaved} not on its disk` : s.State === 'down' ? 'on its disk' : data && 'data: ' + data
+    const holds = s.Unsaved > 0 ? `the last ${s.Unsaved} not on its disk` : s.State === 'down' ? (s.Log?.length ? 'on its disk' : '') : data && 'data: ' + data
     const notes = [
       s.Reads && `<mark>${s.Reads === 1 ? 'a read waits' : s.Reads + ' reads wait'}</mark>`,
       s.Voters && `voters: <b>${s.OldVoters ? s.OldVoters + ' &amp; ' : ''}${s.Voters}</b>`,

@@ -1,0 +1,87 @@
+//go:build long
+
+package labs
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/bugs"
+	"raftkv/internal/labs/mutate"
+)
+
+const explained = "rule and picture"
+
+// If a statement is deleted from a function that a lab introduces, the tests of that part must fail
+// with a rule and a picture, unless survivors.txt calls the deletion harmless. The test needs the flag
+// -mutants, which `.ci/run mutants` sets.
+func TestDeletions(t *testing.T) {
+	if *runMutants == "" {
+		t.Skip("needs -mutants")
+	}
+	pattern, err := regexp.Compile(*runMutants)
+	require.NoError(t, err)
+	for _, part := range Parts() {
+		t.Run(part, func(t *testing.T) {
+			l, harmless := load(t, part), survivors(t, part)
+			files, mutants := l.mutants(t)
+			mutants = slices.DeleteFunc(mutants, func(m mutate.Mutant) bool {
+				return !strings.Contains(m.Name, ": delete ") || !l.asksFor(m.Function) || !pattern.MatchString(m.Name)
+			})
+			binary := filepath.Join(t.TempDir(), "part.exe")
+			out, err := bugs.Files(mutate.Combine(files, mutants)).Go(t.Context(), l.root, "test", "-vet=off", "-c", "-o", binary, "./"+l.Dir)
+			require.NoError(t, err, out)
+			counts := map[string]int{}
+			for i, m := range mutants {
+				outcome, text, took := runPartTests(t, filepath.Join(l.root, l.Dir), binary, i)
+				if outcome == "passes" && slices.Contains(harmless, m.Name) {
+					outcome = "harmless"
+				}
+				counts[outcome]++
+				t.Logf("%-16s %4.1f s  %s", outcome, took.Seconds(), m.Name)
+				if outcome != explained && outcome != "harmless" {
+					t.Errorf("%s: %s\n%.600s", outcome, m.Name, text)
+				}
+			}
+			t.Logf("%s: %d deletions: %v", part, len(mutants), counts)
+		})
+	}
+}
+
+// rule matches the beginning of a failure of rafttest, as in "raft_test.go:12: Election safety: ".
+var rule = regexp.MustCompile(`(?m)^ *(\w+\.go:\d+: )?([A-Z][a-z']*( [^:\n]+)?|server \d+ has panicked): \S`)
+
+// runPartTests runs the tests of a part with mutant i. It returns how they have ended, what they
+// have printed, and the processor time, which does not depend on the load of the machine.
+func runPartTests(t *testing.T, dir, binary string, i int) (outcome, text string, took time.Duration) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	// The flags of a test end at the first other argument, so none can follow.
+	cmd := exec.CommandContext(ctx, binary, mutate.Argument(i))
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "XDG_CACHE_HOME="+t.TempDir(), "GOMAXPROCS=1")
+	out, err := cmd.CombinedOutput()
+	require.NotNil(t, cmd.ProcessState, "%v", err)
+	text, took = string(out), cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime()
+	switch {
+	case err == nil:
+		return "passes", text, took
+	case ctx.Err() != nil || took > 10*time.Second:
+		return "too slow", text, took
+	case strings.Contains(text, "\ngoroutine "):
+		return "stack dump", text, took
+	case !strings.Contains(text, "raftlab explore"):
+		return "no picture", text, took
+	case !rule.MatchString(text) || strings.Contains(text, "Error Trace:"):
+		return "no rule", text, took
+	}
+	return explained, text, took
+}
