@@ -85,3 +85,27 @@ func runPartTests(t *testing.T, dir, binary string, i int) (outcome, text string
 	}
 	return explained, text, took
 }
+
+// The first thing that the tests of a broken part print is the rule, or the reader's line.
+func TestBrokenPartExplainsItself(t *testing.T) {
+	const restart, remember = "cm.restartTimer(ElectionTimer)     // FOL-2", "kvs.lastRequestIDPerClient[cmd.ClientID] = cmd.RequestID"
+	for _, c := range []struct{ part, line, instead, want string }{
+		{"part1", restart, "", `Heartbeats prevent elections`},
+		{"part1", restart, "for cm.state == Follower {}", `Termination: .* at \w+\.go:\d+, in handleAppendEntries`},
+		{"part1", restart, "_ = cm.peerIDs[99]", `The panic is at \w+\.go:\d+, in handleAppendEntries`},
+		{"part5", remember, "", `(Exactly once|Linearizability): `},
+	} {
+		l := load(t, c.part)
+		files, _ := l.mutants(t)
+		for name, text := range files {
+			files[name] = strings.Replace(text, c.line, c.instead, 1)
+		}
+		binary := filepath.Join(t.TempDir(), "part.exe")
+		out, err := bugs.Files(files).Go(t.Context(), l.root, "test", "-vet=off", "-c", "-o", binary, "./"+l.Dir)
+		require.NoError(t, err, out)
+		outcome, text, _ := runPartTests(t, filepath.Join(l.root, l.Dir), binary, -1)
+		require.Equal(t, explained, outcome, text)
+		require.Regexp(t, c.want, text)
+		require.True(t, strings.HasPrefix(text, "--- FAIL"), text)
+	}
+}

@@ -13,7 +13,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"raftkv/part5-dedup/api"
@@ -48,7 +47,7 @@ type KVClient struct {
 	HTTPClient *http.Client
 
 	addrs         []string
-	assumedLeader atomic.Int64 // an index into addrs
+	assumedLeader int // an index into addrs; mu guards it
 
 	// clientID is random. With a counter, two programs would have the same ids, and their
 	// commands would look like duplicates.
@@ -124,7 +123,7 @@ func (c *KVClient) send(ctx context.Context, route string, req, resp any) error 
 	}
 	failure := ErrNotDone // until one attempt has no clear answer
 	for attempt := 0; ctx.Err() == nil; attempt++ {
-		leader := c.assumedLeader.Load()
+		leader := c.assumedLeader
 		growth := min(attempt, doublings)
 		head, err := c.sendJSONRequest(ctx, attemptTimeout<<growth, c.addrs[leader], route, body, resp)
 		var bad badRequestError
@@ -141,8 +140,7 @@ func (c *KVClient) send(ctx context.Context, route string, req, resp any) error 
 		default:
 			failure = ErrUnknown
 		}
-		// If another call has changed assumedLeader, use its leader.
-		c.assumedLeader.CompareAndSwap(leader, (leader+1)%int64(len(c.addrs)))
+		c.assumedLeader = (leader + 1) % len(c.addrs)
 		// A random pause, so that many clients do not retry at the same moment.
 		pause := firstPause << growth
 		select {
