@@ -5,6 +5,8 @@ package viewer
 import (
 	"fmt"
 	"net/http"
+	"os"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -120,6 +122,21 @@ func testSearch(t *testing.T, b *browser, _ string) {
 	}
 	assert.NotContains(t, b.find("certificates")[0], "docs/chapters/", "a heading of the manual wins over a mention")
 
+	questions, err := os.ReadFile("testdata/questions.txt")
+	require.NoError(t, err)
+	var missed []string
+	for line := range strings.Lines(string(questions)) {
+		if question, answers, ok := strings.Cut(line, " | "); ok {
+			hits := b.find(question)
+			best := strings.Join(hits[:min(3, len(hits))], "\n")
+			if !slices.ContainsFunc(strings.Fields(answers), func(address string) bool { return strings.Contains(best, address) }) {
+				missed = append(missed, question)
+			}
+		}
+	}
+	t.Logf("questions without an answer among the first three hits: %q", missed)
+	assert.LessOrEqual(t, len(missed), 2)
+
 	sections := `[
 		{ Page: 'a', Title: 'Backlog', Text: 'The backlog has logic and capacity.', Kind: 'chapter' },
 		{ Page: 'b', Title: 'Bug', Text: 'A log, a log, a log entry.', Code: '- log', Kind: 'other' },
@@ -127,7 +144,7 @@ func testSearch(t *testing.T, b *browser, _ string) {
 		{ Page: 'd', Title: 'Disks', Text: 'Two logs (C++).', Kind: 'chapter' },
 		{ Page: 'e', Title: 'The log', Text: 'It has entries.', Kind: 'chapter' },
 		{ Page: 'f', Title: 'More', Text: 'One log.', Kind: 'other' }]`
-	for query, want := range map[string]string{"log": "edcbf", "LOGS": "edcbf", "entry": "ecb", "cap": "a", "cap ": "", "CAP": "", "(c++": "da", `\`: ""} {
+	for query, want := range map[string]string{"log": "edcbf", "LOGS": "edcbf", "entry": "ecb", "cap": "a", "cap ": "", "CAP": "", "(c++": "da", `\`: "", "why is the backlog so odd": "a", "why is it ": ""} {
 		assert.Equal(t, want, b.run(`findSections(%s, %q).map(hit => hit.section.Page).join('')`, sections, query), query)
 	}
 

@@ -19,7 +19,19 @@ function wordPattern (word, isFinished) {
   return [...word.replace(ending, '')].join(isFinished ? '[- ]?' : '-?') + forms
 }
 
-// parseQuery returns the patterns for the whole phrase, for each word, and for any of these. It returns
+// filler are the words of a question that say nothing about its subject.
+const filler = new Set(`a about an and are as at be between by can could did difference do does doesn don during explain for from get
+  happen happens has have how i if in into is isn it its me mean means my need not of on or s should so t than that the their then there
+  they this to versus vs was we what when where which who why will with would you`.split(/\s+/))
+
+// stem returns what the forms of a word have in common: "persist" for "persisted" and "persistence".
+const stem = word => word.replace(/ie[sd]$/, 'y').replace(/(?<=..[^su])s$/, '')
+  .replace(/(?<=.{3})(ability|ing|ed)$|(?<=.{4})(able|enc[ey]|ent|ion|ly|ure)$/, '').replace(/(?<=.{4})ize?$|(?<=.{3})e$/, '').replace(/(?<=..)(.)\1$/, '$1')
+
+// stemsOf returns the stems of a text, without filler. It splits a name such as commitIndex into its words.
+const stemsOf = text => (text.replace(/(?<=[a-z])(?=[A-Z])/g, ' ').toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? []).filter(w => !filler.has(w)).map(stem)
+
+// parseQuery returns the patterns for the whole phrase, and for the phrase or any of its stems. It returns
 // null if the text has no word. The phrase can also be one word, so "read index" finds "ReadIndex".
 function parseQuery (text, isFinished = true) {
   const words = text.toLowerCase().match(/[\p{L}\p{N}]+/gu)?.slice(0, 12)
@@ -27,17 +39,16 @@ function parseQuery (text, isFinished = true) {
   const sources = words.map((word, i) => wordPattern(word, isFinished || i < words.length - 1))
   const whole = source => new RegExp(`(?<![\\p{L}\\p{N}])(${source})(?![\\p{L}\\p{N}])`, 'iu')
   const phrase = sources.join('[^\\p{L}\\p{N}\\n]?')
-  return { typed: text.trim().toLowerCase(), isFinished, phrase: whole(phrase), words: sources.map(whole), any: whole([phrase, ...sources].join('|')) }
+  return { typed: text.trim(), isFinished, phrase: whole(phrase), any: whole([phrase, ...stemsOf(text).map(s => s + (s.length > 2 ? '\\p{L}*' : ''))].join('|')) }
 }
 
 // The classes of hits, the best first: where the query stands, and in which kind of page.
-// "name" is the phrase in a heading or as a bold term. "words" is all words, apart from each other.
+// "name" is the phrase in a heading or as a bold term. Sections without the phrase follow all of these.
 const classes = [
-  'name chapter', 'name manual', 'phrase chapter', 'phrase manual', 'code chapter', 'words chapter',
-  'name other', 'code manual', 'words manual', 'phrase other', 'code other', 'words other'
+  'name chapter', 'name manual', 'phrase chapter', 'phrase manual', 'code chapter', 'name other', 'code manual', 'phrase other', 'code other'
 ]
 
-// judge returns the hit for a section, or null. Points order the hits of one class.
+// judge returns the hit for a section that has the phrase, or null. Points order the hits of one class.
 function judge (section, query) {
   const { Page: page, Title: title, Text: text, Code: code = '', Terms: terms = [] } = section
   const has = s => query.phrase.test(s)
@@ -47,15 +58,55 @@ function judge (section, query) {
 
   const inHeading = has(title) ? (section.IsTop ? 70 : 30) + 20 * is(title) : 0
   const asTerm = Math.max(0, ...terms.filter(has).map(term => is(term) ? 45 : 10))
-  const asTyped = 40 * [title, ...terms].some(s => has(s) && s.toLowerCase().includes(query.typed))
+  const asTyped = 40 * [title, ...terms].some(s => has(s) && s.toLowerCase().includes(query.typed.toLowerCase()))
   if (inHeading || (asTerm && section.Kind === 'chapter')) return hit('name', inHeading + asTerm + asTyped + 5 * has(page) + count(query.phrase))
   if (has(text)) return hit('phrase', asTerm + 5 * has(page) + count(query.phrase))
-  if (has(code)) return hit('code', 0)
-  const inProse = word => word.test(title) || word.test(text)
-  if (query.words.length > 1 && query.words.every(w => w.test(page) || inProse(w)) && query.words.some(inProse)) {
-    return hit('words', query.words.reduce((sum, w) => sum + 10 * w.test(title) + 5 * w.test(page) + Math.min(3, count(w)), 0))
-  }
-  return null
+  return has(code) ? hit('code', 0) : null
+}
+
+// spaced returns the stems of a text with a space around each, so that a search for a word or for several
+// words in a row is a search for a substring.
+const spaced = text => ` ${stemsOf(text).join(' ')} `
+
+// stemmed returns the stems of a section. Its names are its heading, and the terms and questions in bold.
+const stemmed = section => section.stems ??= {
+  page: spaced(section.Page), names: [section.Title, ...section.Terms ?? []].map(spaced), paragraphs: section.Text.split('\n').map(spaced)
+}
+
+// termsOf returns the terms of a query. Each term is a list of alternatives: what the reader has typed, and
+// its synonyms. The glossary joins synonyms with "or", in the first cell of a row.
+function termsOf (sections, text, mayGoOn) {
+  const glossary = sections.find(s => s.Address?.endsWith('questions.html#words'))?.Text ?? ''
+  const synonyms = [...glossary.matchAll(/^([^·\n]+ or [^·\n]+) · /gm)].map(row => row[1].split(' or ').map(spaced))
+  const typed = spaced(text); const words = [...new Set(stemsOf(text))].slice(0, 12)
+  const terms = words.map(word => [` ${word} `, ...synonyms.filter(all => all.some(s => s.includes(` ${word} `) && typed.includes(s))).flat()])
+  const last = terms.at(-1)
+  if (mayGoOn && last && !sections.some(s => stemmed(s).paragraphs.some(p => p.includes(last[0])))) last.push(last[0].trimEnd())
+  return terms
+}
+
+const kindWeights = { chapter: 1, manual: 0.85, other: 0.6 }
+
+// hitsByWords returns the sections that have some words of the query, the best first. As in BM25, a rare word
+// counts more than a common word, and repetitions count less and less. Words count extra in a name, and if
+// one paragraph has them together.
+function hitsByWords (sections, text, mayGoOn) {
+  const has = (stems, term) => term.some(s => stems.includes(s))
+  const terms = termsOf(sections, text, mayGoOn); const query = parseQuery(text)
+  const counts = sections.map(s => terms.map(term => stemmed(s).paragraphs.filter(p => has(p, term)).length))
+  const rarity = terms.map((_, t) => Math.log(1 + sections.length / (1 + counts.filter(c => c[t]).length)))
+  const weigh = share => terms.reduce((sum, term, t) => sum + rarity[t] * share(term, t), 0)
+  const pairs = terms.slice(1).map((term, t) => terms[t].flatMap(a => term.map(b => a + b.slice(1))))
+  return sections.flatMap((section, i) => {
+    const { page, names, paragraphs } = stemmed(section)
+    if (!terms.some((term, t) => counts[i][t] || has(names[0], term))) return []
+    const together = paragraphs.map(p => weigh((term, t) => has(p, term) + 0.5 * has(p, pairs[t] ?? [])))
+    const best = Math.max(...together)
+    const often = weigh((_, t) => counts[i][t] / (counts[i][t] + 1 + paragraphs.length / 10))
+    const named = Math.max(...names.map(name => weigh(term => has(name, term))))
+    const points = best + often + 0.6 * named + 0.3 * weigh(term => has(page, term))
+    return { section, query, place: 'words', paragraph: together.indexOf(best), points: points * kindWeights[section.Kind] }
+  }).sort((a, b) => b.points - a.points)
 }
 
 // findSections returns the hits for what the reader has typed, the best first. If few texts have the
@@ -67,7 +118,7 @@ function findSections (sections, text) {
   const whole = hitsOf(parseQuery(text))
   const inProse = whole.filter(hit => hit.place === 'name' || hit.place === 'phrase')
   const mayGoOn = inProse.length < 5 && !/\s$|\b[A-Z]{3,}$/.test(text)
-  const hits = mayGoOn ? [...inProse, ...hitsOf(parseQuery(text, false)), ...whole] : whole
+  const hits = [...mayGoOn ? [...inProse, ...hitsOf(parseQuery(text, false))] : [], ...whole, ...hitsByWords(sections, text, mayGoOn)]
 
   // A section stands once in the list, and one page cannot fill the top of the list.
   const [first, later, seen, perPage] = [[], [], new Set(), new Map()]
@@ -83,10 +134,10 @@ function findSections (sections, text) {
 
 // excerpt returns the prose around a hit in pieces. Every second piece is a match. It stays inside one
 // paragraph, and begins with a sentence if one begins shortly before the match.
-function excerpt ({ section, query }) {
+function excerpt ({ section, query, paragraph }) {
   const paragraphs = section.Text.split('\n')
   const pattern = query.phrase.test(section.Text) ? query.phrase : query.any
-  const text = paragraphs.find(p => pattern.test(p)) ?? paragraphs[0]
+  const text = paragraphs[paragraph] ?? paragraphs.find(p => pattern.test(p)) ?? paragraphs[0]
   const at = Math.max(0, text.search(pattern))
   const sentence = [...text.matchAll(/^|(?<=[.?!] )/g)].map(m => m.index).find(i => i <= at && at - i < 130)
   const from = sentence ?? text.lastIndexOf(' ', at - 60) + 1

@@ -80,8 +80,8 @@ function unfold (element) {
   for (let fold = element.closest('details'); fold; fold = fold.parentElement.closest('details')) fold.open = true
 }
 
-// matchIn returns the best place for a query in the section of a heading: the phrase before a single
-// word, and prose before code, and what is open before what is folded. It returns undefined if there is none.
+// matchIn returns the best place for a query in the section of a heading: the phrase before the
+// most words, and prose before code, and what is open before what is folded. It returns undefined if there is none.
 function matchIn (heading, query) {
   const blocks = []
   for (let e = heading.nextElementSibling; e && !e.matches('h1, h2, h3, h4, h5, h6, nav'); e = e.nextElementSibling) {
@@ -89,7 +89,11 @@ function matchIn (heading, query) {
   }
   const cost = block => 2 * block.matches('pre') + !!block.closest('details')
   blocks.sort((a, b) => cost(a) - cost(b))
-  return [query.phrase, query.any].map(pattern => blocks.find(b => pattern.test(b.textContent.replace(/\s+/g, ' ')))).find(Boolean)
+  const words = block => stemsOf(query.typed).filter(word => spaced(block.textContent).includes(` ${word} `)).length
+  const first = pattern => blocks.find(b => pattern.test(b.textContent.replace(/\s+/g, ' ')))
+  const withPhrase = first(query.phrase)
+  blocks.sort((a, b) => words(b) - words(a))
+  return withPhrase ?? first(query.any)
 }
 
 // showTarget opens the folds around the place that the address names. After a search, that place is
@@ -138,7 +142,7 @@ async function search () {
   $('found').hidden = !text.trim() || !$('search').parentElement.contains(document.activeElement)
   if ($('found').hidden) return
   const items = findSections(all ?? [], text).slice(0, 20).map(hit => linkTo(hit, text))
-  const problem = all ? 'No page has all of these words.' : 'The index of the search did not load. The site needs a web server.'
+  const problem = all ? 'No page has any of these words.' : 'The index of the search did not load. The site needs a web server.'
   $('Status').textContent = items.length ? `Hits: ${items.length}. Choose one with the arrow keys.` : problem
   if (!items.length) items.push(make('p', {}, problem))
   $('found').replaceChildren(...items.map(item => make('li', {}, item)))
