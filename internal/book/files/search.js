@@ -70,7 +70,7 @@ const spaced = text => ` ${stemsOf(text).join(' ')} `
 
 // stemmed returns the stems of a section. Its names are its heading, and the terms and questions in bold.
 const stemmed = section => section.stems ??= {
-  page: spaced(section.Page), names: [section.Title, ...section.Terms ?? []].map(spaced), paragraphs: section.Text.split('\n').map(spaced)
+  page: spaced(section.Page), names: [section.Title, ...section.Terms ?? []].map(spaced), paragraphs: section.Text.split('\n').map(spaced), code: spaced(section.Code ?? '')
 }
 
 // termsOf returns the terms of a query. Each term is a list of alternatives: what the reader has typed, and
@@ -85,11 +85,14 @@ function termsOf (sections, text, mayGoOn) {
   return terms
 }
 
+// weightOf prefers the sections that teach one subject. Exercises and the like touch on many subjects.
 const kindWeights = { chapter: 1, manual: 0.85, other: 0.6 }
+const mixed = /^(Exercises|In the paper|Take a line out|Run it, and|What raft\/ adds|Further reading)/
+const weightOf = section => kindWeights[section.Kind] * (mixed.test(section.Title) ? 0.75 : 1)
 
 // hitsByWords returns the sections that have some words of the query, the best first. As in BM25, a rare word
-// counts more than a common word, and repetitions count less and less. Words count extra in a name, and if
-// one paragraph has them together.
+// counts more than a common word, and repetitions count less and less. Words count extra in a name, in the
+// page's title and in the code, and if one paragraph has them together.
 function hitsByWords (sections, text, mayGoOn) {
   const has = (stems, term) => term.some(s => stems.includes(s))
   const terms = termsOf(sections, text, mayGoOn); const query = parseQuery(text)
@@ -98,14 +101,14 @@ function hitsByWords (sections, text, mayGoOn) {
   const weigh = share => terms.reduce((sum, term, t) => sum + rarity[t] * share(term, t), 0)
   const pairs = terms.slice(1).map((term, t) => terms[t].flatMap(a => term.map(b => a + b.slice(1))))
   return sections.flatMap((section, i) => {
-    const { page, names, paragraphs } = stemmed(section)
+    const { page, names, paragraphs, code } = stemmed(section)
     if (!terms.some((term, t) => counts[i][t] || has(names[0], term))) return []
     const together = paragraphs.map(p => weigh((term, t) => has(p, term) + 0.5 * has(p, pairs[t] ?? [])))
     const best = Math.max(...together)
     const often = weigh((_, t) => counts[i][t] / (counts[i][t] + 1 + paragraphs.length / 10))
     const named = Math.max(...names.map(name => weigh(term => has(name, term))))
-    const points = best + often + 0.6 * named + 0.3 * weigh(term => has(page, term))
-    return { section, query, place: 'words', paragraph: together.indexOf(best), points: points * kindWeights[section.Kind] }
+    const points = best + often + 0.6 * named + 0.3 * weigh(term => has(page, term) + has(code, term))
+    return { section, query, place: 'words', paragraph: together.indexOf(best), points: points * weightOf(section) }
   }).sort((a, b) => b.points - a.points)
 }
 
