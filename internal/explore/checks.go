@@ -109,3 +109,23 @@ func conflict(w page.World) bool {
 	}
 	return false
 }
+
+// longestLog returns the highest index in any log.
+func longestLog(w page.World) (index int) {
+	for _, s := range w.Servers {
+		index = max(index, len(s.Log))
+	}
+	return index
+}
+
+// lastCommitted returns the index of the last committed command of a client, or 0 if there is none.
+func lastCommitted(w page.World) (index int) {
+	for _, s := range w.Servers {
+		for i, e := range s.Log {
+			if i < s.Commit && e.Text != page.EmptyEntry && e.Text != page.SettingsEntry {
+				index = max(index, i+1)
+			}
+		}
+	}
+	return index
+}

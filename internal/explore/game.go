@@ -309,6 +309,11 @@ func (g *game) submit(args []string) error {
 		return fmt.Errorf("%s takes no bare commands", g.part.name)
 	}
 	to := g.c.Leader()
+	for _, s := range g.c.Servers() {
+		if to == nil && s.Running() && s.Status().State == "leader" {
+			to = s // it is cut off, and does not know that
+		}
+	}
 	if len(args) == 3 && args[1] == "to" {
 		if err := g.server(args[2:], "submit x=1 to 2", func(s *rafttest.Server) { to = s }); err != nil {
 			return err
@@ -319,7 +324,7 @@ func (g *game) submit(args []string) error {
 	case len(args) != 1:
 		return errors.New("submit x=1, or submit x=1 to 2: a command without blanks")
 	case to == nil:
-		return errors.New("no server leads with a majority; to ask one all the same: submit x=1 to 2")
+		return errors.New("no server leads; to ask one all the same: submit x=1 to 2")
 	case !to.Running():
 		return fmt.Errorf("%v is down", to)
 	}

@@ -2,7 +2,6 @@ package explore
 
 import (
 	"slices"
-	"strings"
 
 	"raftkv/cmd/raftkv/page"
 )
@@ -15,6 +14,10 @@ type Lesson struct {
 	Steps       []string // what to press. TestBrowserLessons reads them on the page, and does as they say.
 	Done        string   // what the visitor has seen, when the task is done
 	Begin       string   // the link with which it begins
+
+	// WasStore is true if release 0.6 ran the lesson on the store. The links of that release name no part, so
+	// the page runs the store for a link to such a lesson that has do or at, but no part.
+	WasStore bool
 
 	// Both look at a run up to a moment. missed says what has gone another way than the task needs;
 	// "" if nothing has.
@@ -84,7 +87,7 @@ var loseTheAnswer = []string{pressSend, "Press Next until the page says “is on
 
 // Lessons are all lessons, in the order in which the page offers them: a problem comes before its repair.
 var Lessons = append([]Lesson{{
-	Number: 1, Title: "Another leader", Begin: firstLeader,
+	Number: 1, Title: "Another leader", Begin: "part=part1&" + firstLeader, WasStore: true,
 	Task:   "Server 1 leads. Make another server the leader, without crashing or cutting anything.",
 	Hint:   "A server asks for votes when it has waited long enough. The menu ••• of a server can end its wait.",
 	Steps:  []string{"At server 3, press ••• and then Let it ask for votes now.", untilDone},
@@ -93,9 +96,9 @@ var Lessons = append([]Lesson{{
 	missed: func(run []page.Frame) string {
 		return when(harmed(run), "You have crashed a server or cut a connection. That can bring another leader, but the task is to do it without. Press Start again.")
 	},
-	Way: "seed=5&do=18:timeout+3", Wrong: "seed=5&do=18:crash+1",
+	Way: "part=part1&seed=5&do=18:timeout+3", Wrong: "part=part1&seed=5&do=18:crash+1",
 }, {
-	Number: 2, Title: "Nobody wins", Begin: firstCandidate,
+	Number: 2, Title: "Nobody wins", Begin: "part=part1&" + firstCandidate, WasStore: true,
 	Task:  "Server 1 has just asked for votes. Bring about an election in which each server gets one vote, so that none wins.",
 	Hint:  "Each server has one vote in a term. A server that asks for votes gives its own vote to itself.",
 	Steps: []string{"At server 2, press ••• and then Let it ask for votes now.", "At server 3, press ••• and then Let it ask for votes now."},
@@ -107,27 +110,26 @@ var Lessons = append([]Lesson{{
 	missed: func(run []page.Frame) string {
 		return when(told(run, "gives its one vote"), "A server has given its vote to another one, which has two of three now. All must ask before a request arrives. Press Start again.")
 	},
-	Way: "seed=5&do=1:timeout+2;2:timeout+3", Wrong: "seed=5&do=1:timeout+2",
+	Way: "part=part1&seed=5&do=1:timeout+2;2:timeout+3", Wrong: "part=part1&seed=5&do=1:timeout+2",
 }, {
-	Number: 3, Title: "Two of three", Begin: firstLeader,
-	Task:  "Crash a server. After that, let a client append something. It must get an answer.",
-	Hint:  "Two of three are a majority. If you crash the leader, the client must wait for the next one.",
+	Number: 3, Title: "Two of three", Begin: "part=part2&" + firstLeader, WasStore: true,
+	Task:  "Crash a server. After that, send a command. It must be committed.",
+	Hint:  "Two of three are a majority. If you crash the leader, wait for the next leader before you send the command.",
 	Steps: []string{"At server 3, press Crash.", pressSend, untilDone},
-	Done:  "The entry is on two disks of three. The third server will get it when it is back.",
+	Done:  "The entry is in two logs of three. That is a majority, so the leader does not need the third server.",
 	solved: func(run []page.Frame) bool {
-		return down(latest(run)) == 1 && slices.ContainsFunc(calls(latest(run)), func(c page.Call) bool {
-			return c.Ended > 0 && strings.HasPrefix(c.Text, "append") && c.Began >= firstCrash(run)
-		})
+		crash := slices.IndexFunc(run, func(f page.Frame) bool { return down(f.World) > 0 })
+		return down(latest(run)) == 1 && lastCommitted(latest(run)) > longestLog(run[crash].World)
 	},
 	missed: func(run []page.Frame) string {
 		if down(latest(run)) > 1 {
 			return "Too many servers are down: the rest is no majority, so nothing can be committed. Restart one."
 		}
-		return when(allAnswered(latest(run)), "The client has an answer, but not to an append that it sent after a crash. Send one while a server is down.")
+		return when(lastCommitted(latest(run)) > 0, "A command is committed, but it was sent while all servers were running. Send one while a server is down.")
 	},
-	Way: "seed=5&do=18:crash+3;19:A+append+x+bar", Wrong: "seed=5&do=18:A+append+x+bar;40:crash+3",
+	Way: "part=part2&seed=5&do=18:crash+3;19:submit+x=bar", Wrong: "part=part2&seed=5&do=18:submit+x=bar;40:crash+3",
 }, {
-	Number: 4, Title: "One of three", Begin: firstLeader,
+	Number: 4, Title: "One of three", Begin: "part=part4&" + firstLeader, WasStore: true,
 	Task:  "Crash two servers, and let a client send a request. What does the client hear within a second?",
 	Hint:  "Send the request after both crashes, and let time pass.",
 	Steps: []string{"At server 2, press Crash.", "At server 3, press Crash.", pressSend, untilDone},
@@ -139,30 +141,30 @@ var Lessons = append([]Lesson{{
 	missed: func(run []page.Frame) string {
 		return when(allAnswered(latest(run)), "The client got its answer, because a majority was still running. Send a request while two servers are down.")
 	},
-	Way: "seed=5&do=18:crash+2;19:crash+3;20:A+put+x+1", Wrong: "seed=5&do=18:crash+2;19:A+put+x+1",
+	Way: "part=part4&seed=5&do=18:crash+2;19:crash+3;20:A+put+x+1", Wrong: "part=part4&seed=5&do=18:crash+2;19:A+put+x+1",
 }, {
-	Number: 5, Title: "Written is not committed", Begin: firstLeader,
+	Number: 5, Title: "Written is not committed", Begin: "part=part2&" + firstLeader, WasStore: true,
 	Task: "Make an entry vanish from a log.",
-	Hint: "Only an entry on a minority can vanish. A leader that is cut off still writes the requests that it gets.",
+	Hint: "Only an entry on a minority can vanish. A leader that is cut off still writes the commands that it gets.",
 	Steps: []string{
 		"At server 1, press ••• and then Cut it off.", pressSend, "Press Next until the page says “leads now”.", pressRepair, untilDone,
 	},
-	Done: "The entry was never committed, so no client had been promised anything. The client asks again elsewhere.",
+	Done: "The entry was never committed, so no client had been promised anything. A client must send that command again.",
 	solved: func(run []page.Frame) bool {
 		return ever(run, func(f page.Frame) bool { return f.Line != nil && f.Line.Turn == "overwritten" })
 	},
 	missed: func(run []page.Frame) string {
 		switch now := latest(run); {
-		case allAnswered(now) && !conflict(now):
-			return "A majority has this entry, so it is committed and will never vanish. Cut off the leader before it gets a request."
-		case told(run, "All connections work again") && len(calls(now)) == 0:
-			return "No client has sent anything to the leader while it was cut off, so it has no entry to lose. Press Start again."
+		case lastCommitted(now) > 0 && !conflict(now):
+			return "A majority has this entry, so it is committed and will never vanish. Cut off the leader before it gets a command."
+		case told(run, "All connections work again") && !told(run, " wants: ") && !told(run, "gets a command"):
+			return "The leader got no command while it was cut off, so it has no entry to lose. Press Start again."
 		}
 		return ""
 	},
-	Way: "seed=5&do=18:isolate+1;19:A+append+x+bar;60:heal", Wrong: "seed=5&do=18:isolate+1;60:heal",
+	Way: "part=part2&seed=5&do=18:isolate+1;19:submit+x=bar;60:heal", Wrong: "part=part2&seed=5&do=18:isolate+1;60:heal",
 }, {
-	Number: 6, Title: "A short log cannot win", Begin: firstLeader,
+	Number: 6, Title: "A short log cannot win", Begin: "part=part2&" + firstLeader, WasStore: true,
 	Task: "Server 3 must ask for votes while it lacks a committed entry. Who refuses, and why?",
 	Hint: "Server 3 misses a write while it is cut off. After the repair it must ask before the leader has sent the entry.",
 	Steps: []string{
@@ -176,10 +178,10 @@ var Lessons = append([]Lesson{{
 			return "Server 3 has got a vote, because it lacked no entry when it asked. Press Start again."
 		}
 		now := latest(run)
-		return when(allAnswered(now) && len(now.Servers[2].Log) >= len(now.Servers[0].Log),
+		return when(lastCommitted(now) > 0 && len(now.Servers[2].Log) >= len(now.Servers[0].Log),
 			"Server 3 has got the entry, so its log is as good as the others. It must miss a write, and ask for votes before it catches up.")
 	},
-	Way: "seed=5&do=18:isolate+3;19:A+append+x+bar;26:heal;27:timeout+3", Wrong: "seed=5&do=18:isolate+3;19:heal;20:timeout+3",
+	Way: "part=part2&seed=5&do=18:isolate+3;19:submit+x=bar;26:heal;27:timeout+3", Wrong: "part=part2&seed=5&do=18:isolate+3;19:heal;20:timeout+3",
 }, {
 	Number: 8, Title: "A lost answer does it twice", Begin: "part=part4&seed=5&at=14",
 	Task:  "Part 4 does not know which requests it has seen. Let a client append “bar” to x only once. Lose the answer, so that x becomes “barbar”.",
@@ -192,30 +194,30 @@ var Lessons = append([]Lesson{{
 	missed: missedTheAnswer,
 	Way:    "part=part4&seed=5&do=14:A+append+x+bar;21:message+lose+35", Wrong: "part=part4&seed=5&do=14:A+append+x+bar;40:A+append+x+bar",
 }, {
-	Number: 7, Title: "A lost answer does no harm", Begin: firstLeader,
-	Task:  "The full store remembers the requests that it has done. A client appends “bar” to x. Lose the answer “Done.” In the end x must hold one bar, and the client must know it.",
+	Number: 7, Title: "A lost answer does no harm", Begin: "part=part5&" + firstLeader, WasStore: true,
+	Task:  "These servers remember the requests that they have done. A client appends “bar” to x. Lose the answer “Done.” In the end x must hold one bar, and the client must know it.",
 	Hint:  "Send the request, and press Next until the answer is on its way. Each message on its way has a button Lose it.",
 	Steps: loseTheAnswer,
-	Done:  "The client asked again with the same request number, “A 1”. The store knew that number, and did not do it again.",
+	Done:  "The client asked again with the same request number, “A 1”. The server knew that number, and did not do it again.",
 	solved: func(run []page.Frame) bool {
 		now := latest(run)
 		return holds(now, "bar") && slices.ContainsFunc(calls(now), func(c page.Call) bool { return c.Duplicate })
 	},
 	missed: missedTheAnswer,
-	Way:    "seed=5&do=18:A+append+x+bar;25:message+lose+40", Wrong: "seed=5&do=18:A+append+x+bar;19:message+lose+32",
+	Way:    "part=part5&seed=5&do=18:A+append+x+bar;26:message+lose+42", Wrong: "part=part5&seed=5&do=18:A+append+x+bar;19:message+lose+33",
 }, {
-	Number: 9, Title: "Two leaders", Begin: firstLeader,
+	Number: 9, Title: "Two leaders", Begin: "part=part1&" + firstLeader, WasStore: true,
 	Task:   "Bring about a moment at which two servers believe that they lead. Is that a fault?",
 	Hint:   "A leader leads until it hears of a newer term. Take care that it hears nothing.",
 	Steps:  []string{"At server 1, press ••• and then Cut it off.", untilDone},
-	Done:   "It is no fault. They lead in different terms, and the old leader can commit nothing.",
+	Done:   "It is no fault. They lead in different terms, and the old leader reaches no majority, so it can decide nothing.",
 	solved: func(run []page.Frame) bool { return len(leaders(run[len(run)-1:])) == 2 },
 	missed: func(run []page.Frame) string {
 		return when(len(leaders(run)) > 1, "There is a new leader, but the old one has crashed or has heard of the new term. It must keep running, and hear nothing.")
 	},
-	Way: "seed=5&do=18:isolate+1", Wrong: "seed=5&do=18:crash+1",
+	Way: "part=part1&seed=5&do=18:isolate+1", Wrong: "part=part1&seed=5&do=18:crash+1",
 }, {
-	Number: 10, Title: "Two of five may go", Begin: "seed=1&servers=5&at=60",
+	Number: 10, Title: "Two of five may go", Begin: "part=part4&seed=1&servers=5&at=60", WasStore: true,
 	Task:  "Of five servers, crash the leader and another one. After that, a client must still get an answer.",
 	Hint:  "Three servers are left. They must elect a leader before the client can get its answer.",
 	Steps: []string{"At server 4, press Crash.", "At server 2, press Crash.", "Press Next until the page says “leads now”.", pressSend, untilDone},
@@ -230,9 +232,9 @@ var Lessons = append([]Lesson{{
 		}
 		return when(allAnswered(latest(run)), "The client got its answer before the leader and one more server were down. Crash both, then send again.")
 	},
-	Way: "seed=1&servers=5&do=60:crash+4;61:crash+2;62:A+append+x+bar", Wrong: "seed=1&servers=5&do=60:crash+4;61:crash+5;62:crash+1;63:A+append+x+bar",
+	Way: "part=part4&seed=1&servers=5&do=60:crash+4;61:crash+2;62:A+append+x+bar", Wrong: "part=part4&seed=1&servers=5&do=60:crash+4;61:crash+5;62:crash+1;63:A+append+x+bar",
 }, {
-	Number: 12, Title: "A server that votes twice", Begin: "bug=double-vote&" + firstCandidate,
+	Number: 12, Title: "A server that votes twice", Begin: "bug=double-vote&part=part1&" + firstCandidate, WasStore: true,
 	Task:   "This code has a bug: a server does not check whether it has voted. Make the bug break a rule of Raft.",
 	Hint:   "With one candidate nothing goes wrong. Server 1 has just asked for votes. Make a second candidate at once.",
 	Steps:  []string{"At server 3, press ••• and then Let it ask for votes now.", untilDone},
@@ -242,9 +244,9 @@ var Lessons = append([]Lesson{{
 		return when(told(run, "leads now") && count(run, "begins term 1.") == 1,
 			"There was one candidate, so no server was asked twice, and the bug did no harm. Press Start again.")
 	},
-	Way: "bug=double-vote&seed=5&do=1:timeout+3", Wrong: "bug=double-vote&seed=5&do=1:timeout+1",
+	Way: "bug=double-vote&part=part1&seed=5&do=1:timeout+3", Wrong: "bug=double-vote&part=part1&seed=5&do=1:timeout+1",
 }, {
-	Number: 11, Title: "The vote on the disk", Begin: firstCandidate,
+	Number: 11, Title: "The vote on the disk", Begin: "part=part3&" + firstCandidate, WasStore: true,
 	Task: "Server 2 votes, crashes and starts again. Then another server asks for its vote in the same term. What does it say?",
 	Hint: "You need a second candidate in term 1. Crash server 2 after the first request has reached it, and before the second one does.",
 	Steps: []string{
@@ -264,7 +266,7 @@ var Lessons = append([]Lesson{{
 		}
 		return ""
 	},
-	Way: "seed=5&do=1:timeout+3;3:crash+2;4:restart+2", Wrong: "seed=5&do=1:timeout+3;2:crash+2;3:restart+2",
+	Way: "part=part3&seed=5&do=1:timeout+3;3:crash+2;4:restart+2", Wrong: "part=part3&seed=5&do=1:timeout+3;2:crash+2;3:restart+2",
 }}, laterLessons...)
 
 // missedTheAnswer is the remark of the lessons in which an answer must get lost.

@@ -145,7 +145,9 @@ func (e *explorer) obey(words string) error {
 		}
 	case "restart":
 		text = page.FaultText(e.world.Servers, id, "down", "starting")
-		if last := e.world.Servers[id-1].Snapshot; last > 0 {
+		if !e.part.hasDisk {
+			text = fmt.Sprintf("Server %d starts again. This part has no disk, so the server has forgotten everything.", id)
+		} else if last := e.world.Servers[id-1].Snapshot; last > 0 {
 			text = fmt.Sprintf("Server %d starts again. It loads its snapshot, and knows nothing else of entries 1 to %d.", id, last)
 		}
 	case "timeout":

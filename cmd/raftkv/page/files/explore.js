@@ -71,12 +71,6 @@ function drawSuggestion (n) {
   suggest(step?.startsWith('At server') && !help.level ? null : step, n >= mine.solved)
 }
 
-// calm tells of a moment at which the last sentence is old.
-function calm (world) {
-  const leaders = world.Servers.filter(s => s.State === 'leader').map(s => `Server ${s.ID} leads term ${s.Term}, and sends heartbeats.`)
-  return leaders.join(' ') || 'No server leads.'
-}
-
 // drawVerdict says that the lesson is solved, or what has gone another way, or that the run is over.
 function drawVerdict (n) {
   const solved = n >= mine.solved
@@ -236,6 +230,8 @@ async function order (words) {
 async function follow (hash) {
   const opens = !fieldsOf(hash).size
   const asked = fieldsOf(opens ? opening : hash)
+  // The steps in a link of release 0.6 are those of the store, although the link does not name it.
+  if (lessonOf(asked)?.WasStore && !asked.has('part') && (asked.has('do') || asked.has('at'))) asked.set('part', 'store')
   for (const [name, value] of fieldsOf(lessonOf(asked)?.Begin ?? '')) if (!asked.has(name)) asked.set(name, value)
   const kept = new URLSearchParams([...asked].filter(([name, value]) => value && !['do', 'at', 'from', 'lines', 'show', 'hide', 'skip'].includes(name)))
   const orders = ordersIn(asked)

@@ -108,3 +108,9 @@ function drawLogs (box, world) {
   drawLogs.columns = String(indexes)
   drawLogs.rows = rows
 }
+
+// calm tells of a moment at which the last sentence is old.
+function calm (world) {
+  const leaders = world.Servers.filter(s => s.State === 'leader').map(s => `Server ${s.ID} leads term ${s.Term}, and sends heartbeats.`)
+  return leaders.join(' ') || 'No server leads.'
+}
