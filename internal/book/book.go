@@ -8,6 +8,7 @@
 //	front.go     the front page
 //	markdown.go  Markdown as HTML, with its links, pictures and quoted code
 //	source.go    syntax highlighting, and the line of a declaration
+//	missing.go   the page for an address that the site does not have
 //	blocks.go    what the copy button of a code block copies
 //	tables.go    tables on narrow screens
 //	contents.go  the table of contents
@@ -69,6 +70,7 @@ type Book struct {
 	repository fs.FS
 	options    Options
 	documents  map[string]*document // by their paths in the repository
+	groups     []group
 	err        error
 }
 
@@ -90,6 +92,7 @@ func New(repository fs.FS, options Options) (*Book, error) {
 		return nil, fmt.Errorf("README.md: %w", fs.ErrNotExist)
 	}
 	groups := b.contents()
+	b.groups = groups
 	b.addFront(groups)
 	for _, d := range b.documents {
 		if _, copied := b.Files[d.Address]; !copied {
@@ -105,7 +108,7 @@ func New(repository fs.FS, options Options) (*Book, error) {
 		b.Files["NOTICES.txt"] = options.Notices
 	}
 	b.Files["search.json"] = b.index(groups)
-	for _, name := range []string{"site.css", "site.js", "search.js", "front.css", "front.js"} {
+	for _, name := range []string{"site.css", "site.js", "search.js", "front.css", "front.js", "404.html"} {
 		data, err := assets.ReadFile("files/" + name)
 		b.Files[name] = data
 		b.recordError(err)

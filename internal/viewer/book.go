@@ -49,13 +49,14 @@ func (v Viewer) bookHandler() http.HandlerFunc {
 		if strings.HasSuffix(req.URL.Path, "/") {
 			name += "index.html"
 		}
-		data, ok := b.Files[name]
-		if !ok {
-			http.NotFound(w, req)
-			return
-		}
 		// A figure has its styles inside. Each page also has the stricter book.Policy in its head.
 		w.Header().Set("Content-Security-Policy", book.Policy+"; style-src 'self' 'unsafe-inline'; frame-ancestors 'self'")
+		data, ok := b.Files[name]
+		if !ok {
+			w.WriteHeader(http.StatusNotFound)
+			w.Write(b.NotFound(name)) // an error means that the browser has gone
+			return
+		}
 		http.ServeContent(w, req, name, time.Time{}, bytes.NewReader(data))
 	}
 }

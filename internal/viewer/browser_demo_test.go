@@ -59,3 +59,16 @@ func TestBrowserDemoExpiry(t *testing.T) {
 	}
 	b.picture("demo-phone")
 }
+
+// After a quiet time, a browser gets only frames without a sentence. The page then says who leads.
+func TestBrowserDemoOpenedLate(t *testing.T) {
+	b := open(t, startDemo(t))
+	b.await(`frames.at?.(-1)?.World.Servers.some(s => s.State === 'leader')`)
+	said := b.run(`{
+		const { World } = frames.findLast(f => f.World.Servers.some(s => s.State === 'leader'))
+		source.close(); source.onopen(); $('said').textContent = ''
+		source.onmessage({ data: JSON.stringify({ World }) })
+		$('said').textContent
+	}`)
+	require.Regexp(t, `^Server \d leads term`, said)
+}

@@ -26,6 +26,12 @@ func TestBrowserServedBook(t *testing.T) {
 	b.run(`document.querySelector('iframe').src = '/#lesson=1'`)
 	b.await(`document.querySelector('iframe').contentDocument?.querySelector('#lessons')?.value === '1'`)
 
+	b.visit(address + "/docs/chapters/no/such.html")
+	require.Equal(t, "Page not found", b.text("h1"))
+	b.picture("not-found")
+	b.clickAway(`main a[href$="02-elections.html"]`)
+	require.Contains(t, b.text("h1"), "Leader election")
+
 	b.visit(address + PlayerPath)
 	b.awaitPicture()
 	require.Equal(t, "Lose “Done.”", b.text("main .main"))

@@ -26,7 +26,7 @@ func TestBrowserBook(t *testing.T) {
 	address := serve(t, http.FileServerFS(files)) + "/site/"
 	for name, test := range map[string]func(*testing.T, *browser, string){
 		"first page": testFirstPage, "search": testSearch, "chapter": testChapter,
-		"figures": testFiguresOnALaptop, "tables": testTablesOnAPhone,
+		"comfort": testComfort, "figures": testFiguresOnALaptop, "tables": testTablesOnAPhone,
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := open(t, address)
@@ -195,6 +195,38 @@ func testChapter(t *testing.T, b *browser, address string) {
 	b.await(`$('inside').checkVisibility()`)
 }
 
+func testComfort(t *testing.T, b *browser, address string) {
+	const closed = `document.querySelectorAll('.solution:not([open])').length`
+	b.visit(address + "docs/chapters/02-elections.html")
+	require.NotZero(t, b.run(closed))
+	b.click("#Solutions")
+	require.Zero(t, b.run(closed))
+	b.leave(func() { b.press("ArrowRight") })
+	require.Contains(t, b.text("h1"), "3.")
+	require.Zero(t, b.run(closed), "the switch holds for the next page")
+	b.press("/", "ArrowRight") // moves the cursor
+	b.run(`$('search').blur()`)
+	b.leave(func() { b.press("ArrowLeft") })
+	require.Contains(t, b.text("h1"), "2.")
+
+	b.eachPage(address, func(page string) {
+		assert.Empty(t, b.run(`[...document.querySelectorAll('pre')].filter(pre => pre.scrollWidth > pre.clientWidth).map(pre => pre.innerText)`), page)
+	})
+	b.show(address+"docs/chapters/07-exactly-once.html", ".solution", "code-laptop")
+
+	b.visit(address + "404.html")
+	b.await(`document.getElementById('Contents').pathname === '/site/'`)
+
+	for name, size := range map[string][2]int{"laptop": {1366, 768}, "phone": {390, 800}} {
+		b.window(size[0], size[1])
+		b.show(address, "#Posts", "posts-"+name)
+		b.clickAway(`main a[href^="part5"]`)
+		require.Equal(t, "Beside the post", b.text(":target"))
+		b.picture("part-5-" + name)
+		require.LessOrEqual(t, b.run(`document.documentElement.scrollWidth`), float64(size[0]))
+	}
+}
+
 // eachPage visits the chapters and the manual.
 func (b *browser) eachPage(address string, check func(page string)) {
 	b.visit(address + "readme.html")
@@ -231,6 +263,7 @@ func testTablesOnAPhone(t *testing.T, b *browser, address string) {
 		assert.LessOrEqual(t, b.run(`document.documentElement.scrollWidth`), 390.0, page)
 	})
 	const snapshots, membership = "docs/chapters/08-snapshots.html", "docs/chapters/10-membership.html"
+	b.show(address+"docs/chapters/03-commands.html", `figure:has([src$="figure8.svg"])`, "figure8-phone")
 	b.show(address+snapshots, "h1", "chapter-8-phone")
 	b.show(address+snapshots, "#installing", "chapter-8-phone-check")
 	b.show(address+snapshots, "#what-raft-adds", "chapter-8-phone-table")

@@ -80,6 +80,17 @@ function unfold (element) {
   for (let fold = element.closest('details'); fold; fold = fold.parentElement.closest('details')) fold.open = true
 }
 
+// One switch opens all solutions, also on the next pages.
+const solutions = document.querySelectorAll('details.solution')
+if (solutions.length) {
+  const box = make('input', { id: 'Solutions', type: 'checkbox' })
+  const show = () => { for (const fold of solutions) fold.open = box.checked }
+  box.onchange = () => { show(); localStorage.solutions = box.checked }
+  document.querySelector('h1').after(make('label', { className: 'switch' }, box, 'Show all solutions'))
+  try { box.checked = localStorage.solutions === 'true' } catch {} // the browser can forbid the storage
+  if (box.checked) show()
+}
+
 // matchIn returns the best place for a query in the section of a heading: the phrase before the
 // most words, and prose before code, and what is open before what is folded. It returns undefined if there is none.
 function matchIn (heading, query) {
@@ -183,6 +194,7 @@ addEventListener('keydown', e => {
   if (e.ctrlKey || e.metaKey) return
   const links = $('found').hidden ? [] : [...$('found').querySelectorAll('a')]
   const step = { ArrowDown: 1, ArrowUp: -1 }[e.key]
+  const turn = { ArrowLeft: 'prev', ArrowRight: 'next' }[e.key]
   if (e.key === 'Escape') {
     closeTopmost(e)
   } else if (e.key === '/' && e.target !== $('search')) {
@@ -191,6 +203,8 @@ addEventListener('keydown', e => {
     $('search').select()
   } else if (e.key === 'Enter' && e.target === $('search')) {
     search().then(() => $('found').hidden || $('found').querySelector('a')?.click()) // the index can still be on its way
+  } else if (turn && !e.altKey && !e.shiftKey && !opener && visualViewport.scale === 1 && !e.target.closest('[role=search], pre, .table')) {
+    document.querySelector(`.turn [rel=${turn}]`)?.click() // elsewhere these keys move a cursor, or scroll
   } else if (step && links.length) {
     e.preventDefault();
     (links[links.indexOf(e.target) + step] ?? $('search')).focus()

@@ -73,7 +73,8 @@ function slowMotion (t0, t1) {
 // tell writes the sentences. It runs when there is a new one, or another one is chosen.
 function tell () {
   const lines = told(); const now = moment ?? frames.findLast(f => f.Line)
-  if (now && $('said').textContent !== now.Line.Text) $('said').textContent = now.Line.Text
+  const text = now?.Line.Text ?? (frames.length ? calm(frames.at(-1).World) : '') // after a quiet time, no frame has a sentence
+  if (text && $('said').textContent !== text) $('said').textContent = text
   const cuts = frames.at(-1)?.World.Cut ?? []
   $('acts').innerHTML = (moment
     ? '<button data-do="before">◀ Before</button><button data-do="after">After ▶</button><button data-do="play">Again</button><button data-do="now" class="main">Back to now</button>'
@@ -115,7 +116,7 @@ source.onmessage = e => {
   frames.push(frame); arrived = performance.now()
   if (frames.length > 2000) frames.splice(0, 1000)
   const cuts = JSON.stringify(frame.World.Cut)
-  if ((frame.Line && !moment) || tell.cuts !== cuts) { tell.cuts = cuts; tell() }
+  if ((frame.Line && !moment) || tell.cuts !== cuts || frames.length === 1) { tell.cuts = cuts; tell() }
 }
 
 // ---------------------------------------------------------------- what can be done
