@@ -466,6 +466,7 @@ import "embed"
 //go:embed internal/anyraft/testdata/tester/[a-zA-Z0-9]*.go
 //go:embed internal/anyraft/testdata/wire/[a-zA-Z0-9]*.go
 //go:embed internal/book/[a-zA-Z0-9]*.go
+//go:embed internal/book/files/404.html
 //go:embed internal/book/files/front.css
 //go:embed internal/book/files/front.html
 //go:embed internal/book/files/front.js
@@ -804,6 +805,7 @@ import "embed"
 //go:embed internal/trace/[a-zA-Z0-9]*.go
 //go:embed internal/trace/scene/[a-zA-Z0-9]*.go
 //go:embed internal/viewer/[a-zA-Z0-9]*.go
+//go:embed internal/viewer/testdata/questions.txt
 //go:embed kvclient/[a-zA-Z0-9]*.go
 //go:embed kvclient/load/[a-zA-Z0-9]*.go
 //go:embed kvclient/numbering/[a-zA-Z0-9]*.go
