@@ -36,6 +36,9 @@ func Say(m raft.Message) Message {
 		}
 	case raft.AppendEntriesReply:
 		said.Kind, said.Text = "ack", fmt.Sprintf("Stored up to entry %d.", b.MatchIndex)
+		if b.MatchIndex == 0 { // always so in part 1, which has no log
+			said.Text = "I follow you."
+		}
 		if !b.Success {
 			said.Kind, said.Text = "refuse", "I lack what comes before."
 			if b.Term > b.AskedTerm {

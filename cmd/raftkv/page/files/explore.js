@@ -252,6 +252,7 @@ async function follow (hash) {
   $('part').hidden = !!mine.about || !!lesson(); $('find').hidden = !mine.about
   $('ask').hidden = !!mine.about || part() === 'part1' || (part() === 'part8' && !!lesson())
   $('path').hidden = part() < 'part4'
+  $('logs').classList.toggle('none', part() === 'part1' && !mine.about)
   $('members').hidden = !!mine.about || part() !== 'part8'
   $('voters').innerHTML = mine.frames[0].World.Servers.map(s => `<label><input type="checkbox" value="${s.ID}" checked>S${s.ID}</label>`).join('')
   for (const item of document.querySelectorAll('[data-parts]')) item.hidden = !!mine.about || !item.dataset.parts.includes(part())
