@@ -42,3 +42,28 @@ func TestTryLock(t *testing.T) {
 		require.NoError(t, l.Unlock(t.Context()))
 	})
 }
+
+func TestFullStoreIsNotAnotherHolder(t *testing.T) {
+	withLockCluster(t, func(t *testing.T, s *lockCluster, c *KVClient) {
+		s.change(func() {
+			s.then = func(context.Context, string, string, attempt) attempt { return refuse(api.StatusDiskFull) }
+		})
+		_, err := c.TryLock(t.Context(), "lock", "ann", lockTTL)
+		require.ErrorContains(t, err, "DiskFull")
+		require.NotErrorIs(t, err, ErrLockHeld)
+	})
+}
+
+// The first Unlock has certainly deleted nothing. So if the second finds another holder, the lock was lost.
+func TestUnlockAgainAfterARefusal(t *testing.T) {
+	withLockCluster(t, func(t *testing.T, s *lockCluster, c *KVClient) {
+		l := mustLock(t, c)
+		s.steal("bob")
+		s.change(func() {
+			s.then = func(context.Context, string, string, attempt) attempt { return refuse(api.StatusNotLeader) }
+		})
+		require.ErrorAs(t, l.Unlock(within(t, 500*time.Millisecond)), new(*GaveUpError))
+		s.change(func() { s.then = nil })
+		require.ErrorIs(t, l.Unlock(t.Context()), ErrLockLost)
+	})
+}

@@ -163,6 +163,67 @@ func TestResumeEndsTheClientsOwnResume(t *testing.T) {
 	}
 }
 
+// Another session has an equal write under the same number. Its result says nothing about this session.
+func TestResumeOfAnotherSessionResolvesNothingHere(t *testing.T) {
+	withMuted(t, func(t *testing.T, m *muted) {
+		own := <-m.append(within(t, time.Millisecond), "mute")
+		var unknown *UnknownError
+		require.ErrorAs(t, own, &unknown)
+		m.speaks.Store(true)
+		require.NoError(t, <-m.resume(t, own))
+
+		other := unknown.Identity()
+		var err error
+		other.ClientID, err = m.client.register(t.Context())
+		require.NoError(t, err)
+		require.NoError(t, errOf(m.client.Resume(t.Context(), other, unknown.Write)))
+		require.Equal(t, "xx", m.value("mute"))
+	})
+}
+
+// The client's own resume ends with the held write. The caller of the first write can still resume it.
+func TestInterruptedOwnResumeAcknowledgesNothing(t *testing.T) {
+	withMuted(t, func(t *testing.T, m *muted) {
+		first := m.append(within(t, 500*time.Millisecond), "mute")
+		require.Error(t, <-m.append(within(t, 100*time.Millisecond), "mute 2"))
+		gone := m.append(within(t, time.Second), "gone")
+		waits := inBackground(func() error { return m.client.Batch(t.Context(), appends(1))[0].Err })
+		require.ErrorContains(t, <-gone, "not sent")
+		synctest.Wait()
+		require.Empty(t, waits, "the write must not acknowledge the first one before its result is known")
+		m.speaks.Store(true)
+		require.NoError(t, <-waits)
+		require.NoError(t, <-m.resume(t, <-first))
+	})
+}
+
+// If the cluster will never tell how a write has ended, a held write goes on.
+func TestHeldWriteGoesOnIfTheOwnResumeIsRefused(t *testing.T) {
+	withMuted(t, func(t *testing.T, m *muted) {
+		send, refusals := m.client.send, 0
+		m.client.send = func(ctx context.Context, endpoint string, op operation) attempt {
+			if m.speaks.Load() && strings.Contains(string(op.body), "mute") {
+				refusals++
+				sleep(ctx, time.Second)
+				return refuse(api.StatusBadRequest)
+			}
+			return send(ctx, endpoint, op)
+		}
+		m.append(within(t, 500*time.Millisecond), "mute")
+		require.Error(t, <-m.append(within(t, 100*time.Millisecond), "mute 2"))
+		m.speaks.Store(true)
+		require.NoError(t, <-m.append(within(t, time.Minute), "held"))
+		require.LessOrEqual(t, refusals, 2)
+	})
+}
+
+func TestUnknownWriteIsRememberedAsItWasSent(t *testing.T) {
+	version, least := uint64(1), int64(2)
+	kept := Write{Op: OpAdd, Key: "k", IfVersion: &version, Min: &least}.clone()
+	version, least = 0, 0
+	require.Equal(t, Write{Op: OpAdd, Key: "k", IfVersion: new(uint64(1)), Min: new(int64(2))}, kept)
+}
+
 // A copy of an unknown write is still in the network when its caller gives up the lock.
 func TestNoWriteLandsAfterUnlock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

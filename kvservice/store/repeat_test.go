@@ -28,9 +28,18 @@ func TestRepeatAnswersAsApplyDoes(t *testing.T) {
 		require.False(t, ok, "a new write needs an entry")
 		apply(c)
 	}
-	for _, c := range append(writes, appending("a", 2, "x", "other"), appending("unknown", 2, "x", "4")) {
+	otherBatch := Command{Kind: KindBatch, ClientID: NewKeyID("k"), RequestID: 1, Operations: []Command{anonymous}}
+	for _, c := range append(writes, otherBatch, appending("a", 2, "x", "other"), appending("unknown", 2, "x", "4")) {
 		got, ok := st.Repeat(&c)
 		require.True(t, ok)
 		require.Equal(t, apply(c), got)
 	}
+}
+
+func TestRepeatKnowsAWriteOfTheOlderRelease(t *testing.T) {
+	st, write := olderStore(t), appending("a", 1, "x", "1")
+	require.Equal(t, EventCommitted, applyNext(t, st, encodeOlder(2, write)).Event)
+	got, ok := st.Repeat(&write)
+	require.True(t, ok)
+	require.Equal(t, EventDuplicate, got.Event)
 }

@@ -3,8 +3,8 @@ package server_test
 import (
 	"bytes"
 	"context"
-	"errors"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -251,6 +251,68 @@ func TestLastAppliedAndReadWaitForTheState(t *testing.T) {
 		time.Sleep(time.Second)
 		require.Equal(s, end, c.Status().LastIndex, "a read writes no entry")
 		require.Equal(s, end, c.Status().LastApplied)
+	})
+}
+
+// After a restart, the state gets its commands slowly. No read can run between two of them.
+func TestConcurrentReadsWaitForAllCommittedCommands(t *testing.T) {
+	inSite(t, 1, func(s *site) {
+		c := s.openAll()[0]
+		s.write(c, 5)
+		c = s.restart(c, &counter{apply: func() { time.Sleep(time.Second) }})
+		time.Sleep(1500 * time.Millisecond)
+		ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
+		defer cancel()
+		var readers sync.WaitGroup
+		for range 3 {
+			readers.Go(func() {
+				var seen int64
+				assert.NoError(s, c.Read(ctx, func() { seen = c.n.Load() }))
+				assert.EqualValues(s, 5, seen)
+			})
+		}
+		readers.Wait()
+	})
+}
+
+func TestFailedRestoreEndsTheMachine(t *testing.T) {
+	inSite(t, 1, func(s *site) {
+		c := s.openAll()[0]
+		s.write(c, 15)
+		broken := errors.New("the state cannot be read")
+		c = s.restart(c, &counter{restore: func(io.Reader) error { return broken }})
+		time.Sleep(2 * time.Second)
+		require.Error(s, c.Read(s.Context(), func() { s.Error("the incomplete state was read") }))
+		require.ErrorIs(s, c.Stop(), broken)
+		require.Zero(s, c.n.Load(), "commands were applied to the incomplete state")
+		require.Zero(s, c.Status().LastApplied)
+	})
+}
+
+func TestStoppedLeaderHasNoLease(t *testing.T) {
+	inSite(t, 1, func(s *site) {
+		c := s.openAll()[0]
+		s.write(c, 1)
+		view, _ := c.View()
+		require.True(s, view.Lease && view.Settled)
+		require.NoError(s, c.Stop())
+		view, _ = c.View()
+		require.False(s, view.Lease || view.Settled)
+		require.Equal(s, raft.None, view.Status.LeaderID)
+	})
+}
+
+func TestSnapshotAfterEveryEntry(t *testing.T) {
+	inSite(t, 1, func(s *site) {
+		c := new(counter)
+		var err error
+		c.Machine, err = server.OpenMachine(s.config(1), counterState{c}, 1)
+		require.NoError(s, err)
+		defer c.Stop()
+		time.Sleep(time.Second)
+		s.write(c, 2)
+		time.Sleep(time.Second)
+		require.EqualValues(s, 3, c.Status().SnapshotIndex)
 	})
 }
 

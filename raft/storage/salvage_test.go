@@ -3,6 +3,7 @@ package storage_test
 import (
 	"fmt"
 	"io"
+	"io/fs"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -69,6 +70,8 @@ func TestSegmentCutShortIsNeverSilent(t *testing.T) {
 				require.Contains(t, warnings, "after index 2 can be missing")
 			} else if last < 8 {
 				require.Contains(t, warnings, fmt.Sprintf("after index %d can be missing", last))
+			} else {
+				require.NotContains(t, warnings, "can be missing", "segment %d with %d bytes", n, size)
 			}
 		}
 		disk.WriteFile(segmentFile(n), whole)
@@ -81,15 +84,18 @@ func TestSalvageSkipsWhatItDoesNotNeed(t *testing.T) {
 		disk := newDisk(1)
 		fourSegments(t, disk, 3, 5)
 		path := filepath.Join(dir, name)
-		check := func() {
+		check := func() string {
 			last, warnings := salvaged(t, disk)
 			require.Equal(t, 8, last, name)
 			require.NotContains(t, warnings, "can be missing", name)
+			return warnings
 		}
 		b := disk.ReadFile(path)
 		b[len(b)/2] ^= 1
 		disk.WriteFile(path, b)
-		check()
+		if warnings := check(); name != "peers" && name != snapshot(3) { // Salvage does not read these two
+			require.Regexp(t, name+" is damaged.*this file was skipped", warnings)
+		}
 		require.NoError(t, disk.Remove(path))
 		check()
 	}
@@ -116,4 +122,68 @@ func TestSalvageTrustsTheLogOfTheOnlyVoter(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, strings.Join(warnings, "\n"), want)
 	}
+}
+
+// The server was the only voter when it founded the cluster, but its snapshot has a second voter.
+func TestSalvageTakesTheVotersFromTheSnapshot(t *testing.T) {
+	disk := newDisk(1)
+	o := options(disk)
+	o.Identity = storage.NewIdentity("test", 1, identity.Members[:1])
+	s := openWith(t, o)
+	save(t, s, saveAt(1, 1, entries(1, 3, 10)...))
+	require.NoError(t, take(s, snapshotOf(2, 1, []byte("state")), []byte("state")))
+	disk.Kill()
+	disk.WriteFile(segmentFile(1), disk.ReadFile(segmentFile(1))[:segmentBytes-1])
+	warnings, err := storage.Salvage(dir, o, func(raft.PersistentState, io.Reader) error { return nil })
+	require.NoError(t, err)
+	require.Contains(t, strings.Join(warnings, "\n"), "after index 2 can be missing")
+}
+
+// The last segment is gone, and only the term of the snapshot shows it.
+func TestSalvageSeesThatTheLogLacksTheTermOfTheSnapshot(t *testing.T) {
+	disk := newDisk(1)
+	s := fourSegments(t, disk)
+	save(t, s, saveAt(2, 9, entries(2, 2, 300)...))
+	require.NoError(t, take(s, snapshotOf(9, 2, []byte("state")), []byte("state")))
+	require.NoError(t, disk.Remove(segmentFile(5)))
+	last, warnings := salvaged(t, disk)
+	require.Equal(t, 9, last)
+	require.Contains(t, warnings, "after index 9 can be missing")
+}
+
+// forbidden is a disk on which the directory can or cannot be listed, and no file can be opened.
+type forbidden struct {
+	*simdisk.Disk
+	lists bool
+}
+
+func (f forbidden) Open(string) (storage.File, error) { return nil, fs.ErrPermission }
+
+func (f forbidden) ReadDir(path string) ([]string, error) {
+	if !f.lists {
+		return nil, fs.ErrPermission
+	}
+	return f.Disk.ReadDir(path)
+}
+
+func TestSizesThatCannotBeReadAreNotCalledRight(t *testing.T) {
+	disk := newDisk(1)
+	fourSegments(t, disk)
+	for _, lists := range []bool{false, true} {
+		require.ErrorIs(t, storage.CheckSegmentSizes(dir, storage.Options{FS: forbidden{disk, lists}}), fs.ErrPermission)
+	}
+}
+
+func TestSalvageUsesTheRealDiskByDefault(t *testing.T) {
+	dir, o := t.TempDir(), storage.Options{Identity: identity, SegmentBytes: segmentBytes}
+	s, err := storage.Open(dir, o)
+	require.NoError(t, err)
+	save(t, s, saveAt(1, 1, eightEntries[0]))
+	require.NoError(t, s.Close())
+	require.NoError(t, storage.CheckSegmentSizes(dir, o))
+	_, err = storage.Salvage(dir, o, func(state raft.PersistentState, _ io.Reader) error {
+		require.Equal(t, eightEntries[:1], state.Entries)
+		return nil
+	})
+	require.NoError(t, err)
 }
