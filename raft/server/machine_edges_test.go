@@ -280,7 +280,10 @@ func TestFailedRestoreEndsTheMachine(t *testing.T) {
 		c := s.openAll()[0]
 		s.write(c, 15)
 		broken := errors.New("the state cannot be read")
-		c = s.restart(c, &counter{restore: func(io.Reader) error { return broken }})
+		c = s.restart(c, &counter{
+			restore:  func(io.Reader) error { time.Sleep(time.Second); return broken }, // meanwhile more entries are committed
+			snapshot: func(io.Writer) error { s.Error("the incomplete state was saved"); return nil },
+		})
 		time.Sleep(2 * time.Second)
 		require.Error(s, c.Read(s.Context(), func() { s.Error("the incomplete state was read") }))
 		require.ErrorIs(s, c.Stop(), broken)

@@ -187,3 +187,23 @@ func TestSalvageUsesTheRealDiskByDefault(t *testing.T) {
 	})
 	require.NoError(t, err)
 }
+
+// Two damaged snapshots lie beyond the end of the log, and only the newer one still shows whose it is.
+func TestNewestOwnSnapshotDecidesThatTheLogHasLostItsEnd(t *testing.T) {
+	disk := newDisk(1)
+	fourSegments(t, disk, 7, 8)
+	disk.Kill()
+	require.NoError(t, disk.Remove(segmentFile(4)))
+	disk.WriteFile(snapshotFile(7), nil)
+	disk.BitFlip(snapshotFile(8), int64(len(disk.ReadFile(snapshotFile(8)))-1))
+	require.ErrorContains(t, requireRefused(t, disk, filepath.Base(snapshotFile(8)), ""), "up to index 8")
+}
+
+func TestStoppedServerWithoutAnySegment(t *testing.T) {
+	disk := newDisk(1)
+	save(t, open(t, disk), saveAt(1, 1, eightEntries[0]))
+	disk.Kill()
+	require.NoError(t, disk.Remove(segmentFile(1)))
+	require.ErrorContains(t, storage.Dump(io.Discard, dir, disk), segmentName(1))
+	requireRefused(t, disk, segmentName(1), "")
+}
