@@ -121,7 +121,7 @@ func TestFirstPageLeadsFromAPostToItsPart(t *testing.T) {
 	}, Options{})
 	require.NoError(t, err)
 	front := string(b.Files["index.html"])
-	require.Contains(t, front, `<a href="part1-a/index.html#beside-the-post"><span>1</span> votes</a>`)
+	require.Contains(t, front, `<a href="part1-a/index.html#beside-the-post"><span>1</span> Votes</a>`)
 	require.NotContains(t, front, "<span>6</span>", "part 6 has no post")
 	require.Contains(t, string(b.Files["readme.html"]), `<li><a href="part6-b/index.html">Part 6: snapshots</a>`)
 }

@@ -28,7 +28,7 @@ func (b *Book) addFront(groups []group) {
 			if g.Title == bookTitle {
 				view.Chapters = append(view.Chapters, item{m[1], m[2], d.Address})
 			} else if slices.ContainsFunc(d.Sections, func(s section) bool { return s.Name == postSection }) {
-				view.Posts = append(view.Posts, item{m[1], m[2], d.at("#" + postSection)})
+				view.Posts = append(view.Posts, item{m[1], strings.ToUpper(m[2][:1]) + m[2][1:], d.at("#" + postSection)})
 			}
 		}
 	}
