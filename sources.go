@@ -591,6 +591,7 @@ import "embed"
 //go:embed internal/labs/part3/wrong/empty-entries-saved-lazily.txt
 //go:embed internal/labs/part3/wrong/forgets-its-term.txt
 //go:embed internal/labs/part3/wrong/hint-stands-still.txt
+//go:embed internal/labs/part3/wrong/same-vote-not-saved.txt
 //go:embed internal/labs/part3/wrong/saves-entries-only.txt
 //go:embed internal/labs/part3/wrong/sends-before-saving.txt
 //go:embed internal/labs/part3/wrong/starts-anew.txt
@@ -621,6 +622,7 @@ import "embed"
 //go:embed internal/labs/part5/wrong/notes-first.txt
 //go:embed internal/labs/part5/wrong/notes-of-the-leader.txt
 //go:embed internal/labs/part5/wrong/one-note-for-all.txt
+//go:embed internal/labs/part5/wrong/record-only-changes.txt
 //go:embed internal/labs/part5/wrong/table-keeps-64-clients.txt
 //go:embed internal/labs/part6/checks.txt
 //go:embed internal/labs/part6/cut.txt
@@ -640,6 +642,7 @@ import "embed"
 //go:embed internal/labs/part6/wrong/drops-what-follows.txt
 //go:embed internal/labs/part6/wrong/encoded-state-cached.txt
 //go:embed internal/labs/part6/wrong/keeps-without-comparing.txt
+//go:embed internal/labs/part6/wrong/last-sent-index.txt
 //go:embed internal/labs/part6/wrong/late-reply-lowers-the-match.txt
 //go:embed internal/labs/part6/wrong/no-request-ids.txt
 //go:embed internal/labs/part6/wrong/obvious-install.txt
@@ -652,6 +655,7 @@ import "embed"
 //go:embed internal/labs/part6/wrong/reply-of-an-earlier-term.txt
 //go:embed internal/labs/part6/wrong/request-ids-only-at-a-start.txt
 //go:embed internal/labs/part6/wrong/restart-delivers-nothing.txt
+//go:embed internal/labs/part6/wrong/reuse-bytes.txt
 //go:embed internal/labs/part6/wrong/silent-about-old-snapshots.txt
 //go:embed internal/labs/part6/wrong/snapshot-buffer-reused.txt
 //go:embed internal/labs/part6/wrong/snapshot-loses-the-vote.txt
@@ -727,6 +731,7 @@ import "embed"
 //go:embed internal/labs/part8/wrong/one-majority-pre-votes.txt
 //go:embed internal/labs/part8/wrong/one-majority-reads.txt
 //go:embed internal/labs/part8/wrong/overlap-shortcut.txt
+//go:embed internal/labs/part8/wrong/ready-kept.txt
 //go:embed internal/labs/part8/wrong/removed-too-early.txt
 //go:embed internal/labs/part8/wrong/repetition-starts-again.txt
 //go:embed internal/labs/part8/wrong/second-request-keeps-the-first-index.txt

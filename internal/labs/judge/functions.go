@@ -151,14 +151,14 @@ var functions = map[string]map[string]func(*T){
 
 var bothWalks = firstSeed(all(randomEvents, randomRequests))
 
-// swarms returns the end of the last check of a Raft: the walks that draw their shape, and then the named
-// stories. They are costly, so they run only with the first seed.
+// swarms returns the end of the last check of a Raft: the walks that draw their shape, the named stories, and
+// the walks with repetitions. They are costly, so they run only with the first seed.
 func swarms(stories ...string) func(*T) {
-	return firstSeed(withHigherLimits(all(swarmEvents, all(rafttest.Map(stories, story)...))))
+	return firstSeed(withHigherLimits(all(swarmEvents, all(rafttest.Map(stories, story)...), repeatedEvents)))
 }
 
 // serviceSwarms is the same for a service.
-var serviceSwarms = firstSeed(withHigherLimits(all(swarmRequests, serviceSwarm)))
+var serviceSwarms = firstSeed(withHigherLimits(all(swarmRequests, serviceSwarm, repeatedValues)))
 
 // withHigherLimits returns a part of a check in which a server can do ten times the usual work. A correct
 // server needs that if a seed draws hundreds of clients and a long absence.

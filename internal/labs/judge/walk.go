@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 
@@ -117,7 +118,7 @@ func (w *walk) step() {
 
 func (w *walk) chance(n, of int) bool { return w.random.IntN(of) < n }
 func (w *walk) upTo(n int) int        { return w.random.IntN(n + 1) }
-func (w *walk) peer() int             { return 2 + w.random.IntN(w.size-1) }
+func (w *walk) peer() int             { return cmp.Or(w.onlyPeer, 2+w.random.IntN(w.size-1)) }
 
 // recent returns an element of a list, usually one of the last n.
 func recent[E any](w *walk, list []E, n int) E {

@@ -15,7 +15,7 @@ var walkSeeds = flag.Uint64("walks", 5, "the number of seeds for TestWalksAccept
 
 // A teacher can mark with any seeds, so a walk must not invent events that no cluster could cause.
 func TestWalksAcceptTheSolutions(t *testing.T) {
-	raftWalks, serviceWalks := all(randomEvents, swarms()), all(randomRequests, withHigherLimits(swarmRequests))
+	raftWalks, serviceWalks := all(randomEvents, swarms()), all(randomRequests, withHigherLimits(swarmRequests), repeatedValues)
 	bothWalks := all(raftWalks, serviceWalks)
 	for part, walk := range map[string]func(*T){"part1": raftWalks, "part2": raftWalks, "part4": serviceWalks, "part6": bothWalks, "part8": bothWalks} {
 		program := filepath.Join(t.TempDir(), "program.exe")

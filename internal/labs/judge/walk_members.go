@@ -103,12 +103,17 @@ func (w *walk) askForChange() {
 	if !w.changes {
 		return
 	}
-	c, at := w.configuration()
+	c, _ := w.configuration()
 	next := w.otherVoters(c.Voters, w.size)
 	if len(w.wishes) > 0 && w.chance(1, 3) {
 		next = recent(w, w.wishes, 2)
 	}
 	w.wishes = append(w.wishes, next)
+	w.askForVoters(next)
+}
+
+func (w *walk) askForVoters(next []raft.ServerID) {
+	c, at := w.configuration()
 	finished, retry := at <= w.commit() && len(c.OldVoters) == 0, slices.Equal(next, w.asked)
 	ready := finished && w.leads() && int(w.terms[w.commit()]) == w.term()
 	err := w.change(numbers(next)...)

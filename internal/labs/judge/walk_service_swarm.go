@@ -65,6 +65,34 @@ func swarmRequests(t *T) {
 	}
 }
 
+// repeatedValues writes two values to one key, so that many writes change nothing and many snapshots have the
+// same data. Each client writes only once, so no later request hides a missing record. Then all writes come again.
+func repeatedValues(t *T) {
+	if !t.since("part5") {
+		return
+	}
+	t.aside(func() {
+		w := t.newServiceWalk(2 * walks)
+		for client := range int64(50) {
+			cmd, covered := put(1000+client, 1, "x", []string{"a", "a", "a", "b"}[w.random.IntN(4)]), w.snapshot.Index
+			if w.random.IntN(4) == 0 {
+				cmd.Kind, cmd.CompareValue = kvservice.CommandCAS, []string{"a", "b"}[w.random.IntN(2)]
+			}
+			w.request(cmd)
+			w.commitAll()
+			if w.snapshot.Index > covered && w.random.IntN(3) > 0 {
+				w.restart()
+			}
+		}
+		for i, value := range []string{"a", "b"} {
+			for _, cmd := range append([]kvservice.Command{put(1, int64(i+1), "x", value)}, w.executed...) {
+				w.appendForeign(cmd)
+			}
+			w.commitAll()
+		}
+	})
+}
+
 func (w *serviceWalk) drawShape() {
 	large := func() int64 { return 1 << (w.random.IntN(3) * 27) } // also beyond 32 bits, and beyond the precision of a float64
 	w.stride, w.clients = 1+large()>>10, nil

@@ -25,6 +25,7 @@ type shape struct {
 	reach     int  // how far back a request of another leader can begin
 	commits   int  // how many of four requests of another leader commit its log
 	lag       int  // a follower of server 1 can lack twice as many entries
+	onlyPeer  int  // if it is not 0, peer always returns this server
 	changes   bool // the voters change
 	keepsSent bool // the program checks that its messages do not change, see [raftwire.GuardSent]
 	founders  raft.Configuration
@@ -196,6 +197,71 @@ func (w *walk) takeCommandAndRead() {
 	}
 	if w.t.since("part7") {
 		w.event(w.takeRead)
+	}
+}
+
+// repetitions are walks in which the same server asks, lags or joins again and again. They find a cache or a
+// shortcut that takes "the same as before" for "nothing has changed".
+var repetitions = []action{
+	{"part3", true, (*walk).sameCandidate},
+	{"part6", false, (*walk).missSnapshots},
+	{"part8", false, (*walk).leaveAndReturn},
+}
+
+func repeatedEvents(t *T) {
+	for i, a := range repetitions {
+		if t.since(a.since) {
+			t.aside(func() {
+				w := newWalk(rand.New(rand.NewPCG(t.seed, uint64(walks+swarmWalks+i))))
+				w.shape = shape{swarm: true, burst: 1, reach: 2, commits: 2, lag: 1}
+				w.start(t, 3+w.upTo(1))
+				w.onlyPeer = w.peer()
+				a.do(w)
+			})
+		}
+	}
+}
+
+// sameCandidate lets one server ask for the vote in many terms, also in terms that server 1 knows already.
+func (w *walk) sameCandidate() {
+	for range 30 {
+		w.event(w.hearNewerTerm)
+		w.event(w.askForVote)
+	}
+}
+
+// commitWithout commits a command while a follower is absent.
+func (w *walk) commitWithout(id int) {
+	w.becomeLeader()
+	w.away[id] = true
+	w.event(w.takeCommand)
+	w.settle()
+}
+
+// missSnapshots lets only one of several snapshots reach a follower. Its reply arrives after the last has left.
+func (w *walk) missSnapshots() {
+	next := len(w.replies)
+	for round := range 3 + w.upTo(1) {
+		w.commitWithout(w.onlyPeer)
+		w.event(func() { w.check(w.compact(w.commit())) })
+		w.away[w.onlyPeer] = round != 1
+		w.event(w.fireTimer)
+	}
+	w.hearReplies(next)
+	clear(w.away)
+	w.settle()
+}
+
+// leaveAndReturn removes a server and adds it again, twice. The server is absent when each change is asked for.
+func (w *walk) leaveAndReturn() {
+	w.changes = true
+	everyone, others := w.founders.Voters, slices.Delete(slices.Clone(w.founders.Voters), w.onlyPeer-1, w.onlyPeer)
+	for _, next := range [][]raft.ServerID{others, everyone, others, everyone} {
+		w.commitWithout(w.onlyPeer)
+		w.event(func() { w.askForVoters(next) })
+		w.settle()
+		clear(w.away)
+		w.settle()
 	}
 }
 
