@@ -311,7 +311,7 @@ func TestSnapshotAfterEveryEntry(t *testing.T) {
 		var err error
 		c.Machine, err = server.OpenMachine(s.config(1), counterState{c}, 1)
 		require.NoError(s, err)
-		defer c.Stop()
+		s.Cleanup(func() { _ = c.Stop() })
 		time.Sleep(time.Second)
 		s.write(c, 2)
 		time.Sleep(time.Second)

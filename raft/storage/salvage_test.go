@@ -205,5 +205,5 @@ func TestStoppedServerWithoutAnySegment(t *testing.T) {
 	disk.Kill()
 	require.NoError(t, disk.Remove(segmentFile(1)))
 	require.ErrorContains(t, storage.Dump(io.Discard, dir, disk), segmentName(1))
-	requireRefused(t, disk, segmentName(1), "")
+	_ = requireRefused(t, disk, segmentName(1), "")
 }
