@@ -54,7 +54,7 @@ func (v Viewer) bookHandler() http.HandlerFunc {
 		data, ok := b.Files[name]
 		if !ok {
 			w.WriteHeader(http.StatusNotFound)
-			w.Write(b.NotFound(name)) // an error means that the browser has gone
+			_, _ = w.Write(b.NotFound(name)) // an error means that the browser has gone
 			return
 		}
 		http.ServeContent(w, req, name, time.Time{}, bytes.NewReader(data))
