@@ -135,9 +135,9 @@ func (r result) summary() string {
 }
 
 var (
-	begins  = regexp.MustCompile(`^=== RUN   TestConformance/(\w+)/seed=`)
+	begins  = regexp.MustCompile(`^=== RUN   TestConformance/([\w-]+)/seed=`)
 	failure = regexp.MustCompile(`^ +\w+\.go:\d+: (.*)`)
-	fails   = regexp.MustCompile(`^ +--- FAIL: TestConformance/(\w+)/seed=`)
+	fails   = regexp.MustCompile(`^ +--- FAIL: TestConformance/([\w-]+)/seed=`)
 	panics  = regexp.MustCompile(`^(panic: .*|fatal error: .*)`)
 )
 
