@@ -16,6 +16,10 @@ func (c *Cluster) checkPartStep(s *Server, was Status, e Effects) {
 		c.t.Helper()
 		c.fail("A vote restarts the election timer (FOL-2): %v has voted for server %d, but its old timer still runs, so it can disturb that election", s, now.VotedFor)
 	}
+	if _, hasLog := s.node.(LogNode); hasLog && now.State == leader && (len(s.log) == 0 || s.log[len(s.log)-1].Term != now.Term) {
+		c.t.Helper()
+		c.fail("A leader begins its term with an empty entry: %v leads term %d, but has no entry of that term, so it cannot commit the older entries", s, now.Term)
+	}
 	known := c.check.leaderOf[now.Term] // it is 0 also if the leader has crashed in its first step
 	if now.LeaderID != known && (now.State == leader || now.LeaderID != 0 && (known != 0 || now.State == "candidate")) {
 		c.t.Helper()
