@@ -41,10 +41,12 @@ func (c *Cluster) failLiveness(format string, args ...any) {
 // mostSaves limits the saves of one step. A step of a correct server needs two or three.
 const mostSaves = 1000
 
-// A part that schedules more than stormEvents in stormWindow would keep its test busy for minutes.
+// A part that schedules more than stormEvents in stormWindow, or more than waitEvents during one wait,
+// would keep its test busy for minutes.
 const (
 	stormEvents = 20_000
 	stormWindow = 100 * time.Millisecond
+	waitEvents  = 100_000
 )
 
 // checkStorm fails the test of a part whose messages multiply.

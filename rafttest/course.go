@@ -5,8 +5,9 @@ import "raftkv/internal/parttest"
 // The rules in this file hold only in the tests of the course's parts. The chapters demand them, but
 // another Raft need not show its timers, or tell who leads.
 
-// checkPartStep checks a step that has taken s from the status was to its present status.
-func (c *Cluster) checkPartStep(s *Server, was Status, e Effects) {
+// checkPartStep checks a step that has taken s from the status was to its present status. extended says
+// that a message has made the log longer.
+func (c *Cluster) checkPartStep(s *Server, was Status, extended bool, e Effects) {
 	if !parttest.Running() {
 		return
 	}
@@ -15,6 +16,10 @@ func (c *Cluster) checkPartStep(s *Server, was Status, e Effects) {
 	if voted && e.ElectionTimer != RestartTimer {
 		c.t.Helper()
 		c.fail("A vote restarts the election timer (FOL-2): %v has voted for server %d, but its old timer still runs, so it can disturb that election", s, now.VotedFor)
+	}
+	if extended && now.State == "follower" && (e.ElectionTimer != RestartTimer || now.LeaderID == 0) {
+		c.t.Helper()
+		c.fail("Entries and snapshots count as heartbeats (FOL-2): %v has taken some, so it must restart its election timer and follow their sender", s)
 	}
 	if _, hasLog := s.node.(LogNode); hasLog && now.State == leader && (len(s.log) == 0 || s.log[len(s.log)-1].Term != now.Term) {
 		c.t.Helper()

@@ -39,7 +39,7 @@ func (c *Cluster) step(s *Server, what string, body any, event func() Effects) {
 	if err := c.check.afterStep(c, s); err != nil {
 		c.fail("%v", err)
 	}
-	c.checkPartStep(s, status, effects)
+	c.checkPartStep(s, status, body != nil && len(s.log) > len(log), effects)
 	if what == ticks && line == c.trace.latest() && len(line.changes()) == 0 {
 		c.trace.drop()
 	}

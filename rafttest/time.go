@@ -1,6 +1,10 @@
 package rafttest
 
-import "time"
+import (
+	"time"
+
+	"raftkv/internal/parttest"
+)
 
 // The times of a cluster. As the paper demands (§5.6), a message takes much less
 // time than an election timeout.
@@ -128,8 +132,11 @@ func (c *Cluster) RunUntil(cond func() bool) {
 // runUntil is RunUntil. problem returns the failure message.
 func (c *Cluster) runUntil(cond func() bool, problem func() string) {
 	c.t.Helper()
-	end := c.Now() + waitLimit
+	end, first := c.Now()+waitLimit, c.serial
 	for !cond() {
+		if c.serial > first+waitEvents && parttest.Running() {
+			c.failLiveness("%s, after %d messages and timers. Does a refusal cause the same request again?", problem(), waitEvents)
+		}
 		if h := c.next(); h == nil || h.what.At > end {
 			c.failLiveness("%s within %v of virtual time", problem(), waitLimit)
 		}

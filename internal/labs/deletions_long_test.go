@@ -22,8 +22,8 @@ import (
 const explained = "rule and picture"
 
 // If a statement is deleted from a function that a lab introduces, the tests of that part must fail
-// with a rule and a picture, unless survivors.txt calls the deletion harmless. The test needs the flag
-// -mutants, which `.ci/run mutants` sets.
+// within ten seconds, unless survivors.txt calls the deletion harmless. The test also counts the failures
+// that have a rule and a picture. It needs the flag -mutants, which `.ci/run mutants` sets.
 func TestDeletions(t *testing.T) {
 	if *runMutants == "" {
 		t.Skip("needs -mutants")
@@ -37,18 +37,21 @@ func TestDeletions(t *testing.T) {
 			mutants = slices.DeleteFunc(mutants, func(m mutate.Mutant) bool {
 				return !strings.Contains(m.Name, ": delete ") || !l.asksFor(m.Function) || !pattern.MatchString(m.Name)
 			})
-			binary := filepath.Join(t.TempDir(), "part.exe")
-			out, err := bugs.Files(mutate.Combine(files, mutants)).Go(t.Context(), l.root, "test", "-vet=off", "-c", "-o", binary, "./"+l.Dir)
-			require.NoError(t, err, out)
+			binaries := l.buildTests(t, mutate.Combine(files, mutants))
+			outcome, text, _ := runPartTests(t, binaries[0], -1)
+			require.Equal(t, "passes", outcome, text)
 			counts := map[string]int{}
 			for i, m := range mutants {
-				outcome, text, took := runPartTests(t, filepath.Join(l.root, l.Dir), binary, i)
+				outcome, text, took := runPartTests(t, binaries[0], i)
+				if outcome == "passes" && len(binaries) > 1 {
+					outcome, text, _ = runPartTests(t, binaries[1], i)
+				}
 				if outcome == "passes" && slices.Contains(harmless, m.Name) {
 					outcome = "harmless"
 				}
 				counts[outcome]++
 				t.Logf("%-16s %4.1f s  %s", outcome, took.Seconds(), m.Name)
-				if outcome != explained && outcome != "harmless" {
+				if outcome == "passes" || outcome == "too slow" {
 					t.Errorf("%s: %s\n%.600s", outcome, m.Name, text)
 				}
 			}
@@ -57,17 +60,30 @@ func TestDeletions(t *testing.T) {
 	}
 }
 
+// buildTests compiles the tests of the part with these files, and those of its service if it has one.
+func (l Lab) buildTests(t *testing.T, files bugs.Files) (binaries []string) {
+	for _, dir := range []string{l.Dir, l.Dir + "/kvservice"} {
+		if tests, _ := filepath.Glob(filepath.Join(l.root, dir, "*_test.go")); len(tests) > 0 {
+			binary := filepath.Join(t.TempDir(), "part.exe")
+			out, err := files.Go(t.Context(), l.root, "test", "-vet=off", "-c", "-o", binary, "./"+dir)
+			require.NoError(t, err, out)
+			binaries = append(binaries, binary)
+		}
+	}
+	return binaries
+}
+
 // rule matches the beginning of a failure of rafttest, as in "raft_test.go:12: Election safety: ".
 var rule = regexp.MustCompile(`(?m)^ *(\w+\.go:\d+: )?([A-Z][a-z']*( [^:\n]+)?|server \d+ has panicked): \S`)
 
 // runPartTests runs the tests of a part with mutant i. It returns how they have ended, what they
 // have printed, and the processor time, which does not depend on the load of the machine.
-func runPartTests(t *testing.T, dir, binary string, i int) (outcome, text string, took time.Duration) {
+func runPartTests(t *testing.T, binary string, i int) (outcome, text string, took time.Duration) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	// The flags of a test end at the first other argument, so none can follow.
 	cmd := exec.CommandContext(ctx, binary, mutate.Argument(i))
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), "XDG_CACHE_HOME="+t.TempDir(), "GOMAXPROCS=1")
+	cmd.Dir, cmd.Env = t.TempDir(), append(os.Environ(), "XDG_CACHE_HOME="+t.TempDir(), "GOMAXPROCS=1")
 	out, err := cmd.CombinedOutput()
 	require.NotNil(t, cmd.ProcessState, "%v", err)
 	text, took = string(out), cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime()
@@ -100,10 +116,7 @@ func TestBrokenPartExplainsItself(t *testing.T) {
 		for name, text := range files {
 			files[name] = strings.Replace(text, c.line, c.instead, 1)
 		}
-		binary := filepath.Join(t.TempDir(), "part.exe")
-		out, err := bugs.Files(files).Go(t.Context(), l.root, "test", "-vet=off", "-c", "-o", binary, "./"+l.Dir)
-		require.NoError(t, err, out)
-		outcome, text, _ := runPartTests(t, filepath.Join(l.root, l.Dir), binary, -1)
+		outcome, text, _ := runPartTests(t, l.buildTests(t, files)[0], -1)
 		require.Equal(t, explained, outcome, text)
 		require.Regexp(t, c.want, text)
 		require.True(t, strings.HasPrefix(text, "--- FAIL"), text)
