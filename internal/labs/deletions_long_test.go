@@ -21,7 +21,7 @@ import (
 
 const explained = "rule and picture"
 
-// If a statement is deleted from a function that a lab introduces, the tests of that part must fail
+// If a statement that a lab introduces is deleted, the tests of that part must fail
 // within ten seconds, unless survivors.txt calls the deletion harmless. The test also counts the failures
 // that have a rule and a picture. It needs the flag -mutants, which `.ci/run mutants` sets.
 func TestDeletions(t *testing.T) {
@@ -34,8 +34,15 @@ func TestDeletions(t *testing.T) {
 		t.Run(part, func(t *testing.T) {
 			l, harmless := load(t, part), survivors(t, part)
 			files, mutants := l.mutants(t)
+			earlier := map[string]bool{}
+			for _, before := range Parts()[:slices.Index(Parts(), part)] {
+				_, old := load(t, before).mutants(t)
+				for _, m := range old {
+					earlier[m.Name] = true
+				}
+			}
 			mutants = slices.DeleteFunc(mutants, func(m mutate.Mutant) bool {
-				return !strings.Contains(m.Name, ": delete ") || !l.asksFor(m.Function) || !pattern.MatchString(m.Name)
+				return !strings.Contains(m.Name, ": delete ") || !l.asksFor(m.Function) || earlier[m.Name] || !pattern.MatchString(m.Name)
 			})
 			binaries := l.buildTests(t, mutate.Combine(files, mutants))
 			outcome, text, _ := runPartTests(t, binaries[0], -1)
