@@ -46,7 +46,7 @@ const mostSaves = 1000
 const (
 	stormEvents = 20_000
 	stormWindow = 100 * time.Millisecond
-	waitEvents  = 100_000
+	waitEvents  = 50_000
 )
 
 // checkStorm fails the test of a part whose messages multiply.
