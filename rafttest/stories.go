@@ -39,7 +39,7 @@ var Stories = []Story{
 	{Name: "figure8", Title: "an entry of an old term is not committed by counting", After: "commands", Seeds: 1, NeedsLog: true, Play: playFigure8},
 	{Name: "second-term", Title: "what a leader has heard in an earlier term does not count", After: "commands", Seeds: 1, NeedsLog: true, Play: playSecondTerm},
 	{Name: "late-snapshot", Title: "late entries and late snapshots change nothing", After: "commands", Seeds: 1, NeedsLog: true, Play: playLateSnapshot},
-	{Name: "swarm-elections", Title: "every majority can elect a leader, whatever has failed before", After: "elections", Seeds: 1, Play: playSwarmOfElections},
+	{Name: "swarm-election", Title: "every majority can elect a leader, whatever has failed before", After: "elections", Seeds: 1, Play: playSwarmOfElections},
 	{Name: "swarm", Title: "all rules hold in runs of many shapes and sizes", After: "commands", Seeds: 3, NeedsLog: true, Play: playSwarm},
 }
 

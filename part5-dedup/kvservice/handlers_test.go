@@ -98,6 +98,7 @@ func TestAnswerComesWithTheEntry(t *testing.T) {
 		f.kvs.apply(f.entries[0])
 		synctest.Wait()
 		requireAnswer(t, w, api.PutResponse{Head: api.Head{RespStatus: api.StatusOK}, KeyFound: true, PrevValue: "0"})
+		require.Zero(t, f.waiting())
 	})
 }
 

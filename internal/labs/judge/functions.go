@@ -32,7 +32,7 @@ var functions = map[string]map[string]func(*T){
 		"votes/2":    votesCounted,
 		"terms/1":    newerTermWins,
 		"timers/1":   timers,
-		"chaos/1":    all(firstSeed(randomEvents), story("network"), swarms("steady", "late-votes", "reply-term", "swarm-elections")),
+		"chaos/1":    all(firstSeed(randomEvents), story("network"), swarms("steady", "late-votes", "reply-term", "swarm-election")),
 		"extra/1":    stepsDown,
 	},
 	"part2": {
