@@ -81,6 +81,7 @@ func TestReadsFailWithTheLeadership(t *testing.T) {
 	failed := &NotLeaderError{Term: cm.currentTerm}
 	require.Equal(t, []ReadResult{{ID: 7, Err: failed}}, step(cm, ContactTimeout{}))
 	require.Equal(t, []ReadResult{{ID: 8, Err: failed}}, step(cm, Read{ID: 8}))
+	require.Empty(t, cm.reads.waiting) // or a later leadership would answer them again
 	require.Equal(t, ServerID(1), cm.votedFor)
 }
 

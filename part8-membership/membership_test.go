@@ -110,6 +110,20 @@ func TestChangesThatAreRefused(t *testing.T) {
 	require.NoError(t, change(1, 3))
 }
 
+// A change that still waits for a new server ends with the next request, and with the leadership.
+func TestWaitingChangeIsGivenUp(t *testing.T) {
+	for _, end := range []Event{ChangeConfiguration{founders}, Message{2, 1, AppendEntriesArgs{Term: 9}}} {
+		cm := newServer()
+		preVotes(cm, 2)
+		votes(cm, 2)
+		step(cm, has(cm, 2))
+		step(cm, ChangeConfiguration{[]ServerID{1, 2, 3, 9}})
+		require.Contains(t, cm.change.voters, ServerID(9))
+		step(cm, end)
+		require.Empty(t, cm.change.voters)
+	}
+}
+
 // The configuration of entry 3 is in force, but it is not committed and can still be lost.
 func TestSnapshotHasTheConfigurationOfItsIndex(t *testing.T) {
 	first := Configuration{Voters: []ServerID{1, 2}}

@@ -209,7 +209,7 @@ func TestPython(t *testing.T) {
 	raft := filepath.Join("..", "..", "docs", "protocol", "raft.py")
 	out, ok := raftlab(t, "test", "--", "python3", raft)
 	require.True(t, ok, out)
-	require.Equal(t, 11, strings.Count(out, "  ok "), out)
+	require.Equal(t, 20, strings.Count(out, "  ok "), out)
 	out, ok = raftlab(t, "test", "--", "python3", raft, "--broken")
 	require.False(t, ok)
 	require.Contains(t, out, "Commit rule: commit without a majority")

@@ -42,6 +42,9 @@ func (l Lab) add(m module, pattern string) error {
 		if strings.HasSuffix(pattern, "*.go") && strings.HasSuffix(name, "_test.go") {
 			continue
 		}
+		if strings.HasPrefix(path.Base(name), ".#") { // the lock file of Emacs, which is a dangling link
+			continue
+		}
 		text, e := os.ReadFile(filepath.Join(l.root, filepath.FromSlash(name)))
 		m[name], err = text, errors.Join(err, e)
 	}

@@ -8,6 +8,8 @@ package parttest
 import (
 	"flag"
 	"fmt"
+	"reflect"
+	"regexp"
 	"strings"
 )
 
@@ -37,6 +39,9 @@ func Main(m interface{ Run() int }) {
 	set := func(name, value string) { _ = flag.Set("test."+name, value) } // package testing has these flags
 	set("failfast", "true")
 	for _, stage := range []struct{ run, skip string }{{run: shared}, {skip: shared + "|" + realTime}, {run: realTime}} {
+		if stage.run != "" && !has(m, regexp.MustCompile(stage.run)) {
+			continue // go test would say "no tests to run" of the whole package
+		}
 		set("run", stage.run)
 		set("skip", stage.skip)
 		if m.Run() != 0 { // the program's exit code is that of the last Run
@@ -44,4 +49,21 @@ func Main(m interface{ Run() int }) {
 			return
 		}
 	}
+}
+
+// has reports whether m can have a test or an example whose name matches. A lab has only some of its
+// part's tests, and package testing does not export their names.
+func has(m interface{ Run() int }, name *regexp.Regexp) bool {
+	for _, field := range []string{"tests", "examples"} {
+		list := reflect.ValueOf(m).Elem().FieldByName(field)
+		if list.Kind() != reflect.Slice {
+			return true // another version of Go
+		}
+		for _, test := range list.Seq2() {
+			if name.MatchString(test.FieldByName("Name").String()) {
+				return true
+			}
+		}
+	}
+	return false
 }

@@ -15,7 +15,7 @@ import (
 // counts instead of reading the clock, so a debugger or a busy machine delays the watchdog, too.
 const (
 	nap      = 20 * time.Millisecond
-	patience = 200
+	patience = 150
 )
 
 var (

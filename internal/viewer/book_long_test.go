@@ -23,11 +23,12 @@ func TestBookIsServedWithoutTheGoCommand(t *testing.T) {
 		"localhost/explore.html":                   "See every step",
 		"localhost/explore/data/contents.json":     `"Book":true`,
 		"localhost/data/contents.json":             `"Static":false`,
-		"localhost/go.sum":                         "404",
+		"localhost/go.sum":                         "Page not found",
 		"other.example/readme.html":                "by its IP address",
 	} {
 		got := httptest.NewRecorder()
 		handler.ServeHTTP(got, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+address, nil))
 		require.Contains(t, got.Body.String(), want, address)
+		require.Equal(t, want == "Page not found", got.Code == http.StatusNotFound, address)
 	}
 }
