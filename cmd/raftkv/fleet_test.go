@@ -55,8 +55,10 @@ func (b *lockedBuffer) String() string {
 func newFleet(t *testing.T, servers int) *fleet {
 	f := &fleet{shell: newShell(t), base: freePorts(t, servers), running: map[int]*serverProcess{}, electionTimeout: "200ms"}
 	t.Cleanup(func() {
-		for id := range f.running {
-			f.kill(id)
+		for id, p := range f.running {
+			if f.kill(id); t.Failed() {
+				t.Logf("server %d (%v) has printed:\n%s", id, p.cmd.ProcessState, p.output)
+			}
 		}
 	})
 	return f

@@ -19,7 +19,7 @@ func (b *Book) addFront(groups []group) {
 		Repository string
 		Player     template.URL // the link that opens Options.Election in the player; "" if there is no election
 		Chapters   []item
-		Posts      []item // the parts that follow one of the posts
+		Posts      []item            // the parts that follow one of the posts
 		Pages      map[string]string // each document's address in the site, by its path in the repository
 	}{Repository: b.options.Repository, Pages: map[string]string{}}
 	for _, g := range groups {
