@@ -751,6 +751,7 @@ import "embed"
 //go:embed internal/labs/survivors.txt
 //go:embed internal/labs/testdata/carried-ff9f6f1.zip
 //go:embed internal/labs/testdata/solved-1b1ac4a.zip
+//go:embed internal/labs/testdata/solved-499b3ee.zip
 //go:embed internal/labs/testdata/solved-88035eb.zip
 //go:embed internal/labs/testdata/solved-99c9d3f.zip
 //go:embed internal/labs/testdata/solved-d79177d.zip
@@ -766,6 +767,7 @@ import "embed"
 //go:embed internal/notices/[a-zA-Z0-9]*.go
 //go:embed internal/olddata/[a-zA-Z0-9]*.go
 //go:embed internal/olddata/testdata/data-1b1ac4a.tar.gz
+//go:embed internal/olddata/testdata/data-499b3ee.tar.gz
 //go:embed internal/olddata/testdata/data-88035eb.tar.gz
 //go:embed internal/olddata/testdata/data-99c9d3f.tar.gz
 //go:embed internal/olddata/testdata/data-d79177d.tar.gz
