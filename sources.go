@@ -510,6 +510,7 @@ import "embed"
 //go:embed internal/explore/testdata/play/part8.txt
 //go:embed internal/explore/wasm/[a-zA-Z0-9]*.go
 //go:embed internal/figure/[a-zA-Z0-9]*.go
+//go:embed internal/gotool/[a-zA-Z0-9]*.go
 //go:embed internal/invariant/[a-zA-Z0-9]*.go
 //go:embed internal/kv/daemon/[a-zA-Z0-9]*.go
 //go:embed internal/kv/disk/[a-zA-Z0-9]*.go

@@ -1,7 +1,6 @@
 package main
 
-// This file has what raftlab needs when it runs outside a clone: it unpacks its embedded sources, and
-// explains a missing go command.
+// This file has what raftlab needs when it runs outside a clone: it unpacks its embedded sources.
 
 import (
 	"bytes"
@@ -10,7 +9,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 
 	"raftkv"
@@ -85,15 +83,6 @@ func ensureFile(name string, text []byte) error {
 		return err
 	}
 	return nil
-}
-
-// withAdvice replaces err with instructions for installing Go, if err means that the go command is
-// missing. It returns any other error unchanged.
-func withAdvice(err error) error {
-	if missing, ok := errors.AsType[*exec.Error](err); ok && missing.Name == "go" {
-		return errors.New("this command compiles Go code, but the go command is not on the PATH; install Go 1.26 or later from https://go.dev/dl")
-	}
-	return err
 }
 
 func isCurrentFolder(folder string) bool {

@@ -48,7 +48,7 @@ func TestZooTryWithoutGo(t *testing.T) {
 	c := newCommand()
 	c.SetOut(&bytes.Buffer{})
 	c.SetArgs([]string{"zoo", "try", "double-vote"})
-	require.ErrorContains(t, withAdvice(c.Execute()), "install Go")
+	require.ErrorContains(t, c.Execute(), "install Go")
 }
 
 func TestZooTrySaysThatABugDoesNotFitAPart(t *testing.T) {

@@ -43,7 +43,7 @@ func main() {
 	bugs.Unpack = sync.OnceValues(unpackSources)
 	if err := newCommand().Execute(); err != nil {
 		if !errors.Is(err, errFound) && !errors.Is(err, errNotAll) {
-			fmt.Fprintln(os.Stderr, "raftlab:", withAdvice(err))
+			fmt.Fprintln(os.Stderr, "raftlab:", err)
 		}
 		os.Exit(1)
 	}

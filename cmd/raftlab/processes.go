@@ -1,9 +1,9 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"runtime"
@@ -125,11 +125,11 @@ func buildProgram(mainPackage, dir string) (string, error) {
 	if runtime.GOOS == "windows" {
 		program += ".exe"
 	}
-	build := exec.Command("go", "build", "-o", program, mainPackage)
-	if build.Dir, err = bugs.Root("."); err != nil {
+	root, err := bugs.Root(".")
+	if err != nil {
 		return "", fmt.Errorf("cannot build %s: %w", name, err)
 	}
-	if out, err := build.CombinedOutput(); err != nil {
+	if out, err := bugs.Files(nil).Go(context.Background(), root, "build", "-o", program, mainPackage); err != nil {
 		return "", fmt.Errorf("cannot build %s: %w: %s", name, err, out)
 	}
 	return program, nil

@@ -58,7 +58,7 @@ func TestZooOverlay(t *testing.T) {
 	t.Chdir("../..") // only in the root of a clone does ./cmd/raftlab exist
 	out, err = lab(t, "zoo", "overlay", "double-vote", "--out", dir)
 	require.NoError(t, err)
-	assert.Contains(t, out, "go run -overlay "+file+" ./cmd/raftlab shrink")
+	assert.Contains(t, out, "go run -modfile overlay.mod -overlay "+file+" ./cmd/raftlab shrink")
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	assert.Contains(t, string(text), "election.go")

@@ -19,6 +19,7 @@ import (
 
 	"raftkv/internal/anyraft"
 	"raftkv/internal/bugs"
+	"raftkv/internal/gotool"
 )
 
 func newZoo() *cobra.Command {
@@ -156,6 +157,9 @@ func tryBug(ctx context.Context, w io.Writer, root string, b bugs.Bug, test bugs
 		return trySeeds(ctx, w, root, b, test)
 	}
 	out, err := changed.Go(ctx, root, "test", "-count=1", "-vet=off", "-run", test.Pattern(), "./"+test.Package)
+	if errors.Is(err, gotool.ErrSetup) {
+		return err
+	}
 	fmt.Fprint(w, testTime.ReplaceAllString(out, "…s"))
 	if err == nil {
 		return errors.New("the test does not find the bug")
@@ -266,7 +270,8 @@ func newZooOverlay() *cobra.Command {
 		Short: "Write the changed files of a bug, to run any command with it",
 		Long: `Write the files that a bug changes to a folder, together with the list that go build
 -overlay reads. Then print three commands: they find a seed of the simulator that fails
-with the bug, shrink its run, and replay it.`,
+with the bug, shrink its run, and replay it. Their flag -modfile names a file that only the
+overlay has, so the go command stops if it ignores the overlay.`,
 		Args: cobra.ExactArgs(1),
 	}
 	dir := c.Flags().StringP("out", "o", "", "write the files to this `FOLDER` (default: a temporary folder)")
@@ -290,14 +295,17 @@ with the bug, shrink its run, and replay it.`,
 		if err := os.MkdirAll(*dir, 0o755); err != nil {
 			return err
 		}
-		list, err := changed.WriteOverlay(root, *dir)
+		flags, err := changed.WriteOverlay(root, *dir)
 		if err != nil {
 			return err
 		}
-		withBug := fmt.Sprintf("go run -overlay %s ./cmd/raftlab", anyraft.Quote(list))
+		for i, flag := range flags {
+			flags[i] = anyraft.Quote(flag)
+		}
+		withBug := fmt.Sprintf("go run %s ./cmd/raftlab", strings.Join(flags, " "))
 		if !isCurrentFolder(root) {
 			withBug = anyraft.Quote(filepath.Join(*dir, "raftlab.exe")) // Windows needs the suffix
-			fmt.Fprintf(c.OutOrStdout(), "go build -C %s -overlay %s -o %s ./cmd/raftlab\n", anyraft.Quote(root), anyraft.Quote(list), withBug)
+			fmt.Fprintf(c.OutOrStdout(), "go build -C %s %s -o %s ./cmd/raftlab\n", anyraft.Quote(root), strings.Join(flags, " "), withBug)
 		}
 		for _, next := range []string{"chaos --seeds 100", "shrink --seed N", "replay --decisions seed-N.json"} {
 			fmt.Fprintln(c.OutOrStdout(), withBug, next)

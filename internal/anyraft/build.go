@@ -6,13 +6,15 @@ import (
 	"embed"
 	"errors"
 	"fmt"
+	"go/version"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"raftkv/internal/gotool"
 )
 
 //go:embed drive/*.go drive/locks/locks.go
@@ -40,13 +42,17 @@ func main() { drive.Main(raft.RaftlabParts) }
 `
 
 var (
-	goLine   = regexp.MustCompile(`(?m)^\s*go\s+1\.\d+`)
+	goLine   = regexp.MustCompile(`(?m)^\s*go\s+(1\.\d+)`)
 	requires = regexp.MustCompile(`(?m)^\s*require\s*(\([^)]*\)|.*)`)
 )
 
-// Build compiles the Raft. It changes none of its files, and uses no network.
+// Build compiles the Raft. It changes none of its files, and downloads nothing that they name.
 func (r *Raft) Build(ctx context.Context) (*Program, error) {
-	files, err := r.workspace()
+	toolchain, err := gotool.Find(ctx)
+	if err != nil {
+		return nil, err
+	}
+	files, err := r.workspace(toolchain.Language)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +63,7 @@ func (r *Raft) Build(ctx context.Context) (*Program, error) {
 	if real, err := filepath.EvalSymlinks(p.dir); err == nil { // stack traces show the resolved path, and are matched against p.dir
 		p.dir = real
 	}
-	if err := p.compile(ctx, files); err != nil {
+	if err := p.compile(ctx, toolchain, files); err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
 	return p, nil
@@ -65,20 +71,24 @@ func (r *Raft) Build(ctx context.Context) (*Program, error) {
 
 // workspace returns the files of a Go workspace with three modules: the copy of the Raft, package
 // drive, and package main. The copy keeps its Go version, because the scope of loop variables
-// depends on that version. The import path of package main is below the Raft's, so that main can
-// import the Raft even if it is an internal package.
-func (r *Raft) workspace() (map[string]string, error) {
+// depends on that version. But no version is newer than newest, which is the toolchain's. The import
+// path of package main is below the Raft's, so that main can import the Raft even if it is an
+// internal package.
+func (r *Raft) workspace(newest string) (map[string]string, error) {
 	sources, needsModules, err := r.sources()
 	if err != nil {
 		return nil, err
 	}
 	imported := path.Join(r.module, r.below(r.pkg))
-	goMod := "module " + r.module + "\n" + goLine.FindString(r.goMod) + "\n"
-	if r.goMod == "" {
-		goMod += "go 1.26\n"
+	goMod, newestLine := "module "+r.module+"\n", "go "+strings.TrimPrefix(newest, "go")+"\n"
+	switch line := goLine.FindStringSubmatch(r.goMod); {
+	case line != nil && version.Compare("go"+line[1], newest) < 0:
+		goMod += "go " + line[1] + "\n"
+	case line != nil || r.goMod == "":
+		goMod += newestLine
 	}
 	files := map[string]string{
-		"go.work":      "go 1.26\nuse ./main\nuse ./kit\nuse ./copy\n",
+		"go.work":      newestLine + "use ./main\nuse ./kit\nuse ./copy\n",
 		"kit/go.mod":   "module " + path.Dir(drivePath) + "\ngo 1.26\n",
 		"main/go.mod":  "module " + imported + "/raftlabmain\ngo 1.26\n",
 		"main/main.go": fmt.Sprintf(mainText, imported, drivePath),
@@ -105,19 +115,18 @@ func (r *Raft) workspace() (map[string]string, error) {
 	})
 }
 
-func (p *Program) compile(ctx context.Context, files map[string]string) error {
+func (p *Program) compile(ctx context.Context, toolchain gotool.Toolchain, files map[string]string) error {
 	if err := writeFiles(p.dir, files); err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", p.binary(), "./main")
-	cmd.Dir = p.dir
-	cmd.Env = append(cmd.Environ(), "GOWORK="+filepath.Join(p.dir, "go.work"), "GOPROXY=off", "GOTOOLCHAIN=local", "GOFLAGS=-mod=readonly", "GO111MODULE=on")
+	cmd := toolchain.Command(ctx, p.dir, "build", "-buildvcs=false", "-ldflags=-s -w", "-o", p.binary(), "./main")
+	cmd.Env = append(cmd.Env, "GOWORK="+filepath.Join(p.dir, "go.work"), "GOPROXY=off", "GOFLAGS=-mod=readonly")
 	out, err := cmd.CombinedOutput()
 	switch {
 	case err == nil || ctx.Err() != nil:
 		return ctx.Err()
 	case len(out) == 0:
-		return fmt.Errorf("raftlab test needs Go 1.26: %w", err)
+		return fmt.Errorf("go build: %w", err)
 	}
 	text := regexp.MustCompile(`(?m)^(\.[/\\])?copy[/\\]`).ReplaceAllLiteralString(strings.TrimSpace(string(out)), p.raft.root+string(filepath.Separator))
 	if strings.Contains(text, "GOPROXY=off") || strings.Contains(text, "go.sum") {

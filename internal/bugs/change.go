@@ -1,12 +1,9 @@
 package bugs
 
 import (
-	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 )
@@ -114,53 +111,4 @@ func (c Change) Apply(root string) (Files, error) {
 		changed[h.File] = text[:places[0].start] + h.After + text[places[0].end:]
 	}
 	return changed, nil
-}
-
-// Files are texts of files that the go command reads in place of those in the
-// repository. The keys are paths relative to its root, with slashes. Files can also
-// have paths that the repository does not have.
-type Files map[string]string
-
-// Go runs the go command on the repository at root with f in place of its files:
-//
-//	out, err := f.Go(ctx, root, "test", "-run=TestFigure8", "./raft")
-//
-// It returns what the command prints. The error is that of [exec.Cmd.Run]. Nothing is
-// written to the repository. f can be nil.
-func (f Files) Go(ctx context.Context, root, command string, args ...string) (out string, err error) {
-	if len(f) > 0 {
-		dir, err := os.MkdirTemp("", "raftkv-overlay-")
-		if err != nil {
-			return "", err
-		}
-		defer os.RemoveAll(dir)
-		list, err := f.WriteOverlay(root, dir)
-		if err != nil {
-			return "", err
-		}
-		args = append([]string{"-overlay", list}, args...)
-	}
-	cmd := exec.CommandContext(ctx, "go", append([]string{command}, args...)...)
-	cmd.Dir = root
-	data, err := cmd.CombinedOutput()
-	return string(data), err
-}
-
-// WriteOverlay writes the files to dir, with the list that the flag -overlay of the go
-// command wants. It returns the path of the list.
-func (f Files) WriteOverlay(root, dir string) (list string, err error) {
-	overlay := struct{ Replace map[string]string }{map[string]string{}}
-	for file, text := range f {
-		copied := filepath.Join(dir, strings.ReplaceAll(file, "/", "+"))
-		if err := os.WriteFile(copied, []byte(text), 0o644); err != nil {
-			return "", err
-		}
-		overlay.Replace[filepath.Join(root, filepath.FromSlash(file))] = copied
-	}
-	data, err := json.Marshal(overlay)
-	if err != nil {
-		return "", err
-	}
-	list = filepath.Join(dir, "overlay.json")
-	return list, os.WriteFile(list, data, 0o644)
 }

@@ -2,6 +2,7 @@ package bugs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -9,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"raftkv/internal/gotool"
 )
 
 // Limits for one go test. A bug can make a test wait for ever. Without a bug, all tests of a
@@ -117,6 +120,9 @@ func (r *run) healthy(ctx context.Context, probes []Probe) error {
 		patterns = append(patterns, p.Pattern())
 	}
 	out, err := goTest(ctx, r.o.Root, nil, healthyTime, strings.Join(patterns, "|"), probes[0].Package)
+	if errors.Is(err, gotool.ErrSetup) {
+		return err
+	}
 	for _, p := range probes {
 		if !strings.Contains(out, "--- PASS: "+p.Test+" (") {
 			return fmt.Errorf("%s does not pass without a bug: %v\n%s", p, err, tail(out))
@@ -142,6 +148,9 @@ func (r *run) catch(ctx context.Context, b Bug) (Result, error) {
 			out, err = p.hunt(ctx, r.o.Root, changed, b.fails())
 		} else {
 			out, err = goTest(ctx, r.o.Root, changed, probeTime, p.Pattern(), p.Package)
+		}
+		if errors.Is(err, gotool.ErrSetup) {
+			return Result{}, err
 		}
 		result.judge(p, out, err)
 	}

@@ -1,7 +1,6 @@
 package labs
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +21,7 @@ import (
 	"time"
 
 	"raftkv/internal/bugs"
+	"raftkv/internal/gotool"
 	"raftkv/internal/labs/judge"
 	"raftkv/rafttest/program"
 )
@@ -158,43 +158,21 @@ func (l Lab) build(ctx context.Context, files map[string][]byte, binary string) 
 	if err := l.completeOlder(changed); err != nil {
 		return err
 	}
-	dir, err := os.MkdirTemp("", "raftlab-")
+	binary, err := filepath.Abs(binary)
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
-	overlay, err := changed.WriteOverlay(l.root, dir)
-	if err != nil {
-		return err
-	}
-	if binary, err = filepath.Abs(binary); err != nil {
-		return err
-	}
-	cmd := exec.CommandContext(ctx, "go", "build", "-overlay", overlay, "-buildvcs=false", "-ldflags=-s -w", "-o", binary, "./internal/labs/"+l.Part+"/program")
-	cmd.Dir = l.root
-	cmd.Env = append(os.Environ(), "GOPROXY=off", "GOTOOLCHAIN=local", "GOWORK=off", "CGO_ENABLED=0")
-	cmd.WaitDelay = time.Second
-	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
-	limits := buildLimits
-	if l.Memory != 0 {
-		limits.Memory = l.Memory * 2 / 3
-	}
-	if err := limits.Start(cmd); err != nil {
-		return fmt.Errorf("go build: %w", err)
-	}
-	if err = cmd.Wait(); err == nil || ctx.Err() != nil {
+	printed, err := changed.GoWith(ctx, l.runCompiler, l.root, "build", "-buildvcs=false", "-ldflags=-s -w", "-o", binary, "./internal/labs/"+l.Part+"/program")
+	if err == nil || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	// A line begins with the copy of a student's file. Its path can be relative to the repository.
-	printed := out.String()
+	if errors.Is(err, gotool.ErrSetup) {
+		return err
+	}
 	if strings.Contains(printed, "module lookup disabled by GOPROXY=off") {
 		return fmt.Errorf("%w:\n%s", errNoModule, printed)
 	}
-	for name := range changed {
-		copied := regexp.MustCompile(`(?m)^.*?` + regexp.QuoteMeta(strings.ReplaceAll(name, "/", "+")))
-		printed = copied.ReplaceAllLiteralString(printed, name)
-	}
+	printed = changed.Named(printed)
 	var lines []string
 	for line := range strings.Lines(filepath.ToSlash(printed)) {
 		if strings.HasPrefix(strings.TrimPrefix(line, "./"), l.Dir+"/") {
@@ -210,6 +188,19 @@ func (l Lab) build(ctx context.Context, files map[string][]byte, binary string) 
 		return ProblemError(otherPackage.FindString(printed))
 	}
 	return fmt.Errorf("go build: %w\n%s", err, printed)
+}
+
+// runCompiler runs a go command without the network, and with limits.
+func (l Lab) runCompiler(cmd *exec.Cmd) error {
+	cmd.Env = append(cmd.Env, "GOPROXY=off", "CGO_ENABLED=0")
+	limits := buildLimits
+	if l.Memory != 0 {
+		limits.Memory = l.Memory * 2 / 3
+	}
+	if err := limits.Start(cmd); err != nil {
+		return err
+	}
+	return cmd.Wait()
 }
 
 // tooMuch matches what the go command prints if the compiler has reached a limit.

@@ -1,6 +1,7 @@
 package viewer
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -16,7 +17,9 @@ import (
 
 	"raftkv/cmd/raftkv/page"
 	"raftkv/internal/book"
+	"raftkv/internal/bugs"
 	"raftkv/internal/explore"
+	"raftkv/internal/gotool"
 	"raftkv/internal/notices"
 )
 
@@ -88,11 +91,11 @@ func (s site) addPage(ctx context.Context) (err error) {
 	s.files["explore/index.html"] = []byte(strings.Replace(string(s.files["explore/explore.html"]), "<head>", "<head>\n"+policy, 1))
 	delete(s.files, "explore/explore.html")
 
-	goroot, err := exec.CommandContext(ctx, "go", "env", "GOROOT").Output()
+	toolchain, err := gotool.Find(ctx) // the loader must be from the toolchain that compiles the WebAssembly
 	if err != nil {
 		return err
 	}
-	loader := filepath.Join(strings.TrimSpace(string(goroot)), "lib", "wasm", "wasm_exec.js")
+	loader := filepath.Join(toolchain.Root, "lib", "wasm", "wasm_exec.js")
 	if s.files["explore/data/wasm_exec.js"], err = os.ReadFile(loader); err != nil {
 		return err
 	}
@@ -153,12 +156,8 @@ func (s site) compile(ctx context.Context, bug string) ([]byte, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	overlay, err := files.WriteOverlay(s.Root, dir)
-	if err != nil {
-		return nil, err
-	}
 	binary := filepath.Join(dir, "core.wasm")
-	if _, err := s.goForWasm(ctx, "build", "-overlay", overlay, "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", binary, wasmProgram); err != nil {
+	if _, err := s.goForWasm(ctx, files, "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", binary, wasmProgram); err != nil {
 		return nil, err
 	}
 	return os.ReadFile(binary)
@@ -167,16 +166,17 @@ func (s site) compile(ctx context.Context, bug string) ([]byte, error) {
 // wasmProgram is the main package of the site's WebAssembly files.
 const wasmProgram = "./internal/explore/wasm"
 
-// goForWasm runs the go command in the repository with WebAssembly as its target, and returns its output.
-func (v Viewer) goForWasm(ctx context.Context, args ...string) ([]byte, error) {
-	var stderr strings.Builder
-	cmd := exec.CommandContext(ctx, "go", args...)
-	cmd.Dir, cmd.Env, cmd.Stderr = v.Root, append(os.Environ(), "GOOS=js", "GOARCH=wasm"), &stderr
-	out, err := cmd.Output()
+// goForWasm runs the go command in the repository with WebAssembly as its target, and returns its standard output.
+func (v Viewer) goForWasm(ctx context.Context, files bugs.Files, args ...string) ([]byte, error) {
+	var stdout bytes.Buffer
+	stderr, err := files.GoWith(ctx, func(cmd *exec.Cmd) error {
+		cmd.Env, cmd.Stdout = append(cmd.Env, "GOOS=js", "GOARCH=wasm"), &stdout
+		return cmd.Run()
+	}, v.Root, args[0], args[1:]...)
 	if err != nil {
-		return nil, fmt.Errorf("go %s: %w\n%s", args[0], err, &stderr)
+		return nil, fmt.Errorf("go %s: %w\n%s", args[0], err, stderr)
 	}
-	return out, nil
+	return stdout.Bytes(), nil
 }
 
 const noticesIntroduction = `The .wasm files of this site contain raftkv, Go's runtime and standard library, and any modules that are
@@ -192,7 +192,7 @@ func (v Viewer) notices(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	goCommand := func(args ...string) ([]byte, error) { return v.goForWasm(ctx, args...) }
+	goCommand := func(args ...string) ([]byte, error) { return v.goForWasm(ctx, nil, args...) }
 	return siteNotices(noticesIntroduction+string(ours), goCommand)
 }
 

@@ -21,7 +21,7 @@ func TestNoticesCoverTheWasmFiles(t *testing.T) {
 	require.Regexp(t, `(?s)=\nGo go1\..*--- LICENSE\n\nCopyright [^\n]*The Go Authors.*Redistributions in binary form`, text)
 	require.NotContains(t, text, "spf13/cobra", "only the commands link it")
 
-	modules, err := repository.goForWasm(t.Context(), "list", "-deps", "-f", "{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}}\n{{end}}{{end}}", wasmProgram)
+	modules, err := repository.goForWasm(t.Context(), nil, "list", "-deps", "-f", "{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}}\n{{end}}{{end}}", wasmProgram)
 	require.NoError(t, err)
 	for module := range strings.Lines(string(modules)) {
 		require.Contains(t, text, "=\n"+module)

@@ -3,10 +3,12 @@ package mutants
 import (
 	"bytes"
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -15,6 +17,7 @@ import (
 	"sync"
 	"time"
 
+	"raftkv/internal/bugs"
 	"raftkv/rafttest/program"
 )
 
@@ -185,7 +188,7 @@ func (r *runner) run(ctx context.Context, t *Target) error {
 	}
 	defer os.RemoveAll(dir)
 	binary := filepath.Join(dir, "tests.exe")
-	if err := r.build(ctx, dir, binary, *t); err != nil {
+	if err := r.build(ctx, binary, *t); err != nil {
 		return err
 	}
 	return r.tests(ctx, binary, t)
@@ -194,57 +197,28 @@ func (r *runner) run(ctx context.Context, t *Target) error {
 // build compiles a test binary without debug information. It does not change the source tree: go
 // build -overlay substitutes the changed files and the student's files, and hides the part's own
 // tests.
-func (r *runner) build(ctx context.Context, dir, binary string, t Target) error {
-	replace := map[string]string{}
-	place := func(name string) string { return filepath.Join(r.o.Root, r.p.dir, name) }
-	add := func(path, text string) error {
-		copied := filepath.Join(dir, filepath.Base(filepath.Dir(path))+"+"+filepath.Base(path))
-		replace[path] = copied
-		return os.WriteFile(copied, []byte(text), 0o644)
-	}
+func (r *runner) build(ctx context.Context, binary string, t Target) error {
+	files := bugs.Files{}
 	for _, name := range r.p.ownTests {
-		replace[place(name)] = "" // as if it were not there
+		files[path.Join(r.p.dir, name)] = "" // as if it were not there
 	}
 	adapter, err := adapters.ReadFile("adapters/" + r.o.Part + ".go.txt")
 	if err != nil {
 		return err
 	}
-	if err := add(place(adapterFile), string(adapter)); err != nil {
-		return err
-	}
+	files[path.Join(r.p.dir, adapterFile)] = string(adapter)
 	for name, text := range r.s.files {
-		if err := add(place(name), string(text)); err != nil {
-			return err
-		}
+		files[path.Join(r.p.dir, name)] = string(text)
 	}
 	if len(r.s.stories) > 0 {
-		if err := add(place("student_stories_test.go"), r.s.storyFile(r.p)); err != nil {
-			return err
-		}
+		files[path.Join(r.p.dir, "student_stories_test.go")] = r.s.storyFile(r.p)
 	}
-	for file, text := range t.changed {
-		if err := add(filepath.Join(r.o.Root, filepath.FromSlash(file)), text); err != nil {
-			return err
-		}
+	maps.Copy(files, t.changed)
+	out, err := files.Go(ctx, r.o.Root, "test", "-c", "-vet=off", "-ldflags=-s -w", "-o", binary, "./"+r.p.dir)
+	if errors.As(err, new(*exec.ExitError)) {
+		return fmt.Errorf("the tests do not compile on the %s:\n%s", t.Name, files.Named(strings.TrimSpace(out)))
 	}
-	list, err := json.Marshal(struct{ Replace map[string]string }{replace})
-	if err != nil {
-		return err
-	}
-	overlay := filepath.Join(dir, "overlay.json")
-	if err := os.WriteFile(overlay, list, 0o644); err != nil {
-		return err
-	}
-	cmd := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", overlay, "-o", binary, "./"+r.p.dir)
-	cmd.Dir = r.o.Root
-	out, err := cmd.CombinedOutput()
-	if cmd.ProcessState == nil {
-		return err
-	}
-	if err != nil {
-		return fmt.Errorf("the tests do not compile on the %s:\n%s", t.Name, strings.ReplaceAll(strings.TrimSpace(string(out)), dir+string(filepath.Separator), ""))
-	}
-	return nil
+	return err
 }
 
 // tests runs the student's tests in one process if possible. If the process dies, the test that was

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 
+	"raftkv/internal/gotool"
 	"raftkv/internal/labs"
 	"raftkv/internal/labs/judge"
 )
@@ -194,7 +195,7 @@ func (g *grader) grade(ctx context.Context, binary string, s Submission) (Mark, 
 			return twin, g.tell(twin, true)
 		}
 		err = g.lab.Build(ctx, files, binary)
-		if err != nil && !errors.As(err, new(labs.ProblemError)) && ctx.Err() == nil && g.healthy() == nil {
+		if err != nil && !errors.As(err, new(labs.ProblemError)) && !errors.Is(err, gotool.ErrSetup) && ctx.Err() == nil && g.healthy() == nil {
 			err = refusef("the files do not compile with the rest of the lab; do not rename or delete what the skeleton declares\n%v", err)
 		}
 	}

@@ -1,0 +1,79 @@
+// Package gotool finds the Go toolchain with which raftlab compiles code.
+//
+// The go command on the PATH can be older than raftkv needs. Since Go 1.21 it then switches to a newer
+// toolchain, which it chooses by the go.mod of the current folder. [Find] lets it switch once, for a go.mod
+// of ours. [Toolchain.Command] runs that toolchain and forbids another switch, so a student's go.mod cannot
+// make a teacher's machine download and run anything.
+package gotool
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"go/version"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// oldest is the version in the go.mod of raftkv.
+const oldest = "1.26.0"
+
+// ErrSetup is wrapped by every error that says nothing about the code that was to be compiled.
+var ErrSetup = errors.New("the fault is in the set-up of this machine, not in the code")
+
+// Toolchain is an installation of Go that is new enough.
+type Toolchain struct {
+	Root     string // its GOROOT
+	Language string // the newest version of the language that it compiles, such as "go1.26"
+}
+
+// language finds the version in a GOVERSION such as "go1.26.8", "go1.27rc1" or "devel go1.28-0a1b2c3d".
+var language = regexp.MustCompile(`go1\.\d+`)
+
+// Find returns the toolchain that the user's go command chooses for raftkv. The go command can download
+// that toolchain. If there is none, the error wraps [ErrSetup] and says what to install.
+func Find(ctx context.Context) (Toolchain, error) {
+	dir, err := os.MkdirTemp("", "raftlab-go-")
+	if err != nil {
+		return Toolchain{}, err
+	}
+	defer os.RemoveAll(dir)
+	if err := os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module raftkv\n\ngo "+oldest+"\n"), 0o600); err != nil {
+		return Toolchain{}, err
+	}
+	var stderr strings.Builder
+	cmd := exec.CommandContext(ctx, "go", "env", "GOVERSION", "GOROOT")
+	cmd.Dir, cmd.Stderr = dir, &stderr
+	cmd.Env = append(cmd.Environ(), "GOWORK=off", "GO111MODULE=on")
+	out, err := cmd.Output()
+	name, root, _ := strings.Cut(string(out), "\n")
+	t := Toolchain{Root: strings.TrimSpace(root), Language: language.FindString(name)}
+	switch {
+	case ctx.Err() != nil:
+		return Toolchain{}, ctx.Err()
+	case errors.Is(err, exec.ErrNotFound):
+		return Toolchain{}, install("the go command is not on the PATH")
+	case err != nil:
+		return Toolchain{}, install(fmt.Sprintf("go env has failed (%v: %s)", err, strings.TrimSpace(stderr.String())))
+	case version.Compare(t.Language, version.Lang("go"+oldest)) < 0:
+		return Toolchain{}, install("the go command is " + name + ", and it does not switch to a newer toolchain")
+	}
+	return t, nil
+}
+
+func install(reason string) error {
+	return fmt.Errorf("%w: this command compiles Go code, but %s; install Go %s or later from https://go.dev/dl", ErrSetup, reason, oldest)
+}
+
+// Command returns a go command that runs in dir, outside any workspace. To set more variables, append them
+// to the command's Env.
+func (t Toolchain) Command(ctx context.Context, dir string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, filepath.Join(t.Root, "bin", "go"), args...)
+	cmd.Dir = dir
+	// Unlike os.Environ, cmd.Environ sets PWD to dir. So the go command spells its paths as the caller does.
+	cmd.Env = append(cmd.Environ(), "GOROOT="+t.Root, "GOTOOLCHAIN=local", "GOWORK=off", "GO111MODULE=on")
+	return cmd
+}

@@ -1,0 +1,34 @@
+package gotool
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestOldestIsTheVersionOfOurModule(t *testing.T) {
+	goMod, err := os.ReadFile("../../go.mod")
+	require.NoError(t, err)
+	require.Regexp(t, `(?m)^go `+oldest+`\s`, string(goMod))
+}
+
+func TestWithoutGoTheErrorSaysWhatToInstall(t *testing.T) {
+	t.Setenv("PATH", t.TempDir())
+	_, err := Find(t.Context())
+	require.ErrorIs(t, err, ErrSetup)
+	require.ErrorContains(t, err, "not on the PATH; install Go 1.26.0 or later")
+}
+
+func TestAStudentsModuleCannotChooseTheToolchain(t *testing.T) {
+	t.Setenv("GOTOOLCHAIN", "auto")
+	t.Setenv("GOPROXY", "off")
+	toolchain, err := Find(t.Context())
+	require.NoError(t, err)
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module theirs\n\ngo 1.22\n\ntoolchain go1.99.0\n"), 0o600))
+	out, err := toolchain.Command(t.Context(), dir, "env", "GOVERSION").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	require.Contains(t, string(out), toolchain.Language)
+}
