@@ -19,12 +19,15 @@ type call struct {
 	from   *link
 	server raft.ServerID
 	sent   time.Duration // journal.mu guards it
+	began  time.Time
 
 	mu              sync.Mutex
 	request, answer []byte
 	kept            *atomic.Int64 // the journal's count of bytes; nil if the journal does not hold the call
 	faults          []string
-	early           int // how many of the faults came before the answer
+	early           int  // how many of the faults came before the answer
+	waited          bool // the answer came so long after the request that it belongs elsewhere in the report
+	unheard         bool // the answer came after the client had closed the connection, or had been killed
 }
 
 func (c *call) addRequest(b []byte) {
@@ -33,12 +36,18 @@ func (c *call) addRequest(b []byte) {
 	c.keep(&c.request, b)
 }
 
+// slowAnswer is more than a healthy cluster needs for an answer.
+const slowAnswer = 100 * time.Millisecond
+
 // addAnswer adds a piece of the answer. It returns all pieces, or nil if more will follow.
 func (c *call) addAnswer(b []byte) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.keep(&c.answer, b)
 	c.early = len(c.faults)
+	// A watch with a tag waits for a write, however soon that write comes.
+	c.waited = time.Since(c.began) > slowAnswer || c.path() == api.PathWatch && bytes.Contains(c.request, []byte(`"Tag"`))
+	c.unheard = c.from.closed.Load() || c.from.client.life.ended()
 	header, body, _ := bytes.Cut(c.answer, []byte("\r\n\r\n"))
 	_, length, _ := bytes.Cut(header, []byte("\nContent-Length: "))
 	length, _, _ = bytes.Cut(length, []byte("\r"))
@@ -76,6 +85,13 @@ func (c *call) wasHit() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.faults) > 0
+}
+
+// answeredLate reports whether the answer needs an event of its own in the journal.
+func (c *call) answeredLate() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.waited || len(c.faults) > 0
 }
 
 // The faults look at a request before its end has arrived, so they cannot decode it as JSON.

@@ -22,7 +22,8 @@ type link struct {
 	client  *client
 	waiting atomic.Bool               // the client has sent a request, and has neither an answer nor an error
 	gaveUp  atomic.Pointer[time.Time] // when the client closed the connection while it was waiting
-	last    atomic.Pointer[call]      // the newest request that the server has seen
+	last    atomic.Pointer[call]      // the client's newest request; nil until the server has seen it
+	closed  atomic.Bool
 }
 
 // linkID is the same at both ends of a connection.
@@ -66,7 +67,9 @@ func (l *link) Write(b []byte) (int, error) {
 	if l.client.life.ended() {
 		return 0, errKilled
 	}
-	l.waiting.Store(true)
+	if !l.waiting.Swap(true) {
+		l.last.Store(nil)
+	}
 	return l.Conn.Write(b)
 }
 
@@ -80,6 +83,7 @@ func (l *link) Read(b []byte) (int, error) {
 }
 
 func (l *link) Close() error {
+	l.closed.Store(true)
 	if l.waiting.Swap(false) && !l.client.life.ended() {
 		l.gaveUp.Store(new(time.Now()))
 	}

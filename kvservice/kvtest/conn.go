@@ -192,7 +192,7 @@ func (c *clientConn) passAnswer(call *call, answer []byte) bool {
 			c.cluster.crashes.Go(func() { c.crashLeader(f.crashed[0]) })
 		}
 	})
-	if isWrite && call.wasHit() {
+	if call.answeredLate() {
 		c.cluster.journal.add(event{call: call, late: true})
 	}
 	executed := applied && !bytes.Contains(answer, []byte(`"Duplicate":true`))

@@ -17,6 +17,8 @@ import (
 const (
 	shownRunes = 40 // of a value
 	shownItems = 5  // of a scan or a watch
+
+	noAnswer = "no answer"
 )
 
 // operation is a request, or one operation of a batch, as the report shows it.
@@ -24,7 +26,9 @@ type operation struct {
 	request, identity, result string
 	parts                     string // the operations of a transaction, each on a new line
 	write, ok                 bool
-	executed                  bool // this attempt has applied the write
+	executed                  bool // this attempt has executed the write
+	sawKeys                   bool // the result depends on what the store held
+	keysOnly                  bool // the items in the result lack their values
 }
 
 // result has the fields of all answers that the report shows.
@@ -37,7 +41,10 @@ type result struct {
 	Duplicate         bool
 	Failed            *int
 	ClientID          api.ClientID
+	TTLMillis         uint64
 	Items             []api.Item
+	Next              string
+	Count             *uint64
 	Results           []result
 }
 
@@ -81,8 +88,8 @@ func describe(request api.Request, idempotencyKey string, answer result) (o oper
 	case api.KeyRequest:
 		id = r.Operation()
 		o.request, o.write = describeKey(id), id.Path != api.PathGet
-		if get, ok := r.(*api.GetRequest); ok && get.Consistency != "" {
-			o.request += fmt.Sprintf(" (%s)", get.Consistency)
+		if get, ok := r.(*api.GetRequest); ok {
+			o.request += when(get.WithTTL, " with TTL") + when(get.Consistency != "", " (%s)", get.Consistency)
 		}
 	case *api.TxnRequest:
 		o.request, o.write, id.ClientID, id.RequestID = "txn", true, r.ClientID, r.RequestID
@@ -93,10 +100,14 @@ func describe(request api.Request, idempotencyKey string, answer result) (o oper
 			}
 		}
 	case *api.ScanRequest:
-		o.request = fmt.Sprintf("scan %q", r.Prefix) + when(r.After != "", " after %q", r.After)
+		o.request = fmt.Sprintf("scan %q", r.Prefix) + when(r.After != "", " after %q", r.After) +
+			when(r.At != 0, " at index %d", r.At) + when(r.Limit != 0, " limit %d", r.Limit) +
+			when(r.KeysOnly, " keys only") + when(r.CountOnly, " count only") + when(r.WithTTL, " with TTL") +
+			when(r.Consistency != "", " (%s)", r.Consistency)
+		o.keysOnly = r.KeysOnly
 	case *api.WatchRequest:
 		if o.request = fmt.Sprintf("watch %q", r.Key); r.Prefix != nil {
-			o.request = fmt.Sprintf("watch prefix %q", *r.Prefix)
+			o.request = fmt.Sprintf("watch prefix %q", *r.Prefix) + when(r.Limit != 0, " limit %d", r.Limit)
 		}
 	case *api.SessionRequest:
 		o.request = "open a session"
@@ -131,29 +142,41 @@ func describeKey(o api.Operation) string {
 // with returns o with its result.
 func (o operation) with(r result) operation {
 	o.result, o.ok = string(r.RespStatus), r.RespStatus == api.StatusOK
+	o.sawKeys = o.ok || r.RespStatus == api.StatusConditionFailed
 	switch {
 	case r.RespStatus == "":
-		o.result = "no answer"
+		o.result = noAnswer
 	case !o.write:
 	case r.Duplicate:
-		o.result += `, not executed again ("Duplicate":true)`
+		o.result += ", not executed" + when(r.Outcome != api.OutcomeNotApplied, " again") + ` ("Duplicate":true)`
 	case r.Outcome == api.OutcomeUnknown:
 		o.result += ", outcome unknown"
 	case o.ok:
-		o.result, o.executed = "OK, executed"+when(r.Swapped != nil && !*r.Swapped, ", not swapped"), true
+		o.result, o.executed = "OK, executed", true
 	case r.Outcome != "":
 		o.result += ", not executed"
 	}
+	o.result += when(o.ok && r.Swapped != nil && !*r.Swapped, ", not swapped")
 	if o.ok && r.KeyFound != nil {
 		o.result += ", " + when(o.write, "was ") + when(!*r.KeyFound, "absent") + when(*r.KeyFound, "%s", quote(r.Value+r.PrevValue, r.Encoding))
 	}
 	o.result += when(r.Version+r.PresentVersion != 0, ", version %d", max(r.Version, r.PresentVersion)) +
-		when(r.ClientID != "", ", ClientID %q", r.ClientID) + when(o.ok && r.Items != nil, ", keys: %d", len(r.Items))
-	for _, item := range r.Items[:min(len(r.Items), shownItems)] {
-		o.result += fmt.Sprintf(" %q=%s", item.Key, quote(item.Value, item.Encoding))
-	}
-	o.result += when(len(r.Items) > shownItems, " …")
+		when(r.TTLMillis != 0, ", TTL %dms", r.TTLMillis) + when(r.ClientID != "", ", ClientID %q", r.ClientID) +
+		when(o.ok, "%s", o.describeItems(r))
 	return o
+}
+
+// describeItems returns the result of a scan or a watch, and "" for any other result.
+func (o operation) describeItems(r result) string {
+	if r.Count != nil {
+		return fmt.Sprintf(", keys: %d", *r.Count)
+	}
+	text := when(r.Items != nil, ", keys: %d", len(r.Items))
+	for _, item := range r.Items[:min(len(r.Items), shownItems)] {
+		text += fmt.Sprintf(" %q", item.Key) + when(!o.keysOnly, "=%s", quote(item.Value, item.Encoding)) +
+			when(item.TTLMillis != 0, " (TTL %dms)", item.TTLMillis)
+	}
+	return text + when(len(r.Items) > shownItems, " …") + when(r.Next != "", ", more on the next page")
 }
 
 // when formats a text if the condition holds, and otherwise returns "".

@@ -53,16 +53,27 @@ func buildFlags() (flags string) {
 }
 
 var (
+	// The labels of a goroutine can hold any text, so they must not be read as its state. Go 1.26 prints
+	// them inside the brackets, and Go 1.27 after them.
+	header     = regexp.MustCompile(`^goroutine [^[]*\[(.*?)(?:\]| labels:\{)`)
 	bubbleName = regexp.MustCompile(`synctest bubble \d+`)
 	frame      = regexp.MustCompile(`(?m)^(\S+)\(.*\n\t(.+:\d+)`)
 	library    = regexp.MustCompile(`^(runtime|testing|internal|time|sync|context|net|bufio|io|iter|github\.com/valyala|raftkv/(raft|kvservice|kvclient|internal))[./]`)
 )
 
+// stateOf returns the state in the first line of a stack trace, such as "sleep (durable), synctest bubble 1".
+func stateOf(stack string) string {
+	if found := header.FindStringSubmatch(stack); found != nil {
+		return found[1]
+	}
+	return ""
+}
+
 // stacks returns the stack traces of the goroutines in a synctest bubble.
 func stacks(bubble string) (found []string) {
 	all := make([]byte, 16<<20)
 	for stack := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
-		if header, _, _ := strings.Cut(stack, "\n"); bubbleName.FindString(header) == bubble {
+		if bubbleName.FindString(stateOf(stack)) == bubble {
 			found = append(found, stack)
 		}
 	}

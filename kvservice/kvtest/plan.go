@@ -119,6 +119,11 @@ func planKill(seed uint64, name string, run, kills int) kill {
 		return kill{downtime: k.downtime}
 	case kills == 0: // A short program has few points, so any ten seeds in a row try the first ten.
 		point = int((seed + uint64(run) - 2) % 10)
+		// Its own work lies between these points. So every other ten seeds also try ten times, each about
+		// twice as late as the one before.
+		if (seed-1)/10%2 == 1 {
+			k.time = p.between(10*time.Millisecond<<point, 20*time.Millisecond<<point)
+		}
 	case draw < 2: // A crash during the recovery from a crash.
 		point = p.rnd.IntN(6)
 	case draw < 3:

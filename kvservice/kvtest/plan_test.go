@@ -59,6 +59,19 @@ func TestKillsDrawNothingFromThePlanOfFaults(t *testing.T) {
 	})
 }
 
+// Users keep the seeds that have found their bugs. The hash is that of release 0.7.
+func TestFirstTenSeedsKeepTheirKills(t *testing.T) {
+	hash := sha256.New()
+	for seed := range uint64(10) {
+		for run := 1; run <= 8; run++ {
+			for kills := range run {
+				fmt.Fprintln(hash, planKill(seed+1, "p", run, kills))
+			}
+		}
+	}
+	require.Equal(t, "3df2e415dc433c97", fmt.Sprintf("%x", hash.Sum(nil)[:8]))
+}
+
 func TestTenSeedsKillAroundEachOfTheFirstFiveWrites(t *testing.T) {
 	met := map[kill]bool{}
 	for seed := range uint64(10) {

@@ -35,8 +35,9 @@ type journal struct {
 type event struct {
 	at    time.Duration
 	fault string
+	life  *life // the run of a process that the fault is about, or nil
 	call  *call
-	late  bool // a delayed write is answered; the call has an earlier event for the time when it was sent
+	late  bool // the call is answered; it has an earlier event for the time when it was sent
 }
 
 func (j *journal) begin(t testing.TB) {
@@ -55,9 +56,35 @@ func (j *journal) fault(format string, args ...any) {
 	j.add(event{fault: fmt.Sprintf(format, args...)})
 }
 
+// process records an event of a run. The text follows the name of the run.
+func (j *journal) process(l *life, text string) {
+	j.add(event{fault: l.name + " " + text, life: l})
+}
+
+// fold replaces the events of a run that has ended by a summary. The summary of the run before is
+// replaced, too, unless before is nil. So a process that fails in a loop cannot push the cause of its
+// first error out of the journal.
+func (j *journal) fold(l, before *life, summary string) {
+	j.mu.Lock()
+	if j.recording() {
+		j.events = slices.DeleteFunc(j.events, func(e event) bool {
+			if e.call != nil && e.call.from.client.life == l {
+				e.call.forget()
+				return true
+			}
+			return e.life != nil && (e.life == l || e.life == before)
+		})
+	}
+	j.mu.Unlock()
+	j.add(event{fault: summary, life: l})
+}
+
+// recording is false after the test has failed. The caller holds j.mu.
+func (j *journal) recording() bool { return j.t != nil && !j.t.Failed() }
+
 // request records a request that begins with b.
 func (j *journal) request(from *link, to raft.ServerID, b []byte) *call {
-	c := &call{from: from, server: to, kept: &j.bytes}
+	c := &call{from: from, server: to, began: time.Now(), kept: &j.bytes}
 	from.last.Store(c)
 	c.addRequest(b)
 	j.add(event{call: c})
@@ -67,7 +94,7 @@ func (j *journal) request(from *link, to raft.ServerID, b []byte) *call {
 func (j *journal) add(e event) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.t == nil || j.t.Failed() {
+	if !j.recording() {
 		return
 	}
 	for len(j.events) == keptEvents || len(j.events) > shownLines && j.bytes.Load() > keptBytes {
@@ -123,7 +150,8 @@ func (j *journal) lines() (lines []*line, dropped int) {
 	return slices.CompactFunc(lines, func(a, b *line) bool { return a.call == nil && a.fault == b.fault }), j.dropped
 }
 
-// linesOf returns the lines of a call. A delayed write shows its result at the time of its execution.
+// linesOf returns the lines of a call. A result that tells about the keys stands at the time of the
+// answer if the call has waited, because the keys can have been different when it was sent.
 func (j *journal) linesOf(e event) (lines []*line) {
 	c := e.call
 	c.mu.Lock()
@@ -138,19 +166,27 @@ func (j *journal) linesOf(e event) (lines []*line) {
 	before, after := c.faults[:c.early], c.faults[c.early:]
 	for _, o := range c.operations() {
 		results := append([]string{o.result}, after...)
+		unheard := c.unheard && !o.write // such a read has had no effect on anything
+		delayed := o.executed && len(before) > 0
+		waited := c.waited && o.sawKeys && !unheard
 		switch {
-		case e.late && !o.executed:
-			continue
-		case e.late:
+		case e.late && delayed:
 			results[0] = fmt.Sprintf("IS EXECUTED NOW, sent at %.3fs: %s", c.sent.Seconds(), o.result)
+		case e.late && waited:
+			results[0] = fmt.Sprintf("IS ANSWERED NOW, sent at %.3fs: %s", c.sent.Seconds(), o.result)
+		case e.late:
+			continue
 		case c.answer == nil && len(after) > 0:
 			results = after
-		case len(before) == 0:
-		case o.executed:
+		case delayed:
 			results = slices.Concat(before, []string{"executed later"})
-		case gaveUp > 0 && !o.write:
+		case waited:
+			results = slices.Concat(before, []string{"answered later"})
+		case unheard && len(before) > 0:
 			results = before
-		default:
+		case unheard:
+			results, o.ok = []string{noAnswer}, false
+		case len(before) > 0:
 			results[0] = "later " + o.result
 			results = slices.Concat(before, results)
 		}
@@ -199,7 +235,7 @@ func (c *Cluster) report() string {
 		switch {
 		case l.call == nil:
 			hits = 0
-		case l.late, ends[l]:
+		case l.late && l.executed, ends[l]:
 		case l.call.wasHit() && hits < shownHits:
 			hits++
 		case i < len(lines)-shownLines && *seedFlag == 0:

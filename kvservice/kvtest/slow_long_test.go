@@ -3,11 +3,14 @@
 package kvtest_test
 
 import (
+	"context"
 	"testing"
+	"time"
 
 	"github.com/fortytw2/leaktest"
 	"github.com/stretchr/testify/require"
 
+	"raftkv/kvclient"
 	"raftkv/kvservice/kvtest"
 )
 
@@ -49,5 +52,33 @@ func TestChaosFindsBugsThatNeedACrash(t *testing.T) {
 			})
 			require.True(t, found)
 		})
+	}
+}
+
+// Nearly all the time of this program is its own work between a read and a write.
+func TestUsualSeedsKillAProcessDuringItsWork(t *testing.T) {
+	for _, work := range []time.Duration{200 * time.Millisecond, 2 * time.Second} {
+		interrupted := false
+		kvtest.Chaos(t, 20, func(t *testing.T, c *kvtest.Cluster) {
+			if interrupted {
+				t.SkipNow()
+			}
+			runs := 0
+			c.RunProcess(t.Context(), "p", func(ctx context.Context, kv *kvclient.KVClient) error {
+				runs++
+				if _, err := kv.Get(ctx, "job"); err != nil {
+					return err
+				}
+				select {
+				case <-time.After(work):
+				case <-ctx.Done():
+					interrupted = interrupted || runs == 1
+					return ctx.Err()
+				}
+				_, err := kv.Delete(ctx, "job")
+				return err
+			})
+		})
+		require.True(t, interrupted, "no seed has killed the first run during %v of work", work)
 	}
 }

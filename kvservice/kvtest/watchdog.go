@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
-	"runtime"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -59,8 +59,7 @@ func (w *watchdog) stop() {
 
 // watch must be called inside the bubble.
 func (w *watchdog) watch(c *Cluster) {
-	header := make([]byte, 200)
-	w.bubble = string(bubbleName.Find(header[:runtime.Stack(header, false)]))
+	w.bubble = bubbleName.FindString(stateOf(string(debug.Stack())))
 	w.cluster.Store(c)
 	ended := make(chan struct{})
 	c.t.Cleanup(func() { close(ended) })
@@ -102,16 +101,16 @@ func (w *watchdog) run() {
 	}
 }
 
-// busy matches the header of a goroutine that computes, or waits for a processor or the garbage collector.
-var busy = regexp.MustCompile(`\[(running|runnable|preempted|copystack|GC |garbage )`)
+// busy matches the state of a goroutine that computes, or waits for a processor or the garbage collector.
+var busy = regexp.MustCompile(`^(running|runnable|preempted|copystack|GC |garbage )`)
 
 // blockers returns the stacks of the goroutines that keep virtual time from advancing. If a goroutine of
 // the bubble is busy, it returns none: a long computation or a slow machine is not a stall.
 func (w *watchdog) blockers() (blocked []string) {
 	for _, stack := range stacks(w.bubble) {
-		switch header, _, _ := strings.Cut(stack, "\n"); {
-		case strings.Contains(header, "(durable)"):
-		case busy.MatchString(header):
+		switch state := stateOf(stack); {
+		case strings.Contains(state, "(durable)"):
+		case busy.MatchString(state):
 			return nil
 		default:
 			blocked = append(blocked, stack)
