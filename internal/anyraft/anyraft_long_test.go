@@ -5,6 +5,7 @@ package anyraft
 import (
 	"cmp"
 	"flag"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,7 +19,7 @@ import (
 
 var (
 	rounds = flag.Int("rounds", 1, "how often TestPlantedBugs looks for each bug")
-	seeds  = flag.Int("seeds", 2, "the seeds of each story in TestRightRafts")
+	seeds  = flag.Int("seeds", 0, "the seeds of each story in TestRightRafts and TestRightServices; 0 means the usual ones")
 )
 
 // planted has the bugs of testdata/core, and a story that must find each.
@@ -55,36 +56,75 @@ var planted = map[string]string{
 	"old-command-dropped":         "same-command",
 }
 
+// plantedForFolders has more bugs. TestConformanceFindsPlantedBugs does not look for them.
+var plantedForFolders = map[string]string{
+	"deadlock":                        drive.Calm,
+	"vote-in-known-term-not-recorded": "votes",
+	"reply-known-by-next":             "second-term",
+	"slow-reader-given-up":            "chaos",
+	"counts-only-at-a-reply":          "alone",
+}
+
+// storyBugs returns the bugs that a story must find when it runs by itself.
+func storyBugs(story string) (bugs []string) {
+	if story == "chaos-snapshots" {
+		return []string{"snapshot-not-saved"}
+	}
+	for _, table := range []map[string]string{planted, plantedForFolders} {
+		for _, bug := range slices.Sorted(maps.Keys(table)) {
+			if table[bug] == story {
+				bugs = append(bugs, bug)
+			}
+		}
+	}
+	return bugs
+}
+
+// storiesOf returns the stories that serve a sample. The posts have no snapshots.
+func storiesOf(style string) []drive.Story {
+	return slices.DeleteFunc(slices.Clone(drive.Stories), func(s drive.Story) bool { return style == "posts" && s.Needs == drive.NeedsSnapshots })
+}
+
+// Each story finds a bug when it runs by itself, in each style that it serves.
 func TestPlantedBugs(t *testing.T) {
 	for _, style := range []string{"lab", "posts"} {
 		p := built(t, ours(t), style)
-		for bug, story := range planted {
-			if style == "posts" && strings.Contains(story, "snapshot") {
-				continue
+		for _, story := range storiesOf(style) {
+			assert.NotEmpty(t, storyBugs(story.Name), "plant a bug that the story %s finds", story.Name)
+			for _, bug := range storyBugs(story.Name) {
+				found := map[string]int{}
+				for range *rounds {
+					all := outcomes(t, p, bug, Options{Only: story.Name})
+					own := all[len(all)-1] // the story calm always runs first
+					assert.Equal(t, map[bool]Status{false: Fail, true: Remark}[story.Remark], own.Status, "%s, %s, %s", style, story.Name, bug)
+					found[cmp.Or(own.Rule, "missed")]++
+				}
+				t.Log(style, story.Name, bug, found)
 			}
-			found := map[string]int{}
-			for range *rounds {
-				bad := firstBad(outcomes(t, p, bug, Options{Only: story}))
-				assert.Equal(t, Fail, bad.Status, "%s, %s", style, bug)
-				found[cmp.Or(bad.Rule, "missed")]++
-			}
-			t.Log(style, bug, found)
 		}
 	}
 }
 
+// wantReached checks that a story has passed, and that most of its runs have reached its situation.
+func wantReached(t *testing.T, sample string, o Outcome) {
+	t.Helper()
+	assert.Equal(t, OK, o.Status, "%s, %s, seed %d: %s", sample, o.Story.Name, o.Seed, o.Text)
+	assert.Greater(t, 2*o.Reached, o.Runs, "%s, %s: too few runs reach the situation", sample, o.Story.Name)
+	t.Logf("%s %s: %d of %d runs reach the situation", sample, o.Story.Name, o.Reached, o.Runs)
+}
+
+// Each story passes and reaches its situation, in each style that it serves.
 func TestRightRafts(t *testing.T) {
 	for _, style := range []string{"lab", "posts"} {
 		p := built(t, ours(t), style)
-		for habit, n := range map[string]int{"": *seeds, "always-talks": 1, "sleeps-under-lock": 1} {
-			clusters := 0
-			for _, o := range outcomes(t, p, habit, Options{Seeds: Seeds(n)}) {
-				if style == "lab" || o.Story.Needs != drive.NeedsSnapshots {
-					assert.Equal(t, OK, o.Status, "%s %s, %s, seed %d: %s", style, habit, o.Story.Name, o.Seed, o.Text)
-				}
-				clusters += o.Runs
+		unserved := func(o Outcome) bool { return style == "posts" && o.Story.Needs == drive.NeedsSnapshots }
+		for _, o := range slices.DeleteFunc(outcomes(t, p, "", Options{Seeds: Seeds(*seeds)}), unserved) {
+			wantReached(t, style, o)
+		}
+		for _, habit := range []string{"always-talks", "sleeps-under-lock"} {
+			for _, o := range slices.DeleteFunc(outcomes(t, p, habit, Options{Seeds: Seeds(1)}), unserved) {
+				assert.Equal(t, OK, o.Status, "%s %s, %s, seed %d: %s", style, habit, o.Story.Name, o.Seed, o.Text)
 			}
-			t.Log(style, habit, clusters, "clusters")
 		}
 	}
 }
@@ -121,7 +161,7 @@ func TestFieldsWithOtherNames(t *testing.T) {
 }
 
 func TestCompilerNamesTheUsersFile(t *testing.T) {
-	dir := ours(t, "n.wait()", "n.rest()")
+	dir := behindLink(t, ours(t, "n.wait()", "n.rest()"))
 	r, err := Find(filepath.Join(dir, "posts"))
 	require.NoError(t, err)
 	_, err = r.Build(t.Context())

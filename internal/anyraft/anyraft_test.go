@@ -26,6 +26,16 @@ func ours(t *testing.T, replace ...string) string {
 	return dir
 }
 
+// behindLink returns a symbolic link to a folder. If the user can make none, as on Windows, it returns the folder.
+func behindLink(t *testing.T, dir string) string {
+	t.Helper()
+	link := filepath.Join(t.TempDir(), "link")
+	if os.Symlink(dir, link) != nil || !sameFolder(link, dir) {
+		return dir
+	}
+	return link
+}
+
 func built(t *testing.T, dir ...string) *Program {
 	t.Helper()
 	r, err := Find(filepath.Join(dir...))
@@ -65,6 +75,38 @@ func TestFind(t *testing.T) {
 	_, err := Find(dir)
 	require.ErrorContains(t, err, "has 2 Rafts; name one")
 	_, err = Find(filepath.Join("..", "..", "part1-election"))
+	require.ErrorContains(t, err, "use raftlab check")
+}
+
+// Messages name the user's files by the path that the user has typed.
+func TestFindKeepsTheTypedPath(t *testing.T) {
+	dir := behindLink(t, ours(t))
+	r, err := Find(filepath.Join(dir, "lab"))
+	require.NoError(t, err)
+	require.Equal(t, []string{dir, "lab"}, []string{r.root, r.below(r.pkg)})
+	r, err = FindService(dir)
+	require.NoError(t, err)
+	require.Equal(t, []string{dir, filepath.Join(dir, "lab"), filepath.Join(dir, "kv")}, []string{r.root, r.Dir, r.serviceDir})
+
+	// No path through a link into the middle of a module leads to the module's top.
+	r, err = FindService(behindLink(t, filepath.Join(dir, "kv")))
+	require.NoError(t, err)
+	require.True(t, sameFolder(dir, r.root))
+	require.Equal(t, []string{"lab", "kv"}, []string{r.below(r.pkg), r.serviceFolder()})
+
+	dir = behindLink(t, ours(t, "func Make(", "func Make(("))
+	_, err = Find(filepath.Join(dir, "lab"))
+	require.ErrorContains(t, err, filepath.Join(dir, "lab", "lab.go")+":")
+}
+
+func TestOnlyTheServiceOfThePosts(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, writeFiles(dir, map[string]string{
+		"kvservice/kvservice.go": "package kvservice\nimport \"mine/part3/raft\"\ntype KVService struct{ rs *raft.Server }\nfunc (kvs *KVService) ServeHTTP(port int) {}\n",
+	}))
+	_, err := Find(dir)
+	require.ErrorContains(t, err, "from mine/part3/raft. raftlab does not test that service; name the folder of its Raft")
+	_, err = Find(filepath.Join("..", "..", "part4-kvservice"))
 	require.ErrorContains(t, err, "use raftlab check")
 }
 

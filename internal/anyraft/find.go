@@ -5,6 +5,7 @@
 // [Program.Test] reports an [Outcome] for each story. A story is a scripted scenario of faults.
 //
 //	find.go       which package is the Raft, and its style
+//	folders.go    symbolic links, and the top of a module
 //	gopath.go     source trees without go.mod
 //	sources.go    which Go files are copied, and what changes in the copy
 //	datafiles.go  which other files are copied
@@ -21,6 +22,7 @@
 package anyraft
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"go/ast"
@@ -31,6 +33,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -66,7 +69,8 @@ type Raft struct {
 func Find(dir string) (*Raft, error) {
 	var found []*Raft
 	var syntaxErr error
-	top, err := filepath.EvalSymlinks(dir)
+	var service string
+	top, err := realPath(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -77,16 +81,22 @@ func Find(dir string) (*Raft, error) {
 		case at != top && (strings.ContainsAny(e.Name()[:1], "._") || slices.Contains([]string{"vendor", "testdata", "node_modules"}, e.Name())):
 			return fs.SkipDir
 		}
-		p, err := readPackage(at)
+		below, _ := filepath.Rel(top, at)
+		typed := filepath.Join(dir, below)
+		if !sameFolder(typed, at) { // Join has removed a link that ".." follows
+			typed = at
+		}
+		p, err := readPackage(typed) // a syntax error has this path
 		if err != nil {
 			return err
 		}
-		below, _ := filepath.Rel(top, at)
-		if r := recognise(p, filepath.Join(dir, below)); r != nil {
+		p.dir = at
+		if r := recognise(p, typed); r != nil {
 			found = append(found, r)
 		} else if i := slices.IndexFunc(p.files, func(f *file) bool { return f.err != nil }); i >= 0 && syntaxErr == nil {
 			syntaxErr = p.files[i].err
 		}
+		service = cmp.Or(service, postsService(p, typed))
 		if at == top && len(found) == 1 {
 			return fs.SkipAll
 		}
@@ -95,6 +105,8 @@ func Find(dir string) (*Raft, error) {
 	switch {
 	case err != nil:
 		return nil, err
+	case len(found) == 0 && service != "" && syntaxErr == nil:
+		return nil, fmt.Errorf("%s has no Raft, only %s. raftlab does not test that service; name the folder of its Raft", dir, service)
 	case len(found) == 0:
 		return nil, errors.Join(fmt.Errorf("%s has no Raft in a known style: no func Make(peers []*ClientEnd, me, persister, applyCh), "+
 			"and no func NewConsensusModule with a server that has a method Call.\n"+
@@ -107,6 +119,19 @@ func Find(dir string) (*Raft, error) {
 		return nil, errors.New(lines)
 	}
 	return found[0], found[0].findModule()
+}
+
+// postsService describes the key/value service of the posts, or returns "" if the package is not that service.
+// The service of our own labs has the same type, but it imports no package that is named raft.
+func postsService(p *pkg, dir string) string {
+	if f, _ := p.method("KVService", "ServeHTTP"); f != nil {
+		for _, spec := range f.syntax.Imports {
+			if imported, _ := strconv.Unquote(spec.Path.Value); path.Base(imported) == "raft" {
+				return fmt.Sprintf("the key/value service of the posts (%s), which imports its Raft from %s", filepath.Join(dir, f.name), imported)
+			}
+		}
+	}
+	return ""
 }
 
 // recognise returns the Raft in a package, or nil if no function there starts one in a known style.
@@ -175,28 +200,27 @@ var moduleLine = regexp.MustCompile(`(?m)^\s*module\s+"?([^\s"]+)`)
 // findModule looks for go.mod in the Raft's folder and above it. If there is none, it guesses the top
 // of the source tree, and the copy becomes a module.
 func (r *Raft) findModule() error {
-	dir, err := filepath.Abs(r.pkg.dir)
-	if err != nil {
-		return err
-	}
-	r.pkg.dir, r.root, r.module = dir, dir, "student"
-	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		text, err := os.ReadFile(filepath.Join(dir, "go.mod"))
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
+	if r.root = moduleRoot(r.pkg.dir); r.root == "" {
+		r.root, r.module = r.pkg.dir, "student"
+		r.guessRoot()
+	} else {
+		text, err := os.ReadFile(filepath.Join(r.root, "go.mod"))
 		if err != nil {
 			return err
 		}
 		r.goMod = strings.TrimPrefix(string(text), "\ufeff")
-		m := moduleLine.FindStringSubmatch(r.goMod)
-		if m == nil {
-			return fmt.Errorf("%s names no module", filepath.Join(dir, "go.mod"))
-		}
-		r.root, r.module = dir, m[1]
-		return nil
 	}
-	r.guessRoot()
+	// The search has followed symbolic links, but messages must have the path that the user knows.
+	below := r.below(r.pkg)
+	up, _ := filepath.Rel(r.pkg.dir, r.root)
+	if typed, err := filepath.Abs(filepath.Join(r.Dir, up)); err == nil && sameFolder(typed, r.root) {
+		r.root, r.pkg.dir = typed, filepath.Join(typed, below)
+	}
+	if m := moduleLine.FindStringSubmatch(r.goMod); m != nil {
+		r.module = m[1]
+	} else if r.module == "" {
+		return fmt.Errorf("%s names no module", filepath.Join(r.root, "go.mod"))
+	}
 	return nil
 }
 

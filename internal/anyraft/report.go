@@ -140,7 +140,7 @@ var (
 func (p *Program) ownFrames(stacks string) string {
 	copied, root := filepath.ToSlash(p.dir)+"/copy/", p.raft.root
 	if here, err := os.Getwd(); err == nil {
-		if rel, err := filepath.Rel(here, root); err == nil && len(rel) < len(root) {
+		if rel, err := filepath.Rel(here, root); err == nil && len(rel) < len(root) && sameFolder(rel, root) {
 			root = rel
 		}
 	}

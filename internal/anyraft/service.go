@@ -18,7 +18,7 @@ import (
 // Raft that the service uses. [Raft.Build] then compiles the service, too. If there is no service,
 // FindService returns nil.
 func FindService(dir string) (*Raft, error) {
-	top, err := filepath.EvalSymlinks(dir)
+	top, err := realPath(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -31,7 +31,7 @@ func FindService(dir string) (*Raft, error) {
 			return fs.SkipDir
 		}
 		below, _ := filepath.Rel(top, at)
-		r, err := serviceIn(filepath.Join(dir, below))
+		r, err := serviceIn(filepath.Join(dir, below), at)
 		if r != nil && (best == nil || e.Name() == "kvraft" || e.Name() == "kvraft1") {
 			best = r
 		}
@@ -40,8 +40,10 @@ func FindService(dir string) (*Raft, error) {
 	return best, err
 }
 
-func serviceIn(dir string) (*Raft, error) {
-	p, err := readPackage(dir)
+// serviceIn returns the Raft of the service in a folder, or nil. The user would type that folder as dir, and
+// at is its [realPath].
+func serviceIn(dir, at string) (*Raft, error) {
+	p, err := readPackage(at)
 	if err != nil {
 		return nil, err
 	}
@@ -53,15 +55,16 @@ func serviceIn(dir string) (*Raft, error) {
 	if raftDir == "" { // the course also has a single-server service, which uses no Raft
 		return nil, nil
 	}
+	if way, err := filepath.Rel(at, raftDir); err == nil && sameFolder(filepath.Join(dir, way), raftDir) {
+		raftDir = filepath.Join(dir, way)
+	}
 	r, err := Find(raftDir)
 	if err != nil {
 		return nil, err
 	}
-	r.Service = "StartKVServer in " + filepath.Join(dir, f.name)
-	if r.serviceDir, err = filepath.EvalSymlinks(dir); err != nil {
-		return nil, err
-	}
-	r.serviceDir, err = filepath.Abs(r.serviceDir)
+	root, err := realPath(r.root)
+	below, _ := filepath.Rel(root, at)
+	r.Service, r.serviceDir = "StartKVServer in "+filepath.Join(dir, f.name), filepath.Join(r.root, below)
 	return r, err
 }
 
@@ -89,11 +92,14 @@ func raftBelow(p *pkg, seen map[string]bool) string {
 }
 
 // nearby returns the package that an import path names, or nil. It looks for each suffix of the path in
-// dir and in three folders above it, so it needs no go.mod.
+// dir and in three folders above it, so it needs no go.mod. If there is one, the package must be in the same
+// module, because a folder beside the module can have the work of another student.
 func nearby(dir, imported string) *pkg {
+	module := moduleRoot(dir)
 	for rest, more := imported, true; more; _, rest, more = strings.Cut(rest, "/") {
 		for _, up := range []string{".", "..", "../..", "../../.."} {
-			if p, err := readPackage(filepath.Join(dir, up, rest)); err == nil && len(p.files) > 0 {
+			at := filepath.Join(dir, up, rest)
+			if p, err := readPackage(at); err == nil && len(p.files) > 0 && (module == "" || moduleRoot(at) == module) {
 				return p
 			}
 		}

@@ -16,7 +16,7 @@ import (
 
 // plantedInServices lists the bugs of testdata/store, the story that must find each, and a part of the
 // failure's text.
-var plantedInServices = map[string][]struct{ bug, story, says string }{
+var plantedInServices = map[string][]serviceBug{
 	"kv": {
 		{"compares-content", "kv-calm", "never executed"},
 		{"no-table", "kv-lost-answer", "executed twice"},
@@ -29,6 +29,11 @@ var plantedInServices = map[string][]struct{ bug, story, says string }{
 		{"any-get-matches", "kv-gets", `was written to key "y"`},
 		{"gives-up", "kv-results", "never committed"},
 		{"reads-without-the-log", "kv-old-leader", "had returned before"},
+		{"table-not-rebuilt", "kv-restart", "executed twice"},
+		{"no-table", "kv-chaos", "executed twice"},
+		{"starts-without-snapshot", "kv-chaos-snaps", "clerk"},
+		{"no-table", "kv-chaos-pauses", "executed twice"},
+		{"equal-to-the-last", "kv-late-chaos", "executed twice"},
 		{"snapshot-without-table", "kv-snapshots", "executed twice"},
 		{"starts-without-snapshot", "kv-snapshots", "effect is lost"},
 		{"ignores-the-leaders-snapshot", "kv-snapshots", "clerk"},
@@ -54,7 +59,13 @@ var plantedInServices = map[string][]struct{ bug, story, says string }{
 	},
 }
 
+type serviceBug struct{ bug, story, says string }
+
+// Each story finds a bug when it runs by itself.
 func TestPlantedBugsOfServices(t *testing.T) {
+	for _, story := range drive.ServiceStories {
+		assert.True(t, slices.ContainsFunc(plantedInServices["kv"], func(c serviceBug) bool { return c.story == story.Name }), "plant a bug that the story %s finds", story.Name)
+	}
 	for folder, bugs := range plantedInServices {
 		p := builtService(t, ours(t), folder)
 		for _, c := range bugs {
@@ -68,20 +79,16 @@ func TestPlantedBugsOfServices(t *testing.T) {
 					assert.NotEmpty(t, bad.RequestStory())
 				}
 			}
-			t.Log(folder, c.bug, "found", found)
+			t.Log(folder, c.story, c.bug, "found", found)
 		}
 	}
 }
 
 func TestRightServices(t *testing.T) {
 	for folder := range plantedInServices {
-		clusters := 0
-		for _, o := range serviceOutcomes(t, builtService(t, ours(t), folder), "", Options{Seeds: Seeds(max(3, *seeds))}, true) {
-			assert.Equal(t, OK, o.Status, "%s, %s, seed %d: %s", folder, o.Story.Name, o.Seed, o.Text)
-			assert.Positive(t, o.Reached, o.Story.Name)
-			clusters += o.Runs
+		for _, o := range serviceOutcomes(t, builtService(t, ours(t), folder), "", Options{Seeds: Seeds(*seeds)}, true) {
+			wantReached(t, folder, o)
 		}
-		t.Log(folder, clusters, "clusters")
 	}
 }
 

@@ -50,6 +50,21 @@ func TestFindService(t *testing.T) {
 	require.Nil(t, r, "a service on one server has no Raft")
 }
 
+// The folders around a module can have the Rafts of other students.
+func TestServiceGetsNoRaftFromAnotherModule(t *testing.T) {
+	class, mine := t.TempDir(), ours(t)
+	require.NoError(t, os.Rename(filepath.Join(mine, "lab"), filepath.Join(class, "lab")))
+	require.NoError(t, os.Rename(mine, filepath.Join(class, "mine")))
+	r, err := FindService(filepath.Join(class, "mine"))
+	require.NoError(t, err)
+	require.Nil(t, r)
+
+	require.NoError(t, os.Remove(filepath.Join(class, "mine", "go.mod")))
+	r, err = FindService(filepath.Join(class, "mine"))
+	require.NoError(t, err)
+	require.Equal(t, filepath.Join(class, "lab"), r.Dir, "without a go.mod, the source tree can begin anywhere")
+}
+
 // The copy has only those declarations of the tester that the service needs, so it needs no other
 // module.
 func TestServiceCopy(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 )
 
 func TestFailureLeadsToTheLine(t *testing.T) {
-	dir := ours(t)
+	dir := behindLink(t, ours(t))
 	p := built(t, dir, "lab")
 	figure8 := Options{Only: "figure8", Seeds: Seeds(2)}
 

@@ -37,7 +37,7 @@ type cluster struct {
 	inFlight   map[link]int // requests between servers that have not arrived yet
 
 	snapshotEvery int  // the number of entries between snapshots; 0 means no snapshots
-	slowService   bool // the reader of applyCh sleeps after some entries
+	slowService   bool // the reader of applyCh or commitChan sleeps after some entries
 
 	stepping   *server
 	timer      bool       // the current step has no event of its own in the journal, like a clock tick

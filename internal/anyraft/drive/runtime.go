@@ -75,9 +75,11 @@ func (l *life) goroutines() string {
 	return strings.Join(stacks, "\n\n")
 }
 
-// bubbleOf returns the number in "goroutine 7 [running, synctest bubble 3]:".
+// bubbleOf returns the number in "goroutine 7 [running, synctest bubble 3]:". The goroutine's labels can
+// follow the number: inside the brackets in Go 1.26, and after them in Go 1.27.
 func bubbleOf(stack string) string {
 	head, _, _ := strings.Cut(stack, "]")
-	_, number, _ := strings.Cut(head, "synctest bubble ")
+	_, rest, _ := strings.Cut(head, "synctest bubble ")
+	number, _, _ := strings.Cut(rest, " ")
 	return number
 }

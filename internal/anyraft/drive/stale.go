@@ -10,6 +10,16 @@ func playSecondTerm(c *cluster) bool {
 	l, rest := c.begin()
 	follower, others := rest[0], rest[1:]
 	late, refusals := c.seed%3 != 0, c.seed%3 == 2
+	if c.seed%3 == 1 && c.seed > 1 {
+		// The follower confirms about as many entries as the other leaders will add. So its nextIndex can be the
+		// same in both terms, and only the term tells a late reply from a fresh one.
+		c.connectOnly(l, follower)
+		c.runOnlyClockOf(l)
+		for range 2 + (c.seed/3-1)%3 {
+			c.submit(l)
+		}
+		c.pass(10 * moment)
+	}
 	c.connectOnly()
 	for range 8 { // more entries than the other leaders will add
 		c.submit(l)

@@ -121,9 +121,14 @@ func (l *life) serveLab(applyCh reflect.Value, applied int) {
 				rf.Snapshot(index, fmt.Appendf(nil, snapshotFormat, index))
 			}
 		}
-		if s.c.slowService {
-			time.Sleep(time.Duration(applied%3) * tick)
-		}
+		s.c.workOn(applied)
+	}
+}
+
+// workOn keeps a slow service busy with an entry, so that the Raft must wait to deliver the next one.
+func (c *cluster) workOn(index int) {
+	if c.slowService {
+		time.Sleep(time.Duration(index%3) * tick)
 	}
 }
 
@@ -228,8 +233,11 @@ func startPosts(l *life, mk reflect.Value) *raft {
 
 func (l *life) servePosts(commits reflect.Value) {
 	field := neededField(commits.Type(), "Command")
+	received := 0
 	for m, open := commits.Recv(); open; m, open = commits.Recv() {
 		command := commandOf(reflect.Indirect(m).FieldByName(field).Interface())
 		l.tell(func() { l.server.checkApplied(l.server.applied+1, command, false) })
+		received++
+		l.server.c.workOn(received)
 	}
 }

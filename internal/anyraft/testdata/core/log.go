@@ -3,6 +3,7 @@ package core
 import (
 	"encoding/json"
 	"slices"
+	"time"
 )
 
 // AppendArgs carries entries, or a snapshot that ends with the entry Before.
@@ -68,7 +69,7 @@ func (n *Node) send(peer int, chain bool) {
 		if reply.Term > args.Term && planted == "old-refusal-counts" {
 			n.term, n.leads = reply.Term, false
 		}
-		if planted == "old-reply-counts" {
+		if planted == "old-reply-counts" || planted == "reply-known-by-next" && reply.Term == args.Term && n.next[peer] == args.Before+1 {
 			args.Term = n.term
 		}
 		switch {
@@ -205,7 +206,10 @@ func (n *Node) apply() {
 		}
 		index, command := n.applied, n.log[n.applied-n.base].Command
 		n.mu.Unlock()
-		n.world.Apply(index, command, snapshot)
+		began := time.Now()
+		if n.world.Apply(index, command, snapshot); planted == "slow-reader-given-up" && time.Since(began) > 0 {
+			return
+		}
 	}
 }
 
