@@ -2,6 +2,7 @@ package promised
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"go/constant"
@@ -188,7 +189,11 @@ func (d *describer) typeParameters(list *types.TypeParamList) string {
 	return "[" + strings.Join(all, ", ") + "]"
 }
 
-// text returns a type without aliases and without the names of parameters.
+// movedPackages has the packages whose types are aliases for those of the standard library since Go 1.27.
+var movedPackages = map[string]string{"encoding/json/jsontext": "github.com/go-json-experiment/json/jsontext"}
+
+// text returns a type without aliases and without the names of parameters. It spells each kind of type itself,
+// because the releases of Go differ in how package types prints them.
 func (d *describer) text(t types.Type) string {
 	switch t := types.Unalias(t).(type) {
 	case *types.Signature:
@@ -207,9 +212,62 @@ func (d *describer) text(t types.Type) string {
 		return "[]" + d.text(t.Elem())
 	case *types.Map:
 		return "map[" + d.text(t.Key()) + "]" + d.text(t.Elem())
+	case *types.Array:
+		return fmt.Sprintf("[%d]%s", t.Len(), d.text(t.Elem()))
+	case *types.Chan:
+		return map[types.ChanDir]string{types.SendRecv: "chan ", types.SendOnly: "chan<- ", types.RecvOnly: "<-chan "}[t.Dir()] + d.text(t.Elem())
+	case *types.Basic:
+		return t.Name()
+	case *types.TypeParam:
+		return t.Obj().Name()
+	case *types.Named:
+		return d.name(t)
+	case *types.Struct:
+		var fields []string
+		for f := range t.Fields() {
+			fields = append(fields, f.Name()+" "+d.text(f.Type()))
+		}
+		return "struct{" + strings.Join(fields, "; ") + "}"
+	case *types.Union:
+		var terms []string
+		for term := range t.Terms() {
+			terms = append(terms, map[bool]string{true: "~"}[term.Tilde()]+d.text(term.Type()))
+		}
+		return strings.Join(terms, " | ")
+	case *types.Interface:
+		var elements []string
+		for m := range t.ExplicitMethods() {
+			elements = append(elements, m.Name()+strings.TrimPrefix(d.text(m.Type()), "func"))
+		}
+		for embedded := range t.EmbeddedTypes() {
+			elements = append(elements, d.text(embedded))
+		}
+		if t.Empty() {
+			return "any"
+		}
+		if t.IsImplicit() {
+			return elements[0]
+		}
+		return "interface{" + strings.Join(elements, "; ") + "}"
 	default:
-		return types.TypeString(t, types.RelativeTo(d.pkg))
+		panic(fmt.Sprintf("a kind of type that this test does not know: %T", t))
 	}
+}
+
+// name returns the name of a type with its type arguments, and with its package unless that is d.pkg.
+func (d *describer) name(t *types.Named) string {
+	name := t.Obj().Name()
+	if p := t.Obj().Pkg(); p != nil && p != d.pkg {
+		name = cmp.Or(movedPackages[p.Path()], p.Path()) + "." + name
+	}
+	var arguments []string
+	for argument := range t.TypeArgs().Types() {
+		arguments = append(arguments, d.text(argument))
+	}
+	if arguments != nil {
+		name += "[" + strings.Join(arguments, ", ") + "]"
+	}
+	return name
 }
 
 func (d *describer) tuple(t *types.Tuple) (texts []string) {
