@@ -33,6 +33,7 @@ import (
 	"raftkv/internal/bugs"
 	"raftkv/internal/kv/release"
 	"raftkv/internal/kv/setting/commands"
+	"raftkv/internal/labs/grade"
 	"raftkv/internal/sim"
 )
 
@@ -40,6 +41,7 @@ import (
 var errFound = errors.New("a run has failed")
 
 func main() {
+	grade.UnpackIfAsked()
 	bugs.Unpack = sync.OnceValues(unpackSources)
 	if err := newCommand().Execute(); err != nil {
 		if !errors.Is(err, errFound) && !errors.Is(err, errNotAll) {

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"regexp"
 
 	"github.com/spf13/cobra"
 
@@ -79,6 +80,9 @@ func sourceNames(clone fs.FS) (names []string, err error) {
 	return names, err
 }
 
+// shortCommit matches the end of OWNER/NAME@VERSION if git could have abbreviated a commit to VERSION.
+var shortCommit = regexp.MustCompile(`@([0-9a-fA-F]{4,39})$`)
+
 func newStarter() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "starter part1|part2|… --out DIR --from OWNER/NAME[@VERSION]",
@@ -103,6 +107,10 @@ repository. docs/teaching.md says how to collect the work.`,
 			return err
 		}
 		fmt.Fprintf(c.OutOrStdout(), "wrote %s; push it to GitHub, and make it a template repository in its settings\n", *out)
+		if m := shortCommit.FindStringSubmatch(*from); m != nil {
+			fmt.Fprintf(c.ErrOrStderr(), "warning: %s looks like a shortened commit, which GitHub's checkout cannot resolve. Unless it is a tag or a branch, "+
+				"put all 40 digits into .github/workflows/marks.yml; git rev-parse %[1]s prints them\n", m[1])
+		}
 		return nil
 	}
 	return c

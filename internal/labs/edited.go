@@ -16,7 +16,10 @@ import (
 //go:embed released.txt
 var released string
 
-// isReleased reports whether a release had a file with this path and this text.
+// IsReleased reports whether a release has handed out a file with this text.
+func IsReleased(text []byte) bool { return isReleased("", text) }
+
+// isReleased reports whether a release had a file with this path and this text. The path "" matches all files.
 func isReleased(name string, text []byte) bool {
 	object := sha1.Sum(fmt.Appendf(nil, "blob %d\x00%s", len(text), text)) // as git names a file
 	return strings.Contains(released, fmt.Sprintf("%x %s", object[:6], name))

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"raftkv/internal/kv/disk"
 )
 
 // Take puts our version of one function into the student's folder. The student's version stays above it
@@ -78,5 +80,5 @@ func replaceFile(name string, text []byte) error {
 	if err := os.WriteFile(name+".new", text, info.Mode().Perm()); err != nil {
 		return err
 	}
-	return os.Rename(name+".new", name)
+	return disk.Rename(name+".new", name)
 }

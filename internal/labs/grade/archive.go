@@ -7,6 +7,7 @@ import (
 	"compress/bzip2"
 	"compress/gzip"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"regexp"
@@ -14,7 +15,6 @@ import (
 	"github.com/bodgit/sevenzip"
 	"github.com/klauspost/compress/zstd"
 	"github.com/nwaples/rardecode/v2"
-	"github.com/ulikunitz/xz"
 )
 
 // archiveEnding matches the file extension of an archive. The extension only says that a file is an
@@ -24,7 +24,10 @@ var archiveEnding = regexp.MustCompile(`(?i)(\.(zip|7z|rar|tar|tgz|tbz2?|txz|gz|
 var (
 	errNoArchive = errors.New("it is not a zip, tar, 7z or rar archive")
 	errPassword  = errors.New("it has a password")
+	errDamaged   = errors.New("it is damaged")
 )
+
+const magic7z = "7z\xbc\xaf"
 
 // member is a file in a folder or an archive.
 type member struct {
@@ -40,67 +43,70 @@ func eachMember(data []byte, limit func(io.Reader) io.Reader, visit func(member)
 	begins := func(magic string) bool { return bytes.HasPrefix(data, []byte(magic)) }
 	packed := bytes.NewReader(data)
 	var stream io.Reader
-	var err error
+	var isPadding func(error) bool // some versions of tar fill their last block with zeros after the compressed stream
 	switch {
 	case len(data) > 262 && string(data[257:262]) == "ustar":
-		stream = packed
+		return eachOfTar(limit(packed), visit)
 	case begins("PK"):
 		return eachOfZip(packed, visit)
-	case begins("7z\xbc\xaf"):
-		return eachOf7z(packed, visit)
+	case begins(magic7z), begins("\xfd7zXZ"):
+		return eachOfConfined(data, limit, visit)
 	case begins("Rar!"):
 		return eachOfRar(packed, limit, visit)
 	case begins("\x1f\x8b"):
-		stream, err = gzip.NewReader(packed)
+		decoder, err := gzip.NewReader(packed)
+		if err != nil {
+			return damaged(err)
+		}
+		stream, isPadding = decoder, func(err error) bool { return errors.Is(err, gzip.ErrHeader) }
 	case begins("BZh"):
 		stream = bzip2.NewReader(packed)
-	case begins("\xfd7zXZ"):
-		stream, err = xz.NewReader(packed)
+		isPadding = func(error) bool {
+			return packed.Len() > 0 && packed.Size()-int64(packed.Len()) >= int64(len(bytes.TrimRight(data, "\x00")))
+		}
 	case begins("\x28\xb5\x2f\xfd"):
 		decoder, err := zstd.NewReader(packed, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxUnpacked))
 		if err != nil {
 			return err
 		}
 		defer decoder.Close()
-		stream = decoder
+		stream, isPadding = decoder, func(err error) bool { return errors.Is(err, zstd.ErrMagicMismatch) }
 	default:
 		return errNoArchive
 	}
-	if err != nil {
+	if err := eachOfTar(limit(stream), visit); err != nil {
 		return err
 	}
-	return eachOfTar(tar.NewReader(limit(stream)), visit)
+	// The checksum comes after the end of the tar archive.
+	if _, err := io.Copy(io.Discard, limit(stream)); err != nil && !isPadding(err) {
+		return damaged(err)
+	}
+	return nil
+}
+
+// damaged explains an error of an archive's reader. It returns nil if err is nil.
+func damaged(err error) error {
+	read, is7z := errors.AsType[*sevenzip.ReadError](err)
+	switch {
+	case err == nil, errors.Is(err, errTooMuch), errors.Is(err, zip.ErrAlgorithm), errors.Is(err, rardecode.ErrMultiVolume):
+		return err
+	case is7z && read.Encrypted, errors.Is(err, rardecode.ErrArchiveEncrypted), errors.Is(err, rardecode.ErrArchivedFileEncrypted):
+		return errPassword
+	case errors.Is(err, rardecode.ErrDictionaryTooLarge), errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
+		return errTooHard
+	}
+	return fmt.Errorf("%w (%w)", errDamaged, err)
 }
 
 func eachOfZip(packed *bytes.Reader, visit func(member) error) error {
 	z, err := zip.NewReader(packed, packed.Size())
 	if err != nil && !errors.Is(err, zip.ErrInsecurePath) {
-		return err
+		return damaged(err)
 	}
 	for _, f := range z.File {
 		if f.Flags&1 != 0 {
 			return errPassword
 		}
-		if err := visit(member{f.Name, f.Mode(), f.Open}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func eachOf7z(packed *bytes.Reader, visit func(member) error) error {
-	z, err := sevenzip.NewReader(packed, packed.Size())
-	if err != nil {
-		return err
-	}
-	// To reach a file, the 7z reader decompresses the files before it, and those bytes are not counted
-	// against the submission's size limit. So check the sizes that the archive declares instead.
-	left := uint64(maxUnpacked)
-	for _, f := range z.File {
-		if f.UncompressedSize > left {
-			return errTooMuch
-		}
-		left -= f.UncompressedSize
 		if err := visit(member{f.Name, f.Mode(), f.Open}); err != nil {
 			return err
 		}
@@ -116,23 +122,24 @@ func eachOfRar(packed io.Reader, limit func(io.Reader) io.Reader, visit func(mem
 			return nil
 		}
 		if err == nil {
-			err = visit(member{h.Name, h.Mode(), opener(r)})
-		}
-		if err == nil {
+			if err := visit(member{h.Name, h.Mode(), opener(r)}); err != nil {
+				return err
+			}
 			_, err = io.Copy(io.Discard, limit(r)) // otherwise Next unpacks the rest without a limit
 		}
 	}
-	return err
+	return damaged(err)
 }
 
-func eachOfTar(r *tar.Reader, visit func(member) error) error {
+func eachOfTar(stream io.Reader, visit func(member) error) error {
+	r := tar.NewReader(stream)
 	for {
 		h, err := r.Next()
 		switch {
 		case errors.Is(err, io.EOF):
 			return nil
 		case err != nil && !errors.Is(err, tar.ErrInsecurePath):
-			return err
+			return damaged(err)
 		}
 		mode := h.FileInfo().Mode()
 		if h.Typeflag == tar.TypeLink {

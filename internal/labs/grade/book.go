@@ -11,6 +11,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+
+	"raftkv/internal/kv/disk"
 )
 
 // Outputs names the files that marks are written to. If a name is empty, that file is not written.
@@ -191,7 +193,7 @@ func (b *Book) Write(run Class, log io.Writer) error {
 		for n := 2; exists(old); n++ {
 			old = fmt.Sprint(path, ".old", n)
 		}
-		if err := os.Rename(path, old); err != nil {
+		if err := disk.Rename(path, old); err != nil {
 			return err
 		}
 		fmt.Fprintf(log, "%s did not have the marks of %s; it is now %s\n", path, b.o.Part, old)
@@ -259,5 +261,8 @@ func replaceFile(path string, write func(io.Writer) error) error {
 	if err := errors.Join(write(file), file.Chmod(0o644), file.Close()); err != nil {
 		return err
 	}
-	return os.Rename(file.Name(), path)
+	if err = disk.Rename(file.Name(), path); disk.InUse(err) {
+		return fmt.Errorf("%w; if a spreadsheet has the file open, close it and run the command again", err)
+	}
+	return err
 }

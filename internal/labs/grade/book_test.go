@@ -1,6 +1,7 @@
 package grade
 
 import (
+	"bytes"
 	"io"
 	"os"
 	"path/filepath"
@@ -59,7 +60,7 @@ func TestTableThatASpreadsheetHasSaved(t *testing.T) {
 	o := Outputs{Part: "part1", CSV: filepath.Join(t.TempDir(), "m.csv")}
 	require.NoError(t, os.WriteFile(o.CSV, []byte("\ufeffLogin;part;points;oral\r\nada;part1;47,5;good\r\nbob;part1;3;late\r\n;;;\r\n"), 0o644))
 	record(t, o, 22, "bob")
-	require.Regexp(t, `^Login;part;points;oral;max.*\nada;part1;47,5;good;+\nbob;part1;22;late;50;graded;+\n$`, contents(t, o.CSV))
+	require.Regexp(t, `^\x{FEFF}Login;part;points;oral;max.*\nada;part1;47,5;good;+\nbob;part1;22;late;50;graded;+\n$`, contents(t, o.CSV))
 
 	before := contents(t, o.CSV)
 	o.Part = "part2"
@@ -148,4 +149,17 @@ func TestEachOutputShowsABrokenSafetyRule(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(dir, "index.html"))
 	require.NoError(t, err)
 	require.Contains(t, string(page), "<td>chaos/1\n")
+}
+
+// A spreadsheet on Windows reads UTF-8 only after a byte order mark.
+func TestTableKeepsItsAccentsReadable(t *testing.T) {
+	for saved, mark := range map[string]string{
+		"login,Name\nada,Übung\n": "", "\ufefflogin,Name\nada,Übung\n": "\ufeff", "login,Name\nada,\xdcbung\n": "\ufeff",
+	} {
+		table, err := ReadTable([]byte(saved), "part1")
+		require.NoError(t, err)
+		var written bytes.Buffer
+		require.NoError(t, table.Write(&written))
+		require.Equal(t, mark+"login,Name,safety broken\nada,Übung,\n", written.String())
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // Table is the CSV output. It keeps the columns and rows that a teacher has added in a spreadsheet.
@@ -17,6 +18,7 @@ type Table struct {
 	columns []string
 	rows    []map[string]string
 	comma   rune
+	bom     bool                // the file had a byte order mark, without which a spreadsheet on Windows misreads accents
 	above   [][]string          // the lines above the header row, such as a title
 	remarks map[string][]string // by login: why an old row was, or was not, assigned to the student
 }
@@ -37,9 +39,11 @@ const safetyBroken = "safety broken"
 // ReadTable reads what [Table.Write] has written, also after a spreadsheet has saved it. It
 // returns an error if the text is not the marks of this part.
 func ReadTable(text []byte, part string) (Table, error) {
+	bom := slices.ContainsFunc([]string{"\ufeff", "\xff\xfe", "\xfe\xff"}, func(mark string) bool { return bytes.HasPrefix(text, []byte(mark)) })
+	bom = bom || !utf8.Valid(text) // Write converts Latin-1 to UTF-8, and the spreadsheet must notice that
 	text = plainText(text)
 	if len(bytes.TrimSpace(text)) == 0 {
-		return Table{}, nil
+		return Table{bom: bom}, nil
 	}
 	for _, comma := range ",;\t|" {
 		r := csv.NewReader(bytes.NewReader(text))
@@ -51,7 +55,7 @@ func ReadTable(text []byte, part string) (Table, error) {
 		if err == nil && head >= 0 {
 			t, err := tableOf(lines[head], lines[head+1:], comma, part)
 			if err == nil {
-				t.above = lines[:head]
+				t.above, t.bom = lines[:head], bom
 			}
 			return t, err
 		}
@@ -214,6 +218,11 @@ func (t *Table) Write(w io.Writer) error {
 			line = append(line, row[column(name)])
 		}
 		lines = append(lines, line)
+	}
+	if t.bom {
+		if _, err := io.WriteString(w, "\ufeff"); err != nil {
+			return err
+		}
 	}
 	out := csv.NewWriter(w)
 	if t.comma != 0 {

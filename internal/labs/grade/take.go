@@ -184,13 +184,14 @@ func (w *work) remarkf(format string, args ...any) {
 }
 
 // tellLeftOut adds a remark that lists the files that are neither compiled nor mentioned in another
-// remark. It omits the files that we have handed out.
+// remark. It omits the files that we have handed out, in any release.
 func (t *taker) tellLeftOut(w *work, u *unpacker) {
 	var names []string
 	for _, s := range u.sources {
 		same := func(text []byte) bool { return text != nil && bytes.Equal(text, s.text) }
 		name := path.Join(t.folderOf(s), goName(s))
-		if !w.mentioned[s.name] && !same(t.given[name]) && !same(t.repositoryFile(t.lab.Dir+"/"+name)) && !same(t.repositoryFile(s.name)) {
+		ours := same(t.given[name]) || same(t.repositoryFile(t.lab.Dir+"/"+name)) || same(t.repositoryFile(s.name))
+		if !w.mentioned[s.name] && !ours && !labs.IsReleased(s.text) {
 			names = append(names, s.name)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"compress/gzip"
 	"encoding/binary"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -115,6 +116,25 @@ func TestOlderSkeletonBesideTheWork(t *testing.T) {
 	require.Equal(t, string(want), string(w.files["commit.go"]))
 }
 
+// The given files of an earlier release differ from ours, although the student has not touched them.
+func TestUntouchedFilesOfAReleaseGetNoRemark(t *testing.T) {
+	tk := takerOf(t, "part1")
+	dir := t.TempDir()
+	mine := handInFiles(t, tk.lab, dir, tk.lab.Dir, nil)
+	released, err := zip.OpenReader("../testdata/solved-88035eb.zip")
+	require.NoError(t, err)
+	defer released.Close()
+	text, err := fs.ReadFile(released, "part3-persistence/election.go")
+	require.NoError(t, err)
+	for remarks, text := range [][]byte{text, append(text, "// mine\n"...)} {
+		require.NoError(t, os.MkdirAll(filepath.Join(dir, "rafttest"), 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "rafttest", "old_test.go"), text, 0o600))
+		w, err := tk.take(Submission{Login: mine.Login, Path: dir})
+		require.NoError(t, err)
+		require.Len(t, w.remarks, remarks)
+	}
+}
+
 // The same work is found, however it arrives.
 func TestFormsOfAHandIn(t *testing.T) {
 	for _, part := range []string{"part1", "part4", "part6"} {
@@ -193,7 +213,7 @@ func TestWhatCannotBeMarkedSaysWhy(t *testing.T) {
 		"handed in: report.pdf":                 {"report.pdf": []byte("%PDF")},
 		"handed in: nothing":                    {"a/.DS_Store": nil},
 		"a.zip cannot be read: it is not a zip": {"a.zip": nil},
-		"a.tgz cannot be read: unexpected EOF":  {"a.tgz": whole[:len(whole)*3/4]},
+		"a.tgz cannot be read: it is damaged":   {"a.tgz": whole[:len(whole)*3/4]},
 		"it is nested in 4 other archives":      {"a.zip": deep},
 	} {
 		_, err := takeOnly(t, tk, class)

@@ -29,8 +29,9 @@ const (
 )
 
 var (
-	errTooMuch = fmt.Errorf("it unpacks to more than %d MB", maxUnpacked>>20)
-	errTooMany = fmt.Errorf("it has more than %d files", maxEntries)
+	errTooLarge = errors.New("it is too large")
+	errTooMuch  = fmt.Errorf("it unpacks to more than %d MB", maxUnpacked>>20)
+	errTooMany  = fmt.Errorf("it has more than %d files", maxEntries)
 )
 
 // goEnding matches the end of the name of a source file. Notepad and mail programs add ".txt".
@@ -154,6 +155,9 @@ func (u *unpacker) archive(folder string, depth int, open func() (io.ReadCloser,
 		return fmt.Errorf("it is nested in %d other archives", maxDepth)
 	}
 	data, err := u.read(open, maxArchive)
+	if err != nil && depth > 1 && !errors.Is(err, errTooLarge) {
+		return damaged(err) // in the archive around this one
+	}
 	if err != nil {
 		return err
 	}
@@ -197,6 +201,9 @@ func (u *unpacker) add(folder string, depth int, m member) error {
 		if m.mode.IsRegular() {
 			s.text, s.err = u.read(m.open, maxFile)
 			s.text = plainText(s.text)
+			if depth > 0 && s.err != nil && !errors.Is(s.err, errTooLarge) {
+				return damaged(s.err)
+			}
 		}
 		u.sources = append(u.sources, s)
 	case archiveEnding.MatchString(name) && m.mode.IsRegular():
@@ -220,7 +227,7 @@ func (u *unpacker) read(open func() (io.ReadCloser, error), maxBytes int) ([]byt
 	defer r.Close()
 	data, err := io.ReadAll(io.LimitReader(u.limit(r), int64(maxBytes)+1))
 	if len(data) > maxBytes {
-		return nil, fmt.Errorf("it is too large; at most %d bytes are read", maxBytes)
+		return nil, fmt.Errorf("%w; at most %d bytes are read", errTooLarge, maxBytes)
 	}
 	return data, err
 }

@@ -1,0 +1,98 @@
+package grade
+
+import (
+	"archive/tar"
+	"archive/zip"
+	"bytes"
+	"compress/gzip"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestMain(m *testing.M) {
+	UnpackIfAsked()
+	m.Run()
+}
+
+// archivedText is the text of lab/raft.go in all archives of testdata.
+const archivedText = "package raft\n"
+
+// sampleArchives returns an archive of each format that has a checksum, by name.
+func sampleArchives(t *testing.T) map[string][]byte {
+	t.Helper()
+	var tgz, zipped bytes.Buffer
+	compressor := gzip.NewWriter(&tgz)
+	w := tar.NewWriter(compressor)
+	require.NoError(t, w.WriteHeader(&tar.Header{Name: "lab/raft.go", Size: int64(len(archivedText))}))
+	_, err := w.Write([]byte(archivedText))
+	require.NoError(t, err)
+	require.NoError(t, w.Close())
+	_, err = compressor.Write(make([]byte, 8192)) // the tar program fills its last block
+	require.NoError(t, err)
+	require.NoError(t, compressor.Close())
+
+	z := zip.NewWriter(&zipped)
+	f, err := z.Create("lab/raft.go")
+	require.NoError(t, err)
+	_, err = f.Write([]byte(archivedText))
+	require.NoError(t, err)
+	require.NoError(t, z.Close())
+
+	archives := map[string][]byte{"lab.tar.gz": tgz.Bytes(), "lab.zip": zipped.Bytes()}
+	for _, name := range []string{"lab.7z", "lab.rar", "lab.tar.xz", "lab.tar.zst", "lab.tar.bz2"} {
+		archives[name], err = os.ReadFile(filepath.Join("testdata", name))
+		require.NoError(t, err)
+	}
+	return archives
+}
+
+func unpackBytes(data []byte) ([]source, error) {
+	u := &unpacker{}
+	err := u.archive("", 1, opener(bytes.NewReader(data)))
+	return u.sources, err
+}
+
+// changeBits changes one bit after the other, but only every nth. The archive must be refused, or yield the true text.
+func changeBits(t *testing.T, whole []byte, nth int) {
+	t.Helper()
+	refused := 0
+	for bit := 8 * 6; bit < 8*len(whole); bit += nth { // without its first bytes, a file is no archive
+		data := bytes.Clone(whole)
+		data[bit/8] ^= 1 << (bit % 8)
+		sources, err := unpackBytes(data)
+		if err != nil {
+			refused++
+			require.Regexp(t, "damaged|password|unsupported compression|unpacks to more", err, "bit %d", bit)
+			require.Empty(t, sources, "bit %d", bit)
+		}
+		for _, s := range sources {
+			if s.text != nil {
+				require.Equal(t, archivedText, string(s.text), "bit %d", bit)
+			}
+		}
+	}
+	require.Positive(t, refused)
+}
+
+func TestADamagedArchiveIsNotMarked(t *testing.T) {
+	for name, whole := range sampleArchives(t) {
+		nth := 1
+		if name == "lab.7z" || name == "lab.tar.xz" {
+			nth = 271 // each takes a process, so the long test has more bits
+		}
+		t.Run(name, func(t *testing.T) { changeBits(t, whole, nth) })
+	}
+}
+
+func TestZerosAfterAnArchiveAreNoDamage(t *testing.T) {
+	for name, whole := range sampleArchives(t) {
+		sources, err := unpackBytes(slices.Concat(whole, make([]byte, 10240-len(whole))))
+		require.NoError(t, err, name)
+		require.Len(t, sources, 1, name)
+		require.Equal(t, archivedText, string(sources[0].text), name)
+	}
+}

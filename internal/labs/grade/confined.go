@@ -1,0 +1,138 @@
+package grade
+
+// The readers of 7z and xz allocate what an archive's header asks for, and they have no option to limit that.
+// An archive of a hundred bytes can ask for hundreds of gigabytes, and Go cannot recover if it runs out of
+// memory. So these two formats are unpacked by a second process of this program, which has limits.
+
+import (
+	"archive/tar"
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+	"time"
+
+	"github.com/bodgit/sevenzip"
+	"github.com/ulikunitz/xz"
+
+	"raftkv/rafttest/program"
+)
+
+// unpackerFlag is the only argument of the second process.
+const unpackerFlag = "--unpack-archive"
+
+// unpackerLimits leave room for the largest dictionary that the presets of xz and 7-Zip choose.
+var unpackerLimits = program.Limits{CPU: time.Minute, Memory: 2 * maxUnpacked}
+
+// exitRefused is the exit code of a second process that has printed why it cannot read the archive.
+const exitRefused = 3
+
+var errTooHard = errors.New("it is damaged, or needs too much memory or time to unpack")
+
+// UnpackIfAsked must be the first call of a program that marks submissions. If the process was started to unpack
+// an archive, it converts its standard input into a tar archive on its standard output, and exits.
+func UnpackIfAsked() {
+	if len(os.Args) != 2 || os.Args[1] != unpackerFlag {
+		return
+	}
+	out := bufio.NewWriter(os.Stdout)
+	if err := errors.Join(writeTar(out, os.Stdin), out.Flush()); err != nil {
+		fmt.Fprint(os.Stderr, err)
+		os.Exit(exitRefused)
+	}
+	os.Exit(0)
+}
+
+func writeTar(w io.Writer, archive io.Reader) error {
+	data, err := io.ReadAll(archive)
+	if err != nil {
+		return err
+	}
+	if bytes.HasPrefix(data, []byte(magic7z)) {
+		return damaged(convert7z(tar.NewWriter(w), bytes.NewReader(data)))
+	}
+	r, err := xz.NewReader(bytes.NewReader(data))
+	if err == nil {
+		_, err = io.Copy(w, r)
+	}
+	return damaged(err)
+}
+
+func convert7z(w *tar.Writer, packed *bytes.Reader) error {
+	z, err := sevenzip.NewReader(packed, packed.Size())
+	if err != nil {
+		return err
+	}
+	for _, f := range z.File {
+		if f.UncompressedSize > maxUnpacked {
+			return errTooMuch
+		}
+		switch {
+		case f.Mode().IsRegular():
+			err = copy7z(w, f)
+		case !f.Mode().IsDir():
+			err = w.WriteHeader(&tar.Header{Name: f.Name, Typeflag: tar.TypeSymlink})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return w.Close()
+}
+
+// copy7z compares the checksum, because the 7z reader does not. An archive without checksums has zeros.
+func copy7z(w *tar.Writer, f *sevenzip.File) error {
+	if err := w.WriteHeader(&tar.Header{Name: f.Name, Size: f.FileInfo().Size()}); err != nil {
+		return err
+	}
+	r, err := f.Open()
+	if err != nil {
+		return err
+	}
+	sum := crc32.NewIEEE()
+	if _, err = io.Copy(io.MultiWriter(w, sum), r); err == nil && f.CRC32 != 0 && f.CRC32 != sum.Sum32() {
+		err = fmt.Errorf("%s has a wrong checksum", f.Name)
+	}
+	return errors.Join(err, r.Close())
+}
+
+// eachOfConfined is eachMember for 7z and xz.
+func eachOfConfined(data []byte, limit func(io.Reader) io.Reader, visit func(member) error) error {
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	var said strings.Builder
+	cmd := exec.Command(self, unpackerFlag)
+	cmd.Stderr = &said
+	in, inErr := cmd.StdinPipe()
+	out, outErr := cmd.StdoutPipe()
+	if err := errors.Join(inErr, outErr); err != nil {
+		return err
+	}
+	if err := unpackerLimits.Start(cmd); err != nil {
+		return err
+	}
+	// The process gets the archive only when its limits are set. If it has died, Wait says so.
+	_, _ = in.Write(data)
+	_ = in.Close()
+	stream := limit(out)
+	err = eachOfTar(stream, visit)
+	if _, rest := io.Copy(io.Discard, stream); rest != nil { // the submission has reached its limit
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+		return rest
+	}
+	switch failed := cmd.Wait(); {
+	case failed == nil:
+		return err
+	case cmd.ProcessState.ExitCode() == exitRefused:
+		return errors.New(said.String())
+	}
+	return errTooHard
+}
