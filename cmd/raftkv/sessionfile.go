@@ -15,6 +15,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"raftkv/api"
+	"raftkv/internal/kv/disk"
 	"raftkv/kvclient"
 )
 
@@ -235,7 +236,7 @@ func (f *sessionFile) save() error {
 	if err := writeSynced(temp, append(data, '\n')); err != nil {
 		return err
 	}
-	if err := os.Rename(temp, f.path); err != nil {
+	if err := disk.Rename(temp, f.path); err != nil {
 		return err
 	}
 	return syncDir(filepath.Dir(f.path))

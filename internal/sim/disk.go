@@ -3,11 +3,11 @@ package sim
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"raftkv/raft"
 	"raftkv/raft/storage"
@@ -32,7 +32,13 @@ type disk struct {
 	saveCutShort bool // since the last start
 }
 
-var errDiskFault = errors.New("the simulated disk failed")
+var errDiskFault error = diskFault{}
+
+// diskFault is the error EIO, with a text that is the same on every system.
+type diskFault struct{}
+
+func (diskFault) Error() string { return "the simulated disk failed" }
+func (diskFault) Unwrap() error { return syscall.EIO }
 
 // dataDir is the data directory on each simulated disk.
 const dataDir = "/data"

@@ -25,6 +25,7 @@ import (
 	"strings"
 	"time"
 
+	"raftkv/internal/kv/disk"
 	"raftkv/raft"
 )
 
@@ -179,5 +180,5 @@ func createWhole(file string, mode os.FileMode, text []byte) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(taken.Close(), os.Rename(temp.Name(), file))
+	return errors.Join(taken.Close(), disk.Rename(temp.Name(), file))
 }

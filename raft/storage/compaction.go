@@ -1,9 +1,12 @@
 package storage
 
 import (
+	"errors"
+	"io/fs"
 	"math"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"raftkv/internal/kv/disk"
 	"raftkv/raft"
@@ -59,6 +62,9 @@ func (l logSegments) unneeded(upTo raft.Index) (n int) {
 // A crash may come between any two removals. Each removal is durable before the
 // next, so the log never has a hole. Term and vote are not lost, because every
 // batch begins with them, and a later batch always remains.
+//
+// If a file cannot be removed although the disk works, Compact returns nil, Warnings names the file, and the
+// next call tries again. That happens on Windows while another program has the file open.
 func (s *FileStorage) Compact(upTo raft.Index) error { return s.remove(upTo, upTo, nil) }
 
 // PruneSnapshots removes the snapshots before an index, except the listed ones, the two newest,
@@ -80,19 +86,47 @@ func (s *FileStorage) remove(upTo, before raft.Index, except []raft.Index) error
 	if err != nil {
 		return err
 	}
-	for _, segment := range segments {
-		err := s.fs.Remove(filepath.Join(s.dir, segmentName(segment.sequence)))
+	s.unneeded = append(s.unneeded, segments...)
+	var stuck []string
+	err = s.removeSegments(&stuck)
+	if err == nil {
+		err = s.removeSnapshots(kept, &stuck)
+	}
+	if err != nil {
+		return s.lockAndFail(err)
+	}
+	s.stuck.Store(&stuck)
+	return nil
+}
+
+// removeSegments removes the unneeded segments in order. If one of them stays, so do all later ones,
+// because the next start would take a hole in the log for damage.
+func (s *FileStorage) removeSegments(stuck *[]string) error {
+	for len(s.unneeded) > 0 {
+		gone, err := s.tryRemove(segmentName(s.unneeded[0].sequence), stuck)
 		if err == nil {
 			err = s.fs.SyncDir(s.dir)
 		}
-		if err != nil {
-			return s.lockAndFail(err)
+		if err != nil || !gone {
+			return err
 		}
-	}
-	if err := s.removeSnapshots(kept); err != nil {
-		return s.lockAndFail(err)
+		s.unneeded = s.unneeded[1:]
 	}
 	return nil
+}
+
+// tryRemove removes a file that is not needed. A file that stays does no harm, so the only error is that of a
+// broken disk. After any other failure, tryRemove adds a warning to stuck.
+func (s *FileStorage) tryRemove(name string, stuck *[]string) (gone bool, err error) {
+	switch err := s.fs.Remove(filepath.Join(s.dir, name)); {
+	case err == nil, errors.Is(err, fs.ErrNotExist):
+		return true, nil
+	case errors.Is(err, syscall.EIO):
+		return false, err
+	default:
+		*stuck = append(*stuck, err.Error())
+		return false, nil
+	}
 }
 
 // forget decides what Compact removes and takes it off the lists in memory. It
@@ -133,7 +167,7 @@ func (s *FileStorage) forget(upTo, before raft.Index, except []raft.Index) (segm
 // removeSnapshots removes the files of the snapshots that are not kept. Newer
 // files stay: a snapshot that was stored just now, or a damaged one, which shows
 // that something was lost.
-func (s *FileStorage) removeSnapshots(kept []raft.Index) error {
+func (s *FileStorage) removeSnapshots(kept []raft.Index, stuck *[]string) error {
 	names, err := s.fs.ReadDir(s.dir)
 	if err != nil {
 		return err
@@ -146,7 +180,7 @@ func (s *FileStorage) removeSnapshots(kept []raft.Index) error {
 		if slices.Contains(kept, index) {
 			continue
 		}
-		if err := s.fs.Remove(filepath.Join(s.dir, snapshotName(index))); err != nil {
+		if _, err := s.tryRemove(snapshotName(index), stuck); err != nil {
 			return err
 		}
 		removed = true

@@ -1,7 +1,6 @@
 package storage_test
 
 import (
-	"errors"
 	"fmt"
 	"path/filepath"
 	"syscall"
@@ -13,7 +12,7 @@ import (
 	"raftkv/raft/storage/simdisk"
 )
 
-var errDisk = errors.New("the disk says no")
+var errDisk = fmt.Errorf("the disk says no: %w", syscall.EIO)
 
 // run opens the directory and saves, until something fails. It returns what
 // was acknowledged, what else a restart may find, and the error.

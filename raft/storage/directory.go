@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"raftkv/internal/kv/disk"
 	"raftkv/raft"
 )
 
@@ -120,7 +121,8 @@ func checkUnfinished(fsys FS, dir string, names []string) error {
 func removeTemps(fsys FS, dir string, names []string) error {
 	for _, name := range tempNames {
 		if slices.Contains(names, name) {
-			if err := fsys.Remove(filepath.Join(dir, name)); err != nil {
+			// A file that stays is emptied before its next use.
+			if err := fsys.Remove(filepath.Join(dir, name)); err != nil && !disk.InUse(err) {
 				return err
 			}
 		}

@@ -6,9 +6,11 @@ import (
 	"io"
 	"maps"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 
+	"raftkv/internal/kv/disk"
 	"raftkv/raft"
 )
 
@@ -25,7 +27,10 @@ type FileStorage struct {
 
 	// Held while files of the log are removed or read again. Lock it before mu.
 	compacting sync.Mutex
-	compactTo  raft.Index // of the last Compact; compacting guards it
+	compactTo  raft.Index  // of the last Compact; compacting guards it
+	unneeded   logSegments // taken off the log, but not removed yet; compacting guards it
+
+	stuck atomic.Pointer[[]string] // why the last removal has left files that are not needed
 
 	logBytes, snapshotBytes atomic.Uint64 // see Sizes
 
@@ -53,8 +58,14 @@ type FileStorage struct {
 var _ Storage = (*FileStorage)(nil)
 
 // Warnings returns a line for each damaged file that Open did not need. Such a
-// file stays until a newer snapshot replaces it.
-func (s *FileStorage) Warnings() []string { return s.warnings }
+// file stays until a newer snapshot replaces it. After those lines comes one for
+// each file that the last Compact or PruneSnapshots could not remove.
+func (s *FileStorage) Warnings() []string {
+	if stuck := s.stuck.Load(); stuck != nil {
+		return slices.Concat(s.warnings, *stuck)
+	}
+	return s.warnings
+}
 
 // StoreID returns the random id that this directory got at its first start.
 func (s *FileStorage) StoreID() raft.StoreID { return s.store }
@@ -221,7 +232,8 @@ func (s *FileStorage) KnownStores() map[raft.ServerID]raft.StoreID {
 //
 // If the server had another store before, it has lost its disk, and with it votes
 // and entries that it promised to keep. Then the error is ErrForeignStore, and
-// its messages must be dropped. Errors of the disk are final, as for Save.
+// its messages must be dropped. Errors of the disk are final, as for Save. But if
+// another program only has the file open, nothing has changed, and the caller can try again.
 func (s *FileStorage) RememberStore(server raft.ServerID, since raft.Index, store raft.StoreID) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -236,7 +248,9 @@ func (s *FileStorage) RememberStore(server raft.ServerID, since raft.Index, stor
 	}
 	known := maps.Clone(s.known)
 	known[server] = knownStore{since, store}
-	if err := publishText(s.fs, s.dir, peersTemp, peersName, encodePeers(s.store, known)); err != nil {
+	if err := publishText(s.fs, s.dir, peersTemp, peersName, encodePeers(s.store, known)); disk.InUse(err) {
+		return err
+	} else if err != nil {
 		return s.fail(err)
 	}
 	s.known = known

@@ -121,11 +121,11 @@ func (OSFS) Create(name string) (File, error) {
 	return openOS(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
 }
 
-// Rename is os.Rename.
-func (OSFS) Rename(from, to string) error { return os.Rename(from, to) }
+// Rename is os.Rename. On Windows it waits for a while if another program has one of the files open.
+func (OSFS) Rename(from, to string) error { return disk.Rename(from, to) }
 
 // Remove is os.Remove.
-func (OSFS) Remove(name string) error { return os.Remove(name) }
+func (OSFS) Remove(name string) error { return disk.Remove(name) }
 
 // Lock locks the file with flock (LockFileEx on Windows).
 func (OSFS) Lock(name string) (io.Closer, error) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"raftkv/internal/kv/disk"
 	"raftkv/raft"
 )
 
@@ -57,9 +58,9 @@ func (p *snapshots) closeFile() {
 }
 
 // publish renames a finished snapshot. Only then does it exist. A snapshot that
-// took long to write never replaces a newer one (pitfall SN-04). Any error but
-// ErrOlderSnapshot is final, because it is unknown which names would survive a
-// loss of power.
+// took long to write never replaces a newer one (pitfall SN-04). After ErrOlderSnapshot,
+// or if another program has a file open, nothing has changed. Any other error is
+// final, because it is unknown which names would survive a loss of power.
 func (s *FileStorage) publish(u *unfinishedSnapshot) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -70,7 +71,9 @@ func (s *FileStorage) publish(u *unfinishedSnapshot) error {
 		return ErrOlderSnapshot
 	}
 	path := filepath.Join(s.dir, snapshotName(u.snapshot.Index))
-	if err := s.fs.Rename(u.path, path); err != nil {
+	if err := s.fs.Rename(u.path, path); disk.InUse(err) {
+		return err
+	} else if err != nil {
 		return s.fail(err)
 	}
 	if err := s.fs.SyncDir(s.dir); err != nil {
