@@ -135,7 +135,7 @@ func newSystemWith(t *testing.T, prepare func(s *system)) *system {
 	}
 	prepare(s)
 	// The member list needs the ports before the nodes run, and a node that restarts
-	// needs its port again. So the test keeps the ports open, and gives each node a copy.
+	// needs its port again. So the test keeps the ports open, and lends them to the nodes.
 	for id := raft.ServerID(1); id <= 3; id++ {
 		l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 		require.NoError(t, err)
@@ -195,14 +195,10 @@ func (s *system) start(id raft.ServerID) {
 	s.nodes[id] = n
 }
 
-// lend returns a copy of the listener of a node's port.
+// lend returns a listener on a node's port. The port stays open when the node closes that listener.
 func (s *system) lend(id raft.ServerID) net.Listener {
-	file, err := s.ports[id].File()
-	require.NoError(s.t, err)
-	defer file.Close()
-	l, err := net.FileListener(file)
-	require.NoError(s.t, err)
-	return l
+	require.NoError(s.t, s.ports[id].SetDeadline(time.Time{}))
+	return lentListener{s.ports[id]}
 }
 
 func (s *system) stop(id raft.ServerID) {

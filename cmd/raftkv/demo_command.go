@@ -10,7 +10,6 @@ import (
 func demoCommand() *cobra.Command {
 	config := demo.Config{
 		DefaultEndpoints: defaultEndpoints,
-		EndpointsEnv:     endpointsEnv,
 		StatusLine: func(endpoint string, status *api.StatusResponse, problem string) string {
 			return nodeView{endpoint, status, problem}.line()
 		},

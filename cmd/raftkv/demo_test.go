@@ -177,7 +177,7 @@ func (d *demoRun) leader() int {
 func TestSystemDemo(t *testing.T) {
 	t.Parallel()
 	d := startDemo(t)
-	d.await(`put greeting hello`)
+	d.await(`put greeting hello --endpoints "[^"]+,[^"]+"`) // not "export", which only some shells have
 	require.Equal(t, 0, d.run("put", "greeting", "hello").code)
 	require.Equal(t, "hello\n", d.run("get", "greeting").stdout)
 

@@ -40,8 +40,8 @@ type Config struct {
 	Dir        string // for the servers' files; "" means a temporary folder
 	Duplicates string // the flag of raftkv serve
 
-	// DefaultEndpoints are the servers that the commands ask if the variable EndpointsEnv is not set.
-	DefaultEndpoints, EndpointsEnv string
+	// DefaultEndpoints are the servers that the commands ask if the user names none.
+	DefaultEndpoints string
 
 	// StatusLine describes a server as raftkv status does. If status is nil, problem says why.
 	StatusLine func(endpoint string, status *api.StatusResponse, problem string) string
@@ -356,10 +356,13 @@ func (d *demo) suggest() {
 		program = "go run ./cmd/raftkv" // the demo was started by go run
 	}
 	fmt.Fprintln(d.out, "In another terminal, try:")
-	if strings.Join(d.endpoints, ",") != d.config.DefaultEndpoints {
-		fmt.Fprintf(d.out, "  export %s=%s\n", d.config.EndpointsEnv, strings.Join(d.endpoints, ","))
+	flag := "" // and no variable, because each shell has its own way to set one
+	if endpoints := strings.Join(d.endpoints, ","); endpoints != d.config.DefaultEndpoints {
+		flag = ` --endpoints "` + endpoints + `"` // quoted, because a comma is an operator in PowerShell
 	}
-	fmt.Fprintf(d.out, "  %s put greeting hello\n  %[1]s get greeting\n  %[1]s status\n", program)
+	for _, command := range []string{"put greeting hello", "get greeting", "status"} {
+		fmt.Fprintf(d.out, "  %s %s%s\n", program, command, flag)
+	}
 	fmt.Fprintf(d.out, "Here, type crash %d to see an election; type help for more.\n", d.leader)
 }
 
