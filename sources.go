@@ -11,8 +11,8 @@ import "embed"
 // embedded folder stops the build. It has one pattern a line, so that git can merge two branches that
 // each add a file. `.ci/sources write` updates the list.
 //
-//go:embed .ci/compose
 //go:embed .ci/container
+//go:embed .ci/first-hour
 //go:embed .ci/install
 //go:embed .ci/lint
 //go:embed .ci/machines

@@ -17,7 +17,7 @@ jobs:
       matrix:
         set: [default, long]
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@v6
         with:

@@ -1,9 +1,9 @@
 # Runs the tests on Linux, macOS and Windows, for this repository and for your fork of it.
 # In a fork, GitHub asks you once to allow workflows: see its tab "Actions".
 #
-# This file has never run on GitHub. The tests pass on Linux. For macOS and Windows we only know
-# that they compile, so the first run can find tests that fail there. Tests that need signals,
-# symbolic links or a shell have the build tag unix, and do not run on Windows.
+# This file has never run on GitHub. docs/install.md says which systems have been tried, so the first
+# run can find tests that fail on the others. Tests that need signals, symbolic links or a shell
+# have the build tag unix, and do not run on Windows.
 name: test
 on: [push, pull_request]
 permissions:
