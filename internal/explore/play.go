@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 
@@ -243,7 +244,15 @@ type kvCommand struct {
 
 // requestName returns the name of a client's request, such as A 1.
 func requestName(client, request int64) string {
-	return fmt.Sprintf("%c %d", 'A'+rune(client-1), request)
+	return fmt.Sprint(ClientName(int(client)), " ", request)
+}
+
+// ClientName returns the name of a client in the output of rafttest: A to Z, and from 27 on its number.
+func ClientName(client int) string {
+	if client > 26 {
+		return strconv.Itoa(client)
+	}
+	return string(rune('A' + client - 1))
 }
 
 // ShortCommand is command for the page: x=1 or x+=1, and the client's request, such as A 1.

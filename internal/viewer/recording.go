@@ -171,23 +171,48 @@ func (r *recording) step(l trace.Step) {
 	r.takeInside(s.ID, l.Inside)
 }
 
-// otherChanges returns the changes of a step for which package figure has no box: the voters, and
-// what a scripted server commits while it does not lead.
+// otherChanges returns the changes of a step for which package figure has no box: the voters, the vote,
+// and the term and the commit index of a server that does not lead.
 func (r *recording) otherChanges(before, now trace.Step) (texts []string) {
 	voters := explore.ConfigurationText(now.OldVoters, now.Voters)
 	if before.Voters != nil && voters != explore.ConfigurationText(before.OldVoters, before.Voters) {
 		texts = append(texts, "uses the voters "+voters)
 	}
-	if !r.scripted || now.State == "leader" {
+	if r.statement != 0 || now.Down { // a story says by itself what matters
 		return texts
 	}
-	if now.Commit > before.Commit && now.State != "service" {
+	texts = append(texts, r.termAndVote(before, now)...)
+	if now.Commit < before.Commit {
+		texts = append(texts, fmt.Sprint("its commit index falls to ", now.Commit))
+	} else if now.Commit > before.Commit && now.State != "leader" && now.State != "service" {
 		texts = append(texts, fmt.Sprint("commits up to entry ", now.Commit))
+	}
+	if !r.scripted || now.State == "leader" {
+		return texts
 	}
 	for _, key := range slices.Sorted(maps.Keys(now.Data)) {
 		if now.Data[key] != before.Data[key] {
 			texts = append(texts, fmt.Sprintf("%s is “%s”", key, now.Data[key]))
 		}
+	}
+	return texts
+}
+
+// termAndVote returns the changes of a server's term and vote, unless the box for its new role has them.
+func (r *recording) termAndVote(before, now trace.Step) (texts []string) {
+	newTerm := now.Term != before.Term
+	stands := newTerm && (now.State == "candidate" || now.State == "leader") && !before.Down
+	stepsDown := now.State == "follower" && (before.State == "leader" || before.State == "candidate") && !before.Down
+	if stands {
+		return nil
+	}
+	if newTerm && !stepsDown {
+		texts = append(texts, fmt.Sprint("in term ", now.Term))
+	}
+	if now.VotedFor != 0 && (newTerm || now.VotedFor != before.VotedFor) {
+		texts = append(texts, fmt.Sprint("votes for server ", r.label(int(now.VotedFor))))
+	} else if now.VotedFor != before.VotedFor && !newTerm {
+		texts = append(texts, fmt.Sprint("forgets its vote for server ", r.label(int(before.VotedFor))))
 	}
 	return texts
 }

@@ -50,6 +50,19 @@ func TestFailedTestShowsTheDoubledAppend(t *testing.T) {
 	require.Equal(t, "broken", run.Frames[len(run.Frames)-1].Line.Turn)
 }
 
+func TestPictureHasEveryChangeOfTermVoteAndCommitIndex(t *testing.T) {
+	text := `{"Kind":"rafttest","Servers":3}` + "\n" + `{"Kind":"call","Client":27,"Text":"get x"}`
+	for _, state := range []string{`"Term":0`, `"Term":1`, `"Term":1,"VotedFor":2`, `"Term":1`, `"Term":1,"CommitIndex":1`, `"Term":1`} {
+		text += "\n" + `{"Kind":"step","Server":1,"Text":"ticks","Entries":[{"Term":1}],"State":{"State":"follower",` + state + "}}"
+	}
+	run, err := followFile(t, text)
+	require.NoError(t, err)
+	require.Equal(t,
+		[]string{"get x", "in term 1", "votes for server 2", "forgets its vote for server 2", "commits up to entry 1", "its commit index falls to 0"},
+		slices.Concat(rafttest.Map(run.Rows, func(r figure.Row) []string { return r.Notes })...))
+	require.Equal(t, "Client 27 wants: get x", run.Frames[1].Line.Text, "the name that rafttest prints")
+}
+
 func TestDamagedFilesOfTests(t *testing.T) {
 	const head = `{"Kind":"rafttest","Servers":3}` + "\n"
 	for text, says := range map[string]string{

@@ -146,13 +146,9 @@ func (s *Scene) Send(m trace.Send) uint64 {
 // Call records the beginning of a client's call, and returns the number of the call.
 func (s *Scene) Call(client int, text string) int {
 	s.calls++
-	s.Add(trace.Call{At: s.Now, Client: client, Call: s.calls, Name: clientName(client), Text: text})
+	s.Add(trace.Call{At: s.Now, Client: client, Call: s.calls, Name: explore.ClientName(client), Text: text})
 	return s.calls
 }
-
-// clientName returns the letter that stands for a client in rafttest's output and in the picture's log
-// entries.
-func clientName(client int) string { return string(rune('A' + client - 1)) }
 
 // A student's code can report any number, so these conversions treat a negative number as 0.
 func toID(n int) raft.ServerID { return raft.ServerID(max(n, 0)) }
