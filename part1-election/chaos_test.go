@@ -14,12 +14,15 @@ import (
 // Stories in virtual time, see package rafttest. A server forgets its vote in a crash.
 // So these tests never restart a server. They cut it off and heal the network.
 
-// TestMain runs the tests in virtual time first, and stops at the first failure.
-func TestMain(m *testing.M) { parttest.Main(m) }
+// TestMain runs the simplest tests first, and stops at the first failure. It names the unit tests,
+// which run after the tests that have a picture.
+func TestMain(m *testing.M) {
+	parttest.Main(m, "TestElectionTimeoutIsDrawnAnew")
+}
 
 // Conformance has the tests that every Raft must pass. This one has neither a log nor a
 // disk, so there are fewer of them.
-func TestConformance(t *testing.T) { rafttest.Conformance(t, part1.NewNode) }
+func TestConformance(t *testing.T) { rafttest.Conformance(t, rafttest.Strict(part1.NewNode)) }
 
 func TestLeaderDies(t *testing.T) {
 	c := rafttest.New(t, 3, part1.NewNode)

@@ -13,6 +13,12 @@ import (
 // Three servers on loopback TCP elect a leader. To see each step, run
 // go test -v -run Example.
 func Example() {
+	// Go compares the standard output with the comment at the end. If you add a print to the
+	// algorithm, it must go elsewhere.
+	out := os.Stdout
+	os.Stdout = os.Stderr
+	defer func() { os.Stdout = out }()
+
 	listeners := map[raft.ServerID]net.Listener{}
 	for id := raft.ServerID(1); id <= 3; id++ {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -48,7 +54,7 @@ func Example() {
 			}
 		}
 		if leaders == 1 && followers == 2 {
-			fmt.Println("one leader and two followers")
+			fmt.Fprintln(out, "one leader and two followers")
 			return
 		}
 	}

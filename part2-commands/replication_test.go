@@ -35,6 +35,19 @@ func TestOldAnswersChangeNothing(t *testing.T) {
 	}
 }
 
+// Figure 8: a majority has entry 1, but the entry is of an older term. Only an entry of the leader's own
+// term commits it (LEAD-4). No run of a cluster shows this, because the leader sends both entries at once.
+func TestEntryOfAnOlderTermIsNotCommittedByCounting(t *testing.T) {
+	cm := newLeader()
+	cm.becomeFollower(2, None)
+	cm.Step(ElectionTimeout{})
+	cm.Step(Message{2, 1, RequestVoteReply{Term: 3, VoteGranted: true, AskedTerm: 3}})
+	cm.Step(Message{2, 1, AppendEntriesReply{Term: 3, Success: true, AskedTerm: 3, MatchIndex: 1}})
+	require.Equal(t, Index(0), cm.commitIndex)
+	cm.Step(Message{2, 1, AppendEntriesReply{Term: 3, Success: true, AskedTerm: 3, MatchIndex: 2}})
+	require.Equal(t, Index(2), cm.commitIndex)
+}
+
 // A message shares its entries with the sender's log. When that log is overwritten, the
 // entries in the message must not change.
 func TestMessagesKeepTheirEntries(t *testing.T) {

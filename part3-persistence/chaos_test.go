@@ -14,11 +14,15 @@ import (
 
 // Stories in virtual time, see package rafttest.
 
-// TestMain runs the tests in virtual time first, and stops at the first failure.
-func TestMain(m *testing.M) { parttest.Main(m) }
+// TestMain runs the simplest tests first, and stops at the first failure. It names the unit tests,
+// which run after the tests that have a picture.
+func TestMain(m *testing.M) {
+	parttest.Main(m, "TestOldAnswersChangeNothing", "TestMessagesKeepTheirEntries", "TestLogsBecomeEqual",
+		"TestElectionTimeoutIsDrawnAnew", "TestMapStorage", "TestEntryOfAnOlderTermIsNotCommittedByCounting")
+}
 
 // Conformance has the tests that every Raft must pass.
-func TestConformance(t *testing.T) { rafttest.Conformance(t, part3.NewNode) }
+func TestConformance(t *testing.T) { rafttest.Conformance(t, rafttest.Strict(part3.NewNode)) }
 
 func TestCommittedCommandSurvivesItsLeader(t *testing.T) {
 	c := rafttest.New(t, 3, part3.NewNode)

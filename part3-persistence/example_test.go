@@ -13,6 +13,12 @@ import (
 // Three servers on loopback TCP elect a leader and commit two commands. To see each step,
 // run go test -v -run Example.
 func Example() {
+	// Go compares the standard output with the comment at the end. If you add a print to the
+	// algorithm, it must go elsewhere.
+	out := os.Stdout
+	os.Stdout = os.Stderr
+	defer func() { os.Stdout = out }()
+
 	listeners := map[raft.ServerID]net.Listener{}
 	for id := raft.ServerID(1); id <= 3; id++ {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -59,12 +65,12 @@ func Example() {
 		for range 3 { // the first is the leader's empty entry
 			select {
 			case e := <-commitChan:
-				fmt.Printf("%d:%s ", e.Index, e.Command)
+				fmt.Fprintf(out, "%d:%s ", e.Index, e.Command)
 			case <-time.After(20 * time.Second):
 				return
 			}
 		}
-		fmt.Println("on every server")
+		fmt.Fprintln(out, "on every server")
 	}
 	// Output:
 	// 1: 2:x=1 3:x=2 on every server

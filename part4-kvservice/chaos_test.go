@@ -15,14 +15,19 @@ import (
 
 // Stories in virtual time, see package rafttest.
 
-// TestMain runs the tests in virtual time first, and stops at the first failure.
+// TestMain runs the simplest tests first, and stops at the first failure.
 func TestMain(m *testing.M) { parttest.Main(m) }
+
+// Each kind of request gets the right answer, also if several clients ask at once.
+func TestWithoutFaults(t *testing.T) {
+	rafttest.NewKV(t, 3, rafttest.Strict(part4.NewService)).RunWithoutFaults()
+}
 
 // Clients append and read while servers crash and messages get lost. No write is lost, but a retry
 // can be executed again. Each seed draws its own kinds of faults, and its own sizes.
 func TestSwarm(t *testing.T) {
 	rafttest.EachSeed(t, 12, func(t *testing.T) {
-		rafttest.NewKV(t, 3, part4.NewService).Swarm(rafttest.SwarmOptions{AtLeastOnce: true})
+		rafttest.NewKV(t, 3, rafttest.Strict(part4.NewService)).Swarm(rafttest.SwarmOptions{AtLeastOnce: true})
 	})
 }
 

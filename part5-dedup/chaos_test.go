@@ -15,15 +15,20 @@ import (
 
 // Stories in virtual time, see package rafttest.
 
-// TestMain runs the tests in virtual time first, and stops at the first failure.
+// TestMain runs the simplest tests first, and stops at the first failure.
 func TestMain(m *testing.M) { parttest.Main(m) }
+
+// Each kind of request gets the right answer, also if several clients ask at once.
+func TestWithoutFaults(t *testing.T) {
+	rafttest.NewKV(t, 3, rafttest.Strict(part5.NewService)).RunWithoutFaults()
+}
 
 // Clients write and read while servers crash and messages get lost. Each write is executed once,
 // and one order of the calls explains all answers. Each seed draws its own kinds of faults, and
 // its own sizes.
 func TestSwarm(t *testing.T) {
 	rafttest.EachSeed(t, 12, func(t *testing.T) {
-		rafttest.NewKV(t, 3, part5.NewService).Swarm(rafttest.SwarmOptions{})
+		rafttest.NewKV(t, 3, rafttest.Strict(part5.NewService)).Swarm(rafttest.SwarmOptions{})
 	})
 }
 
@@ -49,6 +54,24 @@ func TestLateRetryDoesNotUndoANewerWrite(t *testing.T) {
 	c.HearAgain(a)
 	late.Wait()
 	c.Expect("foo", "2") // part 4: 1
+}
+
+// A request is slow, so its client sends it again, and goes on with the next request. Then the first
+// copy arrives. Its RequestID is not equal to the client's highest one, but it is a duplicate.
+func TestOldCopyArrivesAfterTheNextRequest(t *testing.T) {
+	c := rafttest.NewKV(t, 3, part5.NewService)
+	a := c.Client()
+	a.AskFirst(c.WaitForLeader())
+	call, late := a.StartAppend("x", "foo"), c.Now()+time.Second
+	for _, w := range c.Waiting() {
+		if w.Kind == "request" {
+			c.DelayMessage(w.Number, time.Second)
+		}
+	}
+	call.Wait()
+	a.Append("x", "bar")
+	c.RunUntil(func() bool { return c.Now() > late+rafttest.MaxDelay })
+	c.Expect("x", "foobar")
 }
 
 // Each server builds lastRequestIDPerClient from the log, so the map comes back with

@@ -16,17 +16,27 @@ import (
 
 // Stories in virtual time, see package rafttest.
 
-// TestMain runs the tests in virtual time first, and stops at the first failure.
-func TestMain(m *testing.M) { parttest.Main(m) }
+// TestMain runs the simplest tests first, and stops at the first failure. It names the unit tests,
+// which run after the tests that have a picture.
+func TestMain(m *testing.M) {
+	parttest.Main(m, "TestEntriesAfterASnapshotStayOnlyIfTheTermsMatch", "TestOlderSnapshotChangesNothing",
+		"TestSnapshotOfAnOldLeaderIsRefused", "TestReplyCountsForTheSnapshotThatWasSent",
+		"TestEntriesThatTheSnapshotCovers", "TestVoteAfterASnapshot")
+}
 
 // Conformance has the tests that every Raft must pass.
-func TestConformance(t *testing.T) { rafttest.Conformance(t, part6.NewNode) }
+func TestConformance(t *testing.T) { rafttest.Conformance(t, rafttest.Strict(part6.NewNode)) }
+
+// Each kind of request gets the right answer, also if several clients ask at once.
+func TestWithoutFaults(t *testing.T) {
+	rafttest.NewKV(t, 3, rafttest.Strict(part6.NewService)).RunWithoutFaults()
+}
 
 // Clients write and read while servers crash and messages get lost. Servers fall behind, and catch
 // up with snapshots. Each seed draws its own kinds of faults, and its own sizes.
 func TestSwarm(t *testing.T) {
 	rafttest.EachSeed(t, 12, func(t *testing.T) {
-		rafttest.NewKV(t, 3, part6.NewService).Swarm(rafttest.SwarmOptions{})
+		rafttest.NewKV(t, 3, rafttest.Strict(part6.NewService)).Swarm(rafttest.SwarmOptions{})
 	})
 }
 

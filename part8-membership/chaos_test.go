@@ -17,17 +17,26 @@ import (
 
 // Stories in virtual time, see package rafttest.
 
-// TestMain runs the tests in virtual time first, and stops at the first failure.
-func TestMain(m *testing.M) { parttest.Main(m) }
+// TestMain runs the simplest tests first, and stops at the first failure. It names the unit tests,
+// which run after the tests that have a picture.
+func TestMain(m *testing.M) {
+	parttest.Main(m, "TestEveryDecisionNeedsBothMajorities", "TestChangesThatAreRefused", "TestWaitingChangeIsGivenUp",
+		"TestSnapshotHasTheConfigurationOfItsIndex", "TestServerNeedsFounders", "TestNewServerStartsNoElection")
+}
 
 // Conformance has the tests that every Raft must pass.
-func TestConformance(t *testing.T) { rafttest.Conformance(t, part8.NewNode) }
+func TestConformance(t *testing.T) { rafttest.Conformance(t, rafttest.Strict(part8.NewNode)) }
+
+// Each kind of request gets the right answer, also if several clients ask at once.
+func TestWithoutFaults(t *testing.T) {
+	rafttest.NewKV(t, 5, rafttest.Strict(part8.NewServiceOf(1, 2, 3))).RunWithoutFaults()
+}
 
 // The cluster grows and shrinks while clients write and read, servers crash and messages get lost.
 // Each seed draws its own kinds of faults, and its own sizes.
 func TestSwarm(t *testing.T) {
 	rafttest.EachSeed(t, 12, func(t *testing.T) {
-		rafttest.NewKV(t, 5, part8.NewServiceOf(1, 2, 3)).Swarm(rafttest.SwarmOptions{ChangeVoters: true})
+		rafttest.NewKV(t, 5, rafttest.Strict(part8.NewServiceOf(1, 2, 3))).Swarm(rafttest.SwarmOptions{ChangeVoters: true})
 	})
 }
 

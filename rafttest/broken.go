@@ -31,6 +31,9 @@ func (c *Cluster) failLiveness(format string, args ...any) {
 	for i := 1; c.check.committed[i].by != nil && !c.forgets; i++ {
 		e := c.check.committed[i]
 		if !slices.ContainsFunc(c.servers, func(s *Server) bool { return i <= len(s.log) && s.log[i-1].Term == e.Term }) {
+			if !slices.ContainsFunc(c.servers, func(s *Server) bool { return s.life > 1 }) {
+				c.fail("Committed stays committed: entry %d (%s, term %d) was committed, but no server has it in its log", i, e.text(), e.Term)
+			}
 			c.fail("Durability: entry %d (%s, term %d) was committed, but after a restart no server has it. "+
 				"A server must save an entry before it confirms or counts the entry, and load it at its start", i, e.text(), e.Term)
 		}
@@ -41,21 +44,27 @@ func (c *Cluster) failLiveness(format string, args ...any) {
 // mostSaves limits the saves of one step. A step of a correct server needs two or three.
 const mostSaves = 1000
 
-// A part that schedules more than stormEvents in stormWindow, or more than waitEvents during one wait,
-// would keep its test busy for minutes.
+// A Raft that schedules more than stormEvents in stormWindow would keep its test busy for minutes. A test
+// can cause many messages by itself, so each of its commands raises that limit by inputEvents for each
+// server. With [Strict] it does not, and one wait can have only waitEvents.
 const (
 	stormEvents = 20_000
 	stormWindow = 100 * time.Millisecond
+	inputEvents = 100
 	waitEvents  = 50_000
 )
 
-// checkStorm fails the test of a part whose messages multiply.
+// checkStorm fails the test of a Raft whose messages multiply.
 func (c *Cluster) checkStorm() {
+	limit := stormEvents
+	if !c.strict {
+		limit += inputEvents * len(c.servers) * (c.inputs + len(c.servers))
+	}
 	if c.Now() > c.window.At+stormWindow {
 		c.window = Waiting{At: c.Now(), Number: c.serial}
-	} else if c.serial > c.window.Number+stormEvents && parttest.Running() {
+	} else if c.serial > c.window.Number+limit {
 		c.t.Helper()
-		c.fail("Termination: the servers have sent more than %d messages in %v of virtual time. Does each reply cause a new request?", stormEvents, stormWindow)
+		c.fail("Termination: the servers have sent more than %d messages in %v of virtual time. Does each reply cause a new request?", limit, stormWindow)
 	}
 }
 

@@ -120,8 +120,8 @@ func (k *checker) logMatching(s *Server) error {
 			k.places[key] = is
 		}
 		if done := k.committed[e.Index]; e.Index <= s.status.CommitIndex && done.by != nil && done.Term != e.Term {
-			return fmt.Errorf("Committed stays committed: %v has replaced entry %d (%s, term %d), which was committed, by one of term %d",
-				s, e.Index, done.text(), done.Term, e.Term)
+			return fmt.Errorf("Committed stays committed: %v counts its entry %d of term %d as committed, but %v had committed another entry there (%s, term %d)",
+				s, e.Index, e.Term, done.by, done.text(), done.Term)
 		}
 		prevTerm = e.Term
 	}
@@ -194,6 +194,11 @@ func copies(c *Cluster, s *Server, n int, configuration Configuration) error {
 func (k *checker) applied(c *Cluster, s *Server, e Entry) error {
 	if e.Index != len(s.applied)+1 {
 		return fmt.Errorf("State machine safety: %v applies entry %d after entry %d", s, e.Index, len(s.applied))
+	}
+	// An adapter can show the commands of its log in another form, so only the course's commands are compared.
+	if own := s.log[min(e.Index-1, len(s.log)):]; len(own) > 0 && (own[0].Term != e.Term || c.strict && own[0].text() != e.text()) {
+		return fmt.Errorf("State machine safety: %v applies %s (term %d) as entry %d, but its own log has %s (term %d) there",
+			s, e.text(), e.Term, e.Index, own[0].text(), own[0].Term)
 	}
 	first := k.committed[e.Index]
 	if first.by == nil {

@@ -48,6 +48,8 @@ type Call struct {
 	ended   int64 // 0 until the client has an answer
 	answer  Answer
 	places  []place // the places of its attempts in the log
+
+	twice, never string // how a server has shown that it executes the call twice, or not at all; see KV.apply
 }
 
 // attempt is a call's request to one server.
@@ -214,6 +216,7 @@ func (at *attempt) arrive() {
 		return
 	}
 	at.life = s.life
+	kv.inputs++
 	kv.emitArrival("")
 	kv.step(s, fmt.Sprintf("%v asks: %v", a, call.request), nil, func() Effects {
 		var effects Effects
@@ -221,6 +224,7 @@ func (at *attempt) arrive() {
 		if effects.Index != 0 {
 			at.place = place{effects.Index, effects.Term}
 			call.places = append(call.places, at.place)
+			kv.callAt[at.place] = call
 		}
 		kv.open[s] = append(kv.open[s], at)
 		return effects
@@ -236,6 +240,7 @@ func (kv *KV) sendAnswers(s *Server) {
 		}
 		answer, ready := at.answer()
 		if ready {
+			kv.checkPartAnswer(at, answer)
 			text := fmt.Sprintf("%v answers %v: %v", s, at.call.client, answer)
 			kv.client(0, text, func() bool { return at.life == s.life }, func() { at.send(answer) })
 		} else {

@@ -35,6 +35,7 @@ type Cluster struct {
 
 	commands int            // see command
 	window   Waiting        // the first event of the window of checkStorm
+	inputs   int            // the commands and requests that the servers have got
 	saves    int            // in this step
 	watch    parttest.Watch // notices a step that never ends
 
@@ -48,6 +49,9 @@ type Cluster struct {
 	failure  string // why the cluster has failed the test; "" if it has not
 	forgets  bool   // the servers have no disk
 	chance   bool   // a seed does not repeat the run, see Chance
+	strict   bool   // the rules of the course hold, see Strict
+
+	situations map[string]bool // see reach; nil unless Conformance has started the cluster
 
 	observer   func(Event) // nil unless the test is an Observer
 	recording  *recording  // nil unless the test is a finishingTB
@@ -308,6 +312,7 @@ func (s *Server) Submit(command string) *Submission {
 		s.c.fail("%v takes no commands: it is down or has no log", s)
 	}
 	sub := &Submission{Command: command, Server: s}
+	s.c.inputs++
 	s.c.step(s, "a client submits "+command, nil, func() Effects {
 		effects := node.Submit([]byte(command))
 		sub.Index, sub.Term = effects.Index, effects.Term
@@ -356,15 +361,15 @@ func (sub *Submission) WaitCommitted() {
 func (c *Cluster) Commit(commands ...string) {
 	c.t.Helper()
 	for _, command := range commands {
-		end := c.Now() + time.Minute
+		begin := c.Now()
 		for done := false; !done; {
-			if c.Now() > end {
+			if c.Now() > begin+time.Minute {
 				c.failLiveness("%s was submitted again and again, and not committed within a minute of virtual time", command)
 			}
 			c.runUntil(func() bool { return len(c.leaders()) > 0 }, func() string { return "no leader" })
 			leaders := c.leaders()
 			sub := leaders[c.rng.IntN(len(leaders))].Submit(command)
-			again := c.Now() + 2*ElectionTimeout
+			again := c.Now() + max(2*ElectionTimeout, (c.Now()-begin)/20) // a slow Raft needs longer for each commit
 			c.runUntil(func() bool {
 				done = sub.Committed()
 				return done || sub.Lost() || c.Now() > again

@@ -1,11 +1,20 @@
 package rafttest
 
-import "reflect"
+import (
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+)
 
 // Conformance tests a Raft with all [Stories] that fit: those with commands if it has a log,
 // those with crashes if it has a disk. Each story runs with ten seeds.
 //
 //	func TestMyRaft(t *testing.T) { rafttest.Conformance(t, newNode) }
+//
+// Some stories steer the servers to a rare situation. A correct Raft can avoid it, so if no seed
+// reaches the situation, Conformance prints a note and does not fail. It does the same if a cluster
+// of one server does not work, unless start is [Strict].
 //
 // For longer tests, add -rafttest.seeds=1000.
 func Conformance[T interface {
@@ -23,9 +32,38 @@ func Conformance[T interface {
 			continue
 		}
 		passed[s.Name] = t.Run(s.Name, func(t T) {
+			seeds, reached := 0, map[string]int{}
 			EachSeed(t, 10, func(t T) {
-				s.Play(func(n int) *Cluster { return New(t, n, start) })
+				situations := map[string]bool{}
+				s.Play(func(n int) *Cluster {
+					c := New(t, n, start)
+					c.situations = situations
+					return c
+				})
+				seeds++
+				for situation, ok := range situations {
+					count := reached[situation]
+					if ok {
+						count++
+					}
+					reached[situation] = count
+				}
 			})
+			for _, situation := range slices.Sorted(maps.Keys(reached)) {
+				reportReached(t, situation, reached[situation], seeds)
+			}
 		})
+	}
+}
+
+// reportReached says how many of the seeds that have passed have reached a situation. Without -v, it
+// prints only that none has.
+func reportReached(t TB, situation string, reached, seeds int) {
+	t.Helper()
+	text := fmt.Sprintf("%d of %d seeds reach this situation: %s", reached, seeds, situation)
+	if test, ok := t.(finishingTB); ok && reached == 0 && !test.Failed() {
+		say(test, "note: "+text+". So the story has not tested it")
+	} else if !ok || !test.Failed() {
+		t.Logf("%s", text)
 	}
 }

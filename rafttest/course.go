@@ -1,20 +1,26 @@
 package rafttest
 
 import (
+	"reflect"
 	"time"
-
-	"raftkv/internal/parttest"
 )
 
-// The rules in this file hold only in the tests of the course's parts. The chapters demand them, but
-// another Raft need not show its timers, or tell who leads.
+// Strict returns a [Start] whose clusters also check the rules that the chapters of the course demand.
+// For example, a vote restarts the election timer, a leader begins its term with an empty entry, and a
+// cluster of one server works. Another Raft can be correct without them. The parts use it like this:
+//
+//	rafttest.Conformance(t, rafttest.Strict(part3.NewNode))
+func Strict[ID ~uint64, D any, N Node](start Start[ID, D, N]) Start[ID, D, N] {
+	return func(id ID, peers []ID, disk *D) (N, Effects) {
+		node, effects := start(id, peers, disk)
+		effects.strict = true
+		return node, effects
+	}
+}
 
 // checkPartStep checks a step that has taken s from the status was to its present status. extended says
 // that a message has made the log longer.
 func (c *Cluster) checkPartStep(s *Server, was Status, extended bool, e Effects) {
-	if !parttest.Running() {
-		return
-	}
 	now := s.status
 	voted := now.VotedFor != 0 && now.VotedFor != s.id && (now.VotedFor != was.VotedFor || now.Term != was.Term)
 	if voted && e.ElectionTimer != RestartTimer {
@@ -35,12 +41,123 @@ func (c *Cluster) checkPartStep(s *Server, was Status, extended bool, e Effects)
 		c.fail("A server knows who leads: %v is a %s of term %d, and its leaderID is %d. Set leaderID in each change of the state or the term",
 			s, now.State, now.Term, now.LeaderID)
 	}
+	if now.State == leader && s.configuration.Index == 0 { // after a change, the voters of an earlier step can count
+		c.checkPartLeader(s, was)
+	}
+}
+
+// progressNode is a node of part 2 or later, which tells a leader's nextIndex and matchIndex.
+type progressNode interface {
+	Progress(peer int) (next, match int, ok bool)
+}
+
+// checkPartLeader checks that the leader s has won with a majority, and commits what a majority has.
+func (c *Cluster) checkPartLeader(s *Server, was Status) {
+	now, voters := s.status, s.configuration.Voters
+	elects := func(voter *Server) bool { return c.check.voteOf[ballot{voter.id, now.Term}] == s.id }
+	if was.State != leader && !c.majority(voters, elects) {
+		c.t.Helper()
+		c.fail("A leader needs a majority (CAN-2): %v leads term %d, but only %d of %d servers have voted for it in that term",
+			s, now.Term, c.count(voters, elects), len(voters))
+	}
+	node, ok := s.node.(progressNode)
+	if !ok {
+		return
+	}
+	for n := now.CommitIndex + 1; n <= len(s.log); n++ {
+		has := func(peer *Server) bool { _, match, _ := node.Progress(peer.id); return peer == s || match >= n }
+		if !c.majority(voters, has) {
+			return
+		}
+		if s.log[n-1].Term == now.Term {
+			c.t.Helper()
+			c.fail("A majority is enough (LEAD-4): %v knows that %d of %d servers have entry %d of its own term, but its commitIndex is %d",
+				s, c.count(voters, has), len(voters), n, now.CommitIndex)
+		}
+	}
+}
+
+// checkPartMessages checks the messages that s has sent in a step, and what it has done with the message
+// body, if the step had one.
+func (c *Cluster) checkPartMessages(s *Server, was Status, body any, e Effects) {
+	now, granted := s.status, false
+	for _, list := range [][]Message{e.Send, e.SendAfter} {
+		for _, sent := range list {
+			m := readPartMessage(sent.Body)
+			if m.known && (m.term < was.Term || m.sender != s.id) {
+				c.t.Helper()
+				c.fail("A message names its sender and the sender's term: %v is in term %d, and sends %s", s, now.Term, Describe(sent.Body))
+			}
+			granted = granted || m.grants
+		}
+	}
+	m, problem := readPartMessage(body), ""
+	restarts := e.ElectionTimer == RestartTimer
+	switch {
+	case !m.known:
+	case m.term < was.Term && (now != was || restarts || granted):
+		problem = "A message of an older term changes nothing (RV-1, AE-1): %v was in term %d, and has acted on %s"
+	case m.term > was.Term && now.Term == m.term && now.State != "follower":
+		problem = "A newer term makes a follower (ALL-2): %v was in term %d, and is no follower after %s"
+	case m.asksForVote && now.VotedFor != m.sender && was.State != leader && restarts:
+		problem = "A refusal leaves the election timer alone (FOL-2): %v was in term %d, and has restarted its timer although it refuses %s"
+	case m.asksForVote && m.term == was.Term && was.VotedFor == m.sender && was.LeaderID == 0 && !granted:
+		problem = "The same candidate gets the same answer (RV-2): %v has voted for the candidate in term %d, but refuses a copy of %s"
+	}
+	if problem != "" {
+		c.t.Helper()
+		c.fail(problem, s, was.Term, Describe(body))
+	}
+}
+
+// partMessage is what the rules need of a message. Each part has its own types of messages, with the
+// same names for their fields.
+type partMessage struct {
+	known               bool // the value is a message of a part
+	term                int
+	sender              int // the CandidateID or LeaderID if the message has one, and otherwise its From
+	asksForVote, grants bool
+}
+
+func readPartMessage(message any) (m partMessage) {
+	v := reflect.ValueOf(message)
+	if v.Kind() != reflect.Struct || v.FieldByName("Body").Kind() != reflect.Interface || !v.FieldByName("From").CanUint() {
+		return m
+	}
+	m.sender, v = int(v.FieldByName("From").Uint()), v.FieldByName("Body").Elem()
+	if v.Kind() != reflect.Struct || !v.FieldByName("Term").CanUint() {
+		return m
+	}
+	m.known, m.term, m.asksForVote = true, int(v.FieldByName("Term").Uint()), v.Type().Name() == "RequestVoteArgs"
+	for _, name := range []string{"CandidateID", "LeaderID"} {
+		if id := v.FieldByName(name); id.CanUint() {
+			m.sender = int(id.Uint())
+		}
+	}
+	granted := v.FieldByName("VoteGranted")
+	m.grants = granted.Kind() == reflect.Bool && granted.Bool()
+	return m
+}
+
+// playPartVotes lets a candidate of five servers hear one voter in each term, and each request twice. It
+// must neither add up the votes of several terms, nor count a copy.
+func playPartVotes(c *Cluster) {
+	candidate := c.servers[0]
+	for _, voter := range c.servers[1:3] {
+		c.stand(candidate, voter)
+		for _, w := range c.Waiting() {
+			c.DoubleMessage(w.Number)
+		}
+		c.RunFor(moment)
+	}
+	c.repair()
+	c.CheckSingleLeader()
 }
 
 // checkPartIsSteady checks a cluster that l has led for seconds. Before that, l had received heard messages.
 func (c *Cluster) checkPartIsSteady(l *Server, heard int) {
 	c.t.Helper()
-	if !parttest.Running() {
+	if !c.strict {
 		return
 	}
 	if l.received == heard {
@@ -75,7 +192,7 @@ func (c *Cluster) checkPartContact(l *Server) {
 func (c *Cluster) checkPartMayWait(at *attempt) {
 	s, p := at.server, at.place
 	switch n := len(s.applied); {
-	case !parttest.Running():
+	case !c.strict:
 	case p.index == 0 && s.status.State == leader:
 		at.readLimit = len(s.log)
 	case p.index == 0 && n >= at.readLimit: // until then, a read that the server has confirmed as the leader can wait
@@ -83,6 +200,20 @@ func (c *Cluster) checkPartMayWait(at *attempt) {
 	case p.index != 0 && n >= p.index && s.applied[n-1].Term >= p.term:
 		c.fail("Every wait ends: %v has put the request %q of %v at index %d in term %d. It has applied that index, but has not answered. "+
 			"If the entry is lost or a snapshot covers it, the answer is FailedCommit", s, at.call, at.call.client, p.index, p.term)
+	}
+}
+
+// checkPartAnswer checks the answer that a server has ready for a request in its log.
+func (c *Cluster) checkPartAnswer(at *attempt, answer Answer) {
+	s, p := at.server, at.place
+	switch {
+	case !c.strict || p.index == 0:
+	case answer.Result == FailedCommit && s.status.State == leader && s.status.Term == p.term:
+		c.fail("A leader's own entries are not lost: %v still leads term %d, and has the request %q of %v as entry %d, but answers FailedCommit",
+			s, p.term, at.call, at.call.client, p.index)
+	case (answer.Result == OK || answer.Result == Duplicate) && !at.call.Committed():
+		c.fail("Only committed commands get a result: %v answers the request %q of %v with %v, but its entry %d of term %d is not committed",
+			s, at.call, at.call.client, answer, p.index, p.term)
 	}
 }
 
@@ -94,7 +225,7 @@ func (c *Cluster) checkPartLogsAreShort() {
 	c.t.Helper()
 	c.RunFor(moment)
 	for _, s := range c.members() {
-		if _, ok := s.node.(CompactNode); ok && parttest.Running() && len(s.applied)-s.snapshot >= longestLog {
+		if _, ok := s.node.(CompactNode); ok && c.strict && len(s.applied)-s.snapshot >= longestLog {
 			c.fail("Snapshots keep the log short: %v has applied %d entries, but its snapshot covers only %d", s, len(s.applied), s.snapshot)
 		}
 	}

@@ -3,6 +3,7 @@ package rafttest
 import (
 	"fmt"
 	"maps"
+	"slices"
 
 	"raftkv/rafttest/lincheck"
 )
@@ -81,6 +82,7 @@ type KV struct {
 	clients []*Client
 	calls   []*Call
 	open    map[*Server][]*attempt // the requests that a server has not answered
+	callAt  map[place]*Call
 	moments int64
 }
 
@@ -93,8 +95,8 @@ func NewKV[ID ~uint64, D any, S Service](t TB, n int, start Start[ID, D, S]) *KV
 // NewKVSeed is NewKV with the given seed.
 func NewKVSeed[ID ~uint64, D any, S Service](t TB, seed uint64, n int, start Start[ID, D, S]) *KV {
 	t.Helper()
-	kv := &KV{Cluster: newCluster(t, seed, n, start), open: map[*Server][]*attempt{}}
-	kv.committed = func(s *Server, e Entry) { s.node.(Service).Apply(e) }
+	kv := &KV{Cluster: newCluster(t, seed, n, start), open: map[*Server][]*attempt{}, callAt: map[place]*Call{}}
+	kv.committed = kv.apply
 	kv.stepped = kv.sendAnswers
 	kv.begin()
 	return kv
@@ -111,17 +113,15 @@ func (kv *KV) Read(key string) string {
 func (kv *KV) Expect(key, value string) {
 	kv.t.Helper()
 	if got := kv.Read(key); got != value {
-		kv.fail("Results: %s is %q and not %q", key, got, value)
+		kv.failKey(key, "Results: %s is %q and not %q", key, got, value)
 	}
 	kv.WaitAllEqual()
 	for _, s := range kv.members() {
 		if got := s.node.(Service).Data()[key]; got != value {
-			kv.fail("Results: on %v %s is %q and not %q", s, key, got, value)
+			kv.failKey(key, "Results: on %v %s is %q and not %q", s, key, got, value)
 		}
 	}
-	if err := kv.Linearizable(); err != nil {
-		kv.fail("Linearizability: %v", err)
-	}
+	kv.checkLinearizable(kv.calls)
 }
 
 // Linearizable returns nil if one order of the calls explains all answers so far. In
@@ -168,8 +168,18 @@ func (kv *KV) WaitDataEqual() map[string]string {
 	data := first.node.(Service).Data()
 	for _, s := range kv.members()[1:] {
 		if other := s.node.(Service).Data(); !maps.Equal(data, other) {
-			kv.fail("State machine safety: %v holds %v, but %v holds %v", first, data, s, other)
+			keys := slices.Concat(slices.Sorted(maps.Keys(data)), slices.Sorted(maps.Keys(other)))
+			key := keys[slices.IndexFunc(keys, func(key string) bool { return held(data, key) != held(other, key) })]
+			kv.failKey(key, "State machine safety: %v holds %s, but %v holds %s", first, held(data, key), s, held(other, key))
 		}
 	}
 	return data
+}
+
+// held describes what a store holds for a key.
+func held(data map[string]string, key string) string {
+	if value, ok := data[key]; ok {
+		return fmt.Sprintf("%s=%q", key, value)
+	}
+	return "no key " + key
 }

@@ -87,7 +87,7 @@ func TestWhatKVFailuresSay(t *testing.T) {
 			c.Client().Put("x", "1")
 			c.Expect("x", "1")
 		},
-		"server 1 holds map[x:1], but server 2 holds map[x:1!]": func(c *rafttest.KV) {
+		`server 1 holds x="1", but server 2 holds x="1!"`: func(c *rafttest.KV) {
 			c.Client().Put("x", "1")
 			c.WaitDataEqual()
 		},

@@ -19,41 +19,47 @@ func playSteady(start func(n int) *Cluster) {
 	c.checkPartIsSteady(l, heard)
 }
 
-// askForVote lets a candidate ask the voter, and returns in the step in which the voter votes.
-func (c *Cluster) askForVote(candidate, voter *Server) bool {
-	term := voter.status.Term
-	c.connectOnly(candidate, voter)
-	c.letTimeOut(candidate)
-	return c.try(2*time.Second, func() bool { return voter.status.Term > term && voter.status.VotedFor == candidate.id })
-}
-
-// playLateVotes delivers a vote when its candidate is in the next term, which another server has won.
+// playLateVotes delivers a vote when its candidate is in the next term, which another server has won. It
+// begins before there is a leader, because a server that has heard a leader can ignore candidates.
 func playLateVotes(start func(n int) *Cluster) {
 	c := start(3)
-	voter, rest := c.cast()
-	first, second := rest[0], rest[1]
+	voter, first, second := c.servers[0], c.servers[1], c.servers[2]
+	late := c.stand(first, voter)
 	c.hold(voter)
-	if c.askForVote(first, voter) {
-		c.RunFor(Tick)
-		c.connectOnly()
-		c.hold(nil)
-		c.try(2*time.Second, func() bool { return first.status.Term > voter.status.Term })
-		c.elect(second, voter)
+	c.RunFor(moment)
+	c.hold(nil)
+	late = late && len(c.held) > 0 && c.stand(first, second)
+	c.connectOnly()
+	c.letTimeOut()
+	c.RunFor(moment) // the requests of the next term get lost
+	for range 2 {    // the first attempt can be in the term of the late vote
+		late = late && (second.status.State == leader || c.stand(second, voter))
+		c.RunFor(moment)
 	}
+	c.reach("a vote arrives in a later term, which another server has won",
+		late && second.status.State == leader && second.status.Term == first.status.Term)
 	c.repair()
 	c.CheckSingleLeader()
+	if c.strict {
+		playPartVotes(start(5))
+	}
 }
 
-// playSavedVote restarts a voter between two candidates of one term.
+// playSavedVote restarts a voter between the requests of two candidates of one term. The second request
+// is sent first and is late, because with pre-votes a server would not stand for a term that has begun.
 func playSavedVote(start func(n int) *Cluster) {
 	c := start(3)
-	voter, rest := c.cast()
-	if c.askForVote(rest[0], voter) {
-		c.connectOnly()
+	voter, first, second := c.servers[0], c.servers[1], c.servers[2]
+	stands := c.stand(second, voter)
+	c.holdInFlight(second, voter)
+	if c.reach("a server restarts between the requests of two candidates of one term",
+		stands && len(c.held) > 0 && c.elect(first, voter) && first.status.Term == second.status.Term) {
+		c.connectOnly(second, voter)
+		c.letTimeOut()
 		c.Crash(voter)
-		c.RunFor(moment)
 		c.Restart(voter)
-		c.elect(rest[1], voter)
+		c.RunFor(ElectionTimeout + moment) // after a start, a server can ignore candidates until then
+		c.release()
 	}
 	c.repair()
 	c.CheckSingleLeader()
@@ -88,9 +94,12 @@ func (c *Cluster) checkReplyTerm(s, peer *Server) {
 	c.RunFor(moment) // older messages get lost
 	c.connectOnly(s, peer)
 	c.letTimeOut(s)
-	before, newer := s.received, peer.status.Term
+	before, older, newer := s.received, s.status.Term, peer.status.Term
 	c.try(3*time.Second, func() bool { return s.status.Term >= newer || s.received-before > enoughReplies })
-	if s.status.Term < newer && s.received-before > enoughReplies {
+	c.reach("only a reply tells a server of a newer term", older < newer && s.received > before)
+	// A pre-vote can be for the next term. If the peer is in that term, its yes names no newer term.
+	excused := s.status.State != leader && newer == s.status.Term+1 && !c.strict
+	if s.status.Term < newer && s.received-before > enoughReplies && !excused {
 		c.fail("A reply's term counts (ALL-2): %v is still a %s of term %d after %d replies from %v, which is in term %d. "+
 			"Put currentTerm into every reply. If a reply has a newer term, take that term and become a follower",
 			s, s.status.State, s.status.Term, s.received-before, peer, newer)
@@ -104,16 +113,19 @@ func playFigure8(start func(n int) *Cluster) {
 	first, rest := c.cast()
 	second, voter := rest[0], rest[1]
 	c.connectOnly()
-	first.Submit(c.command()) // (a) only the leader has the entry
+	old := first.Submit(c.command()) // (a) only the leader has the entry
+	copied := false
 	if c.elect(second, voter) {
 		c.connectOnly()
 		second.Submit(c.command()) // (b) another leader has another entry at this index
 		c.RunFor(moment)
 		if c.elect(first, voter) {
-			c.RunFor(time.Second)  // (c) the first entry is on a majority, but that does not commit it
+			c.RunFor(time.Second) // (c) the first entry is on a majority, but that does not commit it
+			copied = !old.Refused() && len(voter.log) >= old.Index && voter.log[old.Index-1].Term == old.Term
 			c.elect(second, voter) // (d) because it can still be overwritten
 		}
 	}
+	c.reach("a leader copies an entry of its earlier term to a majority", copied)
 	c.repair()
 	c.checkKept()
 }
@@ -128,6 +140,8 @@ func playSecondTerm(start func(n int) *Cluster) {
 		c.connectOnly(l, follower)
 		c.letTimeOut(l)
 		if late {
+			l.Submit(c.command()) // the late reply then fits the nextIndex of the second term
+			c.RunFor(3 * moment)
 			c.hold(follower)
 		}
 		for range 8 { // more entries than the other leader will add
@@ -135,16 +149,18 @@ func playSecondTerm(start func(n int) *Cluster) {
 		}
 		c.RunFor(3 * moment)
 		c.hold(nil)
+		again := false
 		if c.elect(others[0], others[1:]...) && c.tryCommit(others[0], 1) {
 			c.connectOnly(c.servers...)
 			c.try(2*time.Second, c.allEqual)
-			if c.elect(l, others[1:]...) {
+			if again = c.elect(l, others[1:]...); again {
 				c.connectOnly(l, others[1])
 				l.Submit(c.command())
 				c.RunFor(3 * moment)
 				c.release()
 			}
 		}
+		c.reach("a server leads again after its entries were overwritten", again)
 		c.repair()
 		c.checkKept()
 	}
@@ -171,8 +187,9 @@ func playLateSnapshot(start func(n int) *Cluster) {
 			c.Crash(first) // it must have saved the snapshot
 			c.Restart(first)
 		}
-		c.tryCommit(l, later)
+		committed := c.tryCommit(l, later)
 		c.RunFor(3 * moment)
+		c.reach("old entries or an old snapshot reach a follower that has newer entries", committed && len(c.held) > 0)
 		c.release()
 
 		// The first follower passes its snapshot on. Or the old leader hears of the new term in the reply to one.

@@ -138,6 +138,8 @@ type Effects struct {
 	// Commit is the newly committed entries for the state machine, in the order of
 	// the log and without a gap.
 	Commit []Entry
+
+	strict bool // see Strict
 }
 
 // Message is a message to another server.

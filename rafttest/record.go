@@ -11,7 +11,7 @@ import (
 // The limits of a recording.
 const (
 	mostEvents = 100_000 // at this number, the older half is dropped
-	mostKeys   = 100     // the data of a larger store are not recorded
+	mostKeys   = 110     // enough for KV.Swarm; the data of a larger store are not recorded
 )
 
 // finishingTB is a [TB] that can do something at its end, as a [testing.T] can.

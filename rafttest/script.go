@@ -25,6 +25,15 @@ func (c *Cluster) try(limit time.Duration, cond func() bool) bool {
 	return true
 }
 
+// reach notes whether a story has reached a situation that it steers to, and returns reached. If no seed
+// reaches the situation, the story has proved nothing about it, and [Conformance] says so.
+func (c *Cluster) reach(situation string, reached bool) bool {
+	if c.situations != nil {
+		c.situations[situation] = c.situations[situation] || reached
+	}
+	return reached
+}
+
 // connectOnly connects these servers with each other, and cuts all other connections.
 func (c *Cluster) connectOnly(group ...*Server) {
 	for _, a := range c.servers {
@@ -56,15 +65,45 @@ func (c *Cluster) letTimeOut(servers ...*Server) {
 	}
 }
 
+// stand lets s begin an election, with a voter for its pre-vote. It returns in the step in which s raises
+// its term, so its requests are still in flight.
+func (c *Cluster) stand(s, voter *Server) bool {
+	c.t.Helper()
+	term := s.status.Term
+	c.connectOnly(s, voter)
+	c.letTimeOut(s)
+	return c.try(electionLimit, func() bool { return s.status.Term > term })
+}
+
+// electionLimit is enough for a few election timeouts, also in a slow Raft.
+const electionLimit = 5 * time.Second
+
 // elect tries to make s the leader, with the votes of the others. It returns in the step in which s
 // wins, so the first messages of s are still in flight.
 func (c *Cluster) elect(s *Server, others ...*Server) bool {
 	c.t.Helper()
-	c.connectOnly(append([]*Server{s}, others...)...)
-	c.letTimeOut(s)
-	return c.try(3*time.Second, func() bool {
-		return s.node != nil && s.status.State == leader && !slices.ContainsFunc(others, func(o *Server) bool { return o.status.Term > s.status.Term })
+	attempt := func() bool {
+		c.connectOnly(append([]*Server{s}, others...)...)
+		c.letTimeOut(s)
+		return c.try(3*time.Second, func() bool {
+			return s.node != nil && s.status.State == leader && !slices.ContainsFunc(others, func(o *Server) bool { return o.status.Term > s.status.Term })
+		})
+	}
+	if attempt() {
+		return true
+	}
+	// The clock of a TickNode stands still while it must not time out, so it protects its last leader for
+	// ever. If s has got no pre-vote, the others can time out alone, because that raises no term either.
+	_, ticks := s.node.(TickNode)
+	if !ticks || slices.ContainsFunc(others, func(o *Server) bool { return s.status.Term > o.status.Term }) || s.status.VotedFor == s.id {
+		return false
+	}
+	c.connectOnly()
+	c.letTimeOut(others...)
+	c.try(electionLimit, func() bool {
+		return !slices.ContainsFunc(others, func(o *Server) bool { return o.node != nil && o.status.State != "candidate" })
 	})
+	return attempt()
 }
 
 // command returns a command that no server has seen.
@@ -93,6 +132,18 @@ func (c *Cluster) hold(s *Server) {
 	}
 }
 
+// holdInFlight delays the messages that are on their way from one server to another, until release.
+func (c *Cluster) holdInFlight(from, to *Server) {
+	inFlight := func(w Waiting) bool {
+		return w.Kind == "message" && w.From == from.id && w.To == to.id && w.At < c.Now()+waitLimit
+	}
+	for m := c.find(inFlight); m != nil; m = c.find(inFlight) {
+		c.move(m, c.Now()+time.Hour)
+		c.held = append(c.held, m)
+	}
+	c.noteNetwork("the network holds back what %v has sent to %v", from, to)
+}
+
 // release lets the held messages arrive, also over a connection that has been cut since.
 func (c *Cluster) release() {
 	c.t.Helper()
@@ -101,6 +152,7 @@ func (c *Cluster) release() {
 	}
 	c.noteNetwork("%d held messages arrive", len(c.held))
 	for _, m := range c.held {
+		m.released = true
 		c.move(m, c.Now()+time.Millisecond)
 	}
 	c.held = nil

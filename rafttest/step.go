@@ -29,6 +29,7 @@ func (c *Cluster) step(s *Server, what string, body any, event func() Effects) {
 	}()
 	status, log, snapshot, configuration := s.status, s.log, s.snapshot, s.configuration
 	effects := event()
+	c.strict = c.strict || effects.strict
 	s.observe()
 	line.after, line.last = s.status, len(s.log)
 	c.carryOut(s, effects)
@@ -41,7 +42,10 @@ func (c *Cluster) step(s *Server, what string, body any, event func() Effects) {
 	if err := c.check.afterStep(c, s); err != nil {
 		c.fail("%v", err)
 	}
-	c.checkPartStep(s, status, body != nil && len(s.log) > len(log), effects)
+	if c.strict {
+		c.checkPartStep(s, status, body != nil && len(s.log) > len(log), effects)
+		c.checkPartMessages(s, status, body, effects)
+	}
 	if what == ticks && line == c.trace.latest() && len(line.changes()) == 0 {
 		c.trace.drop()
 	}
@@ -249,11 +253,12 @@ func (c *Cluster) send(from *Server, m Message) {
 	if held {
 		wait = time.Hour // until release
 	}
-	arrival := c.schedule(wait, Waiting{Kind: "message", From: from.id, To: m.To, Body: m.Body}, nil, func() {
+	var arrival *event
+	arrival = c.schedule(wait, Waiting{Kind: "message", From: from.id, To: m.To, Body: m.Body}, nil, func() {
 		if c.marked.deliver.first() {
 			c.t.Helper()
 		}
-		if to.node == nil || !held && !c.Connected(from, to) {
+		if to.node == nil || !arrival.released && !c.Connected(from, to) {
 			c.trace.lost(c.Now(), from, m)
 			if to.node == nil {
 				c.emitArrival(lostByCrash)

@@ -19,26 +19,27 @@ type Story struct {
 	Play func(start func(n int) *Cluster)
 }
 
-// Stories are the stories of [Conformance]. The command "raftlab test" plays them, too.
+// Stories are the stories of [Conformance]. The command "raftlab test" plays them, too. The simplest
+// come first: those without faults, then the scripted faults, and from "votes" on the random ones.
 var Stories = []Story{
 	{Name: "elections", Title: "one leader is elected", Seeds: 3, Play: playElections},
-	{Name: "replaced", Title: "a dead leader is replaced, but only by a majority", After: "elections", Seeds: 2, Play: playReplaced},
-	{Name: "network", Title: "there is one leader again after a bad network", After: "elections", Seeds: 2, Play: playNetwork},
-	{Name: "alone", Title: "a cluster of one commits a command", Seeds: 1, NeedsLog: true, Play: playAlone},
+	{Name: "steady", Title: "a leader stays while nothing fails", After: "elections", Seeds: 1, Play: playSteady},
 	{Name: "commands", Title: "a command reaches all logs", After: "elections", Seeds: 2, NeedsLog: true, Play: playCommands},
+	{Name: "alone", Title: "a cluster of one commits a command", Seeds: 1, NeedsLog: true, Play: playAlone},
+	{Name: "replaced", Title: "a dead leader is replaced, but only by a majority", After: "elections", Seeds: 2, Play: playReplaced},
 	{Name: "behind", Title: "a follower that missed entries catches up", After: "commands", Seeds: 2, NeedsLog: true, Play: playBehind},
 	{Name: "conflicts", Title: "entries of a leader that was cut off are replaced", After: "commands", Seeds: 2, NeedsLog: true, Play: playConflicts},
 	{Name: "differences", Title: "a new leader finds out where a log differs from its own", After: "commands", Seeds: 2, NeedsLog: true, Play: playDifferences},
 	{Name: "crashes", Title: "commands survive when one server or all servers crash", After: "commands", Seeds: 2, NeedsLog: true, NeedsDisk: true, Play: playCrashes},
-	{Name: "votes", Title: "one vote in a term, also after a crash", After: "elections", Seeds: 3, NeedsDisk: true, Play: playVotes},
-	{Name: "chaos", Title: "nothing committed is lost, whatever fails", After: "commands", Seeds: 5, NeedsLog: true, Play: playChaos},
-	{Name: "steady", Title: "a leader stays while nothing fails", After: "elections", Seeds: 1, Play: playSteady},
 	{Name: "late-votes", Title: "a vote of an earlier election does not count", After: "elections", Seeds: 1, Play: playLateVotes},
 	{Name: "saved-vote", Title: "a restarted server remembers its vote", After: "elections", Seeds: 1, NeedsDisk: true, Play: playSavedVote},
 	{Name: "reply-term", Title: "a newer term in a reply deposes a leader or a candidate", After: "elections", Seeds: 1, Play: playReplyTerm},
 	{Name: "figure8", Title: "an entry of an old term is not committed by counting", After: "commands", Seeds: 1, NeedsLog: true, Play: playFigure8},
 	{Name: "second-term", Title: "what a leader has heard in an earlier term does not count", After: "commands", Seeds: 1, NeedsLog: true, Play: playSecondTerm},
 	{Name: "late-snapshot", Title: "late entries and late snapshots change nothing", After: "commands", Seeds: 1, NeedsLog: true, Play: playLateSnapshot},
+	{Name: "votes", Title: "one vote in a term, also after a crash", After: "elections", Seeds: 3, NeedsDisk: true, Play: playVotes},
+	{Name: "network", Title: "there is one leader again after a bad network", After: "elections", Seeds: 2, Play: playNetwork},
+	{Name: "chaos", Title: "nothing committed is lost, whatever fails", After: "commands", Seeds: 5, NeedsLog: true, Play: playChaos},
 	{Name: "swarm-election", Title: "every majority can elect a leader, whatever has failed before", After: "elections", Seeds: 1, Play: playSwarmOfElections},
 	{Name: "swarm", Title: "all rules hold in runs of many shapes and sizes", After: "commands", Seeds: 3, NeedsLog: true, Play: playSwarm},
 }
@@ -71,7 +72,15 @@ func playNetwork(start func(n int) *Cluster) {
 
 func playAlone(start func(n int) *Cluster) {
 	c := start(1)
-	c.Submit("x=1").WaitCommitted()
+	// Many Rafts count votes and copies only when a reply comes. For Conformance, that is worth only a note.
+	if c.situations != nil && !c.strict {
+		works := c.try(waitLimit, func() bool { return c.Leader() != nil }) && c.try(waitLimit, c.Submit("x=1").Committed)
+		if !c.reach("a cluster of one server elects itself and commits a command", works) {
+			return
+		}
+	} else {
+		c.Submit("x=1").WaitCommitted()
+	}
 	c.WaitAllApplied("x=1")
 }
 
@@ -124,7 +133,11 @@ func playConflicts(start func(n int) *Cluster) {
 	}
 	c.WaitQuiet()
 	c.Heal()
-	c.WaitAllApplied("y=1", "y=2")
+	for _, s := range c.members() { // in a slow Raft, Commit has submitted a command several times
+		c.runUntil(func() bool { return slices.Equal(slices.Compact(s.Applied()), []string{"y=1", "y=2"}) }, func() string {
+			return fmt.Sprintf("%v has applied %v, not [y=1 y=2]", s, s.Applied())
+		})
+	}
 	for _, sub := range lost {
 		if sub.Committed() {
 			c.fail("Log matching: entries that only a cut-off leader had are overwritten: %s is still at index %d", sub.Command, sub.Index)
@@ -184,6 +197,7 @@ func playVotes(start func(n int) *Cluster) {
 		c.Heal()
 	}
 	c.RunFor(time.Second)
+	c.reach("a server restarts right after its vote", slices.ContainsFunc(c.servers, func(s *Server) bool { return s.life > 1 }))
 	c.CheckSingleLeader()
 }
 

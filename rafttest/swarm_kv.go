@@ -13,7 +13,7 @@ type SwarmOptions struct {
 }
 
 // Swarm is a whole random test of a store. The seed draws the shape of the run: which kinds of faults
-// it has, the characters of the values, and sizes from one to a few hundred for the clients, the
+// it has, the characters of its last values, and sizes from one to a few hundred for the clients, the
 // backlog and the absence of a server. After the faults, every server must take part in an election and
 // catch up, a change of the voters must end, no write may be lost or executed twice, and all answers
 // must be [KV.Linearizable]. Use it with [EachSeed].
@@ -24,7 +24,7 @@ func (kv *KV) Swarm(o SwarmOptions) {
 		w.clients = append(w.clients, kv.Client())
 	}
 	w.backlog = max(w.backlog, len(w.clients)/2)
-	w.letters = []string{"", "", `"\`, "é世🙂", "\x00\n\t", "<&>%+/=,;:|"}[w.rng.IntN(6)]
+	letters := []string{"", "", `"\`, "é世🙂", "\x00\n\t", "<&>%+/=,;:|"}[w.rng.IntN(6)]
 	w.ops = []string{"append", "append", "get"}
 	if !o.AtLeastOnce && w.rng.IntN(2) == 0 {
 		w.ops = append(w.ops, "put", "cas")
@@ -50,9 +50,30 @@ func (kv *KV) Swarm(o SwarmOptions) {
 		first = len(kv.calls) // only the calls without faults have no retries
 	}
 	w.callEachOp()
-	if err := linearizable(kv.calls[first:]); err != nil {
-		kv.fail("Linearizability: %v", err)
+	kv.checkLinearizable(kv.calls[first:])
+	if letters != "" {
+		w.writeLetters(letters)
 	}
+}
+
+// writeLetters checks that values with unusual characters survive the log, a snapshot and a restart. It
+// comes last, so a bug that has nothing to do with these characters is shown with readable values.
+func (w *kvSwarm) writeLetters(letters string) {
+	w.t.Helper()
+	a, key, want := w.kv.Client(), "letters", ""
+	a.AskFirst(w.WaitForLeader())
+	for i := range longestLog {
+		value := fmt.Sprintf("[%s%d]", letters, i)
+		a.Append(key, value)
+		want += value
+	}
+	if !w.forgets {
+		w.RestartAll()
+	}
+	if got := a.Get(key); got != want {
+		w.kv.failKey(key, "Results: a value can have any characters, but %s is %q and not %q", key, got, want)
+	}
+	w.kv.WaitDataEqual()
 }
 
 // callEachOp lets a new client try each kind of request on a new key, one call after the other.
@@ -75,7 +96,6 @@ type kvSwarm struct {
 	clients []*Client
 	turn    int      // the number of clients that have had their turn
 	ops     []string // to draw from
-	letters string   // in each value
 }
 
 // clientsOfAKey is small, because the work of KV.Linearizable grows fast with the concurrent calls on a key.
@@ -95,7 +115,7 @@ func (w *kvSwarm) call(n int) {
 		}
 		r := Request{Op: w.ops[w.rng.IntN(len(w.ops))], Key: w.key(i)}
 		if r.Op != "get" {
-			r.Value = fmt.Sprintf("[%s%d]", w.letters, w.turn)
+			r.Value = fmt.Sprintf("[%d]", w.turn)
 		}
 		if r.Op == "cas" && a.call != nil {
 			r.Compare = a.call.request.Value
@@ -152,7 +172,7 @@ func (w *kvSwarm) waitForAnswers() {
 		case n > 1 && !w.options.AtLeastOnce:
 			w.fail("Exactly once: %v has appended %q to %s once, but the servers have executed the request %d times", call.client, r.Value, r.Key, n)
 		case n == 0 && !slices.Contains(w.ops, "put"):
-			w.fail("Durability: %v was told that %q is appended to %s, but the servers hold %q", call.client, r.Value, r.Key, data[r.Key])
+			w.kv.failKey(r.Key, "Durability: %v was told that %q is appended to %s, but the servers hold %q", call.client, r.Value, r.Key, data[r.Key])
 		}
 	}
 }

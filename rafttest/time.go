@@ -1,10 +1,6 @@
 package rafttest
 
-import (
-	"time"
-
-	"raftkv/internal/parttest"
-)
+import "time"
 
 // The times of a cluster. As the paper demands (§5.6), a message takes much less
 // time than an election timeout.
@@ -24,6 +20,8 @@ type event struct {
 	valid func() bool // nil means always valid
 	do    func()
 	what  Waiting
+
+	released bool // see Cluster.release
 }
 
 // Waiting describes a scheduled event, for tools that show it.
@@ -46,7 +44,7 @@ func (e *event) isValid() bool { return e.valid == nil || e.valid() }
 func (c *Cluster) schedule(wait time.Duration, what Waiting, valid func() bool, do func()) *event {
 	c.serial++
 	what.Number, what.At = c.serial, c.Now()+wait
-	e := &event{valid, do, what}
+	e := &event{valid: valid, do: do, what: what}
 	c.clock.Schedule(what.At, e)
 	if what.isMessage() {
 		c.emit(Event{Kind: "send", Message: what})
@@ -136,7 +134,7 @@ func (c *Cluster) runUntil(cond func() bool, problem func() string) {
 	c.t.Helper()
 	end, first := c.Now()+waitLimit, c.serial
 	for !cond() {
-		if c.serial > first+waitEvents && parttest.Running() {
+		if c.serial > first+waitEvents && c.strict {
 			c.failLiveness("%s, after %d messages and timers. Does a refusal cause the same request again?", problem(), waitEvents)
 		}
 		if h := c.next(); h == nil || h.what.At > end {

@@ -115,6 +115,8 @@ func (l *line) changes() (changes []string) {
 	}
 	if (l.after.VotedFor != l.before.VotedFor || l.after.Term != l.before.Term) && l.after.VotedFor != 0 {
 		add("votedFor %d", l.after.VotedFor)
+	} else if l.after.VotedFor != l.before.VotedFor && l.after.Term == l.before.Term { // a new term always begins without a vote
+		add("without its vote for %d", l.before.VotedFor)
 	}
 	if l.last != l.first {
 		add("log up to %d", l.last)

@@ -3,7 +3,6 @@ package parttest
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"runtime"
 	"strings"
 	"sync"
@@ -12,19 +11,14 @@ import (
 )
 
 // A step takes microseconds. The watchdog gives up on a step after it has woken up patience times. It
-// counts instead of reading the clock, so a debugger or a busy machine delays the watchdog, too.
+// counts instead of reading the clock, so a busy machine delays the watchdog, too.
 const (
 	nap      = 20 * time.Millisecond
 	patience = 150
 )
 
-var (
-	running atomic.Bool
-	watches sync.Map // the keys are of type *Watch
-)
-
-// Running reports whether [Main] runs the tests.
-func Running() bool { return running.Load() }
+// watches has the clusters that exist. Its keys are of type *Watch.
+var watches sync.Map
 
 // Watch shows the steps of one cluster to the watchdog of [Main]. The zero value is not watched.
 type Watch struct {
@@ -46,19 +40,36 @@ func (w *Watch) Start(explain func(where string) string) (stop func()) {
 func (w *Watch) Toggle() { w.steps.Add(1) }
 
 func startWatchdog() (stop func()) {
-	running.Store(true)
+	var stopped atomic.Bool
 	go func() {
-		for ticker := time.NewTicker(nap); running.Load(); <-ticker.C {
+		for !stopped.Load() {
+			paused := Nap(nap)
 			for w := range watches.Range {
-				w.(*Watch).look()
+				w.(*Watch).look(paused)
 			}
 		}
 	}()
-	return func() { running.Store(false) }
+	return func() { stopped.Store(true) }
 }
 
-func (w *Watch) look() {
-	if steps := w.steps.Load(); steps != w.seen || steps%2 == 0 {
+// Nap sleeps, and then waits until no goroutine is blocked in a print. It reports whether this has taken
+// a second longer than planned. Then a debugger or the reader of the output, such as a pager, has paused
+// the program, and a step that has not ended is not to blame.
+func Nap(span time.Duration) (paused bool) {
+	begin := time.Now()
+	time.Sleep(span)
+	// A print holds a lock until its bytes are written. These calls take the same locks, and write nothing.
+	for _, file := range []*os.File{os.Stdout, os.Stderr} {
+		if raw, err := file.SyscallConn(); err == nil {
+			_ = raw.Write(func(uintptr) bool { return true }) // a closed file blocks no print
+		}
+	}
+	print("")
+	return time.Since(begin) > span+time.Second
+}
+
+func (w *Watch) look(paused bool) {
+	if steps := w.steps.Load(); steps != w.seen || steps%2 == 0 || paused {
 		w.seen, w.naps = steps, 0
 		return
 	}
@@ -73,29 +84,4 @@ func (w *Watch) look() {
 	}
 	fmt.Println(w.explain(where))
 	os.Exit(1)
-}
-
-// Line returns the innermost call in the stack of a goroutine that is neither Go's own code nor an
-// assertion, as in "election.go:42, in startElection". If the goroutine panics, Line begins at the
-// panic. It returns "" if there is no such call.
-func Line(stack string) string {
-	if i := strings.LastIndex(stack, "\npanic("); i >= 0 {
-		stack = stack[i:]
-	}
-	lines := strings.Split(stack, "\n")
-	for i := 1; i+1 < len(lines); i += 2 { // a call has two lines: its function, and its file
-		function := lines[i][:max(strings.LastIndex(lines[i], "("), 0)]
-		file, _, _ := strings.Cut(strings.TrimSpace(lines[i+1]), " +0x")
-		name := function[strings.LastIndex(function, ".")+1:]
-		if function != "panic" && name != "assertf" && !standard(function) {
-			return filepath.Base(file) + ", in " + name
-		}
-	}
-	return ""
-}
-
-// standard reports whether a function belongs to one of the packages of Go in which a step can end.
-func standard(function string) bool {
-	first := function[:max(strings.IndexAny(function, "./"), 0)]
-	return strings.Contains(" runtime internal sync slices maps sort strings bytes reflect encoding fmt ", " "+first+" ")
 }

@@ -22,6 +22,8 @@ type fakeRaft struct {
 	entries []raft.CommitEntry
 	applied int   // how many of the entries commit has applied
 	err     error // if set, Submit returns it
+
+	laterTerms raft.Term // Submit appends entries of the term 1+laterTerms
 }
 
 func newFakeRaft() *fakeRaft {
@@ -34,7 +36,7 @@ func (f *fakeRaft) Submit(command []byte) (raft.Index, raft.Term, error) {
 	if f.err != nil {
 		return 0, 0, f.err
 	}
-	e := raft.CommitEntry{Index: raft.Index(len(f.entries) + 1), Term: 1, Command: command}
+	e := raft.CommitEntry{Index: raft.Index(len(f.entries) + 1), Term: 1 + f.laterTerms, Command: command}
 	f.entries = append(f.entries, e)
 	return e.Index, e.Term, nil
 }

@@ -30,6 +30,21 @@ func TestTruncatedWriteIsNotOK(t *testing.T) {
 	require.Equal(t, map[string]string{"x": "kept"}, f.kvs.ds.data)
 }
 
+// As in Figure 8, an entry of an older term can take the place of the request's entry. The client must
+// not get the result of that entry.
+func TestOlderEntryInThePlaceOfTheRequest(t *testing.T) {
+	f := newFakeRaft()
+	f.laterTerms = 2
+	answer := f.start(Command{Kind: CommandPut, Key: "x", Value: "lost"})
+	f.entries = []raft.CommitEntry{
+		{Index: 1, Term: 2, Command: Command{Kind: CommandPut, Key: "x", Value: "kept"}.encode()},
+		{Index: 2, Term: 4, Kind: raft.EntryEmpty},
+	}
+	f.commit()
+	status, _ := answer()
+	require.Equal(t, api.StatusFailedCommit, status)
+}
+
 // Each command returns the value that the key had before.
 func TestDataStore(t *testing.T) {
 	f := newFakeRaft()

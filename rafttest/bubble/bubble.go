@@ -15,7 +15,8 @@
 // A crash stops all goroutines of a server where they are. It never comes in the middle of a
 // disk write. The same seed gives the same faults, but not the same run, because the order
 // of goroutines is left to chance. A hang, or a panic in a method of your Raft, fails the test
-// with the last steps and the stacks. If a goroutine of your own panics, Go ends the whole test.
+// with the last steps and the stacks. If a goroutine of your own panics, Go ends the whole test,
+// and the first line of the stack names the test, with its story and its seed.
 package bubble
 
 import (

@@ -1,14 +1,20 @@
 package bubble
 
 import (
+	"context"
 	"fmt"
+	"os"
+	"regexp"
 	"runtime"
 	"runtime/debug"
+	"runtime/pprof"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"raftkv/internal/parttest"
 	"raftkv/rafttest"
 )
 
@@ -16,10 +22,19 @@ import (
 // microseconds.
 var patience = time.Minute
 
+// showLabels makes stack traces show the labels of their goroutines, unless GODEBUG says otherwise.
+var showLabels = sync.OnceFunc(func() {
+	_ = os.Setenv("GODEBUG", strings.TrimSuffix("tracebacklabels=1,"+os.Getenv("GODEBUG"), ",")) // the name is valid
+})
+
 // live runs the server's synctest bubble, an isolated group of goroutines with a fake clock. The
 // bubble executes the functions that are sent to s.do.
 func (s *Server) live(t *testing.T) {
 	defer close(s.gone)
+	// A panic in a goroutine of the Raft cannot be recovered, so its stack trace is all that the user sees.
+	// The goroutine inherits these labels. The name of the test has the story and the seed.
+	showLabels()
+	pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels("test", t.Name(), "server", fmt.Sprint(s.ID))))
 	defer func() {
 		// Package synctest panics if goroutines are still blocked when the bubble ends. A Raft is
 		// allowed to leave such goroutines, so that panic is ignored. Package synctest also panics if a
@@ -29,7 +44,7 @@ func (s *Server) live(t *testing.T) {
 		}
 	}()
 	synctest.Test(t, func(*testing.T) {
-		head := make([]byte, 100)
+		head := make([]byte, 200)
 		s.bubble.Store(bubbleOf(string(head[:runtime.Stack(head, false)])))
 		for f := range s.do {
 			f()
@@ -47,22 +62,33 @@ func (s *Server) inside(f func()) {
 		f()
 		synctest.Wait()
 	}
-	limit := time.NewTimer(patience)
-	defer limit.Stop()
-	select {
-	case <-done:
-	case <-s.gone:
-		s.fail("hangs: all its goroutines wait for each other")
-	case <-limit.C:
-		s.fail("does not come to rest, so virtual time stands still. That is a limit of package bubble if a goroutine " +
-			"polls, or waits for a lock whose holder sleeps or calls. It is a bug if it is a deadlock or a loop without an end")
-	}
+	s.await(done)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.panicked != "" {
 		s.stuck = true
 		panic(rafttest.Failure(s.panicked))
 	}
+}
+
+// await waits until a step closes done.
+func (s *Server) await(done <-chan struct{}) {
+	// It counts short waits, so that a pause in a debugger or behind a pager uses up only one of them.
+	const waits = 60
+	ticker := time.NewTicker(patience / waits)
+	defer ticker.Stop()
+	for range waits {
+		select {
+		case <-done:
+			return
+		case <-s.gone:
+			s.fail("hangs: all its goroutines wait for each other")
+		case <-ticker.C:
+			parttest.Nap(0)
+		}
+	}
+	s.fail("does not come to rest, so virtual time stands still. That is a limit of package bubble if a goroutine " +
+		"polls, or waits for a lock whose holder sleeps or calls. It is a bug if it is a deadlock or a loop without an end")
 }
 
 // catch turns a panic into a failure of the present step.
@@ -86,11 +112,16 @@ func (s *Server) fail(why string) {
 	panic(rafttest.Failure(why))
 }
 
-// bubbleOf returns the number in "goroutine 7 [running, synctest bubble 3]:".
+// bubbleNumber matches the first line of a stack, as in "goroutine 7 [running, synctest bubble 3]:".
+// The goroutine's labels can follow the number: Go 1.26 prints them inside the brackets, and Go 1.27 after them.
+var bubbleNumber = regexp.MustCompile(`^goroutine [^"\n]*synctest bubble (\d+)`)
+
+// bubbleOf returns the number of a goroutine's bubble, or "" if it is in none.
 func bubbleOf(stack string) string {
-	head, _, _ := strings.Cut(stack, "]")
-	_, number, _ := strings.Cut(head, "synctest bubble ")
-	return number
+	if m := bubbleNumber.FindStringSubmatch(stack); m != nil {
+		return m[1]
+	}
+	return ""
 }
 
 // end stops the server and its bubble.

@@ -196,8 +196,10 @@ func repeatedPlace(stack string) string {
 var failure = regexp.MustCompile(`^rafttest\.Failure\("(.*)"\)`)
 
 // place returns where a stack that Go prints leaves the runtime, and on request the two callers.
-// An index that is out of range, for example, often comes from a caller.
+// An index that is out of range, for example, often comes from a caller. In a lab, place skips
+// every library that the student's code has called.
 func place(stack string, withCallers bool) string {
+	stack = stack[max(strings.Index(stack, "\nraftkv/part"), 0):]
 	calls := slices.DeleteFunc(goLine.FindAllStringSubmatch(stack, -1), func(call []string) bool {
 		return strings.Contains(call[0], "/src/runtime/")
 	})
@@ -214,7 +216,7 @@ func place(stack string, withCallers bool) string {
 }
 
 // goLine matches a call in a stack that Go prints: the function, if it has a plain name, and the place.
-var goLine = regexp.MustCompile(`(?:\.(\w+)\([^()\n]*\))?\n\t.*?([^/\s]+/[^/\s]+\.go:\d+)`)
+var goLine = regexp.MustCompile(`(?:\.([\pL\w]+)\([^()\n]*\))?\n\t.*?([^/\n]+/[^/\n]+\.go:\d+)`)
 
 // outOfMemory matches what programs in Go and Python print if they get no more memory. The
 // last one comes from Go's garbage collector.

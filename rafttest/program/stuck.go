@@ -7,10 +7,11 @@ import (
 	"regexp"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"raftkv/internal/parttest"
 )
 
 // A process in an endless loop is killed at its limit, and cannot say anything then. So a watchdog in the
@@ -54,7 +55,7 @@ func (w *watchdog) endStep() { w.edges.Add(1) }
 func (w *watchdog) report(out io.Writer, inStep func() bool) {
 	for samples := 1; inStep(); samples *= 2 {
 		buffer := make([]byte, 256<<10)
-		var shared []call
+		var shared []parttest.Call
 		for i := 0; i < samples && inStep(); i++ {
 			_, others, _ := strings.Cut(string(buffer[:runtime.Stack(buffer, true)]), "\n\n")
 			calls, running := stuckCalls(others)
@@ -71,64 +72,40 @@ func (w *watchdog) report(out io.Writer, inStep func() bool) {
 	}
 }
 
-// call is a function on a stack, and the line that it is at.
-type call struct {
-	function, file string
-	line           int
-}
-
 var (
-	stackCall    = regexp.MustCompile(`(?m)^(\S+)\([^()\n]*\)\n\t(.*?([^/\n]+/[^/\n]+\.go)):(\d+)`)
-	stackBlocked = regexp.MustCompile(`(?m)^goroutine \d+.* \[(chan |select|sync\.)`)
+	stackBlocked = regexp.MustCompile(`(?m)^goroutine \d+[^[\n]*\[(chan |select|sync\.)`)
 	harnessCall  = regexp.MustCompile(`^raftkv/(internal/|rafttest(/program|/part\d)?\.)`)
 )
 
 // stuckCalls returns the calls of the code under test in the stacks that Go prints, the outermost first.
 // It prefers a goroutine that is not blocked, and reports whether there is such a goroutine.
-func stuckCalls(stacks string) (calls []call, running bool) {
+func stuckCalls(stacks string) (calls []parttest.Call, running bool) {
 	for stack := range strings.SplitSeq(stacks, "\n\n") {
-		var own []call
-		for _, m := range slices.Backward(stackCall.FindAllStringSubmatch(stack, -1)) {
-			if !harnessCall.MatchString(m[1]) && !inStandardLibrary(m[2]) {
-				line, _ := strconv.Atoi(m[4]) // the pattern has only digits
-				own = append(own, call{m[1], m[3], line})
-			}
-		}
+		own := slices.DeleteFunc(parttest.Calls(stack), func(c parttest.Call) bool { return harnessCall.MatchString(c.Function) })
+		slices.Reverse(own)
 		if len(own) > 0 && !stackBlocked.MatchString(stack) {
 			return own, true
 		}
 		// In a deadlock, the main goroutine can wait for another goroutine that has the faulty call.
-		if len(calls) == 0 || len(own) > 0 && strings.HasPrefix(calls[len(calls)-1].function, "main.") {
+		if len(calls) == 0 || len(own) > 0 && strings.HasPrefix(calls[len(calls)-1].Function, "main.") {
 			calls = own
 		}
 	}
 	return calls, false
 }
 
-// inStandardLibrary reports whether a file of this program belongs to Go.
-func inStandardLibrary(file string) bool {
-	var pc [1]uintptr
-	runtime.Callers(0, pc[:])
-	frame, _ := runtime.CallersFrames(pc[:]).Next()
-	if root := path.Dir(path.Dir(frame.File)); root != "." {
-		return strings.HasPrefix(file, root+"/")
-	}
-	first, _, _ := strings.Cut(file, "/") // built with -trimpath
-	return first != "raftkv" && !strings.Contains(first, ".")
-}
-
 // sharedCalls returns the calls with which two stacks begin, or b if a is empty. If the stacks are at
 // different lines of the last function, it keeps the earlier line, which is nearer to the loop's condition.
-func sharedCalls(a, b []call) []call {
+func sharedCalls(a, b []parttest.Call) []parttest.Call {
 	if len(a) == 0 {
 		return b
 	}
 	for i := range a {
 		switch {
-		case i == len(b) || a[i].function != b[i].function:
+		case i == len(b) || a[i].Function != b[i].Function:
 			return a[:i]
-		case a[i].line != b[i].line:
-			a[i].line = min(a[i].line, b[i].line)
+		case a[i].Line != b[i].Line:
+			a[i].Line = min(a[i].Line, b[i].Line)
 			return a[:i+1]
 		}
 	}
@@ -136,14 +113,14 @@ func sharedCalls(a, b []call) []call {
 }
 
 // describeCalls names the innermost call and its caller.
-func describeCalls(calls []call) string {
+func describeCalls(calls []parttest.Call) string {
 	var places []string
 	for _, c := range slices.Backward(calls[max(len(calls)-2, 0):]) {
-		_, name, _ := strings.Cut(path.Base(c.function), ".")
+		_, name, _ := strings.Cut(path.Base(c.Function), ".")
 		if _, method, ok := strings.Cut(name, ")."); ok {
 			name = method
 		}
-		places = append(places, fmt.Sprintf("%s (%s:%d)", name, c.file, c.line))
+		places = append(places, fmt.Sprintf("%s (%s/%s:%d)", name, path.Base(path.Dir(c.File)), path.Base(c.File), c.Line))
 	}
 	return strings.Join(places, ", called by ")
 }

@@ -1,0 +1,41 @@
+package parttest
+
+import (
+	"io"
+	"log"
+	"runtime/debug"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func inLog()     { log.New(io.Discard, "", 0).Panicf("broken") }
+func inTestify() { assert.Condition(nil, nil) }
+
+func inGeneric[T comparable](values []T) { _ = values[0] == values[1] }
+
+func TestLineSkipsEveryLibrary(t *testing.T) {
+	for name, panics := range map[string]func(){"inLog": inLog, "inTestify": inTestify, "inGeneric": func() { inGeneric([]int{}) }} {
+		func() {
+			defer func() {
+				require.NotNil(t, recover())
+				require.Regexp(t, `^stack_test\.go:\d+, in `+name+`$`, Line(string(debug.Stack())))
+			}()
+			panics()
+		}()
+	}
+}
+
+func TestLineReadsEveryFormOfStack(t *testing.T) {
+	const calls = "raftkv/part1-election.(*ConsensusModule).assertf(0x1, {0x2, 0x3})\n\t/home/José Núñez/my (old) labs/raft.go:120 +0x1d\n" +
+		"...12 frames elided...\n" +
+		"raftkv/part1-election.(*ConsensusModule).wählen(...)\n\t/home/José Núñez/my (old) labs/die wahl.go:42\n"
+	for _, head := range []string{
+		"goroutine 7 [running]:\n",
+		`goroutine 7 [running labels:{"test": "f(x)"}]:` + "\n", // Go 1.26
+		`goroutine 7 [running] {"test": "f(x)"}:` + "\n",        // Go 1.27
+	} {
+		require.Equal(t, "die wahl.go:42, in wählen", Line(head+calls))
+	}
+}

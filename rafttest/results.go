@@ -1,0 +1,123 @@
+package rafttest
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"raftkv/rafttest/lincheck"
+)
+
+// This file checks the results of a store, and explains a wrong result. A client sees only that a value is
+// wrong. The cluster also sees the entry at which it went wrong, so the failure can name the request.
+
+// RunWithoutFaults is the simplest test of a store. One client tries each kind of request, and then three
+// clients append at the same time. It uses the keys x and y, which must be new.
+func (kv *KV) RunWithoutFaults() {
+	kv.t.Helper()
+	l, a := kv.WaitForLeader(), kv.Client()
+	a.AskFirst(l)
+	for _, step := range []struct {
+		request Request
+		found   string // the value before the request; "" if there is none
+	}{
+		{Request{Op: "put", Key: "x", Value: "1"}, ""},
+		{Request{Op: "put", Key: "x", Value: "2"}, "1"},
+		{Request{Op: "cas", Key: "x", Compare: "1", Value: "3"}, "2"},
+		{Request{Op: "cas", Key: "x", Compare: "2", Value: "4"}, "2"},
+		{Request{Op: "append", Key: "x", Value: "5"}, "4"},
+		{Request{Op: "get", Key: "x"}, "45"},
+		{Request{Op: "cas", Key: "y", Compare: "", Value: "1"}, ""}, // no value is not an empty value
+		{Request{Op: "get", Key: "y"}, ""},
+	} {
+		call := a.Start(step.request)
+		call.Wait()
+		if want := (Answer{OK, step.found, step.found != ""}); call.answer != want {
+			kv.failKey(step.request.Key, "Results: %v has asked %q, and the answer is %v. It must be %v", a, call, call.answer, want)
+		}
+	}
+	var calls []*Call
+	for _, value := range []string{"a", "b", "c"} {
+		b := kv.Client()
+		b.AskFirst(l)
+		calls = append(calls, b.StartAppend("y", value))
+	}
+	for _, call := range calls {
+		call.Wait()
+	}
+	kv.Read("y")
+	kv.checkLinearizable(kv.calls)
+	kv.WaitDataEqual()
+}
+
+// apply gives a committed entry to a server's state machine, and notes whether the entry's write is
+// executed as often as it should be. A note fails no test, because part 4 executes a retry by design.
+func (kv *KV) apply(s *Server, e Entry) {
+	service, call := s.node.(Service), kv.callAt[place{e.Index, e.Term}]
+	if call == nil || call.request.Op == "get" || kv.recording == nil { // the notes are for the report of a test
+		service.Apply(e)
+		return
+	}
+	r, first := call.request, e.Index
+	for _, p := range call.places {
+		if p.index < first && s.applied[p.index-1].Term == p.term {
+			first = p.index
+		}
+	}
+	if first < e.Index { // the entry is a copy
+		before := s.data()[r.Key]
+		service.Apply(e)
+		if after := s.data()[r.Key]; after != before && call.twice == "" {
+			call.twice = fmt.Sprintf("The request is in the log as entries %d and %d, and on %v the copy has changed %s from %q to %q",
+				first, e.Index, s, r.Key, before, after)
+		}
+		return
+	}
+	service.Apply(e)
+	if kv.check.committed[e.Index].by != s || r.Op != "put" && r.Op != "append" { // one server is enough, and a CAS can do nothing
+		return
+	}
+	if data := s.data(); data != nil && !strings.HasSuffix(data[r.Key], r.Value) {
+		call.never = fmt.Sprintf("%v has applied its entry %d, and then %s is %q", s, e.Index, r.Key, data[r.Key])
+	}
+}
+
+// failKey fails the test for a wrong value of a key. If a write to that key was executed never or twice,
+// the failure begins with that cause.
+func (kv *KV) failKey(key, format string, args ...any) {
+	kv.t.Helper()
+	var never, twice string
+	for _, call := range slices.Backward(kv.calls) { // so the earliest call is named
+		if call.request.Key != key || call.request.Op == "get" {
+			continue
+		}
+		name := fmt.Sprintf("Exactly once: request %d of %v (%v)", call.request.RequestID, call.client, call)
+		switch {
+		case call.never != "":
+			never = fmt.Sprintf("%s was never executed, although %s.\n", name, call.never)
+		case call.Done() && len(call.places) > 0 && !call.Committed():
+			never = fmt.Sprintf("%s was never executed: its answer is %s, but none of its entries is committed.\n", name, call.answer.Result)
+		case call.twice != "":
+			twice = fmt.Sprintf("%s was executed twice. %s.\n", name, call.twice)
+		}
+	}
+	kv.fail("%s%s", cmp.Or(never, twice), fmt.Sprintf(format, args...))
+}
+
+// checkLinearizable fails the test if no order explains these calls.
+func (kv *KV) checkLinearizable(calls []*Call) {
+	kv.t.Helper()
+	err := linearizable(calls)
+	if v, ok := errors.AsType[*lincheck.Violation](err); ok {
+		var next strings.Builder
+		for _, op := range v.Next { // the trace and the picture name a client by a letter
+			fmt.Fprintf(&next, "\n\t%v: %s", kv.clients[op.Client-1], op.Text())
+		}
+		kv.failKey(v.Key, "Linearizability: not linearizable: key %s: %d of %d operations can be ordered, none of these can follow:%s",
+			v.Key, v.Ordered, v.Total, &next)
+	} else if err != nil {
+		kv.fail("Linearizability: %v", err)
+	}
+}
