@@ -30,9 +30,10 @@
 // # Time
 //
 // A call blocks until its result is there. A method whose name begins with Start
-// returns at once. A minute of virtual time takes a few milliseconds. Nothing here
-// starts a goroutine or reads a clock. Timeouts, delays and losses come from a seed,
-// and the same seed always gives the same run.
+// returns at once. If a call waits for more than 20 seconds of virtual time, the test
+// fails. A minute of virtual time takes a few milliseconds. Nothing here starts a
+// goroutine or reads a clock. Timeouts, delays and losses come from a seed, and the same
+// seed always gives the same run.
 //
 // # Failures
 //
@@ -42,6 +43,8 @@
 // last steps, and ends with the command that repeats the run:
 //
 //	go test -run '^TestX$' -rafttest.seed=7
+//
+// [Strict] adds the rules that only the chapters of the course demand.
 //
 // A failed test also prints its faults, and a command that opens the run in a browser. The
 // run is saved in the folder rafttest of [os.UserCacheDir]. To get the command for a test

@@ -113,7 +113,7 @@ func TestEachStoryCatchesABug(t *testing.T) {
 
 func TestConformanceOfAUsersRaft(t *testing.T) {
 	t.Run("a lone server that never leads gets a note", func(t *testing.T) {
-		out, err := play(t, compile(t, sample, change{"core.go", "\tn.count()\n\tfor", "\tn.votes++\n\tfor"}), "TestPlain", "alone", "")
+		out, err := play(t, compile(t, sample), "TestPlain", "alone", "counts-only-at-a-reply")
 		require.NoError(t, err, out)
 		require.Contains(t, out, "note: 0 of 10 seeds reach this situation: a cluster of one server")
 
