@@ -90,7 +90,7 @@ func (t *taker) take(s Submission) (work, error) {
 
 // findWork selects the files to compile from an unpacked submission.
 func (t *taker) findWork(u *unpacker) (work, error) {
-	all := t.folders(u.sources)
+	all := t.folders(slices.DeleteFunc(slices.Clone(u.sources), t.isSupport))
 	if len(all) == 0 {
 		return work{}, t.whyNothing(u)
 	}
@@ -163,6 +163,13 @@ func (t *taker) findWork(u *unpacker) (work, error) {
 	}
 	t.tellLeftOut(&w, u)
 	return w, nil
+}
+
+// isSupport reports whether s is an untouched file of internal/node, which the lab folders have beside their parts.
+// One of its files is named storage.go, like a file that students write.
+func (t *taker) isSupport(s source) bool {
+	inNode := strings.HasSuffix("/"+path.Dir(s.name), "/internal/node")
+	return inNode && s.err == nil && (bytes.Equal(s.text, t.repositoryFile(s.name)) || labs.IsReleased(s.text))
 }
 
 // uploaders returns the logins of the students who have uploaded the lab's files in these folders. It

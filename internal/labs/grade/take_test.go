@@ -116,6 +116,15 @@ func TestOlderSkeletonBesideTheWork(t *testing.T) {
 	require.Equal(t, string(want), string(w.files["commit.go"]))
 }
 
+func TestAWholeLabFolderGetsNoRemark(t *testing.T) {
+	tk := takerOf(t, "part3") // it has a storage.go, and so has internal/node
+	dir := t.TempDir()
+	require.NoError(t, tk.lab.Skeleton(dir, nil))
+	w, err := tk.take(Submission{Login: "ada", Path: dir})
+	require.NoError(t, err)
+	require.Empty(t, w.remarks)
+}
+
 // The given files of an earlier release differ from ours, although the student has not touched them.
 func TestUntouchedFilesOfAReleaseGetNoRemark(t *testing.T) {
 	tk := takerOf(t, "part1")
