@@ -96,7 +96,9 @@ type leaderClock struct {
 var processStart = time.Now()
 
 // stamp returns the time for a command. The clock starts once in each leadership. Read waits until the
-// table has the commands of all earlier leaders, so the clock continues from their time.
+// table has the commands of all earlier leaders, so the clock continues from their time. If the clock
+// started again for each command, it would lose the time between stamping and applying a command, and
+// under load it would stand still.
 func (b bank) stamp(ctx context.Context) (once.Time, error) {
 	clock := b.clock.Load()
 	if term := b.Status().Term; clock == nil || clock.term != term {

@@ -15,7 +15,7 @@ import (
 // The Machine calls one method at a time, so the state needs no lock. The methods must not call
 // the Machine. docs/machine.md has all rules.
 type StateMachine[R any] interface {
-	// Apply executes a committed command. It must do the same on every server.
+	// Apply applies a committed command to the state. It must do the same on every server.
 	Apply(command []byte) R
 	// Snapshot writes the whole state, in at least one byte unless the cluster has one member. No command is applied meanwhile.
 	Snapshot(io.Writer) error
@@ -39,8 +39,9 @@ const handOverTime = time.Second
 // the state has it. To write a large snapshot while commands go on, use [Open] instead.
 type Machine[R any] struct {
 	*Node
-	ended   chan struct{} // closed when run has returned
-	leading raft.Term     // the term in which this server leads, or 0; only the loop uses it
+	ended   chan struct{}  // closed when run has returned
+	saving  sync.WaitGroup // the goroutines of saveInBackground; they start under mu, and only before the server stops
+	leading raft.Term      // the term in which this server leads, or 0; only the loop uses it
 
 	// turn holds a value while a goroutine uses state, and for ever after run has returned. It
 	// is not a mutex, because a caller must stop waiting when its context ends.
@@ -61,7 +62,7 @@ type outcome[R any] struct {
 
 // OpenMachine is like [Open], but reads the committed entries itself, so config.CommitChan must be
 // nil. state must be empty; the Machine rebuilds it in the background. It takes a snapshot after
-// every snapshotEvery entries. If a snapshot fails, the Machine logs the error and keeps its log.
+// every snapshotEvery entries. If such a snapshot fails, the Machine logs the error and keeps its log.
 // Call [AwaitFounding] first. docs/machine.md is the manual.
 func OpenMachine[R any](config NodeConfig, state StateMachine[R], snapshotEvery int) (*Machine[R], error) {
 	if config.CommitChan != nil || state == nil || snapshotEvery < 1 {
@@ -90,7 +91,9 @@ func newMachine[R any](state StateMachine[R]) *Machine[R] {
 }
 
 // owner is what a Server needs of the Machine that reads its CommitChan.
-type owner interface{ requestSnapshot() error }
+type owner interface {
+	requestSnapshot(index raft.Index, write func(io.Writer) error) error
+}
 
 // attach connects m with a node that has not started yet.
 func (m *Machine[R]) attach(n *Node) { m.Node, n.owner = n, m }
@@ -180,7 +183,8 @@ func (m *Machine[R]) withState(ctx context.Context, use func() error) error {
 }
 
 // Stop is like [Node.Stop]. But a leader first hands over, for at most a second, so that the cluster
-// need not wait for an election timeout. Stop also waits for the last use of the state machine.
+// need not wait for an election timeout. Stop also waits for the last use of the state machine, and for the
+// last call of NodeConfig.Observe. So do not hold a lock that either of them needs.
 func (m *Machine[R]) Stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), handOverTime)
 	defer cancel()
@@ -189,6 +193,7 @@ func (m *Machine[R]) Stop() error {
 	}
 	_ = m.Server.Stop() // Node.Stop returns the same error
 	<-m.ended
+	m.awaitBackground()
 	return m.Node.Stop()
 }
 
@@ -213,7 +218,7 @@ func (m *Machine[R]) run(commits <-chan raft.CommitEntry, snapshotEvery raft.Ind
 				m.abandon(e.Term-1, e.Index) // these entries cannot come after e
 			}
 			if e.Index%snapshotEvery == 0 {
-				m.snapshotOrLog("cannot take a snapshot, so the log keeps growing")
+				m.logFailure("cannot take a snapshot, so the log keeps growing", m.snapshot())
 			}
 		case <-check.C:
 			m.turn <- struct{}{}

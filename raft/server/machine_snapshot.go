@@ -24,40 +24,87 @@ const (
 func (m *Machine[R]) SaveSnapshot(ctx context.Context) error { return m.withState(ctx, m.snapshot) }
 
 // requestSnapshot is what Server.TakeSnapshot does on a Machine. Its caller can be inside Apply, or
-// hold a lock that the state machine needs. So it waits only for a limited time.
-func (m *Machine[R]) requestSnapshot() error {
-	saved := make(chan error, 1)
-	go func() { saved <- m.SaveSnapshot(context.Background()) }()
+// hold a lock that the state machine needs. So it waits only for a limited time, unless it gets the turn
+// and finds the state at the caller's index. Only then is it certain that write belongs to that index.
+func (m *Machine[R]) requestSnapshot(index raft.Index, write func(io.Writer) error) error {
+	ctx, cancel := context.WithTimeout(context.Background(), m.patience())
+	defer cancel()
+	matches := false
+	err := m.withState(ctx, func() error {
+		if matches = write != nil && index == m.applied; !matches {
+			return nil
+		}
+		return m.snapshotWith(write)
+	})
+	if matches {
+		return err
+	}
+	return m.saveInBackground(ctx)
+}
+
+// saveInBackground starts SaveSnapshot, and returns its error. If ctx ends first, saveInBackground returns
+// nil, and an error goes to the log.
+func (m *Machine[R]) saveInBackground(ctx context.Context) error {
+	saved := make(chan error)
+	m.mu.Lock()
+	if m.stopping() {
+		m.mu.Unlock()
+		return ErrStopped
+	}
+	m.saving.Go(func() {
+		err := m.SaveSnapshot(context.Background())
+		select {
+		case saved <- err:
+		case <-ctx.Done():
+			m.logFailure("the snapshot that TakeSnapshot has started was not stored", err)
+		}
+	})
+	m.mu.Unlock()
 	select {
 	case err := <-saved:
 		return err
-	case <-time.After(m.patience()):
+	case <-ctx.Done():
 		return nil
 	}
 }
 
+// awaitBackground waits until each snapshot of saveInBackground has been stored or reported. The server
+// must have stopped, so that no further snapshot starts.
+func (m *Machine[R]) awaitBackground() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.saving.Wait()
+}
+
 // snapshot stores the state under the index of its last entry. The caller has the turn.
-func (m *Machine[R]) snapshot() error {
+func (m *Machine[R]) snapshot() error { return m.snapshotWith(m.state.Snapshot) }
+
+func (m *Machine[R]) snapshotWith(write func(io.Writer) error) error {
 	return m.takeSnapshot(raft.Snapshot{Index: m.applied}, func(w io.Writer) error {
-		return m.state.Snapshot(&untilStop{Writer: w, server: m.Server})
+		return write(&untilStop{Writer: w, server: m.Server})
 	})
 }
 
-// snapshotOrLog takes a snapshot, and reports whether it has logged a failure. It is no failure if the
-// server is stopping, or is new and has not reached the entry that added it.
-func (m *Machine[R]) snapshotOrLog(problem string) (failed bool) {
-	err := m.snapshot()
-	if failed = err != nil && !errors.Is(err, errJoinedLater) && !m.stopping(); failed {
-		m.config.Logger.Error(problem, "err", err)
+// logFailure logs the error of a snapshot that has no caller to return it to, and reports whether
+// something is wrong. Nothing is wrong if the server is stopping, or is new and has not reached the entry
+// that added it.
+func (m *Machine[R]) logFailure(problem string, err error) (failed bool) {
+	switch {
+	case err == nil:
+		return false
+	case errors.Is(err, errJoinedLater), m.stopping():
+		m.logDropped(err)
+		return false
 	}
-	return failed
+	m.config.Logger.Error(problem, "err", err)
+	return true
 }
 
 // replaceDamaged replaces the newest snapshot if it is damaged, and returns when to check again.
 func (m *Machine[R]) replaceDamaged() time.Duration {
 	if m.SnapshotDamaged() && m.applied >= raft.Index(m.damaged.Load()) &&
-		m.snapshotOrLog("cannot replace the damaged snapshot, so followers that need it cannot catch up: "+
-			"free disk space on this server, or transfer the leadership") {
+		m.logFailure("cannot replace the damaged snapshot, so followers that need it cannot catch up: "+
+			"free disk space on this server, or transfer the leadership", m.snapshot()) {
 		return replacementPause
 	}
 	return m.config.ElectionTimeout
