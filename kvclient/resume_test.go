@@ -141,6 +141,22 @@ func TestResolvedWriteDelaysNobody(t *testing.T) {
 	})
 }
 
+// An attempt of the unknown write can still arrive, so the held write must wait until it can acknowledge that write.
+func TestResumeThatLearnsNothingReleasesNoWrite(t *testing.T) {
+	withMuted(t, func(t *testing.T, m *muted) {
+		slow := m.append(t.Context(), "slow")
+		var unknown *UnknownError
+		require.ErrorAs(t, <-m.append(within(t, 100*time.Millisecond), "mute"), &unknown)
+		held := m.append(t.Context(), "held")
+		_, err := m.client.Resume(within(t, 100*time.Millisecond), unknown.Identity(), unknown.Write)
+		require.ErrorAs(t, err, &unknown)
+		synctest.Wait()
+		require.Empty(t, m.value("held"))
+		require.NoError(t, <-slow)
+		require.NoError(t, <-held)
+	})
+}
+
 // A held write waits for two unknown writes, so the client resumes the first itself, and gets no answer.
 // If the caller resolves either of them, the held write does not wait for that answer.
 func TestResumeEndsTheClientsOwnResume(t *testing.T) {

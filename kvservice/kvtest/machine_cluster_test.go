@@ -26,44 +26,62 @@ import (
 
 // This file has the servers of the random test of raftserver.Machine; machine_test.go has its clients and faults.
 
-// ledgerEntry says that a command, which is a unique number, was the Count-th that a ledger applied.
-type ledgerEntry struct{ Count, Command uint64 }
+// ledgerState is the state after Count commands. Sum depends on each of them, and on their order.
+type ledgerState struct{ Count, Sum uint64 }
 
-// ledger is the state machine. It reports each command to the cluster, which compares the servers.
-// Its methods take time, so that other calls can overlap with them.
+// after returns the state after one more command, which is a unique number.
+func (s ledgerState) after(command uint64) ledgerState {
+	return ledgerState{s.Count + 1, 31*s.Sum + command}
+}
+
+// ledger is the state machine. It reports each command to the cluster, which keeps the model. Its methods
+// take time, so that other calls can overlap with them. Sometimes they take so long that a leader's state
+// falls behind those of its followers.
 type ledger struct {
 	cluster *machineCluster
-	count   atomic.Uint64
+	now     atomic.Pointer[ledgerState]
 	inUse   atomic.Bool
 }
 
-func (l *ledger) use(longest time.Duration) (done func()) {
+func newLedger(c *machineCluster) *ledger {
+	l := &ledger{cluster: c}
+	l.now.Store(new(ledgerState))
+	return l
+}
+
+func (l *ledger) use(usual, longest time.Duration) (done func()) {
 	assert.False(l.cluster.t, l.inUse.Swap(true), "two goroutines use the state at once")
-	if rand.N(4) == 0 {
+	switch draw := rand.N(16); {
+	case draw == 0:
 		time.Sleep(rand.N(longest))
+	case draw < 4:
+		time.Sleep(rand.N(usual))
 	}
 	return func() { l.inUse.Store(false) }
 }
 
-func (l *ledger) Apply(command []byte) ledgerEntry {
-	defer l.use(20 * time.Millisecond)()
-	e := ledgerEntry{l.count.Add(1), binary.BigEndian.Uint64(command)}
-	l.cluster.noteApplied(e)
-	return e
+func (l *ledger) Apply(encoded []byte) ledgerState {
+	defer l.use(20*time.Millisecond, 200*time.Millisecond)()
+	command := binary.BigEndian.Uint64(encoded)
+	next := l.now.Load().after(command)
+	l.cluster.noteApplied(command, next)
+	l.now.Store(&next)
+	return next
 }
 
 func (l *ledger) Snapshot(w io.Writer) error {
-	defer l.use(50 * time.Millisecond)()
-	return binary.Write(w, binary.BigEndian, l.count.Load())
+	defer l.use(50*time.Millisecond, 300*time.Millisecond)()
+	return binary.Write(w, binary.BigEndian, l.now.Load())
 }
 
 func (l *ledger) Restore(r io.Reader) error {
-	defer l.use(400 * time.Millisecond)()
-	var count uint64
-	if err := binary.Read(r, binary.BigEndian, &count); err != nil {
+	defer l.use(400*time.Millisecond, 400*time.Millisecond)()
+	var restored ledgerState
+	if err := binary.Read(r, binary.BigEndian, &restored); err != nil {
 		return err
 	}
-	l.count.Store(count)
+	l.cluster.check(restored, 0, "a restored state")
+	l.now.Store(&restored)
 	return nil
 }
 
@@ -78,7 +96,7 @@ type machineHost struct {
 
 // machineProcess is a server from a start to the next stop.
 type machineProcess struct {
-	*raftserver.Machine[ledgerEntry]
+	*raftserver.Machine[ledgerState]
 	state    *ledger
 	leads    atomic.Bool // as Observe has heard it
 	powerOff atomic.Bool
@@ -95,16 +113,15 @@ type machineCluster struct {
 	damaged       atomic.Bool // a snapshot was damaged, so a server can log that
 
 	mu      sync.Mutex
-	log     []uint64          // the commands in the order in which the first server applied them
-	counts  map[uint64]uint64 // by command, its ledgerEntry.Count
+	model   []ledgerState     // by Count; the first server that applies a command adds the next state
+	counts  map[uint64]uint64 // by command, the Count of the state after it
 	refused map[uint64]error  // the commands that must never be applied
-	seen    uint64            // the highest count that a client has seen
 }
 
 func newMachineCluster(t *testing.T, seed uint64, snapshotEvery, trailingBytes int) *machineCluster {
 	c := &machineCluster{
 		t: t, network: &network{ports: map[string]*memoryPort{}}, snapshotEvery: snapshotEvery, trailingBytes: trailingBytes,
-		counts: map[uint64]uint64{}, refused: map[uint64]error{},
+		model: []ledgerState{{}}, counts: map[uint64]uint64{}, refused: map[uint64]error{},
 	}
 	var members []raftserver.Member
 	for id := 1; id <= 4; id++ {
@@ -119,24 +136,33 @@ func newMachineCluster(t *testing.T, seed uint64, snapshotEvery, trailingBytes i
 	return c
 }
 
-func (c *machineCluster) noteApplied(e ledgerEntry) {
+// noteApplied notes the state of a server after a command.
+func (c *machineCluster) noteApplied(command uint64, state ledgerState) {
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	if e.Count <= uint64(len(c.log)) {
-		assert.Equal(c.t, c.log[e.Count-1], e.Command, "two servers differ in command %d", e.Count)
-		return
+	if state.Count == uint64(len(c.model)) {
+		assert.Zero(c.t, c.counts[command], "a command is applied twice")
+		c.model, c.counts[command] = append(c.model, c.model[state.Count-1].after(command)), state.Count
 	}
-	assert.EqualValues(c.t, len(c.log)+1, e.Count, "a server has skipped a command")
-	assert.Zero(c.t, c.counts[e.Command], "a command is applied twice")
-	c.log, c.counts[e.Command] = append(c.log, e.Command), e.Count
+	c.mu.Unlock()
+	c.check(state, 0, "the state of a server")
 }
 
-// see notes that a client has seen this count, and returns the highest that any client has seen.
-func (c *machineCluster) see(count uint64) uint64 {
+// committed returns how many commands any server has applied. All of them are committed, so a call that
+// begins later must see them, even if no client has got their results.
+func (c *machineCluster) committed() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.seen = max(c.seen, count)
-	return c.seen
+	return uint64(len(c.model) - 1)
+}
+
+// check fails the test unless the model has this state, and the state has at least this many commands.
+func (c *machineCluster) check(state ledgerState, least uint64, what string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	assert.GreaterOrEqual(c.t, state.Count, least, "%s is stale", what)
+	if assert.Less(c.t, state.Count, uint64(len(c.model)), "%s has a command that the model lacks", what) {
+		assert.Equal(c.t, c.model[state.Count], state, "%s differs from the model", what)
+	}
 }
 
 // start starts the server of h, unless it runs.
@@ -144,7 +170,7 @@ func (c *machineCluster) start(h *machineHost) {
 	if h.process.Load() != nil {
 		return
 	}
-	p := &machineProcess{state: &ledger{cluster: c}}
+	p := &machineProcess{state: newLedger(c)}
 	h.port.open()
 	var err error
 	p.Machine, err = raftserver.OpenMachine(raftserver.NodeConfig{

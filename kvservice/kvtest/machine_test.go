@@ -53,7 +53,7 @@ func runMachineSeed(t *testing.T, seed uint64) {
 		time.Sleep(time.Minute) // the goroutines of the connections end
 	}()
 	c.heal()
-	for _, call := range []func(*machineProcess){c.write, c.write, c.read, c.checkLastApplied, c.unusualCall} {
+	for _, call := range []func(*machineProcess){c.write, c.write, c.read, c.readWhileBehind, c.checkLastApplied, c.unusualCall} {
 		pause := time.Duration(40+plan.IntN(300)) * time.Millisecond
 		clients.Go(func() {
 			for ctx.Err() == nil {
@@ -90,7 +90,7 @@ func runMachineSeed(t *testing.T, seed uint64) {
 	c.awaitCommit()
 	time.Sleep(2 * time.Second)
 	for _, p := range c.running() {
-		assert.Equal(t, c.see(0), p.state.count.Load(), "server %d has not caught up", p.Status().ID)
+		c.check(*p.state.now.Load(), c.committed(), fmt.Sprintf("the final state of server %d", p.Status().ID))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -175,14 +175,15 @@ func (c *machineCluster) write(p *machineProcess) { _ = c.apply(context.Backgrou
 func (c *machineCluster) apply(ctx context.Context, p *machineProcess) error {
 	ctx, cancel := context.WithTimeout(ctx, machinePatience)
 	defer cancel()
-	command, before := rand.Uint64(), c.see(0)
-	e, err := p.Apply(ctx, binary.BigEndian.AppendUint64(nil, command))
+	command, before := rand.Uint64(), c.committed()
+	result, err := p.Apply(ctx, binary.BigEndian.AppendUint64(nil, command))
 	_, notLeader := errors.AsType[*raft.NotLeaderError](err)
 	switch {
 	case err == nil:
-		assert.Equal(c.t, command, e.Command, "Apply returns the result of another command")
-		assert.Greater(c.t, e.Count, before, "a write is ordered before a call that had already returned")
-		c.see(e.Count)
+		c.check(result, before+1, "the result of a write")
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		assert.Equal(c.t, c.counts[command], result.Count, "Apply returns the result of another command")
 	case notLeader, errors.Is(err, raft.ErrTransferring), errors.Is(err, raft.ErrBusy), errors.Is(err, context.Canceled):
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -196,27 +197,37 @@ func (c *machineCluster) apply(ctx context.Context, p *machineProcess) error {
 func (c *machineCluster) read(p *machineProcess) {
 	ctx, cancel := context.WithTimeout(context.Background(), machinePatience)
 	defer cancel()
-	before, called := c.see(0), false
+	before, called := c.committed(), false
 	err := p.Read(ctx, func() {
-		defer p.state.use(5 * time.Millisecond)()
-		count := p.state.count.Load()
-		assert.GreaterOrEqual(c.t, count, before, "a read is stale")
-		c.see(count)
+		defer p.state.use(5*time.Millisecond, 50*time.Millisecond)()
+		c.check(*p.state.now.Load(), before, "a read")
 		called = true
 	})
 	assert.Equal(c.t, err == nil, called, "Read returns %v", err)
 	assert.NotErrorIs(c.t, err, context.DeadlineExceeded, "Read does not return")
 }
 
+// readWhileBehind reads at a moment at which another server has applied more than p, if such a moment comes
+// soon. Only then can a read be stale.
+func (c *machineCluster) readWhileBehind(p *machineProcess) {
+	for range 50 {
+		if p.state.now.Load().Count < c.committed() {
+			c.read(p)
+			return
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+}
+
 // checkLastApplied checks that each server that claims to have applied a read index has all earlier writes.
 func (c *machineCluster) checkLastApplied(leader *machineProcess) {
 	ctx, cancel := context.WithTimeout(context.Background(), machinePatience)
 	defer cancel()
-	before := c.see(0)
+	before := c.committed()
 	index, err := leader.ReadIndex(ctx)
 	for _, p := range c.running() {
 		if now := p.Status(); err == nil && now.LastApplied >= index {
-			assert.GreaterOrEqual(c.t, p.state.count.Load(), before, "LastApplied of server %d is ahead of its state", now.ID)
+			c.check(*p.state.now.Load(), before, fmt.Sprintf("the state at the LastApplied of server %d", now.ID))
 		}
 	}
 }

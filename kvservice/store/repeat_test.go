@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/api"
 	"raftkv/raft"
 )
 
@@ -39,7 +40,15 @@ func TestRepeatAnswersAsApplyDoes(t *testing.T) {
 func TestRepeatKnowsAWriteOfTheOlderRelease(t *testing.T) {
 	st, write := olderStore(t), appending("a", 1, "x", "1")
 	require.Equal(t, EventCommitted, applyNext(t, st, encodeOlder(2, write)).Event)
-	got, ok := st.Repeat(&write)
-	require.True(t, ok)
-	require.Equal(t, EventDuplicate, got.Event)
+	other := appending("a", 1, "x", "other")
+	for _, olderLimits := range []bool{true, false} {
+		require.Equal(t, olderLimits, st.origin.hasOlderLimits())
+		got, ok := st.Repeat(&write)
+		require.True(t, ok)
+		require.Equal(t, EventDuplicate, got.Event)
+		got, ok = st.Repeat(&other)
+		require.True(t, ok)
+		require.Equal(t, api.StatusRequestMismatch, got.Result.Status)
+		applyNext(t, st, st.Encode(&Command{Kind: KindTick})) // the first command in the current encoding
+	}
 }
