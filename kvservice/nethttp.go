@@ -21,6 +21,9 @@ func (s *KVService) serveNetHTTP(w http.ResponseWriter, req *http.Request) {
 	defer out.Response.Reset()
 	out.Request.SetRequestURI(req.URL.RequestURI())
 	out.Request.Header.SetMethod(req.Method)
+	if !req.ProtoAtLeast(1, 1) {
+		out.Request.Header.SetProtocol(req.Proto)
+	}
 	out.Request.Header.SetHost(req.Host)
 	for name, values := range req.Header {
 		for _, value := range values {
