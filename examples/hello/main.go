@@ -28,12 +28,17 @@ func main() {
 
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second) // calls retry until then
 	defer cancel()
-	if _, err := kv.Put(ctx, "greeting", "hello"); err != nil {
-		log.Fatal(err) // after a *kvclient.UnknownError, the put may have been applied
-	}
-	got, err := kv.Get(ctx, "greeting")
+	greeting, err := greet(ctx, kv)
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println(got.Value)
+	fmt.Println(greeting)
+}
+
+func greet(ctx context.Context, kv *kvclient.KVClient) (string, error) {
+	if _, err := kv.Put(ctx, "greeting", "hello"); err != nil {
+		return "", err // after a *kvclient.UnknownError, the put may have been executed
+	}
+	got, err := kv.Get(ctx, "greeting")
+	return got.Value, err
 }

@@ -1,0 +1,38 @@
+package kvclient_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"raftkv/kvclient"
+)
+
+// signReport adds a name to the key "report" under a lock, unless the key has that name.
+func signReport(ctx context.Context, kv *kvclient.KVClient, name string) error {
+	lock, err := kv.Lock(ctx, "lock/report", name, 10*time.Second)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = lock.Unlock(ctx) }() // after an error, the lock expires
+	report, err := kv.Get(lock.Context(), "report")
+	if err != nil || slices.Contains(strings.Fields(report.Value), name) {
+		return err
+	}
+	signed := kvclient.Write{Op: kvclient.OpPut, Key: "report", Value: report.Value + " " + name}
+	_, err = kv.Txn(lock.Context(), []kvclient.Write{lock.Check(), signed})
+	return err
+}
+
+// Each transaction checks the lock. So a holder that has lost it cannot write.
+func Example_lock() {
+	ctx, kv, stop := connect()
+	defer stop()
+
+	must(0, signReport(ctx, kv, "ann"))
+	must(0, signReport(ctx, kv, "bob"))
+	fmt.Println(strings.Fields(must(kv.Get(ctx, "report")).Value))
+	// Output: [ann bob]
+}
