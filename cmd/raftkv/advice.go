@@ -7,6 +7,7 @@ import (
 	"os"
 	"syscall"
 
+	"raftkv/kvservice"
 	"raftkv/kvservice/store"
 	"raftkv/raft"
 	"raftkv/raft/storage"
@@ -16,6 +17,7 @@ const (
 	startRunbook    = "docs/runbook.md#a-server-will-not-start"
 	lostDataRunbook = "docs/runbook.md#a-server-has-lost-data"
 	restoreRunbook  = "docs/runbook.md#a-backup-cannot-be-restored"
+	splitRunbook    = "docs/runbook.md#a-restore-has-made-a-second-cluster"
 )
 
 // cannotStart is the refusal of a server to start, with the next step.
@@ -24,9 +26,6 @@ func cannotStart(id raft.ServerID, err error) error {
 	switch {
 	case errors.As(err, new(*storage.CorruptError)):
 		advice = lostDataAdvice(id)
-	case errors.Is(err, storage.ErrIdentity):
-		advice = "do not delete it; if --data and --id are right, omit --cluster and --cluster-name, " +
-			"which a server does not need after its first start, a restore or a join"
 	case errors.Is(err, storage.ErrLocked):
 		advice = "stop that process, or correct --data; do not delete the lock file"
 	case errors.Is(err, storage.ErrNewerVersion), errors.Is(err, store.ErrNewerVersion):
@@ -39,12 +38,66 @@ func cannotStart(id raft.ServerID, err error) error {
 	return refused("server %d cannot start: %v; %s", id, err, advice)
 }
 
+// wrongDirectory is the refusal of a data directory whose identity does not fit the flags. A flag can be
+// outdated, but the directory can also be the wrong one. Then a start without that flag would put a second
+// cluster at the address of the first. So the advice says first whose directory it is.
+func wrongDirectory(stored storage.Identity, config kvservice.NodeConfig) error {
+	var problem string
+	switch {
+	case isRestored(stored) && (len(config.Members) > 0 || stored.Server != config.ID):
+		problem = fmt.Sprintf("was made by a restore, so it belongs to a separate cluster that began with only server %d. %s",
+			stored.Server, restoreAdvice(config.ID, stored.Server))
+	case stored.Server != config.ID:
+		problem = fmt.Sprintf("belongs to server %d, not to server %d; correct --id or --data. "+
+			"Never start a copy of another server's directory; to replace a server, see %s", stored.Server, config.ID, lostDataRunbook)
+	case len(stored.Members) == 0 && len(config.Members) > 0:
+		problem = fmt.Sprintf("belongs to a server that has joined cluster %016x (%s); do not delete it. "+
+			"If `raftkv status -w json` shows that cluster, omit --cluster; otherwise correct --data", uint64(stored.Cluster), stored.ClusterName)
+	case stored.ClusterName != config.ClusterName:
+		problem = fmt.Sprintf("belongs to another cluster: its cluster is %q, not %q; do not delete it; correct --data or --cluster-name",
+			stored.ClusterName, config.ClusterName)
+	default:
+		first := map[raft.ServerID]string{}
+		for _, m := range stored.Members {
+			first[m.ID] = m.Addr
+		}
+		problem = fmt.Sprintf("belongs to a cluster that began with --cluster %s, not %s; do not delete it. "+
+			"If that is your cluster, keep its first --cluster, and change the members with `raftkv member`. "+
+			"Otherwise correct --data, because a directory cannot move to another cluster", memberList(first), memberList(config.Members))
+	}
+	return refused("server %d cannot start: %s %s", config.ID, config.Data, problem)
+}
+
+// isRestored reports whether snapshot restore has made the directory. Only then is the id of a cluster
+// not the hash of its name and its first members; see newClusterID.
+func isRestored(stored storage.Identity) bool {
+	return len(stored.Members) > 0 && stored.Cluster != storage.NewIdentity(stored.ClusterName, stored.Server, stored.Members).Cluster
+}
+
+// restoreAdvice names the two repairs for which an operator restores a backup. Only the second needs a
+// restore. The operator wants to start the server id, and has restored the backup for the server restored.
+func restoreAdvice(id, restored raft.ServerID) string {
+	return fmt.Sprintf("To replace server %[1]d while the other servers have a majority, do not use this directory: "+
+		"run `raftkv member remove %[1]d`, and start the server with --join on an empty directory. "+
+		"To rebuild the whole cluster, stop all old servers, start one restored directory only (this one needs --id %[2]d and no --cluster), "+
+		"and start every other server with --join on an empty directory (%[3]s)", id, restored, splitRunbook)
+}
+
 // lostDataAdvice warns first, because a server can start once the damaged file is gone, and can then
 // be elected without the writes that it has acknowledged.
 func lostDataAdvice(id raft.ServerID) string {
 	return fmt.Sprintf("do not move, delete or replace single files, because that can lose acknowledged writes. "+
-		"If the other servers have a majority, run `raftkv member remove %d`, and start this server with --join on a new directory. "+
-		"If they have none, run `raftkv snapshot save FILE --data DIR` for each server, and restore the best file (%s)", id, lostDataRunbook)
+		"If a majority of the servers still has its data, start those servers, run `raftkv member remove %d`, "+
+		"and start this server with --join on a new directory. Otherwise stop all servers, "+
+		"run `raftkv snapshot save FILE --data DIR` for each, and restore the best file on one machine only (%s)", id, lostDataRunbook)
+}
+
+// whatIsMissing describes a directory that has no identity file.
+func whatIsMissing(dir string) string {
+	if hasDataFiles(dir) {
+		return dir + " has data but no identity file"
+	}
+	return dir + " has no data"
 }
 
 // hasDataFiles reports whether dir has a segment of a log or a snapshot.

@@ -5,11 +5,13 @@ package main
 import (
 	"bytes"
 	"compress/gzip"
+	"fmt"
 	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -87,7 +89,10 @@ func TestSystemLostDataWithAMajorityByTheAdvice(t *testing.T) {
 	line := f.refusal(f.serveArgs(2), "cut short", "do not move", "--join on a new directory")
 	f.refusal(f.serveArgs(2, "--data", "new"), "--cluster is required", "add neither", lostDataRunbook)
 	f.refusal(f.serveArgs(2, "--data", "new", "--cluster", f.members(3)), "member remove 2", lostDataRunbook)
-	f.refusal(f.serveArgs(2, "--data", "new", "--join", f.http(1), "--join-wait", "20s"), "member remove 2")
+	f.refusal(f.serveArgs(2, "--data", "new", "--join", f.http(1), "--join-wait", "20s"), "new has no data", "member remove 2")
+	require.NoError(t, os.Remove(f.path("node-2/identity")))
+	f.refusal(f.serveArgs(2, "--cluster", f.members(3)), "node-2 has data but no identity file", "member remove 2")
+	f.refusal(f.serveArgs(2, "--join", f.http(1), "--join-wait", "20s"), "node-2 has data but no identity file", "member remove 2")
 
 	f.knows(1, 3)
 	f.must(advised(t, line, "member remove", "", "")...)
@@ -95,6 +100,69 @@ func TestSystemLostDataWithAMajorityByTheAdvice(t *testing.T) {
 	f.must("member", "add", "2="+f.raft(2))
 	f.knows(2)
 	require.Equal(t, "yes\n", f.must("get", "paid"))
+	f.kill(2)
+	f.refusal(f.serveArgs(2, "--data", "new", "--cluster", f.members(3)), "has joined cluster", "omit --cluster")
+}
+
+// restore restores night.snap for a server whose disk is lost, and returns the warning.
+func (f *fleet) restore(id int) string {
+	f.t.Helper()
+	f.wipe(id)
+	got := f.run("snapshot", "restore", "night.snap", "--data", fmt.Sprint("node-", id), "--id", strconv.Itoa(id), "--raft", f.raft(id))
+	require.Zero(f.t, got.code, got.stderr)
+	require.Contains(f.t, got.stderr, "a restore makes a separate cluster")
+	return got.stderr
+}
+
+// joinEmpty starts a server on an empty directory, and adds it to the cluster of the server at.
+func (f *fleet) joinEmpty(id, at int) {
+	f.t.Helper()
+	f.wipe(id)
+	f.start(id, "--join", f.http(at), "--join-wait", "20s")
+	f.must("member", "add", fmt.Sprintf("%d=%s", id, f.raft(id)))
+}
+
+func TestSystemMistakenRestoresByTheAdvice(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, 3)
+	f.begin(3)
+	f.must("put", "k", "old")
+	f.must("snapshot", "save", "night.snap")
+	f.must("put", "k", "new")
+	requireOneCluster := func(value string) {
+		f.knows(1, 2, 3)
+		f.eventually("all have the same state", func() bool { return strings.HasPrefix(f.run("check").stdout, "OK: servers 1, 2, 3 ") })
+		require.Equal(t, value+"\n", f.must("get", "k"))
+	}
+
+	// The operator restores the backup on the one server that has lost its disk.
+	f.kill(1)
+	warning := f.restore(1)
+	line := f.refusal(f.serveArgs(1, "--cluster", f.members(3)), "separate cluster", "do not use this directory", "--join on an empty directory")
+	require.NotContains(t, line, "omit")
+	require.Equal(t, advised(t, warning, "member remove", "", ""), advised(t, line, "member remove", "", ""))
+	f.knows(2, 3)
+	f.must(advised(t, line, "member remove", "", "")...)
+	f.joinEmpty(1, 2)
+	requireOneCluster("new")
+
+	// The operator restores the backup on all servers.
+	f.kill(1, 2, 3)
+	for id := 1; id <= 3; id++ {
+		require.Contains(t, f.restore(id), "start one restored directory only")
+		f.refusal(f.serveArgs(id, "--cluster", f.members(3)), "stop all old servers", "start one restored directory only")
+	}
+	f.refusal(f.serveArgs(2, "--data", "node-1"), "began with only server 1", "member remove 2")
+	f.start(1)
+	f.start(2, "--join", f.http(1))
+	f.eventually("server 2 warns", func() bool { return strings.Contains(f.running[2].output.String(), "--join has no effect") })
+	f.knows(1, 2)
+	f.refusal([]string{"put", "k", "split"}, splitRunbook)
+	f.kill(2)
+	f.knows(1)
+	f.joinEmpty(2, 1)
+	f.joinEmpty(3, 1)
+	requireOneCluster("old")
 }
 
 func TestSystemLostDataWithoutAMajorityByTheAdvice(t *testing.T) {
@@ -136,7 +204,7 @@ func TestSystemLostDataWithoutAMajorityByTheAdvice(t *testing.T) {
 	}
 
 	script := f.serveArgs(1, "--data", "lost-end-restored", "--cluster", f.members(1))
-	f.refusal(script, "do not delete", "omit --cluster")
+	f.refusal(script, "separate cluster", "needs --id 1 and no --cluster")
 	f.serve(1, script[:len(script)-2])
 	require.Equal(t, "yes\n", f.must("get", "paid"))
 }
@@ -156,8 +224,11 @@ func TestSystemWrongStartsByTheAdvice(t *testing.T) {
 		f.refusal(f.serveArgs(1, flag, taken.Addr().String()), "cannot listen", startRunbook)
 	}
 	f.refusal(f.serveArgs(1, "--id", "2"), "correct --id or --data")
-	f.refusal(f.serveArgs(1, "--cluster-name", "other"), "omit --cluster-name")
-	f.refusal(f.serveArgs(1, "--cluster", "1="+f.raft(2)), "omit --cluster")
+	f.refusal(f.serveArgs(1, "--id", "2", "--cluster", f.members(2)), "belongs to server 1", "Never start a copy")
+	f.refusal(f.serveArgs(2, "--cluster", f.members(1)), "is not in --cluster", "use --join")
+	f.refusal(f.serveArgs(1, "--cluster-name", "other"), "correct --data or --cluster-name")
+	f.refusal(f.serveArgs(1, "--cluster-name", "other", "--cluster", f.members(1)), "correct --data or --cluster-name")
+	f.refusal(f.serveArgs(1, "--cluster", f.members(2)), "began with --cluster "+f.members(1)+", not", "`raftkv member`", "Otherwise correct --data")
 	f.refusal(f.serveArgs(1, "--data", ".", "--cluster", f.members(1)), "holds other files", "correct --data")
 	f.refusal(f.serveArgs(1, "--data", "node-1/peers"), "not a directory", startRunbook)
 	f.start(1)

@@ -225,10 +225,14 @@ func makeCertCommand(use, short string, args cobra.PositionalArgs, days int, mak
 			valid := time.Duration(days) * 24 * time.Hour
 			file, err := make(dir, args, valid)
 			switch {
+			case errors.Is(err, fs.ErrExist) && cmd.Name() == "ca":
+				return refused("no certificate was made: %v; keep that file, because the certificates of its cluster depend on it. "+
+					"For another CA, name a new directory in --certs", err)
 			case errors.Is(err, fs.ErrExist):
 				return refused("no certificate was made: %v; to make a new one, remove that file first", err)
 			case errors.Is(err, fs.ErrNotExist):
-				return refused("no certificate was made: %v; first make the CA with `raftkv cert ca`", err)
+				return refused("no certificate was made: %v; put ca.crt and ca.key of your cluster into %s, or correct --certs. "+
+					"For a new cluster, first make the CA with `raftkv cert ca`", err, dir)
 			case err != nil:
 				return refused("no certificate was made: %v", err)
 			}

@@ -138,7 +138,8 @@ func oneCluster(answered []nodeView) error {
 	for _, v := range answered {
 		if first := answered[0]; v.Status.Cluster != first.Status.Cluster {
 			return refused("nothing was done: %s belongs to cluster %s, but %s belongs to cluster %s; set --endpoints to one "+
-				"cluster. Each `raftkv snapshot restore` makes a new cluster", first.Endpoint, first.Status.Cluster, v.Endpoint, v.Status.Cluster)
+				"cluster. Each `raftkv snapshot restore` makes a separate cluster; if these servers should be one cluster, see %s",
+				first.Endpoint, first.Status.Cluster, v.Endpoint, v.Status.Cluster, splitRunbook)
 		}
 	}
 	return nil

@@ -20,7 +20,14 @@ func takesData(cmd *cobra.Command) bool {
 // command line with the flags first, then "--", and then the arguments.
 func allowNegativeNumbers(root *cobra.Command, line []string) []string {
 	cmd, rest, err := root.Find(line)
-	if err != nil || !takesData(cmd) || !slices.ContainsFunc(rest, negativeNumber.MatchString) {
+	if err != nil {
+		return line
+	}
+	var job []string // of lock, with its "--"
+	if at := slices.Index(rest, "--"); cmd.Name() == "lock" && at >= 0 {
+		rest, job = rest[:at], rest[at:]
+	}
+	if !takesData(cmd) && job == nil || !slices.ContainsFunc(rest, negativeNumber.MatchString) {
 		return line
 	}
 	flags, args := strings.Fields(cmd.CommandPath())[1:], []string{"--"}
@@ -39,7 +46,7 @@ func allowNegativeNumbers(root *cobra.Command, line []string) []string {
 			flags = append(flags, word, rest[i])
 		}
 	}
-	return append(flags, args...)
+	return slices.Concat(flags, args, job)
 }
 
 // needsValue reports whether word is a flag of cmd that takes the next word as its value.

@@ -60,7 +60,8 @@ lines are missing.`,
 	return cmd
 }
 
-// export writes the keys to file, or to standard output if file is nil.
+// export writes the keys to file, or to standard output if file is nil. Like import and delete --prefix, it
+// keeps only one page of keys in memory.
 func (f *clientFlags) export(cmd *cobra.Command, scan kvclient.Scan, file *newFile) error {
 	out := cmd.OutOrStdout()
 	if file != nil {

@@ -1,12 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
+	"regexp"
 	"time"
 
 	"raftkv/internal/kv/disk"
@@ -67,7 +68,7 @@ func createFile(path string) (*newFile, error) {
 		return nil, err
 	}
 	dir, prefix := filepath.Dir(path), "."+filepath.Base(path)+tempMark
-	removeAbandoned(dir, prefix)
+	removeAbandoned(dir)
 	file, err := os.CreateTemp(dir, prefix+"*")
 	if failed, ok := errors.AsType[*fs.PathError](err); ok {
 		failed.Path = path // the temporary name would confuse the user
@@ -75,12 +76,15 @@ func createFile(path string) (*newFile, error) {
 	return &newFile{file, path}, err
 }
 
-// removeAbandoned deletes the temporary files that crashed commands have left in dir. This only frees disk
-// space, so errors are ignored.
-func removeAbandoned(dir, prefix string) {
+var tempName = regexp.MustCompile(`^\..+` + regexp.QuoteMeta(tempMark) + `\d+$`)
+
+// removeAbandoned deletes the temporary files that crashed commands have left in dir, whatever their final
+// names were, because a nightly backup has another name each time. This only frees disk space, so errors
+// are ignored.
+func removeAbandoned(dir string) {
 	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {
-		if !strings.HasPrefix(e.Name(), prefix) {
+		if !e.Type().IsRegular() || !tempName.MatchString(e.Name()) {
 			continue
 		}
 		if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > abandonedAfter {
@@ -94,13 +98,16 @@ func (f *newFile) publish() error {
 	if err := errors.Join(f.Sync(), f.Close()); err != nil {
 		return err
 	}
+	// On Windows the rename fails while another program has one of the two files open.
 	if err := os.Rename(f.Name(), f.path); err != nil {
-		return err
+		return fmt.Errorf("%s is unchanged, because it cannot be replaced (%w); if another program has it open, close it there and repeat the command",
+			f.path, cmp.Or(errors.Unwrap(err), err)) // the temporary name would confuse the user
 	}
 	return syncDir(filepath.Dir(f.path))
 }
 
-// discard closes and removes the temporary file. After publish, both calls fail harmlessly.
+// discard closes and removes the temporary file. After publish, both calls fail harmlessly. If another
+// program keeps the file from being removed, a later command removes it as abandoned.
 func (f *newFile) discard() {
 	_ = f.Close()
 	_ = os.Remove(f.Name())

@@ -18,10 +18,10 @@ func awaitFounding(ctx context.Context, progress *daemon.Progress, config *kvser
 	case err == nil, ctx.Err() != nil:
 		return nil
 	case errors.As(err, &lost):
-		return refused("server %[1]d cannot start: %[2]s has no data, but server %[3]d has met server %[1]d before; "+
-			"is its disk mounted? If the disk is lost, run `raftkv member remove %[1]d`, and start server %[1]d "+
+		return refused("server %[1]d cannot start: %[2]s, but server %[3]d has met server %[1]d before; "+
+			"is its disk mounted, and is --data right? If the disk is lost, run `raftkv member remove %[1]d`, and start server %[1]d "+
 			"with --join in place of --cluster; if the other servers have no majority, see %[4]s",
-			lost.Server, config.Data, lost.MetBy, lostDataRunbook)
+			lost.Server, whatIsMissing(config.Data), lost.MetBy, lostDataRunbook)
 	}
 	return cannotStart(config.ID, err)
 }

@@ -130,7 +130,7 @@ func (f *serveFlags) checkCluster(address string, status *api.StatusResponse) (j
 			address, status.Cluster)
 	}
 	if f.nameGiven && f.clusterName != status.ClusterName {
-		return joined{}, refused("--join: the cluster at %s is called %q, not %q; omit --cluster-name",
+		return joined{}, refused("--join: the cluster at %s is called %q, not %q; correct --join or --cluster-name",
 			address, status.ClusterName, f.clusterName)
 	}
 	addr := f.announcedRaft()
@@ -139,11 +139,12 @@ func (f *serveFlags) checkCluster(address string, status *api.StatusResponse) (j
 		switch {
 		case m.ID != f.id && m.Raft == addr:
 			return joined{}, refused("--join: server %[2]d has the address %[1]s; "+
-				"use another address, or remove that server first", addr, m.ID)
+				"give this server an address of its own in --raft, or remove that server first if it is permanently lost", addr, m.ID)
 		case m.ID == f.id && (m.Role != api.RoleLearner || m.Since == 0):
-			return joined{}, refused("--join: server %d was a member before, at %s, but %s is new; "+
-				"use another id. If the disk of that server is lost, remove it first: raftkv member remove %[1]d",
-				f.id, m.Raft, f.data)
+			return joined{}, refused("--join: server %d was a member before, at %s, but %s; "+
+				"for a new server use another id, and for that server mount its disk or correct --data. "+
+				"If its disk is lost, remove it first: raftkv member remove %[1]d",
+				f.id, m.Raft, whatIsMissing(f.data))
 		case m.ID == f.id && m.Raft != addr:
 			return joined{}, refused("--join: server %d is at %s, not at %s; "+
 				"use another id, or remove that server first", f.id, m.Raft, addr)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -45,8 +46,12 @@ The exit code is that of COMMAND. If the lock may be lost, raftkv stops COMMAND 
 started, and the exit code is 5. docs/cli.md#lock describes what each signal does.`,
 		Example: examples("raftkv lock backup -- ./make-backup.sh", "raftkv lock backup --try -- ./make-backup.sh"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			dash := cmd.ArgsLenAtDash()
+			if dash == 0 && len(args) > 1 && args[1] == "--" { // the first "--" protects a key that begins with a dash
+				args, dash = slices.Delete(args, 1, 2), 1
+			}
 			switch {
-			case cmd.ArgsLenAtDash() != 1 || len(args) < 2:
+			case dash != 1 || len(args) < 2:
 				return refused("give a key, then --, then the command: raftkv lock KEY -- COMMAND…")
 			case o.ttl < kvclient.MinLockTTL || o.ttl > maxTTL:
 				return refused("invalid --ttl %v; use %v to 8760h", o.ttl, kvclient.MinLockTTL)

@@ -25,10 +25,14 @@ type chapter struct {
 
 // commandsOf returns the commands of a page in their order. The first line of a command begins
 // with "$ ", the others with "> ". Its output follows.
-func commandsOf(t *testing.T, page string) (chapters []chapter) {
+func commandsOf(t *testing.T, page string) []chapter {
 	text, err := os.ReadFile("../../docs/" + page)
 	require.NoError(t, err)
-	for line := range strings.Lines(string(text)) {
+	return commandsIn(t, string(text))
+}
+
+func commandsIn(t *testing.T, text string) (chapters []chapter) {
+	for line := range strings.Lines(text) {
 		line = strings.TrimRight(line, "\n")
 		if heading, ok := strings.CutPrefix(line, "## "); ok {
 			chapters = append(chapters, chapter{heading: heading})

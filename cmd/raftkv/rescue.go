@@ -54,7 +54,7 @@ func isIn(dir, path string) bool {
 func readDirectory(dir string) (r rescued, err error) {
 	identity, err := storage.ReadIdentity(dir, nil)
 	if errors.Is(err, fs.ErrNotExist) && !hasDataFiles(dir) {
-		return r, fmt.Errorf("%s is not a data directory: no server was ever started there", dir)
+		return r, fmt.Errorf("%s is not a data directory: it has no identity file, log or snapshot; correct --data, or mount the disk", dir)
 	}
 	if err != nil { // Salvage reports it. The identity only labels the backup.
 		identity = storage.Identity{ClusterName: defaultClusterName}

@@ -42,10 +42,17 @@ func snapshotRestoreCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore FILE --data DIR --id N --raft ADDR",
 		Short: "Create a data directory from a snapshot file",
-		Long: `Restore creates the data directory of a new cluster with one server and the content of
-FILE. Start the server with raftkv serve and the same --data, --id and --raft, but without --cluster. Add other
-servers with raftkv member add. The new cluster has a new id, so servers of the old
-cluster cannot join it by mistake. If FILE is a pipe, restore holds it in memory.`,
+		Long: `Restore creates the data directory of a new, separate cluster, with one server and the content of
+FILE. That server never rejoins the old cluster, and two restored directories never form one cluster.
+
+To replace one server of a cluster that still has a majority, do not restore. Remove the server with
+raftkv member remove, and start it with --join on an empty directory.
+
+To rebuild the whole cluster, stop all old servers, and restore on one machine only. Start that server
+with raftkv serve and the same --data, --id and --raft, but without --cluster. Start the other servers
+with --join on empty directories, and add them with raftkv member add.
+
+If FILE is a pipe, restore holds it in memory.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.checkFormat(); err != nil {
@@ -55,7 +62,10 @@ cluster cannot join it by mistake. If FILE is a pipe, restore holds it in memory
 			if err != nil {
 				return f.explain(cmd, err)
 			}
-			return f.printRestored(cmd.OutOrStdout(), r.data, cluster, c)
+			err = f.printRestored(cmd.OutOrStdout(), r.data, cluster, c)
+			warn(cmd.ErrOrStderr(), "a restore makes a separate cluster: server %d is its only member, and joins neither the old cluster "+
+				"nor another restored server. %s", r.id, restoreAdvice(raft.ServerID(r.id), raft.ServerID(r.id)))
+			return err
 		},
 	}
 	f.addFormat(cmd)
@@ -110,9 +120,14 @@ func (r *restoreFlags) restore(ctx context.Context, path string) (*content, stri
 	}
 	switch err := r.fill(ctx, b, c.SnapshotHeader, identity); {
 	case errors.Is(err, storage.ErrInUse), errors.Is(err, storage.ErrLocked): // the files are not ours
-		return nil, "", refused("nothing was restored: %s is not empty; use a new directory, and keep this one until the new cluster works", r.data)
+		return nil, "", refused("nothing was restored: %s is not empty; keep it. A restore makes a separate cluster, so to repair one server, see %s. "+
+			"To rebuild the whole cluster, use a new directory", r.data, lostDataRunbook)
 	case err != nil:
-		return nil, "", refused("nothing was restored: %v; see %s", errors.Join(err, r.undo(before, existed)), restoreRunbook)
+		if left := r.undo(before, existed); left != nil {
+			return nil, "", refused("nothing was restored: %v. Unfinished files are left in %s (%v), perhaps because another program has them open; "+
+				"use a new directory, and see %s", err, r.data, left, restoreRunbook)
+		}
+		return nil, "", refused("nothing was restored: %v; see %s", err, restoreRunbook)
 	}
 	return c, fmt.Sprintf("%016x", uint64(identity.Cluster)), nil
 }
@@ -164,7 +179,7 @@ func newClusterID() (id raft.ClusterID) {
 }
 
 // backup is a snapshot file that can be read several times. It stays open, so a save that replaces
-// the file meanwhile does no harm.
+// the file meanwhile does no harm. On Windows that save fails, and says why.
 type backup struct {
 	data  io.ReaderAt
 	close func() error

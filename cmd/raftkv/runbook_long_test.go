@@ -65,6 +65,23 @@ func TestSystemRunbook(t *testing.T) {
 	}
 }
 
+func TestSystemExamplesOfTheCommandLine(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/cli.md")
+	require.NoError(t, err)
+	term := openTerminal(t, startNode(t).HTTPAddr())
+	for _, heading := range []string{"## Transactions, TTLs and watches\n", "## lock\n"} {
+		_, section, _ := strings.Cut(string(page), heading)
+		section, _, _ = strings.Cut(section, "\n## ")
+		steps := commandsIn(t, heading+section)[0].steps
+		require.NotEmpty(t, steps, heading)
+		for _, step := range steps {
+			got := strings.TrimRight(term.do(step.command), "\n") + "\n" // the page cannot show empty lines at the end
+			require.Regexp(t, printed(strings.Join(step.output, "\n")), got, "$ %s", step.command)
+		}
+	}
+}
+
 // counters are the last values of metrics, by command and name.
 type counters map[string]float64
 

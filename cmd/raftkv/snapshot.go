@@ -145,7 +145,8 @@ command. With --consistency stale, save needs no leader: it asks the server that
 warns if that server knows no leader or has not caught up since it started.
 
 FILE is replaced only when the backup is complete and checked, also if two backups run at once. Save
-follows a symbolic link, and refuses a pipe, a device or -.
+follows a symbolic link, and refuses a pipe, a device or -. If save is killed, it leaves a hidden file
+beside FILE. Any later save in that directory removes the hidden file once it is a day old.
 
 With --data, save reads the data directory of a stopped server without changing it, and holds the
 store in memory. Such a backup can end with entries that were never committed. If a file is damaged,
@@ -309,7 +310,7 @@ func saveFile(path string, write func(io.Writer) error) (*content, error) {
 		}
 	}
 	if err := file.publish(); err != nil {
-		return nil, unwritable(err)
+		return nil, refused("cannot write the snapshot: %v", err)
 	}
 	return c, nil
 }
