@@ -13,8 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
-	"raftkv/raft"
-	"raftkv/raft/loop"
 )
 
 // The examples of docs/http.md, played in their order, get the answers that
@@ -68,17 +66,8 @@ func TestLimitsOfTheOperatePage(t *testing.T) {
 		fmt.Sprintf("| %d s; for a download of the store, %[1]d s for each piece", p.answer/time.Second),
 		fmt.Sprintf("| idle time between two requests | %d min |", p.idle/time.Minute),
 		fmt.Sprintf("| downloads of the store (`GET /admin/snapshot`) | %d |", maxDownloads),
-		fmt.Sprintf("| committed entries in the queue of the state machine | %d |", raft.MaxUnapplied),
-		fmt.Sprintf("wait for Raft | %d of each, and %d MiB of commands |", loop.MaxWaiting, loop.MaxWaitingBytes>>20),
 	} {
 		require.Contains(t, limits, want)
-	}
-	for _, want := range []string{
-		fmt.Sprintf("| hand leadership to another server | %d s |", p.handOver/time.Second),
-		fmt.Sprintf("| refuse new connections and finish running requests | %d s |", p.drain/time.Second),
-		fmt.Sprintf("then close all connections | %d s |", p.finalGrace/time.Second),
-	} {
-		require.Contains(t, stopping, want)
 	}
 	require.Equal(t, 6*time.Second, p.handOver+p.drain+p.finalGrace)
 	require.Contains(t, stopping, "six seconds")

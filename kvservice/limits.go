@@ -4,7 +4,7 @@ import "context"
 
 // The server limits how many requests, and how many bytes of them, it holds at once.
 // Requests over a limit get Busy. With little memory the limits are lower; see budgets.go.
-// docs/operate.md lists all limits.
+// docs/operate.md lists the limits that a client can avoid.
 const (
 	maxRequests  = 2048 // requests to read and write keys
 	maxWatches   = 1024 // watches; they wait long, and must not keep out other requests
