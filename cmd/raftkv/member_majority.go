@@ -65,5 +65,5 @@ func checkMajority(now *api.MembersResponse, r api.MembersRequest) error {
 		return nil
 	}
 	return refused("the voters would be %s, but the leader gets no response from %s, so the cluster would stop; "+
-		"start or remove those servers first; --force skips this check, but you cannot undo the change", numberList(voters), numberList(dead))
+		"start or remove those servers first, or use --force, which you cannot undo", numberList(voters), numberList(dead))
 }

@@ -100,7 +100,9 @@ func awaitFounding(ctx context.Context, config NodeConfig, listener *net.TCPList
 		case founding.Lost == identity.Server:
 			return &LostDiskError{founding.Lost, founding.MetBy}
 		case founding.Lost != raft.None:
-			waiting((&LostDiskError{founding.Lost, founding.MetBy}).Error())
+			// That server can also have begun the cluster between its own answer and that of the other.
+			waiting(fmt.Sprintf("server %d says that it is new, but server %d has met it before; if this lasts, it has lost its disk",
+				founding.Lost, founding.MetBy))
 		case len(founding.Missing) == 0:
 			return nil
 		default:
