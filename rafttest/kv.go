@@ -84,6 +84,8 @@ type KV struct {
 	open    map[*Server][]*attempt // the requests that a server has not answered
 	callAt  map[place]*Call
 	moments int64
+
+	atLeastOnce bool // see SwarmOptions
 }
 
 // NewKV starts n key/value servers, like New.

@@ -99,7 +99,7 @@ func (kv *KV) failKey(key, format string, args ...any) {
 			never = fmt.Sprintf("%s was never executed, although %s.\n", name, call.never)
 		case call.Done() && len(call.places) > 0 && !call.Committed():
 			never = fmt.Sprintf("%s was never executed: its answer is %s, but none of its entries is committed.\n", name, call.answer.Result)
-		case call.twice != "":
+		case call.twice != "" && !kv.atLeastOnce:
 			twice = fmt.Sprintf("%s was executed twice. %s.\n", name, call.twice)
 		}
 	}

@@ -47,7 +47,7 @@ func inLibrary(file string) bool {
 	first, _, _ := strings.Cut(file, "/")
 	info, ok := debug.ReadBuildInfo()
 	inMain := ok && strings.HasPrefix(file, info.Main.Path+"/")
-	return !inMain && !strings.Contains(first, ".") || downloaded.MatchString(file)
+	return !inMain && first != "" && !strings.Contains(first, ".") || downloaded.MatchString(file)
 }
 
 // Line returns the innermost call in the stack of a goroutine that is neither in a library nor an
