@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/raft"
+	"raftkv/raft/transport"
 )
 
 // founders are the first servers of a cluster, on ports of their own.
@@ -58,6 +60,28 @@ func (f *founders) found(ids ...raft.ServerID) map[raft.ServerID]*Node {
 		nodes[config.Identity.Server] = openDrained(f.T, config)
 	}
 	return nodes
+}
+
+// Server 3 cannot know whether server 2 has lost its disk, or has begun the cluster since its answer.
+func TestSystemFounderWaitsForAServerThatWasMetBefore(t *testing.T) {
+	f := newFounders(t)
+	one := openDrained(t, f.config(1))
+	require.NoError(t, one.files.RememberStore(2, 0, raft.StoreID{2}))
+	listener, err := net.Listen("tcp", f.members[1].Addr)
+	require.NoError(t, err)
+	two, err := transport.ListenTCP(transport.Config{
+		Cluster: f.config(2).Identity.Cluster, ID: 2, New: true, Listener: listener, Deliver: func([]raft.Message) {},
+	})
+	require.NoError(t, err)
+	defer two.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	_, err = AwaitFounding(ctx, f.config(3), func(_ net.Addr, reasons string) {
+		if strings.HasPrefix(reasons, "server 2 says that it is new, but server 1 has met it before; if this lasts") {
+			cancel()
+		}
+	})
+	require.ErrorIs(t, err, context.Canceled)
 }
 
 // Server 1 begins and crashes before the others have begun. They can still begin when it
