@@ -581,6 +581,7 @@ import "embed"
 //go:embed internal/labs/part2/wrong/longer-log-wins.txt
 //go:embed internal/labs/part2/wrong/never-looks-before.txt
 //go:embed internal/labs/part2/wrong/overwrites-sent-entries.txt
+//go:embed internal/labs/part2/wrong/repeated-request-cached.txt
 //go:embed internal/labs/part2/wrong/truncates-always.txt
 //go:embed internal/labs/part3/checks.txt
 //go:embed internal/labs/part3/cut.txt
@@ -735,6 +736,7 @@ import "embed"
 //go:embed internal/labs/part8/wrong/ready-kept.txt
 //go:embed internal/labs/part8/wrong/removed-too-early.txt
 //go:embed internal/labs/part8/wrong/repetition-starts-again.txt
+//go:embed internal/labs/part8/wrong/retired-for-ever.txt
 //go:embed internal/labs/part8/wrong/second-request-keeps-the-first-index.txt
 //go:embed internal/labs/part8/wrong/snapshot-has-the-latest.txt
 //go:embed internal/labs/part8/wrong/stranger-campaigns.txt

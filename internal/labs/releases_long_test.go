@@ -38,6 +38,7 @@ func TestSolutionsOfEveryReleaseGetAllPoints(t *testing.T) {
 				require.NoError(t, l.WithProgram(t.Context(), dir, func(binary string) error {
 					v, err := l.Judge(t.Context(), binary, judge.Options{})
 					require.Equal(t, points[part], v.Points, "%+v", v)
+					require.Empty(t, judge.Unsafe(v.Checks))
 					return err
 				}))
 			})

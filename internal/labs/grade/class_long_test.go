@@ -33,6 +33,7 @@ func TestCorrectVariants(t *testing.T) {
 			for _, m := range mark(t, lab.Part, submissions).Marks {
 				t.Logf("%s %s", lab.Part, m.Summary())
 				assert.Equal(t, m.Max, m.Points, "%s: %s", m.Login, m.FirstFailureText())
+				assert.Empty(t, m.Unsafe(), m.Login)
 			}
 		})
 	}
@@ -63,11 +64,14 @@ func TestExtraChecks(t *testing.T) {
 // A lease or a transfer that is not safe does not pass its extra check.
 func TestUnsafeExtraSteps(t *testing.T) {
 	const atOnce = "if ev.Now < cm.reads.leaseEnd {\n"
-	for _, c := range []struct{ part, variant, right, wrong, property string }{
-		{"part7", "lease", atOnce, atOnce + "cm.reads.leaseEnd = ev.LeaseEnd\n", "Lease: it ends with the LeaseEnd"},
-		{"part7", "lease", atOnce, "defer func() { cm.reads.leaseEnd = ev.LeaseEnd }()\n" + atOnce, "Lease: it begins only when a majority"},
-		{"part8", "transfer-with-lease", "cm.reads.released = true", "cm.reads.leaseEnd = 0", "Transfer: it ends the lease"},
-		{"part8", "transfer", " && cm.matchIndex[t.to] == cm.log.lastIndex()", "", "Transfer: the other server must have the whole log"},
+	for _, c := range []struct {
+		part, variant, right, wrong, property string
+		harm                                  bool
+	}{
+		{"part7", "lease", atOnce, atOnce + "cm.reads.leaseEnd = ev.LeaseEnd\n", "Lease: it ends with the LeaseEnd", true},
+		{"part7", "lease", atOnce, "defer func() { cm.reads.leaseEnd = ev.LeaseEnd }()\n" + atOnce, "Lease: it begins only when a majority", true},
+		{"part8", "transfer-with-lease", "cm.reads.released = true", "cm.reads.leaseEnd = 0", "Transfer: it ends the lease", true},
+		{"part8", "transfer", " && cm.matchIndex[t.to] == cm.log.lastIndex()", "", "Transfer: the other server must have the whole log", false},
 	} {
 		lab, err := labs.Load(c.part)
 		require.NoError(t, err)
@@ -79,6 +83,7 @@ func TestUnsafeExtraSteps(t *testing.T) {
 		require.NoError(t, lab.WithProgram(t.Context(), handIn(t, lab, t.TempDir(), e.name, e).Path, func(binary string) error {
 			v, err := lab.Judge(t.Context(), binary, judge.Options{Only: "extra/1"})
 			assert.Contains(t, v.Checks[len(v.Checks)-1].Property, c.property, c.wrong)
+			assert.Equal(t, c.harm, v.Checks[len(v.Checks)-1].Safety, c.wrong)
 			return err
 		}))
 	}

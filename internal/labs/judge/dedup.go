@@ -16,11 +16,11 @@ func newRequests(t *T) {
 	for i := range int64(3) {
 		for client := int64(1); client <= 2; client++ { // both count from 1
 			r := s.carryOut(command("append", client, i+1, fmt.Sprint("x", client), "a"), rafttest.OK)
-			t.Want(len(r.ResultValue) == int(i), "Results: every command returns the value before it", "client %d appends for the %d. time, and the value before it was %q", client, i+1, r.ResultValue)
+			t.wantSafe(len(r.ResultValue) == int(i), "Results: every command returns the value before it", "client %d appends for the %d. time, and the value before it was %q", client, i+1, r.ResultValue)
 		}
 	}
 	s.carryOut(put(1, 9, "x1", "9"), rafttest.OK) // numbers grow; they need not be next to each other
-	t.Want(s.data["x1"] == "9" && s.data["x2"] == "aaa", "Exactly once: a new request is carried out", "the store holds x1=%q x2=%q", s.data["x1"], s.data["x2"])
+	t.wantSafe(s.data["x1"] == "9" && s.data["x2"] == "aaa", "Exactly once: a new request is carried out", "the store holds x1=%q x2=%q", s.data["x1"], s.data["x2"])
 
 	c := t.kv()
 	a, b := c.Client(), c.Client()
@@ -51,7 +51,7 @@ func duplicates(t *T) {
 	s.repeat(a, first)
 	s.carryOut(b, rafttest.OK)
 	s.repeat(a, first) // an old one comes late
-	t.Want(s.data["x"] == "ab", "Exactly once: a repeated request changes nothing", "client 1 has appended a and b, a in three copies, and x is %q", s.data["x"])
+	t.wantSafe(s.data["x"] == "ab", "Exactly once: a repeated request changes nothing", "client 1 has appended a and b, a in three copies, and x is %q", s.data["x"])
 	s.carryOut(command("append", 2, 1, "x", "c"), rafttest.OK)
 }
 
@@ -92,8 +92,8 @@ func everyReplica(t *T) {
 	for _, e := range leader.entries {
 		follower.commit(e)
 	}
-	t.Want(maps.Equal(leader.data, follower.data), "State machine safety: the same entries make the same data", "the server with the clients has %v, the other server %v", leader.data, follower.data)
-	t.Want(maps.Equal(leader.requests, follower.requests), "State machine safety: the same entries record the same request numbers", "the server with the clients has recorded %v, the other server %v", leader.requests, follower.requests)
+	t.wantSafe(maps.Equal(leader.data, follower.data), "State machine safety: the same entries make the same data", "the server with the clients has %v, the other server %v", leader.data, follower.data)
+	t.wantSafe(maps.Equal(leader.requests, follower.requests), "State machine safety: the same entries record the same request numbers", "the server with the clients has recorded %v, the other server %v", leader.requests, follower.requests)
 
 	s := t.service()
 	s.unheard = true
@@ -101,7 +101,7 @@ func everyReplica(t *T) {
 	s.term, s.last = 2, 0
 	s.ask(put(1, 1, "x", "1"))
 	s.commit(s.newest())
-	t.Want(s.data["x"] == "1", "Exactly once: a lost request is not carried out, and its number is not recorded", "client 1 has put x=1; the first copy of its request is lost, the second one is committed; now x is %q", s.data["x"])
+	t.wantSafe(s.data["x"] == "1", "Exactly once: a lost request is not carried out, and its number is not recorded", "client 1 has put x=1; the first copy of its request is lost, the second one is committed; now x is %q", s.data["x"])
 }
 
 func gets(t *T) {
@@ -109,7 +109,7 @@ func gets(t *T) {
 	s.carryOut(put(1, 1, "x", "1"), rafttest.OK)
 	for range 2 { // sent again: it changes nothing, and its client wants the value
 		r := s.carryOut(command("get", 1, 2, "x", ""), rafttest.OK)
-		t.Want(r.ResultValue == "1" && r.ResultFound, "Results: a get has a value, also the second time", "x is 1, and the get answers %q", r.ResultValue)
+		t.wantSafe(r.ResultValue == "1" && r.ResultFound, "Results: a get has a value, also the second time", "x is 1, and the get answers %q", r.ResultValue)
 	}
 	write := command("append", 1, 3, "x", "2")
 	first := s.carryOut(write, rafttest.OK)
@@ -125,7 +125,7 @@ func failedCAS(t *T) {
 	first := s.carryOut(cas, rafttest.OK) // x is 1, so nothing is put
 	s.carryOut(put(1, 2, "x", "2"), rafttest.OK)
 	s.repeat(cas, first) // its answer was lost
-	t.Want(s.data["x"] == "2", "Exactly once: a failed compare-and-set is not tried again", "client 2 wanted x=3 in the place of 2 when x was 1; later x is 2, its request comes again, and now x is %q", s.data["x"])
+	t.wantSafe(s.data["x"] == "2", "Exactly once: a failed compare-and-set is not tried again", "client 2 wanted x=3 in the place of 2 when x was 1; later x is 2, its request comes again, and now x is %q", s.data["x"])
 }
 
 func byIdentity(t *T) {
@@ -150,8 +150,8 @@ func byIdentity(t *T) {
 	a, b := s.ask(put(1, 1, "x", "1")), s.ask(put(2, 1, "y", "2"))
 	s.commit(s.entries[0])
 	_, _, first = a()
-	_, _, second = b()
-	t.wantBoth(!second, first, "Answers: each request gets only its own answer", "request 1 of client 1 is committed, that of client 2 is not; answered are client 1: %t, client 2: %t", first, second)
+	status, _, second = b()
+	t.wantBoth(!confirms(status), first && !second, "Answers: each request gets only its own answer", "request 1 of client 1 is committed, that of client 2 is not; answered are client 1: %t, client 2: %t", first, second)
 }
 
 func notesSurvive(t *T) {
@@ -202,7 +202,7 @@ func originalResult(t *T) {
 	s := t.service()
 	same := func(cmd kvservice.Command, first kvservice.Result) {
 		again := s.carryOut(cmd, rafttest.OK)
-		t.Want(again == first, "A repeated request gets its first result", "%s was answered %q and comes again; now it is answered %q", words(cmd), first.ResultValue, again.ResultValue)
+		t.wantSafe(again == first, "A repeated request gets its first result", "%s was answered %q and comes again; now it is answered %q", words(cmd), first.ResultValue, again.ResultValue)
 	}
 	s.carryOut(put(1, 1, "x", "0"), rafttest.OK)
 	cas := command("cas", 2, 1, "x", "2")

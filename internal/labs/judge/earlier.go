@@ -76,11 +76,12 @@ func firstSeed(part func(*T)) func(*T) {
 // since reports whether the program is that of this part or of a later part.
 func (t *T) since(part string) bool { return t.part >= part }
 
-// nameOrigin adds to a failure the earlier lab whose rule is broken.
+// nameOrigin adds to a failure the earlier lab whose rule is broken. If the program has reached a hole, the
+// failure names only the hole.
 func (t *T) nameOrigin() {
-	switch {
-	case strings.HasPrefix(t.property, toBeWritten):
-		t.origin = origin{}
+	switch _, hole, found := strings.Cut(t.property, holeMark); {
+	case found && t.unfinished:
+		t.property, t.origin = "To be written: "+hole, origin{}
 	case t.failed && t.origin.part != "" && t.origin.part != t.part:
 		t.property += " (from lab " + strings.TrimPrefix(t.origin.part, "part") + ")"
 	}

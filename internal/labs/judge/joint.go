@@ -54,7 +54,7 @@ func jointVotes(t *T) {
 		for _, from := range side {
 			s.granted(from, s.term())
 		}
-		t.Want(!s.leads(), bothMajorities("an election"), "%s, and server 1 leads", onlySide(side, "have voted for it"))
+		t.wantSafe(!s.leads(), bothMajorities("an election"), "%s, and server 1 leads", onlySide(side, "have voted for it"))
 		s.granted(sides[1-i][0], s.term())
 		s.is("leader", "both majorities have voted for it")
 	}
@@ -75,7 +75,7 @@ func jointCommit(t *T) {
 		s.win(2, 4)
 		last := s.last()
 		s.confirm(last, side...)
-		t.Want(s.commit() == 0, bothMajorities("a commit"), "%s, and commitIndex is %d", onlySide(side, fmt.Sprint("have entry ", last)), s.commit())
+		t.wantSafe(s.commit() == 0, bothMajorities("a commit"), "%s, and commitIndex is %d", onlySide(side, fmt.Sprint("have entry ", last)), s.commit())
 		s.confirm(last, sides[1-i][0])
 		t.Want(s.commit() == last, "Commit rule: both majorities are enough (CONF-2)", "both majorities have entry %d, and commitIndex is %d", last, s.commit())
 	}
@@ -83,7 +83,7 @@ func jointCommit(t *T) {
 	s := t.followerInJoint()
 	s.win(2, 4)
 	s.confirm(1, 2, 4)
-	t.Want(s.commit() == 0, "Commit rule: copies of an older term's entry commit nothing (§5.4.2, Figure 8)",
+	t.wantSafe(s.commit() == 0, "Commit rule: copies of an older term's entry commit nothing (§5.4.2, Figure 8)",
 		"server 1 leads term %d; both majorities have only entry 1 of term 1, and commitIndex is %d", s.term(), s.commit())
 }
 
@@ -97,7 +97,7 @@ func nestedCommit(t *T) {
 			s := t.startFromDisk(5, raft.PersistentState{CurrentTerm: 1, Entries: []raft.LogEntry{configurationEntry(1, c)}})
 			s.win(2, 4)
 			s.confirm(s.last(), side...)
-			t.Want(s.commit() == 0, bothMajorities("a commit"), "server 1 uses %s; only it and the servers %v have entry %d, and commitIndex is %d", describeConfiguration(c), side, s.last(), s.commit())
+			t.wantSafe(s.commit() == 0, bothMajorities("a commit"), "server 1 uses %s; only it and the servers %v have entry %d, and commitIndex is %d", describeConfiguration(c), side, s.last(), s.commit())
 		}
 	}
 }
@@ -107,7 +107,7 @@ func jointReads(t *T) {
 		s := t.leaderInJoint(1, 4, 5)
 		read := s.read()
 		s.answerRounds(1, side...) // the joint configuration is after entry 1, so it stays uncommitted
-		t.Want(!s.readAllowed(read), bothMajorities("a read"), "%s, and the read has its read index", onlySide(side, "have answered"))
+		t.wantSafe(!s.readAllowed(read), bothMajorities("a read"), "%s, and the read has its read index", onlySide(side, "have answered"))
 		s.answerRounds(1, side[0], sides[1-i][0])
 		s.hasReadIndex(read, 1, "both majorities have answered")
 	}

@@ -32,7 +32,7 @@ func Run(ctx context.Context, args []string, part string, checks []Check, o Opti
 			r.Status, r.Points, r.Property = Wait, 0, "needs "+c.Needs[i]
 		} else if t := c.run(args, part, o.Seeds, o.Memory); t.failed {
 			r.Status, r.Points = Fail, 0
-			r.Property, r.Event, r.Seed, r.Safety = t.property, t.event, t.seed, t.breaksSafety()
+			r.Property, r.Event, r.Seed, r.Safety = t.property, t.event, t.seed, t.harm
 			r.Replay = fmt.Sprintf("raftlab check --only %s --seed %d --trace", c.ID, t.seed)
 			hints := cmp.Or(t.origin, origin{part, c.ID})
 			r.Hint = fmt.Sprintf("raftlab hint %s --part %s", hints.id, hints.part)

@@ -1,10 +1,10 @@
 package judge
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"raftkv/internal/labs/raftwire"
@@ -49,15 +49,20 @@ type scriptedServer struct {
 	delayedEntries []rafttest.Entry // committed, and not yet given to the service
 	delayEntries   bool             // delay committed entries until releaseEntries is called
 
+	logEnds    [3]int // the last index of the snapshot, and the last index and term of the log
+	logChanged bool   // the latest event has changed logEnds, or has started the server
+
 	preVote  raft.PreVoteArgs        // the latest pre-vote request that the server has sent
 	requests map[int]raft.Body       // by follower: the latest AppendEntries or InstallSnapshot
 	reads    map[int]raftwire.Output // the server's answers to reads, by the number of the read
 	lastRead int
+
+	askInstead int // the leader that the latest refusal of a change has named
 }
 
 // startFromDisk starts server 1 of a cluster of n servers, with the given state on its disk.
 func (t *T) startFromDisk(n int, saved raft.PersistentState) *scriptedServer {
-	s := &scriptedServer{server: &server{t: t}, requests: map[int]raft.Body{}, reads: map[int]raftwire.Output{}}
+	s := &scriptedServer{server: &server{t: t}, logEnds: [3]int{-1}, requests: map[int]raft.Body{}, reads: map[int]raftwire.Output{}}
 	if saved.CurrentTerm != 0 {
 		saved.Snapshot = t.withVoters(saved.Snapshot, n)
 		s.disk.Saved, _ = json.Marshal(saved) // cannot fail for numbers and bytes
@@ -73,6 +78,11 @@ func (t *T) startEmpty(n int) *scriptedServer { return t.startFromDisk(n, raft.P
 // observe is called after each event. It records the server's requests, and checks what the
 // server delivers to its state machine.
 func (s *scriptedServer) observe(d did) {
+	ends := [3]int{s.covered(), s.last()}
+	if log := s.node.Log(); len(log) > 0 {
+		ends[2] = log[len(log)-1].Term
+	}
+	s.logEnds, s.logChanged = ends, ends != s.logEnds
 	for _, m := range d.SendAfter {
 		switch body := bodyOf(m).(type) {
 		case raft.PreVoteArgs:
@@ -90,6 +100,10 @@ func (s *scriptedServer) observe(d did) {
 	for _, data := range s.node.Output() {
 		var o raftwire.Output
 		s.t.Want(json.Unmarshal(data, &o) == nil, "The program's output can be read", "%s", data)
+		if o.Change {
+			s.askInstead = *cmp.Or(o.Leader, new(0))
+			continue
+		}
 		if o.Read != 0 {
 			_, twice := s.reads[int(o.Read)]
 			s.t.Want(!twice, "Reads: each read gets one answer", "%s; it answers read %d a second time", s.t.step, o.Read)
@@ -97,7 +111,7 @@ func (s *scriptedServer) observe(d did) {
 			continue
 		}
 		s.t.Logf("server 1: it delivers a snapshot up to entry %d", o.Index)
-		s.t.Want(o.Index >= s.applied, "State machine safety: a snapshot must not return the state machine to an earlier state (SNAP-5)",
+		s.t.wantSafe(o.Index >= s.applied, "State machine safety: a snapshot must not return the state machine to an earlier state (SNAP-5)",
 			"%s; the state machine has entry %d, and gets a snapshot that ends at entry %d", s.t.step, s.applied, o.Index)
 		if index, term := s.node.Snapshot(); index == o.Index {
 			s.t.Want(o.Term == term, "The state machine gets a snapshot with the index and the term of its last entry",
@@ -106,7 +120,7 @@ func (s *scriptedServer) observe(d did) {
 		s.applied = o.Index
 	}
 	for _, e := range d.Commit {
-		s.t.Want(e.Index == s.applied+1, "State machine safety: each entry is applied once and in order, also around a snapshot (ALL-1)",
+		s.t.wantSafe(e.Index == s.applied+1, "State machine safety: each entry is applied once and in order, also around a snapshot (ALL-1)",
 			"%s; the state machine has everything up to entry %d, and gets entry %d", s.t.step, s.applied, e.Index)
 		s.applied++
 	}
@@ -261,22 +275,8 @@ func (s *scriptedServer) hasStoppedHeartbeats() {
 	const property = "Timers: a leader that steps down stops its heartbeat timer, as becomeFollower does"
 	if s.heartbeatRuns { // a running timer is harmless if the server ignores it
 		const event = "server 1 has stepped down, but its heartbeat timer still runs, and it tries to send entries"
-		s.t.explain("sends entries", property, event, func() { s.t.Want(len(s.heartbeatTimeout().SendAfter) == 0, property, event) })
+		s.t.explain("it has stepped down without stopping its heartbeat timer, which becomeFollower does", func() { s.t.Want(len(s.heartbeatTimeout().SendAfter) == 0, property, event) })
 	}
-}
-
-// explain runs the function part, which is a part of a check. If the student's program fails with a
-// message that contains the text symptom, the check fails with the given property (the broken rule) and
-// event (what happened) instead, because they name the likely cause.
-func (t *T) explain(symptom, property, event string, part func()) {
-	defer func() {
-		if broken := recover(); broken != nil {
-			failure, ok := broken.(rafttest.Failure)
-			t.Want(!ok || !strings.Contains(string(failure), symptom), property, "%s", event)
-			panic(broken)
-		}
-	}()
-	part()
 }
 
 // read begins a read and returns its number. Reads are a minute apart on the server's clock, so no lease

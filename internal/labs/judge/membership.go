@@ -3,7 +3,6 @@ package judge
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	raft "raftkv/part8-membership"
@@ -46,23 +45,38 @@ func describeVoters[ID int | raft.ServerID](now, old []ID) string {
 func (s *scriptedServer) wantConfiguration(want raft.Configuration, property, why string) {
 	c := s.node.Configuration()
 	got, wanted := describeVoters(c.Voters, c.OldVoters), describeVoters(want.Voters, want.OldVoters)
-	waits := property == newAfterJoint && len(c.OldVoters) > 0
-	s.t.wantBoth(got == wanted || waits, got == wanted, property, "%s; it uses %s, and not %s", why, got, wanted)
+	s.t.wantSafe(got == wanted, property, "%s; it uses %s, and not %s", why, got, wanted)
+}
+
+// wantStep checks that a leader has brought a change as far as the configuration want. A leader that is early
+// or late does harm only if it does without the old voters while it still needs them.
+func (s *scriptedServer) wantStep(want raft.Configuration, property, why string) {
+	c := s.node.Configuration()
+	got, wanted := describeVoters(c.Voters, c.OldVoters), describeVoters(want.Voters, want.OldVoters)
+	asksOld := slices.Equal(c.OldVoters, numbers(want.OldVoters)) || slices.Equal(c.Voters, numbers(want.OldVoters))
+	s.t.wantBoth(len(want.OldVoters) == 0 || asksOld, got == wanted, property, "%s; it uses %s, and not %s", why, got, wanted)
 }
 
 const latestInLog = "Configurations: a server uses the latest configuration in its log, committed or not (CONF-1)"
 
-// indexOfConfiguration sends a configuration entry that is followed by a command. The adapter that runs
-// the student's code (package rafttest/part8) looks up the entry at configurationIndex, and fails if that
-// entry is not a configuration. This check overwrites no entry, so that failure can only mean a wrong
-// index.
+// indexOfConfiguration sends a configuration entry alone, and then one between two commands. The
+// adapter that runs the student's code (package rafttest/part8) reports harm if the entry at
+// configurationIndex does not have the server's voters. If only a command leads to that report, the voters
+// are right and their index is wrong, which does no harm.
 func indexOfConfiguration(t *T) {
-	t.explain("has no such entry", "Configurations: configurationIndex is the index of the entry",
-		"server 1 gets a command, and its configurationIndex points to that command; configurationAt must return the index at which it has found the configuration, or that of the snapshot", func() {
-			s := t.startMember()
-			s.append(2, 1, 0, 0, 0, 1)
-			s.replicate(2, 1, 1, 1, 0, configurationEntry(1, jointWith(1, 4, 5)), commands(1)[0])
-		})
+	joint := configurationEntry(1, jointWith(1, 4, 5))
+	t.startMember().replicate(2, 1, 0, 0, 0, joint)
+	defer func() {
+		if broken := recover(); broken != nil {
+			_, reported := serverFailure(broken)
+			t.Want(!reported, "Configurations: configurationIndex is the index of the entry",
+				"server 1 gets a command, and its configurationIndex points to that command; configurationAt must return the index at which it has found the configuration, or that of the snapshot")
+			panic(broken)
+		}
+	}()
+	s := t.startMember()
+	s.append(2, 1, 0, 0, 0, 1)
+	s.replicate(2, 1, 1, 1, 0, joint, commands(1)[0])
 }
 
 func latestConfiguration(t *T) {
@@ -118,7 +132,7 @@ func configurationInSnapshot(t *T) {
 	s.wantConfiguration(voters(1, 4, 5), latestInLog, "server 1 has compacted its log up to the entry before its latest configuration")
 	saved := s.onDisk().Snapshot.Configuration
 	got, want := describeVoters(saved.Voters, saved.OldVoters), describeVoters(jointWith(1, 4, 5).Voters, jointWith().OldVoters)
-	t.Want(got == want, property, "entry 1 has %s, and entry 3 has a later one that can still be lost; the snapshot up to entry 2 has %s", want, got)
+	t.wantSafe(got == want, property, "entry 1 has %s, and entry 3 has a later one that can still be lost; the snapshot up to entry 2 has %s", want, got)
 	s.append(3, 2, 2, 1, 3, 2)
 	s.wantConfiguration(jointWith(1, 4, 5), overwrittenConfiguration, "a new leader has overwritten the only configuration after the snapshot")
 	s.compact(3)
@@ -148,7 +162,7 @@ func sendsNewerData(t *T) {
 	s.win(3)
 	s.keepsNewerData()
 	c := s.snapshotFor(0).Configuration
-	t.Want(slices.Equal(c.Voters, snapshot.Configuration.Voters) && len(c.OldVoters) == 0, "InstallSnapshot has the configuration of the snapshot (CONF-1)",
+	t.wantSafe(slices.Equal(c.Voters, snapshot.Configuration.Voters) && len(c.OldVoters) == 0, "InstallSnapshot has the configuration of the snapshot (CONF-1)",
 		"the snapshot of server 1 has the voters [1 2 3], and its message has %s", describeVoters(c.Voters, c.OldVoters))
 }
 
@@ -165,7 +179,7 @@ func changeAfterCompaction(t *T) {
 	s.compact(s.last())
 	s.accept(4, first, 1)
 	s.answerRounds(2, 4)
-	s.wantConfiguration(jointWith(1, 4), "Changes: when the new servers have caught up, the leader appends the joint configuration (CONF-5)", "server 4 has the snapshot of server 1")
+	s.wantStep(jointWith(1, 4), "Changes: when the new servers have caught up, the leader appends the joint configuration (CONF-5)", "server 4 has the snapshot of server 1")
 }
 
 // campaigns lets the election timer fire, and reports whether the server asks for pre-votes.
@@ -192,7 +206,7 @@ func whoCampaigns(t *T) {
 	s.replicate(2, 1, 1, 1, 1, configurationEntry(1, raft.Configuration{Voters: []raft.ServerID{2, 5}, OldVoters: founders}))
 	t.Want(!s.campaigns(), onlyVoters, "server 1 is a voter neither in its latest configuration, which is not committed, nor in the one before; it asks for pre-votes")
 	s.replicate(3, 2, 1, 1, 1, configurationEntry(2, raft.Configuration{Voters: []raft.ServerID{1, 2}, OldVoters: founders}))
-	t.wantBoth(true, s.campaigns(), latestInLog, "server 1 is a voter in the joint configuration at the end of its log, and asks for no pre-vote")
+	t.Want(s.campaigns(), latestInLog, "server 1 is a voter in the joint configuration at the end of its log, and asks for no pre-vote")
 
 	s = t.startMember()
 	s.replicate(2, 1, 0, 0, 1, configurationEntry(1, jointWith(4, 5)))
@@ -204,6 +218,16 @@ func whoCampaigns(t *T) {
 	s.staysInTerm(1, "Majorities: only voters count (CONF-2)", "one of the two voters has said yes, and server 1 is not a voter")
 	s.append(4, 2, 2, 1, 2)
 	t.Want(!s.campaigns(), onlyVoters, "the configuration without server 1 is committed, and server 1 asks for pre-votes")
+	s.isAddedAgain(4, 5)
+}
+
+// isAddedAgain lets the first of the present voters lead, and add a server that was removed.
+func (s *scriptedServer) isAddedAgain(present ...raft.ServerID) {
+	term, log := s.term()+1, s.log()
+	joint := raft.Configuration{Voters: []raft.ServerID{1, present[0]}, OldVoters: present}
+	s.replicate(int(present[0]), term, s.last(), log[len(log)-1], s.last(), emptyEntry(term, 0), configurationEntry(term, joint))
+	s.t.Want(s.campaigns(), "Elections: a server that was removed and is added again is a voter like any other (CONF-1)",
+		"server 1 was removed, is a voter in the joint configuration at the end of its log, and asks for no pre-vote")
 }
 
 // everyServerVotes asks a server whose configuration lacks either itself or the candidate. The
@@ -264,7 +288,7 @@ func (t *T) leaderInJoint(ids ...raft.ServerID) *scriptedServer {
 	before := s.last()
 	s.beginChange(rafttest.Map(ids, func(id raft.ServerID) int { return int(id) })...)
 	s.answerRounds(before, 4, 5)
-	s.wantConfiguration(jointWith(ids...), "Changes: when the new servers have caught up, the leader appends the joint configuration and uses it at once (CONF-1, CONF-5)", "servers 4 and 5 have the whole log of server 1")
+	s.wantStep(jointWith(ids...), "Changes: when the new servers have caught up, the leader appends the joint configuration and uses it at once (CONF-1, CONF-5)", "servers 4 and 5 have the whole log of server 1")
 	return s
 }
 
@@ -275,18 +299,18 @@ func catchesUpFirst(t *T) {
 	s.submit("x=1")
 	s.confirm(s.last(), 2)
 	s.beginChange(5, 1, 4, 4) // server 4 is named twice, but must get only one vote
-	s.wantConfiguration(voters(1, 2, 3), property, "server 1 is asked for two new voters, which have no entry yet")
+	s.wantStep(voters(1, 2, 3), property, "server 1 is asked for two new voters, which have no entry yet")
 	s.answerRounds(s.last(), 4)
 	s.confirm(1, 5)
-	s.wantConfiguration(voters(1, 2, 3), property, "server 4 has the whole log of server 1, and server 5 only the first entry")
+	s.wantStep(voters(1, 2, 3), property, "server 4 has the whole log of server 1, and server 5 only the first entry")
 	s.submit("x=2")
 	last := s.last()
 	s.confirm(last, 4)
-	t.Want(s.commit() < last, "Commit rule: only voters count (CONF-2)", "only server 1 and server 4, which is not a voter yet, have entry %d, and it is committed", last)
+	t.wantSafe(s.commit() < last, "Commit rule: only voters count (CONF-2)", "only server 1 and server 4, which is not a voter yet, have entry %d, and it is committed", last)
 	s.confirm(last, 2)
 	t.Want(s.commit() == last, "Changes: while new servers catch up, the old voters commit (CONF-5)", "two of three voters have entry %d, and commitIndex is %d", last, s.commit())
 	s.answerRounds(last, 4, 5)
-	s.wantConfiguration(jointWith(1, 4, 5), "Changes: when the new servers have caught up, the leader appends the joint configuration (CONF-5)", "server 1 was asked for the voters 5, 1, 4 and 4, and servers 4 and 5 have its whole log")
+	s.wantStep(jointWith(1, 4, 5), "Changes: when the new servers have caught up, the leader appends the joint configuration (CONF-5)", "server 1 was asked for the voters 5, 1, 4 and 4, and servers 4 and 5 have its whole log")
 
 	s = t.startMember()
 	s.lead(2)
@@ -331,7 +355,7 @@ func replacedChange(t *T) {
 	s.confirm(s.last(), 2)
 	s.beginChange(1, 2, 3, 4)
 	s.answerRounds(1, 4)
-	s.wantConfiguration(voters(1, 2, 3), "Changes: a new server must catch up to the end that the log had when the request named that server (CONF-5)",
+	s.wantStep(voters(1, 2, 3), "Changes: a new server must catch up to the end that the log had when the request named that server (CONF-5)",
 		"server 1 has waited for server 5 since entry 1, has committed entry 4, and is asked for server 4 instead, which has only entry 1")
 }
 
@@ -365,7 +389,7 @@ func forgetsChange(t *T, depose func(*scriptedServer)) {
 	s.heartbeatTimeout()
 	s.accept(4, s.request(2), s.last()) // server 4 claims the whole log, even if it was sent nothing
 	s.answerRounds(s.last(), 2)
-	s.wantConfiguration(voters(1, 2, 3), "Changes: a leader that steps down forgets a change that is not in its log, because the next leader can make another one (CONF-4)",
+	s.wantStep(voters(1, 2, 3), "Changes: a leader that steps down forgets a change that is not in its log, because the next leader can make another one (CONF-4)",
 		"server 1 was asked to add server 4, was deposed, and leads again")
 }
 
@@ -375,10 +399,10 @@ func twoEntries(t *T) {
 	s := t.leaderInJoint(1, 4, 5)
 	joint := s.last()
 	s.answerRounds(joint, 4)
-	s.wantConfiguration(jointWith(1, 4, 5), newAfterJoint, "no other old voter has the joint configuration of server 1")
+	s.wantStep(jointWith(1, 4, 5), newAfterJoint, "no other old voter has the joint configuration of server 1")
 	s.confirm(joint, 2)
 	s.heartbeatTimeout()
-	s.wantConfiguration(voters(1, 4, 5), newAfterJoint, "both majorities have the joint configuration of server 1")
+	s.wantStep(voters(1, 4, 5), newAfterJoint, "both majorities have the joint configuration of server 1")
 	s.answerRounds(joint+1, 5)
 	t.Want(s.commit() == joint+1, "Commit rule: the new configuration needs only a majority of the new voters (CONF-1)", "two of the three new voters have entry %d, and commitIndex is %d", joint+1, s.commit())
 	t.Want(s.last() == joint+1 && s.leads(), "Changes: a change has two entries, and a leader that is still a voter stays the leader (CONF-3)",
@@ -396,9 +420,9 @@ func secondChange(t *T) {
 	s.refuse(2, late, 0)
 	s.beginChange(1, 3, 4)
 	s.answerRounds(s.last(), 4)
-	s.wantConfiguration(voters(1, 4, 5), "Changes: a server that was removed catches up before it votes again (CONF-5)", "server 3 was one of the first voters, was removed, and has only entry 1")
+	s.wantStep(voters(1, 4, 5), "Changes: a server that was removed catches up before it votes again (CONF-5)", "server 3 was one of the first voters, was removed, and has only entry 1")
 	s.answerRounds(s.last(), 3)
-	s.wantConfiguration(raft.Configuration{Voters: []raft.ServerID{1, 3, 4}, OldVoters: []raft.ServerID{1, 4, 5}},
+	s.wantStep(raft.Configuration{Voters: []raft.ServerID{1, 3, 4}, OldVoters: []raft.ServerID{1, 4, 5}},
 		"Changes: the old voters of a joint configuration are those in force before it (CONF-2)", "server 1 has changed the voters to [1 4 5], and is asked for [1 3 4]")
 }
 
@@ -429,21 +453,22 @@ func finishedByNextLeader(t *T) {
 		s.replicate(2, 1, 0, 0, known, configurationEntry(1, jointWith(1, 4, 5)))
 		s.win(3, 4)
 		s.answerRounds(2, 3, 4)
-		s.wantConfiguration(voters(1, 4, 5), "Changes: a new leader finishes a change that an earlier leader began (CONF-3)", "server 1 has become the leader in a joint configuration, and has committed it")
+		s.wantStep(voters(1, 4, 5), "Changes: a new leader finishes a change that an earlier leader began (CONF-3)", "server 1 has become the leader in a joint configuration, and has committed it")
 	}
 }
 
 func oneChangeAtATime(t *T) {
+	// A server does harm if it is in the middle of a change, or does not lead, and appends a configuration.
 	refuses := func(s *scriptedServer, property, why string, ids ...int) {
-		last := s.last()
+		last, canChange := s.last(), s.leads() && s.node.Configuration().Index <= s.commit()
 		err := s.change(ids...)
-		t.Want(err != nil && s.last() == last, property, "%s; asked for the voters %v, it returns the error %v and appends %d entries", why, ids, err, s.last()-last)
+		t.wantBoth(canChange || s.last() == last, err != nil && s.last() == last, property, "%s; asked for the voters %v, it returns the error %v and appends %d entries", why, ids, err, s.last()-last)
 	}
 	s := t.startMember()
 	refuses(s, "Changes: only the leader can change the voters", "server 1 is a follower", 1, 2)
 	s.heartbeat(2, 1)
 	err := s.change(1, 2)
-	t.Want(strings.Contains(fmt.Sprint(err), "ask server 2"), "Changes: a follower returns a *NotLeaderError with its leader, so that the operator asks that server", "server 1 follows server 2, and returns the error: %v", err)
+	t.Want(s.askInstead == 2, "Changes: a follower returns a *NotLeaderError with its leader, so that the operator asks that server", "server 1 follows server 2, and returns the error: %v", err)
 	s.lead(2)
 	refuses(s, "Changes: a cluster needs a voter", "server 1 leads")
 	refuses(s, "Changes: ids begin at 1", "server 1 leads", 1, 0)
@@ -470,12 +495,12 @@ func leaderLeaves(t *T) {
 	s := t.leaderInJoint(2, 4, 5)
 	joint := s.last()
 	s.confirm(joint, 2)
-	t.Want(s.commit() < joint, "Majorities: a leader counts itself only where it is a voter (CONF-2)", "of the new voters 2, 4 and 5 only server 2 has entry %d, and it is committed", joint)
+	t.wantSafe(s.commit() < joint, "Majorities: a leader counts itself only where it is a voter (CONF-2)", "of the new voters 2, 4 and 5 only server 2 has entry %d, and it is committed", joint)
 	s.confirm(joint, 4)
 	t.Want(s.leads(), property, "the joint configuration is committed, the new one is not, and server 1 has stepped down")
 	s.confirm(joint, 4)
 	s.confirm(s.last(), 2)
-	t.Want(s.commit() < s.last(), "Majorities: a leader counts itself only where it is a voter (CONF-2)", "of the voters 2, 4 and 5 only server 2 has entry %d, and commitIndex is %d", s.last(), s.commit())
+	t.wantSafe(s.commit() < s.last(), "Majorities: a leader counts itself only where it is a voter (CONF-2)", "of the voters 2, 4 and 5 only server 2 has entry %d, and commitIndex is %d", s.last(), s.commit())
 	t.Want(s.leads(), property, "the new configuration is not committed, and server 1 has stepped down")
 	term := s.term()
 	s.confirm(s.last(), 4)
@@ -485,6 +510,8 @@ func leaderLeaves(t *T) {
 	}
 	s.hasStoppedHeartbeats()
 	t.Want(s.term() == term && !s.campaigns(), "A server that was removed does not disturb the others (CONF-7)", "server 1 has stepped down, and raises its term or asks for pre-votes")
+	s.isAddedAgain(2, 4, 5)
+	s.win(2, 4)
 }
 
 func allServersReplaced(t *T) {

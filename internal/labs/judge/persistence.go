@@ -25,10 +25,10 @@ func (s *server) saved() (p raft.PersistentState) {
 // durable checks that term, vote and log of the server are on its disk.
 func (s *server) durable(after string) {
 	now, disk := s.node.Status(), s.saved()
-	s.t.Want(int(disk.CurrentTerm) == now.Term && int(disk.VotedFor) == now.VotedFor, "Durability: term and vote are on the disk (Figure 2, persistent state)",
+	s.t.wantSafe(int(disk.CurrentTerm) == now.Term && int(disk.VotedFor) == now.VotedFor, "Durability: term and vote are on the disk (Figure 2, persistent state)",
 		"after %s server 1 is in term %d and has voted for %s; its disk says term %d, %s", after, now.Term, who(now.VotedFor), disk.CurrentTerm, who(int(disk.VotedFor)))
 	terms := rafttest.Map(disk.Entries, func(e raft.LogEntry) int { return int(e.Term) })
-	s.t.Want(slices.Equal(terms, s.log()), "Durability: the log is on the disk (Figure 2, persistent state)",
+	s.t.wantSafe(slices.Equal(terms, s.log()), "Durability: the log is on the disk (Figure 2, persistent state)",
 		"after %s server 1 has entries of terms %v; its disk has %v", after, s.log(), terms)
 }
 
@@ -96,7 +96,7 @@ func storage(t *T) {
 func promisesWait(t *T) {
 	early := func(what string, d did) {
 		for _, m := range d.early {
-			t.Want(false, "Durability: no promise is sent before it is on the disk (§5.1)", "%s: %s stands in Send and not in SendAfter; after a crash the server would not have what it has promised", what, rafttest.Describe(m.Body))
+			t.wantSafe(false, "Durability: no promise is sent before it is on the disk (§5.1)", "%s: %s stands in Send and not in SendAfter; after a crash the server would not have what it has promised", what, rafttest.Describe(m.Body))
 		}
 	}
 	s := t.start(3)
@@ -110,9 +110,9 @@ func promisesWait(t *T) {
 // server's own vote or copy a majority.
 func ownCopyWaits(t *T) {
 	s := t.start(1)
-	t.Want(s.electionTimeout().unsaved.State != "leader", "Durability: a candidate's own vote counts only when it is on its disk", "server 1, alone, leads before its vote is written")
+	t.wantSafe(s.electionTimeout().unsaved.State != "leader", "Durability: a candidate's own vote counts only when it is on its disk", "server 1, alone, leads before its vote is written")
 	before := s.submit("x=1").unsaved.CommitIndex
-	t.Want(before < s.last() || s.last() == 0, "Durability: the leader's own copy counts only when it is on its disk (LEAD-4)", "entry %d is not written yet, and server 1, alone, treats it as committed", s.last())
+	t.wantSafe(before < s.last() || s.last() == 0, "Durability: the leader's own copy counts only when it is on its disk (LEAD-4)", "entry %d is not written yet, and server 1, alone, treats it as committed", s.last())
 }
 
 // replyBeforeOwnCopy lets a follower confirm an entry that the leader has sent, but is still writing.
@@ -123,7 +123,7 @@ func replyBeforeOwnCopy(t *T) {
 		s.ack(2, s.last())
 		if s.submit("x=1").tells(2, s.term()) {
 			s.ack(2, s.last())
-			t.Want(s.latest.unsaved.CommitIndex < s.last(), "Durability: the leader's own copy counts only when it is on its disk (LEAD-4)",
+			t.wantSafe(s.latest.unsaved.CommitIndex < s.last(), "Durability: the leader's own copy counts only when it is on its disk (LEAD-4)",
 				"entry %d is only on the disk of server 2, because server 1 has not had the event Saved yet; server 1 treats the entry as committed", s.last())
 		}
 	})
@@ -132,9 +132,9 @@ func replyBeforeOwnCopy(t *T) {
 func restored(t *T) {
 	s := t.restart(3, raft.PersistentState{CurrentTerm: 7, VotedFor: 2, Entries: entries(1, 4, 7)})
 	now := s.node.Status()
-	t.Want(now.Term == 7 && now.VotedFor == 2, "Restart: term and vote come back", "the disk says term 7 and a vote for server 2; the server starts in term %d with a vote for %s", now.Term, who(now.VotedFor))
-	t.Want(slices.Equal(s.log(), []int{1, 4, 7}), "Restart: the log comes back", "the disk has entries of terms 1 4 7; the server starts with %v", s.log())
-	t.Want(now.State == "follower" && now.CommitIndex == 0, "Restart: a server begins as a follower and knows no committed entry", "the server starts as a %s with commitIndex %d; what is committed it learns from a leader", now.State, now.CommitIndex)
+	t.wantSafe(now.Term == 7 && now.VotedFor == 2, "Restart: term and vote come back", "the disk says term 7 and a vote for server 2; the server starts in term %d with a vote for %s", now.Term, who(now.VotedFor))
+	t.wantSafe(slices.Equal(s.log(), []int{1, 4, 7}), "Restart: the log comes back", "the disk has entries of terms 1 4 7; the server starts with %v", s.log())
+	t.wantSafe(now.State == "follower" && now.CommitIndex == 0, "Restart: a server begins as a follower and knows no committed entry", "the server starts as a %s with commitIndex %d; what is committed it learns from a leader", now.State, now.CommitIndex)
 	s.voteFor(3, 7, 9, 7, false)
 	s.append(2, 8, 3, 7, 0, 8)
 	s.durable("a restart and one more entry")

@@ -16,7 +16,7 @@ func asksFirst(t *T) {
 	for range 2 {
 		d := s.timeOut()
 		now := s.node.Status()
-		t.Want(now.Term == 4 && now.VotedFor == 3, "Pre-vote: the term and the vote do not change until a majority has said yes (PV-1)",
+		t.wantBoth(keepsVote(now, 4, 3), now.Term == 4, "Pre-vote: the term and the vote do not change until a majority has said yes (PV-1)",
 			"server 1 was in term 4 and had voted for server 3; after its election timeout it is in term %d and has voted for %s", now.Term, who(now.VotedFor))
 		t.Want(d.ElectionTimer == rafttest.RestartTimer, "Election timer: a pre-vote restarts it (CAN-4)", "server 1 asks for pre-votes without a timer: if they get lost, nothing will ever happen")
 		for to := 2; to <= 3; to++ {
@@ -57,7 +57,7 @@ func answersPreVotes(t *T) {
 			t.Want(reply.Term == 4 && reply.AskedTerm == 4 && reply.Attempt == 7, "Pre-vote: a reply has your term, and the Term and Attempt of its request",
 				"server 1 is in term 4, is asked with Term=4 Attempt=7, and replies %s", rafttest.Describe(reply))
 			now := s.node.Status()
-			t.Want(now.Term == 4 && now.VotedFor == int(votedFor) && d.ElectionTimer == rafttest.LeaveTimer, "Pre-vote: a yes changes no term, no vote and no timer (PV-1)",
+			t.wantBoth(keepsVote(now, 4, int(votedFor)), now.Term == 4 && now.VotedFor == int(votedFor) && d.ElectionTimer == rafttest.LeaveTimer, "Pre-vote: a yes changes no term, no vote and no timer (PV-1)",
 				"server 1 was in term 4 and had voted for %s; after its yes it is in term %d and has voted for %s; election timer changed: %t",
 				who(int(votedFor)), now.Term, who(now.VotedFor), d.ElectionTimer != rafttest.LeaveTimer)
 		}
@@ -213,7 +213,7 @@ func checksQuorum(t *T) {
 	s.stopsLeading("Quorum check: a leader steps down if no majority has answered since the last check (PV-3)",
 		"only server 2 of four followers still answers, each time twice", func() { s.confirm(s.last(), 2, 2) })
 	now := s.node.Status()
-	t.Want(now.Term == term && now.VotedFor == 1 && now.LeaderID != 1, "Quorum check: a leader that steps down keeps its term and its vote, and knows no leader (PV-3)",
+	t.wantBoth(keepsVote(now, term, 1), now.Term == term && now.LeaderID != 1, "Quorum check: a leader that steps down keeps its term and its vote, and knows no leader (PV-3)",
 		"server 1 led term %d; now it is in term %d, has voted for %s, and treats %s as the leader", term, now.Term, who(now.VotedFor), who(now.LeaderID))
 	s.hasStoppedHeartbeats()
 	t.Want(s.electionRuns, "Timers: a leader that steps down starts its election timer, as becomeFollower does", "server 1 has stepped down without an election timer, so it starts no election")

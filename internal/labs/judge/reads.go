@@ -29,9 +29,9 @@ func readsWithMajority(t *T) {
 	last := s.last()
 	one, two := s.read(), s.read()
 	t.Want(s.last() == last, "Reads add no entry to the log", "two reads have arrived, and the log has grown from %d entries to %d", last, s.last())
-	t.Want(!s.readAllowed(one), property, "no follower has answered since read %d arrived, and it has its read index", one)
+	t.wantSafe(!s.readAllowed(one), property, "no follower has answered since read %d arrived, and it has its read index", one)
 	s.answerRounds(last, 2, 2)
-	t.Want(!s.readAllowed(one), property, "one of four followers has answered, several times, and read %d has its read index", one)
+	t.wantSafe(!s.readAllowed(one), property, "one of four followers has answered, several times, and read %d has its read index", one)
 	s.answerRounds(last, 4, 2)
 	s.hasReadIndex(one, last, "three of five servers have answered")
 	s.hasReadIndex(two, last, "three of five servers have answered")
@@ -40,7 +40,7 @@ func readsWithMajority(t *T) {
 	s.lead(2, 3)
 	read := s.read()
 	s.answerRounds(s.last(), 2)
-	t.Want(!s.readAllowed(read), property, "two of four servers have answered, with the leader; half is not a majority, and read %d has its read index", read)
+	t.wantSafe(!s.readAllowed(read), property, "two of four servers have answered, with the leader; half is not a majority, and read %d has its read index", read)
 	s.answerRounds(s.last(), 2, 3)
 	s.hasReadIndex(read, 1, "three of four servers have answered")
 
@@ -67,9 +67,9 @@ func repliesRepeatRound(t *T) {
 	const oldRound = "Reads: the refusal of an old request must not confirm a round of the present term (READ-2)"
 	args.Term = 1
 	reply, _ = lastSent[raft.InstallSnapshotReply](s.deliver(2, args), 2)
-	t.Want(reply.AskedTerm != 2 || reply.Round == 0, oldRound, "%s, and replies %s", t.step, rafttest.Describe(reply))
+	t.wantSafe(reply.AskedTerm != 2 || reply.Round == 0, oldRound, "%s, and replies %s", t.step, rafttest.Describe(reply))
 	refusal, _ := lastSent[raft.AppendEntriesReply](s.deliver(2, raft.AppendEntriesArgs{Term: 1, LeaderID: 2, Round: 9}), 2)
-	t.Want(refusal.AskedTerm != 2 || refusal.Round == 0, oldRound, "%s, and replies %s", t.step, rafttest.Describe(refusal))
+	t.wantSafe(refusal.AskedTerm != 2 || refusal.Round == 0, oldRound, "%s, and replies %s", t.step, rafttest.Describe(refusal))
 }
 
 // snapshotConfirmsRound runs the same read twice. If a reply to AppendEntries confirms the read, a reply
@@ -126,7 +126,7 @@ func roundOfEarlierTerm(t *T) {
 	for _, term := range []raft.Term{4, raft.Term(s.term())} { // the follower can be in the new term when the old request arrives
 		s.deliver(2, raft.AppendEntriesReply{Term: term, AskedTerm: 4, Round: 99})
 		s.deliver(3, raft.InstallSnapshotReply{Term: term, AskedTerm: 4, Round: 99})
-		t.Want(!s.readAllowed(read), "Reads: replies to requests of an earlier term do not confirm a read (READ-2)",
+		t.wantSafe(!s.readAllowed(read), "Reads: replies to requests of an earlier term do not confirm a read (READ-2)",
 			"server 1 led term 4, has restarted, and leads term %d; late replies to round 99 of term 4 arrive, and read %d has its read index", s.term(), read)
 	}
 }
@@ -141,7 +141,7 @@ func olderHeartbeat(t *T) {
 		read := s.read()
 		s.accept(2, before[2], s.last())
 		s.accept(3, before[3], s.last())
-		t.Want(!s.readAllowed(read), property, "both followers answer a heartbeat that left before read %d arrived; they may have elected a new leader since, and the read has its read index", read)
+		t.wantSafe(!s.readAllowed(read), property, "both followers answer a heartbeat that left before read %d arrived; they may have elected a new leader since, and the read has its read index", read)
 		s.answerRounds(s.last(), 2)
 		s.hasReadIndex(read, 1, "server 2 has answered later heartbeats")
 	}
@@ -151,7 +151,7 @@ func olderHeartbeat(t *T) {
 	between := s.request(2)
 	second := s.read()
 	s.accept(2, between, s.last())
-	t.Want(!s.readAllowed(second), property, "server 2 answers a heartbeat that left after read %d and before read %d, and read %d has its read index", first, second, second)
+	t.wantSafe(!s.readAllowed(second), property, "server 2 answers a heartbeat that left after read %d and before read %d, and read %d has its read index", first, second, second)
 	s.answerRounds(s.last(), 3)
 	s.hasReadIndex(first, 1, "server 3 has answered later heartbeats")
 	s.hasReadIndex(second, 1, "server 3 has answered later heartbeats")
@@ -193,7 +193,7 @@ func readsAfterOwnEntry(t *T) {
 		}
 		// The read can wait, or be refused, or get the index of the leader's empty entry.
 		tooEarly := func() {
-			t.Want(!s.readAllowed(read) || s.reads[read].Index >= 2, "Reads: a new leader does not know what is committed until it has committed an entry of its own term (READ-1)",
+			t.wantSafe(!s.readAllowed(read) || s.reads[read].Index >= 2, "Reads: a new leader does not know what is committed until it has committed an entry of its own term (READ-1)",
 				"the old leader may have committed entry 2; server 1 had commitIndex %d when it became the leader, and gives a read the read index %d", known, s.reads[read].Index)
 		}
 		tooEarly()
@@ -213,7 +213,7 @@ func readsAfterOwnEntry(t *T) {
 func (s *scriptedServer) wantReadsRefused(why string, reads ...int) {
 	for _, read := range reads {
 		answer, ok := s.reads[read]
-		s.t.Want(ok && answer.Refused, "Reads: a server that does not lead, or no longer does, answers each read with an error (READ-4)",
+		s.t.wantBoth(!s.readAllowed(read), ok, "Reads: a server that does not lead, or no longer does, answers each read with an error (READ-4)",
 			"%s; read %d is answered: %t, with an error: %t", why, read, ok, answer.Refused)
 		s.t.Want(answer.Leader != nil, "Reads: the error is a *NotLeaderError, so that the client asks another server (READ-4)", "%s; read %d gets another error", why, read)
 		s.t.Want(*answer.Leader != 1, "Reads: a server that does not lead must not name itself as the leader (READ-4)", "%s; the error of read %d sends the client back to server 1", why, read)
@@ -236,7 +236,7 @@ func readsOfNoLeader(t *T) {
 
 	s.lead(3) // server 1 must not answer the two refused reads again
 	read := s.read()
-	t.Want(!s.readAllowed(read), "Reads: replies to requests of an earlier term do not confirm a read (READ-2)", "server 1 leads again; no follower has answered since read %d arrived, and it has its read index", read)
+	t.wantSafe(!s.readAllowed(read), "Reads: replies to requests of an earlier term do not confirm a read (READ-2)", "server 1 leads again; no follower has answered since read %d arrived, and it has its read index", read)
 	s.stopsLeading("Quorum check: a leader that hears no server steps down (PV-3)", "no follower answers", func() {})
 	s.wantReadsRefused("server 1 has failed its quorum check", read)
 }
@@ -259,13 +259,13 @@ func (t *T) slowStore() (*scriptedServer, func() (rafttest.Answer, bool)) {
 	answer := s.get()
 	s.answerRounds(s.last(), 2)
 	a, ok := answer()
-	t.Want(!ok, "Reads: a get waits until the store has applied its read index (READ-3)", "x=1 is committed, and still on its way to the store; a get that came later is answered: %v", a)
+	t.wantBoth(a.Result != rafttest.OK, !ok, "Reads: a get waits until the store has applied its read index (READ-3)", "x=1 is committed, and still on its way to the store; a get that came later is answered: %v", a)
 	return s, answer
 }
 
 func (t *T) wantValue(answer func() (rafttest.Answer, bool), value, why string) {
 	a, ok := answer()
-	t.Want(ok && a == rafttest.Answer{Result: rafttest.OK, Value: value, Found: true}, "Reads: a get is answered as soon as the store has applied its read index (READ-3)",
+	t.wantBoth(a.Result != rafttest.OK || a.Value == value && a.Found, ok && a.Result == rafttest.OK, "Reads: a get is answered as soon as the store has applied its read index (READ-3)",
 		"%s, and x is %s; the get is answered: %t, %v", why, value, ok, a)
 }
 
@@ -273,21 +273,19 @@ func getWaitsForStore(t *T) {
 	s, one := t.slowStore()
 	two := s.get()
 	s.answerRounds(s.last(), 2)
-	t.explain("waits for ever", "Termination: answerReads must not block",
-		"the store applies the read index of a get, and the service waits for ever: answerReads locks kvs.mu, which its caller holds, or it sends on a channel without a buffer", s.releaseEntries)
+	t.explain("answerReads locks kvs.mu, which its caller holds, or it sends on a channel without a buffer", s.releaseEntries)
 	t.wantValue(one, "1", "the store has applied the read index")
 	t.wantValue(two, "1", "the store has applied the read index of two gets")
-	t.explain("waits for ever", "Termination: answerReads must delete the subscription that it has answered",
-		"two gets have their answers; later the service waits for ever, as it does if it sends one of them another result and the channel is full", func() {
-			three := s.get()
-			s.answerRounds(s.last(), 2)
-			t.wantValue(three, "1", "the store had applied the read index before the get came, and no other entry follows")
-			s.delayEntries = false
-			for request := 2; request <= 3; request++ {
-				s.call(rafttest.Request{Op: "put", Key: "x", Value: "2", ClientID: 1, RequestID: request})
-				s.confirm(s.last(), 2)
-			}
-		})
+	t.explain("answerReads does not delete the subscription that it has answered, sends that get another result, and finds its channel full", func() {
+		three := s.get()
+		s.answerRounds(s.last(), 2)
+		t.wantValue(three, "1", "the store had applied the read index before the get came, and no other entry follows")
+		s.delayEntries = false
+		for request := 2; request <= 3; request++ {
+			s.call(rafttest.Request{Op: "put", Key: "x", Value: "2", ClientID: 1, RequestID: request})
+			s.confirm(s.last(), 2)
+		}
+	})
 }
 
 // getFindsEmptyValue reads a key before it exists, and when its value is empty.
@@ -299,7 +297,7 @@ func getFindsEmptyValue(t *T) {
 		answer := s.get()
 		s.answerRounds(s.last(), 2)
 		a, ok := answer()
-		t.Want(ok && a == rafttest.Answer{Result: rafttest.OK, Found: found}, "Results: a get says whether the key has a value, and an empty value is a value",
+		t.wantBoth(a.Result != rafttest.OK || a.Value == "" && a.Found == found, ok && a.Result == rafttest.OK, "Results: a get says whether the key has a value, and an empty value is a value",
 			"%s; the get is answered: %t, with the value %q and found %t", why, ok, a.Value, a.Found)
 	}
 	want(false, "the store has applied only the leader's empty entry, so x is missing")
@@ -350,7 +348,7 @@ func cutOffLeaderReads(t *T) {
 	b.Put("x", "new")
 	a.AskFirst(old)
 	got := a.Get("x")
-	t.Want(got == "new", "Linearizability: a leader that is cut off answers no get (READ-2)", "x=new was written; a client that knows the old leader, which is cut off, reads x=%s", got)
+	t.wantSafe(got == "new", "Linearizability: a leader that is cut off answers no get (READ-2)", "x=new was written; a client that knows the old leader, which is cut off, reads x=%s", got)
 	c.Heal()
 	c.Expect("x", "new")
 }
@@ -363,7 +361,7 @@ func lease(t *T) {
 	s.lead(2)
 	s.readAt(start)
 	read := s.readAt(start + leaseTime/10)
-	t.Want(!s.readAllowed(read), "Lease: it begins only when a majority has answered (LEASE-1)", "no follower has answered the round of the first read, and the second read has its read index")
+	t.wantSafe(!s.readAllowed(read), "Lease: it begins only when a majority has answered (LEASE-1)", "no follower has answered the round of the first read, and the second read has its read index")
 	s.answerRounds(s.last(), 2)
 	s.submit("x=1")
 	s.confirm(s.last(), 2)
@@ -371,7 +369,7 @@ func lease(t *T) {
 	t.Want(s.readAllowed(read), "Lease: while it lasts, a read needs no round (LEASE-1)", "a majority has confirmed a read; read %d arrives before the LeaseEnd of that one, and must wait", read)
 	s.hasReadIndex(read, s.last(), "the lease lasts")
 	read = s.readAt(start + leaseTime*12/10)
-	t.Want(!s.readAllowed(read), "Lease: it ends with the LeaseEnd of the latest read that a majority has confirmed (LEASE-1)",
+	t.wantSafe(!s.readAllowed(read), "Lease: it ends with the LeaseEnd of the latest read that a majority has confirmed (LEASE-1)",
 		"read %d arrives after that time, and has its read index at once; a read under the lease does not make the lease longer", read)
 	s.answerRounds(s.last(), 2)
 	s.hasReadIndex(read, s.last(), "a majority has answered")
@@ -380,5 +378,5 @@ func lease(t *T) {
 	s.wantReadsRefused("server 1 had a lease, and is deposed", s.readAt(start+leaseTime*13/10))
 	s.win(2)
 	read = s.readAt(start + leaseTime*14/10)
-	t.Want(!s.readAllowed(read), "Lease: it ends with the leadership (LEASE-1)", "server 1 leads a new term and has committed nothing in it; read %d has its read index from the old lease", read)
+	t.wantSafe(!s.readAllowed(read), "Lease: it ends with the leadership (LEASE-1)", "server 1 leads a new term and has committed nothing in it; read %d has its read index from the old lease", read)
 }

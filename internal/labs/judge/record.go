@@ -50,7 +50,7 @@ func (t *T) verdict() trace.Verdict {
 	case rule == "":
 		v.Text = t.event
 	}
-	if slices.Contains([]string{"Termination", "No panic", "To be written", "Bounded memory"}, name) {
+	if t.unfinished {
 		v.Text += "\nThe last step has not ended, so the fields do not show what it has changed."
 	}
 	return v

@@ -14,12 +14,17 @@ func conflictingTail(t *T) {
 	s := t.start(3)
 	s.append(2, 1, 0, 0, 0, 1, 1, 1)
 	s.append(3, 4, 1, 1, 0, 3, 4)
-	t.Want(slices.Equal(s.log(), []int{1, 3, 4}), "Log matching: a conflicting entry is deleted, with all that follow it (AE-3, AE-4)",
+	t.wantSafe(slices.Equal(s.log(), []int{1, 3, 4}), "Log matching: a conflicting entry is deleted, with all that follow it (AE-3, AE-4)",
 		"server 1 has entries of terms 1 1 1 and is sent 3 4 for after index 1; now it has %v", s.log())
 
 	s.append(3, 4, 1, 1, 0, 3, 4, 4, 4)
-	t.Want(slices.Equal(s.log(), []int{1, 3, 4, 4, 4}), "Log matching: equal entries stay, and new ones are appended (AE-3, AE-4)",
+	t.wantSafe(slices.Equal(s.log(), []int{1, 3, 4, 4, 4}), "Log matching: equal entries stay, and new ones are appended (AE-3, AE-4)",
 		"server 1 has entries of terms 1 3 4 and is sent 3 4 4 4 for after index 1; now it has %v", s.log())
+
+	// The same server leads again, and its request differs from its previous one only in the terms.
+	s.append(3, 6, 1, 1, 0, 5, 5, 5, 6)
+	t.wantSafe(slices.Equal(s.log(), []int{1, 5, 5, 5, 6}), "Log matching: a request of a later term is no repetition, even from the same leader and for the same place (AE-3)",
+		"server 1 has entries of terms 1 3 4 4 4 from server 3, which leads again and sends 5 5 5 6 for after index 1; now it has %v", s.log())
 }
 
 func staleMessages(t *T) {
@@ -27,9 +32,9 @@ func staleMessages(t *T) {
 	s.append(2, 1, 0, 0, 0, 1, 1, 1)
 	for _, list := range [][]raft.Term{{1}, nil} { // sent earlier, arrived later
 		reply := s.append(2, 1, 0, 0, 0, list...).reply(s)
-		t.Want(s.last() == 3, "Committed stays committed: an old message cuts nothing off (AE-3)",
+		t.wantSafe(s.last() == 3, "Committed stays committed: an old message cuts nothing off (AE-3)",
 			"server 1 has three entries of term 1 and receives an older message with %d of them; now it has %d", len(list), s.last())
-		t.Want(int(reply.MatchIndex) <= len(list), "A reply names the last index that is known to match, and no higher one",
+		t.wantSafe(int(reply.MatchIndex) <= len(list), "A reply names the last index that is known to match, and no higher one",
 			"server 1 is sent %d entries from index 1 on and replies that it matches up to %d: its later entries may be from a dead leader", len(list), reply.MatchIndex)
 	}
 
@@ -67,26 +72,25 @@ func (s *server) losesSentEntries(cause string, between func()) {
 	s.ack(3, 1)
 	between()
 	s.heartbeatTimeout()
-	s.t.explain("after it was sent", "Sent messages do not change: on a real server they wait in a queue, and share their entries with the log",
-		"a newer leader overwrites entry 2, and that also changes entry 2 in a message that server 1 has sent earlier: "+cause, func() {
-			s.append(2, term+1, 1, term, 1, raft.Term(term+1))
-			s.heartbeat(2, term+1)
-		})
+	s.t.explain("a newer leader overwrites entry 2, and that also changes entry 2 in an earlier message of server 1, which on a real server can still wait in a queue: "+cause, func() {
+		s.append(2, term+1, 1, term, 1, raft.Term(term+1))
+		s.heartbeat(2, term+1)
+	})
 }
 
 func gapsRefused(t *T) {
 	s := t.start(3)
 	s.append(2, 2, 0, 0, 0, 1, 2)
 	reply := s.append(2, 2, 4, 2, 0, 2).reply(s)
-	t.Want(!reply.Success && s.last() == 2, "Log matching: no gaps (AE-2)", "server 1 has two entries and is sent one for after index 4; success is %t, and it has %d", reply.Success, s.last())
+	t.wantSafe(!reply.Success && s.last() == 2, "Log matching: no gaps (AE-2)", "server 1 has two entries and is sent one for after index 4; success is %t, and it has %d", reply.Success, s.last())
 	reply = s.append(2, 3, 2, 3, 0, 3).reply(s)
-	t.Want(!reply.Success && s.last() <= 2, "Log matching: the entry before the new ones must have the same term (AE-2)",
+	t.wantSafe(!reply.Success && s.last() <= 2, "Log matching: the entry before the new ones must have the same term (AE-2)",
 		"server 1 has entries of terms 1 2 and is sent one for after an entry 2 of term 3; success is %t, and it has %d", reply.Success, s.last())
 	reply = s.append(2, 3, 1, 1, 0, 3).reply(s)
-	t.Want(reply.Success && slices.Equal(s.log(), []int{1, 3}), "Log matching: if the logs agree, new entries are appended",
+	t.wantBoth(!reply.Success || slices.Equal(s.log(), []int{1, 3}), reply.Success, "Log matching: if the logs agree, new entries are appended",
 		"server 1 has entries of terms 1 2 and is sent one of term 3 for after index 1; success is %t, and it has %v", reply.Success, s.log())
 	reply = s.append(3, 2, 2, 3, 0, 2).reply(s)
-	t.Want(!reply.Success && s.last() == 2, "Old leaders are refused (AE-1)", "server 1 is in term 3 and is sent an entry by a leader of term 2; success is %t", reply.Success)
+	t.wantSafe(!reply.Success && s.last() == 2, "Old leaders are refused (AE-1)", "server 1 is in term 3 and is sent an entry by a leader of term 2; success is %t", reply.Success)
 }
 
 func upToDate(t *T) {
@@ -110,7 +114,8 @@ func upToDate(t *T) {
 	s.append(2, 2, 0, 0, 0, 1, 2)
 	for _, m := range s.electionTimeout().SendAfter {
 		if args, ok := bodyOf(m).(raft.RequestVoteArgs); ok {
-			t.Want(args.LastLogIndex == 2 && args.LastLogTerm == 2, "A candidate says how its log ends (§5.4.1)",
+			claim := slices.Compare([]int{int(args.LastLogTerm), int(args.LastLogIndex)}, []int{2, 2})
+			t.wantBoth(claim <= 0, claim >= 0, "A candidate says how its log ends (§5.4.1)",
 				"server 1 has two entries, the last of term 2, and says that its log ends at index %d, term %d", args.LastLogIndex, args.LastLogTerm)
 		}
 	}
@@ -121,14 +126,14 @@ func majority(t *T) {
 	s.elect(2)
 	s.submit("x=1")
 	last, term := s.last(), raft.Term(s.term())
-	t.Want(s.commit() < last, "Commit rule: a majority must have the entry (LEAD-4)", "server 1 has appended entry %d, no other server has it, and it is committed", last)
+	t.wantSafe(s.commit() < last, "Commit rule: a majority must have the entry (LEAD-4)", "server 1 has appended entry %d, no other server has it, and it is committed", last)
 	s.ack(2, last)
 	s.ack(2, last)
-	t.Want(s.commit() < last, "Commit rule: a majority must have the entry (LEAD-4)", "two of five servers have entry %d, one of them has said so twice, and it is committed", last)
+	t.wantSafe(s.commit() < last, "Commit rule: a majority must have the entry (LEAD-4)", "two of five servers have entry %d, one of them has said so twice, and it is committed", last)
 	s.receive(3, raft.AppendEntriesReply{Term: term, Success: true, AskedTerm: term - 1, MatchIndex: raft.Index(last)})
-	t.Want(s.commit() < last, "Commit rule: replies to an earlier leadership do not count", "server 3 has confirmed entry %d of another term's leader; it may have lost it since, and it is committed", last)
+	t.wantSafe(s.commit() < last, "Commit rule: replies to an earlier leadership do not count", "server 3 has confirmed entry %d of another term's leader; it may have lost it since, and it is committed", last)
 	s.receive(3, raft.AppendEntriesReply{Term: term, AskedTerm: term, PrevLogIndex: raft.Index(last)})
-	t.Want(s.commit() < last, "Commit rule: a refusal does not confirm an entry", "server 3 has refused, and entry %d is committed", last)
+	t.wantSafe(s.commit() < last, "Commit rule: a refusal does not confirm an entry", "server 3 has refused, and entry %d is committed", last)
 	s.ack(4, last)
 	t.Want(s.commit() == last, "Commit rule: a majority is enough (LEAD-4)", "three of five servers have entry %d, and commitIndex is %d", last, s.commit())
 
@@ -136,14 +141,14 @@ func majority(t *T) {
 	s.submit("x=3")
 	s.ack(2, last+1)
 	s.ack(4, last+2)
-	t.Want(s.commit() == last+1, "Liveness: a leader commits what a majority has, although its log has grown since (LEAD-4)",
+	t.wantBoth(s.commit() <= last+1, s.commit() >= last+1, "Liveness: a leader commits what a majority has, although its log has grown since (LEAD-4)",
 		"three of five servers have entry %d, two have entry %d, and commitIndex is %d; while clients keep writing, nothing would be committed", last+1, last+2, s.commit())
 
 	s = t.start(4)
 	s.elect(2)
 	s.submit("x=1")
 	s.ack(2, s.last())
-	t.Want(s.commit() < s.last(), "Commit rule: half of the servers are not a majority (LEAD-4)", "two of four servers have entry %d, and it is committed", s.last())
+	t.wantSafe(s.commit() < s.last(), "Commit rule: half of the servers are not a majority (LEAD-4)", "two of four servers have entry %d, and it is committed", s.last())
 }
 
 func figure8(t *T) {
@@ -152,7 +157,7 @@ func figure8(t *T) {
 	s.elect(2)
 	s.ack(2, 2)
 	s.ack(3, 2)
-	t.Want(s.commit() == 0, "Commit rule: copies of an older term's entry commit nothing (§5.4.2, Figure 8)",
+	t.wantSafe(s.commit() == 0, "Commit rule: copies of an older term's entry commit nothing (§5.4.2, Figure 8)",
 		"server 1 leads term %d; three of five servers have entry 2 of term 2, and commitIndex is %d", s.term(), s.commit())
 	s.submit("x=1")
 	s.ack(2, s.last())
@@ -178,7 +183,7 @@ func shortMessage(t *T) {
 	s := t.start(3)
 	s.append(2, 1, 0, 0, 0, 1, 1, 1)
 	s.append(3, 2, 1, 1, 3) // a new leader that shares only the first entry, as far as this message tells
-	t.Want(s.commit() <= 1, "Commit rule: a follower commits up to the last entry of the message (AE-5)",
+	t.wantSafe(s.commit() <= 1, "Commit rule: a follower commits up to the last entry of the message (AE-5)",
 		"server 1 has three entries; the leader of term 2 says commit 3, and that the logs are equal up to 1; now commitIndex is %d", s.commit())
 }
 
@@ -188,7 +193,7 @@ func followersCommit(t *T) {
 	s.append(3, 2, 1, 1, 3, 2, 2, 2)
 	t.wantBoth(s.commit() <= 3, s.commit() >= 3, "Commit rule: a follower learns from the leader what is committed (AE-5)", "the leader says commit 3, and the message reaches up to index 4; commitIndex is %d", s.commit())
 	s.append(3, 2, 1, 1, 2) // late
-	t.Want(s.commit() == 3, "Committed stays committed", "an older message says commit 2, and commitIndex has gone from 3 to %d", s.commit())
+	t.wantSafe(s.commit() == 3, "Committed stays committed", "an older message says commit 2, and commitIndex has gone from 3 to %d", s.commit())
 
 	var applied []int
 	s = t.start(3)
@@ -197,7 +202,8 @@ func followersCommit(t *T) {
 			applied = append(applied, e.Index)
 		}
 	}
-	t.Want(slices.Equal(applied, []int{1, 2, 3}), "What is committed is applied, each entry once and in order (ALL-1)", "commitIndex went from 0 to 3, and these entries were applied: %v", applied)
+	inOrder := slices.Equal(applied, []int{1, 2, 3}[:min(len(applied), 3)])
+	t.wantBoth(inOrder, len(applied) == 3, "What is committed is applied, each entry once and in order (ALL-1)", "commitIndex went from 0 to 3, and these entries were applied: %v", applied)
 }
 
 // smallMessages gives server 2 the entries that it has missed. A message can have four.

@@ -250,6 +250,11 @@ func (s *server) voteFor(candidate, term, lastIndex, lastTerm int, want bool) di
 	return d
 }
 
+// keepsVote reports whether a server that was in a term with this vote cannot vote twice in that term.
+func keepsVote(now rafttest.Status, term, votedFor int) bool {
+	return now.Term > term || now.Term == term && (votedFor == 0 || now.VotedFor == votedFor)
+}
+
 func who(id int) string {
 	if id == 0 {
 		return "no server"
@@ -298,5 +303,5 @@ func (s *server) is(state, why string) {
 }
 
 func (s *server) isNotLeader(why string) {
-	s.t.Want(s.node.Status().State != "leader", "Election safety: only the votes of a majority make a leader (CAN-2)", "server 1 leads, but %s", why)
+	s.t.wantSafe(s.node.Status().State != "leader", "Election safety: only the votes of a majority make a leader (CAN-2)", "server 1 leads, but %s", why)
 }

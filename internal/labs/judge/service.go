@@ -3,6 +3,7 @@ package judge
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	"raftkv/internal/labs/kvwire"
@@ -213,16 +214,20 @@ func (s *service) newest() raft.CommitEntry { return s.entries[len(s.entries)-1]
 
 // carryOut asks for a command and commits it. The answer must have one of the statuses.
 func (s *service) carryOut(cmd kvservice.Command, statuses ...rafttest.Result) kvservice.Result {
+	cmd = s.t.identify(cmd)
+	newWrite := cmd.Kind != kvservice.CommandGet && cmd.RequestID > s.highest[cmd.ClientID]
 	answer := s.ask(cmd)
 	s.commit(s.newest())
 	status, result, ok := answer()
-	for _, want := range statuses {
-		if ok && status == want {
-			return result
-		}
-	}
-	s.t.Want(false, "Answers: a committed request is answered", "%s is committed; answered: %t, %s (wanted: %v)", words(cmd), ok, status, statuses)
+	s.t.wantSafe(!newWrite || status != rafttest.Duplicate, "Exactly once: a new request is no duplicate",
+		"%s is committed for the first time, and its client is told that it was executed earlier", words(cmd))
+	s.t.Want(ok && slices.Contains(statuses, status), "Answers: a committed request is answered", "%s is committed; answered: %t, %s (wanted: %v)", words(cmd), ok, status, statuses)
 	return result
+}
+
+// confirms reports whether a status tells a client that its request was executed.
+func confirms(status rafttest.Result) bool {
+	return status == rafttest.OK || status == rafttest.Duplicate
 }
 
 func words(cmd kvservice.Command) string {

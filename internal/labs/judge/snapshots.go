@@ -46,12 +46,21 @@ func (s *scriptedServer) snapshotArgs(from, term int, snapshot raft.Snapshot) ra
 }
 
 // wantLog checks that the server's snapshot ends at the given index and term. The argument log lists the
-// terms of the entries that must follow the snapshot.
+// terms of the entries that must follow the snapshot. A server that has neither changed its log nor confirmed
+// anything in the latest event has done no harm.
 func (s *scriptedServer) wantLog(property, why string, index, term int, log ...int) {
 	gotIndex, gotTerm := s.node.Snapshot()
-	s.t.Want(gotIndex == index && gotTerm == term && slices.Equal(s.log(), log), property,
+	right := gotIndex == index && gotTerm == term && slices.Equal(s.log(), log)
+	s.t.wantBoth(right || !s.logChanged && !slices.ContainsFunc(s.latest.SendAfter, isConfirmation), right, property,
 		"%s; now its snapshot ends at entry %d of term %d, and entries of terms %v follow (wanted: entry %d of term %d, and %v)",
 		why, gotIndex, gotTerm, s.log(), index, term, log)
+}
+
+// isConfirmation reports whether a message tells a leader that the server has entries or a snapshot.
+func isConfirmation(m rafttest.Message) bool {
+	entries, _ := bodyAs[raft.AppendEntriesReply](m)
+	snapshot, _ := bodyAs[raft.InstallSnapshotReply](m)
+	return entries.Success || snapshot.MatchIndex > 0
 }
 
 // onDisk returns what is on the server's disk.
@@ -69,20 +78,21 @@ func (s *scriptedServer) wantStored(after string) {
 	disk := s.onDisk()
 	want := snapshotOf(s.node.Snapshot())
 	terms := rafttest.Map(disk.Entries, func(e raft.LogEntry) int { return int(e.Term) })
-	s.t.Want(disk.Snapshot.Index == want.Index && disk.Snapshot.Term == want.Term && slices.Equal(terms, s.log()),
+	s.t.wantSafe(disk.Snapshot.Index == want.Index && disk.Snapshot.Term == want.Term && slices.Equal(terms, s.log()),
 		"Durability: the disk has the snapshot, and exactly the entries after it",
 		"after %s server 1 has a snapshot up to entry %d of term %d, then entries of terms %v; its disk has one up to entry %d of term %d, then %v",
 		after, want.Index, want.Term, s.log(), disk.Snapshot.Index, disk.Snapshot.Term, terms)
-	s.t.Want(want.Index == 0 || string(disk.Snapshot.Data) == string(want.Data), "Durability: a snapshot is saved with its data",
+	s.t.wantSafe(want.Index == 0 || string(disk.Snapshot.Data) == string(want.Data), "Durability: a snapshot is saved with its data",
 		"after %s the data on the disk are %q, and not %q", after, disk.Snapshot.Data, want.Data)
 	now := s.node.Status()
-	s.t.Want(int(disk.CurrentTerm) == now.Term && int(disk.VotedFor) == now.VotedFor, "Durability: term and vote are saved, also with a snapshot",
+	s.t.wantSafe(int(disk.CurrentTerm) == now.Term && int(disk.VotedFor) == now.VotedFor, "Durability: term and vote are saved, also with a snapshot",
 		"after %s server 1 is in term %d and has voted for %s; its disk has term %d and a vote for %s",
 		after, now.Term, who(now.VotedFor), disk.CurrentTerm, who(int(disk.VotedFor)))
 }
 
+// hasApplied checks how far the state machine is. If it is behind the snapshot, it has lost entries for good.
 func (s *scriptedServer) hasApplied(index int, why string) {
-	s.t.Want(s.applied == index, "What is committed reaches the state machine, as entries or as a snapshot (ALL-1)",
+	s.t.wantBoth(s.covered() <= s.applied && s.applied <= index, s.applied == index, "What is committed reaches the state machine, as entries or as a snapshot (ALL-1)",
 		"%s; the state machine has everything up to entry %d, and not %d", why, s.applied, index)
 }
 
@@ -92,7 +102,7 @@ func compacts(t *T) {
 	s.append(2, 5, 0, 0, 4, 1, 2, 2, 3, 4, 4)
 	s.compact(3)
 	s.wantLog(property, "server 1 has entries of terms 1 2 2 3 4 4, has applied four, and compacts up to entry 3", 3, 2, 3, 4, 4)
-	t.Want(s.commit() == 4, "Committed stays committed", "server 1 had commitIndex 4 and compacts up to entry 3; now it is %d", s.commit())
+	t.wantSafe(s.commit() == 4, "Committed stays committed", "server 1 had commitIndex 4 and compacts up to entry 3; now it is %d", s.commit())
 	s.append(2, 5, 6, 4, 7, 5)
 	s.hasApplied(7, "the leader has committed entry 7")
 	s.compact(7)
@@ -149,7 +159,7 @@ func lateEntries(t *T) {
 			}
 			why := fmt.Sprintf("server 1 has a snapshot up to entry 4, and accepts the entries after index %d, up to %d", prev, last)
 			s.wantLog("Log matching: entries that the snapshot covers are skipped, and new ones are appended (AE-4)", why, 4, 2, []int{3, 3}[:max(last-4, 0)]...)
-			t.Want(last <= int(reply.MatchIndex) && int(reply.MatchIndex) <= max(last, 4), "A reply names the last index that is known to match",
+			t.wantBoth(int(reply.MatchIndex) <= max(last, 4), last <= int(reply.MatchIndex), "A reply names the last index that is known to match",
 				"%s; its reply has MatchIndex %d", why, reply.MatchIndex)
 		}
 	}
@@ -161,7 +171,7 @@ func lateEntries(t *T) {
 	s.compact(4)
 	conflict, _ := lastSent[raft.AppendEntriesReply](s.append(3, 3, 6, 3, 4), 3)
 	old, _ := lastSent[raft.AppendEntriesReply](s.append(2, 2, 2, 2, 2), 2)
-	t.Want(!conflict.Success && !old.Success, "Log matching: a wrong term and an old leader are refused, also after a snapshot (AE-1, AE-2)",
+	t.wantSafe(!conflict.Success && !old.Success, "Log matching: a wrong term and an old leader are refused, also after a snapshot (AE-1, AE-2)",
 		"server 1 has a snapshot up to entry 4; to a request with a wrong term it replies %s, and to an old leader %s", rafttest.Describe(conflict), rafttest.Describe(old))
 }
 
@@ -185,7 +195,7 @@ func snapshotStored(t *T) {
 func startsFromSnapshot(t *T) {
 	s := t.startFromDisk(3, raft.PersistentState{CurrentTerm: 4, Snapshot: snapshotOf(4, 2), Entries: commands(3, 4)})
 	s.wantLog("Restart: the snapshot and the log after it come back (SNAP-6)", "server 1 starts", 4, 2, 3, 4)
-	t.Want(s.applied == 4 && s.commit() <= 4, "Restart: the state machine gets the snapshot, and no entry after it before a leader has committed it (SNAP-6)",
+	t.wantSafe(s.applied == 4 && s.commit() <= 4, "Restart: the state machine gets the snapshot, and no entry after it before a leader has committed it (SNAP-6)",
 		"the disk has a snapshot up to entry 4 and two entries; the state machine starts with everything up to entry %d, and commitIndex is %d", s.applied, s.commit())
 	s.append(2, 4, 6, 4, 7, 4)
 	s.hasApplied(7, "the leader has committed entry 7")

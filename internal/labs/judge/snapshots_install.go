@@ -58,7 +58,7 @@ func (s *scriptedServer) snapshotFor(last int) raft.InstallSnapshotArgs {
 	args, ok := s.nextUsefulRequest(last).(raft.InstallSnapshotArgs)
 	s.t.Want(ok, "A follower gets the snapshot if its next entry is no longer in the log (SNAP-2)",
 		"server 1 has a snapshot up to entry %d; the log of server 2 ends at %d, and it is sent entries", want.Index, last)
-	s.t.Want(int(args.Term) == s.term() && args.LastIncludedIndex == want.Index && args.LastIncludedTerm == want.Term && string(args.Data) == string(want.Data),
+	s.t.wantBoth(args.LastIncludedIndex == want.Index && args.LastIncludedTerm == want.Term && string(args.Data) == string(want.Data), int(args.Term) == s.term(),
 		"InstallSnapshot has the leader's term, and index, term and data of the snapshot (Figure 13)",
 		"server 1 leads term %d, its snapshot ends at entry %d of term %d, and it sends %s", s.term(), want.Index, want.Term, rafttest.Describe(args))
 	return args
@@ -92,7 +92,7 @@ func sendsSnapshot(t *T) {
 func (s *scriptedServer) keepsNewerData() {
 	s.compact(2)
 	if args, ok := s.nextUsefulRequest(0).(raft.InstallSnapshotArgs); ok {
-		s.t.Want(string(args.Data) == string(snapshotOf(4, 2).Data), "Log compaction: an older snapshot replaces neither the index nor the data of a newer snapshot (SNAP-5)",
+		s.t.wantSafe(string(args.Data) == string(snapshotOf(4, 2).Data), "Log compaction: an older snapshot replaces neither the index nor the data of a newer snapshot (SNAP-5)",
 			"server 1 has a snapshot up to entry 4 and is asked to compact up to entry 2; then it sends %s", rafttest.Describe(args))
 	}
 }
@@ -108,9 +108,9 @@ func installs(t *T) {
 	s.wantLog("A follower continues from the leader's snapshot (SNAP-4)", "server 1 has no entries and gets a snapshot", 5, 1)
 	s.hasApplied(5, "server 1 has installed a snapshot up to entry 5")
 	s.wantStored("a snapshot of the leader")
-	t.Want(len(d.early) == 0, "Durability: no promise is sent before it is on the disk", "server 1 confirms a snapshot in Send and not in SendAfter; after a crash the server would not have the snapshot that it has confirmed")
+	t.wantSafe(len(d.early) == 0, "Durability: no promise is sent before it is on the disk", "server 1 confirms a snapshot in Send and not in SendAfter; after a crash the server would not have the snapshot that it has confirmed")
 	reply, _ := lastSent[raft.InstallSnapshotReply](d, 2)
-	t.Want(int(reply.Term) == term && int(reply.AskedTerm) == term && reply.MatchIndex == 5, "The reply to a snapshot has Term, AskedTerm, and the snapshot's index as MatchIndex",
+	t.wantBoth(reply.MatchIndex <= 5, int(reply.Term) == term && int(reply.AskedTerm) == term && reply.MatchIndex == 5, "The reply to a snapshot has Term, AskedTerm, and the snapshot's index as MatchIndex",
 		"server 1 installs a snapshot up to entry 5 in term %d, and replies %s", term, rafttest.Describe(reply))
 	s.append(2, term+2, 5, 1, 6, 1)
 	s.hasApplied(6, "an entry after the snapshot is committed")
@@ -121,7 +121,7 @@ func installs(t *T) {
 	t.Want(int(reply.Term) == s.term() && d.ElectionTimer != rafttest.RestartTimer && s.node.Status().LeaderID == 2,
 		"An old leader gets a reply with the newer term, and changes nothing (Figure 13, rule 1)",
 		"server 1 is in term %d and gets a snapshot of term %d; it must reply with its term, keep its leader, and leave its election timer", s.term(), term+1)
-	t.Want(reply.MatchIndex == 0 || int(reply.AskedTerm) != s.term(), "A refused snapshot is not confirmed",
+	t.wantSafe(reply.MatchIndex == 0 || int(reply.AskedTerm) != s.term(), "A refused snapshot is not confirmed",
 		"server 1 refuses a snapshot of term %d, and replies %s", term+1, rafttest.Describe(reply))
 }
 
@@ -129,12 +129,12 @@ func keepsOnlyWhatFollows(t *T) {
 	s := t.startEmpty(3)
 	s.append(2, 2, 0, 0, 0, 1, 1, 2, 2, 2)
 	d := s.install(2, 2, snapshotOf(3, 2)) // a correct server can also apply its own entries 1 to 3 instead
-	t.Want(s.last() == 5, "If the log has the last entry of a snapshot, the entries after it stay: the leader may have counted them (SNAP-3)",
+	t.wantSafe(s.last() == 5, "If the log has the last entry of a snapshot, the entries after it stay: the leader may have counted them (SNAP-3)",
 		"server 1 has entries of terms 1 1 2 2 2 and gets a snapshot up to entry 3 of term 2; now its log ends at %d", s.last())
 	reply, _ := lastSent[raft.InstallSnapshotReply](d, 2)
-	t.Want(reply.MatchIndex == 3, "A reply names the last index that is known to match, and no higher one",
+	t.wantBoth(reply.MatchIndex <= 3, reply.MatchIndex >= 3, "A reply names the last index that is known to match, and no higher one",
 		"server 1 gets a snapshot up to entry 3 and replies that it matches up to %d: its later entries may be from a dead leader", reply.MatchIndex)
-	t.Want(s.commit() <= 3, "Commit rule: a snapshot commits only what it covers", "server 1 gets a snapshot up to entry 3, and commitIndex is %d", s.commit())
+	t.wantSafe(s.commit() <= 3, "Commit rule: a snapshot commits only what it covers", "server 1 gets a snapshot up to entry 3, and commitIndex is %d", s.commit())
 	s.wantStored("a snapshot that ends in the log")
 	s.append(2, 2, 5, 2, 5)
 	s.hasApplied(5, "the leader has committed entry 5")
@@ -171,10 +171,10 @@ func olderSnapshot(t *T) {
 		for _, index := range []int{3, 6} {
 			covered, commit := s.covered(), s.commit()
 			reply, _ := lastSent[raft.InstallSnapshotReply](s.install(2, 1, snapshotOf(index, 1)), 2)
-			t.Want(s.covered() >= covered && s.commit() >= commit && s.last() == 7, "An older snapshot does not replace a newer state (SNAP-5)",
+			t.wantSafe(s.covered() >= covered && s.commit() >= commit && s.last() == 7, "An older snapshot does not replace a newer state (SNAP-5)",
 				"server 1 has a snapshot up to entry %d, commitIndex %d and a log up to 7; a late snapshot up to entry %d makes that %d, %d and %d",
 				covered, commit, index, s.covered(), s.commit(), s.last())
-			t.Want(index <= int(reply.MatchIndex) && reply.MatchIndex <= 6, "An old snapshot is confirmed, too; otherwise the leader sends it for ever",
+			t.wantBoth(reply.MatchIndex <= 6, index <= int(reply.MatchIndex), "An old snapshot is confirmed, too; otherwise the leader sends it for ever",
 				"server 1 has applied entry 6 and gets a snapshot up to entry %d; its reply has MatchIndex %d", index, reply.MatchIndex)
 			s.wantStored("an old snapshot")
 		}
@@ -186,7 +186,7 @@ func olderSnapshot(t *T) {
 func snapshotReply(t *T) {
 	s := t.compactedLeader()
 	s.accept(2, s.snapshotFor(0), 0)
-	t.Want(s.commit() <= 4, "Commit rule: the reply to a snapshot confirms only the snapshot (LEAD-4)",
+	t.wantSafe(s.commit() <= 4, "Commit rule: the reply to a snapshot confirms only the snapshot (LEAD-4)",
 		"server 2 has confirmed a snapshot up to entry 4, no follower has the entries after it, and commitIndex is %d", s.commit())
 	s.nextUsefulRequest(4)
 

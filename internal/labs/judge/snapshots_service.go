@@ -46,7 +46,7 @@ func snapshotsAreTaken(t *T) {
 		s := t.startEmpty(3)
 		s.install(2, 1, snapshot)
 		got, want := s.node.Data()["x"], fmt.Sprint(snapshot.Index)
-		t.Want(got == want, "A snapshot has the data as they were right after its last entry",
+		t.wantSafe(got == want, "A snapshot has the data as they were right after its last entry",
 			"entry %d sets x to %s; a server that installs the snapshot up to that entry has x=%q", snapshot.Index, want, got)
 	}
 
@@ -54,7 +54,7 @@ func snapshotsAreTaken(t *T) {
 	s := t.startEmpty(3)
 	s.install(2, 1, empty)
 	s.replicate(2, 1, int(empty.Index), 1, int(empty.Index)+1, putEntry(1, 1))
-	t.Want(s.node.Data()["x"] == "1", "A service continues from the snapshot of an empty store", "x=1 is committed after the snapshot, and the store holds %v", s.node.Data())
+	t.wantSafe(s.node.Data()["x"] == "1", "A service continues from the snapshot of an empty store", "x=1 is committed after the snapshot, and the store holds %v", s.node.Data())
 }
 
 // compactAll writes until the snapshots of all servers cover what is committed now.
@@ -86,7 +86,7 @@ func dataSurvive(t *T) {
 	a.Append("y", "3")
 	c.Expect("y", "23")
 	_, found := c.WaitDataEqual()["empty"]
-	t.Want(found, "A snapshot has every key, also one with an empty value", "a key was set to \"\"; the servers restarted from their snapshots, and the key is missing")
+	t.wantSafe(found, "A snapshot has every key, also one with an empty value", "a key was set to \"\"; the servers restarted from their snapshots, and the key is missing")
 }
 
 func retryAfterSnapshot(t *T) {
@@ -101,7 +101,7 @@ func retryAfterSnapshot(t *T) {
 	c.HearAgain(a)
 	call.Wait()
 	got := c.Read("x")
-	t.Want(got == "foobar", "Exactly once: a snapshot must have lastRequestIDPerClient, too",
+	t.wantSafe(got == "foobar", "Exactly once: a snapshot must have lastRequestIDPerClient, too",
 		"x was \"foo\", and a client appended \"bar\" once; its answer was lost, the servers restarted from their snapshots, the client asked again, and x is %q", got)
 	c.Expect("x", "foobar")
 }
@@ -121,14 +121,14 @@ func retryAfterInstall(t *T) {
 	s := t.startEmpty(3)
 	s.replicate(2, 1, 0, 0, 1, appendEntry(1, 1))
 	s.install(2, 1, snapshot)
-	t.Want(s.node.Data()["x"] == want, "A snapshot replaces the data of a running server",
+	t.wantSafe(s.node.Data()["x"] == want, "A snapshot replaces the data of a running server",
 		"server 1 has applied entry 1 and installs a snapshot in which x is %q; now x is %q", want, s.node.Data()["x"])
 	s.replicate(2, 1, last, 1, last+1, appendEntry(1, last))
-	t.Want(s.node.Data()["x"] == want, "Exactly once: a snapshot replaces lastRequestIDPerClient, also on a running server",
+	t.wantSafe(s.node.Data()["x"] == want, "Exactly once: a snapshot replaces lastRequestIDPerClient, also on a running server",
 		"server 1 has applied request 1 of a client, and installs a snapshot with its requests 1 to %d; then a retry of request %d is committed, and x is %q on the leader and %q on server 1",
 		last, last, want, s.node.Data()["x"])
 	s.replicate(2, 1, last+1, 1, last+2, appendEntry(1, last+1))
-	t.Want(s.node.Data()["x"] == fmt.Sprint(want, last+1, " "), "Exactly once: a new request is carried out after a snapshot",
+	t.wantSafe(s.node.Data()["x"] == fmt.Sprint(want, last+1, " "), "Exactly once: a new request is carried out after a snapshot",
 		"request %d is new and is committed after the snapshot, and x is %q", last+1, s.node.Data()["x"])
 }
 
@@ -140,10 +140,9 @@ func coveredRequest(t *T) {
 	answer := s.call(rafttest.Request{Op: "put", Key: "x", Value: "2", ClientID: 1, RequestID: 2})
 	s.install(2, term+1, t.takeSnapshots(term, 8, putEntry)[0])
 	a, ok := answer()
-	t.Want(ok && (a.Result == rafttest.FailedCommit || a.Result == rafttest.Duplicate), "Waiting: a request stops waiting when a snapshot covers its entry, and its result is unknown",
+	t.wantBoth(a.Result != rafttest.OK, ok && (a.Result == rafttest.FailedCommit || a.Result == rafttest.Duplicate), "Waiting: a request stops waiting when a snapshot covers its entry, and its result is unknown",
 		"a request waits for entry 2 of term %d; a snapshot up to entry %d of the same term arrives; answered: %t, %s (wanted: %s)", term, s.covered(), ok, a.Result, rafttest.FailedCommit)
-	t.explain("close of closed channel", "Waiting: dropCoveredSubscriptions must delete the subscription that it has closed",
-		"a snapshot has ended the wait of a request; an entry of a newer term is applied, and the service closes the same channel again",
+	t.explain("a snapshot has ended the wait of a request, dropCoveredSubscriptions has not deleted its subscription, and the entry of a newer term closes the same channel again",
 		func() { s.replicate(2, term+1, s.covered(), term, s.covered()+1, emptyEntry(term+1, 0)) })
 }
 

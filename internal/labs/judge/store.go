@@ -16,7 +16,7 @@ func results(t *T) {
 	s := t.service()
 	want := func(kind kvservice.CommandKind, key, value, before string, found bool) {
 		r := s.carryOut(command(kind, 0, 0, key, value), rafttest.OK)
-		t.Want(r.ResultValue == before && r.ResultFound == found, "Results: every command returns the value before it",
+		t.wantSafe(r.ResultValue == before && r.ResultFound == found, "Results: every command returns the value before it",
 			"%s %s %s answers %q, found %t, and not %q, found %t", kind, key, value, r.ResultValue, r.ResultFound, before, found)
 	}
 	want("get", "x", "", "", false)
@@ -26,7 +26,7 @@ func results(t *T) {
 	want("append", "x", "2", "1", true)
 	want("append", "y", "2", "", false)
 	want("get", "x", "", "12", true)
-	t.Want(s.data["y"] == "2", "Results: an append to a missing key creates it", "y was absent, 2 was appended, and it is %q", s.data["y"])
+	t.wantSafe(s.data["y"] == "2", "Results: an append to a missing key creates it", "y was absent, 2 was appended, and it is %q", s.data["y"])
 }
 
 func compareAndSet(t *T) {
@@ -36,14 +36,14 @@ func compareAndSet(t *T) {
 	}
 	want := func(value string, found bool, why string) {
 		got, there := s.data["x"]
-		t.Want(got == value && there == found, "Compare and set", "%s: x is %q, there %t, and not %q, there %t", why, got, there, value, found)
+		t.wantSafe(got == value && there == found, "Compare and set", "%s: x is %q, there %t, and not %q, there %t", why, got, there, value, found)
 	}
 	cas("", "1")
 	want("", false, "x is absent, and absent is not empty")
 	s.carryOut(put(0, 0, "x", "1"), rafttest.OK)
 	r := cas("2", "3")
 	want("1", true, "x has 1, and 2 was to be replaced by 3")
-	t.Want(r.ResultValue == "1" && r.ResultFound, "Compare and set answers the value before it", "x had 1, and the answer is %q", r.ResultValue)
+	t.wantSafe(r.ResultValue == "1" && r.ResultFound, "Compare and set answers the value before it", "x had 1, and the answer is %q", r.ResultValue)
 	cas("1", "3")
 	want("3", true, "x has 1, and 1 was to be replaced by 3")
 }
@@ -64,40 +64,40 @@ func refused(t *T) {
 	s := t.service()
 	s.refuse = true
 	status, _, ok := s.ask(put(1, 1, "x", "1"))()
-	t.Want(ok && status == rafttest.NotLeader, "A server that does not lead says so at once", "Submit has refused x=1; the answer is there: %t, %s", ok, status)
-	t.Want(len(s.data) == 0, "Only committed commands are carried out", "Submit has refused x=1, and the store holds %v", s.data)
+	t.wantBoth(!confirms(status), ok && status == rafttest.NotLeader, "A server that does not lead says so at once", "Submit has refused x=1; the answer is there: %t, %s", ok, status)
+	t.wantSafe(len(s.data) == 0, "Only committed commands are carried out", "Submit has refused x=1, and the store holds %v", s.data)
 	s.refuse, s.unheard = false, true
 	s.ask(put(1, 1, "x", "1"))
 	s.commit(s.newest())
-	t.Want(s.data["x"] == "1", "A committed command is carried out, also if Submit has refused it before", "Submit has refused x=1; it comes again and is committed, and x is %q", s.data["x"])
+	t.wantSafe(s.data["x"] == "1", "A committed command is carried out, also if Submit has refused it before", "Submit has refused x=1; it comes again and is committed, and x is %q", s.data["x"])
 }
 
 func whoseEntry(t *T) {
 	s, other := t.service(), t.service()
 	mine := s.ask(put(0, 0, "x", "mine"))
-	_, _, early := mine()
-	t.Want(!early && len(s.data) == 0, "Only committed commands are carried out", "x=mine is in the log of one server, not committed; answered: %t; the store holds %v", early, s.data)
+	status, _, early := mine()
+	t.wantBoth(!confirms(status) && len(s.data) == 0, !early, "Only committed commands are carried out", "x=mine is in the log of one server, not committed; answered: %t; the store holds %v", early, s.data)
 	// Another leader has written another command at this index.
 	other.ask(put(0, 0, "x", "other"))
 	e := other.newest()
 	e.Term++
 	s.commit(e)
 	status, _, ok := mine()
-	t.Want(!ok || status != rafttest.OK, "Answers: an entry is recognised by index and term", "x=mine waits for entry 1 of term 1; entry 1 of term 2 is x=other, and x=mine is answered %s", status)
+	t.wantSafe(!ok || status != rafttest.OK, "Answers: an entry is recognised by index and term", "x=mine waits for entry 1 of term 1; entry 1 of term 2 is x=other, and x=mine is answered %s", status)
 
 	s = t.service()
 	s.term = e.Term + 1 // the entry that takes the place can also be older (Figure 8)
 	mine = s.ask(put(0, 0, "x", "mine"))
 	s.commit(e)
 	status, _, ok = mine()
-	t.Want(!ok || status != rafttest.OK, "Answers: an entry is recognised by index and term", "x=mine waits for entry 1 of term 3; entry 1 of term 2 is x=other, and x=mine is answered %s", status)
+	t.wantSafe(!ok || status != rafttest.OK, "Answers: an entry is recognised by index and term", "x=mine waits for entry 1 of term 3; entry 1 of term 2 is x=other, and x=mine is answered %s", status)
 
 	s = t.service()
 	one, two := s.ask(put(0, 0, "x", "1")), s.ask(put(0, 0, "y", "2"))
 	s.commit(s.entries[0])
 	_, _, first := one()
-	_, _, second := two()
-	t.wantBoth(!second, first, "Answers: each request gets only its own answer", "x=1 is committed, y=2 is not; answered are x: %t, y: %t", first, second)
+	status, _, second := two()
+	t.wantBoth(!confirms(status), first && !second, "Answers: each request gets only its own answer", "x=1 is committed, y=2 is not; answered are x: %t, y: %t", first, second)
 }
 
 func lostCommands(t *T) {
@@ -106,11 +106,11 @@ func lostCommands(t *T) {
 	lost := s.ask(put(1, 1, "x", "1"))
 	s.last = 0 // both entries are before its index, because a service can also end a wait whose index is taken
 	s.commit(s.next(2, raft.EntryEmpty))
-	_, _, ok := lost()
-	t.Want(!ok, "Waiting: an entry of an older term does not end the wait", "x=1 waits for an entry of term 3; one of term 2 is committed, and x=1 is answered")
-	s.commit(s.next(4, raft.EntryEmpty))
 	status, _, ok := lost()
-	t.Want(ok && status == rafttest.FailedCommit, "Waiting: a request stops waiting when the server is no longer the leader", "x=1 waits for an entry of term 3; an empty entry of term 4 is committed; answered: %t, %s (wanted: %s)", ok, status, rafttest.FailedCommit)
+	t.wantBoth(!confirms(status), !ok, "Waiting: an entry of an older term does not end the wait", "x=1 waits for an entry of term 3; one of term 2 is committed, and x=1 is answered")
+	s.commit(s.next(4, raft.EntryEmpty))
+	status, _, ok = lost()
+	t.wantBoth(!confirms(status), ok && status == rafttest.FailedCommit, "Waiting: a request stops waiting when the server is no longer the leader", "x=1 waits for an entry of term 3; an empty entry of term 4 is committed; answered: %t, %s (wanted: %s)", ok, status, rafttest.FailedCommit)
 }
 
 // sameIndexTwice lets a server lose its entry, and lead again before it has applied anything.
@@ -122,7 +122,7 @@ func sameIndexTwice(t *T) {
 	s.commit(s.newest())
 	first, _, _ := lost()
 	second, _, _ := kept()
-	t.Want(first == rafttest.FailedCommit && second == rafttest.OK, "Answers: requests of different terms can wait for the same index",
+	t.wantBoth(!confirms(first), first == rafttest.FailedCommit && second == rafttest.OK, "Answers: requests of different terms can wait for the same index",
 		"x=1 waits for entry 1 of term 1, and y=2 for entry 1 of term 3, which is committed; they must get %s and %s", rafttest.FailedCommit, rafttest.OK)
 }
 
@@ -140,7 +140,7 @@ func reads(t *T) {
 	c.Isolate(c.WaitForLeader())
 	b.Put("x", "new")
 	got := a.Get("x")
-	t.Want(got == "new", "Linearizability: a get goes through the log, too", "x=new was written; a client that knows the old leader, which is cut off, reads x=%s", got)
+	t.wantSafe(got == "new", "Linearizability: a get goes through the log, too", "x=new was written; a client that knows the old leader, which is cut off, reads x=%s", got)
 	c.Heal()
 	c.Expect("x", "new")
 }
@@ -172,7 +172,7 @@ func writesSurvive(t *T) {
 	c.RunFor(4 * time.Second)
 	value := c.Read("x")
 	for i := range 10 {
-		t.Want(strings.Contains(" "+value, fmt.Sprint(" ", i, " ")), "Committed stays committed", "%d was appended and acknowledged, and x is %q", i, value)
+		t.wantSafe(strings.Contains(" "+value, fmt.Sprint(" ", i, " ")), "Committed stays committed", "%d was appended and acknowledged, and x is %q", i, value)
 	}
 	c.WaitDataEqual()
 }

@@ -7,7 +7,6 @@ import (
 	"runtime"
 	"strings"
 
-	"raftkv/internal/labs/kvwire"
 	"raftkv/rafttest"
 	"raftkv/rafttest/program"
 )
@@ -28,6 +27,7 @@ type T struct {
 	hasMembers  bool   // the program can change its voters
 	withService bool   // the program runs its key/value service
 	step        string // what a single server is doing
+	cause       string // see explain
 
 	recorded bool       // the run is recorded, see Record
 	scene    *recording // the latest in which something has happened; nil unless the run is recorded
@@ -35,7 +35,8 @@ type T struct {
 	failed          bool
 	property, event string // what is broken, and the first wrong event
 	eventIsStep     bool   // event only repeats the last step of a cluster
-	tooCautious     bool   // see wantBoth
+	harm            bool   // the mistake does harm, see safety.go
+	unfinished      bool   // the program has failed in the middle of a step
 }
 
 func (t *T) Helper()      {}
@@ -82,40 +83,40 @@ func (t *T) showPrints() {
 	}
 }
 
-// Fatalf ends the run. rafttest calls it when a rule is broken, with a sentence and the
-// last steps.
-func (t *T) Fatalf(format string, args ...any) {
-	text := fmt.Sprintf(format, args...)
-	property, rest, _ := strings.Cut(text, "\n\nThe last steps:\n")
-	steps, _, _ := strings.Cut(rest, "\n\n")
-	lines := strings.Split(strings.TrimRight(steps, "\n"), "\n")
-	t.eventIsStep = true
-	t.fail(named(property), strings.TrimSpace(lines[len(lines)-1]))
+// clusterFailed ends the run when a cluster has failed.
+func (t *T) clusterFailed(problem, lastStep string, harm, unfinished bool) {
+	t.eventIsStep, t.unfinished = true, unfinished
+	t.fail(problem, lastStep, harm)
 }
 
-// Want ends the run if ok is false. property says which rule is broken. The other arguments
-// say what happened.
-func (t *T) Want(ok bool, property, format string, args ...any) {
-	if !ok {
-		t.fail(property, fmt.Sprintf(format, args...))
-	}
-}
-
-func (t *T) fail(property, event string) {
-	t.failed, t.property, t.event = true, property, event
+func (t *T) fail(property, event string, harm bool) {
+	t.failed, t.property, t.event, t.harm = true, property, event, harm
 	runtime.Goexit()
 }
 
 // recover turns the failure of a single server into the result of the run.
 func (t *T) recover() {
-	switch broken := recover().(type) {
-	case nil:
-	case rafttest.Failure:
-		t.failed, t.property, t.event = true, named("server 1 "+string(broken)), t.step
-	default:
-		panic(broken)
+	broken := recover()
+	if broken == nil {
+		return
+	}
+	t.failed, t.unfinished, t.event = true, true, t.step
+	t.property, t.harm = serverFailure(broken)
+	if t.cause != "" && !strings.Contains(t.property, holeMark) {
+		t.event += "; a likely cause: " + t.cause
 	}
 }
+
+// explain runs a part of a check with a single server. If the student's program fails in that part, the
+// failure also names the given cause.
+func (t *T) explain(cause string, part func()) {
+	t.cause = cause
+	part()
+	t.cause = ""
+}
+
+// holeMark precedes the name of a hole in the value with which the hole panics, in the skeletons of all releases.
+const holeMark = "write me: "
 
 // Cluster starts n servers.
 func (t *T) Cluster(n int) *rafttest.Cluster {
@@ -128,35 +129,4 @@ func (t *T) Cluster(n int) *rafttest.Cluster {
 		return rafttest.NewSeed(t, t.seed, n, t.program.Start)
 	}
 	return rafttest.NewSeed(t, t.seed, n, t.startNode)
-}
-
-// properties names what a program can do wrong. rafttest names the rules of Raft.
-var properties = []struct{ says, name string }{
-	{"has panicked", "No panic"},
-	{"does not answer", "Termination"},
-	{"without end", "Termination"},
-	{"waits for ever", "Termination"},
-	{"MB of memory", "Bounded memory"},
-	{"more than", "Bounded work"},
-	{kvwire.ChangedBytes, "State machine safety"},
-	{unsavedAnswer, "Durability"},
-	{"after it was sent", "Sent messages do not change"},
-}
-
-const toBeWritten = "To be written: "
-
-func named(sentence string) string {
-	if _, hole, ok := strings.Cut(sentence, "has panicked: write me: "); ok {
-		return toBeWritten + hole
-	}
-	if _, change, ok := strings.Cut(sentence, `has panicked: parttest.Changed("`); ok {
-		change, _, _ = strings.Cut(change, `") (`)
-		return "Durability: bytes that were handed over stay unchanged: " + change
-	}
-	for _, p := range properties {
-		if strings.Contains(sentence, p.says) && !strings.HasPrefix(sentence, "Termination: ") {
-			return p.name + ": " + sentence
-		}
-	}
-	return sentence
 }

@@ -87,11 +87,11 @@ func transferEndsLease(t *T) {
 	s.transfer(2)
 	s.answerRounds(s.last(), 2)
 	read := s.readAt(time.Second + leaseTime/2)
-	t.Want(!s.readAllowed(read), property, "server 1 has sent TimeoutNow, and gives read %d its read index without a round", read)
+	t.wantSafe(!s.readAllowed(read), property, "server 1 has sent TimeoutNow, and gives read %d its read index without a round", read)
 	s.keepsLeading("TimeoutNow is late, server 3 answers", func() { s.confirm(s.last(), 3) })
 	later := time.Second + 4*rafttest.ElectionTimeout
 	s.readAt(later)
 	s.answerRounds(s.last(), 3)
 	read = s.readAt(later + leaseTime/2)
-	t.Want(!s.readAllowed(read), property, "the transfer has ended, but TimeoutNow can still arrive; server 1 gives read %d its read index without a round", read)
+	t.wantSafe(!s.readAllowed(read), property, "the transfer has ended, but TimeoutNow can still arrive; server 1 gives read %d its read index without a round", read)
 }

@@ -147,9 +147,10 @@ func (w *walk) hearNewerTerm() {
 func (w *walk) hear(from, term int, body any) did {
 	d := w.deliver(from, body)
 	now := w.node.Status()
-	w.want(newerTerms, now.Term == max(term, w.before.Term) && (term <= w.before.Term || now.State == "follower"), "now it is a %s in term %d", now.State, now.Term)
+	w.wantBoth(newerTerms, now.Term >= w.before.Term, now.Term == max(term, w.before.Term) && (term <= w.before.Term || now.State == "follower"), "now it is a %s in term %d", now.State, now.Term)
 	if term < w.before.Term {
-		w.want(oldTerms, now == w.before && d.ElectionTimer == rafttest.LeaveTimer && d.ContactTimer == rafttest.LeaveTimer,
+		safe := keepsVote(now, w.before.Term, w.before.VotedFor) && now.CommitIndex == w.before.CommitIndex && (!w.leads() || w.before.State == "leader")
+		w.wantBoth(oldTerms, safe, now == w.before && d.ElectionTimer == rafttest.LeaveTimer && d.ContactTimer == rafttest.LeaveTimer,
 			"it changes its state or a timer, and is a %s that takes %s for the leader", now.State, who(now.LeaderID))
 	}
 	return d
@@ -162,7 +163,7 @@ func (w *walk) crash() {
 	w.t.Logf("server 1: it crashes")
 	w.boot()
 	now := w.node.Status()
-	w.want(restarts, now.State == "follower" && now.Term == w.before.Term && now.VotedFor == w.before.VotedFor,
+	w.wantSafe(restarts, now.State == "follower" && now.Term == w.before.Term && now.VotedFor == w.before.VotedFor,
 		"it is a %s in term %d, and has voted for %s", now.State, now.Term, who(now.VotedFor))
 	w.before.State, w.preVotes = now.State, nil
 	w.check(did{})

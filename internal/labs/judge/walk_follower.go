@@ -145,7 +145,7 @@ func (w *walk) hearEntries(l *rival, current bool, prev, last int) did {
 			w.terms = slices.Clone(l.log[:last+1])
 		}
 		commit = max(commit, min(l.commit, last))
-		w.want(matchIndex, last <= int(reply.MatchIndex) && int(reply.MatchIndex) <= max(last, commit), "it replies %s", said)
+		w.wantBoth(matchIndex, int(reply.MatchIndex) <= max(last, commit), last <= int(reply.MatchIndex), "it replies %s", said)
 	}
 	w.wantBoth(followerCommit, w.commit() <= commit, w.commit() >= commit, "its commitIndex goes from %d to %d, and not to %d", w.before.CommitIndex, w.commit(), commit)
 	return d
@@ -165,7 +165,7 @@ func (w *walk) hearSnapshot(l *rival, current bool) did {
 			w.terms = slices.Clone(l.log[:index+1])
 		}
 		commit := max(index, w.before.CommitIndex)
-		w.want(installed, w.commit() == commit && int(reply.AskedTerm) == l.term && index <= int(reply.MatchIndex) && int(reply.MatchIndex) <= commit,
+		w.wantBoth(installed, max(w.commit(), int(reply.MatchIndex)) <= commit, w.commit() == commit && int(reply.AskedTerm) == l.term && index <= int(reply.MatchIndex),
 			"its commitIndex goes from %d to %d, and it replies %s", w.before.CommitIndex, w.commit(), rafttest.Describe(reply))
 	}
 	return d
@@ -194,13 +194,13 @@ func (w *walk) askForVote() {
 	}
 	free, upToDate := term >= w.before.Term && (votedFor == 0 || votedFor == from), slices.Compare(end, own) >= 0
 	if reply.VoteGranted {
-		w.want(oneVote, free, "it has voted for %s, and says yes", who(votedFor))
-		w.want(restriction, upToDate, "its log has the terms %v, and it says yes", w.terms[1:])
+		w.wantSafe(oneVote, free, "it has voted for %s, and says yes", who(votedFor))
+		w.wantSafe(restriction, upToDate, "its log has the terms %v, and it says yes", w.terms[1:])
 		votedFor = from
 	} else { // a server can also refuse because the term has its leader
-		w.wantBoth(oneVote, true, !free || !upToDate || w.leaderOf(term) != nil, "its vote is free and its log is not ahead, but it does not say yes")
+		w.want(oneVote, !free || !upToDate || w.leaderOf(term) != nil, "its vote is free and its log is not ahead, but it does not say yes")
 	}
-	w.want(oneVote, w.node.Status().VotedFor == votedFor, "it replies %s, and votedFor names %s", rafttest.Describe(reply), who(w.node.Status().VotedFor))
+	w.wantBoth(oneVote, keepsVote(w.node.Status(), w.term(), votedFor), w.node.Status().VotedFor == votedFor, "it replies %s, and votedFor names %s", rafttest.Describe(reply), who(w.node.Status().VotedFor))
 	restarted := d.ElectionTimer == rafttest.RestartTimer
 	w.want(voteRestartsTimer, restarted == reply.VoteGranted || w.before.State == "leader", "vote given: %t, timer restarted: %t", reply.VoteGranted, restarted)
 	w.check(d)

@@ -46,7 +46,7 @@ func (w *walk) startElection() { w.checkElection(w.electionTimeout()) }
 // checkElection checks an event in which the server must begin an election, and prepares the replies.
 func (w *walk) checkElection(d did) {
 	now := w.node.Status()
-	w.want(campaigns, now.State == "candidate" && now.Term > w.before.Term && now.VotedFor == 1, "now it is a %s in term %d, and has voted for %s", now.State, now.Term, who(now.VotedFor))
+	w.wantBoth(campaigns, now.State != "candidate" || now.VotedFor == 1 && keepsVote(now, w.before.Term, w.before.VotedFor), now.State == "candidate" && now.Term > w.before.Term, "now it is a %s in term %d, and has voted for %s", now.State, now.Term, who(now.VotedFor))
 	w.votes, w.stored, w.match, w.heard = map[int]bool{1: true}, map[int]int{}, map[int]int{}, map[int]int{}
 	w.preVotes, w.answeredAt, w.told = nil, map[int]int{}, map[int]int{}
 	last := len(w.terms) - 1
@@ -54,7 +54,8 @@ func (w *walk) checkElection(d did) {
 		if args, asks := lastSent[part3.RequestVoteArgs](d, to); asks || w.isVoter(to) {
 			w.want(campaigns, asks, "it does not ask server %d", to)
 			w.want(campaigns, args.CandidateID == 1, "it sends server %d %s", to, rafttest.Describe(args))
-			w.want(restriction, int(args.LastLogIndex) == last && raft.Term(args.LastLogTerm) == w.terms[last], "its log has the terms %v, and it sends %s", w.terms[1:], rafttest.Describe(args))
+			claim := slices.Compare([]int{int(args.LastLogTerm), int(args.LastLogIndex)}, []int{int(w.terms[last]), last})
+			w.wantBoth(restriction, claim <= 0, claim >= 0, "its log has the terms %v, and it sends %s", w.terms[1:], rafttest.Describe(args))
 			yes := w.agrees(to)
 			w.replies = append(w.replies, lateReply{from: to, term: now.Term, vote: yes, body: part3.RequestVoteReply{Term: args.Term, AskedTerm: args.Term, VoteGranted: yes}})
 		}
@@ -88,7 +89,7 @@ func (w *walk) takeCommand() {
 		index = len(w.terms)
 		w.appendOwn(raft.LogEntry{Command: []byte(command)})
 	}
-	w.want(submits, d.Index == index && (index == 0 || d.Term == w.term()), "Submit returns index %d and term %d; the index must be %d", d.Index, d.Term, index)
+	w.wantBoth(submits, d.Index == 0 || d.Index == index && d.Term == w.term(), d.Index == index, "Submit returns index %d and term %d; the index must be %d", d.Index, d.Term, index)
 	w.check(d)
 }
 
@@ -144,7 +145,7 @@ func (w *walk) answerRequest(m rafttest.Message, request int) {
 		leader, r.body, r.match = args.LeaderID, reply, int(reply.MatchIndex)
 	} else if args, ok := bodyAs[raft.InstallSnapshotArgs](m); ok {
 		leader, r.match, told = args.LeaderID, int(args.LastIncludedIndex), int(args.LastIncludedIndex)
-		w.want(snapshots, w.has(r.match, args.LastIncludedTerm) && string(args.Data) == string(snapshotOf(r.match, 0).Data) && (r.match > w.match[m.To] || w.changes),
+		w.wantBoth(snapshots, w.has(r.match, args.LastIncludedTerm) && string(args.Data) == string(snapshotOf(r.match, 0).Data), r.match > w.match[m.To] || w.changes,
 			"server %d has confirmed entry %d, and is sent %s", m.To, w.match[m.To], rafttest.Describe(args))
 		w.checkSnapshotVoters(r.match, args.Configuration)
 		r.body = raft.InstallSnapshotReply{Term: args.Term, AskedTerm: args.Term, MatchIndex: args.LastIncludedIndex, Round: args.Round}
@@ -167,7 +168,7 @@ func (w *walk) checkEntries(m rafttest.Message, args raft.AppendEntriesArgs) {
 			slices.Equal(e.Configuration.Voters, want.Configuration.Voters) && slices.Equal(e.Configuration.OldVoters, want.Configuration.OldVoters)
 		w.want(emptyKind, len(e.Command) > 0 || e.Kind == want.Kind, "entry %d has no command, but a service would try to decode one", prev+1+i)
 	}
-	w.want(sendsItsLog, fits, "its log has the terms %v, its commitIndex is %d, and it sends %s", w.terms[1:], w.commit(), sent)
+	w.wantSafe(sendsItsLog, fits, "its log has the terms %v, its commitIndex is %d, and it sends %s", w.terms[1:], w.commit(), sent)
 	w.want(nextIndex, prev >= w.match[to] || w.changes, "server %d has confirmed entry %d, and is sent %s", to, w.match[to], sent)
 }
 
@@ -197,9 +198,9 @@ func (w *walk) checkCommit(commit int) {
 // checkRead reports whether a read has its answer, and checks that answer.
 func (w *walk) checkRead(r waitingRead) (answered bool) {
 	answer, answered := w.reads[r.number]
-	w.want(refusesReads, w.leads() || answer.Refused || answered && w.led(), "it does not lead, and read %d has no error", r.number)
+	w.wantBoth(refusesReads, w.led() || !w.readAllowed(r.number), w.leads() || answer.Refused || answered && w.led(), "it does not lead, and read %d has no error", r.number)
 	if w.readAllowed(r.number) {
-		w.want(confirmsReads, r.confirmed, "read %d has its read index too early", r.number)
+		w.wantSafe(confirmsReads, r.confirmed, "read %d has its read index too early", r.number)
 		w.wantBoth(readIndex, answer.Index >= r.committed, answer.Index <= w.last(), "entry %d was committed before read %d arrived, and the read index is %d", r.committed, r.number, answer.Index)
 	}
 	return answered

@@ -140,7 +140,7 @@ func (w *walk) takeConfiguration(committable int) {
 	c, at := w.configuration()
 	did := "after " + describeConfiguration(c) + " it appends " + describeConfiguration(next)
 	if len(c.OldVoters) > 0 {
-		w.want(endsJoint, at <= min(committable, w.commit()) && len(next.OldVoters) == 0 && slices.Equal(next.Voters, c.Voters), "%s", did)
+		w.wantSafe(endsJoint, at <= min(committable, w.commit()) && len(next.OldVoters) == 0 && slices.Equal(next.Voters, c.Voters), "%s", did)
 	} else {
 		w.want(beginsJoint, slices.Equal(next.Voters, w.asked), "%s, but the pending request is for %v", did, w.asked)
 		differ := 0
@@ -151,7 +151,7 @@ func (w *walk) takeConfiguration(committable int) {
 			}
 		}
 		// A change of one server is safe without a joint configuration (thesis 4.1).
-		w.want(oldVoters, slices.Equal(next.OldVoters, c.Voters) || len(next.OldVoters) == 0 && differ == 1, "%s", did)
+		w.wantSafe(oldVoters, slices.Equal(next.OldVoters, c.Voters) || len(next.OldVoters) == 0 && differ == 1, "%s", did)
 	}
 	w.asked = nil
 	w.appendOwn(raft.LogEntry{Kind: raft.EntryConfiguration, Configuration: next})
@@ -161,7 +161,7 @@ func (w *walk) takeConfiguration(committable int) {
 func (w *walk) checkConfiguration() {
 	c, _ := w.configuration()
 	now := w.node.Configuration()
-	w.want(usesLatest, describeVoters(now.Voters, now.OldVoters) == describeConfiguration(c), "it uses %s, and not %s", describeVoters(now.Voters, now.OldVoters), describeConfiguration(c))
+	w.wantSafe(usesLatest, describeVoters(now.Voters, now.OldVoters) == describeConfiguration(c), "it uses %s, and not %s", describeVoters(now.Voters, now.OldVoters), describeConfiguration(c))
 	if covered := w.covered(); covered > 0 && w.latest.Save != nil {
 		w.checkSnapshotVoters(covered, w.onDisk().Snapshot.Configuration)
 	}
@@ -169,5 +169,5 @@ func (w *walk) checkConfiguration() {
 
 func (w *walk) checkSnapshotVoters(index int, got raft.Configuration) {
 	c, _ := w.configurationIn(w.terms[:index+1])
-	w.want(snapshotVoters, !w.t.hasMembers || describeConfiguration(got) == describeConfiguration(c), "its snapshot up to entry %d has %s, and not %s", index, describeConfiguration(got), describeConfiguration(c))
+	w.wantSafe(snapshotVoters, !w.t.hasMembers || describeConfiguration(got) == describeConfiguration(c), "its snapshot up to entry %d has %s, and not %s", index, describeConfiguration(got), describeConfiguration(c))
 }

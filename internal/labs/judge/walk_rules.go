@@ -75,18 +75,22 @@ func hasCommand(want raft.LogEntry, command []byte) bool {
 	return want.Kind != raft.EntryCommand || string(want.Command) == string(command)
 }
 
-// want ends the run if ok is false. The other arguments say what the server did in the current event.
+// want is [T.Want] for a rule of a walk. The last arguments say what the server did in the current event.
 func (w *walk) want(r rule, ok bool, format string, args ...any) {
-	if !ok {
-		w.t.origin = origin{r.part, r.id}
-		w.t.fail(r.property, fmt.Sprintf("%s; it was a %s in term %d; ", w.t.step, w.before.State, w.before.Term)+fmt.Sprintf(format, args...))
-	}
+	w.wantBoth(r, true, ok, format, args...)
 }
 
-// wantBoth is want for a rule with two sides; see [T.wantBoth].
+// wantSafe is [T.wantSafe] for a rule of a walk.
+func (w *walk) wantSafe(r rule, safe bool, format string, args ...any) {
+	w.wantBoth(r, safe, true, format, args...)
+}
+
+// wantBoth is [T.wantBoth] for a rule of a walk.
 func (w *walk) wantBoth(r rule, safe, acts bool, format string, args ...any) {
-	w.t.tooCautious = safe && !acts
-	w.want(r, safe && acts, format, args...)
+	if !safe || !acts {
+		w.t.origin = origin{r.part, r.id}
+		w.t.fail(r.property, fmt.Sprintf("%s; it was a %s in term %d; ", w.t.step, w.before.State, w.before.Term)+fmt.Sprintf(format, args...), !safe)
+	}
 }
 
 // check checks what must hold after every event.
@@ -97,11 +101,11 @@ func (w *walk) check(d did) {
 		w.takeConfiguration(committable)
 		committable = w.countReplies(committable)
 	}
-	w.want(oneVote, now.Term > w.before.Term || w.before.VotedFor == 0 || now.VotedFor == w.before.VotedFor, "its vote changes from %s to %s", who(w.before.VotedFor), who(now.VotedFor))
+	w.wantSafe(oneVote, now.Term > w.before.Term || w.before.VotedFor == 0 || now.VotedFor == w.before.VotedFor, "its vote changes from %s to %s", who(w.before.VotedFor), who(now.VotedFor))
 	w.wantBoth(applies, now.CommitIndex >= w.before.CommitIndex, w.applied == now.CommitIndex, "its commitIndex goes from %d to %d, and it has applied entry %d", w.before.CommitIndex, now.CommitIndex, w.applied)
 	log := rafttest.Map(w.log(), func(term int) raft.Term { return raft.Term(term) })
 	covered, term := w.node.Snapshot()
-	w.want(keepsLog, w.has(covered, raft.Term(term)) && slices.Equal(log, w.terms[covered+1:]), "its whole log must have the terms %v; after entry %d of term %d it has %v", w.terms[1:], covered, term, log)
+	w.wantSafe(keepsLog, w.has(covered, raft.Term(term)) && slices.Equal(log, w.terms[covered+1:]), "its whole log must have the terms %v; after entry %d of term %d it has %v", w.terms[1:], covered, term, log)
 	for i, e := range w.node.Log() {
 		w.checkCommand(covered+1+i, e)
 	}
@@ -135,13 +139,13 @@ func (w *walk) check(d did) {
 
 func (w *walk) checkCommand(index int, e rafttest.Entry) {
 	if want := w.entries[place{index, raft.Term(e.Term)}]; !w.has(index, raft.Term(e.Term)) || !hasCommand(want, e.Command) {
-		w.want(keepsCommands, false, "entry %d of term %d has the command %q, and not %q", index, e.Term, e.Command, want.Command)
+		w.wantSafe(keepsCommands, false, "entry %d of term %d has the command %q, and not %q", index, e.Term, e.Command, want.Command)
 	}
 }
 
 func (w *walk) checkDisk(d did) {
 	for _, m := range d.early {
-		w.want(promises, w.led() || d.Save == nil, "%s stands in Send and not in SendAfter", described{m})
+		w.wantSafe(promises, w.led() || d.Save == nil, "%s stands in Send and not in SendAfter", described{m})
 	}
 	state := fmt.Sprint(w.term(), w.node.Status().VotedFor, w.covered(), len(w.terms), w.terms[len(w.terms)-1])
 	if state == w.onDiskIs && d.Save == nil {

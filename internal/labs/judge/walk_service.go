@@ -107,7 +107,7 @@ func (w *serviceWalk) commitNext() {
 		status, _, ok := s.answer()
 		switch {
 		case s.entry.Term < entry.Term:
-			w.t.Want(ok && status == rafttest.FailedCommit, "Waiting: an entry of a newer term ends the wait of all older requests",
+			w.t.wantBoth(!w.confirmsFalsely(s, status) || s.cmd == cmd, ok && status == rafttest.FailedCommit, "Waiting: an entry of a newer term ends the wait of all older requests",
 				"%s; %s has waited for entry %d of term %d; answered: %t, %s", w.t.step, words(s.cmd), s.entry.Index, s.entry.Term, ok, status)
 			s.answered = true
 		case s.cmd == cmd && !w.givenUp(s):
@@ -121,6 +121,12 @@ func (w *serviceWalk) commitNext() {
 // waiting returns the requests that have no answer.
 func (w *serviceWalk) waiting() []*submitted {
 	return slices.DeleteFunc(slices.Concat(w.lost, w.log), func(s *submitted) bool { return s.answered })
+}
+
+// confirmsFalsely reports whether a status tells a client that its request was executed, although it was not.
+func (w *serviceWalk) confirmsFalsely(s *submitted, status rafttest.Result) bool {
+	_, executed := w.results[s.cmd]
+	return confirms(status) && !executed
 }
 
 // givenUp reports whether the service has ended a wait of an earlier term. It can do so at any time.
@@ -161,7 +167,8 @@ func (w *serviceWalk) wantAnswer(s *submitted) {
 		want = first
 	}
 	needsResult := !repeated || isGet && w.latest[s.cmd.ClientID] == s.cmd
-	w.t.wantBoth(status != rafttest.OK || got == want, ok && (status == rafttest.OK || status == rafttest.Duplicate && !needsResult), "Results: a committed request gets the value before its command",
+	dropped := status == rafttest.Duplicate && !repeated && !isGet
+	w.t.wantBoth(!dropped && (status != rafttest.OK || got == want), ok && (status == rafttest.OK || status == rafttest.Duplicate && !needsResult), "Results: a committed request gets the value before its command",
 		"%s; answered: %t, %s with %q, found %t (wanted: %q, found %t)", words(s.cmd), ok, status, got.ResultValue, got.ResultFound, want.ResultValue, want.ResultFound)
 }
 
@@ -180,13 +187,13 @@ func (w *serviceWalk) beginTerm(kept int) {
 }
 
 func (w *serviceWalk) check() {
-	w.t.Want(maps.Equal(w.data, w.model), "State machine safety: each committed request changes the store, and only once",
+	w.t.wantSafe(maps.Equal(w.data, w.model), "State machine safety: each committed request changes the store, and only once",
 		"%s; the store holds %q, and not %q", w.t.step, w.data, w.model)
 	w.gets = slices.DeleteFunc(w.gets, w.checkGet)
 	waiting := slices.DeleteFunc(w.waiting(), w.givenUp)
 	for _, s := range waiting {
 		status, _, ok := s.answer()
-		w.t.Want(!ok, "Answers: each request gets only its own answer", "%s; %s is not committed, and is answered %s", w.t.step, words(s.cmd), status)
+		w.t.wantBoth(status != rafttest.OK && !w.confirmsFalsely(s, status), !ok, "Answers: each request gets only its own answer", "%s; %s is not committed, and is answered %s", w.t.step, words(s.cmd), status)
 	}
 	w.t.Want(w.subscriptions <= len(waiting), "Waiting: a subscription that has its answer is deleted, or commitSubs grows with each request",
 		"%s; %d requests wait, and commitSubs has %d", w.t.step, len(waiting), w.subscriptions)

@@ -155,14 +155,14 @@ func (w *serviceWalk) refuseRequest() {
 	w.refuse = true
 	status, _, _ := w.ask(cmd)()
 	w.refuse = false
-	w.t.Want(status == rafttest.NotLeader || slices.ContainsFunc(w.waiting(), func(s *submitted) bool { return s.cmd == cmd }) && status == "",
+	w.t.wantBoth(!confirms(status), status == rafttest.NotLeader || slices.ContainsFunc(w.waiting(), func(s *submitted) bool { return s.cmd == cmd }) && status == "",
 		"A server that does not lead says so at once", "Submit has refused %s; the answer is %q", words(cmd), status)
 }
 
 // load gives a service a snapshot, unless it is empty, and then the committed entries after the index from.
 func (w *serviceWalk) load(s *service, snapshot raft.CommitEntry, from raft.Index) {
 	if snapshot.Index > from {
-		w.t.Want(int(snapshot.Index) <= len(w.history), "Log compaction: a snapshot covers only entries that are applied (SNAP-1)", "the service has taken a snapshot up to entry %d", snapshot.Index)
+		w.t.wantSafe(int(snapshot.Index) <= len(w.history), "Log compaction: a snapshot covers only entries that are applied (SNAP-1)", "the service has taken a snapshot up to entry %d", snapshot.Index)
 		from, snapshot.Term, s.snapshot = snapshot.Index, w.history[snapshot.Index-1].Term, snapshot
 		s.doing(fmt.Sprintf("it gets a snapshot up to entry %d: %s", from, snapshot.Command))
 		s.do(kvwire.Request{Commit: &snapshot})
@@ -170,7 +170,7 @@ func (w *serviceWalk) load(s *service, snapshot raft.CommitEntry, from raft.Inde
 	for _, e := range w.history[from:] {
 		s.commit(e)
 	}
-	w.t.Want(maps.Equal(s.data, w.model), "State machine safety: a snapshot and the entries after it give the same data as the whole log",
+	w.t.wantSafe(maps.Equal(s.data, w.model), "State machine safety: a snapshot and the entries after it give the same data as the whole log",
 		"after a snapshot up to entry %d and the entries up to %d, the store holds %q, and not %q", snapshot.Index, len(w.history), s.data, w.model)
 }
 
@@ -207,7 +207,7 @@ func (w *serviceWalk) fallBehind() {
 	for _, s := range waiting {
 		status, _, ok := s.answer()
 		_, executed := w.results[s.cmd]
-		w.t.Want(ok && (executed || status == rafttest.FailedCommit), "Waiting: a request stops waiting when a snapshot covers its entry, and its result is unknown",
+		w.t.wantBoth(!w.confirmsFalsely(s, status), ok && (executed || status == rafttest.FailedCommit), "Waiting: a request stops waiting when a snapshot covers its entry, and its result is unknown",
 			"%s has waited for entry %d of term %d; answered: %t, %s", words(s.cmd), s.entry.Index, s.entry.Term, ok, status)
 	}
 	for i, g := range w.gets {

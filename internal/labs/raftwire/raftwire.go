@@ -26,8 +26,9 @@ const Service = "service"
 // which is a bug.
 const Overlap = "overlap"
 
-// Output is a snapshot that the server has delivered, or its answer to a read.
+// Output is a snapshot that the server has delivered, its answer to a read, or its refusal of a change.
 type Output struct {
+	Change  bool   `json:",omitempty"` // the server has refused to change the voters
 	Read    uint64 `json:",omitempty"` // the ID of the read; 0 for a snapshot
 	Refused bool   `json:",omitempty"` // the read has an error
 	Leader  *int   `json:",omitempty"` // the server that the error names; nil if it is not a NotLeaderError

@@ -67,11 +67,10 @@ func start(id raft.ServerID, peers []raft.ServerID, disk *raft.MapStorage, s raf
 			}
 		}
 		for _, r := range out.Reads {
-			o := raftwire.Output{Read: uint64(r.ID), Refused: r.Err != nil, Index: int(r.Index)}
-			if notLeader, ok := errors.AsType[*raft.NotLeaderError](r.Err); ok {
-				o.Leader = new(int(notLeader.Leader))
-			}
-			s.Report(o)
+			s.Report(raftwire.Output{Read: uint64(r.ID), Refused: r.Err != nil, Leader: leaderIn(r.Err), Index: int(r.Index)})
+		}
+		if out.ChangeErr != nil {
+			s.Report(raftwire.Output{Change: true, Leader: leaderIn(out.ChangeErr)})
 		}
 	}
 	// node.Watch can be called only after the node has started, so it misses the effects of the start.
@@ -84,6 +83,14 @@ func start(id raft.ServerID, peers []raft.ServerID, disk *raft.MapStorage, s raf
 	})
 	node.Watch(report)
 	return node, effects
+}
+
+// leaderIn returns the server that a NotLeaderError names, or nil for another error.
+func leaderIn(err error) *int {
+	if notLeader, ok := errors.AsType[*raft.NotLeaderError](err); ok {
+		return new(int(notLeader.Leader))
+	}
+	return nil
 }
 
 // endlessChangeGuard returns a function that fails the program if more than ten steps in a row append a
