@@ -41,6 +41,7 @@ func TestSystemBackupIsWholeForAClientOfHTTP10(t *testing.T) {
 			require.NoError(t, err)
 			answer, err = http.ReadResponse(bufio.NewReader(bytes.NewReader(all)), nil)
 			require.NoError(t, err)
+			defer answer.Body.Close()
 			return answer.StatusCode == http.StatusOK
 		}, time.Minute, 10*time.Millisecond)
 		_, saved, _ := bytes.Cut(all, []byte("\r\n\r\n"))
