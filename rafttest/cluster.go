@@ -51,7 +51,8 @@ type Cluster struct {
 	chance   bool   // a seed does not repeat the run, see Chance
 	strict   bool   // the rules of the course hold, see Strict
 
-	situations map[string]bool // see reach; nil unless Conformance has started the cluster
+	situations   map[string]bool                 // see reach; nil unless Conformance has started the cluster
+	fieldIndexes map[reflect.Type]map[string]int // see fieldsOf
 
 	observer   func(Event) // nil unless the test is an Observer
 	recording  *recording  // nil unless the test is a finishingTB
@@ -131,6 +132,8 @@ func newCluster[ID ~uint64, D any, N Node](t TB, seed uint64, n int, start Start
 		},
 		committed: func(*Server, Entry) {},
 		stepped:   func(*Server) {},
+
+		fieldIndexes: map[reflect.Type]map[string]int{},
 	}
 	var all Configuration
 	for id := 1; id <= n; id++ {

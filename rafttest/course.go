@@ -1,9 +1,6 @@
 package rafttest
 
-import (
-	"reflect"
-	"time"
-)
+import "time"
 
 // Strict returns a [Start] whose clusters also check the rules that the chapters of the course demand.
 // For example, a vote restarts the election timer, a leader begins its term with an empty entry, and a
@@ -75,68 +72,6 @@ func (c *Cluster) checkPartLeader(s *Server, was Status) {
 				s, c.count(voters, has), len(voters), n, now.CommitIndex)
 		}
 	}
-}
-
-// checkPartMessages checks the messages that s has sent in a step, and what it has done with the message
-// body, if the step had one.
-func (c *Cluster) checkPartMessages(s *Server, was Status, body any, e Effects) {
-	now, granted := s.status, false
-	for _, list := range [][]Message{e.Send, e.SendAfter} {
-		for _, sent := range list {
-			m := readPartMessage(sent.Body)
-			if m.known && (m.term < was.Term || m.sender != s.id) {
-				c.t.Helper()
-				c.fail("A message names its sender and the sender's term: %v is in term %d, and sends %s", s, now.Term, Describe(sent.Body))
-			}
-			granted = granted || m.grants
-		}
-	}
-	m, problem := readPartMessage(body), ""
-	restarts := e.ElectionTimer == RestartTimer
-	switch {
-	case !m.known:
-	case m.term < was.Term && (now != was || restarts || granted):
-		problem = "A message of an older term changes nothing (RV-1, AE-1): %v was in term %d, and has acted on %s"
-	case m.term > was.Term && now.Term == m.term && now.State != "follower":
-		problem = "A newer term makes a follower (ALL-2): %v was in term %d, and is no follower after %s"
-	case m.asksForVote && now.VotedFor != m.sender && was.State != leader && restarts:
-		problem = "A refusal leaves the election timer alone (FOL-2): %v was in term %d, and has restarted its timer although it refuses %s"
-	case m.asksForVote && m.term == was.Term && was.VotedFor == m.sender && was.LeaderID == 0 && !granted:
-		problem = "The same candidate gets the same answer (RV-2): %v has voted for the candidate in term %d, but refuses a copy of %s"
-	}
-	if problem != "" {
-		c.t.Helper()
-		c.fail(problem, s, was.Term, Describe(body))
-	}
-}
-
-// partMessage is what the rules need of a message. Each part has its own types of messages, with the
-// same names for their fields.
-type partMessage struct {
-	known               bool // the value is a message of a part
-	term                int
-	sender              int // the CandidateID or LeaderID if the message has one, and otherwise its From
-	asksForVote, grants bool
-}
-
-func readPartMessage(message any) (m partMessage) {
-	v := reflect.ValueOf(message)
-	if v.Kind() != reflect.Struct || v.FieldByName("Body").Kind() != reflect.Interface || !v.FieldByName("From").CanUint() {
-		return m
-	}
-	m.sender, v = int(v.FieldByName("From").Uint()), v.FieldByName("Body").Elem()
-	if v.Kind() != reflect.Struct || !v.FieldByName("Term").CanUint() {
-		return m
-	}
-	m.known, m.term, m.asksForVote = true, int(v.FieldByName("Term").Uint()), v.Type().Name() == "RequestVoteArgs"
-	for _, name := range []string{"CandidateID", "LeaderID"} {
-		if id := v.FieldByName(name); id.CanUint() {
-			m.sender = int(id.Uint())
-		}
-	}
-	granted := v.FieldByName("VoteGranted")
-	m.grants = granted.Kind() == reflect.Bool && granted.Bool()
-	return m
 }
 
 // playPartVotes lets a candidate of five servers hear one voter in each term, and each request twice. It

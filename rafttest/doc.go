@@ -52,7 +52,7 @@
 //
 // Reading order: node.go (what you implement), cluster.go (what tests call), stories.go,
 // conformance.go, step.go, time.go, faults.go, check.go (the rules), trace.go, kv.go,
-// client.go, results.go, members.go, seeds.go, record.go, report.go, broken.go, course.go.
-// Then the stories that steer
+// client.go, results.go, members.go, seeds.go, record.go, report.go, broken.go, course.go,
+// course_messages.go. Then the stories that steer
 // a run (script.go, late.go), and the runs that draw their own shape (swarm.go, swarm_kv.go).
 package rafttest
