@@ -30,7 +30,7 @@ func TestSystemBackupIsWholeForAClientOfHTTP10(t *testing.T) {
 	defer adapter.Close()
 
 	for _, addr := range []string{node.HTTPAddr(), adapter.Listener.Addr().String()} {
-		var answer *http.Response
+		var length int64
 		var all []byte
 		require.Eventually(t, func() bool { // until the server leads
 			conn, err := net.Dial("tcp", addr)
@@ -39,13 +39,14 @@ func TestSystemBackupIsWholeForAClientOfHTTP10(t *testing.T) {
 			fmt.Fprintf(conn, "GET %s HTTP/1.0\r\n\r\n", api.PathAdminSnapshot)
 			all, err = io.ReadAll(conn)
 			require.NoError(t, err)
-			answer, err = http.ReadResponse(bufio.NewReader(bytes.NewReader(all)), nil)
+			answer, err := http.ReadResponse(bufio.NewReader(bytes.NewReader(all)), nil)
 			require.NoError(t, err)
 			defer answer.Body.Close()
+			length = answer.ContentLength
 			return answer.StatusCode == http.StatusOK
 		}, time.Minute, 10*time.Millisecond)
 		_, saved, _ := bytes.Cut(all, []byte("\r\n\r\n"))
-		require.EqualValues(t, len(saved), answer.ContentLength, "only the length shows whether a download is whole")
+		require.EqualValues(t, len(saved), length, "only the length shows whether a download is whole")
 		_, body, err := ReadSnapshotFile(bytes.NewReader(saved))
 		require.NoError(t, err)
 		_, err = io.Copy(io.Discard, body)
