@@ -11,7 +11,7 @@ func (c *Cluster) checkPartMessages(s *Server, was Status, body any, e Effects) 
 	for _, list := range [][]Message{e.Send, e.SendAfter} {
 		for _, sent := range list {
 			m := c.readPartMessage(sent.Body)
-			if m.known && (m.term < was.Term || m.sender != s.id) {
+			if m.name != "" && (m.term < was.Term || m.sender != s.id) {
 				c.t.Helper()
 				c.fail("A message names its sender and the sender's term: %v is in term %d, and sends %s", s, now.Term, Describe(sent.Body))
 			}
@@ -21,14 +21,16 @@ func (c *Cluster) checkPartMessages(s *Server, was Status, body any, e Effects) 
 	m, problem := c.readPartMessage(body), ""
 	restarts := e.ElectionTimer == RestartTimer
 	switch {
-	case !m.known:
+	case m.name == "":
 	case m.term < was.Term && (now != was || restarts || granted):
 		problem = "A message of an older term changes nothing (RV-1, AE-1): %v was in term %d, and has acted on %s"
+	case m.term < was.Term && m.name == "AppendEntriesArgs" && len(e.Send)+len(e.SendAfter) == 0:
+		problem = "An old leader learns the newer term from the reply (AE-1): %v is in term %d, and does not answer %s"
 	case m.term > was.Term && now.Term == m.term && now.State != "follower":
 		problem = "A newer term makes a follower (ALL-2): %v was in term %d, and is no follower after %s"
-	case m.asksForVote && now.VotedFor != m.sender && was.State != leader && restarts:
+	case m.name == "RequestVoteArgs" && now.VotedFor != m.sender && was.State != leader && restarts:
 		problem = "A refusal leaves the election timer alone (FOL-2): %v was in term %d, and has restarted its timer although it refuses %s"
-	case m.asksForVote && m.term == was.Term && was.VotedFor == m.sender && was.LeaderID == 0 && !granted:
+	case m.name == "RequestVoteArgs" && m.term == was.Term && was.VotedFor == m.sender && was.LeaderID == 0 && !granted:
 		problem = "The same candidate gets the same answer (RV-2): %v has voted for the candidate in term %d, but refuses a copy of %s"
 	}
 	if problem != "" {
@@ -40,10 +42,10 @@ func (c *Cluster) checkPartMessages(s *Server, was Status, body any, e Effects) 
 // partMessage is what the rules need of a message. Each part has its own types of messages, with the
 // same names for their fields.
 type partMessage struct {
-	known               bool // the value is a message of a part
-	term                int
-	sender              int // the CandidateID or LeaderID if the message has one, and otherwise its From
-	asksForVote, grants bool
+	term   int
+	sender int    // the CandidateID or LeaderID if the message has one, and otherwise its From
+	name   string // of the type of its Body; "" if the value is no message of a part
+	grants bool
 }
 
 func (c *Cluster) readPartMessage(message any) (m partMessage) {
@@ -55,7 +57,7 @@ func (c *Cluster) readPartMessage(message any) (m partMessage) {
 	if !body.get("Term").CanUint() {
 		return m
 	}
-	m.known, m.term, m.asksForVote = true, int(body.get("Term").Uint()), body.value.Type().Name() == "RequestVoteArgs"
+	m.term, m.name = int(body.get("Term").Uint()), body.value.Type().Name()
 	for _, id := range []reflect.Value{envelope.get("From"), body.get("CandidateID"), body.get("LeaderID")} {
 		if id.CanUint() {
 			m.sender = int(id.Uint())
