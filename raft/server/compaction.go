@@ -1,6 +1,10 @@
 package server
 
-import "raftkv/raft"
+import (
+	"slices"
+
+	"raftkv/raft"
+)
 
 // A file system can take longer than an election timeout to remove a snapshot of a gigabyte. Nothing
 // depends on the removal, so background goroutines do it, and the loop that runs the consensus module
@@ -25,11 +29,32 @@ func replace[T any](waiting chan T, v T) {
 // compact removes the files that the module no longer needs. A delay is safe, because the storage then
 // only keeps more than necessary.
 func (s *Server) compact() {
+	warn := s.removalWarner()
 	for index := range s.compactions {
 		if err := s.config.Storage.Compact(index); err != nil {
 			s.fail(err)
 			return
 		}
+		warn()
+	}
+}
+
+// removalWarner returns a function that logs the warnings that the storage has got since the previous call.
+// They name old files that could not be removed.
+func (s *Server) removalWarner() func() {
+	files, ok := s.config.Storage.(interface{ Warnings() []string })
+	if !ok {
+		return func() {}
+	}
+	known := files.Warnings()
+	return func() {
+		warnings := files.Warnings()
+		for _, warning := range warnings {
+			if !slices.Contains(known, warning) {
+				s.config.Logger.Warn("an old file cannot be removed; the server tries again after the next snapshot", "err", warning)
+			}
+		}
+		known = warnings
 	}
 }
 
@@ -48,10 +73,12 @@ func (s *Server) pruneSnapshots() {
 	if !ok {
 		return
 	}
+	warn := s.removalWarner()
 	for needed := range s.needed {
 		if err := pruner.PruneSnapshots(needed.From, needed.Sending); err != nil {
 			s.fail(err)
 			return
 		}
+		warn()
 	}
 }
