@@ -222,6 +222,7 @@ type request struct {
 	method string
 	path   string
 	body   api.CASRequest // has the fields of every write
+	scan   api.ScanRequest
 }
 
 // hook handles a request instead of the gate. forward sends it to the node and returns the
@@ -243,6 +244,7 @@ func (g *gate) serve(w http.ResponseWriter, r *http.Request) {
 	seen := request{method: r.Method, path: r.URL.Path}
 	if len(body) > 0 {
 		json.Unmarshal(body, &seen.body)
+		json.Unmarshal(body, &seen.scan)
 	}
 	g.mu.Lock()
 	g.requests = append(g.requests, seen)

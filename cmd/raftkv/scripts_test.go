@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -91,7 +92,11 @@ func TestScanAllStreams(t *testing.T) {
 	var out bytes.Buffer
 	slow := writerFunc(func(b []byte) (int, error) {
 		if out.Len() == 0 {
-			require.Equal(t, 1, g.count(api.PathScan))
+			require.Positive(t, g.count(api.PathScan)) // on a busy machine, the first page takes several attempts
+			g.mu.Lock()
+			asksForMore := slices.ContainsFunc(g.requests, func(r request) bool { return r.scan.After != "" })
+			g.mu.Unlock()
+			require.False(t, asksForMore)
 			<-time.After(2 * time.Second) // the whole timeout
 		}
 		return out.Write(b)
