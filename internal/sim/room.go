@@ -119,8 +119,8 @@ func (s *simulation) noteArrival(r *request) {
 	}
 }
 
-// shortageOf reports whether a leader is short of memory or of disk space. It implements the rule in
-// docs/operate.md independently of the store's code.
+// shortageOf reports whether a leader is short of memory or of disk space. It implements the rule of
+// kvservice/replica/room.go a second time, without the store's code.
 func (s *simulation) shortageOf(n *node) shortage {
 	room, results := s.roomOf(n), n.store().Sessions().ResultBytes()
 	counted := n.store().Bytes() - results + min(results, room.MemoryBytes/2)

@@ -60,7 +60,7 @@ func TestTableOfTheSessionsPage(t *testing.T) {
 		case "the refusal is recorded":
 			require.Equal(t, "b", l.get("x"), row[1])
 			require.Equal(t, repeated(answers[0]), answers[1], row[1])
-		case "the write is applied and recorded":
+		case "the write is executed and recorded":
 			require.Equal(t, "b!", l.get("x"), row[1])
 			require.Equal(t, repeated(answers[0]), answers[1], row[1])
 		default:
