@@ -97,6 +97,11 @@ func (c *Cluster) checkReplyTerm(s, peer *Server) {
 	before, older, newer := s.received, s.status.Term, peer.status.Term
 	c.try(3*time.Second, func() bool { return s.status.Term >= newer || s.received-before > enoughReplies })
 	c.reach("only a reply tells a server of a newer term", older < newer && s.received > before)
+	// A leader with goroutines can ignore the replies to its heartbeats, and send its next real request only
+	// after a backoff of many seconds. HashiCorp's Raft behaves like that.
+	if _, ticks := s.node.(TickNode); ticks && s.status.State == leader && !c.strict {
+		c.try(waitLimit, func() bool { return s.status.Term >= newer })
+	}
 	// A pre-vote can be for the next term. If the peer is in that term, its yes names no newer term.
 	excused := s.status.State != leader && newer == s.status.Term+1 && !c.strict
 	if s.status.Term < newer && s.received-before > enoughReplies && !excused {
