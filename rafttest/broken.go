@@ -15,13 +15,16 @@ import (
 // failPanic fails the test for a server that has panicked. The panic must still be on the stack.
 func (c *Cluster) failPanic(s *Server, broken any) {
 	c.t.Helper()
+	v := parttest.Verdict{Unfinished: true}
 	switch broken := broken.(type) {
 	case Failure:
-		c.fail("%v %s", s, broken)
-	case parttest.Changed:
-		c.fail("Durability: bytes that were handed over stay unchanged: on %v, %s", s, broken)
+		v.Problem = fmt.Sprintf("%v %s", s, broken)
+	case parttest.Harmful:
+		v.Problem, v.Harm = broken.Of(s.String()), true
+	default:
+		v.Problem = fmt.Sprintf("%v has panicked: %v\nThe panic is at %s.", s, broken, parttest.Line(string(debug.Stack())))
 	}
-	c.fail("%v has panicked: %v\nThe panic is at %s.", s, broken, parttest.Line(string(debug.Stack())))
+	c.end(v)
 }
 
 // failLiveness fails the test after a wait. If the cluster is stuck because it has lost a committed
@@ -32,9 +35,9 @@ func (c *Cluster) failLiveness(format string, args ...any) {
 		e := c.check.committed[i]
 		if !slices.ContainsFunc(c.servers, func(s *Server) bool { return i <= len(s.log) && s.log[i-1].Term == e.Term }) {
 			if !slices.ContainsFunc(c.servers, func(s *Server) bool { return s.life > 1 }) {
-				c.fail("Committed stays committed: entry %d (%s, term %d) was committed, but no server has it in its log", i, e.text(), e.Term)
+				c.failHarm("Committed stays committed: entry %d (%s, term %d) was committed, but no server has it in its log", i, e.text(), e.Term)
 			}
-			c.fail("Durability: entry %d (%s, term %d) was committed, but after a restart no server has it. "+
+			c.failHarm("Durability: entry %d (%s, term %d) was committed, but after a restart no server has it. "+
 				"A server must save an entry before it confirms or counts the entry, and load it at its start", i, e.text(), e.Term)
 		}
 	}

@@ -352,7 +352,7 @@ func (sub *Submission) WaitCommitted() {
 			sub.Command, sub.Index, sub.Term, sub.Server)
 	})
 	if sub.Lost() {
-		c.fail("Committed stays committed: %s is lost: %v took it as entry %d of term %d, but the entry of term %d was committed there",
+		c.failHarm("Committed stays committed: %s is lost: %v took it as entry %d of term %d, but the entry of term %d was committed there",
 			sub.Command, sub.Server, sub.Index, sub.Term, c.check.committed[sub.Index].Term)
 	}
 }

@@ -54,7 +54,7 @@ func (c *Cluster) checkPartLeader(s *Server, was Status) {
 	elects := func(voter *Server) bool { return c.check.voteOf[ballot{voter.id, now.Term}] == s.id }
 	if was.State != leader && !c.majority(voters, elects) {
 		c.t.Helper()
-		c.fail("A leader needs a majority (CAN-2): %v leads term %d, but only %d of %d servers have voted for it in that term",
+		c.failHarm("A leader needs a majority (CAN-2): %v leads term %d, but only %d of %d servers have voted for it in that term",
 			s, now.Term, c.count(voters, elects), len(voters))
 	}
 	node, ok := s.node.(progressNode)
@@ -147,7 +147,7 @@ func (c *Cluster) checkPartAnswer(at *attempt, answer Answer) {
 		c.fail("A leader's own entries are not lost: %v still leads term %d, and has the request %q of %v as entry %d, but answers FailedCommit",
 			s, p.term, at.call, at.call.client, p.index)
 	case (answer.Result == OK || answer.Result == Duplicate) && !at.call.Committed():
-		c.fail("Only committed commands get a result: %v answers the request %q of %v with %v, but its entry %d of term %d is not committed",
+		c.failHarm("Only committed commands get a result: %v answers the request %q of %v with %v, but its entry %d of term %d is not committed",
 			s, at.call, at.call.client, answer, p.index, p.term)
 	}
 }

@@ -103,7 +103,7 @@ func (kv *KV) failKey(key, format string, args ...any) {
 			twice = fmt.Sprintf("%s was executed twice. %s.\n", name, call.twice)
 		}
 	}
-	kv.fail("%s%s", cmp.Or(never, twice), fmt.Sprintf(format, args...))
+	kv.failHarm("%s%s", cmp.Or(never, twice), fmt.Sprintf(format, args...))
 }
 
 // checkLinearizable fails the test if no order explains these calls.
@@ -118,6 +118,6 @@ func (kv *KV) checkLinearizable(calls []*Call) {
 		kv.failKey(v.Key, "Linearizability: not linearizable: key %s: %d of %d operations can be ordered, none of these can follow:%s",
 			v.Key, v.Ordered, v.Total, &next)
 	} else if err != nil {
-		kv.fail("Linearizability: %v", err)
+		kv.failHarm("Linearizability: %v", err)
 	}
 }

@@ -40,7 +40,7 @@ func (c *Cluster) step(s *Server, what string, body any, event func() Effects) {
 	}
 	line.after, line.last = s.status, len(s.log) // Save can have changed them
 	if err := c.check.afterStep(c, s); err != nil {
-		c.fail("%v", err)
+		c.failHarm("%v", err)
 	}
 	if c.strict {
 		c.checkPartStep(s, status, body != nil && len(s.log) > len(log), effects)
@@ -97,11 +97,11 @@ func (s *Server) withCovered(index, term int, rest []Entry) []Entry {
 		case i <= len(s.log): // applied in this step
 			entries = append(entries, s.log[i-1])
 		default:
-			s.c.fail("State machine safety: the snapshot of %v covers entry %d, which no server has applied", s, i)
+			s.c.failHarm("State machine safety: the snapshot of %v covers entry %d, which no server has applied", s, i)
 		}
 	}
 	if index > 0 && entries[index-1].Term != term {
-		s.c.fail("State machine safety: the snapshot of %v covers entry %d of term %d, but there the entry of term %d was committed",
+		s.c.failHarm("State machine safety: the snapshot of %v covers entry %d of term %d, but there the entry of term %d was committed",
 			s, index, term, entries[index-1].Term)
 	}
 	s.snapshot = index
@@ -138,7 +138,7 @@ func (c *Cluster) carryOut(s *Server, e Effects) {
 	}
 	for _, entry := range e.Commit {
 		if err := c.check.applied(c, s, entry); err != nil {
-			c.fail("%v", err)
+			c.failHarm("%v", err)
 		}
 		s.applied = append(s.applied, entry)
 		c.committed(s, entry)

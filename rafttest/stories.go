@@ -55,7 +55,7 @@ func playReplaced(start func(n int) *Cluster) {
 	old := c.CrashLeader()
 	next := c.CheckSingleLeader()
 	if next.status.Term <= old.status.Term {
-		c.fail("Election safety: a new leader has a new term: %v led term %d and has crashed; now %v leads term %d",
+		c.failHarm("Election safety: a new leader has a new term: %v led term %d and has crashed; now %v leads term %d",
 			old, old.status.Term, next, next.status.Term)
 	}
 	c.CrashLeader()
@@ -140,7 +140,7 @@ func playConflicts(start func(n int) *Cluster) {
 	}
 	for _, sub := range lost {
 		if sub.Committed() {
-			c.fail("Log matching: entries that only a cut-off leader had are overwritten: %s is still at index %d", sub.Command, sub.Index)
+			c.failHarm("Log matching: entries that only a cut-off leader had are overwritten: %s is still at index %d", sub.Command, sub.Index)
 		}
 	}
 }
@@ -251,7 +251,7 @@ func (c *Cluster) checkKept(committed ...string) {
 	all := c.WaitAllEqual()
 	for _, command := range committed {
 		if !slices.Contains(all, command) {
-			c.fail("Committed stays committed: %s was committed, and the servers have applied %v", command, all)
+			c.failHarm("Committed stays committed: %s was committed, and the servers have applied %v", command, all)
 		}
 	}
 }

@@ -171,7 +171,7 @@ func (w *kvSwarm) waitForAnswers() {
 		}
 		switch n := strings.Count(data[r.Key], r.Value); {
 		case n > 1 && !w.options.AtLeastOnce:
-			w.fail("Exactly once: %v has appended %q to %s once, but the servers have executed the request %d times", call.client, r.Value, r.Key, n)
+			w.failHarm("Exactly once: %v has appended %q to %s once, but the servers have executed the request %d times", call.client, r.Value, r.Key, n)
 		case n == 0 && !slices.Contains(w.ops, "put"):
 			w.kv.failKey(r.Key, "Durability: %v was told that %q is appended to %s, but the servers hold %q", call.client, r.Value, r.Key, data[r.Key])
 		}

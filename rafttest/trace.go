@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"strings"
 	"time"
+
+	"raftkv/internal/parttest"
 )
 
 // tail is how many lines a failure prints.
@@ -177,7 +179,24 @@ func describeValue(v reflect.Value) string {
 // fail ends the test with the problem, the last steps, and the command to repeat them.
 func (c *Cluster) fail(format string, args ...any) {
 	c.t.Helper()
-	c.failure = fmt.Sprintf(format, args...)
+	c.end(parttest.Verdict{Problem: fmt.Sprintf(format, args...)})
+}
+
+// failHarm is fail for a mistake that can lose a write, repeat a write, or give a client a wrong answer.
+func (c *Cluster) failHarm(format string, args ...any) {
+	c.t.Helper()
+	c.end(parttest.Verdict{Problem: fmt.Sprintf(format, args...), Harm: true})
+}
+
+func (c *Cluster) end(v parttest.Verdict) {
+	c.t.Helper()
+	c.failure = v.Problem
+	if judge, ok := c.t.(parttest.Judge); ok {
+		if steps := c.Trace(tail); len(steps) > 0 {
+			v.LastStep = strings.TrimSpace(steps[len(steps)-1])
+		}
+		judge.Broken(v)
+	}
 	c.t.Fatalf("%s", c.explain())
 }
 

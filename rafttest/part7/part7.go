@@ -57,7 +57,7 @@ func (c counter) due(now raft.Status) raft.Compact {
 
 func (c counter) restore(e raft.CommitEntry) {
 	if want := c.state(e.Index); string(e.Command) != string(want) {
-		panic(rafttest.Failure(fmt.Sprintf("delivers a snapshot up to entry %d with the data %q, not %q", e.Index, e.Command, want)))
+		panic(parttest.Harm(fmt.Sprintf("State machine safety: delivers a snapshot up to entry %d with the data %q, not %q", e.Index, e.Command, want)))
 	}
 }
 

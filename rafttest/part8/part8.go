@@ -58,7 +58,7 @@ func (c counter) due(now raft.Status) raft.Compact {
 
 func (c counter) restore(e raft.CommitEntry) {
 	if want := c.state(e.Index); string(e.Command) != string(want) {
-		panic(rafttest.Failure(fmt.Sprintf("delivers a snapshot up to entry %d with the data %q, not %q", e.Index, e.Command, want)))
+		panic(parttest.Harm(fmt.Sprintf("State machine safety: delivers a snapshot up to entry %d with the data %q, not %q", e.Index, e.Command, want)))
 	}
 }
 
@@ -134,11 +134,11 @@ func (n Node) Configuration() rafttest.Configuration {
 	s := n.cm.Status()
 	for i := s.LastIndex; i > s.SnapshotIndex && i >= s.ConfigurationIndex; i-- {
 		if e, _ := n.cm.Entry(i); e.Kind == raft.EntryConfiguration && i > s.ConfigurationIndex {
-			panic(rafttest.Failure(fmt.Sprintf("uses %s, but entry %d has a later configuration, which is in force before it is committed (CONF-1)", words(s.Configuration), i)))
+			panic(parttest.Harm(fmt.Sprintf("Configurations: uses %s, but entry %d has a later configuration, which is in force before it is committed (CONF-1)", words(s.Configuration), i)))
 		}
 	}
 	if e, _ := n.cm.Entry(s.ConfigurationIndex); s.ConfigurationIndex > s.SnapshotIndex && !equal(e.Configuration, s.Configuration) {
-		panic(rafttest.Failure(fmt.Sprintf("uses %s, but its log has no such entry %d; if the entry is overwritten, the configuration before it is in force again (CONF-1)",
+		panic(parttest.Harm(fmt.Sprintf("Configurations: uses %s, but its log has no such entry %d; if the entry is overwritten, the configuration before it is in force again (CONF-1)",
 			words(s.Configuration), s.ConfigurationIndex)))
 	}
 	return rafttest.Configuration{

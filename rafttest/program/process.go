@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"raftkv/internal/parttest"
 	"raftkv/rafttest"
 )
 
@@ -146,7 +147,8 @@ func (p *Process) Stop() {
 	}
 }
 
-// ending says why a process has ended by itself.
+// ending says why a process has ended by itself. If an adapter of the course has panicked with a
+// [parttest.Harmful], ending panics with the same value.
 func (p *Process) ending() string {
 	p.cmd.Wait()
 	p.closePrints()
@@ -163,7 +165,14 @@ func (p *Process) ending() string {
 	case strings.Contains(printed, "all goroutines are asleep"):
 		return "waits for ever: does it lock twice, or has an earlier call not unlocked?" + p.where()
 	case found && failure.MatchString(panicked):
-		return shorten(failure.FindStringSubmatch(panicked)[1])
+		m := failure.FindStringSubmatch(panicked)
+		switch m[1] {
+		case "parttest.Harm":
+			panic(parttest.Harm(shorten(m[2])))
+		case "parttest.Changed":
+			panic(parttest.Changed(shorten(m[2])))
+		}
+		return shorten(m[2])
 	case found:
 		text, stack, _ := strings.Cut(panicked, "\n")
 		return "has panicked: " + shorten(text+place(stack, strings.HasPrefix(text, "runtime error")))
@@ -192,8 +201,8 @@ func repeatedPlace(stack string) string {
 	return ""
 }
 
-// failure matches what Go prints if an adapter has panicked with a [rafttest.Failure].
-var failure = regexp.MustCompile(`^rafttest\.Failure\("(.*)"\)`)
+// failure matches what Go prints if an adapter has panicked with a [rafttest.Failure] or a [parttest.Harmful].
+var failure = regexp.MustCompile(`^(rafttest\.Failure|parttest\.Harm|parttest\.Changed)\("(.*)"\)`)
 
 // place returns where a stack that Go prints leaves the runtime, and on request the two callers.
 // An index that is out of range, for example, often comes from a caller. In a lab, place skips

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"raftkv/internal/labs/raftwire"
+	"raftkv/internal/parttest"
 	raft "raftkv/part3-persistence"
 	"raftkv/rafttest"
 	"raftkv/rafttest/program"
@@ -36,7 +37,7 @@ func (s *server) durable(after string) {
 // would fail only after a later crash, and at another rule.
 type durableNode struct{ *program.Node }
 
-const unsavedAnswer = "answers before its disk has"
+const unsavedAnswer parttest.Harm = "Durability: answers before its disk has"
 
 func (t *T) startNode(id uint64, peers []uint64, disk *program.Disk) (durableNode, rafttest.Effects) {
 	node, effects := t.program.Start(id, peers, disk)
@@ -50,10 +51,10 @@ func (n durableNode) Receive(body any) rafttest.Effects {
 		return e
 	}
 	if now := n.Status(); now.Term != before.Term || now.VotedFor != before.VotedFor {
-		panic(rafttest.Failure(unsavedAnswer + " its term and its vote"))
+		panic(unsavedAnswer + " its term and its vote")
 	}
 	if !slices.EqualFunc(log, n.Log(), func(a, b rafttest.Entry) bool { return a.Term == b.Term }) {
-		panic(rafttest.Failure(unsavedAnswer + " its new entries"))
+		panic(unsavedAnswer + " its new entries")
 	}
 	return e
 }

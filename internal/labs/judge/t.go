@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"strings"
 
+	"raftkv/internal/parttest"
 	"raftkv/rafttest"
 	"raftkv/rafttest/program"
 )
@@ -83,11 +84,14 @@ func (t *T) showPrints() {
 	}
 }
 
-// clusterFailed ends the run when a cluster has failed.
-func (t *T) clusterFailed(problem, lastStep string, harm, unfinished bool) {
-	t.eventIsStep, t.unfinished = true, unfinished
-	t.fail(problem, lastStep, harm)
+// Broken makes T a [parttest.Judge]. A cluster calls it when a rule is broken.
+func (t *T) Broken(v parttest.Verdict) {
+	t.eventIsStep, t.unfinished = true, v.Unfinished
+	t.fail(v.Problem, v.LastStep, v.Harm)
 }
+
+// Fatalf ends the run for a failure that is not about a cluster's servers.
+func (t *T) Fatalf(format string, args ...any) { t.fail(fmt.Sprintf(format, args...), "", false) }
 
 func (t *T) fail(property, event string, harm bool) {
 	t.failed, t.property, t.event, t.harm = true, property, event, harm
@@ -105,6 +109,17 @@ func (t *T) recover() {
 	if t.cause != "" && !strings.Contains(t.property, holeMark) {
 		t.event += "; a likely cause: " + t.cause
 	}
+}
+
+// serverFailure describes the value with which a call of a single server has panicked.
+func serverFailure(broken any) (problem string, harm bool) {
+	switch broken := broken.(type) {
+	case rafttest.Failure:
+		return "server 1 " + string(broken), false
+	case parttest.Harmful:
+		return broken.Of("server 1"), true
+	}
+	panic(broken)
 }
 
 // explain runs a part of a check with a single server. If the student's program fails in that part, the

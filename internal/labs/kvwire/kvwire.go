@@ -12,8 +12,8 @@ import (
 	"runtime"
 
 	"raftkv/internal/labs/fields"
+	"raftkv/internal/parttest"
 	raft "raftkv/part3-persistence"
-	"raftkv/rafttest"
 	"raftkv/rafttest/program"
 )
 
@@ -137,13 +137,10 @@ func (l *Log) keep(data []byte) { l.kept = append(l.kept, keptBytes{data, string
 func (l *Log) checkKept() {
 	for _, k := range l.kept {
 		if string(k.data) != k.was {
-			panic(rafttest.Failure(ChangedBytes))
+			panic(parttest.Harm("State machine safety: has changed bytes that it gave to Submit or Compact, although the log, the disk and messages still hold them"))
 		}
 	}
 }
-
-// ChangedBytes is the failure of a service that overwrites a command or a snapshot.
-const ChangedBytes = "has changed bytes that it gave to Submit or Compact, although the log, the disk and messages still hold them"
 
 // TakeSnapshot is raft.Server.Compact.
 func (l *Log) TakeSnapshot(index raft.Index, data []byte) {
