@@ -4,6 +4,7 @@ import (
 	"raftkv/internal/core"
 	part "raftkv/part1-election"
 	"raftkv/raft"
+	"raftkv/rafttest"
 )
 
 // Part1 starts the algorithm of part 1: a core.New.
@@ -23,6 +24,8 @@ type part1 struct {
 
 // body1 lets a message of part 1 travel inside one of package raft.
 type body1 struct{ part.Body }
+
+func (b body1) String() string { return rafttest.Describe(b.Body) }
 
 func (b body1) SenderTerm() raft.Term { return raft.Term(b.Body.SenderTerm()) }
 

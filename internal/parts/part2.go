@@ -6,6 +6,7 @@ import (
 	"raftkv/internal/core"
 	part "raftkv/part2-commands"
 	"raftkv/raft"
+	"raftkv/rafttest"
 )
 
 // Part2 starts the algorithm of part 2: a core.New.
@@ -25,6 +26,8 @@ type part2 struct {
 
 // body2 lets a message of part 2 travel inside one of package raft.
 type body2 struct{ part.Body }
+
+func (b body2) String() string { return rafttest.Describe(b.Body) }
 
 func (b body2) SenderTerm() raft.Term { return raft.Term(b.Body.SenderTerm()) }
 

@@ -6,6 +6,7 @@ import (
 	"raftkv/internal/core"
 	part "raftkv/part3-persistence"
 	"raftkv/raft"
+	"raftkv/rafttest"
 )
 
 // Part3 starts the algorithm of part 3: a core.New.
@@ -33,6 +34,8 @@ type part3 struct {
 
 // body3 lets a message of part 3 travel inside one of package raft.
 type body3 struct{ part.Body }
+
+func (b body3) String() string { return rafttest.Describe(b.Body) }
 
 func (b body3) SenderTerm() raft.Term { return raft.Term(b.Body.SenderTerm()) }
 
