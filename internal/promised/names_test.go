@@ -2,7 +2,6 @@ package promised
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"go/constant"
@@ -189,12 +188,16 @@ func (d *describer) typeParameters(list *types.TypeParamList) string {
 	return "[" + strings.Join(all, ", ") + "]"
 }
 
-// movedPackages has the packages whose types are aliases for those of the standard library since Go 1.27.
-var movedPackages = map[string]string{"encoding/json/jsontext": "github.com/go-json-experiment/json/jsontext"}
-
 // text returns a type without aliases and without the names of parameters. It spells each kind of type itself,
 // because the releases of Go differ in how package types prints them.
 func (d *describer) text(t types.Type) string {
+	// With Go 1.27, json.RawMessage and the types of the module jsontext are aliases for types of a new standard
+	// package. They keep the names that programs use.
+	if alias, ok := t.(*types.Alias); ok {
+		if named, ok := alias.Rhs().(*types.Named); ok && named.Obj().Pkg() != nil && named.Obj().Pkg().Path() == "encoding/json/jsontext" {
+			return alias.Obj().Pkg().Path() + "." + alias.Obj().Name()
+		}
+	}
 	switch t := types.Unalias(t).(type) {
 	case *types.Signature:
 		parameters := d.tuple(t.Params())
@@ -258,7 +261,7 @@ func (d *describer) text(t types.Type) string {
 func (d *describer) name(t *types.Named) string {
 	name := t.Obj().Name()
 	if p := t.Obj().Pkg(); p != nil && p != d.pkg {
-		name = cmp.Or(movedPackages[p.Path()], p.Path()) + "." + name
+		name = p.Path() + "." + name
 	}
 	var arguments []string
 	for argument := range t.TypeArgs().Types() {
