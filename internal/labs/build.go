@@ -255,7 +255,7 @@ type ProblemError string
 
 func (e ProblemError) Error() string { return string(e) }
 
-// Judge runs the checks on a program. The error is that of ctx.
+// Judge runs the checks on a program. An error is never the fault of the program; see [judge.Run].
 func (l Lab) Judge(ctx context.Context, binary string, o judge.Options) (Verdict, error) {
 	o.Memory = l.Memory / 6
 	return judge.Run(ctx, []string{binary}, l.Part, l.Checks, o)

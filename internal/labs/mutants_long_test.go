@@ -167,7 +167,7 @@ func (r *mutantRunner) firstFailure(i int, function string) string {
 	for _, c := range r.checks {
 		if result, took := r.run(i, c); result.Status == Fail {
 			// An endless loop ends at the limit on processor time, long before the limit on waiting.
-			overloaded := strings.Contains(result.Property, "does not start:") || took >= program.DefaultLimits().Answer
+			overloaded := took >= program.DefaultLimits().Answer
 			require.False(r.t, overloaded, "the machine is too busy to judge a mutant of %s: %s", function, result.Property)
 			r.kills[[2]string{function, c.ID}]++
 			return c.ID

@@ -80,6 +80,7 @@ func startProcess(program *Program) *Process {
 	}
 	if err != nil {
 		p.closePrints()
+		program.err = err
 		panic(rafttest.Failure(fmt.Sprintf("does not start: %v", err)))
 	}
 	return p

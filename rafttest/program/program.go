@@ -21,7 +21,12 @@ type Program struct {
 
 	running []*Process
 	prints  []printed // that Prints has not returned yet
+	err     error     // see StartError
 }
+
+// StartError returns the error with which the system has refused to start a process, or nil. After such an
+// error, a failed test says nothing about the program's Raft.
+func (p *Program) StartError() error { return p.err }
 
 // Disk is what a server has saved.
 type Disk struct{ Saved json.RawMessage }

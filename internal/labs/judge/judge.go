@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 
+	"raftkv/internal/gotool"
 	"raftkv/rafttest/program"
 )
 
@@ -22,7 +23,8 @@ type Options struct {
 }
 
 // Run runs the checks of a part. args are the student's program, with its arguments. If ctx
-// ends, Run returns its error after the present check.
+// ends, Run returns its error after the present check. If the system cannot start a lab's program, the
+// error wraps [gotool.ErrSetup], because the student must not lose points for that.
 func Run(ctx context.Context, args []string, part string, checks []Check, o Options) (Verdict, error) {
 	v := Verdict{Part: part}
 	passed := map[string]bool{}
@@ -31,6 +33,9 @@ func Run(ctx context.Context, args []string, part string, checks []Check, o Opti
 		if i := slices.IndexFunc(c.Needs, func(id string) bool { return !passed[id] }); i >= 0 {
 			r.Status, r.Points, r.Property = Wait, 0, "needs "+c.Needs[i]
 		} else if t := c.run(args, part, o.Seeds, o.Memory); t.failed {
+			if err := t.program.StartError(); err != nil && part != Any { // the user of Any has chosen the program
+				return v, fmt.Errorf("%w: the system cannot start a server for the check %s: %w; try again", gotool.ErrSetup, c.ID, err)
+			}
 			r.Status, r.Points = Fail, 0
 			r.Property, r.Event, r.Seed, r.Safety = t.property, t.event, t.seed, t.harm
 			r.Replay = fmt.Sprintf("raftlab check --only %s --seed %d --trace", c.ID, t.seed)

@@ -2,9 +2,12 @@ package judge
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/gotool"
 )
 
 // A lab repeats only checks that exist, in a check that exists.
@@ -29,5 +32,14 @@ func TestFunctions(t *testing.T) {
 		for _, c := range checks {
 			require.Contains(t, functions, c.ID, part)
 		}
+	}
+}
+
+func TestAServerThatTheSystemCannotStartCostsNoPoints(t *testing.T) {
+	missing := []string{filepath.Join(t.TempDir(), "program.exe")}
+	for _, id := range []string{"alone/1", "votes/1"} { // a cluster, and a single server
+		v, err := Run(t.Context(), missing, "part1", []Check{{ID: id, Points: 2, Seeds: 1}}, Options{})
+		require.ErrorIs(t, err, gotool.ErrSetup)
+		require.Empty(t, v.Checks)
 	}
 }
