@@ -368,7 +368,7 @@ func TestSystemServeRefusals(t *testing.T) {
 	before := contents(t, s.path("c"))
 	got := serve("c")
 	require.Equal(t, 1, got.code)
-	require.Contains(t, got.stderr, "belongs to another")
+	require.Contains(t, got.stderr, "belongs to server 2, not to server 1")
 	require.Equal(t, before, contents(t, s.path("c")))
 
 	got = s.run("log", "dump", s.path("c"))
