@@ -48,7 +48,7 @@ func (s *simulation) flipBit(victim *node, lasts time.Duration, random *rng) {
 	place := places[random.below(len(places))]
 	offset := int64(random.below(place.bytes))
 	d := &damage{
-		where: fmt.Sprintf("%s at offset %d", place.path, offset),
+		where: fmt.Sprintf("%s at offset %d", filepath.ToSlash(place.path), offset), // the run must be the same on Windows
 		mend:  victim.disk.files.BitFlip(place.path, offset),
 	}
 	victim.damage = d
