@@ -52,6 +52,9 @@ func startWatchdog() (stop func()) {
 	return func() { stopped.Store(true) }
 }
 
+// outputs are read once, because an example replaces os.Stdout while the watchdog runs.
+var outputs = []*os.File{os.Stdout, os.Stderr}
+
 // Nap sleeps, and then waits until no goroutine is blocked in a print. It reports whether this has taken
 // a second longer than planned. Then a debugger or the reader of the output, such as a pager, has paused
 // the program, and a step that has not ended is not to blame.
@@ -59,7 +62,7 @@ func Nap(span time.Duration) (paused bool) {
 	begin := time.Now()
 	time.Sleep(span)
 	// A print holds a lock until its bytes are written. These calls take the same locks, and write nothing.
-	for _, file := range []*os.File{os.Stdout, os.Stderr} {
+	for _, file := range outputs {
 		if raw, err := file.SyscallConn(); err == nil {
 			_ = raw.Write(func(uintptr) bool { return true }) // a closed file blocks no print
 		}
