@@ -83,7 +83,7 @@ func allOccurIn(t *testing.T, file, pattern string, names []string) error {
 // The flags of the go command that pages can use. Any other flag must be one of the tests' own.
 var (
 	goSwitches = []string{"v", "race", "short", "cover", "benchmem", "failfast"}
-	goOptions  = []string{"C", "o", "run", "tags", "count", "timeout", "overlay", "bench", "benchtime", "fuzz", "fuzztime", "cpu", "shuffle"}
+	goOptions  = []string{"C", "o", "run", "tags", "count", "timeout", "modfile", "overlay", "bench", "benchtime", "fuzz", "fuzztime", "cpu", "shuffle"}
 )
 
 // goCall is a command line of go test, run, build, install or vet.
