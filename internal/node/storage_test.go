@@ -120,6 +120,35 @@ func TestFileOfAnotherServerIsRefused(t *testing.T) {
 	require.ErrorContains(t, err, want)
 }
 
+// Windows cannot replace a file that another program has open.
+func TestSnapshotIsSavedIfTheFileCannotBeReplaced(t *testing.T) {
+	snapshot := raft.Save{CurrentTerm: 2, VotedFor: 3, Snapshot: raft.Snapshot{Index: 2, Term: 1}, FirstIndex: 3, Entries: entries(2, "d")}
+	saved(t, first, snapshot)
+	_, want, err := open(t, 8, "1")
+	require.NoError(t, err)
+
+	before := saved(t, first)
+	storage, _, err := open(t, 8, "1")
+	require.NoError(t, err)
+	reader, err := os.Open(fileName)
+	require.NoError(t, err)
+	defer reader.Close()
+	if runtime.GOOS != "windows" {
+		storage.(*fileStorage[raft.PersistentState, raft.Save]).rename = func(from, to string) error {
+			return &os.LinkError{Op: "rename", Old: from, New: to, Err: syscall.EBUSY}
+		}
+	}
+	require.NoError(t, storage.Save(snapshot))
+	require.NoError(t, reader.Close())
+
+	data, err := os.ReadFile(fileName)
+	require.NoError(t, err)
+	require.True(t, bytes.HasPrefix(data, before), "the file was replaced")
+	_, state, err := open(t, 8, "1")
+	require.NoError(t, err)
+	require.Equal(t, want, state)
+}
+
 func TestFolderThatCannotBeSynced(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("the storage syncs no folder on Windows")
