@@ -5,7 +5,20 @@ import "raftkv/raft"
 // If a server loses its disk, it is removed and added again with another store. A
 // server that was away in the meantime still knows the old store. So each server
 // announces since when it is a member, and a later store replaces an earlier one.
-// docs/formats.md, "Stores", shows why that is safe.
+//
+// Why this is safe: suppose that log entry 20 added server 2 again while server 3 was down.
+// Server 3 accepts the new store, and may still use a configuration C in which the old
+// server 2 votes. But server 3 never counts a vote or an acknowledgement of the new server 2
+// towards a majority of C. Let t be the term of the leader that wrote entry 20. Before that, the
+// leader had committed both an entry of term t and the configuration without server 2 (planChange
+// in package raft). The new server announces 20 only after it has saved these entries, so its
+// term is at least t.
+//
+//   - The new server acknowledges entries only to leaders of term t or later. Their logs have
+//     the configuration without server 2 (Figure 3, Leader Completeness), so they do not use C.
+//   - The new server votes only for candidates whose logs are at least as up-to-date as its
+//     own. These logs also have the configuration without server 2 (§5.4.3), so the candidates
+//     do not use C either.
 
 // memberSince returns what a server announces: the index of the configuration that
 // added it, or 0. c must be on its disk. If the server announced more, it could
