@@ -34,6 +34,7 @@ type clientListener struct {
 	usual  int            // how many connections there can be without the reserve
 	open   sync.Map       // has each *clientConn
 	served sync.WaitGroup // ends when all of them are closed
+	ending atomic.Bool    // closeConns has been called
 	closed chan struct{}
 	close  func() error
 }
@@ -88,13 +89,17 @@ func (l *clientListener) add(conn net.Conn) *clientConn {
 	})
 	l.served.Add(1)
 	l.open.Store(c, nil)
+	if l.ending.Load() { // the system accepted it before Close, and closeConns may have missed it
+		c.Close()
+	}
 	return c
 }
 
 func (l *clientListener) Close() error { return l.close() }
 
-// closeConns closes all connections.
+// closeConns closes all connections, including one that Accept is about to return.
 func (l *clientListener) closeConns() {
+	l.ending.Store(true)
 	l.open.Range(func(c, _ any) bool {
 		c.(*clientConn).Close()
 		return true
