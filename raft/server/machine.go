@@ -171,6 +171,9 @@ func (m *Machine[R]) withState(ctx context.Context, use func() error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	if m.stopping() { // the turn can still be free, and then select would take either case
+		return ErrStopped
+	}
 	select {
 	case m.turn <- struct{}{}:
 		defer func() { <-m.turn }()

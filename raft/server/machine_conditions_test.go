@@ -134,3 +134,13 @@ func TestDamagedSnapshotIsReplacedWhenTheStateHasReachedIt(t *testing.T) {
 		require.False(t, m.SnapshotDamaged())
 	})
 }
+
+// Just after the server has ended, the Machine has not noticed it yet, and the turn is free.
+func TestEndedServerLendsItsStateToNobody(t *testing.T) {
+	withMachine(t, func(t *testing.T, m *Machine[string], _ chan<- raft.CommitEntry) {
+		require.NoError(t, m.Server.Stop())
+		for range 100 { // a select with two ready cases takes either
+			require.ErrorIs(t, m.withState(t.Context(), func() error { return nil }), ErrStopped)
+		}
+	})
+}
