@@ -40,7 +40,16 @@ type shop struct {
 	store   []string
 	kv      *kvclient.KVClient
 	process *exec.Cmd
-	url     atomic.Pointer[string]
+	address atomic.Pointer[address]
+}
+
+// address is where one process of the service listens.
+type address struct {
+	url string
+	// alive ends after the process. Wine does not always reset the connections of a killed process,
+	// so a request could wait for ever.
+	alive context.Context
+	died  context.CancelFunc
 }
 
 const deposit = 1_000_000
@@ -63,12 +72,14 @@ func (s *shop) startService() {
 	require.NoError(s.t, s.process.Start())
 	line, err := bufio.NewReader(out).ReadString('\n')
 	require.NoError(s.t, err)
-	s.url.Store(new("http://" + strings.TrimSpace(strings.TrimPrefix(line, "serving at ")) + "/charge"))
+	alive, died := context.WithCancel(s.t.Context())
+	s.address.Store(&address{"http://" + strings.TrimSpace(strings.TrimPrefix(line, "serving at ")) + "/charge", alive, died})
 }
 
 func (s *shop) killService() {
 	_ = s.process.Process.Kill() // the process may already have ended with the test's context
 	_ = s.process.Wait()
+	s.address.Load().died()
 }
 
 func (s *shop) debited() int {
@@ -86,7 +97,8 @@ type response struct {
 }
 
 func (s *shop) post(key, body string) response {
-	request, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost, *s.url.Load(), strings.NewReader(body))
+	to := s.address.Load()
+	request, err := http.NewRequestWithContext(to.alive, http.MethodPost, to.url, strings.NewReader(body))
 	if err != nil {
 		return response{}
 	}
