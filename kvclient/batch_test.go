@@ -36,11 +36,16 @@ func joined(n int) string {
 
 // A batch whose answer is lost is sent again, and no write is applied twice. If the window is
 // too small for all writes, there are several batches.
+// The test runs in virtual time, so that a busy machine causes no further retry.
 func TestBatch(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testBatch)
+}
+
+func testBatch(t *testing.T) {
 	f := newFakeCluster()
 	var batches atomic.Int32
-	c, _ := serve(t, func(w http.ResponseWriter, r *http.Request) {
+	c, _ := servePipes(t, func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		answer := f.serve(r.URL.Path, body)
 		if r.URL.Path == api.PathBatch && batches.Add(1) == 1 {
@@ -48,7 +53,7 @@ func TestBatch(t *testing.T) {
 			return
 		}
 		writeAnswer(w, answer)
-	})
+	}, "server:1")
 	results := c.Batch(within(t, 10*time.Second), appends(600))
 	require.Len(t, results, 600)
 	for i, r := range results {

@@ -84,7 +84,7 @@ func TestSystemKeys(t *testing.T) {
 		if m := appliedIndex.FindStringSubmatch(got.stdout); m != nil {
 			index = m[1]
 		}
-		require.Equal(t, strings.ReplaceAll(test.stdout, "INDEX", index), got.stdout, "raftkv %s", test.args)
+		require.Equal(t, strings.ReplaceAll(test.stdout, "INDEX", index), asFirstAttempt.Replace(got.stdout), "raftkv %s", test.args)
 		require.Equal(t, test.code, got.code, "raftkv %s: %s", test.args, got.stderr)
 	}
 	require.Nil(t, s.section().Pending)

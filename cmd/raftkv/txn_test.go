@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -118,15 +119,22 @@ func TestSessionFileHasFormat2OnlyForNewWrites(t *testing.T) {
 				require.NoError(t, err)
 				require.Contains(t, string(text), fmt.Sprintf(`"Format": %d`, format))
 			}
+			var executed atomic.Bool
 			g.set(func(w http.ResponseWriter, r request, forward func() (int, []byte)) {
 				if r.path != api.PathTxn && r.path != api.PathAdd && r.path != api.PathPut {
 					pass(w, forward)
 					return
 				}
-				forward()
+				if status, _ := forward(); status == http.StatusOK {
+					executed.Store(true)
+				}
 				cut(w)
 			})
 			require.Equal(t, api.ExitUnknown, s.runUntilSent(write.stdin, strings.Fields(write.args)...).code)
+			for tries := 0; !executed.Load(); tries++ { // on a busy machine, the command can give up before the server has the write
+				require.Less(t, tries, 30, "the write never reaches the server")
+				require.Equal(t, api.ExitUnknown, s.run("session", "resume", "--timeout", "1s").code)
+			}
 			hasFormat(2)
 			g.set(nil)
 			require.Contains(t, s.run("session", "resume", "-w", "json").stdout, `"Duplicate":true`)

@@ -27,7 +27,20 @@ func (b *browser) visit(address string) {
 	b.leave(func() { b.call("Page.navigate", object{"url": address}, nil) })
 }
 
-func (b *browser) clickAway(selector string) { b.leave(func() { b.click(selector) }) }
+// clickAway clicks a link. It first waits until the browser has drawn the link at one place for ten frames,
+// because on a busy machine a click right after the scrolling can miss.
+func (b *browser) clickAway(selector string) {
+	b.run(`(async link => {
+		for (let top, still = 0; still < 10;) {
+			link.scrollIntoView({ block: 'center' })
+			await new Promise(requestAnimationFrame)
+			const now = link.getBoundingClientRect().top
+			still = now === top ? still + 1 : 0
+			top = now
+		}
+	})(document.querySelector(%q))`, selector)
+	b.leave(func() { b.click(selector) })
+}
 
 // The site works below any URL path of a static file server.
 func TestBrowserSite(t *testing.T) {
