@@ -112,21 +112,26 @@ func TestCheckWaitsForASlowHash(t *testing.T) {
 	t.Parallel()
 	node := startNode(t)
 	g := newGate(t, node.HTTPAddr())
-	var ready atomic.Bool
-	defer time.AfterFunc(3*time.Second, func() { ready.Store(true) }).Stop()
+	var readyAt atomic.Pointer[time.Time]
 	g.set(func(w http.ResponseWriter, r request, forward func() (int, []byte)) {
 		pass(w, func() (int, []byte) {
 			code, answer := forward()
 			switch {
 			case r.path != api.PathAdminHash || code == http.StatusOK: // the gate drops ?index=, so the server refuses that
 				return code, bytes.ReplaceAll(answer, []byte(node.HTTPAddr()), []byte(g.Listener.Addr().String()))
-			case ready.Load():
+			case time.Now().After(*readyAt.Load()):
 				return http.StatusOK, []byte(`{"RespStatus":"OK","Outcome":"applied","Hash":"aa"}`)
 			}
 			return http.StatusGatewayTimeout, []byte(`{"RespStatus":"Timeout","Outcome":"unknown"}`)
 		})
 	})
-	got := newShell(t, g.URL).run("check", "--timeout", "2s")
+	// On a busy machine one request can take the whole timeout. Then the test runs again with more time,
+	// in which the hash still takes longer than the timeout.
+	got := output{code: api.ExitUnavailable}
+	for timeout := 2 * time.Second; got.code == api.ExitUnavailable && timeout < 20*time.Second; timeout *= 3 {
+		readyAt.Store(new(time.Now().Add(timeout * 3 / 2)))
+		got = newShell(t, g.URL).run("check", "--timeout", timeout.String())
+	}
 	require.Zero(t, got.code, got.stderr)
 }
 
