@@ -756,6 +756,7 @@ import "embed"
 //go:embed internal/labs/testdata/solved-1b1ac4a.zip
 //go:embed internal/labs/testdata/solved-499b3ee.zip
 //go:embed internal/labs/testdata/solved-88035eb.zip
+//go:embed internal/labs/testdata/solved-936d4f8.zip
 //go:embed internal/labs/testdata/solved-99c9d3f.zip
 //go:embed internal/labs/testdata/solved-d79177d.zip
 //go:embed internal/labs/testdata/solved-d8cf94f.zip
@@ -772,6 +773,7 @@ import "embed"
 //go:embed internal/olddata/testdata/data-1b1ac4a.tar.gz
 //go:embed internal/olddata/testdata/data-499b3ee.tar.gz
 //go:embed internal/olddata/testdata/data-88035eb.tar.gz
+//go:embed internal/olddata/testdata/data-936d4f8.tar.gz
 //go:embed internal/olddata/testdata/data-99c9d3f.tar.gz
 //go:embed internal/olddata/testdata/data-d79177d.tar.gz
 //go:embed internal/olddata/testdata/data-d8cf94f.tar.gz

@@ -75,6 +75,7 @@ var contents = map[string]content{
 	"data-ff9f6f1.tar.gz": {keys: 55, repeats: 102, settings: true},
 	"data-d79177d.tar.gz": {keys: 55, repeats: 102, settings: true},
 	"data-499b3ee.tar.gz": {keys: 55, repeats: 102, settings: true},
+	"data-936d4f8.tar.gz": {keys: 55, repeats: 102, settings: true},
 }
 
 type content struct {
