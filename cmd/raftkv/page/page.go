@@ -17,6 +17,13 @@ var Files, _ = fs.Sub(files, "files") // the name is valid, so there is no error
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'self'"
 
+// foreignHost is the answer to a request for another host name.
+const foreignHost = `This page answers only under an IP address or as localhost, so that other sites cannot reach it.
+
+If it runs on this machine, open the address that the program has printed. If your browser uses an HTTP proxy, exclude 127.0.0.1 and localhost from it.
+If it runs on a remote machine, forward its port with "ssh -L PORT:127.0.0.1:PORT MACHINE", and open http://127.0.0.1:PORT. PORT is the port in the printed address.
+If a reverse proxy stands in front of it, let the proxy send the header "Host: 127.0.0.1:PORT".`
+
 // Handler serves the page at /, and lets orders handle everything else. source is the script that
 // brings the frames: live.js or explore.js.
 //
@@ -32,7 +39,7 @@ func Handler(source string, orders http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		switch {
 		case !isAddress(req.Host):
-			http.Error(w, "open this page by its IP address or as localhost", http.StatusForbidden)
+			http.Error(w, foreignHost, http.StatusForbidden)
 		case req.Method == http.MethodPost && req.Header.Get("Content-Type") != "application/json":
 			http.Error(w, "send JSON, with Content-Type: application/json", http.StatusUnsupportedMediaType)
 		default:

@@ -37,6 +37,15 @@ func TestHandlerRefusesOtherPages(t *testing.T) {
 	}
 }
 
+// A reader behind a proxy or on a remote machine cannot simply type another host name.
+func TestRefusalOfAHostNameSaysWhatToDo(t *testing.T) {
+	got := httptest.NewRecorder()
+	Handler("live.js", http.NotFoundHandler()).ServeHTTP(got, httptest.NewRequest(http.MethodGet, "http://lab.example:8000/", nil))
+	require.Equal(t, http.StatusForbidden, got.Code)
+	require.Contains(t, got.Body.String(), "ssh -L")
+	require.Contains(t, got.Body.String(), "HTTP proxy")
+}
+
 // The page loads nothing from elsewhere, and has no code that its policy forbids.
 func TestFilesAreAlone(t *testing.T) {
 	require.NoError(t, fs.WalkDir(files, ".", func(name string, e fs.DirEntry, err error) error {
