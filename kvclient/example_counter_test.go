@@ -2,6 +2,8 @@ package kvclient_test
 
 import (
 	"context"
+	"crypto/sha256"
+	"errors"
 	"fmt"
 
 	"raftkv/kvclient"
@@ -9,7 +11,11 @@ import (
 
 // countVisit counts a visit once, however often it is called, and returns the number of that visit.
 func countVisit(ctx context.Context, kv *kvclient.KVClient, visit string) (int64, error) {
-	return kv.Add(ctx, "visits", 1, kvclient.RequireIdempotencyKey(visit))
+	if visit == "" {
+		return 0, errors.New("a visit needs a name")
+	}
+	key := fmt.Sprintf("%x", sha256.Sum256([]byte("visit/"+visit)))
+	return kv.Add(ctx, "visits", 1, kvclient.RequireIdempotencyKey(key))
 }
 
 // Add needs no read, so callers do not conflict.

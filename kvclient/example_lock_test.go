@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -17,11 +18,12 @@ func signReport(ctx context.Context, kv *kvclient.KVClient, name string) error {
 		return err
 	}
 	defer func() { _ = lock.Unlock(ctx) }() // after an error, the lock expires
+	line := strconv.Quote(name)             // one line, whatever the name contains
 	report, err := kv.Get(lock.Context(), "report")
-	if err != nil || slices.Contains(strings.Fields(report.Value), name) {
+	if err != nil || slices.Contains(strings.Split(report.Value, "\n"), line) {
 		return err
 	}
-	signed := kvclient.Write{Op: kvclient.OpPut, Key: "report", Value: report.Value + " " + name}
+	signed := kvclient.Write{Op: kvclient.OpPut, Key: "report", Value: report.Value + line + "\n"}
 	_, err = kv.Txn(lock.Context(), []kvclient.Write{lock.Check(), signed})
 	return err
 }
@@ -33,6 +35,8 @@ func Example_lock() {
 
 	must(0, signReport(ctx, kv, "ann"))
 	must(0, signReport(ctx, kv, "bob"))
-	fmt.Println(strings.Fields(must(kv.Get(ctx, "report")).Value))
-	// Output: [ann bob]
+	fmt.Print(must(kv.Get(ctx, "report")).Value)
+	// Output:
+	// "ann"
+	// "bob"
 }

@@ -10,13 +10,17 @@ import (
 
 // enqueue adds a job to the queue, unless a job with this name was added in the last 24 hours.
 func enqueue(ctx context.Context, kv *kvclient.KVClient, name, job string) error {
+	if name == "" {
+		return errors.New("a job needs a name")
+	}
 	number, err := kv.Add(ctx, "last-job", 1)
 	if err != nil {
 		return err
 	}
+	key := fmt.Sprintf("job/%020d", number)
 	_, err = kv.Txn(ctx, []kvclient.Write{
-		{Op: kvclient.OpPut, Key: "queued/" + name, IfVersion: new(uint64(0)), TTLMillis: 24 * 60 * 60 * 1000},
-		{Op: kvclient.OpPut, Key: fmt.Sprintf("job/%020d", number), Value: job},
+		{Op: kvclient.OpPut, Key: "queued/" + name, Value: key, IfVersion: new(uint64(0)), TTLMillis: 24 * 60 * 60 * 1000},
+		{Op: kvclient.OpPut, Key: key, Value: job},
 	})
 	if errors.Is(err, kvclient.ErrConditionFailed) { // an earlier call has added the job
 		return nil
@@ -45,6 +49,26 @@ func consume(ctx context.Context, kv *kvclient.KVClient, work func(job string) (
 	return nil
 }
 
+// awaitResult waits for the result of a job that was added in the last 24 hours.
+func awaitResult(ctx context.Context, kv *kvclient.KVClient, name string) (string, error) {
+	marker, err := kv.Get(ctx, "queued/"+name)
+	if err != nil {
+		return "", err
+	}
+	if !marker.KeyFound {
+		return "", fmt.Errorf("no job named %q was added in the last 24 hours", name)
+	}
+	for result, err := range kv.Watch(ctx, kvclient.Watch{Key: "result/" + marker.Value}) {
+		if err != nil {
+			return "", err
+		}
+		if len(result) > 0 {
+			return result[0].Value, nil
+		}
+	}
+	return "", ctx.Err()
+}
+
 // Each job is queued once and has exactly one result, even if producers and consumers die.
 func Example_queue() {
 	ctx, kv, stop := connect()
@@ -54,11 +78,6 @@ func Example_queue() {
 	must(0, enqueue(ctx, kv, "shirt-1", "wash")) // the producer has crashed, and begins again
 	must(0, enqueue(ctx, kv, "shirt-2", "dry"))
 	go func() { _ = consume(ctx, kv, func(job string) string { return job + " is done" }) }() // returns the error of ctx
-	for results, err := range kv.Watch(ctx, kvclient.Watch{Prefix: "result/"}) {
-		if len(must(results, err)) >= 2 {
-			fmt.Println(results[0].Value + ", " + results[1].Value)
-			break
-		}
-	}
+	fmt.Println(must(awaitResult(ctx, kv, "shirt-1")) + ", " + must(awaitResult(ctx, kv, "shirt-2")))
 	// Output: wash is done, dry is done
 }

@@ -2,6 +2,7 @@ package kvclient_test
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 
@@ -10,13 +11,14 @@ import (
 
 // transfer executes an order once, however often it is called. paid is false if the balance was too low.
 func transfer(ctx context.Context, kv *kvclient.KVClient, order, from, to string, amount int64) (paid bool, err error) {
-	if amount <= 0 || from == to {
-		return false, errors.New("a transfer needs a positive amount and two different accounts")
+	if order == "" || amount <= 0 || from == to {
+		return false, errors.New("a transfer needs a name, a positive amount and two different accounts")
 	}
+	key := fmt.Sprintf("%x", sha256.Sum256([]byte("transfer/"+order)))
 	_, err = kv.Txn(ctx, []kvclient.Write{
 		{Op: kvclient.OpAdd, Key: from, Amount: -amount, Min: new(int64(0))},
 		{Op: kvclient.OpAdd, Key: to, Amount: amount},
-	}, kvclient.RequireIdempotencyKey(order))
+	}, kvclient.RequireIdempotencyKey(key))
 	if errors.Is(err, kvclient.ErrConditionFailed) {
 		return false, nil
 	}

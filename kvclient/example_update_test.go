@@ -5,19 +5,21 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"raftkv/kvclient"
 )
 
-// addTag adds a word to the key "tags", unless the key has that word.
+// addTag adds a line with the tag to the key "tags", unless the key has that line.
 func addTag(ctx context.Context, kv *kvclient.KVClient, tag string) error {
+	line := strconv.Quote(tag) // one line, whatever the tag contains
 	for {
 		old, err := kv.Get(ctx, "tags")
-		if err != nil || slices.Contains(strings.Fields(old.Value), tag) {
+		if err != nil || slices.Contains(strings.Split(old.Value, "\n"), line) {
 			return err
 		}
-		_, err = kv.Put(ctx, "tags", old.Value+" "+tag, kvclient.IfVersion(old.Version))
+		_, err = kv.Put(ctx, "tags", old.Value+line+"\n", kvclient.IfVersion(old.Version))
 		if !errors.Is(err, kvclient.ErrConditionFailed) {
 			return err
 		}
@@ -29,9 +31,11 @@ func Example_update() {
 	ctx, kv, stop := connect()
 	defer stop()
 
-	for _, tag := range []string{"red", "new", "red"} {
+	for _, tag := range []string{"red", "dark blue", "red"} {
 		must(0, addTag(ctx, kv, tag))
 	}
-	fmt.Println(strings.Fields(must(kv.Get(ctx, "tags")).Value))
-	// Output: [red new]
+	fmt.Print(must(kv.Get(ctx, "tags")).Value)
+	// Output:
+	// "red"
+	// "dark blue"
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -165,16 +166,15 @@ func tryCounter(r trial) error {
 func tryUpdate(r trial) error {
 	r.run(r.t.Context(), pick(r, addTag, func(ctx context.Context, kv *kvclient.KVClient, tag string) error {
 		old, err := kv.Get(ctx, "tags")
-		if err == nil && !slices.Contains(strings.Fields(old.Value), tag) {
-			_, err = kv.Put(ctx, "tags", old.Value+" "+tag) // without IfVersion
+		if err == nil && !slices.Contains(strings.Fields(old.Value), strconv.Quote(tag)) {
+			_, err = kv.Put(ctx, "tags", old.Value+strconv.Quote(tag)+"\n") // without IfVersion
 		}
 		return err
 	}), "red", "new", "big")
-	return r.expect("tags", "red", "new", "big")
+	return r.expect("tags", `"red"`, `"new"`, `"big"`)
 }
 
 func tryLock(r trial) error {
-	names := []string{"ann", "bob", "eve", "joe"}
 	r.run(r.t.Context(), pick(r, signReport, func(ctx context.Context, kv *kvclient.KVClient, name string) error {
 		lock, err := kv.Lock(ctx, "lock/report", name, 10*time.Second)
 		if err != nil {
@@ -182,12 +182,12 @@ func tryLock(r trial) error {
 		}
 		defer func() { _ = lock.Unlock(ctx) }()
 		report, err := kv.Get(lock.Context(), "report")
-		if err == nil && !slices.Contains(strings.Fields(report.Value), name) {
-			_, err = kv.Put(lock.Context(), "report", report.Value+" "+name) // without lock.Check
+		if err == nil && !slices.Contains(strings.Fields(report.Value), strconv.Quote(name)) {
+			_, err = kv.Put(lock.Context(), "report", report.Value+strconv.Quote(name)+"\n") // without lock.Check
 		}
 		return err
-	}), names...)
-	return r.expect("report", names...)
+	}), "ann", "bob", "eve", "joe")
+	return r.expect("report", `"ann"`, `"bob"`, `"eve"`, `"joe"`)
 }
 
 // The requests of the first leader are delayed, so it cannot renew its lock. But no process is ever paused

@@ -22,6 +22,10 @@ type account struct {
 	requests once.Table[once.Bytes]
 }
 
+func newAccount() *account {
+	return &account{requests: once.New[once.Bytes](once.DefaultLimits())}
+}
+
 func (a *account) apply(e entry) (answer string, v once.Verdict) {
 	a.requests.Advance(e.Time)
 	result, v := a.requests.Do(&e.Request, func() once.Bytes {
@@ -31,15 +35,23 @@ func (a *account) apply(e entry) (answer string, v once.Verdict) {
 	return string(result), v
 }
 
+// pay returns the entry for a request of the client "ann".
+func pay(number uint64, amount int) entry {
+	return entry{Amount: amount, Request: once.Request{
+		ID: "ann", Number: number, AckedThrough: number - 1, Fingerprint: sha256.Sum256(fmt.Append(nil, amount)),
+	}}
+}
+
+// payTwice returns an account that has got the same request twice.
+func payTwice() *account {
+	a := newAccount()
+	fmt.Println(a.apply(pay(1, 5))) // the balance is 5 first
+	fmt.Println(a.apply(pay(1, 5))) // the balance is 5 repeated
+	return a
+}
+
 func Example() {
-	a := account{requests: once.New[once.Bytes](once.DefaultLimits())}
-	pay := func(number uint64, amount int) entry {
-		return entry{Amount: amount, Request: once.Request{
-			ID: "ann", Number: number, AckedThrough: number - 1, Fingerprint: sha256.Sum256(fmt.Append(nil, amount)),
-		}}
-	}
-	fmt.Println(a.apply(pay(1, 5)))
-	fmt.Println(a.apply(pay(1, 5))) // the answer got lost, so the client asks again
+	a := payTwice()
 	fmt.Println(a.apply(pay(1, 7))) // a fault of the client: number 1 is taken
 	fmt.Println(a.apply(pay(2, 7)))
 	// Output:

@@ -8,46 +8,60 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"raftkv/raft"
 	"raftkv/raft/server"
 )
 
-// changeMembers returns when a configuration is committed that edit leaves as it is. A leader can fail
-// in the middle of a change, so edit must be safe to repeat.
-func changeMembers(banks []bank, edit func(*raft.Configuration)) {
-	retry(banks, func(ctx context.Context, b bank) error {
-		next, index := b.Configuration()
+// changeMembers runs on the leader. It returns nil when a configuration is committed that edit leaves as it is.
+// A leader can fail in the middle of a change, so edit must be safe to repeat.
+func changeMembers[R any](ctx context.Context, m *server.Machine[R], edit func(*raft.Configuration)) error {
+	for {
+		next, index := m.Configuration()
 		next.OldVoters = nil
 		edit(&next)
-		at, err := b.ChangeConfiguration(ctx, index, next.WithAddresses(next.Addresses...))
-		if err != nil {
+		at, err := m.ChangeConfiguration(ctx, index, next.WithAddresses(next.Addresses...))
+		if err == nil && at == index { // nothing is left to change
+			return m.Read(ctx, func() {}) // a deposed leader could have an outdated configuration
+		}
+		if err != nil && !errors.Is(err, raft.ErrChanging) && !errors.Is(err, raft.ErrChanged) && !errors.Is(err, raft.ErrNotCaughtUp) {
 			return err
 		}
-		if at != index {
-			return errors.New("the change has only begun")
+		select {
+		case <-time.After(10 * time.Millisecond):
+		case <-ctx.Done():
+			return errors.Join(ctx.Err(), err)
 		}
-		return b.Read(ctx, func() {}) // a deposed leader could have an outdated configuration
-	})
+	}
 }
 
 // join adds a running server, first as a learner. The leader refuses to make it a voter until it has caught up.
-func join(banks []bank, id raft.ServerID, addr string) {
-	changeMembers(banks, func(c *raft.Configuration) {
+func join[R any](ctx context.Context, m *server.Machine[R], id raft.ServerID, addr string) error {
+	err := changeMembers(ctx, m, func(c *raft.Configuration) {
 		if !c.Has(id) {
 			c.Learners = with(c.Learners, id)
 			c.Addresses = append(c.Addresses, raft.Address{ID: id, Addr: addr})
 		}
 	})
-	changeMembers(banks, func(c *raft.Configuration) {
+	if err != nil {
+		return err
+	}
+	return changeMembers(ctx, m, func(c *raft.Configuration) {
 		c.Voters, c.Learners = with(c.Voters, id), without(c.Learners, id)
 	})
 }
 
-func leave(banks []bank, id raft.ServerID) {
-	changeMembers(banks, func(c *raft.Configuration) {
+func leave[R any](ctx context.Context, m *server.Machine[R], id raft.ServerID) error {
+	return changeMembers(ctx, m, func(c *raft.Configuration) {
 		c.Voters, c.Learners = without(c.Voters, id), without(c.Learners, id)
 	})
+}
+
+// joinIdentity runs on the leader, and returns the identity for a new server. own is the leader's identity.
+func joinIdentity[R any](ctx context.Context, m *server.Machine[R], own server.Identity, id raft.ServerID) (server.Identity, error) {
+	_, index := m.Configuration()
+	return server.JoinIdentity(own.Cluster, own.ClusterName, id, index), m.Read(ctx, func() {}) // only the leader's index counts
 }
 
 func with(ids []raft.ServerID, id raft.ServerID) []raft.ServerID {
@@ -69,17 +83,16 @@ func ExampleOpenMachine_members() {
 
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	check(err)
-	var index raft.Index
-	retry(banks, func(ctx context.Context, b bank) error {
-		_, index = b.Configuration()
-		return b.Read(ctx, func() {}) // only the leader's index counts
+	var identity server.Identity
+	retry(banks, func(ctx context.Context, b bank) (err error) {
+		identity, err = joinIdentity(ctx, b.Machine, configs[0].Identity, 4)
+		return err
 	})
-	identity := server.JoinIdentity(configs[0].Identity.Cluster, "bank", 4, index)
 	config := server.NodeConfig{Identity: identity, Dir: filepath.Join(dir, "4"), Listener: listener}
 	banks = append(banks, startBank(context.Background(), config))
-	join(banks, 4, listener.Addr().String())
+	retry(banks, func(ctx context.Context, b bank) error { return join(ctx, b.Machine, 4, listener.Addr().String()) })
 
-	leave(banks, 1)
+	retry(banks, func(ctx context.Context, b bank) error { return leave(ctx, b.Machine, 1) })
 	check(banks[0].Stop())
 
 	fmt.Println(pay(banks, "order 2", 5))

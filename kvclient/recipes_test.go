@@ -1,0 +1,67 @@
+package kvclient_test
+
+import (
+	"context"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/kvservice/kvtest"
+)
+
+// awkwardTexts have separators, quotes and letters outside ASCII, or contain each other.
+var awkwardTexts = []string{"dark blue", "dark", "two\nlines", `"dark"`, " ", "a/b", "grün", strings.Repeat("long ", 60)}
+
+// A program can call each recipe again after a crash, with any text.
+func TestRecipesCalledAgainWriteOnce(t *testing.T) {
+	kvtest.Run(t, func(t *testing.T, c *kvtest.Cluster) {
+		ctx, kv := t.Context(), c.Client()
+		must(kv.Put(ctx, "from", "100"))
+		for range 2 {
+			for i, text := range awkwardTexts {
+				require.NoError(t, addTag(ctx, kv, text))
+				require.NoError(t, signReport(ctx, kv, text))
+				require.EqualValues(t, i+1, must(countVisit(ctx, kv, text)))
+				require.True(t, must(transfer(ctx, kv, text, "from", "to", 1)), "an order can have the name of a visit")
+			}
+		}
+		for _, key := range []string{"tags", "report"} {
+			var texts []string
+			for line := range strings.Lines(must(kv.Get(ctx, key)).Value) {
+				texts = append(texts, must(strconv.Unquote(strings.TrimSpace(line))))
+			}
+			require.Equal(t, awkwardTexts, texts, key)
+		}
+		require.Equal(t, strconv.Itoa(len(awkwardTexts)), must(kv.Get(ctx, "to")).Value)
+	})
+}
+
+// If a name is missing, all such calls would count as one.
+func TestRecipesRefuseAnEmptyName(t *testing.T) {
+	kvtest.Run(t, func(t *testing.T, c *kvtest.Cluster) {
+		_, err := countVisit(t.Context(), c.Client(), "")
+		require.ErrorContains(t, err, "needs a name")
+		_, err = transfer(t.Context(), c.Client(), "", "from", "to", 1)
+		require.ErrorContains(t, err, "needs a name")
+		require.ErrorContains(t, enqueue(t.Context(), c.Client(), "", "wash"), "needs a name")
+	})
+}
+
+func TestProducerFindsItsResult(t *testing.T) {
+	kvtest.Run(t, func(t *testing.T, c *kvtest.Cluster) {
+		ctx, cancel := context.WithCancel(t.Context())
+		kv, consumer, ended := c.Client(), c.Client(), make(chan error)
+		go func() { ended <- consume(ctx, consumer, strings.ToUpper) }()
+		for _, name := range awkwardTexts {
+			require.NoError(t, enqueue(ctx, kv, name, name))
+			require.NoError(t, enqueue(ctx, kv, name, name))
+			require.Equal(t, strings.ToUpper(name), must(awaitResult(ctx, kv, name)))
+		}
+		_, err := awaitResult(ctx, kv, "never queued")
+		require.ErrorContains(t, err, "no job")
+		cancel()
+		require.Error(t, <-ended)
+	})
+}
