@@ -42,16 +42,10 @@ func pay(number uint64, amount int) entry {
 	}}
 }
 
-// payTwice returns an account that has got the same request twice.
-func payTwice() *account {
-	a := newAccount()
-	fmt.Println(a.apply(pay(1, 5))) // the balance is 5 first
-	fmt.Println(a.apply(pay(1, 5))) // the balance is 5 repeated
-	return a
-}
-
 func Example() {
-	a := payTwice()
+	a := newAccount()
+	fmt.Println(a.apply(pay(1, 5)))
+	fmt.Println(a.apply(pay(1, 5))) // the answer got lost, so the client asks again
 	fmt.Println(a.apply(pay(1, 7))) // a fault of the client: number 1 is taken
 	fmt.Println(a.apply(pay(2, 7)))
 	// Output:

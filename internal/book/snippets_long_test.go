@@ -54,9 +54,9 @@ func TestSnippetsCompileAsCopied(t *testing.T) {
 	require.NoError(t, err, out)
 }
 
-// The blocks of once.md are a program, and it prints what the page says.
+// The blocks of once.md do what the page says.
 func TestOnceSnippetsRunAsCopied(t *testing.T) {
-	code := strings.Join(snippetsOf(t, "once.md"), "\n") + "func main() { payTwice() }\n"
+	code := strings.Join(snippetsOf(t, "once.md"), "\n") + "func main() { a := newAccount(); for range 2 { fmt.Println(a.apply(pay(1, 5))) } }\n"
 	out, err := bugs.Files{"internal/copied/page.go": asFile("main", code)}.Go(t.Context(), "../..", "run", "./internal/copied")
 	require.NoError(t, err, out)
 	require.Equal(t, "the balance is 5 first\nthe balance is 5 repeated\n", out)
