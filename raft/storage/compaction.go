@@ -96,6 +96,7 @@ func (s *FileStorage) remove(upTo, before raft.Index, except []raft.Index) error
 		return s.lockAndFail(err)
 	}
 	s.stuck.Store(&stuck)
+	s.countStuckBytes()
 	return nil
 }
 
@@ -116,7 +117,8 @@ func (s *FileStorage) removeSegments(stuck *[]string) error {
 }
 
 // tryRemove removes a file that is not needed. A file that stays does no harm, so the only error is that of a
-// broken disk. After any other failure, tryRemove adds a warning to stuck.
+// broken disk. After any other failure, tryRemove adds a warning to stuck. Windows has no EIO, so there a broken
+// disk causes only that warning, and the next write stops the server.
 func (s *FileStorage) tryRemove(name string, stuck *[]string) (gone bool, err error) {
 	switch err := s.fs.Remove(filepath.Join(s.dir, name)); {
 	case err == nil, errors.Is(err, fs.ErrNotExist):
@@ -154,6 +156,8 @@ func (s *FileStorage) forget(upTo, before raft.Index, except []raft.Index) (segm
 	for i, stored := range p.stored {
 		if stored.readers > 0 || keeps(indexes, i, before) || slices.Contains(except, stored.Index) {
 			stay, kept = append(stay, stored), append(kept, stored.Index)
+		} else {
+			s.unneededSnapshots = append(s.unneededSnapshots, stored)
 		}
 	}
 	if len(stay) < len(p.stored) {
@@ -173,6 +177,7 @@ func (s *FileStorage) removeSnapshots(kept []raft.Index, stuck *[]string) error 
 		return err
 	}
 	removed := false
+	var stay []raft.Index
 	for _, index := range snapshotIndexes(names) {
 		if len(kept) == 0 || index > kept[len(kept)-1] {
 			break
@@ -180,35 +185,51 @@ func (s *FileStorage) removeSnapshots(kept []raft.Index, stuck *[]string) error 
 		if slices.Contains(kept, index) {
 			continue
 		}
-		if _, err := s.tryRemove(snapshotName(index), stuck); err != nil {
+		gone, err := s.tryRemove(snapshotName(index), stuck)
+		if err != nil {
 			return err
+		}
+		if !gone {
+			stay = append(stay, index)
 		}
 		removed = true
 	}
+	s.unneededSnapshots = slices.DeleteFunc(s.unneededSnapshots, func(u *storedSnapshot) bool { return !slices.Contains(stay, u.Index) })
 	if !removed {
 		return nil
 	}
 	return s.fs.SyncDir(s.dir)
 }
 
-// Sizes returns how many bytes the log and the snapshots take on the disk. Unfinished and
-// damaged snapshots do not count. It waits for no lock and opens no file: Windows could not
-// remove an open one.
+// Sizes returns how many bytes the log and the snapshots take on the disk, with the files that could not
+// be removed. Unfinished and damaged snapshots do not count. It waits for no lock and opens no file: Windows
+// could not remove an open one.
 func (s *FileStorage) Sizes() (log, snapshots uint64) {
-	return s.logBytes.Load(), s.snapshotBytes.Load()
+	return s.logBytes.Load() + s.stuckLogBytes.Load(), s.snapshotBytes.Load() + s.stuckSnapshotBytes.Load()
 }
 
 // countBytes updates what Sizes returns. The caller holds mu.
 func (s *FileStorage) countBytes() {
-	var log, snapshots uint64
-	for _, segment := range s.segments {
-		log += uint64(segment.bytes)
-	}
-	for _, stored := range s.snapshots.stored {
-		snapshots += uint64(stored.dataAt) + stored.Size
-	}
+	log, snapshots := bytesOf(s.segments, s.snapshots.stored)
 	s.logBytes.Store(log)
 	s.snapshotBytes.Store(snapshots)
+}
+
+// countStuckBytes does the same for the files that could not be removed. The caller holds compacting.
+func (s *FileStorage) countStuckBytes() {
+	log, snapshots := bytesOf(s.unneeded, s.unneededSnapshots)
+	s.stuckLogBytes.Store(log)
+	s.stuckSnapshotBytes.Store(snapshots)
+}
+
+func bytesOf(segments logSegments, stored []*storedSnapshot) (log, snapshots uint64) {
+	for _, segment := range segments {
+		log += uint64(segment.bytes)
+	}
+	for _, snapshot := range stored {
+		snapshots += uint64(snapshot.dataAt) + snapshot.Size
+	}
+	return log, snapshots
 }
 
 // FreeBytes returns how much room the disk has left. ok is false if the system does

@@ -27,12 +27,15 @@ type FileStorage struct {
 
 	// Held while files of the log are removed or read again. Lock it before mu.
 	compacting sync.Mutex
-	compactTo  raft.Index  // of the last Compact; compacting guards it
-	unneeded   logSegments // taken off the log, but not removed yet; compacting guards it
+	compactTo  raft.Index // of the last Compact; compacting guards it
+
+	unneededSnapshots []*storedSnapshot // the same for snapshots
+	unneeded          logSegments       // taken off the log, but not removed yet; compacting guards it
 
 	stuck atomic.Pointer[[]string] // why the last removal has left files that are not needed
 
-	logBytes, snapshotBytes atomic.Uint64 // see Sizes
+	logBytes, snapshotBytes           atomic.Uint64 // see Sizes
+	stuckLogBytes, stuckSnapshotBytes atomic.Uint64 // of the files that could not be removed
 
 	mu        sync.Mutex
 	known     map[raft.ServerID]knownStore
@@ -263,6 +266,8 @@ func (s *FileStorage) Close() error {
 	p := &s.snapshots
 	p.receiving.Lock()
 	defer p.receiving.Unlock()
+	p.publishing.Lock()
+	defer p.publishing.Unlock()
 	p.reading.Lock()
 	defer p.reading.Unlock()
 	s.mu.Lock()

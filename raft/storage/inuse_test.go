@@ -1,6 +1,7 @@
 package storage_test
 
 import (
+	"cmp"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -18,16 +19,22 @@ import (
 type heldFS struct {
 	storage.FS
 	held string
+
+	beforeRename func() // nil for none
+	removeErr    error  // for the held file; nil means that it is in use
 }
 
 func (h *heldFS) Remove(name string) error {
 	if filepath.Base(name) == h.held {
-		return &fs.PathError{Op: "remove", Path: name, Err: syscall.EBUSY}
+		return &fs.PathError{Op: "remove", Path: name, Err: cmp.Or[error](h.removeErr, syscall.EBUSY)}
 	}
 	return h.FS.Remove(name)
 }
 
 func (h *heldFS) Rename(from, to string) error {
+	if h.beforeRename != nil {
+		h.beforeRename()
+	}
 	if filepath.Base(from) == h.held || filepath.Base(to) == h.held {
 		return &fs.PathError{Op: "rename", Path: from, Err: syscall.EBUSY}
 	}
@@ -111,4 +118,51 @@ func TestARenameOfAFileInUseCanBeTriedAgain(t *testing.T) {
 	s = openWith(t, o) // although it cannot remove the temporary file
 	files.held = ""
 	require.NoError(t, take(s, snapshotOf(31, 1, stateAt(31, 30)), stateAt(31, 30)))
+}
+
+func TestSizesCountTheFilesThatCannotBeRemoved(t *testing.T) {
+	s, _, files := openHeld(t)
+	log, snapshots := s.Sizes()
+	files.held = files.names(t, "log-")[0]
+	require.NoError(t, s.Compact(30))
+	logNow, snapshotsNow := s.Sizes()
+	require.Equal(t, log, logNow, "all segments are still there")
+	require.Equal(t, snapshots/3*2, snapshotsNow)
+
+	save(t, s, saveAt(1, 31, entries(1, 1, 10)...))
+	require.NoError(t, take(s, snapshotOf(31, 1, stateAt(31, 30)), stateAt(31, 30)))
+	files.held = snapshotName(20)
+	require.NoError(t, s.Compact(31))
+	logNow, snapshotsNow = s.Sizes()
+	require.Less(t, logNow, log/2)
+	require.Equal(t, snapshots, snapshotsNow, "three snapshots are still there")
+
+	files.held = ""
+	require.NoError(t, s.Compact(31))
+	_, snapshotsNow = s.Sizes()
+	require.Equal(t, snapshots/3*2, snapshotsNow)
+}
+
+// On Windows a rename can wait for a minute. If Save had to wait for it, this test would deadlock.
+func TestSaveGoesOnDuringTheRenameOfASnapshot(t *testing.T) {
+	s, _, files := openHeld(t)
+	save(t, s, saveAt(1, 31, entries(1, 1, 10)...))
+	files.beforeRename = func() {
+		files.beforeRename = nil
+		save(t, s, saveAt(1, 32, entries(1, 1, 10)...))
+	}
+	require.NoError(t, take(s, snapshotOf(31, 1, stateAt(31, 30)), stateAt(31, 30)))
+	require.Nil(t, files.beforeRename)
+	require.Contains(t, files.names(t, "snapshot-"), snapshotName(31))
+}
+
+func TestOpenReportsADiskThatCannotRemoveATemporaryFile(t *testing.T) {
+	s, o, files := openHeld(t)
+	files.held = "snapshot-taken.tmp"
+	save(t, s, saveAt(1, 31, entries(1, 1, 10)...))
+	require.ErrorIs(t, take(s, snapshotOf(31, 1, stateAt(31, 30)), stateAt(31, 30)), syscall.EBUSY)
+	require.NoError(t, s.Close())
+	files.removeErr = syscall.EIO
+	_, err := storage.Open(dir, o)
+	require.ErrorIs(t, err, syscall.EIO)
 }

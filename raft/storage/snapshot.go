@@ -23,6 +23,9 @@ type snapshots struct {
 	received  *unfinishedSnapshot // nil if none is being received
 	expected  raft.Snapshot       // what received must become
 
+	// Held while a snapshot gets its name. Lock it after receiving, and before reading.
+	publishing sync.Mutex
+
 	// Held during a ReadSnapshot. The last file stays open, because the next call
 	// usually reads the same snapshot. Lock it before FileStorage.mu.
 	reading  sync.Mutex
@@ -62,26 +65,36 @@ func (p *snapshots) closeFile() {
 // or if another program has a file open, nothing has changed. Any other error is
 // final, because it is unknown which names would survive a loss of power.
 func (s *FileStorage) publish(u *unfinishedSnapshot) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.err != nil {
-		return s.err
+	s.snapshots.publishing.Lock()
+	defer s.snapshots.publishing.Unlock()
+	if err := s.checkNewest(u.snapshot.Index); err != nil {
+		return err
 	}
-	if u.snapshot.Index <= s.snapshots.newest().Index {
-		return ErrOlderSnapshot
-	}
+	// The rename waits while another program has the file open. Save must go on meanwhile, so mu is free.
 	path := filepath.Join(s.dir, snapshotName(u.snapshot.Index))
 	if err := s.fs.Rename(u.path, path); disk.InUse(err) {
 		return err
 	} else if err != nil {
-		return s.fail(err)
+		return s.lockAndFail(err)
 	}
 	if err := s.fs.SyncDir(s.dir); err != nil {
-		return s.fail(err)
+		return s.lockAndFail(err)
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.snapshots.stored = append(s.snapshots.stored, &storedSnapshot{Snapshot: u.snapshot, file: path, dataAt: u.dataAt})
 	s.countBytes()
 	return nil
+}
+
+// checkNewest returns an error unless the storage works and a snapshot of this index would be its newest.
+func (s *FileStorage) checkNewest(index raft.Index) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.err == nil && index <= s.snapshots.newest().Index {
+		return ErrOlderSnapshot
+	}
+	return s.err
 }
 
 // Receive writes a part to a temporary file. After the last part it renames the
