@@ -23,21 +23,28 @@ const (
 // applied meanwhile. ctx limits only the wait for the state. An error changes nothing.
 func (m *Machine[R]) SaveSnapshot(ctx context.Context) error { return m.withState(ctx, m.snapshot) }
 
-// requestSnapshot is what Server.TakeSnapshot does on a Machine. Its caller can be inside Apply, or
-// hold a lock that the state machine needs. So it waits only for a limited time, unless it gets the turn
-// and finds the state at the caller's index. Only then is it certain that write belongs to that index.
+// requestSnapshot is what Server.TakeSnapshot does on a Machine. If the state is at the caller's index, it calls
+// write, because programs rely on its side effects and on its error. But it never stores what write writes: even
+// at the right index, that can be an older copy of the state.
+//
+// The caller can be inside Apply, or hold a lock that the state machine needs. So requestSnapshot waits only for a
+// limited time, both for the turn and for the state machine's snapshot.
 func (m *Machine[R]) requestSnapshot(index raft.Index, write func(io.Writer) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), m.patience())
 	defer cancel()
-	matches := false
+	called := false
 	err := m.withState(ctx, func() error {
-		if matches = write != nil && index == m.applied; !matches {
+		if called = write != nil && index == m.applied; !called {
 			return nil
 		}
-		return m.snapshotWith(write)
+		return write(&untilStop{Writer: io.Discard, server: m.Server})
 	})
-	if matches {
-		return err
+	if called {
+		if err != nil {
+			return err
+		}
+		ctx, cancel = context.WithTimeout(context.Background(), m.patience()) // write can have taken long
+		defer cancel()
 	}
 	return m.saveInBackground(ctx)
 }
@@ -77,11 +84,9 @@ func (m *Machine[R]) awaitBackground() {
 }
 
 // snapshot stores the state under the index of its last entry. The caller has the turn.
-func (m *Machine[R]) snapshot() error { return m.snapshotWith(m.state.Snapshot) }
-
-func (m *Machine[R]) snapshotWith(write func(io.Writer) error) error {
+func (m *Machine[R]) snapshot() error {
 	return m.takeSnapshot(raft.Snapshot{Index: m.applied}, func(w io.Writer) error {
-		return write(&untilStop{Writer: w, server: m.Server})
+		return m.state.Snapshot(&untilStop{Writer: w, server: m.Server})
 	})
 }
 

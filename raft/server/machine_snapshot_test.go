@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,9 +21,12 @@ import (
 type logLines struct {
 	mu   sync.Mutex
 	text strings.Builder
+
+	delay atomic.Int64 // nanoseconds before each line
 }
 
 func (l *logLines) Write(b []byte) (int, error) {
+	time.Sleep(time.Duration(l.delay.Load()))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.Write(b)
@@ -72,8 +76,62 @@ func TestTakeSnapshotAtTheAppliedIndexCallsItsFunction(t *testing.T) {
 		writer.Wait()
 		c = s.restart(c, new(counter))
 		time.Sleep(time.Second)
-		require.EqualValues(s, 6, c.Status().SnapshotIndex)
+		require.Contains(s, []raft.Index{6, 7}, c.Status().SnapshotIndex, "the write can come before the state machine's snapshot")
 		require.EqualValues(s, 6, c.n.Load())
+	})
+}
+
+// A program copies its state, and then asks for the index. Another client's write comes in between.
+func TestTakeSnapshotOfAnOlderCopyLosesNoWrite(t *testing.T) {
+	inSite(t, 1, func(s *site) {
+		c := new(counter)
+		s.openIdle(c)
+		var older bytes.Buffer
+		require.NoError(s, counterState{c}.Snapshot(&older))
+		s.write(c, 1)
+		time.Sleep(time.Second)
+		require.NoError(s, c.TakeSnapshot(raft.Snapshot{Index: c.Status().LastApplied}, func(w io.Writer) error {
+			_, err := older.WriteTo(w)
+			return err
+		}))
+		require.Zero(s, older.Len(), "the function was called")
+		c = s.restart(c, new(counter))
+		time.Sleep(time.Second)
+		require.EqualValues(s, 7, c.Status().SnapshotIndex)
+		require.EqualValues(s, 6, c.n.Load(), "six writes were acknowledged")
+	})
+}
+
+// The caller holds the lock of its state, so its function needs no lock. The state machine's Snapshot does.
+func TestTakeSnapshotReturnsToACallerThatHoldsTheLockOfTheState(t *testing.T) {
+	inSite(t, 1, func(s *site) {
+		unlocked := make(chan struct{})
+		c := &counter{snapshot: func(io.Writer) error { <-unlocked; return nil }}
+		s.openIdle(c)
+		require.NoError(s, c.TakeSnapshot(raft.Snapshot{Index: 6}, slowly(nil)))
+		close(unlocked)
+		time.Sleep(time.Second)
+		require.EqualValues(s, 6, c.Status().SnapshotIndex)
+	})
+}
+
+func TestTakeSnapshotReportsTheStateMachinesErrorAfterASlowFunction(t *testing.T) {
+	inSite(t, 1, func(s *site) {
+		c := &counter{snapshot: func(io.Writer) error { time.Sleep(time.Millisecond); return errEncoding }}
+		s.openIdle(c)
+		require.ErrorIs(s, c.TakeSnapshot(raft.Snapshot{Index: 6}, slowly(nil)), errEncoding)
+	})
+}
+
+// The log is slow, and the snapshot in the background is the last to use it.
+func TestStopWaitsForTheReportOfASnapshotInTheBackground(t *testing.T) {
+	inSite(t, 1, func(s *site) {
+		c := &counter{snapshot: slowly(errEncoding)}
+		log := s.openIdle(c)
+		require.NoError(s, c.TakeSnapshot(raft.Snapshot{}, nil))
+		log.delay.Store(int64(time.Second))
+		require.NoError(s, c.Stop())
+		require.Contains(s, log.String(), errEncoding.Error())
 	})
 }
 
