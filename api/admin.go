@@ -39,6 +39,10 @@ type StatusResponse struct {
 	TransferTo uint64 `json:",omitzero"` // the server that the leader hands over to; 0 if there is no transfer
 	Forgetful  uint64 `json:",omitzero"` // a server whose directory is an older copy, as this leader has found
 
+	// Foreign are the servers that this one refuses because they have its cluster's id, but not its
+	// cluster's data. One of the two sides runs on a wrong or an empty directory.
+	Foreign []uint64 `json:",omitzero"`
+
 	ClusterName   string // part of what the cluster's id is made of
 	Configuration Configuration
 	Members       []Member // of the configuration, by id

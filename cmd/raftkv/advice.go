@@ -18,6 +18,7 @@ const (
 	lostDataRunbook = "docs/runbook.md#a-server-has-lost-data"
 	restoreRunbook  = "docs/runbook.md#a-backup-cannot-be-restored"
 	splitRunbook    = "docs/runbook.md#a-restore-has-made-a-second-cluster"
+	togetherRunbook = "docs/runbook.md#servers-do-not-belong-together"
 )
 
 // cannotStart is the refusal of a server to start, with the next step.
@@ -32,6 +33,8 @@ func cannotStart(id raft.ServerID, err error) error {
 		advice = "install the release that wrote the data; do not delete or edit the files"
 	case errors.Is(err, storage.ErrNotDataDir):
 		advice = "correct --data; a new server needs an empty directory"
+	case errors.Is(err, fs.ErrPermission) && errors.As(err, new(*fs.PathError)):
+		advice = "correct --data, or give the directory and its files to " + thisUser()
 	case errors.Is(err, syscall.ENOSPC):
 		advice = "free disk space, but in the data directory delete only files that end in .tmp"
 	}
@@ -78,7 +81,7 @@ func isRestored(stored storage.Identity) bool {
 // restore. The operator wants to start the server id, and has restored the backup for the server restored.
 func restoreAdvice(id, restored raft.ServerID) string {
 	return fmt.Sprintf("To replace server %[1]d while the other servers have a majority, do not use this directory: "+
-		"run `raftkv member remove %[1]d`, and start the server with --join on an empty directory. "+
+		"run `raftkv member remove %[1]d` against them, and start the server with --join on an empty directory. "+
 		"To rebuild the whole cluster, stop all old servers, start one restored directory only (this one needs --id %[2]d and no --cluster), "+
 		"and start every other server with --join on an empty directory (%[3]s)", id, restored, splitRunbook)
 }
@@ -87,7 +90,7 @@ func restoreAdvice(id, restored raft.ServerID) string {
 // be elected without the writes that it has acknowledged.
 func lostDataAdvice(id raft.ServerID) string {
 	return fmt.Sprintf("do not move, delete or replace single files, because that can lose acknowledged writes. "+
-		"If a majority of the servers still has its data, start those servers, run `raftkv member remove %d`, "+
+		"If a majority of the servers still has its data, start those servers, run `raftkv member remove %d` against them, "+
 		"and start this server with --join on a new directory. Otherwise stop all servers, "+
 		"run `raftkv snapshot save FILE --data DIR` for each, and restore the best file on one machine only (%s)", id, lostDataRunbook)
 }
@@ -105,4 +108,12 @@ func hasDataFiles(dir string) bool {
 	segments, _ := fs.Glob(os.DirFS(dir), "log-[0-9]*") // the patterns are valid
 	snapshots, _ := fs.Glob(os.DirFS(dir), "snapshot-[0-9]*")
 	return len(segments)+len(snapshots) > 0
+}
+
+// thisUser names the user of this process for an advice. In a container it is not the operator's own user.
+func thisUser() string {
+	if uid := os.Getuid(); uid >= 0 { // Windows has no such number
+		return fmt.Sprintf("user %d, who runs this program", uid)
+	}
+	return "the user who runs this program"
 }

@@ -28,11 +28,12 @@ The keys that bench writes, bench000000000 and so on, stay in the store.`,
 		Example: examples("raftkv bench --calls 200 --clients 4", "raftkv bench --writes 0.1 --reads lease --duration 30s"),
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			w.Endpoints, w.CallTimeout, w.Consistency = f.list(), f.timeout, api.Consistency(reads)
+			w.CallTimeout, w.Consistency = f.timeout, api.Consistency(reads)
 			if !cmd.Flags().Changed("duration") && w.Calls > 0 {
 				w.Duration = 0
 			}
 			return call(&f, cmd, action{inSteps: true}, func(ctx context.Context, _ *kvclient.KVClient) (run benchRun, err error) {
+				w.Endpoints = f.list() // call can have left a foreign server out
 				if w.Options, err = f.options(io.Discard); err != nil {
 					return run, err
 				}

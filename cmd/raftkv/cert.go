@@ -45,7 +45,7 @@ func (f *certFlags) load(holder string, addresses ...string) (*tls.Config, error
 	if f.dir != "" {
 		config, err := certs.Load(f.dir, holder)
 		if err != nil {
-			return nil, refused("cannot use --certs %s: %v; make certificates with raftkv cert", f.dir, err)
+			return nil, refused("cannot use --certs %s: %v; %s", f.dir, err, certificateAdvice(err))
 		}
 		return config, nil
 	}
@@ -56,6 +56,20 @@ func (f *certFlags) load(holder string, addresses ...string) (*tls.Config, error
 		}
 	}
 	return nil, nil
+}
+
+// certificateAdvice returns the next step after an error of certs.Load.
+func certificateAdvice(err error) string {
+	_, ofTheSystem := errors.AsType[*fs.PathError](err)
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		return "give the file to " + thisUser() + ", and let that user enter its directory"
+	case errors.Is(err, fs.ErrNotExist):
+		return "copy or mount that file there, or make it with raftkv cert where the CA is"
+	case ofTheSystem:
+		return "check the path and the disk"
+	}
+	return "replace the file with one from raftkv cert"
 }
 
 // checkCertificateEvery is how often a server looks at its files, which an operator can replace.

@@ -28,14 +28,23 @@ func checkCommand() *cobra.Command {
 		Short: "Check that all servers have the same state",
 		Long: `Check writes a mark to the log and compares the hashes of all servers' states at the mark.
 You can run it while the cluster is in use. The exit code is 0 if all states are the same,
-1 if they differ, and 4 if a member does not answer or there is no leader.
+1 if they differ or the servers do not belong together, and 4 if a member does not answer or there is
+no leader.
 
 Each server must read its whole store for the check. If a member does not answer at the address that
 it advertises, check tries --endpoints, provided that this flag names all servers.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a := action{failed: "cannot compare the servers", later: "try again later", inSteps: true}
+			named := f.list() // call can leave a foreign server out
 			return call(&f, cmd, a, func(ctx context.Context, client *kvclient.KVClient) (checked, error) {
+				views := f.findMembers(ctx, client, named)
+				if err := oneCluster(views); err != nil {
+					return checked{}, err
+				}
+				for _, line := range unseenForeigners(views) {
+					warn(cmd.ErrOrStderr(), "%s", line)
+				}
 				return findHashes(ctx, client, f.list(), f.timeout)
 			}, f.printCheck)
 		},
@@ -262,6 +271,10 @@ func serverList(nodes []nodeHash) string {
 	for _, n := range nodes {
 		ids = append(ids, n.ID)
 	}
+	return serverIDs(ids)
+}
+
+func serverIDs(ids []uint64) string {
 	if len(ids) == 1 {
 		return fmt.Sprintf("server %d", ids[0])
 	}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -40,10 +41,29 @@ func (f *clientFlags) connect(ctx context.Context, stderr io.Writer, a action) (
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(f.timeout, noticeTimeout))
 	defer cancel()
-	if err := oneCluster(survey(ctx, client, f.list(), surveyGrace)); err != nil {
+	views := survey(ctx, client, f.list(), surveyGrace)
+	outcast := func(v nodeView) bool { return isOutcast(v, views) }
+	others := slices.DeleteFunc(slices.Clone(views), outcast)
+	if err := oneCluster(others); err != nil {
 		return nil, errors.Join(f.stillUnknown(err), client.Close())
 	}
-	return client, nil
+	endpoints := slices.DeleteFunc(f.list(), func(endpoint string) bool {
+		return slices.ContainsFunc(views, func(v nodeView) bool { return v.Endpoint == endpoint && outcast(v) })
+	})
+	switch len(endpoints) {
+	case len(f.list()):
+		return client, nil
+	case 0:
+		return nil, errors.Join(f.stillUnknown(refused("nothing was done: the servers at %s do not belong to the majority of their cluster; "+
+			"see `raftkv status`, and %s", f.endpoints, togetherRunbook)), client.Close())
+	}
+	// One wrong disk must not stop the commands.
+	f.endpoints = strings.Join(endpoints, ",")
+	warn(stderr, "using only %s, because another server at --endpoints has the data of another cluster; see `raftkv status`", f.endpoints)
+	if err := client.Close(); err != nil {
+		return nil, err
+	}
+	return f.client(io.Discard) // the first client has printed the warnings
 }
 
 // noticeNoServer reports whether any endpoint accepts a connection, and prints a warning if none does. The
@@ -104,15 +124,18 @@ func whyUnavailable(answered []nodeView) string {
 	switch {
 	case len(answered) == 0:
 		return "no server answers"
-	case !slices.ContainsFunc(answered, func(v nodeView) bool { return v.Status.Leader != 0 }):
-		return "no server knows a leader"
+	case slices.ContainsFunc(answered, func(v nodeView) bool { return v.Status.Leader != 0 }):
+		return ""
+	case !slices.ContainsFunc(answered, func(v nodeView) bool { return len(v.Status.Configuration.Voters) > 0 }):
+		return "--endpoints must name a member, but no server has been added to a cluster yet"
 	}
-	return ""
+	return "no server knows a leader"
 }
 
 // survey asks all endpoints for their status, and returns those that answer. If the first answer takes the
 // time d, the other endpoints get a further d plus grace. So a server that hangs does not delay the
-// command for long.
+// command for long. But an answer that no other server backs can come from a wrong directory, so after it
+// the others get at least noticeTimeout.
 func survey(ctx context.Context, client *kvclient.KVClient, endpoints []string, grace time.Duration) (answered []nodeView) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -120,7 +143,11 @@ func survey(ctx context.Context, client *kvclient.KVClient, endpoints []string, 
 	views := atOnce(endpoints, func(endpoint string) nodeView {
 		status, err := client.Status(ctx, endpoint)
 		if err == nil {
-			time.AfterFunc(time.Since(began)+grace, cancel)
+			wait := time.Since(began) + grace
+			if status.Leader == 0 || len(status.Configuration.Voters) == 1 {
+				wait = max(wait, noticeTimeout)
+			}
+			time.AfterFunc(wait, cancel)
 		}
 		return nodeView{Endpoint: endpoint, Status: status}
 	})
@@ -130,19 +157,6 @@ func survey(ctx context.Context, client *kvclient.KVClient, endpoints []string, 
 		}
 	}
 	return answered
-}
-
-// oneCluster returns an error if the servers belong to different clusters. A client could otherwise write
-// to one cluster and read from another.
-func oneCluster(answered []nodeView) error {
-	for _, v := range answered {
-		if first := answered[0]; v.Status.Cluster != first.Status.Cluster {
-			return refused("nothing was done: %s belongs to cluster %s, but %s belongs to cluster %s; set --endpoints to one "+
-				"cluster. Each `raftkv snapshot restore` makes a separate cluster; if these servers should be one cluster, see %s",
-				first.Endpoint, first.Status.Cluster, v.Endpoint, v.Status.Cluster, splitRunbook)
-		}
-	}
-	return nil
 }
 
 // warn prints a line that does not end the command.

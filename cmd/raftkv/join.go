@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"slices"
 	"strconv"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"raftkv/kvservice"
 	"raftkv/raft"
 	"raftkv/raft/certs"
+	"raftkv/raft/server"
 )
 
 const (
@@ -78,10 +80,52 @@ func (f *serveFlags) awaitCluster(ctx context.Context, progress *daemon.Progress
 	}
 }
 
+// joinAddresses returns the flags of a client of the servers at --join.
+func (f *serveFlags) joinAddresses() *clientFlags {
+	return &clientFlags{endpoints: f.join, certs: f.certs, holder: certs.Server(raft.ServerID(f.id))}
+}
+
+// warnOfIdleJoin logs if --join contradicts a directory that has been used before. The start does not wait for the
+// answer, because a restart must not depend on another server.
+func (f *serveFlags) warnOfIdleJoin(ctx context.Context, logger *slog.Logger) {
+	stored, err := server.StoredIdentity(f.data)
+	if err != nil {
+		return // the start reports a damaged directory
+	}
+	own, reason := fmt.Sprintf("%016x", uint64(stored.Cluster)), ""
+	switch {
+	case isRestored(stored):
+		reason = "a restore has made this directory for a separate cluster"
+	case len(stored.Members) > 0:
+		reason = "this directory has begun its cluster with --cluster"
+	default:
+		theirs := f.clusterAtJoin(ctx)
+		if theirs == "" || theirs == own {
+			return
+		}
+		reason = fmt.Sprintf("this directory has joined cluster %s, and cluster %s answers at %s", own, theirs, f.join)
+	}
+	logger.Warn("--join has no effect, because "+reason+": if the directory is the right one, omit --join; "+
+		"otherwise stop this server and correct --data, or start it on an empty directory", "dir", f.data, "see", togetherRunbook)
+}
+
+// clusterAtJoin returns the id of the cluster at --join, or "" if no server answers there within a minute.
+func (f *serveFlags) clusterAtJoin(ctx context.Context) string {
+	client, err := f.joinAddresses().client(io.Discard)
+	if err != nil {
+		return ""
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	id, _ := client.ClusterID(ctx)
+	return id
+}
+
 // findCluster asks each server at --join once for its cluster. It refuses an id or an address that
 // another member has.
 func (f *serveFlags) findCluster(ctx context.Context) (joined, error) {
-	addresses := clientFlags{endpoints: f.join, certs: f.certs, holder: certs.Server(raft.ServerID(f.id))}
+	addresses := f.joinAddresses()
 	client, err := addresses.client(io.Discard)
 	if err != nil {
 		return joined{}, err
@@ -161,6 +205,13 @@ func (f *serveFlags) joinHint(found joined) string {
 		return fmt.Sprintf("joining: server %d is a member of cluster %016x already",
 			f.id, uint64(found.cluster))
 	}
-	return fmt.Sprintf("joining: cluster %016x; add this server with: raftkv member add %d=%s",
-		uint64(found.cluster), f.id, shellWord(f.announcedRaft()))
+	// The command must also work beside this server, where the default endpoint is this server itself.
+	command := fmt.Sprintf("raftkv member add %d=%s --endpoints %s", f.id, shellWord(f.announcedRaft()), shellWord(f.join))
+	switch {
+	case f.certs.dir != "":
+		command += " --certs " + shellWord(f.certs.dir)
+	case f.certs.insecure:
+		command += " --insecure"
+	}
+	return fmt.Sprintf("joining: cluster %016x; add this server with: %s", uint64(found.cluster), command)
 }

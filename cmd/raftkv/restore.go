@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftkv/api"
+	"raftkv/internal/kv/setting"
 	"raftkv/kvservice"
 	"raftkv/kvservice/store"
 	"raftkv/raft"
@@ -58,6 +59,7 @@ If FILE is a pipe, restore holds it in memory.`,
 			if err := f.checkFormat(); err != nil {
 				return err
 			}
+			guessed := !cmd.Flags().Changed("raft") && !r.addressFromVariables()
 			c, cluster, err := r.restore(cmd.Context(), args[0])
 			if err != nil {
 				return f.explain(cmd, err)
@@ -65,6 +67,10 @@ If FILE is a pipe, restore holds it in memory.`,
 			err = f.printRestored(cmd.OutOrStdout(), r.data, cluster, c)
 			warn(cmd.ErrOrStderr(), "a restore makes a separate cluster: server %d is its only member, and joins neither the old cluster "+
 				"nor another restored server. %s", r.id, restoreAdvice(raft.ServerID(r.id), raft.ServerID(r.id)))
+			if guessed {
+				warn(cmd.ErrOrStderr(), "the directory has the address %s for good, which no other machine or container can reach. "+
+					"If such servers are to join, restore again into an empty directory, with --raft HOST:PORT", r.raft)
+			}
 			return err
 		},
 	}
@@ -72,7 +78,8 @@ If FILE is a pipe, restore holds it in memory.`,
 	flags := cmd.Flags()
 	flags.StringVar(&r.data, "data", "", "data directory to create")
 	flags.Uint64Var(&r.id, "id", 0, "number of the server, from 1")
-	flags.StringVar(&r.raft, "raft", "127.0.0.1:9080", "raft address of the server, host:port")
+	flags.StringVar(&r.raft, "raft", "127.0.0.1:9080",
+		"address at which the other servers reach this one, host:port; also RAFTKV_ADVERTISE_RAFT or RAFTKV_RAFT")
 	flags.StringVar(&r.clusterName, "cluster-name", "",
 		"name of the new cluster; default: the name of the old one")
 	flags.Uint64Var(&r.skipVersions, "skip-versions", defaultSkipVersions,
@@ -81,6 +88,18 @@ If FILE is a pipe, restore holds it in memory.`,
 		cmd.MarkFlagRequired(name)
 	}
 	return cmd
+}
+
+// addressFromVariables takes the Raft address from the variables that serve reads. An address such as 0.0.0.0:9080,
+// which the image has, only says where to listen.
+func (r *restoreFlags) addressFromVariables() (found bool) {
+	for _, name := range []string{"advertise-raft", "raft"} {
+		if address := setting.Lookup(name); api.CheckAddress(address) == nil {
+			r.raft = address
+			return true
+		}
+	}
+	return false
 }
 
 // restore creates the data directory. It returns the content and the id of the new cluster.
@@ -142,6 +161,8 @@ func unusableBackup(path string, err error) error {
 		advice = "; use the release that wrote it"
 	case statErr == nil && info.IsDir():
 		advice = "; make a backup from a data directory with `raftkv snapshot save FILE --data DIR`"
+	case errors.Is(err, fs.ErrPermission):
+		advice = "; check its permissions: it must be readable for " + thisUser()
 	case errors.As(err, new(*fs.PathError)):
 		advice = "; check the path and its permissions"
 	}

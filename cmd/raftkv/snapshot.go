@@ -52,16 +52,17 @@ func snapshotTakeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "take",
 		Short: "Make every server take a snapshot, for log compaction",
-		Long: `Take makes every server at --endpoints store a snapshot, and prints a line for each endpoint.
-"0 bytes" means that the server already had a snapshot of its current state.
+		Long: `Take makes every server at --endpoints store a snapshot, and also the other members that these servers
+know. It prints a line for each. "0 bytes" means that the server already had a snapshot of its current
+state.
 
 If some servers store a snapshot, but another server refuses or does not answer in time, the exit code
 is 5. An endpoint at which no server runs does not count, unless no server stores a snapshot: then
-the exit code is 4.`,
+the exit code is 4. Members that are not in --endpoints do not change the exit code.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return call(&f, cmd, action{eachServer: true}, func(ctx context.Context, client *kvclient.KVClient) ([]taken, error) {
-				return atOnce(f.list(), func(endpoint string) taken {
+				return atOnce(append(f.list(), f.otherMembers(ctx, cmd.ErrOrStderr(), client)...), func(endpoint string) taken {
 					answer, err := client.TakeSnapshot(ctx, endpoint)
 					return taken{
 						Endpoint: endpoint, Snapshot: answer, Error: shortly(err),
@@ -73,12 +74,28 @@ the exit code is 4.`,
 				if err := f.printTaken(out, results); err != nil {
 					return err
 				}
-				return takeFailure(results)
+				return takeFailure(results[:len(f.list())])
 			})
 		},
 	}
 	f.addTo(cmd)
 	return cmd
+}
+
+// otherMembers returns the addresses of the members that --endpoints does not name. Outside the servers' network,
+// another cluster can answer at such an address, and is left alone.
+func (f *clientFlags) otherMembers(ctx context.Context, stderr io.Writer, client *kvclient.KVClient) (endpoints []string) {
+	views := f.findMembers(ctx, client, f.list())
+	named, found := views[:len(f.list())], views[len(f.list()):]
+	for _, v := range found {
+		if v.answers() && !apartFromAny(v, named) {
+			endpoints = append(endpoints, v.Endpoint)
+		} else {
+			warn(stderr, "the member at %s has taken no snapshot, because it does not answer there; "+
+				"if it runs, name its address from here in --endpoints", v.Endpoint)
+		}
+	}
+	return endpoints
 }
 
 // takeFailure returns nil if every server that could be reached has a snapshot, and there is

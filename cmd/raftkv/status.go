@@ -40,7 +40,8 @@ one line for each server, and then the newest configuration. If no server answer
 
 Each server answers for itself, so a server without connection to the others can still call itself
 leader. A warning says so. Status also warns if there is no leader, if only followers have answered,
-which can happen behind a load balancer, and if the cluster needs raftkv upgrade.
+which can happen behind a load balancer, if the servers do not belong to one cluster, and if the
+cluster needs raftkv upgrade.
 
 With -w table, LAG is how many entries a server is behind, DISK is the size of its log and of its
 snapshots, and FORMAT is the data format. A second table shows what each server sees of the others.
@@ -112,6 +113,13 @@ func askCluster(ctx context.Context, client *kvclient.KVClient, endpoints []stri
 		}
 	}
 	return append(views, askAll(ctx, client, more)...)
+}
+
+// findMembers is askCluster for a command that has more to do, so a server that hangs costs it little time.
+func (f *clientFlags) findMembers(ctx context.Context, client *kvclient.KVClient, endpoints []string) []nodeView {
+	ctx, cancel := context.WithTimeout(ctx, min(f.timeout/2, 2*noticeTimeout))
+	defer cancel()
+	return askCluster(ctx, client, endpoints, min(f.timeout/4, noticeTimeout))
 }
 
 // hostPort returns an endpoint in the form that servers use.

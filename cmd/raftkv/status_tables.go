@@ -109,19 +109,19 @@ func sight(s *api.StatusResponse, id uint64) string {
 
 // warnings returns what an operator must not miss, one line each.
 func warnings(views []nodeView) (lines []string) {
-	clusters := map[string]bool{}
+	if split := describeSplit(views); split != "" {
+		return []string{"warning: " + split} // the terms and leaders of different clusters cannot be compared
+	}
+	for _, line := range unseenForeigners(views) {
+		lines = append(lines, "warning: "+line)
+	}
 	var term uint64 // the highest known term
 	answers := 0
 	for _, v := range views {
 		if v.Status != nil {
 			answers++
-			clusters[v.Status.Cluster] = true
 			term = max(term, v.Status.Term)
 		}
-	}
-	if len(clusters) > 1 {
-		return []string{fmt.Sprintf("warning: these servers belong to %d clusters; check --endpoints",
-			len(clusters))}
 	}
 	for _, v := range views {
 		if s := v.Status; s != nil && s.Role == "leader" && s.Term < term {

@@ -64,7 +64,8 @@ func TestWarnings(t *testing.T) {
 
 	foreign := sees(3, "leader", 9, 3, 1)
 	foreign.Status.Cluster = "other"
-	require.Equal(t, []string{"warning: these servers belong to 2 clusters; check --endpoints"}, warnings(append(healthy, foreign)))
+	require.Equal(t, []string{"warning: " + describeSplit(append(healthy, foreign))}, warnings(append(healthy, foreign)))
+	require.Contains(t, warnings(append(healthy, foreign))[0], "belongs to cluster other")
 
 	stranger := sees(4, "follower", 3, 1, 57)
 	rows := seenBy([]nodeView{healthy[0], stranger})

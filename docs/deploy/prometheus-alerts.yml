@@ -29,13 +29,13 @@ groups:
           summary: "the cluster has no leader, so it accepts no writes and answers only stale reads"
           runbook: "docs/runbook.md#no-leader"
 
-      # Servers without peers are left out, because every gateway to etcd reports the role leader.
+      # A job in which no server has peers is left out, because every gateway to etcd reports the role leader.
       - alert: RaftkvTwoLeaders
-        expr: sum by (job) (raftkv_role{role="leader"} and on (job, instance) raftkv_peers > 0) > 1
+        expr: sum by (job) (raftkv_role{role="leader"}) > 1 and max by (job) (raftkv_peers) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "two servers have both reported the role leader for a minute; one of them is cut off or hangs"
+          summary: "two servers have both reported the role leader for a minute; one of them is cut off, hangs, or runs on a wrong directory"
           runbook: "docs/runbook.md#a-server-is-cut-off"
 
       - alert: RaftkvLeaderChangesOften

@@ -34,6 +34,10 @@ const (
 	maxAskPause = 250 * time.Millisecond
 )
 
+// listenAlone is how long the only member of a new cluster listens for callers. A server dials a missing
+// member at least four times a second.
+const listenAlone = 900 * time.Millisecond
+
 // AwaitFounding blocks until a server with an empty data directory can begin its new
 // cluster. Call it before Open, and give Open the listener that it returns. If Dir has been
 // used before, or if the server joins a cluster, AwaitFounding returns at once.
@@ -42,6 +46,10 @@ const (
 // the address of the listener and the reasons. The error is a *LostDiskError, the cause
 // of ctx, or that Addr is in use. loop.Found says when a server can begin, and why
 // that is safe.
+//
+// If the server is the only first member, it has no other server to ask. Then AwaitFounding listens for almost
+// a second, and returns a *LostDiskError if a server that has joined this cluster calls. It cannot
+// notice such servers if they are down or cut off; [Node.Foreign] reports them later.
 func AwaitFounding(ctx context.Context, config NodeConfig, waiting func(listens net.Addr, reasons string)) (net.Listener, error) {
 	listener, err := config.listen()
 	if err != nil {
@@ -73,23 +81,28 @@ func awaitFounding(ctx context.Context, config NodeConfig, listener *net.TCPList
 	identity := config.Identity
 	others := addresses(FirstConfiguration(identity.Members))
 	delete(others, identity.Server)
-	if len(others) == 0 {
-		return nil
+	if len(identity.Members) == 0 {
+		return nil // the server joins
 	}
 	lent := lentListener{listener}
+	callers := make(chan raft.ServerID, 1)
 	tcp, err := transport.ListenTCP(transport.Config{
-		Cluster:  identity.Cluster,
-		ID:       identity.Server,
-		TLS:      config.TLS,
-		New:      true,
-		Listener: lent,
-		Deliver:  func([]raft.Message) {},
+		Cluster:    identity.Cluster,
+		ID:         identity.Server,
+		TLS:        config.TLS,
+		New:        len(others) > 0,
+		CheckStore: refuseAndReport(callers), // the transport does not call it if New is set
+		Listener:   lent,
+		Deliver:    func([]raft.Message) {},
 	})
 	if err != nil {
 		return err
 	}
 	defer lent.SetDeadline(time.Time{})
 	defer tcp.Close()
+	if len(others) == 0 {
+		return awaitNoCaller(ctx, identity.Server, callers)
+	}
 	for pause := minAskPause; ; pause = min(2*pause, maxAskPause) {
 		answers, failed := askAll(ctx, tcp, others)
 		if ctx.Err() != nil {
@@ -116,6 +129,32 @@ func awaitFounding(ctx context.Context, config NodeConfig, listener *net.TCPList
 		case <-time.After(pause):
 		case <-ctx.Done():
 		}
+	}
+}
+
+// awaitNoCaller waits until the only first member of a cluster can begin. A call is proof enough that the
+// cluster has begun before: the caller has the id of this cluster, it takes this server for a member, and
+// only this server can have added it.
+func awaitNoCaller(ctx context.Context, self raft.ServerID, callers <-chan raft.ServerID) error {
+	select {
+	case caller := <-callers:
+		return &LostDiskError{Server: self, MetBy: caller}
+	case <-time.After(listenAlone):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// refuseAndReport returns a CheckStore for the transport, which has already checked the caller's cluster and
+// certificate by then.
+func refuseAndReport(callers chan<- raft.ServerID) func(raft.ServerID, raft.StoreID, raft.Index) (bool, error) {
+	return func(caller raft.ServerID, _ raft.StoreID, _ raft.Index) (bool, error) {
+		select {
+		case callers <- caller:
+		default: // one caller is enough
+		}
+		return false, errNeverAdded
 	}
 }
 

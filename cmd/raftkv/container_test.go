@@ -1,0 +1,93 @@
+package main
+
+// In a container, a command knows only its own server, takes its flags from variables, and runs as another user than
+// the operator. These tests read the advice from there.
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/api"
+	"raftkv/raft/server"
+)
+
+func TestRestoreTakesTheAddressOfServeOrSaysWhichItHasStored(t *testing.T) {
+	t.Parallel()
+	s := newShell(t, startNode(t).HTTPAddr())
+	require.Zero(t, s.run("snapshot", "save", "backup").code)
+	for i, tc := range []struct {
+		env, flags []string
+		stored     string
+		warns      bool
+	}{
+		{nil, nil, "127.0.0.1:9080", true},
+		{[]string{"RAFTKV_RAFT=0.0.0.0:9080"}, nil, "127.0.0.1:9080", true},
+		{[]string{"RAFTKV_RAFT=kv1:9080"}, nil, "kv1:9080", false},
+		{[]string{"RAFTKV_RAFT=kv1:9080", "RAFTKV_ADVERTISE_RAFT=outside:1"}, nil, "outside:1", false},
+		{[]string{"RAFTKV_RAFT=kv1:9080"}, []string{"--raft", "127.0.0.1:9080"}, "127.0.0.1:9080", false},
+	} {
+		dir := fmt.Sprint("data", i)
+		s.env = tc.env
+		got := s.run(append([]string{"snapshot", "restore", "backup", "--id", "1", "--data", dir}, tc.flags...)...)
+		require.Zero(t, got.code, got.stderr)
+		identity, err := server.StoredIdentity(s.path(dir))
+		require.NoError(t, err)
+		require.Equal(t, tc.stored, identity.Members[0].Addr, tc)
+		if tc.warns {
+			require.Regexp(t, `the address 127\.0\.0\.1:9080 .* with --raft`, got.stderr)
+		} else {
+			require.NotContains(t, got.stderr, "with --raft")
+		}
+	}
+}
+
+func TestAdviceForAFileFitsItsError(t *testing.T) {
+	failure := func(err error) error { return &fs.PathError{Op: "open", Path: "file", Err: err} }
+	for err, advice := range map[error]string{
+		failure(fs.ErrPermission):    thisUser(),
+		failure(fs.ErrNotExist):      "copy or mount",
+		failure(syscall.EIO):         "the disk",
+		errors.New("no certificate"): "replace the file",
+	} {
+		require.Contains(t, certificateAdvice(err), advice)
+	}
+	require.ErrorContains(t, unusableBackup("file", failure(fs.ErrPermission)), thisUser())
+	require.ErrorContains(t, cannotStart(1, failure(fs.ErrPermission)), thisUser())
+}
+
+func TestThePrintedMemberAddNamesAMember(t *testing.T) {
+	for certs, end := range map[certFlags]string{{}: "", {insecure: true}: " --insecure", {dir: "certs"}: " --certs certs"} {
+		f := serveFlags{id: 4, raft: "0.0.0.0:9080", advertiseRaft: "kv4:9080", join: "kv1:8080", certs: certs}
+		require.Equal(t, "joining: cluster 0000000000000001; add this server with: raftkv member add 4=kv4:9080 --endpoints kv1:8080"+end,
+			f.joinHint(joined{cluster: 1}))
+	}
+	require.Contains(t, whyUnavailable([]nodeView{withoutALeader(withVoters(refusing(4), 0))}), "--endpoints")
+	require.Equal(t, "no server knows a leader", whyUnavailable([]nodeView{withoutALeader(refusing(1))}))
+}
+
+func TestSnapshotTakeFindsTheOtherMembers(t *testing.T) {
+	t.Parallel()
+	node := startNode(t).HTTPAddr()
+	second, stranger := reporting(t, node, refusing(2)), reporting(t, node, ofCluster(refusing(3), "d"))
+	down := newGate(t, node)
+	down.Close()
+	own := refusing(1)
+	own.Status.Members = []api.Member{
+		{ID: 2, HTTP: hostPort(second.URL)}, {ID: 3, HTTP: hostPort(stranger.URL)}, {ID: 4, HTTP: hostPort(down.URL)},
+	}
+	s := newShell(t, reporting(t, node, own).URL)
+	// On a busy machine the search for the members can take too long.
+	require.Eventually(t, func() bool {
+		got := s.run("snapshot", "take")
+		return got.code == 0 && strings.Contains(got.stdout, hostPort(second.URL)+": snapshot of index") &&
+			strings.Contains(got.stderr, "the member at "+hostPort(down.URL)+" has taken no snapshot")
+	}, 30*time.Second, time.Millisecond)
+	require.Zero(t, stranger.count(api.PathAdminSnapshot))
+}
