@@ -75,10 +75,29 @@ func (s *Server) pruneSnapshots() {
 	}
 	warn := s.removalWarner()
 	for needed := range s.needed {
-		if err := pruner.PruneSnapshots(needed.From, needed.Sending); err != nil {
+		err := pruner.PruneSnapshots(needed.From, needed.Sending)
+		if err == nil && s.diskIsTight() {
+			// The trailing entries can keep a whole segment on the disk, and if the store refuses writes for
+			// lack of space, they trail for ever. The module has them in memory, and a restart needs only the snapshots.
+			err = s.config.Storage.Compact(slices.Min(append([]raft.Index{needed.From}, needed.Sending...)))
+		}
+		if err != nil {
 			s.fail(err)
 			return
 		}
 		warn()
 	}
+}
+
+// tightDisk is the free space in bytes below which a server keeps no trailing entries on its disk. It is
+// twice what kvservice reserves for the log.
+const tightDisk = 128 << 20
+
+func (s *Server) diskIsTight() bool {
+	files, ok := s.config.Storage.(interface{ FreeBytes() (uint64, bool) })
+	if !ok {
+		return false
+	}
+	free, known := files.FreeBytes()
+	return known && free < tightDisk
 }

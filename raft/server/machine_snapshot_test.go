@@ -220,3 +220,23 @@ func TestReadWaitsForTheLastCommittedCommand(t *testing.T) {
 		require.NoError(s, c.Read(s.Context(), func() { require.EqualValues(s, 10, c.n.Load()) }))
 	})
 }
+
+func TestATightDiskKeepsNoTrailingEntries(t *testing.T) {
+	for limit, keeps := range map[int64]bool{100 << 20: false, 200 << 20: true} {
+		inSite(t, 1, func(s *site) {
+			s.disks[1].SetLimit(limit)
+			c, config := new(counter), s.config(1)
+			config.SegmentBytes, config.TrailingBytes = 4<<10, 1<<20
+			s.open(config, c)
+			time.Sleep(time.Second)
+			s.write(c, 300)
+			require.NoError(s, c.SaveSnapshot(s.Context()))
+			time.Sleep(time.Second)
+			log, _ := c.DiskBytes()
+			require.Equal(s, keeps, log > 2*uint64(config.SegmentBytes), log)
+			c = s.restart(c, new(counter))
+			time.Sleep(time.Second)
+			require.EqualValues(s, 300, c.n.Load())
+		})
+	}
+}
