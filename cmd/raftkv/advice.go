@@ -34,7 +34,7 @@ func cannotStart(id raft.ServerID, err error) error {
 	case errors.Is(err, storage.ErrNotDataDir):
 		advice = "correct --data; a new server needs an empty directory"
 	case errors.Is(err, fs.ErrPermission) && errors.As(err, new(*fs.PathError)):
-		advice = "correct --data, or give the directory and its files to " + thisUser()
+		advice = "correct --data, or give the directory and its files to " + thisUser() + "; " + advice
 	case errors.Is(err, syscall.ENOSPC):
 		advice = "free disk space, but in the data directory delete only files that end in .tmp"
 	}

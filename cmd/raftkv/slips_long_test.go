@@ -242,7 +242,10 @@ func (s *site) play(slip slip) {
 	}
 	for _, id := range slip.servers {
 		s.judgeFlags(slip, id, dirs[id], slices.Contains(serving, id))
-		require.NoError(s.t, os.RemoveAll(s.path(dirs[id])))
+	}
+	s.kill(slip.servers...)
+	for _, dir := range dirs {
+		require.NoError(s.t, os.RemoveAll(s.path(dir)))
 	}
 }
 

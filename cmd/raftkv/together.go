@@ -73,7 +73,11 @@ func describeSplit(views []nodeView) string {
 		named[id] = true
 		texts = append(texts, fmt.Sprintf("%s %s to %s", strings.Join(servers, " and "), verb, which))
 	}
-	return strings.Join(texts, ", but ") + "; if --endpoints is right, a server runs on a wrong or an empty directory, or on a restored one: see " + togetherRunbook
+	advice := "; if --endpoints is right, a server has started on a wrong or an empty directory: see " + togetherRunbook
+	if len(named) > 1 {
+		advice += ". Each `raftkv snapshot restore` also makes a separate cluster: see " + splitRunbook
+	}
+	return strings.Join(texts, ", but ") + advice
 }
 
 // oneCluster returns an error if the servers belong to different clusters.
