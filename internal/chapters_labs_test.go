@@ -3,41 +3,45 @@ package internal
 import (
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/bugs"
 )
 
-// The solution of a lab's extra step is not in the part's code, so the chapter cannot quote it from
-// there. The lines that the chapter shows must be those of the patch that the lab's tests run.
+// The solution of a lab's extra step is not in the part's code, so the chapter prints it as patches. Typed in as
+// printed, they must give exactly the files of a correct variant, which the lab's tests compile and check.
 func TestChaptersShowTheExtraSteps(t *testing.T) {
-	patch := regexp.MustCompile("(?s)```diff\n(.*?)```")
-	for chapter, variants := range map[string]struct{ whole, partly string }{
-		"09-reads.md":               {whole: "part7/variants/lease.txt"},
-		"11-leadership-transfer.md": {"part8/variants/transfer.txt", "part8/variants/transfer-with-lease.txt"},
+	lease, transfer := printedPatches(t, "09-reads.md"), printedPatches(t, "11-leadership-transfer.md")
+	require.Len(t, lease, 1)
+	require.Len(t, transfer, 5)
+	leaseInPart8 := strings.ReplaceAll(lease[0], "part7-reads/", "part8-membership/")
+	for variant, patches := range map[string][]string{
+		"part7/variants/lease.txt":               lease,
+		"part8/variants/transfer.txt":            transfer[:4],
+		"part8/variants/transfer-with-lease.txt": slices.Concat(transfer[:4], []string{leaseInPart8}, transfer[4:]),
 	} {
-		var shown []string
-		for _, m := range patch.FindAllStringSubmatch(read(t, filepath.Join("../docs/chapters", chapter)), -1) {
-			shown = append(shown, changedLines(m[1])...)
-		}
-		tested := changedLines(read(t, filepath.Join("labs", variants.whole)))
-		require.NotEmpty(t, tested)
-		require.Subset(t, shown, tested, "%s must show all of %s", chapter, variants.whole)
-		if variants.partly != "" {
-			tested = append(tested, changedLines(read(t, filepath.Join("labs", variants.partly)))...)
-		}
-		require.Subset(t, tested, shown, "%s shows a line that no test runs", chapter)
+		_, tested, _ := strings.Cut(read(t, filepath.Join("labs", variant)), "\n--- ")
+		require.Equal(t, applied(t, "--- "+tested), applied(t, strings.Join(patches, "")), variant)
 	}
 }
 
-// changedLines returns the lines that a patch adds or removes, without empty lines and imports.
-func changedLines(patch string) (lines []string) {
-	boring := regexp.MustCompile(`^(--- .*|[+-]\s*((import )?"\w+")?)$`)
-	for line := range strings.SplitSeq(patch, "\n") {
-		if (strings.HasPrefix(line, "+") || strings.HasPrefix(line, "-")) && !boring.MatchString(line) {
-			lines = append(lines, line)
-		}
+func printedPatches(t *testing.T, chapter string) (patches []string) {
+	text := read(t, filepath.Join("../docs/chapters", chapter))
+	for _, m := range regexp.MustCompile("(?s)```diff\n(.*?)```").FindAllStringSubmatch(text, -1) {
+		patches = append(patches, m[1])
 	}
-	return lines
+	return patches
+}
+
+// applied returns the files that a patch changes.
+func applied(t *testing.T, patch string) bugs.Files {
+	change, err := bugs.ParseChange(patch)
+	require.NoError(t, err)
+	files, err := change.Apply("..")
+	require.NoError(t, err)
+	return files
 }

@@ -69,9 +69,9 @@ type Effects struct {
 // Save is what must survive a crash (Figure 2, "Persistent state on all
 // servers"). The zero value means that there is nothing to save.
 type Save struct {
-	// Term and vote are one record. Otherwise a crash could keep the term and
-	// lose the vote, and the server could vote twice. CurrentTerm is 0 only if
-	// there is nothing to save.
+	// Term and vote are one record. Otherwise a crash could keep the new vote
+	// with the old term, and the server could vote twice in that term.
+	// CurrentTerm is 0 only if there is nothing to save.
 	CurrentTerm Term
 	VotedFor    ServerID
 

@@ -143,9 +143,9 @@ type Effects struct {
 // Save is the changed part of the PersistentState. The zero value means that nothing
 // has changed.
 type Save struct {
-	// Term and vote are one record. Otherwise a crash could keep the term and
-	// lose the vote, and the server could vote twice. CurrentTerm is 0 only if
-	// there is nothing to save.
+	// Term and vote are one record. Otherwise a crash could keep the new vote
+	// with the old term, and the server could vote twice in that term.
+	// CurrentTerm is 0 only if there is nothing to save.
 	CurrentTerm Term
 	VotedFor    ServerID
 
