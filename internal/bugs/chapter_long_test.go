@@ -34,21 +34,23 @@ func TestChaptersNameTheTestsThatFail(t *testing.T) {
 		},
 		{
 			"05-a-key-value-service.md", "part4-kvservice/kvservice/kvservice.go", " && sub.term == entry.Term", "",
-			"./part4-kvservice/...", "TestResultOfOverwrittenEntryIsUnknown",
+			"./part4-kvservice/...", "TestResultOfOverwrittenEntryIsUnknown|TestOlderEntryInThePlaceOfTheRequest",
 		},
 	} {
 		t.Run(tc.chapter, func(t *testing.T) {
 			page, err := os.ReadFile(filepath.Join(root, "docs", "chapters", tc.chapter))
 			require.NoError(t, err)
-			require.Contains(t, string(page), "`"+tc.fails+"`")
 			source, err := os.ReadFile(filepath.Join(root, tc.file))
 			require.NoError(t, err)
 			require.Equal(t, 1, strings.Count(string(source), tc.from))
 			changed := Files{tc.file: strings.Replace(string(source), tc.from, tc.to, 1)}
 
-			out, _ := changed.Go(t.Context(), root, "test", "-run=^"+tc.fails+"$", tc.part)
-			require.Contains(t, out, "--- FAIL: "+tc.fails)
-			out, err = changed.Go(t.Context(), root, "test", "-skip=^"+tc.fails+"$", tc.part)
+			for name := range strings.SplitSeq(tc.fails, "|") {
+				require.Contains(t, string(page), "`"+name+"`")
+				out, _ := changed.Go(t.Context(), root, "test", "-run=^"+name+"$", tc.part)
+				require.Contains(t, out, "--- FAIL: "+name)
+			}
+			out, err := changed.Go(t.Context(), root, "test", "-skip=^("+tc.fails+")$", tc.part)
 			require.NoError(t, err, out)
 		})
 	}
