@@ -38,6 +38,7 @@ import "embed"
 //go:embed cmd/raftkv/internal/job/[a-zA-Z0-9]*.go
 //go:embed cmd/raftkv/internal/records/[a-zA-Z0-9]*.go
 //go:embed cmd/raftkv/page/[a-zA-Z0-9]*.go
+//go:embed cmd/raftkv/page/files/controls.js
 //go:embed cmd/raftkv/page/files/explore.css
 //go:embed cmd/raftkv/page/files/explore.html
 //go:embed cmd/raftkv/page/files/explore.js
@@ -818,6 +819,7 @@ import "embed"
 //go:embed internal/trace/[a-zA-Z0-9]*.go
 //go:embed internal/trace/scene/[a-zA-Z0-9]*.go
 //go:embed internal/viewer/[a-zA-Z0-9]*.go
+//go:embed internal/viewer/testdata/audit.js
 //go:embed internal/viewer/testdata/questions.txt
 //go:embed kvclient/[a-zA-Z0-9]*.go
 //go:embed kvclient/load/[a-zA-Z0-9]*.go

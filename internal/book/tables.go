@@ -38,5 +38,5 @@ func layOutTable(markup string) string {
 	if row > phoneRow {
 		class += " long"
 	}
-	return fmt.Sprintf(`<div class="%s">%s</div>`, class, markup)
+	return fmt.Sprintf(`<div class="%s" tabindex="0">%s</div>`, class, markup)
 }

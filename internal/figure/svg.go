@@ -30,7 +30,7 @@ svg{--paper:#fff;--ink:#1c1b22;--soft:#625f6b;--line:#e3e0d6;--bad:#b3261e;font:
 .t1{--c:#82b1ff}.t2{--c:#ffb264}.t3{--c:#5ed3c4}.t4{--c:#f09adb}.t5{--c:#cfcd63}.t6{--c:#b5a8ff}}
 text{fill:var(--ink);text-anchor:middle}path{fill:none;stroke:var(--c);stroke-width:1.5}
 .sheet{fill:var(--paper);stroke:var(--line)}.name{font-weight:700;font-size:14px}.soft{fill:var(--soft);font-size:12px}.left{text-anchor:start}
-.lane{stroke-width:2;opacity:.45}.leader{stroke-width:8}.candidate,.precandidate{stroke-width:5;stroke-dasharray:5 3}
+.lane{stroke-width:2;opacity:.75}.leader{stroke-width:8}.candidate,.precandidate{stroke-width:5;stroke-dasharray:5 3}
 .down,.starting{stroke:var(--soft);stroke-dasharray:2 5}.rule{stroke:var(--line)}.lost{stroke:var(--bad);stroke-width:2.5}
 .tip,.sent{fill:var(--c);stroke:none}.says{paint-order:stroke;stroke:var(--paper);stroke-width:6px;stroke-linejoin:round}
 .box{fill:var(--paper);stroke:var(--c);stroke-width:1.5}.in{fill:var(--c);font-weight:600}
@@ -274,6 +274,9 @@ func entryWidths(servers []page.Server) (widths []int, total int) {
 			if e.Text != page.EmptyEntry { // an empty entry has a smaller font, and always fits
 				widths[i] = max(widths[i], (letter+2)*utf8.RuneCountInString(e.Text)+12)
 			}
+			if e.By != "" {
+				widths[i] = max(widths[i], 82) // for the request and the term
+			}
 			if i < s.Snapshot {
 				widths[i] = max(widths[i], 66)
 			}
@@ -289,7 +292,7 @@ func (d *drawing) entry(s page.Server, i, x, width int) {
 	e := s.Log[i]
 	look, above, text, class := colour(e.Term), fmt.Sprint("term ", e.Term), e.Text, "in"
 	if e.By != "" {
-		above = e.By
+		above = e.By + " · " + above
 	}
 	if e.Text == page.EmptyEntry {
 		class = "in small"

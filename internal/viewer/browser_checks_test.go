@@ -70,6 +70,9 @@ func TestBrowserFailedChecks(t *testing.T) {
 				b.run(`[...document.querySelectorAll('[data-fields^=AppendEntriesReply]')].at(-1).dispatchEvent(new MouseEvent('click', { bubbles: true }))`)
 				require.Contains(t, b.text("#menu"), "AskedTerm=")
 			}
+			b.auditInAllSizes(c.name)
+			b.window(1366, 768)
+			b.prefer("prefers-reduced-motion", "reduce")
 			b.run(`for (let i = 0; i < mine.frames.length; i += 1 + (mine.frames.length >> 6)) jump(mine.frames[i])`)
 			require.NotContains(t, b.run(`$('lanes').innerHTML`), "NaN")
 			if c.name != "cluster" {

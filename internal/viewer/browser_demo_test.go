@@ -3,6 +3,9 @@
 package viewer
 
 import (
+	"net/http"
+	"net/http/httputil"
+	"net/url"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -32,7 +35,7 @@ func TestBrowserDemoCoordination(t *testing.T) {
 	b.await(`!$('logs').textContent.includes('door =')`)
 	send("guarded", "your lock has ended")
 	require.Contains(t, b.text("#logs"), "ann = 0 bob = 10 room = mine")
-	require.Regexp(t, `your request \d+\s+if door has version \d+: put room mine`, b.text("#logs"))
+	require.Regexp(t, `your request \d+ · term \d+\s+if door has version \d+: put room mine`, b.text("#logs"))
 	b.fits("demo-coordination")
 }
 
@@ -66,9 +69,79 @@ func TestBrowserDemoOpenedLate(t *testing.T) {
 	b.await(`frames.at?.(-1)?.World.Servers.some(s => s.State === 'leader')`)
 	said := b.run(`{
 		const { World } = frames.findLast(f => f.World.Servers.some(s => s.State === 'leader'))
-		source.close(); source.onopen(); $('said').textContent = ''
-		source.onmessage({ data: JSON.stringify({ World }) })
+		frames = []; $('said').textContent = ''
+		take({ World })
 		$('said').textContent
 	}`)
 	require.Regexp(t, `^Server \d leads term`, said)
+}
+
+// sendOnDemo presses Send, and waits for the answer. The tab must not have sent anything before.
+func (b *browser) sendOnDemo() {
+	b.await(`document.querySelector('#names .leader')`)
+	b.click("#ask .main")
+	b.await(`!$('again').disabled`)
+}
+
+// A tab stays the same client after a reload, and the page works below the path of a proxy.
+func TestBrowserDemoAfterAReloadBehindAProxy(t *testing.T) {
+	demo, err := url.Parse(startDemo(t))
+	require.NoError(t, err)
+	address := serve(t, http.StripPrefix("/proxy/8000", httputil.NewSingleHostReverseProxy(demo))) + "/proxy/8000/"
+	b := open(t, address)
+	b.sendOnDemo()
+	b.visit(address)
+	b.sendOnDemo()
+	b.click("#again")
+	b.await(`document.querySelector('#logs s')`)
+	require.Contains(t, b.text("#logs .entry:has(s)"), "your request 2")
+	b.run(`watch('basket'); 0`)
+	b.await(`$('watching').textContent.includes('pen;pen;')`)
+	b.click("#names button")
+	b.await(`document.querySelector('#names .down')`)
+}
+
+// A browser has six connections to a server. If each tab kept one, no tab could send anything.
+func TestBrowserDemoInSevenTabs(t *testing.T) {
+	address := startDemo(t)
+	b := open(t, address)
+	b.run(`window.others = []; 0`)
+	for range 6 {
+		b.call("Runtime.evaluate", object{"expression": `others.push(open(location.href, '', 'width=300,height=200'))`, "userGesture": true}, nil)
+	}
+	b.await(`others.every(tab => tab.document.querySelector('#story li'))`)
+	b.run(`Promise.all([window, ...others].map(tab => tab.ask({ Path: '/append', Key: 'k', Value: 'v' })))`)
+	b.await(`frames.at(-1).World.Servers.some(s => s.Data?.k === 'vvvvvvv')`)
+}
+
+// The reader can stop all that moves, and with reduced motion the timeline stands still between events (WCAG 2.2.2).
+func TestBrowserDemoPauses(t *testing.T) {
+	b := open(t, startDemo(t))
+	b.await(`document.querySelector('#names .leader')`)
+	// changes reports whether the page changes during five frames. It is not decided if the servers have had news meanwhile.
+	changes := func() bool {
+		for {
+			changed, decided := b.run(`(async () => {
+				await new Promise(done => setTimeout(done, 100)) // the page draws every 30 ms
+				const before = $('lanes').innerHTML; const count = frames.length
+				while (frames.length < count + 5) await new Promise(requestAnimationFrame)
+				return frames.slice(count - 3).some(f => f.Line) ? null : before !== $('lanes').innerHTML
+			})()`).(bool)
+			if decided {
+				return changed
+			}
+		}
+	}
+	require.True(t, changes())
+	b.click("#pause")
+	shown := b.text("main")
+	b.run(`post('live/do', 'crash 1')`)
+	b.await(`frames.at(-1).World.Servers[0].State === 'down'`)
+	require.False(t, changes())
+	require.Equal(t, shown, b.text("main"))
+	b.click("#pause")
+	b.await(`document.querySelector('#names .down')`)
+	require.True(t, changes())
+	b.prefer("prefers-reduced-motion", "reduce")
+	require.False(t, changes())
 }

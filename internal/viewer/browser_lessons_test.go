@@ -14,12 +14,13 @@ import (
 	"raftkv/internal/explore"
 )
 
-// person uses the explorer with the mouse alone, and finds each button by its words.
+// person uses the explorer with the mouse alone or the keyboard alone, and finds each button by its words.
 type person struct {
 	*browser
 	scrolls bool // the page can scroll, as on a phone; the button Next must still stay on the screen
 
-	pressed func(step string) // can be nil
+	keyboard bool              // the person has no mouse, and uses only Tab and Enter
+	pressed  func(step string) // can be nil
 }
 
 // newPerson sets the size of the window, and ends the animations, which only take time.
@@ -38,16 +39,24 @@ func (b *browser) text(selector string) string {
 // push clicks the button with the given words, in the first of the elements places that contains the
 // text beside. The button must be on the screen, and nothing must cover it.
 func (p person) push(places, beside, words string) {
+	find := fmt.Sprintf(`[...[...document.querySelectorAll(%q)].find(e => e.innerText.includes(%q))?.querySelectorAll('button, summary') ?? []]
+		.find(e => e.checkVisibility() && !e.disabled && e.ariaDisabled !== 'true' && e.innerText.trim() === %q)`, places, beside, words)
+	if p.keyboard {
+		p.tabTo(find)
+		p.press("Enter")
+		p.await(`!loading`)
+		p.hasFocus("after Enter on " + words)
+		return
+	}
 	at, found := p.run(`{
-		const place = [...document.querySelectorAll(%q)].find(e => e.innerText.includes(%q))
-		const button = [...place?.querySelectorAll('button, summary') ?? []].find(e => e.checkVisibility() && !e.disabled && e.innerText.trim() === %q)
+		const button = %s
 		const middle = e => {
 			const box = e.getBoundingClientRect(); const at = [box.x + box.width / 2, box.y + box.height / 2]
 			return e.contains(document.elementFromPoint(...at)) && at
 		}
 		if (button && %t && !middle(button)) scrollBy(0, button.getBoundingClientRect().top - innerHeight * 0.6)
 		button && middle($('next')) && middle(button)
-	}`, places, beside, words, p.scrolls).([]any)
+	}`, find, p.scrolls).([]any)
 	require.True(p.t, found, "%q (%s) and Next are not both on the screen; the page says: %s", words, beside, p.text("#said"))
 	for _, kind := range []string{"mousePressed", "mouseReleased"} {
 		p.call("Input.dispatchMouseEvent", object{"type": kind, "x": at[0], "y": at[1], "button": "left", "clickCount": 1}, nil)
@@ -128,7 +137,7 @@ func TestBrowserLessons(t *testing.T) {
 			b.picture(fmt.Sprint("lesson-", l.Number, "-", size[0]))
 			require.LessOrEqual(t, b.run(`document.documentElement.scrollWidth`), float64(size[0]))
 			b.run(`scrollTo(0, 0)`)
-			p.push("#lesson", "", "Next lesson")
+			p.push("header", "", "Next lesson")
 		}
 		b.await(`location.hash.includes('lesson=1&')`)
 	}
@@ -142,7 +151,7 @@ func TestBrowserWrongWays(t *testing.T) {
 		require.NotEmpty(t, p.text("#verdict"), l.Title)
 		require.False(t, p.solved(), l.Title)
 		require.NotContains(t, p.text("#verdict"), "The run has ended", l.Title)
-		require.Equal(t, true, p.run(`$('next').disabled`))
+		require.Equal(t, "true", p.run(`$('next').ariaDisabled`))
 	}
 	p.run(`follow('lesson=7')`)
 	p.obey("Press Send.")

@@ -159,6 +159,15 @@ func (b *browser) press(keys ...string) {
 	}
 }
 
+// tab presses the key Tab, or Shift + Tab.
+func (b *browser) tab(backwards bool) {
+	key := object{"type": "keyDown", "key": "Tab", "windowsVirtualKeyCode": 9}
+	if backwards {
+		key["modifiers"] = 8
+	}
+	b.call("Input.dispatchKeyEvent", key, nil)
+}
+
 func (b *browser) window(width, height int) {
 	b.call("Emulation.setDeviceMetricsOverride", object{"width": width, "height": height, "deviceScaleFactor": 1, "mobile": false}, nil)
 	b.run(`new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))`)

@@ -82,7 +82,7 @@ func (v Viewer) bookWith(ctx context.Context, licences []byte) (*book.Book, erro
 
 // addPage adds the page of explore, with all stories, and the code that the lessons need.
 func (s site) addPage(ctx context.Context) (err error) {
-	for _, name := range []string{"explore.html", "explore.css", "page.css", "picture.js", "sequence.js", "sequence.css", "explore.js", "runs.js", "inside.js", "suggest.js"} {
+	for _, name := range []string{"explore.html", "explore.css", "page.css", "picture.js", "controls.js", "sequence.js", "sequence.css", "explore.js", "runs.js", "inside.js", "suggest.js"} {
 		if s.files["explore/"+name], err = fs.ReadFile(page.Files, name); err != nil {
 			return err
 		}
@@ -99,16 +99,19 @@ func (s site) addPage(ctx context.Context) (err error) {
 	if s.files["explore/data/wasm_exec.js"], err = os.ReadFile(loader); err != nil {
 		return err
 	}
-	offered := contents{Lessons: explore.Lessons, Static: true, Book: true}
+	offered := contents{Lessons: explore.Lessons, Static: true, Sizes: map[string]int{}, Book: true}
 	for _, l := range explore.Lessons {
 		if fields, _ := explore.Fields(l.Begin); fields.Has("bug") {
 			offered.Bugs = append(offered.Bugs, fields.Get("bug"))
 		}
 	}
 	for _, bug := range append([]string{""}, offered.Bugs...) {
-		if s.files["explore/data/"+cmp.Or(bug, "core")+".wasm"], err = s.compile(ctx, bug); err != nil {
+		program, err := s.compile(ctx, bug)
+		if err != nil {
 			return err
 		}
+		name := cmp.Or(bug, "core")
+		s.files["explore/data/"+name+".wasm"], offered.Sizes[name] = program, len(program)
 	}
 	data := map[string]any{"contents": offered}
 	stories, _ := fs.Glob(os.DirFS(s.Root), "docs/stories/*.txt") // the pattern is valid

@@ -58,6 +58,8 @@ type contents struct {
 	Bugs    []string
 	Static  bool // there is no server, so the page runs the code itself
 	Book    bool // the book is in the folder above the page
+
+	Sizes map[string]int `json:",omitzero"` // of the static site's programs, so that the page can show the progress of a download
 }
 
 // Handler serves the page.

@@ -45,7 +45,8 @@ function closePlayer () {
   opener.focus({ preventScroll: true })
   opener = null
 }
-$('close').onclick = wide.onchange = closePlayer
+$('close').onclick = closePlayer
+wide.onchange = () => opener && !wide.matches && $('player').querySelector('iframe').focus() // it covers the text
 
 // In the player, Escape first closes a menu or leaves a field.
 function escapeInPlayer (e) {
@@ -166,15 +167,23 @@ $('search').onfocus = e => $('found').contains(e.relatedTarget) || search()
 
 document.addEventListener('click', e => {
   const open = document.body.classList.contains('menu')
-  if (open || e.target === $('menu')) showContents(!open)
-  if (!open && e.target === $('menu')) ($('contents').querySelector('[aria-current]') ?? $('contents').querySelector('a')).focus()
+  const isMenu = $('menu').contains(e.target)
+  if (isMenu || (open && !e.target.closest('.switch'))) showContents(!open)
+  if (!open && isMenu) ($('contents').querySelector('[aria-current]') ?? $('contents').querySelector('a')).focus()
   if (e.target !== $('search')) $('found').hidden = true
   const play = e.target.closest('a.play')
   if (!play || !wide.matches || e.ctrlKey || e.metaKey || e.shiftKey) return
   e.preventDefault()
   openPlayer(play)
 })
-document.addEventListener('focusin', e => { if (!e.target.closest('[role=search]')) $('found').hidden = true })
+document.addEventListener('focusin', e => {
+  if (!e.target.closest('[role=search]')) $('found').hidden = true
+  if (document.body.classList.contains('menu') && !e.target.closest('#contents, #menu')) showContents(false) // they would cover the focus
+})
+
+// Speech input types characters, so the reader can turn the shortcuts off. The player uses the same setting.
+$('Shortcuts').onchange = () => { try { localStorage.shortcuts = $('Shortcuts').checked } catch {} }
+try { $('Shortcuts').checked = localStorage.shortcuts !== 'false' } catch {}
 
 // closeTopmost closes the hits, the contents or the player. The focus goes to what has opened it.
 function closeTopmost (e) {
@@ -197,13 +206,13 @@ addEventListener('keydown', e => {
   const turn = { ArrowLeft: 'prev', ArrowRight: 'next' }[e.key]
   if (e.key === 'Escape') {
     closeTopmost(e)
-  } else if (e.key === '/' && e.target !== $('search')) {
+  } else if (e.key === '/' && $('Shortcuts').checked && e.target !== $('search')) {
     e.preventDefault()
     $('search').focus()
     $('search').select()
   } else if (e.key === 'Enter' && e.target === $('search')) {
     search().then(() => $('found').hidden || $('found').querySelector('a')?.click()) // the index can still be on its way
-  } else if (turn && !e.altKey && !e.shiftKey && !opener && visualViewport.scale === 1 && !e.target.closest('[role=search], pre, .table')) {
+  } else if (turn && $('Shortcuts').checked && !e.altKey && !e.shiftKey && !opener && visualViewport.scale === 1 && !e.target.closest('[role=search], pre, .table')) {
     document.querySelector(`.turn [rel=${turn}]`)?.click() // elsewhere these keys move a cursor, or scroll
   } else if (step && links.length) {
     e.preventDefault();

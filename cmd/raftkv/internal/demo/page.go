@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -58,20 +59,26 @@ func (d *demo) serveDo(w http.ResponseWriter, req *http.Request) {
 	}
 }
 
-// serveFrames sends the latest frames and then each new one, as server-sent events.
+// serveFrames sends the latest frames and then each new one, as server-sent events. An id says how many frames
+// there have been. With ?after=ID, the answer ends after the first frames that follow this id, so that it holds
+// one of the browser's few connections only for a moment.
 func (r *recorder) serveFrames(w http.ResponseWriter, req *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
-	for seen := 0; ; {
-		frames, made, fresh := r.since(seen)
-		seen = made
+	seen, _ := strconv.Atoi(req.FormValue("after")) // 0 if it is missing
+	for {
+		frames, made, fresh := r.since(max(0, seen))
 		for _, frame := range frames {
 			if _, err := fmt.Fprintf(w, "data: %s\n\n", frame); err != nil {
 				return
 			}
 		}
-		if http.NewResponseController(w).Flush() != nil {
+		if _, err := fmt.Fprintf(w, "id: %d\n\n", made); err != nil || http.NewResponseController(w).Flush() != nil {
 			return
 		}
+		if req.Form.Has("after") && made != seen {
+			return
+		}
+		seen = made
 		select {
 		case <-fresh:
 		case <-req.Context().Done():

@@ -145,7 +145,7 @@ func (r *recorder) frame(line *page.Line) {
 func (r *recorder) since(seen int) (frames [][]byte, made int, fresh <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.frames[len(r.frames)-min(len(r.frames), r.made-seen):], r.made, r.fresh
+	return r.frames[len(r.frames)-min(len(r.frames), max(0, r.made-seen)):], r.made, r.fresh
 }
 
 // report takes a line that a server has printed. If the line is no report, it returns false.

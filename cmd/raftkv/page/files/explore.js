@@ -9,7 +9,7 @@ const parts = {
 }
 // A link without fields opens here: an election, a write, and its answer on the way.
 const opening = 'part=store&seed=5&do=18:A+append+x+bar&at=25'
-let contents = null // { Lessons, Bugs, Static, Book }
+let contents = null // { Lessons, Bugs, Static, Sizes, Book }
 let fields = null // of the link, without its orders and its moment
 let futures = [] // each { orders: [[after, words]], frames, rows, solved, remarks, about, fromZero, insides, seen }
 let mine = null // the future that is shown
@@ -37,28 +37,34 @@ function draw () {
   $('play').textContent = way?.plays ? 'Pause' : 'Play'
   const n = at()
   clearTimeout(draw.later) // browsers limit how often the address can change
-  draw.later = setTimeout(() => loading || history.replaceState(null, '', `#${link(fields, mine.orders)}&at=${n}`), 150)
+  draw.later = setTimeout(() => loading || history.replaceState(history.state, '', `#${link(fields, mine.orders)}&at=${n}`), 150)
   if (draw.shown !== mine.frames[n]) drawFrame(n)
-  const room = innerHeight - 14 - ($('sheet').getBoundingClientRect().top + scrollY) // so that now is on the screen
-  $('sheet').style.height = Math.min(680, Math.max(room, room < 160 ? 320 : 0)) + 'px'
+  const room = innerHeight - 8 - ($('sheet').getBoundingClientRect().top + scrollY) // so that now is on the screen
+  const forMessages = mine.about ? 0 : parseFloat(getComputedStyle($('talk')).minHeight) || 0 // if their list is below the diagram
+  $('sheet').style.height = Math.min(680, Math.max(160, Math.min(room, 320), room - forMessages)) + 'px'
   drawSequence($('lanes'), mine.frames, mine.rows, now, !!way)
+  keepFocus($('next'))
 }
 
 // drawFrame draws what changes only from one frame to the next.
 function drawFrame (n) {
   draw.shown = mine.frames[n]
   mine.seen = Math.max(mine.seen, n)
+  $('menu').hidden = true
   const { World: world } = mine.frames[n]
   drawNames($('names'), world, mine.about ? () => [] : ordersFor)
   drawLogs($('logs'), world)
   drawInside($('inside'), mine.frames, mine.insides, n, watched)
   const { Line: line, World: then } = mine.frames.findLast((f, i) => i <= n && f.Line)
-  say(!way && world.Now - then.Now > 40 ? calm(world) : line.Text, line.Turn === 'broken' || line.Turn === 'stale')
+  // Next passes over the dull steps, so a screen reader must not read them.
+  if (!way || !line.Dull) say(!way && world.Now - then.Now > 40 ? calm(world) : line.Text, line.Turn === 'broken' || line.Turn === 'stale', line)
   $('detail').textContent = line.Detail ?? ''
   $('heal').hidden = !world.Cut
   $('position').max = mine.frames.length - 1; $('position').value = n
-  $('back').disabled = n === 0
-  $('next').disabled = $('play').disabled = n === mine.frames.length - 1
+  $('position').ariaValueText = `step ${n} of ${mine.frames.length - 1}`
+  $('back').ariaDisabled = n === 0 // a button that is really disabled loses the focus
+  $('next').ariaDisabled = $('play').ariaDisabled = n === mine.frames.length - 1
+  drawPast(n)
   drawVerdict(n)
   if (mine.about) drawEvents(n); else { drawTalk(); drawFutures() }
   drawSuggestion(n)
@@ -74,7 +80,7 @@ function drawSuggestion (n) {
 // drawVerdict says that the lesson is solved, or what has gone another way, or that the run is over.
 function drawVerdict (n) {
   const solved = n >= mine.solved
-  const over = $('next').disabled && !mine.about ? 'The run ends here. If you do something, it goes on.' : ''
+  const over = n === mine.frames.length - 1 && !mine.about ? 'The run ends here. If you do something, it goes on.' : ''
   const text = solved ? '✓ ' + lesson().Done : mine.remarks.findLast(r => r.At <= n)?.Text || over
   if ($('verdict').textContent !== text) $('verdict').textContent = text
   $('verdict').classList.toggle('solved', solved)
@@ -88,35 +94,36 @@ function help (level) {
   $('help-me').textContent = ['Hint', 'Show the steps', 'Hide the steps'][level]
 }
 
-function say (text, bad) {
-  if ($('said').textContent !== text) $('said').textContent = text // a screen reader reads each change
+// say shows a sentence. A screen reader reads each change, and also the same sentence of another line.
+function say (text, bad, line) {
+  if ($('said').textContent !== text || line !== say.line) $('said').textContent = text
+  say.line = line
   $('said').classList.toggle('bad', !!bad)
 }
 
-// list fills one of the sections below the picture. The keyboard's focus stays in it.
+// list fills one of the sections below the picture. A section without items is left out.
 function list (id, title, items) {
-  const focused = $(id).contains(document.activeElement)
-  const ol = $(id).querySelector('ol')
-  const old = new Map([...ol.children].map(li => [li.source, li])) // most items stay, and need no new layout
-  const wanted = (items.length ? items : ['None.']).map(html => {
-    const li = old.get(html) ?? Object.assign(document.createElement('li'), { source: html, innerHTML: html })
-    old.delete(html)
-    return li
-  })
-  for (const li of [...ol.children]) if (!wanted.includes(li)) li.remove()
-  wanted.forEach((li, i) => { if (ol.children[i] !== li) ol.insertBefore(li, ol.children[i]) })
+  fill($(id).querySelector('ol'), items.map(html => `<li>${html}</li>`))
   $(id).hidden = false
+  $(id).classList.toggle('empty', !items.length)
   $(id).ariaLabel = $(id).querySelector('h2').textContent = title
-  if (focused) $(id).querySelector('[aria-current]')?.focus()
+}
+
+// drawPast lists the sentences at which Next has stopped before frame n.
+function drawPast (n) {
+  const items = []
+  for (let i = n - 1; i >= 0 && items.length < 100; i--) if (told(mine.frames[i])) items.push(`<small>${i}</small> <span>${safe(mine.frames[i].Line.Text)}</span>`)
+  list('past', 'Earlier steps, the latest first', items)
 }
 
 const flying = () => messagesIn(mine.frames, now, now + 0.0005).filter(m => m.ID && m.Arrived > now)
-const harms = id => [['lose', 'Lose it'], ['delay', 'Delay'], ['double', 'Double']].map(([verb, text]) => `<button data-order="message ${verb} ${id}">${text}</button>`).join(' ')
+const harms = (id, about) => [['lose', 'Lose it'], ['delay', 'Delay'], ['double', 'Double']]
+  .map(([verb, text]) => `<button data-order="message ${verb} ${id}" aria-label="${text}: ${safe(about)}">${text}</button>`).join(' ')
 
 function drawTalk () {
   const name = id => id < 0 ? 'ABC'[-id - 1] : 'S' + id
   const rank = m => m.From < 0 || m.To < 0 ? 0 : m.Kind === 'beat' || m.Kind === 'ack' ? 2 : 1 // the list shows only its first rows
-  const rows = flying().sort((a, b) => rank(a) - rank(b)).map(m => `<span><b>${name(m.From)} → ${name(m.To)}</b> “${safe(m.Text)}”</span> ${harms(m.ID)}`)
+  const rows = flying().sort((a, b) => rank(a) - rank(b)).map(m => `<span><b>${name(m.From)} → ${name(m.To)}</b> “${safe(m.Text)}”</span> ${harms(m.ID, `${name(m.From)} to ${name(m.To)}, ${m.Text}`)}`)
   list('talk', 'Messages on their way', rows)
 }
 
@@ -209,8 +216,13 @@ let loading = null // the latest wish for a run, until the run is there
 async function load (fields, orders) {
   const wish = loading = {}
   if (fields.has('bug') || fields.has('replay')) say('The code runs …')
-  const run = await fetchRun(link(fields, orders), contents.Static).catch(e => e)
+  const run = await fetchRun(link(fields, orders), contents, part => {
+    if (wish !== loading) return
+    say('The program downloads. It then runs in this page.')
+    Object.assign($('progress'), { hidden: false, value: part })
+  }).catch(e => e)
   if (wish !== loading) return null
+  $('progress').hidden = true
   loading = draw.shown = null
   if (run instanceof Error) return say(run.message, true)
   return { orders, frames: run.Frames, rows: run.Rows ?? [], solved: run.Solved, remarks: run.Remarks ?? [], about: run.About, fromZero: run.FromZero, insides: run.Insides, seen: 0 }
@@ -227,6 +239,17 @@ async function order (words) {
   jump(mine.frames[n + 1])
 }
 
+// choose opens another run as a step in the browser's history. The state counts these steps.
+function choose (link) {
+  history.pushState(history.state + 1, '', '#' + link)
+  follow(link)
+}
+
+function showMenus (open) {
+  $('menus').hidden = !open
+  $('choose').ariaExpanded = open
+}
+
 async function follow (hash) {
   const opens = !fieldsOf(hash).size
   const asked = fieldsOf(opens ? opening : hash)
@@ -238,11 +261,14 @@ async function follow (hash) {
   const before = fields && lesson()
   const first = await load(kept, orders)
   if (first) { fields = kept; futures = [first]; mine = first }
+  if (!$('menus').contains(document.activeElement)) showMenus(opens || !mine) // otherwise the link has chosen
   if (!mine) return
+  document.body.classList.remove('waiting'); $('acts').disabled = false
+  document.title = `${lesson()?.Title ?? fields.get('story') ?? (mine.about ? 'A recorded run' : parts[part()])} · See every step · raftkv`
   serverName = id => 'Server ' + (mine.fromZero ? id - 1 : id)
   $('about').textContent = mine.about ?? (opens
     ? 'The real code runs here. Server 1 has won an election and committed a write. Lose its answer and see what the client does, or press Next.'
-    : 'The real code runs here, step by step. Press Next.')
+    : `${parts[part()]}${fields.has('bug') ? ', with the bug ' + fields.get('bug') : ''}. The real code runs here.`)
   $('about').hidden = !!lesson()
   $('orders').hidden = !!mine.about
   $('detail').hidden = !fields.has('trace')
@@ -252,11 +278,11 @@ async function follow (hash) {
   $('part').hidden = !!mine.about || !!lesson(); $('find').hidden = !mine.about
   $('ask').hidden = !!mine.about || part() === 'part1' || (part() === 'part8' && !!lesson())
   $('path').hidden = part() < 'part4'
-  $('logs').classList.toggle('none', part() === 'part1' && !mine.about)
+  $('logs').hidden = part() === 'part1' && !mine.about // it has no log
   $('members').hidden = !!mine.about || part() !== 'part8'
   $('voters').innerHTML = mine.frames[0].World.Servers.map(s => `<label><input type="checkbox" value="${s.ID}" checked>S${s.ID}</label>`).join('')
   for (const item of document.querySelectorAll('[data-parts]')) item.hidden = !!mine.about || !item.dataset.parts.includes(part())
-  $('lesson').hidden = !lesson(); $('task').textContent = lesson()?.Task
+  $('lesson').hidden = $('retry').hidden = $('onward').hidden = !lesson(); $('task').textContent = lesson()?.Task
   help(lesson() && lesson() === before ? help.level : 0)
   if (lesson()) { $('ask').reset(); $('path').onchange() } // the steps say only “Send”
   if (first) jump(firstShown(asked) ?? mine.frames[0])
@@ -289,55 +315,77 @@ $('members').onsubmit = e => {
 // ---------------------------------------------------------------- the page
 
 $('path').onchange = () => { $('value').hidden = $('value').disabled = $('path').value === 'get' }
-$('keys').onclick = () => $('help').showModal()
 $('next').onclick = () => go(findNext(stops))
 $('back').onclick = () => jump(findLast(stops))
 $('play').onclick = () => way?.plays ? jump() : go(mine.frames.at(at() < mine.solved ? mine.solved : -1), true)
 $('position').oninput = () => jump(mine.frames[$('position').value])
 $('find').onkeydown = e => { if (e.key === 'Enter') search(e.shiftKey) }
-$('part').onchange = $('bug').onchange = () => follow(new URLSearchParams({ ...mine?.about ? Object.fromEntries(fields) : { part: $('part').value }, bug: $('bug').value }).toString())
-$('lessons').onchange = $('retry').onclick = () => follow($('lessons').value && 'lesson=' + $('lessons').value)
-$('onward').onclick = () => follow('lesson=' + contents.Lessons[(contents.Lessons.indexOf(lesson()) + 1) % contents.Lessons.length].Number)
+$('choose').onclick = () => showMenus($('menus').hidden)
+$('part').onchange = $('bug').onchange = () => choose(new URLSearchParams({ ...mine?.about ? Object.fromEntries(fields) : { part: $('part').value }, bug: $('bug').value }).toString())
+$('lessons').onchange = () => choose($('lessons').value && 'lesson=' + $('lessons').value)
+$('retry').onclick = () => follow('lesson=' + lesson().Number)
+$('onward').onclick = () => choose('lesson=' + contents.Lessons[(contents.Lessons.indexOf(lesson()) + 1) % contents.Lessons.length].Number)
 $('help-me').onclick = () => { help((help.level + 1) % 3); drawSuggestion(at()) }
 $('book').onclick = e => { // back to the place in the text, if the reader came from there
-  if (history.length > 1 && document.referrer.startsWith(new URL('..', location).href)) { e.preventDefault(); history.back() }
+  if (history.length > 1 && document.referrer.startsWith(new URL('..', location).href)) { e.preventDefault(); history.go(-1 - history.state) }
+}
+
+// showMessage opens the menu of a message's label in the diagram, or closes it if label is null.
+function showMessage (label) {
+  if ($('menu').contains(document.activeElement)) showMessage.label.focus()
+  $('menu').hidden = !label
+  if (!label) return
+  const { dataset: { message, fields: all } } = showMessage.label = label; const box = label.getBoundingClientRect()
+  const about = label.getAttribute('aria-label')
+  if (way) jump()
+  $('menu').innerHTML = (message ? harms(message, about) : '') + (all ? `<pre tabindex="0">${safe(all).replace(/ (?=[A-Z]\w+=)/g, '\n  ')}</pre>` : '')
+  $('menu').style.left = 0 // so that it gets its whole width
+  Object.assign($('menu').style, { left: Math.max(0, Math.min(box.left, innerWidth - $('menu').offsetWidth - 20)) + 'px', top: box.bottom + scrollY + 'px' })
+  $('menu').firstChild.focus()
+}
+
+// In the diagram, the arrow keys up and down go from label to label. The first press goes to the latest one.
+$('sheet').onkeydown = e => {
+  const labels = [...$('lanes').querySelectorAll('[role=button]')]; const i = labels.indexOf(e.target)
+  const step = { ArrowUp: -1, ArrowDown: 1 }[e.key]
+  if (step && labels.length) (i < 0 ? labels.at(-1) : labels[i + step])?.focus()
+  else if (i >= 0 && (e.key === 'Enter' || e.key === ' ')) showMessage(e.target)
+  else return
+  e.preventDefault(); e.stopPropagation()
 }
 
 document.addEventListener('click', e => {
   const { order: words, future, frame, inside } = e.target.closest('button')?.dataset ?? {}
-  const { message, fields: all } = e.target.closest('[data-message], [data-fields]')?.dataset ?? {}
   if (e.target.closest('#menu pre')) return // the reader selects its text
   if (inside) { watched = watched === +inside ? 0 : +inside; drawFrame(at()) }
   const [, verb, to] = words?.match(/^(send|read)( to \d)$/) ?? []
   if (verb) $('ask').reportValidity() && ask(verb === 'read' ? 'get' : $('path').value, to); else if (words) order(words)
   if (future) showFuture(future)
   if (frame) jump(mine.frames[frame])
-  for (const menu of document.querySelectorAll('details[open]')) if (words || !menu.contains(e.target)) menu.open = false
-  $('menu').hidden = !message && !all
-  if ($('menu').hidden) return
-  jump()
-  $('menu').innerHTML = (message ? harms(message) : '') + (all ? `<pre>${safe(all).replace(/ (?=[A-Z]\w+=)/g, '\n  ')}</pre>` : '')
-  Object.assign($('menu').style, { left: Math.min(e.pageX, innerWidth - (all ? 320 : 140)) + 'px', top: e.pageY + 'px' })
+  closeMenus(words ? null : e.target)
+  showMessage(e.target.closest('#lanes [role=button]'))
 })
+addEventListener('focusin', e => { if (!$('menu').contains(e.target)) $('menu').hidden = true })
 addEventListener('keydown', e => {
-  if (e.key === 'Escape') { document.activeElement.blur(); document.body.click() } // closes the menus
-  if (!mine || e.ctrlKey || e.altKey || e.metaKey || $('help').open || e.target.closest('input, select') || (e.key === ' ' && e.target.closest('button, summary'))) return
+  if (!mine || $('help').open) return
+  if (e.key === 'Escape' && !$('menu').hidden) showMessage(null)
+  else if (e.key === 'Escape' && !closeMenus()) $('sheet').focus() // where all shortcuts work
   const is = e.shiftKey ? turn : stops
-  const key = {
+  shortcut(e, {
     ArrowRight: () => go(findNext(is)), ArrowLeft: () => jump(findLast(is)), j: () => jump(findNext(Boolean)), k: () => jump(findLast(Boolean)),
-    ' ': $('play').onclick, f: () => showFuture(futures.indexOf(mine) + 1), '?': $('keys').onclick,
-    m: () => $('talk').querySelector('button')?.focus(), a: () => $('key').focus(), '/': () => $('find').focus()
-  }[e.key] ?? (/^[1-5]$/.test(e.key) && (() => document.querySelector(`[aria-label="Server ${e.key}"] button`)?.focus()))
-  if (key) { e.preventDefault(); $('menu').hidden = true; key() }
+    ' ': $('play').onclick, f: () => showFuture(futures.indexOf(mine) + 1), m: () => $('talk').querySelector('button')?.focus(), '/': () => $('find').focus()
+  })
 })
 addEventListener('resize', () => mine && draw())
 
+say('The servers start …')
 download('data/contents.json').then(answer => answer.json()).then(offered => {
   contents = offered
   for (const [id, name] of Object.entries(parts)) $('part').add(new Option(name, id))
   for (const name of contents.Bugs) $('bug').add(new Option('Bug: ' + name, name))
   for (const l of contents.Lessons) $('lessons').add(new Option('Lesson: ' + l.Title, l.Number))
   $('lessons').hidden = !contents.Lessons.length
+  $('choose').hidden = false
   document.body.classList.toggle('embedded', parent !== window)
   $('book').hidden = !contents.Book || parent !== window
   addEventListener('hashchange', e => follow(new URL(e.newURL).hash))

@@ -23,7 +23,7 @@ function drawPrints (insides, id, n) {
     if (lines.length >= shownPrints) break
     lines.unshift(...(step.Prints ?? []).map(line => `<li><button data-frame="${i}">step ${i}</button>${i === n ? `<mark>${safe(line)}</mark>` : `<span>${safe(line)}</span>`}</li>`))
   }
-  return lines.length ? `<h2>Your prints</h2><ol id="prints">${lines.join('')}</ol>` : ''
+  return lines.length ? `<h2>Your prints</h2><ol id="prints" tabindex="0">${lines.join('')}</ol>` : ''
 }
 
 // drawChange shows the old and the new value. If a list has only grown, it marks the new elements.
@@ -53,11 +53,11 @@ function drawInside (box, frames, insides, n, chosen) {
   const buttons = servers.length > 1 ? servers.map(s => `<button data-inside="${s.ID}" aria-pressed="${s.ID === chosen}" title="Stay with server ${s.ID}">S${s.ID}</button>`) : []
   const title = step === undefined ? 'No step yet' : `${serverName(id)} after step ${step}`
   const before = groupsAt(insides, id, step - 1)
-  const focused = document.activeElement?.dataset.inside
+  const pressed = document.activeElement?.dataset.inside
   box.innerHTML = `<p><b>${title}</b>${buttons.join('')}</p>` + (step === undefined
     ? ''
-    : `<small>${safe(what)}</small>` + drawPrints(insides, id, step) +
+    : `<small tabindex="0">${safe(what)}</small>` + drawPrints(insides, id, step) +
       groupsAt(insides, id, step).map(g => drawGroup(g, before.find(old => old.Name === g.Name))).join(''))
   $('prints')?.scrollTo(0, $('prints').scrollHeight)
-  if (focused) box.querySelector(`[data-inside="${focused}"]`)?.focus()
+  if (pressed) box.querySelector(`[data-inside="${pressed}"]`)?.focus()
 }

@@ -8,6 +8,7 @@ let frames = []
 let arrived = 0 // when the last frame came, by the clock of the browser
 let moment = null // the frame that is shown in slow motion; null shows now
 let began = 0 // when its slow motion began, by the clock of the browser
+let paused = false
 
 const seconds = () => innerWidth < 600 || innerWidth > 900 ? 10 : 20 // in the picture
 serverName = id => (moment ? 'Server ' : 'S') + id
@@ -23,13 +24,14 @@ function span ({ World, Line }) {
 
 function show (time) {
   requestAnimationFrame(show)
-  if (frames.length && (moment || time - show.last > 30)) draw(time) // now moves a pixel in 30 ms
+  if (frames.length && !paused && (moment || time - show.last > 30)) draw(time) // now moves a pixel in 30 ms
 }
 show.last = 0
 
 function draw (time) {
   show.last = time
-  const latest = frames.at(-1).World.Now + Math.min(200, time - arrived)
+  let latest = frames.at(-1).World.Now + Math.min(200, time - arrived)
+  if (still.matches) latest = (frames.findLast(f => f.Line) ?? frames[0]).World.Now // the timeline moves only for a sentence
   let world = frames.at(-1).World
   if (moment) {
     const { t0, t1 } = span(moment)
@@ -44,6 +46,7 @@ function draw (time) {
   }
   drawNames($('names'), world, moment ? () => [] : orders)
   drawLogs($('logs'), world)
+  keepFocus($('acts').querySelector('button') ?? $('sheet'))
 }
 
 // said returns the first messages of the moment that is shown, with those of the visitor.
@@ -72,21 +75,25 @@ function slowMotion (t0, t1) {
 
 // tell writes the sentences. It runs when there is a new one, or another one is chosen.
 function tell () {
+  if (paused) return
   const lines = told(); const now = moment ?? frames.findLast(f => f.Line)
   const text = now?.Line.Text ?? (frames.length ? calm(frames.at(-1).World) : '') // after a quiet time, no frame has a sentence
   if (text && $('said').textContent !== text) $('said').textContent = text
   const cuts = frames.at(-1)?.World.Cut ?? []
-  $('acts').innerHTML = (moment
-    ? '<button data-do="before">◀ Before</button><button data-do="after">After ▶</button><button data-do="play">Again</button><button data-do="now" class="main">Back to now</button>'
-    : lines.length ? '<button data-do="before">▶ Show it in slow motion</button>' : '') +
-    (cuts.length ? `<span>Cut: ${cuts.map(([a, b]) => `S${a} – S${b}`).join(', ')}</span><button data-order="heal">Repair all connections</button>` : '')
+  fill($('acts'), [
+    ...moment
+      ? ['<button data-do="before">◀ Before</button>', '<button data-do="after">After ▶</button>', '<button data-do="play">Again</button>', '<button data-do="now" class="main">Back to now</button>']
+      : lines.length ? ['<button data-do="before">▶ Show it in slow motion</button>'] : [],
+    ...cuts.length ? [`<span>Cut: ${cuts.map(([a, b]) => `S${a} – S${b}`).join(', ')}</span>`, '<button data-order="heal">Repair all connections</button>'] : []
+  ])
   const start = frames[0]?.World.Now ?? 0
-  $('story').querySelector('ol').innerHTML = lines.slice(-12).reverse().map(f =>
-    `<li><button data-at="${f.World.Now}" ${f === moment ? 'aria-current="true"' : ''}><small>${((f.World.Now - start) / 1000).toFixed(1)} s</small><span>${safe(f.Line.Text)}</span></button></li>`).join('')
+  fill($('story').querySelector('ol'), lines.slice(-12).reverse().map(f =>
+    `<li><button data-at="${f.World.Now}" ${f === moment ? 'aria-current="true"' : ''}><small>${((f.World.Now - start) / 1000).toFixed(1)} s</small><span>${safe(f.Line.Text)}</span></button></li>`))
   document.body.classList.toggle('slow', !!moment)
   document.querySelector('.stage').classList.toggle('columns', !!moment)
   $('lanes').classList.toggle('sequence', !!moment)
-  $('sheet').tabIndex = moment ? 0 : -1 // the keys can scroll it
+  $('lanes').setAttribute('role', moment ? 'group' : 'img')
+  $('lanes').setAttribute('aria-label', moment ? 'The events, the oldest first' : `A timeline of the roles and the messages. ${text} The list “What has happened” has the earlier events.`)
   $('scale').textContent = moment ? 'slow motion' : `the last ${seconds()} seconds`
   $('talk').hidden = !moment
   if (!moment) return
@@ -99,7 +106,7 @@ function tell () {
 
 function go (to) {
   moment = to; began = performance.now(); show.done = null; show.last = 0
-  tell()
+  pause(false)
 }
 
 // step goes to the moment before or after this one. After the last one comes now.
@@ -108,15 +115,36 @@ function step (by) {
   go(lines[Math.max(0, at + by)] ?? null)
 }
 
-const source = new EventSource('/live/frames')
-source.onopen = () => { frames = []; go(null) }
-source.onerror = () => { $('said').textContent = 'The demo has ended. Start it again, and this page goes on.' }
-source.onmessage = e => {
-  const frame = JSON.parse(e.data)
+// pause stops all that moves by itself, or lets it go on. The servers keep running.
+function pause (stops) {
+  paused = stops
+  $('pause').textContent = stops ? 'Let the picture run' : 'Pause the picture'
+  tell()
+}
+
+function take (frame) {
   frames.push(frame); arrived = performance.now()
   if (frames.length > 2000) frames.splice(0, 1000)
   const cuts = JSON.stringify(frame.World.Cut)
   if ((frame.Line && !moment) || tell.cuts !== cuts || frames.length === 1) { tell.cuts = cuts; tell() }
+}
+
+// receive asks for the new frames again and again. One endless answer would be simpler, but a browser
+// has only six connections to a server for all its tabs.
+async function receive () {
+  for (let seen = 0; ;) {
+    const events = await fetch('live/frames?after=' + seen).then(answer => answer.ok ? answer.text() : '').catch(() => '')
+    const made = +events.match(/id: (\d+)\s*$/)?.[1] || 0
+    if (made < seen || !events) {
+      $('said').textContent = 'The demo has ended. Start it again, and this page goes on.'
+      seen = 0
+      await new Promise(resolve => setTimeout(resolve, 1000))
+      continue
+    }
+    if (!seen) { frames = []; go(null) }
+    for (const [, frame] of events.matchAll(/^data: ([^\n]+)/gm)) take(JSON.parse(frame))
+    seen = made
+  }
 }
 
 // ---------------------------------------------------------------- what can be done
@@ -129,15 +157,14 @@ function orders (s, world) {
     ...world.Servers.filter(o => o !== s && !isCut(o)).map(o => [`cut ${s.ID} ${o.ID}`, `Cut its connection to S${o.ID}`])]
 }
 
-const tab = String(Math.random()) // for the store, each tab is a client of its own
+let tab = String(Math.random()) // for the store, each tab is a client of its own
+try { tab = sessionStorage.tab ??= tab } catch {} // also after a reload, unless the browser forbids the storage
 const post = (path, body, signal) => fetch(path, { signal, method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(body) })
 
 async function ask (wish) {
   go(null)
-  const disabled = $('again').disabled
-  $('again').disabled = true
-  const answer = await post('/live/ask', { ...wish, Tab: tab })
-  $('again').disabled = disabled && !answer.ok
+  const answer = await post('live/ask', { ...wish, Tab: tab })
+  if (answer.ok) $('again').disabled = false
   if (answer.ok) return showWire(await answer.json(), wish.Again)
   $('said').textContent = `Nothing was sent: ${(await answer.text()).trim()}.`
 }
@@ -164,7 +191,7 @@ async function watch (key) {
   $('watching').hidden = false
   say('')
   for (let tag = ''; !signal.aborted;) {
-    const a = await post('/live/watch', { Key: key, Tag: tag }, signal).then(answer => answer.json()).catch(() => null)
+    const a = await post('live/watch', { Key: key, Tag: tag }, signal).then(answer => answer.json()).catch(() => null)
     const got = a?.Answer && JSON.parse(a.Answer)
     if (signal.aborted) return
     if (got?.Tag) {
@@ -218,31 +245,24 @@ $('path').onchange = () => {
 }
 $('unwatch').onclick = unwatch
 $('again').onclick = () => ask({ Again: true })
-$('keys').onclick = () => $('help').showModal()
+$('pause').onclick = () => pause(!paused)
 
 const does = {
   before: () => step(-1), after: () => step(1), play: () => moment && go(moment), now: () => go(null)
 }
 document.addEventListener('click', e => {
   const { order, at, copy, do: what } = e.target.closest('button')?.dataset ?? {}
-  if (order) post('/live/do', order)
+  if (order) { pause(false); post('live/do', order) }
   if (at) go(frames.find(f => f.Line && f.World.Now === +at) ?? null)
   if (what) does[what]()
-  if (copy) navigator.clipboard.writeText(copy).then(() => { e.target.textContent = 'Copied' })
-  for (const menu of document.querySelectorAll('details[open]')) if (order || !menu.contains(e.target)) menu.open = false
+  if (copy) navigator.clipboard.writeText(copy).then(() => { e.target.textContent = 'Copied'; $('copied').textContent = 'Copied: ' + copy })
+  closeMenus(order ? null : e.target)
 })
 addEventListener('keydown', e => {
-  if (e.ctrlKey || e.altKey || e.metaKey || $('help').open) return
-  if (e.key === 'Escape') {
-    for (const menu of document.querySelectorAll('details[open]')) menu.open = false
-    document.activeElement.blur()
-    return go(null)
-  }
-  if (e.target.closest('input, select') || (e.key === ' ' && e.target.closest('button, summary'))) return
-  const key = {
-    ArrowLeft: does.before, ArrowRight: does.after, ' ': does.play, a: () => $('key').focus(), s: () => $('again').click(), '?': () => $('keys').click()
-  }[e.key] ?? (/^[1-9]$/.test(e.key) && (() => document.querySelector(`[aria-label="Server ${e.key}"] button`)?.focus()))
-  if (key) { e.preventDefault(); key() }
+  if (e.key === 'Escape' && !$('help').open && !closeMenus()) { $('sheet').focus(); go(null) } // where all shortcuts work
+  shortcut(e, { ArrowLeft: does.before, ArrowRight: does.after, ' ': does.play, s: () => $('again').click() })
 })
 addEventListener('resize', () => { show.done = null; tell() })
+$('said').textContent = 'Connecting to the demo …'
 requestAnimationFrame(show)
+receive()

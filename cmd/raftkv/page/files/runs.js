@@ -4,20 +4,21 @@
 const fieldsOf = link => new URLSearchParams(link.replace(/^#/, '').replaceAll(';', '%3B'))
 
 async function download (address, options) {
+  if (location.protocol === 'file:') throw new Error('A browser does not load runs from a folder. Serve the folder with a web server, or use raftlab explore.')
   const answer = await fetch(address, options).catch(() => null)
   if (!answer) throw new Error('The server of this page does not answer. Start it again, and reload the page.')
   if (!answer.ok) throw new Error(`This site has no ${address}. Open the link with raftlab explore.`)
   return answer
 }
 
-// fetchRun returns a Run, as in package explore.
-async function fetchRun (link, isStatic) {
+// fetchRun returns a Run, as in package explore. If it must download a program first, it calls progress with the part that has arrived.
+async function fetchRun (link, { Static: isStatic, Sizes: sizes }, progress) {
   const fields = fieldsOf(link)
   let run
   if (!isStatic) run = await (await download('data/run', { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(link) })).json()
   else if (fields.has('replay') || (fields.has('story') && fields.has('bug'))) run = { Error: 'This run needs Go. Open the link with raftlab explore.' }
   else if (fields.has('story')) run = await (await download(`data/story-${encodeURIComponent(fields.get('story'))}.json`)).json()
-  else run = await runHere(fields.get('bug') ?? 'core', link)
+  else run = await runHere(fields.get('bug') ?? 'core', link, sizes, progress)
   if (run.Error) throw new Error(run.Error)
   if (run.About) complete(run.Frames)
   const messages = run.Frames.flatMap(f => (f.World.Messages ?? []).map(m => f.World.Now - m.Sent))
@@ -27,10 +28,14 @@ async function fetchRun (link, isStatic) {
 
 // runHere starts a Go program with the link as its argument, and reads what it prints.
 const programs = new Map()
-async function runHere (name, link) {
+async function runHere (name, link, sizes, progress) {
   if (!programs.has(name)) {
+    progress(0)
     const [code] = await Promise.all([download(`data/${encodeURIComponent(name)}.wasm`), import('./data/wasm_exec.js')])
-    programs.set(name, await WebAssembly.compile(await code.arrayBuffer()))
+    let arrived = 0 // Content-Length cannot serve as the total, because it counts compressed bytes
+    const counter = new TransformStream({ transform (chunk, out) { progress((arrived += chunk.length) / sizes[name]); out.enqueue(chunk) } })
+    const bytes = await new Response(code.body.pipeThrough(counter)).arrayBuffer().catch(() => { throw new Error('The download has broken off. Reload the page.') })
+    programs.set(name, await WebAssembly.compile(bytes))
   }
   const program = new Go()
   program.argv = [name, link]

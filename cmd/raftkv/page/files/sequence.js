@@ -62,6 +62,7 @@ function drawSequence (svg, frames, rows, now, moves) {
   const inside = (middle, wide) => Math.min(Math.max(middle, wide / 2 + 6), width - wide / 2 - 6)
   const serverIn = (frame, id) => frames[frame].World.Servers.find(s => s.ID === id)
   const text = (x, y, look, words) => `<text x="${x}" y="${y}" class="${look}">${safe(words)}</text>`
+  const name = column => column > 0 ? serverName(column) : clientName(world.Clients[columns.indexOf(column)])
   const boxes = []; const arrows = []; const words = []
   const heights = [] // [frame, y]: where each row has ended
   const hasColumns = ({ Message: m, Column: column }) => m ? columns.includes(m.From) && columns.includes(m.To) : !column || columns.includes(column)
@@ -103,7 +104,9 @@ function drawSequence (svg, frames, rows, now, moves) {
       : `<circle class="sent" cx="${from}" cy="${left}" r="3.5"/><path class="message" d="M${from} ${left}h${way * (offset - 8)}q${way * 8} 0 ${way * 8} 8`
     arrows.push(`<g class="${color(m.Term)}">${start}V${level - 8}q0 8 ${way * 8} 8H${end - way * 2}"/>${tip}${ahead}</g>`)
     const takesOrders = part !== null && m.ID && m.Arrived
-    words.push(`<g class="${part === null ? 'arrived' : 'coming'}" ${takesOrders ? `data-message="${m.ID}"` : ''} ${m.Fields ? `data-fields="${safe(m.Fields)}"` : ''}>${lines.map((line, i) => text(middle, top + (i + 1) * lineHeight, 'says', line)).join('')}</g>`)
+    const about = `${name(m.From)} to ${name(m.To)}: “${safe(m.Text)}”${lost ? ' It is lost.' : part === null ? '' : ' It is on its way.'}`
+    const role = takesOrders || m.Fields ? 'role="button" tabindex="-1"' : 'role="img"'
+    words.push(`<g class="${part === null ? 'arrived' : 'coming'}" ${role} aria-label="${about}" ${takesOrders ? `data-message="${m.ID}"` : ''} ${m.Fields ? `data-fields="${safe(m.Fields)}"` : ''}>${lines.map((line, i) => text(middle, top + (i + 1) * lineHeight, 'says', line)).join('')}</g>`)
   }
 
   function note (row, { Frame: frame, Column: column, Notes: notes }) {
@@ -115,7 +118,7 @@ function drawSequence (svg, frames, rows, now, moves) {
     const look = color(server?.State === 'down' ? 0 : server?.Term)
     y = top + lines.length * lineHeight + 8
     boxes.push(`<rect class="box ${look}" x="${middle - wide / 2}" y="${top}" width="${wide}" height="${y - top}" rx="7"/>`)
-    words.push(`<g class="note ${look}">${lines.map((line, i) => text(middle, top + (i + 1) * lineHeight, 'in says', line)).join('')}</g>`)
+    words.push(`<g class="note ${look}" role="img" aria-label="${column ? name(column) + ': ' : ''}${safe(notes.join('; '))}">${lines.map((line, i) => text(middle, top + (i + 1) * lineHeight, 'in says', line)).join('')}</g>`)
   }
 
   for (const [i, row] of past.entries()) {
@@ -126,7 +129,7 @@ function drawSequence (svg, frames, rows, now, moves) {
   for (const [a, b] of world.Cut ?? []) {
     const gap = (x(a) + x(columns[columns.indexOf(a) + 1])) / 2
     y += 13
-    arrows.push(`<g class="cut"><title>${serverName(a)} and ${serverName(b)} cannot reach each other</title><path d="M${x(a)} ${y}H${gap - 5}m-3 5l6 -10m4 10l6 -10m-3 5H${x(b)}"/></g>`)
+    arrows.push(`<g class="cut" role="img"><title>${serverName(a)} and ${serverName(b)} cannot reach each other</title><path d="M${x(a)} ${y}H${gap - 5}m-3 5l6 -10m4 10l6 -10m-3 5H${x(b)}"/></g>`)
   }
   for (const [i, row] of coming.entries()) {
     const { Sent: sent, Arrived: arrives } = row.Message
@@ -141,9 +144,11 @@ function drawSequence (svg, frames, rows, now, moves) {
     for (const [frame, from] of [[Math.max(0, (past[0]?.Frame ?? n) - 1), 0], ...heights, [n, nowAt]]) if (parts.at(-1)?.[0] !== look(frame)) parts.push([look(frame), from])
     return parts.map(([look, from], i) => `<path class="lane ${look}" d="M${x(column)} ${from}V${parts[i + 1]?.[1] ?? height}"/>`).join('')
   })
-  const timers = world.Servers.filter(s => s.Timeout).map(s =>
-    text(x(s.ID), height - 22, 'says soft', width / columns.length < 100 ? 'timer' : 'election timer') + text(x(s.ID), height - 8, 'says soft', `${Math.max(0, s.Timeout - now).toFixed(0)} ms`))
+  const timers = world.Servers.filter(s => s.Timeout).map(s => {
+    const left = `${Math.max(0, s.Timeout - now).toFixed(0)} ms`; const title = width / columns.length < 100 ? 'timer' : 'election timer'
+    return `<g role="img" aria-label="${name(s.ID)}: election timer ${left}">${text(x(s.ID), height - 22, 'says soft', title)}${text(x(s.ID), height - 8, 'says soft', left)}</g>`
+  })
   svg.setAttribute('height', height)
   svg.innerHTML = [...lanes, `<path class="now" d="M0 ${nowAt}H${width}"/>`, ...boxes, ...arrows, text(6, nowAt - 4, 'says soft left', 'now'), ...words, ...timers].join('')
-  svg.parentNode.scrollTop = height
+  svg.parentNode.scrollTop = nowAt - Math.min(110, svg.parentNode.clientHeight / 2) // as far down as it goes, while the latest event stays in view
 }

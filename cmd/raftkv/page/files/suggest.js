@@ -29,7 +29,6 @@ function buttonFor (step) {
 function suggest (step, solved) {
   const [button, label] = solved ? [] : buttonFor(step)
   const isFar = !!button && !$('orders').contains(button)
-  if (!isFar && document.activeElement === $('suggested')) $('next').focus()
   Object.assign($('suggested'), { hidden: !isFar, textContent: label ?? '', onclick: () => button.click() })
   const primary = isFar ? $('suggested') : button ?? $(solved ? 'onward' : 'next')
   for (const other of document.querySelectorAll('main .main')) other.classList.toggle('main', other === primary)
