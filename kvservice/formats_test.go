@@ -98,13 +98,13 @@ func TestNewerFilesAreRefused(t *testing.T) {
 // which version it has found. It has not voted or appended, so its files are as before.
 func TestNewerStateStopsTheServer(t *testing.T) {
 	for want, change := range map[string]func(s storage.Storage, state []byte){
-		"entry 4: store: a command has version 5": func(s storage.Storage, _ []byte) {
+		fmt.Sprint("entry 4: store: a command has version ", store.NewestFormat+1): func(s storage.Storage, _ []byte) {
 			newer := store.Command{Kind: store.KindPut, Nonce: store.Nonce{7}, Key: "x", Value: "newer"}.Encode()
-			newer[0] = 5
+			newer[0] = store.NewestFormat + 1
 			require.NoError(t, s.Save(raft.Save{CurrentTerm: 1, VotedFor: 1, FirstIndex: 4, Entries: []raft.LogEntry{{Term: 1, Kind: raft.EntryCommand, Command: newer}}}))
 		},
-		"entry 3: store: a snapshot has version 5": func(s storage.Storage, state []byte) {
-			state[0] = 5
+		fmt.Sprint("entry 3: store: a snapshot has version ", store.NewestFormat+1): func(s storage.Storage, state []byte) {
+			state[0] = store.NewestFormat + 1
 			saveSnapshot(t, s, state)
 		},
 	} {

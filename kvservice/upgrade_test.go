@@ -159,12 +159,13 @@ func TestSystemUpgradeAsksEveryMember(t *testing.T) {
 	require.Equal(t, api.FormatFirst, s.status(s.leader(1, 2)).Format)
 
 	s.start(3)
+	newest := fmt.Sprintf(`"Format":%d`, store.NewestFormat)
 	s.eventually("the upgrade", func() bool {
 		_, answer := s.post(2, api.PathAdminUpgrade, `{}`)
-		return strings.Contains(answer, `"Format":4`)
+		return strings.Contains(answer, newest)
 	})
 	s.awaitUpgrade()
-	require.Contains(t, s.insist(3, api.PathAdminUpgrade, `{}`), `"Format":4`, "it can be repeated")
+	require.Contains(t, s.insist(3, api.PathAdminUpgrade, `{}`), newest, "it can be repeated")
 	require.Equal(t, before, s.first(3, api.PathAppend, write), "a retry across the upgrade")
 
 	older.Store(4)

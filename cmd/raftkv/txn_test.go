@@ -16,6 +16,7 @@ import (
 
 	"raftkv/api"
 	"raftkv/kvclient"
+	"raftkv/kvservice/store"
 )
 
 const transfer = `[{"Add":{"Key":"bob","Amount":7}}, {"Add":{"Key":"ann","Amount":-7,"Min":0}}]`
@@ -57,7 +58,7 @@ func TestAddAndTxn(t *testing.T) {
 		step{args: "txn", stdin: "\xff\xfe[\x00", code: 1, stderr: "UTF-16"},
 		step{args: "txn", stdin: `[{"Delete":{"Key":"b"}},{"Delete":{"Key":"b"}}]`, code: 1, stderr: "same key"},
 		step{args: "txn", stdin: `{"ClientID":"c","RequestID":1,"Operations":` + transfer + "}", code: 1, stderr: "ClientID"},
-		step{args: "upgrade", stdout: "OK: the cluster has format 4\n"},
+		step{args: "upgrade", stdout: fmt.Sprintf("OK: the cluster has format %d\n", store.NewestFormat)},
 		step{args: "session limits --places 200000", stdout: "200000 places for each kind of client; an unused session stays for 24h0m0s\n"},
 		step{args: "session limits --retention 1h", code: 1},
 		step{args: "session limits --retention 48h -w table", stdout: "PLACES  RETENTION\n200000  48h0m0s\n"},

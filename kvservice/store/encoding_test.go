@@ -90,7 +90,7 @@ func TestNewerVersionIsNotApplied(t *testing.T) {
 	before := l.a.Hash()
 	_, err := l.a.Apply(raft.CommitEntry{Index: 2, Command: b})
 	require.ErrorIs(t, err, ErrNewerVersion)
-	require.EqualError(t, err, "store: a command has version 5, this program reads versions up to 4: a newer version of raftkv wrote this; install that version or a later one")
+	require.EqualError(t, err, fmt.Sprintf("store: a command has version %d, this program reads versions up to %d: a newer version of raftkv wrote this; install that version or a later one", NewestFormat+1, NewestFormat))
 	require.Equal(t, before, l.a.Hash())
 	require.EqualValues(t, 1, l.a.AppliedIndex())
 }

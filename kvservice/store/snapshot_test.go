@@ -349,7 +349,7 @@ func TestSnapshotOfANewerVersion(t *testing.T) {
 	whole[0] = snapshotVersion + 1
 	_, err := ReadSnapshot(bytes.NewReader(whole))
 	require.ErrorIs(t, err, ErrNewerVersion)
-	require.EqualError(t, err, "store: a snapshot has version 5, this program reads versions up to 4: a newer version of raftkv wrote this; install that version or a later one")
+	require.EqualError(t, err, fmt.Sprintf("store: a snapshot has version %d, this program reads versions up to %d: a newer version of raftkv wrote this; install that version or a later one", NewestFormat+1, NewestFormat))
 	_, err = ReadSnapshot(bytes.NewReader(whole[:1]))
 	require.ErrorIs(t, err, ErrNewerVersion, "nothing behind the version is looked at")
 	whole[0] = 0
