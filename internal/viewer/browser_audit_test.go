@@ -3,8 +3,8 @@
 package viewer
 
 import (
+	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 
@@ -62,10 +62,11 @@ func TestBrowserAuditOfTheBook(t *testing.T) {
 	b.window(320, 640)
 	b.eachPage(address+"/", b.audit)
 
-	figures, err := repository.figures()
+	figures, err := fs.Glob(os.DirFS(repository.Root), "docs/figures/*.svg")
 	require.NoError(t, err)
-	for file := range figures {
-		b.visit(address + "/" + filepath.ToSlash(file))
+	require.NotEmpty(t, figures)
+	for _, file := range figures {
+		b.visit(address + "/" + file)
 		b.audit(file)
 	}
 }

@@ -21,6 +21,12 @@
   const paper = document.querySelector('svg > .sheet')
   const page = paper ? style(paper).fill : matchMedia('(prefers-color-scheme: dark)').matches ? '#121212' : 'white'
   const behind = e => e ? [...behind(e.parentElement), [style(e).backgroundColor, opacity(e)]] : [[page]]
+  function shapesBehind (text) {
+    const { x, y, width, height } = text.getBoundingClientRect()
+    const covers = box => box.left < x + width / 2 && x + width / 2 < box.right && box.top < y + height / 2 && y + height / 2 < box.bottom
+    const shapes = [...text.closest('#Election g, svg').querySelectorAll('rect, circle:not(.sent, .call)')].filter(s => style(s).fill !== 'none' && covers(s.getBoundingClientRect()))
+    return shapes.map(s => [style(s).fill, style(s).fillOpacity])
+  }
   function contrast (criterion, least, e, colour, layers) {
     const ratio = luminance(paint([...layers, [colour, opacity(e)]])) / luminance(paint(layers))
     if (Math.max(ratio, 1 / ratio) < least) fault(criterion, e, `has a contrast of ${Math.max(ratio, 1 / ratio).toFixed(2)}`)
@@ -29,9 +35,8 @@
 
   for (const e of all(':not(title, style, option, optgroup)').filter(isActive)) {
     if (![...e.childNodes].some(n => n.nodeType === Node.TEXT_NODE && n.data.trim()) || style(e).fontSize === '0px') continue
-    if (!(e instanceof SVGElement)) contrast('1.4.3', 4.5, e, style(e).color, behind(e))
-    else if (e.closest('.sure, .message, .server') && !e.matches('.role')) contrast('1.4.3', 4.5, e, style(e).fill, [[style(e.parentNode.querySelector('rect, .body')).fill]])
-    else contrast('1.4.3', 4.5, e, style(e).fill, behind(e))
+    if (e instanceof SVGElement) contrast('1.4.3', 4.5, e, style(e).fill, [...behind(e), ...shapesBehind(e)])
+    else contrast('1.4.3', 4.5, e, style(e).color, behind(e))
   }
   for (const e of all('[placeholder]')) contrast('1.4.3', 4.5, e, style(e, '::placeholder').color, behind(e))
   for (const e of all('select, input:not([type=checkbox], [type=range]), .entry').filter(isActive)) contrast('1.4.11', 3, e, style(e).borderTopColor, behind(e.parentElement))
