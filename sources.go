@@ -818,6 +818,7 @@ import "embed"
 //go:embed internal/testdata/reader/part8/snapshot-has-the-latest.txt
 //go:embed internal/trace/[a-zA-Z0-9]*.go
 //go:embed internal/trace/scene/[a-zA-Z0-9]*.go
+//go:embed internal/ulimit/[a-zA-Z0-9]*.go
 //go:embed internal/viewer/[a-zA-Z0-9]*.go
 //go:embed internal/viewer/testdata/audit.js
 //go:embed internal/viewer/testdata/questions.txt

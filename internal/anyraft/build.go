@@ -132,8 +132,14 @@ func (p *Program) compile(ctx context.Context, toolchain gotool.Toolchain, files
 	if strings.Contains(text, "GOPROXY=off") || strings.Contains(text, "go.sum") {
 		text += "\nThe Raft imports other modules. Run go mod download in " + p.raft.root + " once."
 	}
+	if !compilerMessage.MatchString(text) { // such as a full disk
+		return fmt.Errorf("go build has failed for the copy of your code in %s:\n%s", p.dir, text)
+	}
 	return fmt.Errorf("%s does not compile:\n%s", cmp.Or(p.raft.serviceDir, p.raft.Dir), text)
 }
+
+// compilerMessage matches a message of the go command about a line of the sources.
+var compilerMessage = regexp.MustCompile(`\.go:\d+:`)
 
 func (p *Program) binary() string { return filepath.Join(p.dir, "raft.exe") } // Windows needs the suffix
 

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"raftkv/internal/anyraft/drive"
+	"raftkv/internal/gotool"
+	"raftkv/internal/ulimit"
 	"raftkv/rafttest/program"
 )
 
@@ -198,6 +200,9 @@ func (p *Program) run(ctx context.Context, story drive.Story, job drive.Job, tra
 	}
 	text, _ = os.ReadFile(filepath.Join(dir, drive.ResultFile)) // it is missing if the Raft dies in an init function
 	if json.Unmarshal(text, &out.Result) != nil || !out.Done {
+		if err := ulimit.Reached(fmt.Sprintln(tail(printed), ended), limits.CPU, limits.Memory); err != nil {
+			return out, fmt.Errorf("%w: the run has ended: %w", gotool.ErrSetup, err)
+		}
 		exitStack, _ := os.ReadFile(filepath.Join(dir, drive.ExitFile)) // it is missing unless the code has called log.Fatal or the like
 		if err := out.explainDeath(tail(printed), string(exitStack), ended); err != nil {
 			return out, err

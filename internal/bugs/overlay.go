@@ -60,8 +60,13 @@ func (f Files) GoWith(ctx context.Context, run func(*exec.Cmd) error, root, comm
 	if err != nil && flags != nil {
 		// go list -m reads only the go.mod that the overlay provides. If that fails too, the files are not to blame.
 		if said, failed := goCommand("list", "-m"); failed != nil && ctx.Err() == nil {
-			return "", fmt.Errorf("%w: the go command does not use the overlay for the sources in %s, so nothing was compiled; "+
-				"set RAFTKV to a clone whose path has no symbolic link (go list: %s)", gotool.ErrSetup, root, strings.TrimSpace(failed.Error()+": "+said))
+			what := "fails for"
+			flags = nil
+			if _, err := goCommand("list", "-m"); err == nil {
+				what = "does not use the overlay for"
+			}
+			return "", fmt.Errorf("%w: the go command %s the sources in %s, so nothing was compiled (go list: %s)",
+				gotool.ErrSetup, what, root, strings.TrimSpace(failed.Error()+": "+said))
 		}
 	}
 	return out, err

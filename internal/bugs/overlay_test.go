@@ -53,3 +53,20 @@ func TestAnIgnoredOverlayIsAFaultOfTheSetUp(t *testing.T) {
 	require.ErrorIs(t, err, gotool.ErrSetup)
 	require.ErrorContains(t, err, "does not use the overlay")
 }
+
+func TestAVendorFlagNeedsNoVendorFolder(t *testing.T) {
+	root := writeOurs(t)
+	// With a requirement, the go command compares go.mod with vendor/modules.txt.
+	require.NoError(t, os.CopyFS(root, fstest.MapFS{"other/go.mod": {Data: []byte("module other\n")}}))
+	require.NoError(t, os.WriteFile(filepath.Join(root, "go.mod"), []byte("module ours\n\ngo 1.26\n\nrequire other v0.0.0\n\nreplace other => ./other\n"), 0o600))
+	t.Setenv("GOFLAGS", "-mod=vendor")
+	out, err := theirs.Go(t.Context(), root, "build", "./a")
+	require.NoError(t, err, out)
+}
+
+func TestAGoCommandThatCannotStartIsNotBlamedOnTheOverlay(t *testing.T) {
+	root := writeOurs(t)
+	_, err := theirs.GoWith(t.Context(), func(*exec.Cmd) error { return os.ErrPermission }, root, "build", "./a")
+	require.ErrorIs(t, err, gotool.ErrSetup)
+	require.ErrorContains(t, err, "fails for the sources in "+root+", so nothing was compiled (go list: permission denied")
+}

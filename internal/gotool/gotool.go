@@ -28,6 +28,8 @@ var ErrSetup = errors.New("the fault is in the set-up of this machine, not in th
 type Toolchain struct {
 	Root     string // its GOROOT
 	Language string // the newest version of the language that it compiles, such as "go1.26"
+
+	flags string // the user's GOFLAGS, from the environment or from go env -w
 }
 
 // language finds the version in a GOVERSION such as "go1.26.8", "go1.27rc1" or "devel go1.28-0a1b2c3d".
@@ -45,27 +47,31 @@ func Find(ctx context.Context) (Toolchain, error) {
 		return Toolchain{}, err
 	}
 	var stderr strings.Builder
-	cmd := exec.CommandContext(ctx, "go", "env", "GOVERSION", "GOROOT")
+	cmd := exec.CommandContext(ctx, "go", "env", "GOVERSION", "GOROOT", "GOFLAGS")
 	cmd.Dir, cmd.Stderr = dir, &stderr
 	cmd.Env = append(cmd.Environ(), "GOWORK=off", "GO111MODULE=on")
 	out, err := cmd.Output()
-	name, root, _ := strings.Cut(string(out), "\n")
-	t := Toolchain{Root: strings.TrimSpace(root), Language: language.FindString(name)}
+	name, rest, _ := strings.Cut(string(out), "\n")
+	root, flags, _ := strings.Cut(rest, "\n")
+	t := Toolchain{Root: strings.TrimSpace(root), Language: language.FindString(name), flags: strings.TrimSpace(flags)}
 	switch {
 	case ctx.Err() != nil:
 		return Toolchain{}, ctx.Err()
 	case errors.Is(err, exec.ErrNotFound):
 		return Toolchain{}, install("the go command is not on the PATH")
 	case err != nil:
-		return Toolchain{}, install(fmt.Sprintf("go env has failed (%v: %s)", err, strings.TrimSpace(stderr.String())))
+		return Toolchain{}, fmt.Errorf("%w: this command compiles Go code, but go env has failed in %s (%w: %s); if your Go is older, %s",
+			ErrSetup, dir, err, strings.TrimSpace(stderr.String()), advice)
 	case version.Compare(t.Language, version.Lang("go"+oldest)) < 0:
 		return Toolchain{}, install("the go command is " + name + ", and it does not switch to a newer toolchain")
 	}
 	return t, nil
 }
 
+const advice = "install Go " + oldest + " or later from https://go.dev/dl"
+
 func install(reason string) error {
-	return fmt.Errorf("%w: this command compiles Go code, but %s; install Go %s or later from https://go.dev/dl", ErrSetup, reason, oldest)
+	return fmt.Errorf("%w: this command compiles Go code, but %s; %s", ErrSetup, reason, advice)
 }
 
 // Command returns a go command that runs in dir, outside any workspace. To set more variables, append them
@@ -75,5 +81,9 @@ func (t Toolchain) Command(ctx context.Context, dir string, args ...string) *exe
 	cmd.Dir = dir
 	// Unlike os.Environ, cmd.Environ sets PWD to dir. So the go command spells its paths as the caller does.
 	cmd.Env = append(cmd.Environ(), "GOROOT="+t.Root, "GOTOOLCHAIN=local", "GOWORK=off", "GO111MODULE=on")
+	// A -mod=vendor that the user has set for another project cannot work without the folder. The later flag wins.
+	if _, err := os.Stat(filepath.Join(dir, "vendor")); err != nil && strings.Contains(t.flags, "-mod=vendor") {
+		cmd.Env = append(cmd.Env, "GOFLAGS="+t.flags+" -mod=readonly")
+	}
 	return cmd
 }

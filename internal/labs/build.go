@@ -23,6 +23,7 @@ import (
 	"raftkv/internal/bugs"
 	"raftkv/internal/gotool"
 	"raftkv/internal/labs/judge"
+	"raftkv/internal/ulimit"
 	"raftkv/rafttest/program"
 )
 
@@ -139,7 +140,7 @@ func (l Lab) Build(ctx context.Context, files map[string][]byte, binary string) 
 	}
 	// Without the student's files, so that they cannot choose what is downloaded.
 	if out, err := bugs.Files(nil).Go(ctx, l.root, "list", "-deps", "-f={{/* only download */}}", "./internal/labs/"+l.Part+"/program"); err != nil {
-		return fmt.Errorf("the first check must download Go modules; connect to the network and try again: %w\n%s", err, out)
+		return fmt.Errorf("%w: the first check must download Go modules, and that has failed: %w\n%s", gotool.ErrSetup, err, out)
 	}
 	return l.build(ctx, files, binary)
 }
@@ -179,9 +180,12 @@ func (l Lab) build(ctx context.Context, files map[string][]byte, binary string) 
 			lines = append(lines, strings.TrimPrefix(strings.TrimSpace(line), "./"))
 		}
 	}
-	switch {
+	limits := l.compilerLimits()
+	switch reached := ulimit.Reached(fmt.Sprintln(printed, err), limits.CPU, limits.Memory); {
 	case len(lines) > 0:
 		return ProblemError(strings.Join(append(lines, l.explain(files, lines)...), "\n"))
+	case reached != nil:
+		return fmt.Errorf("%w: the compiler has ended: %w", gotool.ErrSetup, reached)
 	case tooMuch.MatchString(printed):
 		return ProblemError("the compiler needs too much time or memory for your code")
 	case otherPackage.MatchString(printed):
@@ -193,14 +197,18 @@ func (l Lab) build(ctx context.Context, files map[string][]byte, binary string) 
 // runCompiler runs a go command without the network, and with limits.
 func (l Lab) runCompiler(cmd *exec.Cmd) error {
 	cmd.Env = append(cmd.Env, "GOPROXY=off", "CGO_ENABLED=0")
+	if err := l.compilerLimits().Start(cmd); err != nil {
+		return err
+	}
+	return cmd.Wait()
+}
+
+func (l Lab) compilerLimits() program.Limits {
 	limits := buildLimits
 	if l.Memory != 0 {
 		limits.Memory = l.Memory * 2 / 3
 	}
-	if err := limits.Start(cmd); err != nil {
-		return err
-	}
-	return cmd.Wait()
+	return limits
 }
 
 // tooMuch matches what the go command prints if the compiler has reached a limit.

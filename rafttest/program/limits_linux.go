@@ -9,7 +9,8 @@ import (
 )
 
 // Start starts a process that cannot go beyond the limits. Neither can the processes that it
-// starts. It does not get the signals of this terminal.
+// starts. It does not get the signals of this terminal. If this process has a lower hard limit, that
+// limit stays.
 func (l Limits) Start(cmd *exec.Cmd) error {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if cmd.Cancel != nil { // it is from CommandContext
@@ -26,11 +27,16 @@ func (l Limits) Start(cmd *exec.Cmd) error {
 		{syscall.RLIMIT_DATA, l.Memory},
 		{syscall.RLIMIT_FSIZE, l.FileSize},
 	} {
+		var inherited syscall.Rlimit
+		if syscall.Getrlimit(limit.which, &inherited) == nil {
+			limit.value = min(limit.value, inherited.Max)
+		}
 		value := syscall.Rlimit{Cur: limit.value, Max: limit.value}
 		_, _, err := syscall.RawSyscall6(syscall.SYS_PRLIMIT64, uintptr(cmd.Process.Pid), uintptr(limit.which), uintptr(unsafe.Pointer(&value)), 0, 0, 0)
 		if err != 0 {
 			kill(cmd)
-			return err
+			_ = cmd.Wait() // it reports the kill
+			return os.NewSyscallError("prlimit", err)
 		}
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"raftkv/internal/parttest"
+	"raftkv/internal/ulimit"
 	"raftkv/rafttest"
 )
 
@@ -154,11 +155,15 @@ func (p *Process) ending() string {
 	p.cmd.Wait()
 	p.closePrints()
 	printed := p.errors.String()
+	if err := ulimit.Reached(fmt.Sprintln(printed, p.cmd.ProcessState), p.limits.CPU, p.limits.Memory); err != nil {
+		p.program.err = err
+		return "has ended: " + err.Error()
+	}
 	_, panicked, found := strings.Cut(printed, "panic: ")
 	switch {
 	case overCPU(p.cmd.ProcessState):
 		return noAnswer + p.where()
-	case outOfMemory.MatchString(printed):
+	case ulimit.OutOfMemory.MatchString(printed):
 		return fmt.Sprintf("needs more than %d MB of memory", p.limits.Memory>>20)
 	case strings.Contains(printed, "stack overflow"):
 		_, stack, _ := strings.Cut(printed, "[running]:")
@@ -227,10 +232,6 @@ func place(stack string, withCallers bool) string {
 
 // goLine matches a call in a stack that Go prints: the function, if it has a plain name, and the place.
 var goLine = regexp.MustCompile(`(?:\.([\pL\w]+)\([^()\n]*\))?\n\t.*?([^/\n]+/[^/\n]+\.go:\d+)`)
-
-// outOfMemory matches what programs in Go and Python print if they get no more memory. The
-// last one comes from Go's garbage collector.
-var outOfMemory = regexp.MustCompile(`out of memory|cannot allocate memory|MemoryError|SIGSEGV: segmentation violation\nPC=`)
 
 func shorten(s string) string {
 	s = strings.Join(strings.Fields(strings.ToValidUTF8(s, "?")), " ")

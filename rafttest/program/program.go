@@ -24,8 +24,9 @@ type Program struct {
 	err     error     // see StartError
 }
 
-// StartError returns the error with which the system has refused to start a process, or nil. After such an
-// error, a failed test says nothing about the program's Raft.
+// StartError returns the error with which the system has refused to start a process, or has ended one at a
+// limit that it inherited from the shell. Without such an error it returns nil. After one, a failed test says
+// nothing about the program's Raft.
 func (p *Program) StartError() error { return p.err }
 
 // Disk is what a server has saved.

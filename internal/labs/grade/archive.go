@@ -11,6 +11,7 @@ import (
 	"io"
 	"io/fs"
 	"regexp"
+	"slices"
 
 	"github.com/bodgit/sevenzip"
 	"github.com/klauspost/compress/zstd"
@@ -29,6 +30,9 @@ var (
 
 const magic7z = "7z\xbc\xaf"
 
+// longestHeader is how many bytes a decoder reads at most to see that no further stream follows.
+const longestHeader = 10
+
 // member is a file in a folder or an archive.
 type member struct {
 	name string
@@ -43,7 +47,13 @@ func eachMember(data []byte, limit func(io.Reader) io.Reader, visit func(member)
 	begins := func(magic string) bool { return bytes.HasPrefix(data, []byte(magic)) }
 	packed := bytes.NewReader(data)
 	var stream io.Reader
-	var isPadding func(error) bool // some versions of tar fill their last block with zeros after the compressed stream
+	// Some versions of tar fill their last block with zeros after the compressed stream. A decoder takes these
+	// for the header of another stream. If they are fewer than a header, its error is that of a truncated archive.
+	var isPadding func(error) bool
+	padded := packed
+	if bytes.HasSuffix(data, []byte{0}) {
+		padded = bytes.NewReader(append(slices.Clip(data), make([]byte, longestHeader)...))
+	}
 	switch {
 	case len(data) > 262 && string(data[257:262]) == "ustar":
 		return eachOfTar(limit(packed), visit)
@@ -54,18 +64,18 @@ func eachMember(data []byte, limit func(io.Reader) io.Reader, visit func(member)
 	case begins("Rar!"):
 		return eachOfRar(packed, limit, visit)
 	case begins("\x1f\x8b"):
-		decoder, err := gzip.NewReader(packed)
+		decoder, err := gzip.NewReader(padded)
 		if err != nil {
 			return damaged(err)
 		}
 		stream, isPadding = decoder, func(err error) bool { return errors.Is(err, gzip.ErrHeader) }
 	case begins("BZh"):
-		stream = bzip2.NewReader(packed)
+		stream = bzip2.NewReader(padded)
 		isPadding = func(error) bool {
-			return packed.Len() > 0 && packed.Size()-int64(packed.Len()) >= int64(len(bytes.TrimRight(data, "\x00")))
+			return padded.Len() > 0 && padded.Size()-int64(padded.Len()) >= int64(len(bytes.TrimRight(data, "\x00")))
 		}
 	case begins("\x28\xb5\x2f\xfd"):
-		decoder, err := zstd.NewReader(packed, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxUnpacked))
+		decoder, err := zstd.NewReader(padded, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxUnpacked))
 		if err != nil {
 			return err
 		}

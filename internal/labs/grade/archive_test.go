@@ -90,9 +90,25 @@ func TestADamagedArchiveIsNotMarked(t *testing.T) {
 
 func TestZerosAfterAnArchiveAreNoDamage(t *testing.T) {
 	for name, whole := range sampleArchives(t) {
-		sources, err := unpackBytes(slices.Concat(whole, make([]byte, 10240-len(whole))))
-		require.NoError(t, err, name)
-		require.Len(t, sources, 1, name)
-		require.Equal(t, archivedText, string(sources[0].text), name)
+		paddings := []int{1, 10240 - len(whole)}
+		if name != "lab.7z" && name != "lab.tar.xz" { // each of those takes a process
+			paddings = append(paddings, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12)
+		}
+		for _, zeros := range paddings {
+			sources, err := unpackBytes(slices.Concat(whole, make([]byte, zeros)))
+			require.NoError(t, err, "%s with %d zeros", name, zeros)
+			require.Len(t, sources, 1, name)
+			require.Equal(t, archivedText, string(sources[0].text), name)
+		}
+	}
+}
+
+func TestZerosDoNotRepairATruncatedArchive(t *testing.T) {
+	archives := sampleArchives(t)
+	for _, name := range []string{"lab.tar.gz", "lab.tar.bz2", "lab.tar.zst"} {
+		for length := 6; length < len(archives[name])-10; length++ { // the last bytes hold no data
+			_, err := unpackBytes(slices.Concat(archives[name][:length], []byte{0}))
+			require.Error(t, err, "%d bytes of %s", length, name)
+		}
 	}
 }

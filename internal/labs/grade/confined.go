@@ -20,6 +20,8 @@ import (
 	"github.com/bodgit/sevenzip"
 	"github.com/ulikunitz/xz"
 
+	"raftkv/internal/gotool"
+	"raftkv/internal/ulimit"
 	"raftkv/rafttest/program"
 )
 
@@ -56,7 +58,7 @@ func writeTar(w io.Writer, archive io.Reader) error {
 	if bytes.HasPrefix(data, []byte(magic7z)) {
 		return damaged(convert7z(tar.NewWriter(w), bytes.NewReader(data)))
 	}
-	r, err := xz.NewReader(bytes.NewReader(data))
+	r, err := xz.NewReader(bytes.NewReader(bytes.TrimRight(data, "\x00"))) // a stream ends with "YZ", so zeros are padding
 	if err == nil {
 		_, err = io.Copy(w, r)
 	}
@@ -104,19 +106,16 @@ func copy7z(w *tar.Writer, f *sevenzip.File) error {
 // eachOfConfined is eachMember for 7z and xz.
 func eachOfConfined(data []byte, limit func(io.Reader) io.Reader, visit func(member) error) error {
 	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
 	var said strings.Builder
 	cmd := exec.Command(self, unpackerFlag)
 	cmd.Stderr = &said
 	in, inErr := cmd.StdinPipe()
 	out, outErr := cmd.StdoutPipe()
-	if err := errors.Join(inErr, outErr); err != nil {
-		return err
+	if err = errors.Join(err, inErr, outErr); err == nil {
+		err = unpackerLimits.Start(cmd)
 	}
-	if err := unpackerLimits.Start(cmd); err != nil {
-		return err
+	if err != nil {
+		return fmt.Errorf("%w: the system cannot start the unpacker: %w", gotool.ErrSetup, err)
 	}
 	// The process gets the archive only when its limits are set. If it has died, Wait says so.
 	_, _ = in.Write(data)
@@ -133,6 +132,9 @@ func eachOfConfined(data []byte, limit func(io.Reader) io.Reader, visit func(mem
 		return err
 	case cmd.ProcessState.ExitCode() == exitRefused:
 		return errors.New(said.String())
+	}
+	if err := ulimit.Reached(fmt.Sprintln(&said, cmd.ProcessState), unpackerLimits.CPU, unpackerLimits.Memory); err != nil {
+		return fmt.Errorf("%w: the unpacker has ended: %w", gotool.ErrSetup, err)
 	}
 	return errTooHard
 }

@@ -3,10 +3,15 @@ package grade
 import (
 	"encoding/binary"
 	"hash/crc32"
+	"os"
+	"path/filepath"
 	"slices"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/gotool"
 )
 
 // Only Linux limits the memory of the second process.
@@ -30,4 +35,20 @@ func TestNoHeaderChoosesTheGradersMemory(t *testing.T) {
 	signature := binary.LittleEndian.AppendUint32([]byte(magic7z+"\x27\x1c\x00\x04"), crc32.ChecksumIEEE(start))
 	_, err = unpackBytes(slices.Concat(signature, start, header))
 	require.ErrorIs(t, err, errTooHard)
+}
+
+func TestAnUnpackerThatCannotStartGivesNoMark(t *testing.T) {
+	upload := filepath.Join(t.TempDir(), "ada.7z")
+	require.NoError(t, os.WriteFile(upload, sampleArchives(t)["lab.7z"], 0o600))
+	// The lowest free descriptor is enough to read the upload, but not for the unpacker's pipes.
+	free, err := syscall.Open(upload, syscall.O_RDONLY, 0)
+	require.NoError(t, err)
+	require.NoError(t, syscall.Close(free))
+	var usual syscall.Rlimit
+	require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &usual))
+	require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: uint64(free) + 1, Max: usual.Max}))
+	_, err = new(taker).take(Submission{Login: "ada", Path: upload})
+	require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &usual))
+	require.ErrorIs(t, err, gotool.ErrSetup)
+	require.ErrorIs(t, err, syscall.EMFILE)
 }

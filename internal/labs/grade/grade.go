@@ -109,7 +109,6 @@ func Run(ctx context.Context, o Options, submissions []Submission) (Class, error
 		return Class{}, err
 	}
 	g.forms[published] = form(lab, g.taker.solution)
-	g.healthy = sync.OnceValue(func() error { return lab.Build(ctx, g.taker.solution, filepath.Join(dir, "solution.exe")) })
 	submissions = slices.DeleteFunc(slices.Clone(submissions), func(s Submission) bool {
 		if o.Only == "" || s.Login == o.Only {
 			return false
@@ -165,7 +164,6 @@ type grader struct {
 	known   map[string]Mark // by login and key
 	taker   *taker
 	given   map[string]bool // see givenForms
-	healthy func() error    // compiles the published solution
 
 	mu     sync.Mutex                   // is held while Report runs
 	forms  map[string]map[string]string // of each student's functions
@@ -195,7 +193,8 @@ func (g *grader) grade(ctx context.Context, binary string, s Submission) (Mark, 
 			return twin, g.tell(twin, true)
 		}
 		err = g.lab.Build(ctx, files, binary)
-		if err != nil && !errors.As(err, new(labs.ProblemError)) && !errors.Is(err, gotool.ErrSetup) && ctx.Err() == nil && g.healthy() == nil {
+		// The student is to blame only if our solution compiles at this moment, because a disk can fill up at any time.
+		if err != nil && !errors.As(err, new(labs.ProblemError)) && !errors.Is(err, gotool.ErrSetup) && g.compilesOurs(ctx, binary) {
 			err = refusef("the files do not compile with the rest of the lab; do not rename or delete what the skeleton declares\n%v", err)
 		}
 	}
@@ -221,6 +220,12 @@ func (g *grader) grade(ctx context.Context, binary string, s Submission) (Mark, 
 	g.marked[mark.Key] = mark
 	g.mu.Unlock()
 	return mark, g.tell(mark, true)
+}
+
+// compilesOurs reports whether the published solution becomes a program.
+func (g *grader) compilesOurs(ctx context.Context, binary string) bool {
+	_ = os.Remove(binary) // the go command would not link again if the file were up to date
+	return g.lab.Build(ctx, g.taker.solution, binary) == nil
 }
 
 func (g *grader) tell(m Mark, fresh bool) error {

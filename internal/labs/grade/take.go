@@ -73,11 +73,14 @@ type folder struct {
 	rest []source
 }
 
-// take finds the student's work in a submission. A missing file is taken from the skeleton. An error is a
-// [labs.ProblemError]. The result then has no files, but it still says whether the upload is late, and has
-// a remark if the order of the uploads is unknown.
+// take finds the student's work in a submission. A missing file is taken from the skeleton. An error is a fault
+// of the set-up, or a [labs.ProblemError]. With the latter the result has no files, but it still says whether
+// the upload is late, and has a remark if the order of the uploads is unknown.
 func (t *taker) take(s Submission) (work, error) {
 	u := s.unpack()
+	if u.setup != nil {
+		return work{}, u.setup
+	}
 	w, err := t.findWork(u)
 	if err != nil {
 		w.late = u.late

@@ -16,6 +16,8 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"raftkv/internal/gotool"
 )
 
 // Limits for a submission.
@@ -55,6 +57,7 @@ type unpacker struct {
 	sources []source
 	broken  []string // a sentence for each archive or folder that could not be read
 	others  []string // the names of other files
+	setup   error    // why this machine could not read an archive; then the submission must get no mark
 
 	late      bool // the platform marks at least one upload as late
 	unordered bool // the names of the uploads have dates, but these do not tell which upload is the latest
@@ -101,6 +104,9 @@ func (s Submission) unpack() *unpacker {
 }
 
 func (u *unpacker) note(name string, err error) {
+	if errors.Is(err, gotool.ErrSetup) {
+		u.setup = err
+	}
 	if failed, ok := errors.AsType[*fs.PathError](err); ok {
 		err = failed.Err // leave out the path, so that marks do not depend on the machine
 	}
