@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"raftkv/internal/anyraft/drive"
+	"raftkv/internal/parttest"
 )
 
 // Moment returns the virtual time of the last event.
@@ -129,10 +130,7 @@ func printer(e drive.Event) string {
 	return fmt.Sprint("server ", e.Server)
 }
 
-var (
-	goroutineState = regexp.MustCompile(`^goroutine \d+ [^\[]*\[([^,(\]]+)`)
-	frame          = regexp.MustCompile(`(?m)^(?:created by )?(\S+?)(?:\([^()]*\)| in goroutine \d+)?\n\t(.+:\d+)`)
-)
+var frame = regexp.MustCompile(`(?m)^(?:created by )?(\S+?)(?:\([^()]*\)| in goroutine \d+)?\n\t(.+:\d+)`)
 
 // ownFrames reduces goroutine stacks to the frames in the tested code, with the paths of the user's
 // files. Goroutines with the same frames are shown once, with their number. Goroutines that wait for
@@ -153,11 +151,11 @@ func (p *Program) ownFrames(stacks string) string {
 				lines = append(lines, fmt.Sprintf("  %s  %s", filepath.Join(root, file), m[1][strings.LastIndex(m[1], "/")+1:]))
 			}
 		}
-		state := goroutineState.FindStringSubmatch(stack)
-		if state == nil || len(lines) == 0 {
+		state, _ := parttest.Header(stack)
+		if state == "" || len(lines) == 0 {
 			continue
 		}
-		list, what := &first, strings.TrimSpace(state[1])
+		list, what := &first, state
 		if strings.Contains(stack, drivePath+"/locks.(*RWMutex).take") {
 			list, what = &locked, "waits for a lock"
 		}

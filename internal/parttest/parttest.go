@@ -33,10 +33,13 @@ const (
 // files. If a flag such as -run selects tests, Main runs just those tests.
 func Main(m interface{ Run() int }, unitTests ...string) {
 	flag.Parse()
-	defer startWatchdog()()
+	if !ForDebugger() {
+		defer startWatchdog()()
+	}
 	debug.SetGCPercent(400) // a run allocates much and keeps little, so this saves a third of its time
 	// Package testing writes coverage and profiles after the first Run, so those need a single Run, too.
-	single := strings.Fields("run skip list bench fuzz gocoverdir coverprofile cpuprofile memprofile blockprofile mutexprofile trace")
+	// And each Run adds the values of -cpu to those of the Run before.
+	single := strings.Fields("run skip list cpu bench fuzz gocoverdir coverprofile cpuprofile memprofile blockprofile mutexprofile trace")
 	if slices.ContainsFunc(single, func(name string) bool { return flag.Lookup("test."+name).Value.String() != "" }) {
 		m.Run()
 		return

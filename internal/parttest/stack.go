@@ -35,19 +35,41 @@ func Calls(stack string) (calls []Call) {
 var downloaded = regexp.MustCompile(`@v\d+\.\d+\.\d+[^/]*/`)
 
 // inLibrary reports whether a file of this program belongs to Go or to a downloaded module.
-func inLibrary(file string) bool {
+func inLibrary(file string) bool { return downloaded.MatchString(file) || inStandardLibrary(file) }
+
+func inStandardLibrary(file string) bool {
+	// Go's sources are two levels above the file of runtime.Callers, which is GOROOT/src/runtime/extern.go.
 	var pc [1]uintptr
 	runtime.Callers(0, pc[:])
-	frame, _ := runtime.CallersFrames(pc[:]).Next() // in the file runtime/extern.go
-	if root := path.Dir(path.Dir(frame.File)); root != "." {
-		return strings.HasPrefix(file, root+"/") || downloaded.MatchString(file)
+	frame, _ := runtime.CallersFrames(pc[:]).Next()
+	if sources := path.Dir(path.Dir(frame.File)); sources != "." {
+		return strings.HasPrefix(file, sources+"/")
 	}
-	// With -trimpath, the path of a file begins with that of its package. Go's packages have no dot in
-	// their first element, but the main module need not have one either.
+	// The program was built with -trimpath, so a file's path begins with that of its package, as in
+	// net/http/server.go. Among the libraries, only Go's have no dot in the first element. But the main
+	// module can lack a dot, too.
+	if info, ok := debug.ReadBuildInfo(); ok && strings.HasPrefix(file, info.Main.Path+"/") {
+		return false
+	}
 	first, _, _ := strings.Cut(file, "/")
-	info, ok := debug.ReadBuildInfo()
-	inMain := ok && strings.HasPrefix(file, info.Main.Path+"/")
-	return !inMain && first != "" && !strings.Contains(first, ".") || downloaded.MatchString(file)
+	return first != "" && !strings.Contains(first, ".")
+}
+
+// header matches the first line of a stack, as in "goroutine 7 [sleep (durable), synctest bubble 3]:". The
+// goroutine's labels can hold any text. Go 1.26 prints them inside the brackets, and Go 1.27 after them.
+var header = regexp.MustCompile(`^goroutine [^[]*\[(.*?)(?:\]| labels:\{)`)
+
+// Header returns the state of a goroutine, such as "sleep", and the number of its synctest bubble.
+// A result is "" if the stack does not have it.
+func Header(stack string) (state, bubble string) {
+	m := header.FindStringSubmatch(stack)
+	if m == nil {
+		return "", ""
+	}
+	state, _, _ = strings.Cut(m[1], ",")
+	state, _, _ = strings.Cut(state, " (")
+	_, bubble, _ = strings.Cut(m[1], "synctest bubble ")
+	return state, bubble
 }
 
 // Line returns the innermost call in the stack of a goroutine that is neither in a library nor an

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -38,6 +40,18 @@ func (w *Watch) Start(explain func(where string) string) (stop func()) {
 
 // Toggle marks the beginning of a step, or its end.
 func (w *Watch) Toggle() { w.steps.Add(1) }
+
+// ForDebugger reports whether this program was built for a debugger, that is, with -gcflags=-N. Such a program
+// needs no watchdog: a step lasts as long as its user likes, and the debugger shows where a loop is.
+func ForDebugger() bool {
+	info, ok := debug.ReadBuildInfo()
+	return ok && slices.ContainsFunc(info.Settings, turnsOptimizerOff)
+}
+
+func turnsOptimizerOff(s debug.BuildSetting) bool {
+	words := strings.Fields(strings.ReplaceAll(s.Value, "=", " ")) // as in "all=-N -l"
+	return s.Key == "-gcflags" && slices.Contains(words, "-N")
+}
 
 func startWatchdog() (stop func()) {
 	var stopped atomic.Bool

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"regexp"
 	"runtime"
 	"runtime/debug"
 	"runtime/pprof"
@@ -23,6 +22,7 @@ import (
 var patience = time.Minute
 
 // showLabels makes stack traces show the labels of their goroutines, unless GODEBUG says otherwise.
+// Package kvtest has a copy, because the store and the course import nothing from each other.
 var showLabels = sync.OnceFunc(func() {
 	_ = os.Setenv("GODEBUG", strings.TrimSuffix("tracebacklabels=1,"+os.Getenv("GODEBUG"), ",")) // the name is valid
 })
@@ -44,8 +44,8 @@ func (s *Server) live(t *testing.T) {
 		}
 	}()
 	synctest.Test(t, func(*testing.T) {
-		head := make([]byte, 200)
-		s.bubble.Store(bubbleOf(string(head[:runtime.Stack(head, false)])))
+		_, number := parttest.Header(string(debug.Stack()))
+		s.bubble.Store(number)
 		for f := range s.do {
 			f()
 		}
@@ -77,7 +77,7 @@ func (s *Server) await(done <-chan struct{}) {
 	const waits = 60
 	ticker := time.NewTicker(patience / waits)
 	defer ticker.Stop()
-	for range waits {
+	for n := 0; n < waits || parttest.ForDebugger(); n++ {
 		select {
 		case <-done:
 			return
@@ -105,23 +105,11 @@ func (s *Server) fail(why string) {
 	s.stuck = true
 	all := make([]byte, 16<<20)
 	for stack := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
-		if bubbleOf(stack) == s.bubble.Load() {
+		if _, number := parttest.Header(stack); number == s.bubble.Load() {
 			why += "\n\n" + stack
 		}
 	}
 	panic(rafttest.Failure(why))
-}
-
-// bubbleNumber matches the first line of a stack, as in "goroutine 7 [running, synctest bubble 3]:".
-// The goroutine's labels can follow the number: Go 1.26 prints them inside the brackets, and Go 1.27 after them.
-var bubbleNumber = regexp.MustCompile(`^goroutine [^"\n]*synctest bubble (\d+)`)
-
-// bubbleOf returns the number of a goroutine's bubble, or "" if it is in none.
-func bubbleOf(stack string) string {
-	if m := bubbleNumber.FindStringSubmatch(stack); m != nil {
-		return m[1]
-	}
-	return ""
 }
 
 // end stops the server and its bubble.

@@ -95,14 +95,3 @@ func TestNothingHangsWithoutAWord(t *testing.T) {
 		}
 	}
 }
-
-func TestBubbleOfAGoroutineWithLabels(t *testing.T) {
-	for head, want := range map[string]string{
-		`goroutine 7 [running, synctest bubble 3]:`:                                            "3",
-		`goroutine 7 [sleep (durable), 2 minutes, synctest bubble 13 labels:{"server": "1"}]:`: "13", // Go 1.26
-		`goroutine 7 [select, synctest bubble 13] {"server": "1"}:`:                            "13", // Go 1.27
-		`goroutine 7 [running] {"test": "synctest bubble 3"}:`:                                 "",
-	} {
-		require.Equal(t, want, bubbleOf(head+"\nmain.main()"), head)
-	}
-}

@@ -73,7 +73,7 @@ func (w *watchdog) report(out io.Writer, inStep func() bool) {
 }
 
 var (
-	stackBlocked = regexp.MustCompile(`(?m)^goroutine \d+[^[\n]*\[(chan |select|sync\.)`)
+	blockedState = regexp.MustCompile(`^(chan |select|sync\.)`)
 	harnessCall  = regexp.MustCompile(`^raftkv/(internal/|rafttest(/program|/part\d)?\.)`)
 )
 
@@ -83,7 +83,7 @@ func stuckCalls(stacks string) (calls []parttest.Call, running bool) {
 	for stack := range strings.SplitSeq(stacks, "\n\n") {
 		own := slices.DeleteFunc(parttest.Calls(stack), func(c parttest.Call) bool { return harnessCall.MatchString(c.Function) })
 		slices.Reverse(own)
-		if len(own) > 0 && !stackBlocked.MatchString(stack) {
+		if state, _ := parttest.Header(stack); len(own) > 0 && !blockedState.MatchString(state) {
 			return own, true
 		}
 		// In a deadlock, the main goroutine can wait for another goroutine that has the faulty call.
