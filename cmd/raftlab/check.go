@@ -130,7 +130,7 @@ func (f checkFlags) printIgnored(out io.Writer, lab labs.Lab, dir string) error 
 		out = f.stderr
 	}
 	fmt.Fprintf(out, "%s\n\n", wrap(fmt.Sprintf("The checks ignore your edits to %s, because they use their own copy of each given file. "+
-		"You can change %s, and add files beside them.", strings.Join(edited, ", "), strings.Join(lab.Files, ", ")), 90))
+		"You can change %s, and add files beside them.", strings.Join(edited, ", "), strings.Join(lab.Files, ", ")), columns))
 	return nil
 }
 
@@ -159,7 +159,7 @@ func (f checkFlags) once(ctx context.Context, lab labs.Lab, dir string, out io.W
 	})
 	var problem labs.ProblemError
 	if errors.As(err, &problem) {
-		fmt.Fprintf(out, "%-80s   0 / %d\n  FAIL  your code does not compile, so no check has run:\n", lab.Part, lab.Points())
+		fmt.Fprintf(out, "%s\n  FAIL  your code does not compile, so no check has run:\n", heading(lab.Part, 0, lab.Points()))
 		for line := range strings.Lines(string(problem)) {
 			fmt.Fprintf(out, "        %s\n", strings.TrimSuffix(line, "\n"))
 		}
@@ -239,6 +239,11 @@ func saved(dir string) string {
 	return fmt.Sprint(newest.UnixNano(), " ", n)
 }
 
+// heading returns the first line of the table.
+func heading(part string, points, most int) string {
+	return fmt.Sprintf("%s%*s", part, columns-len(part), fmt.Sprint(points, " / ", most))
+}
+
 // print writes the result as text or as JSON. The text also names the extra checks.
 func (f checkFlags) print(w io.Writer, lab labs.Lab, v labs.Verdict) error {
 	if f.format == "json" {
@@ -246,18 +251,19 @@ func (f checkFlags) print(w io.Writer, lab labs.Lab, v labs.Verdict) error {
 		e.SetIndent("", "  ")
 		return e.Encode(v)
 	}
-	fmt.Fprintf(w, "%-80s %3d / %d\n  ok    your code compiles\n", v.Part, v.Points, v.Max)
+	fmt.Fprintf(w, "%s\n  ok    your code compiles\n", heading(v.Part, v.Points, v.Max))
 	for _, r := range v.Checks {
 		printResult(w, r)
 	}
 	for _, c := range lab.Checks {
 		if c.Extra && f.only == "" {
-			fmt.Fprintf(w, "  more  %-14s %-62s raftlab check --only %s\n", c.ID, c.Title, c.ID)
+			printRow(w, "more", c.ID, c.Title, "")
+			fmt.Fprintf(w, "        run     raftlab check --only %s\n", c.ID)
 		}
 	}
 	if unsafe := judge.Unsafe(v.Checks); len(unsafe) > 0 {
 		fmt.Fprintf(w, "\n%s\n", wrap(fmt.Sprintf("A safety rule is broken: see %s. Whatever its points, this code can lose a write, "+
-			"repeat a write, or give a wrong answer. Fix this first.", strings.Join(unsafe, ", ")), 90))
+			"repeat a write, or give a wrong answer. Fix this first.", strings.Join(unsafe, ", ")), columns))
 	}
 	return nil
 }

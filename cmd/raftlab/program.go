@@ -95,14 +95,27 @@ A failure prints a command that repeats it. That command also shows what your co
 	return c
 }
 
+// columns is the width of the table of checks.
+const columns = 80
+
+// printRow prints a row of that table, with end at the right edge. A long title continues on the next line.
+func printRow(w io.Writer, sign, id, title, end string) {
+	begin := fmt.Sprintf("  %-5s %-14s ", sign, id)
+	room := columns - len(begin) - len(end) - 1
+	for line := range strings.SplitSeq(wrap(title, room), "\n") {
+		fmt.Fprintln(w, strings.TrimRight(fmt.Sprintf("%s%-*s %s", begin, room, line, end), " "))
+		begin, end = strings.Repeat(" ", len(begin)), ""
+	}
+}
+
 // printResult prints the result of a check.
 func printResult(w io.Writer, r judge.Result) {
-	points := map[judge.Status]string{judge.OK: fmt.Sprintf("%5d", r.Points), judge.Wait: r.Property, judge.Fail: fmt.Sprintf(" 0/%d", r.Max)}[r.Status]
+	points := map[judge.Status]string{judge.OK: fmt.Sprint(r.Points), judge.Wait: "  " + r.Property, judge.Fail: fmt.Sprint("0/", r.Max)}[r.Status]
 	if r.Max == 0 && r.Status != judge.Wait {
 		points = ""
 	}
 	sign := map[judge.Status]string{judge.OK: "ok", judge.Wait: "wait", judge.Fail: "FAIL"}[r.Status]
-	fmt.Fprintln(w, strings.TrimRight(fmt.Sprintf("  %-5s %-14s %-62s %s", sign, r.ID, r.Title, points), " "))
+	printRow(w, sign, r.ID, r.Title, points)
 	if r.Status != judge.Fail {
 		return
 	}

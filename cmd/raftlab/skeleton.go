@@ -31,6 +31,7 @@ the new lab conflict, the command does the following, and reports it:
     to a file such as my_chaos_test.go.
   - If a test file of yours does not compile with the new lab's types, it gets the first line
     "//go:build ignore", so that the other tests still run.
+  - If your tests import a module that the labs do not use, you keep your go.mod and go.sum.
   - README.md and files other than .go, .md and .txt, such as .git or a server's data, stay in
     the old folder.
 

@@ -119,12 +119,12 @@ func (c *carrier) read(dir string) error {
 	var others []string
 	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, e fs.DirEntry, err error) error {
 		switch hidden := strings.HasPrefix(path.Base(name), "."); {
-		case err != nil || name == "." || e.IsDir() && !hidden || name == "go.sum":
+		case err != nil || name == "." || e.IsDir() && !hidden:
 			return err
 		case name == "README.md":
 			c.notef("Each lab has its own README.md, so any notes that you wrote there stay in the old folder. Other .md files are carried.")
 			return nil
-		case hidden || !slices.Contains([]string{".go", ".md", ".txt", ".mod"}, strings.ToLower(path.Ext(name))):
+		case hidden || name != "go.sum" && !slices.Contains([]string{".go", ".md", ".txt", ".mod"}, strings.ToLower(path.Ext(name))):
 			if others = append(others, name); e.IsDir() {
 				return fs.SkipDir
 			}
@@ -171,6 +171,7 @@ func (c *carrier) carry() (err error) {
 			m[name] = unixLines(text)
 		}
 	}
+	c.keepModules()
 	mine, base, err := c.sortFiles()
 	if err != nil {
 		return err

@@ -62,6 +62,7 @@ func (l Lab) published() (module, error) {
 	}, l.ships) {
 		err = errors.Join(err, l.add(m, pattern))
 	}
+	m.dropUnusedModules()
 	return m, err
 }
 

@@ -1,0 +1,38 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/labs"
+)
+
+func TestTheTableFitsATerminal(t *testing.T) {
+	for _, part := range labs.Parts() {
+		lab, err := labs.Load(part)
+		require.NoError(t, err)
+		v := labs.Verdict{Part: part, Points: 100, Max: 100}
+		for _, c := range lab.Checks {
+			r := labs.Result{ID: c.ID, Title: c.Title, Max: c.Points, Points: c.Points}
+			passed, failed, waits := r, r, r
+			passed.Status, failed.Status, waits.Status, waits.Property = labs.OK, labs.Fail, labs.Wait, "needs replication/1"
+			v.Checks = append(v.Checks, passed, failed, waits)
+		}
+		var out strings.Builder
+		require.NoError(t, checkFlags{}.print(&out, lab, v))
+		for line := range strings.SplitSeq(out.String(), "\n") {
+			require.LessOrEqual(t, utf8.RuneCountInString(line), 80, line)
+		}
+	}
+}
+
+func TestALongTitleContinuesOnTheNextLine(t *testing.T) {
+	var out strings.Builder
+	printRow(&out, "FAIL", "votes/2", "a vote counts only in the term for which the candidate has asked", "0/10")
+	require.Equal(t, `  FAIL  votes/2        a vote counts only in the term for which the         0/10
+                       candidate has asked
+`, out.String())
+}
