@@ -16,6 +16,10 @@ import (
 // reaches the situation, Conformance prints a note and does not fail. It does the same if a cluster
 // of one server does not work, unless start is [Strict].
 //
+// A real sleep lasts a little longer than asked, but in virtual time it ends exactly on time. If your Raft
+// sleeps until a deadline and then asks time.Now().After(deadline), it never starts an election here. Ask
+// !time.Now().Before(deadline) instead, or sleep a nanosecond longer.
+//
 // For longer tests, add -rafttest.seeds=1000.
 func Conformance[T interface {
 	TB

@@ -120,5 +120,7 @@ func TestCopy(t *testing.T) {
 	require.NotContains(t, files, "lab/tester.go")
 	original, err := os.ReadFile(filepath.Join("testdata", "core", "core.go"))
 	require.NoError(t, err)
-	require.Equal(t, strings.Replace(string(original), `"sync"`, `sync "`+drivePath+`/locks"`, 1), files["core/core.go"])
+	edits := strings.NewReplacer(`"sync"`, `sync "`+drivePath+`/locks"`, "time.Now", "raftlab_time.Now",
+		"\npackage core", "\npackage core; import raftlab_time \""+drivePath+`"`)
+	require.Equal(t, edits.Replace(string(original))+"\nvar _ time.Time\n", files["core/core.go"])
 }

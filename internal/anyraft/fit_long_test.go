@@ -53,3 +53,25 @@ func TestUnknownParameterIsALimit(t *testing.T) {
 	require.Equal(t, Limit, bad.Status)
 	require.Contains(t, bad.Text, "no value for parameter 7 of NewConsensusModule")
 }
+
+// On a real clock, each of these waits ends after the deadline.
+func TestARaftCanSleepUntilItsDeadline(t *testing.T) {
+	for _, wait := range []string{"time.Sleep(rest)", "<-time.After(rest)", "<-time.NewTimer(rest).C"} {
+		dir := ours(t, "case !n.leads && time.Now().After(n.deadline):", "case false:", "\tgo n.tick()\n", `	go n.tick()
+	go func() {
+		for {
+			n.mu.Lock()
+			if !n.leads && time.Now().After(n.deadline) && time.Since(n.deadline) > 0 {
+				n.campaign()
+			}
+			n.wait()
+			rest := time.Until(n.deadline)
+			n.mu.Unlock()
+			`+wait+`
+		}
+	}()
+`)
+		bad := firstBad(outcomes(t, built(t, dir, "lab"), "", Options{Only: drive.Calm}))
+		require.Equal(t, OK, bad.Status, "%s: %s", wait, bad.Text)
+	}
+}

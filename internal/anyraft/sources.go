@@ -31,7 +31,7 @@ type file struct {
 	edits  []edit
 }
 
-// edit replaces a range of a file. No edit adds or removes a line, so that line numbers in the copy
+// edit replaces a range of a file. No edit moves a line, so that line numbers in the copy
 // are also those of the user's file.
 type edit struct {
 	from, to token.Pos
@@ -230,6 +230,21 @@ func (f *file) onlyLocks(pkg string) bool {
 	return only
 }
 
+// replaceClock lets the file read the time from [drive.Now]. The file imports package time as pkg.
+func (f *file) replaceClock(pkg string) {
+	before := len(f.edits)
+	ast.Inspect(f.syntax, func(n ast.Node) bool {
+		if s, ok := n.(*ast.SelectorExpr); ok && types.ExprString(s.X) == pkg && slices.Contains([]string{"Now", "Since", "Until"}, s.Sel.Name) {
+			f.replace(s.X, "raftlab_"+pkg)
+		}
+		return true
+	})
+	if top, end := f.syntax.Name.End(), f.syntax.FileEnd; len(f.edits) > before {
+		f.edits = append(f.edits, edit{top, top, fmt.Sprintf("; import raftlab_%s %q", pkg, drivePath)},
+			edit{end, end, "\nvar _ " + pkg + ".Time\n"}) // the file may have no other use for its import
+	}
+}
+
 // take selects a file for the copy, rewrites its imports, and notes the names that the file uses.
 func (c *copier) take(dir string, f *file) error {
 	if c.taken[f] = true; f.err != nil {
@@ -248,6 +263,10 @@ func (c *copier) take(dir string, f *file) error {
 		first, _, _ := strings.Cut(imported, "/")
 		rest, inside := strings.CutPrefix(imported+"/", c.r.module+"/")
 		switch {
+		case imported == "time" && spec.Name == nil:
+			f.replaceClock("time")
+		case imported == "time":
+			f.replaceClock(spec.Name.Name)
 		case imported == "sync" && spec.Name == nil:
 			f.replace(spec.Path, "sync "+strconv.Quote(drivePath+"/locks"))
 		case imported == "sync":

@@ -52,6 +52,7 @@ type event struct {
 func newCluster(p *process, seed uint64, story Story) *cluster {
 	p.journal.clear()
 	oldrand.Seed(int64(seed)) //nolint:staticcheck // the Raft draws its timeouts from this source
+	resetClock()
 	c := &cluster{process: p, rules: newRules(), seed: seed, rng: rand.New(rand.NewPCG(seed, 0)), rule: passAll, inFlight: map[link]int{}}
 	if story.Needs == NeedsSnapshots {
 		c.snapshotEvery = 2 + int(seed%3)
