@@ -2,7 +2,9 @@ package kvtest
 
 import (
 	"bytes"
+	"reflect"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -94,9 +96,26 @@ func (c *call) answeredLate() bool {
 	return c.waited || len(c.faults) > 0
 }
 
+// writePaths are the paths of the writes. A write is a request that the server remembers until its client
+// has acknowledged the answer, so it has the field AckedThrough.
+var writePaths = slices.DeleteFunc(api.Paths(), func(path string) bool {
+	_, remembered := reflect.TypeOf(api.NewRequest(path)).Elem().FieldByName("AckedThrough")
+	return !remembered
+})
+
+// batchNames returns the names under which the requests of these paths can stand in a batch.
+func batchNames(paths []string) (names []string) {
+	for _, path := range paths {
+		if name := api.BatchName(path); name != "" {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // The faults look at a request before its end has arrived, so they cannot decode it as JSON.
 var (
-	writeInBatch = regexp.MustCompile(`(?i)"(put|append|cas|delete|add|renew)"\s*:`)
+	writeInBatch = regexp.MustCompile(`(?i)"(` + strings.Join(batchNames(writePaths), "|") + `)"\s*:`)
 	sessionField = regexp.MustCompile(`"ClientID"\s*:\s*([^,}\s]+)`)
 )
 
@@ -125,13 +144,10 @@ func (c *call) looksLikeLocking() bool {
 func (c *call) isWrite() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch c.path() {
-	case api.PathPut, api.PathAppend, api.PathCAS, api.PathDelete, api.PathAdd, api.PathRenew, api.PathTxn:
-		return true
-	case api.PathBatch:
+	if c.path() == api.PathBatch {
 		return writeInBatch.Match(c.request)
 	}
-	return false
+	return slices.Contains(writePaths, c.path())
 }
 
 func (c *call) path() string {
