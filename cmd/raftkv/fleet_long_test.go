@@ -39,7 +39,7 @@ func (f *fleet) freeze(ids ...int) {
 			_, err = syscall.Wait4(f.running[id].cmd.Process.Pid, &status, syscall.WUNTRACED, nil)
 		}
 		require.NoError(f.t, err)
-		require.True(f.t, status.Stopped(), "server %d has ended", id)
+		require.False(f.t, status.Exited() || status.Signaled(), "server %d has ended", id) // on macOS, Stopped is false for SIGSTOP
 	}
 }
 

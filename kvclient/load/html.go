@@ -29,10 +29,10 @@ func (r Report) WriteHTML(w io.Writer, title string) error {
 	for i, s := range r.Timeline {
 		scale := height / float64(max(1, page.Most))
 		applied, failed := float64(s.Applied)*scale, float64(s.Failed)*scale
-		x := float64(i) * step
+		x, second := float64(i)*step, (time.Duration(i) * time.Second).String()
 		page.Bars = append(page.Bars,
-			bar{x, height - applied, applied, time.Duration(i * int(time.Second)).String(), false},
-			bar{x, height - applied - failed, failed, time.Duration(i * int(time.Second)).String(), true})
+			bar{x, height - applied, applied, second, false},
+			bar{x, height - applied - failed, failed, second, true})
 	}
 	page.Width = step * float64(max(1, len(r.Timeline)))
 	return reportPage.Execute(w, page)

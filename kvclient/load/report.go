@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -54,7 +55,7 @@ func newReport() Report {
 
 // finish computes the figures from the samples.
 func (r Report) finish() Report {
-	slices.SortFunc(r.samples, func(a, b sample) int { return int(a.ended - b.ended) })
+	slices.SortFunc(r.samples, func(a, b sample) int { return cmp.Compare(a.ended, b.ended) })
 	var last time.Duration
 	for len(r.samples) > 0 {
 		end := time.Duration(len(r.Timeline)+1) * time.Second

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"math/bits"
 	"os"
 	"regexp"
 	"runtime/debug"
@@ -60,12 +61,16 @@ func Choose(flag string) (Limit, error) {
 	return Limit{bytes, "--memory"}, nil
 }
 
-// OfSystem returns the lowest limit that the machine, a container or the shell sets. GOMEMLIMIT does
-// not count, because it is a soft limit: a process that needs more keeps running.
+// OfSystem returns the lowest limit that the machine, its processor, a container or the shell sets.
+// GOMEMLIMIT does not count, because it is a soft limit: a process that needs more keeps running.
 func OfSystem() Limit {
 	machine, _ := memlimit.FromSystem() // after an error, either call returns 0, which means no limit
 	container, _ := memlimit.FromCgroup()
-	return lowest(append([]Limit{{machine, "the machine"}, {container, "the cgroup"}}, processLimits()...))
+	limits := append([]Limit{{machine, "the machine"}, {container, "the cgroup"}}, processLimits()...)
+	if bits.UintSize == 32 { // the kernel keeps up to half of the 4 GiB that a process can address
+		limits = append(limits, Limit{2 << 30, "the address space"})
+	}
+	return lowest(limits)
 }
 
 func lowest(limits []Limit) Limit {

@@ -25,6 +25,7 @@ func TestMemoryFlag(t *testing.T) {
 	}
 	system := OfSystem()
 	require.Greater(t, system.Bytes, uint64(minBytes))
+	require.LessOrEqual(t, system.Bytes, uint64(math.MaxInt)+1, "a process cannot use more than it can address")
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(int64(system.Bytes / 2))) // as GOMEMLIMIT does
 	require.InEpsilon(t, system.Bytes, OfSystem().Bytes, 0.1)
 }

@@ -161,7 +161,7 @@ func (j *job) reap() (commandEnded bool) {
 		case pid <= 0:
 			return commandEnded
 		case pid != j.group || j.ended: // an orphan
-		case status.Stopped():
+		case !status.Exited() && !status.Signaled(): // on macOS and the BSDs, Stopped is false for SIGSTOP
 			j.commandStopped(status.StopSignal())
 		default:
 			commandEnded, j.ended, j.status = true, true, status
