@@ -8,7 +8,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
-var negativeNumber = regexp.MustCompile(`^-\.?\d`)
+// notAFlag matches a negative number, and a word that begins with "-test.". Package pflag would take such a
+// word for a flag of go test, and silently drop it.
+var notAFlag = regexp.MustCompile(`^-(\.?\d|test\.)`)
 
 // takesData reports whether the arguments of cmd are keys and values, which can begin with a dash. For
 // lock, "--" has another meaning: it begins the job.
@@ -16,7 +18,7 @@ func takesData(cmd *cobra.Command) bool {
 	return cmd.Name() != "lock" && (strings.Contains(cmd.Use, "KEY") || strings.Contains(cmd.Use, "PREFIX"))
 }
 
-// allowNegativeNumbers lets `raftkv put KEY -5` work. If an argument is a negative number, it returns the
+// allowNegativeNumbers lets `raftkv put KEY -5` work. If an argument matches notAFlag, it returns the
 // command line with the flags first, then "--", and then the arguments.
 func allowNegativeNumbers(root *cobra.Command, line []string) []string {
 	cmd, rest, err := root.Find(line)
@@ -27,7 +29,7 @@ func allowNegativeNumbers(root *cobra.Command, line []string) []string {
 	if at := slices.Index(rest, "--"); cmd.Name() == "lock" && at >= 0 {
 		rest, job = rest[:at], rest[at:]
 	}
-	if !takesData(cmd) && job == nil || !slices.ContainsFunc(rest, negativeNumber.MatchString) {
+	if !takesData(cmd) && job == nil || !slices.ContainsFunc(rest, notAFlag.MatchString) {
 		return line
 	}
 	flags, args := strings.Fields(cmd.CommandPath())[1:], []string{"--"}
@@ -35,7 +37,7 @@ func allowNegativeNumbers(root *cobra.Command, line []string) []string {
 		switch word := rest[i]; {
 		case word == "--":
 			return slices.Concat(flags, args, rest[i+1:])
-		case word == "-" || !strings.HasPrefix(word, "-") || negativeNumber.MatchString(word):
+		case word == "-" || !strings.HasPrefix(word, "-") || notAFlag.MatchString(word):
 			args = append(args, word)
 		case !needsValue(cmd, word):
 			flags = append(flags, word)

@@ -25,5 +25,8 @@ func TestArgumentsThatBeginWithADash(t *testing.T) {
 		step{args: "put k -x", code: api.ExitRefused, stderr: advice},
 		step{args: "put k -word", code: api.ExitRefused, stderr: advice},
 		step{args: "get -1", stdout: "input\n"},
+		step{args: "put -test.k -test.v", stdout: "OK\n"},
+		step{args: "scan -test.", stdout: "-test.k\t-test.v\n"},
+		step{args: "scan --after -test.a -test.", stdout: "-test.k\t-test.v\n"},
 	)
 }

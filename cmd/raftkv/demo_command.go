@@ -1,6 +1,10 @@
 package main
 
 import (
+	"context"
+	"os/signal"
+	"syscall"
+
 	"github.com/spf13/cobra"
 
 	"raftkv/api"
@@ -35,7 +39,9 @@ and a watch. Each tab is a separate client. You can also type commands into the 
 			if err := checkDuplicates(config.Duplicates); err != nil {
 				return err
 			}
-			if err := demo.Run(cmd.Context(), config, cmd.InOrStdin(), cmd.OutOrStdout()); err != nil {
+			ctx, stop := untilHangUp(cmd.Context())
+			defer stop()
+			if err := demo.Run(ctx, config, cmd.InOrStdin(), cmd.OutOrStdout()); err != nil {
 				return refused("%v", err)
 			}
 			return nil
@@ -49,4 +55,18 @@ and a watch. Each tab is a separate client. You can also type commands into the 
 	cmd.Flags().StringVar(&config.Dir, "dir", "", "folder for the servers' files; the default is a temporary folder, which is removed at the end")
 	cmd.Flags().StringVar(&config.Duplicates, "duplicates", "", duplicatesUsage)
 	return cmd
+}
+
+// untilHangUp returns a context that also ends when the terminal closes, unless nohup has started the program.
+func untilHangUp(parent context.Context) (context.Context, context.CancelFunc) {
+	signalled, stop := context.WithCancel(parent)
+	if !signal.Ignored(syscall.SIGHUP) {
+		signalled, _ = signal.NotifyContext(signalled, syscall.SIGHUP) // it catches a second SIGHUP, too
+	}
+	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
+	context.AfterFunc(signalled, func() {
+		surviveBrokenPipes() // the signal has also ended a reader such as tee, and the demo must still clean up
+		cancel()
+	})
+	return ctx, stop
 }

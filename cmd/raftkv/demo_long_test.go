@@ -3,7 +3,12 @@
 package main
 
 import (
+	"net"
 	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"strconv"
 	"syscall"
 	"testing"
 
@@ -61,4 +66,49 @@ func TestSystemDemoEndsOnSignal(t *testing.T) {
 	require.NoError(t, d.cmd.Process.Signal(os.Interrupt))
 	require.NoError(t, d.ended())
 	require.NotZero(t, old)
+}
+
+func TestSystemDemoEndsWithItsTerminal(t *testing.T) {
+	t.Parallel()
+	if signal.Ignored(syscall.SIGHUP) {
+		t.Skip("the tests run under nohup, and the demo would inherit that")
+	}
+	dir := t.TempDir()
+	for _, args := range [][]string{nil, {"--dir", dir}} {
+		d := startDemo(t, args...)
+		require.NoError(t, d.cmd.Process.Signal(syscall.SIGHUP))
+		require.NoError(t, d.ended())
+	}
+	require.DirExists(t, filepath.Join(dir, "node-1"))
+}
+
+func TestSystemDemoUnderNohup(t *testing.T) {
+	t.Parallel()
+	nohup, err := exec.LookPath("nohup")
+	require.NoError(t, err)
+	d := newDemo(t, freePorts(t, 3))
+	d.cmd.Path, d.cmd.Args = nohup, append([]string{"nohup"}, d.cmd.Args...)
+	d.start()
+	d.await("^ready")
+	require.NoError(t, d.cmd.Process.Signal(syscall.SIGHUP))
+	require.Zero(t, d.run("put", "k", "v").code)
+	d.say("help")
+	d.await("SIGSTOP")
+	d.say("quit")
+	require.NoError(t, d.ended())
+}
+
+func TestSystemDemoWarnsOfAnotherProgramAtLocalhost(t *testing.T) {
+	t.Parallel()
+	d := newDemo(t, freePorts(t, 3))
+	port := strconv.Itoa(d.basePort + 1)
+	other, err := net.Listen("tcp", "[::1]:"+port)
+	if err != nil {
+		t.Skip("needs IPv6: ", err)
+	}
+	defer other.Close()
+	d.start()
+	d.await("^warning: another program answers at localhost:"+port, "^ready")
+	d.say("quit")
+	require.NoError(t, d.ended())
 }

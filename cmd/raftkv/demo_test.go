@@ -248,7 +248,7 @@ func TestSystemDemoOnTakenPorts(t *testing.T) {
 		got := s.run("demo", "--base-port", strconv.Itoa(base))
 		l.Close()
 		require.Equal(t, 1, got.code)
-		require.Contains(t, got.stderr, strconv.Itoa(port))
+		require.Contains(t, got.stderr, strconv.Itoa(port)+": bind: address already in use")
 		require.Empty(t, got.stdout)
 	}
 }
@@ -259,6 +259,7 @@ func TestSystemDemoThatCannotStart(t *testing.T) {
 	s := newShell(t)
 	require.NoError(t, os.MkdirAll(s.path("d/node-2"), 0o700))
 	require.NoError(t, os.WriteFile(s.path("d/node-2/notes.txt"), []byte("mine"), 0o600))
+	require.NoError(t, os.Mkdir(s.path("d/node-2.log"), 0o700)) // as on a full disk, the log cannot be written
 	got := s.run("demo", "--base-port", strconv.Itoa(freePorts(t, 3)), "--dir", "d")
 	require.Equal(t, 1, got.code)
 	require.Contains(t, got.stderr, "server 2")

@@ -7,7 +7,9 @@ package demo
 
 import (
 	"bufio"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -103,6 +105,7 @@ func Run(ctx context.Context, config Config, in io.Reader, out io.Writer) (err e
 	if err := checkPorts(nodes, basePort); err != nil {
 		return err
 	}
+	warnOfNeighbours(out, nodes, basePort)
 	folder, removeFolder, err := demoFolder(dir)
 	if err != nil {
 		return fmt.Errorf("cannot create the folder: %v; use another with --dir", err)
@@ -153,19 +156,32 @@ func Run(ctx context.Context, config Config, in io.Reader, out io.Writer) (err e
 	return d.loop(ctx, in)
 }
 
-// checkPorts returns an error if a port of the demo is in use.
+// checkPorts returns an error if the demo cannot listen on one of its ports.
 func checkPorts(nodes, basePort int) error {
 	for n := range nodes {
 		for _, port := range []int{basePort + n, basePort + raftPortStep + n} {
 			l, err := net.Listen("tcp", local(port))
 			if err != nil {
-				return fmt.Errorf("port %d is in use (is another demo running?); "+
-					"use other ports with --base-port", port)
+				return fmt.Errorf("cannot use port %d: %v; use other ports with --base-port", port, errors.Unwrap(err))
 			}
 			l.Close()
 		}
 	}
 	return nil
+}
+
+// warnOfNeighbours names the HTTP ports at which another program answers, although the demo can listen there.
+// That program listens on ::1, which is localhost, too. On macOS and Windows it can also listen on all addresses.
+func warnOfNeighbours(out io.Writer, nodes, basePort int) {
+	for port := basePort; port < basePort+nodes; port++ {
+		for _, host := range []string{"::1", "127.0.0.1"} {
+			if conn, err := net.DialTimeout("tcp", net.JoinHostPort(host, strconv.Itoa(port)), 100*time.Millisecond); err == nil {
+				conn.Close()
+				fmt.Fprintf(out, "warning: another program answers at localhost:%d; to reach the demo, write %s\n", port, local(port))
+				break
+			}
+		}
+	}
 }
 
 func local(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
@@ -286,7 +302,7 @@ func (d *demo) childEnded(e ending) error {
 	}
 	d.down(e.child)
 	if !d.ready {
-		return fmt.Errorf("server %d has ended: %s", e.child.id, e.child.lastLine())
+		return fmt.Errorf("server %d has ended: %s", e.child.id, cmp.Or(e.child.stderr.lastLine(), e.process.ProcessState.String()))
 	}
 	d.say("server %d has ended (%v); try restart %[1]d", e.child.id, e.process.ProcessState)
 	return nil

@@ -26,20 +26,17 @@ type child struct {
 	process *exec.Cmd      // nil while none runs
 	control io.WriteCloser // its standard input; the child stops when it is closed
 	exited  chan struct{}  // closed when process has ended
+	stderr  *errorLog      // of process
 	paused  bool
 }
 
 // start runs the child. On another goroutine it calls ended when the process has ended, and report
 // with each line that the child prints. If that returns false, the line goes to the log.
 func (c *child) start(executable string, report func(line []byte) bool, ended func(c *child, process *exec.Cmd)) error {
-	logFile, err := os.OpenFile(c.log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
-	if err != nil {
-		return err
-	}
-	defer logFile.Close() // the child has its own
 	process := exec.Command(executable, c.args...)
 	process.Env = setting.Without(os.Environ())
-	process.Stderr = logFile
+	c.stderr = &errorLog{path: c.log}
+	process.Stderr = c.stderr
 	process.SysProcAttr = childAttributes()
 	control, err := process.StdinPipe()
 	if err != nil {
@@ -58,7 +55,7 @@ func (c *child) start(executable string, report func(line []byte) bool, ended fu
 	go func() {
 		for lines := bufio.NewScanner(output); lines.Scan(); {
 			if !report(lines.Bytes()) {
-				c.note(lines.Text())
+				appendToLog(c.log, []byte(lines.Text()+"\n"))
 			}
 		}
 		process.Wait()
@@ -68,12 +65,31 @@ func (c *child) start(executable string, report func(line []byte) bool, ended fu
 	return nil
 }
 
-// note adds a line to the log. If that fails, only the line is lost.
-func (c *child) note(line string) {
-	if log, err := os.OpenFile(c.log, os.O_WRONLY|os.O_APPEND, 0o600); err == nil {
-		fmt.Fprintln(log, line)
+// appendToLog adds text to a log. If that fails, only the text is lost.
+func appendToLog(path string, text []byte) {
+	if log, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600); err == nil {
+		log.Write(text)
 		log.Close()
 	}
+}
+
+// errorLog is the standard error of a process. It also keeps the last bytes in memory, because on a full
+// disk the log cannot say why the process has ended.
+type errorLog struct {
+	path string
+	tail []byte
+}
+
+func (l *errorLog) Write(b []byte) (int, error) {
+	appendToLog(l.path, b)
+	l.tail = append(l.tail[max(len(l.tail)-4096, 0):], b...)
+	return len(b), nil
+}
+
+// lastLine returns the last line. The process must have ended.
+func (l *errorLog) lastLine() string {
+	lines := bytes.Split(bytes.TrimSpace(l.tail), []byte("\n"))
+	return string(bytes.TrimPrefix(lines[len(lines)-1], []byte("raftkv: ")))
 }
 
 func (c *child) running() bool { return c.process != nil }
@@ -105,16 +121,6 @@ func (c *child) end() {
 	case <-time.After(endTimeout):
 		c.kill()
 	}
-}
-
-// lastLine returns the last line that the child has printed.
-func (c *child) lastLine() string {
-	data, err := os.ReadFile(c.log)
-	if err != nil {
-		return err.Error()
-	}
-	lines := bytes.Split(bytes.TrimSpace(data), []byte("\n"))
-	return string(bytes.TrimPrefix(lines[len(lines)-1], []byte("raftkv: ")))
 }
 
 // signal pauses the child or lets it continue. Windows cannot do that.
