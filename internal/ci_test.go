@@ -20,7 +20,7 @@ func runCI(t *testing.T, stages ...string) (output string, status int) {
 	// could inherit the open file, and Linux refuses to run a file that is open for writing.
 	write := exec.Command("sh", "-c", `printf %s "$1" >"$2" && chmod +x "$2"`, "sh", script, filepath.Join(bin, "go"))
 	require.NoError(t, write.Run())
-	ci := exec.Command("../.ci/run", stages...)
+	ci := exec.Command("bash", append([]string{"../.ci/run"}, stages...)...) // a ZIP download can lose the executable bit
 	ci.Env = append(os.Environ(), "GOOS=", "PATH="+bin+string(os.PathListSeparator)+os.Getenv("PATH"))
 	out, err := ci.CombinedOutput()
 	require.NotNil(t, ci.ProcessState, err)

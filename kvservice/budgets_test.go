@@ -48,6 +48,7 @@ func TestReadsThatWaitHoldNoValues(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			const readers, size = 20, 500_000
 			s, _ := newUpgraded(t, Config{ID: 1})
+			s.capacity.slowReads = make(slots, readers) // with few open files, it would have fewer
 			for i := range size / 1000 {
 				putKey(s, fmt.Sprint("k/", i), strings.Repeat("v", 1000))
 			}

@@ -111,6 +111,13 @@ func ranAlone(t *testing.T) bool {
 	return true
 }
 
+// needsOpenFiles skips a test if the process cannot open n files.
+func needsOpenFiles(t *testing.T, n int) {
+	if maxOpenFiles() < n {
+		t.Skipf("needs %d open files, but ulimit -n is %d", n, maxOpenFiles())
+	}
+}
+
 // usage is the most that was in use at once.
 type usage struct {
 	heap, goroutines, files uint64
@@ -171,6 +178,7 @@ func (f *flood) check(get func(key string) string) {
 // The others are carried out when the disk is back, and then nothing of the overload is
 // left. (overload_long_test.go has large values and a whole cluster.)
 func TestSystemOverloadWithSmallValues(t *testing.T) {
+	needsOpenFiles(t, 1000)
 	if ranAlone(t) {
 		return
 	}

@@ -280,7 +280,12 @@ func TestSystemScanOverALeaderChange(t *testing.T) {
 	second := page(follower, rest)
 	require.Len(t, second.Items, 2)
 	require.Equal(t, "1", second.Items[0].Value)
-	require.Equal(t, api.StatusScanExpired, page(third, rest).RespStatus)
+	var refusal api.Status
+	s.eventually("the third server knows a leader", func() bool {
+		refusal = page(third, rest).RespStatus
+		return refusal != api.StatusNotLeader && refusal != api.StatusTimeout
+	})
+	require.Equal(t, api.StatusScanExpired, refusal)
 	s.start(leader)
 	s.stop(follower)
 	s.leader(leader, third)

@@ -211,7 +211,7 @@ func TestSystemTransactionIsExecutedOnce(t *testing.T) {
 	s.compact()
 	s.restartAll()
 
-	require.Equal(t, done, s.first(3, api.PathTxn, transfer("first")))
+	require.Equal(t, done, s.again(3, api.PathTxn, transfer("first")))
 	s.refusedWith(1, api.PathTxn, transfer("second"), `"Failed":1,"Duplicate":true`)
 	require.Contains(t, s.insist(2, api.PathScan, `{"Prefix":""}`), `[{"Key":"ann","Value":"100","Version":3},{"Key":"bob","Value":"10","Version":2}]`)
 }

@@ -282,10 +282,22 @@ func (s *system) insist(id raft.ServerID, path, body string) (answer string) {
 	return answer
 }
 
-// first is insist for a new write. It returns what the first attempt is answered, or was.
+// first is insist for a new write. It returns what the first attempt is answered, or was. Only the answer
+// to a later attempt can be marked as a duplicate.
 func (s *system) first(id raft.ServerID, path, body string) string {
 	s.t.Helper()
+	if code, answer := s.post(id, path, body); code == http.StatusOK {
+		return answer
+	}
 	return strings.Replace(s.insist(id, path, body), `,"Duplicate":true`, "", 1)
+}
+
+// again is insist for a write that was applied before. It returns the answer without the mark of a duplicate.
+func (s *system) again(id raft.ServerID, path, body string) string {
+	s.t.Helper()
+	answer := s.insist(id, path, body)
+	require.Contains(s.t, answer, `,"Duplicate":true`)
+	return strings.Replace(answer, `,"Duplicate":true`, "", 1)
 }
 
 // catchUp waits until every node has applied all writes so far. For this it appends one more

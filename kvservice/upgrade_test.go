@@ -166,7 +166,7 @@ func TestSystemUpgradeAsksEveryMember(t *testing.T) {
 	})
 	s.awaitUpgrade()
 	require.Contains(t, s.insist(3, api.PathAdminUpgrade, `{}`), newest, "it can be repeated")
-	require.Equal(t, before, s.first(3, api.PathAppend, write), "a retry across the upgrade")
+	require.Equal(t, before, s.again(3, api.PathAppend, write), "a retry across the upgrade")
 
 	older.Store(4)
 	promote := fmt.Sprintf(`{"Expected":%d,"Promote":[4]}`, s.status(1).Configuration.Index)

@@ -129,7 +129,7 @@ func TestWatchesLeaveRoomForOtherRequests(t *testing.T) {
 		s, _ := newInstant(t, nil)
 		s.capacity.requests = make(slots, 1)
 		var all []*posted
-		for range maxWatches {
+		for range min(maxWatches, maxConns()/2) {
 			all = append(all, waitingWatch(t, s, `"Prefix":""`))
 		}
 		requireStatus(t, s, api.StatusBusy, api.PathWatch, `{"Key":"x"}`)

@@ -199,6 +199,7 @@ func TestSystemDemo(t *testing.T) {
 	d.say(fmt.Sprintf("restart %d", old))
 	d.await("is running")
 
+	d.serversHang = true
 	d.say("pause " + leads)
 	d.await("server "+leads+" does not answer", `server \d leads term`)
 	require.Equal(t, 0, d.run("append", "greeting", "?").code)

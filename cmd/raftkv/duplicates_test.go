@@ -3,6 +3,7 @@ package main
 import (
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -53,11 +54,13 @@ func TestLostRefusalInReportMode(t *testing.T) {
 
 // loseFirst lets the node apply the next write, and loses the answer.
 func (g *gate) loseFirst() {
-	lost := 0
+	var first sync.Once // a second attempt waits here, so on a busy machine it cannot overtake the first
 	g.set(func(w http.ResponseWriter, r request, forward func() (int, []byte)) {
-		if isWrite(r.path) && lost == 0 {
-			lost++
-			forward()
+		lost := false
+		if isWrite(r.path) {
+			first.Do(func() { forward(); lost = true })
+		}
+		if lost {
 			cut(w)
 			return
 		}

@@ -29,6 +29,7 @@ import (
 // still answer shortly after the signal.
 func (f *fleet) freeze(ids ...int) {
 	f.t.Helper()
+	f.serversHang = true
 	for _, id := range ids {
 		require.NoError(f.t, f.running[id].cmd.Process.Signal(syscall.SIGSTOP))
 	}

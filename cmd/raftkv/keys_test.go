@@ -14,7 +14,6 @@ import (
 
 	"raftkv/api"
 	"raftkv/internal/kv/release"
-	"raftkv/kvclient/retry"
 	"raftkv/raft/storage"
 )
 
@@ -84,7 +83,7 @@ func TestSystemKeys(t *testing.T) {
 		if m := appliedIndex.FindStringSubmatch(got.stdout); m != nil {
 			index = m[1]
 		}
-		require.Equal(t, strings.ReplaceAll(test.stdout, "INDEX", index), asFirstAttempt.Replace(got.stdout), "raftkv %s", test.args)
+		require.Equal(t, strings.ReplaceAll(test.stdout, "INDEX", index), got.stdout, "raftkv %s", test.args)
 		require.Equal(t, test.code, got.code, "raftkv %s: %s", test.args, got.stderr)
 	}
 	require.Nil(t, s.section().Pending)
@@ -214,7 +213,7 @@ func TestExitCodes(t *testing.T) {
 					if !cutOff.MatchString(got.stderr) {
 						break
 					}
-					timeout = retry.DefaultTiming.FirstTimeout // with more, an earlier attempt could time out
+					timeout = time.Second
 				}
 				return s, got
 			}

@@ -23,6 +23,7 @@ import (
 
 	"raftkv/api"
 	"raftkv/kvclient"
+	"raftkv/kvclient/retry"
 	"raftkv/kvservice"
 	"raftkv/raft"
 )
@@ -32,6 +33,9 @@ var binary string
 
 func TestMain(m *testing.M) {
 	flag.Set("test.parallel", "8") // most tests wait for timers, not for a core
+	// On a busy machine an attempt can take a second. The command would then repeat it, and print another result.
+	// So in this process, an attempt waits as long as it can. See shell.serversHang.
+	retry.DefaultTiming.FirstTimeout = retry.DefaultTiming.MaxTimeout
 	os.Exit(func() int {
 		dir, err := os.MkdirTemp("", "raftkv-test-")
 		if err != nil {
@@ -43,7 +47,7 @@ func TestMain(m *testing.M) {
 		if runtime.GOOS == "windows" {
 			binary += ".exe"
 		}
-		build := exec.Command("go", "build", "-ldflags=-s -w", "-o", binary, ".") // linking takes half the time without tables for a debugger
+		build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", binary, ".") // linking takes half the time without tables for a debugger
 		build.Stderr = os.Stderr
 		if err := build.Run(); err != nil {
 			fmt.Fprintln(os.Stderr, "go build:", err)
@@ -59,6 +63,9 @@ type shell struct {
 	dir       string
 	endpoints string
 	env       []string // further variables for its processes
+
+	// serversHang runs each command in a process of its own, where an attempt ends after the usual time.
+	serversHang bool
 }
 
 func newShell(t *testing.T, endpoints ...string) *shell {
@@ -95,7 +102,7 @@ func (s *shell) runWith(stdin string, args ...string) output {
 	s.t.Helper()
 	var stdout, stderr bytes.Buffer
 	var o output
-	if inThisProcess(args) {
+	if !s.serversHang && inThisProcess(args) {
 		o.code = run(s.t.Context(), s.withFlags(args), strings.NewReader(stdin), &stdout, &stderr)
 	} else {
 		cmd := s.command(args...)

@@ -8,8 +8,10 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -59,28 +61,61 @@ func TestValuesGoThroughPipes(t *testing.T) {
 
 func TestSignalEndsEveryWait(t *testing.T) {
 	t.Parallel()
-	s := newShell(t, startNode(t).HTTPAddr())
-	s.expect(step{args: "put k -", stdin: strings.Repeat("x", defaultLimits.ValueBytes), stdout: "OK\n"})
-	input, _ := io.Pipe()
-	reader, output, err := os.Pipe() // it holds less than the value
-	require.NoError(t, err)
-	t.Cleanup(func() {
-		input.CloseWithError(nil)
-		require.NoError(t, reader.Close())
-		require.NoError(t, output.Close())
-	})
-	for _, args := range [][]string{{"put", "k", "-"}, {"txn"}, {"get", "k"}, {"bench", "--endpoints", "127.0.0.1:1", "--timeout", "1h"}} {
-		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	node := startNode(t)
+	s := newShell(t, node.HTTPAddr())
+	// interrupt sends the signal when waits has returned.
+	interrupt := func(in io.Reader, out io.Writer, waits func(), args ...string) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
 		ended := make(chan int, 1)
-		go func() { ended <- run(ctx, s.withFlags(args), input, output, io.Discard) }()
+		go func() { ended <- run(ctx, s.withFlags(args), in, out, io.Discard) }()
+		waits()
+		cancel()
 		select {
 		case code := <-ended:
 			require.NotZero(t, code, args)
 		case <-time.After(30 * time.Second):
 			require.Fail(t, "it still waits", args)
 		}
-		cancel()
 	}
+
+	for _, args := range [][]string{{"put", "k", "-"}, {"txn"}} {
+		input, typed := io.Pipe()
+		interrupt(input, io.Discard, func() { typed.Write([]byte("[")) }, args...) // the write returns when the command has read
+		typed.Close()
+	}
+
+	// The pipe holds less than the value. On Windows it holds 4 KiB, and Wine can lose a thread in a large write.
+	size := defaultLimits.ValueBytes
+	if runtime.GOOS == "windows" {
+		size = 16 << 10
+	}
+	s.expect(step{args: "put k -", stdin: strings.Repeat("x", size), stdout: "OK\n"})
+	reader, output, err := os.Pipe()
+	require.NoError(t, err)
+	defer output.Close()
+	defer reader.Close()
+	read := func(n int) {
+		_, err := io.CopyN(io.Discard, reader, int64(n))
+		require.NoError(t, err)
+	}
+	interrupt(nil, output, func() { read(1) }, "get", "k", "--timeout", "1h")
+	read(size - 1) // this ends the write, for which Close would wait on Windows
+
+	g := newGate(t, node.HTTPAddr())
+	called, over := make(chan struct{}), make(chan struct{})
+	defer close(over)
+	noteCall := sync.OnceFunc(func() { close(called) })
+	g.set(func(w http.ResponseWriter, r request, forward func() (int, []byte)) {
+		if !isWrite(r.path) {
+			pass(w, forward)
+			return
+		}
+		noteCall()
+		<-over
+		pass(w, forward) // this ends the call, which the command has left behind
+	})
+	interrupt(nil, io.Discard, func() { <-called }, "bench", "--endpoints", g.URL, "--clients", "1", "--timeout", "1h")
 }
 
 // Each page is printed before the next is read, and has its own timeout.

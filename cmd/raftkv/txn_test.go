@@ -28,15 +28,12 @@ type step struct {
 	code           int
 }
 
-// On a busy machine a first attempt can time out, and the second one gets its result.
-var asFirstAttempt = strings.NewReplacer(" (applied by an earlier attempt)", "", `,"Duplicate":true`, "")
-
 func (s *shell) expect(steps ...step) {
 	s.t.Helper()
 	for _, want := range steps {
 		got := s.runWith(want.stdin, strings.Split(want.args, " ")...)
 		require.Equal(s.t, want.code, got.code, "raftkv %s: %s", want.args, got.stderr)
-		require.Equal(s.t, want.stdout, asFirstAttempt.Replace(got.stdout), "raftkv %s", want.args)
+		require.Equal(s.t, want.stdout, got.stdout, "raftkv %s", want.args)
 		require.Contains(s.t, got.stderr, want.stderr, "raftkv %s", want.args)
 	}
 }

@@ -72,6 +72,7 @@ func TestPrivateKeyAmongTheSourcesIsRefused(t *testing.T) {
 		"go.mod": "module m\n\ngo 1.26\n", ".gitignore": "*.key\n", "docs/a.md": "", "certs/ca.key": "",
 		"m.go": "package m\n\nimport \"embed\"\n\n//go:embed docs\nvar Sources embed.FS\n",
 	}))
+	t.Setenv("GOWORK", "off") // the user's workspace does not have this module
 	require.NoError(t, exec.Command("git", "init", "--quiet").Run())
 	require.NoError(t, refuseIgnoredSources(), "certs is not embedded")
 	require.NoError(t, os.Rename("certs", "docs/certs"))
