@@ -169,8 +169,7 @@ func TestSendLine(t *testing.T) {
 	}`, string(b))
 }
 
-// TestHash has one number for every architecture; .ci/run also runs it for
-// 32 bits and for js/wasm.
+// TestHash has one number for every architecture; .ci/run also runs it on arm and arm64.
 func TestHash(t *testing.T) {
 	var h Hash
 	for _, r := range records() {
