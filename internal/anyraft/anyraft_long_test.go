@@ -65,10 +65,13 @@ var plantedForFolders = map[string]string{
 	"counts-only-at-a-reply":          "alone",
 }
 
+// rareInChaos is a bug that the story chaos-snapshots finds with only about one seed in thirty.
+const rareInChaos = "snapshot-not-saved"
+
 // storyBugs returns the bugs that a story must find when it runs by itself.
 func storyBugs(story string) (bugs []string) {
 	if story == "chaos-snapshots" {
-		return []string{"snapshot-not-saved"}
+		return []string{"snapshot-wrong-term", rareInChaos}
 	}
 	for _, table := range []map[string]string{planted, plantedForFolders} {
 		for _, bug := range slices.Sorted(maps.Keys(table)) {
@@ -94,7 +97,11 @@ func TestPlantedBugs(t *testing.T) {
 			for _, bug := range storyBugs(story.Name) {
 				found := map[string]int{}
 				for range *rounds {
-					all := outcomes(t, p, bug, Options{Only: story.Name})
+					o := Options{Only: story.Name}
+					if story.Name == "chaos-snapshots" && bug == rareInChaos {
+						o.Seeds = Seeds(300) // the story ends at its first failure
+					}
+					all := outcomes(t, p, bug, o)
 					own := all[len(all)-1] // the story calm always runs first
 					assert.Equal(t, map[bool]Status{false: Fail, true: Remark}[story.Remark], own.Status, "%s, %s, %s", style, story.Name, bug)
 					found[cmp.Or(own.Rule, "missed")]++
