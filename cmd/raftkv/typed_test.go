@@ -39,7 +39,7 @@ func TestArgumentsAsScriptsGiveThem(t *testing.T) {
 		"no session file":    {args: "session show --session ", code: api.ExitRefused, stderr: "is empty"},
 		"no name for backup": {args: "snapshot save ", code: api.ExitRefused, stderr: "is empty"},
 	} {
-		t.Run(name, func(t *testing.T) { (&shell{t, s.dir, s.endpoints, s.env}).expect(want) })
+		t.Run(name, func(t *testing.T) { (&shell{t: t, dir: s.dir, endpoints: s.endpoints, env: s.env}).expect(want) })
 	}
 	s.expect(step{args: "get k", stdout: "hello\n"})
 	require.Contains(t, s.run("snapshot", "save", "-").stderr, "not to standard output")
