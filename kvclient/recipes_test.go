@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -51,8 +52,9 @@ func TestRecipesRefuseAnEmptyName(t *testing.T) {
 
 func TestProducerFindsItsResult(t *testing.T) {
 	kvtest.Run(t, func(t *testing.T, c *kvtest.Cluster) {
-		ctx, cancel := context.WithCancel(t.Context())
-		kv, consumer, ended := c.Client(), c.Client(), make(chan error)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // of virtual time
+		defer cancel()
+		kv, consumer, ended := c.Client(), c.Client(), make(chan error, 1)
 		go func() { ended <- consume(ctx, consumer, strings.ToUpper) }()
 		for _, name := range awkwardTexts {
 			require.NoError(t, enqueue(ctx, kv, name, name))

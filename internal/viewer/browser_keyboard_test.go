@@ -68,6 +68,11 @@ func TestBrowserPlayerKeepsTheFocus(t *testing.T) {
 	b.enter("#next", `$('next').ariaDisabled === 'true'`)
 	require.Equal(t, "next", b.run(`document.activeElement.id`), "one more Enter must do nothing")
 
+	b.run(`follow('part=part1&from=1')`)
+	b.tabTo(`$('talk').querySelector('ol')`)
+	b.press("ArrowLeft")
+	b.hasFocus("after the list of messages has become empty")
+
 	b.enter("#names summary", `document.querySelector('details[open]')`)
 	b.tab(false)
 	b.press("Escape")

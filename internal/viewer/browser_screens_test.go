@@ -205,15 +205,18 @@ func TestBrowserWithoutAServerOrJavaScript(t *testing.T) {
 	require.Equal(t, true, b.run(`document.getElementById('contents').checkVisibility()`))
 }
 
-// Columns break a text as pages do, and a script can see where they break it.
+// Columns break a text as pages do, and a script can see where. For each figure, the first column ends right below its picture.
 func TestBrowserPrintingCutsNoFigure(t *testing.T) {
-	b, address := openBook(t)
+	b, _ := openBook(t)
+	b.window(700, 1000)
 	b.call("Emulation.setEmulatedMedia", object{"media": "print"}, nil)
-	for _, chapter := range []string{"02-elections", "03-commands", "10-membership"} {
-		b.visit(address + "/docs/chapters/" + chapter + ".html?print")
-		for height := 900; height <= 1050; height += 25 {
-			b.run(`Object.assign($('Text').style, { width: '700px', height: '%dpx', columnWidth: '600px', columnFill: 'auto' }); 0`, height)
-			require.Empty(t, b.run(`[...document.querySelectorAll('figure')].filter(f => f.getClientRects().length !== 1).map(f => f.firstChild.src)`), height)
-		}
-	}
+	require.Equal(t, "[1]", fmt.Sprint(b.run(`{
+		const main = $('Text'); const figures = [...main.querySelectorAll('figure')]
+		Object.assign(main.style, { padding: 0, width: '660px' })
+		const ends = figures.map(f => f.firstChild.getBoundingClientRect().bottom - main.getBoundingClientRect().top);
+		[...new Set(figures.map((f, i) => {
+			Object.assign(main.style, { height: ends[i] + 5 + 'px', columnWidth: '600px', columnFill: 'auto' })
+			return f.getClientRects().length
+		}))]
+	}`)), "the numbers of pieces that the figures have")
 }

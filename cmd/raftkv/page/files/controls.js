@@ -1,12 +1,12 @@
 'use strict'
-// What the demo and the player share for the keyboard: the focus, the servers' menus and the shortcuts.
+// What the demo and the player share for the keyboard and for screen readers: the focus, the sentence, the servers' menus and the shortcuts.
 
 let focused = null // the browser forgets this element when the page removes it
 addEventListener('focusin', e => { focused = e.target; closeMenus(e.target) })
 
 // keepFocus gives the focus to a substitute if the page has removed or hidden the control that had it.
 function keepFocus (substitute) {
-  if (focused && !focused.checkVisibility() && document.hasFocus()) substitute.focus({ preventScroll: true })
+  if (focused && !focused.checkVisibility({ visibilityProperty: true }) && document.hasFocus()) substitute.focus({ preventScroll: true })
 }
 
 // fill gives a box one child for each piece of HTML. A child that stays keeps its focus, and needs no new layout.
@@ -21,6 +21,13 @@ function fill (box, pieces) {
   for (const child of [...box.children]) if (!wanted.includes(child)) child.remove()
   wanted.forEach((child, i) => { if (box.children[i] !== child) box.insertBefore(child, box.children[i]) })
   if (hadFocus && !box.contains(document.activeElement)) box.querySelector('[aria-current]')?.focus()
+}
+
+// say shows a sentence. A screen reader reads each change, and also the same sentence of another line.
+function say (text, bad, line) {
+  if ($('said').textContent !== text || line !== say.line) $('said').textContent = text
+  say.line = line
+  $('said').classList.toggle('bad', !!bad)
 }
 
 // closeMenus closes the menus of the servers, except one that contains the element kept. It reports whether it has closed one.

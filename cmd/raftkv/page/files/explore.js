@@ -94,13 +94,6 @@ function help (level) {
   $('help-me').textContent = ['Hint', 'Show the steps', 'Hide the steps'][level]
 }
 
-// say shows a sentence. A screen reader reads each change, and also the same sentence of another line.
-function say (text, bad, line) {
-  if ($('said').textContent !== text || line !== say.line) $('said').textContent = text
-  say.line = line
-  $('said').classList.toggle('bad', !!bad)
-}
-
 // list fills one of the sections below the picture. A section without items is left out.
 function list (id, title, items) {
   fill($(id).querySelector('ol'), items.map(html => `<li>${html}</li>`))

@@ -78,7 +78,7 @@ function tell () {
   if (paused) return
   const lines = told(); const now = moment ?? frames.findLast(f => f.Line)
   const text = now?.Line.Text ?? (frames.length ? calm(frames.at(-1).World) : '') // after a quiet time, no frame has a sentence
-  if (text && $('said').textContent !== text) $('said').textContent = text
+  if (text) say(text, false, now?.Line)
   const cuts = frames.at(-1)?.World.Cut ?? []
   fill($('acts'), [
     ...moment
@@ -136,7 +136,7 @@ async function receive () {
     const events = await fetch('live/frames?after=' + seen).then(answer => answer.ok ? answer.text() : '').catch(() => '')
     const made = +events.match(/id: (\d+)\s*$/)?.[1] || 0
     if (made < seen || !events) {
-      $('said').textContent = 'The demo has ended. Start it again, and this page goes on.'
+      say('The demo has ended. Start it again, and this page goes on.')
       seen = 0
       await new Promise(resolve => setTimeout(resolve, 1000))
       continue
@@ -166,7 +166,7 @@ async function ask (wish) {
   const answer = await post('live/ask', { ...wish, Tab: tab })
   if (answer.ok) $('again').disabled = false
   if (answer.ok) return showWire(await answer.json(), wish.Again)
-  $('said').textContent = `Nothing was sent: ${(await answer.text()).trim()}.`
+  say(`Nothing was sent: ${(await answer.text()).trim()}.`)
 }
 
 function showWire (all, keep) {
@@ -187,20 +187,20 @@ let watching = null // ends the watch
 async function watch (key) {
   unwatch()
   const { signal } = watching = new AbortController()
-  const say = html => { $('watching').firstChild.innerHTML = `You watch <b>${safe(key)}</b>. ${html}` }
+  const report = html => { $('watching').firstChild.innerHTML = `You watch <b>${safe(key)}</b>. ${html}` }
   $('watching').hidden = false
-  say('')
+  report('')
   for (let tag = ''; !signal.aborted;) {
     const a = await post('live/watch', { Key: key, Tag: tag }, signal).then(answer => answer.json()).catch(() => null)
     const got = a?.Answer && JSON.parse(a.Answer)
     if (signal.aborted) return
     if (got?.Tag) {
       const holds = got.Items?.length ? `it holds <mark>${safe(got.Items[0].Value)}</mark>` : 'it is <mark>absent</mark>'
-      say(`Server ${a.Server} says: ${holds}${tag ? '' : '. Now write it'}.`)
+      report(`Server ${a.Server} says: ${holds}${tag ? '' : '. Now write it'}.`)
       if (!tag) showWire([a], false)
       tag = got.Tag
     } else {
-      if (got?.Error) say(`Server ${a.Server} refuses: ${safe(got.Error)}`)
+      if (got?.Error) report(`Server ${a.Server} refuses: ${safe(got.Error)}`)
       await new Promise(resolve => setTimeout(resolve, 300)) // then another server
     }
   }
@@ -263,6 +263,6 @@ addEventListener('keydown', e => {
   shortcut(e, { ArrowLeft: does.before, ArrowRight: does.after, ' ': does.play, s: () => $('again').click() })
 })
 addEventListener('resize', () => { show.done = null; tell() })
-$('said').textContent = 'Connecting to the demo …'
+say('Connecting to the demo …')
 requestAnimationFrame(show)
 receive()
