@@ -45,7 +45,7 @@ func checkDocuments(t *testing.T, s system) {
 		assert.NotEmpty(t, texts[link[1]], "the README links to %s", link[1])
 	}
 
-	out, err := s.goCommand("list", "-deps", "-f", "{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}}\n{{end}}{{end}}", "./cmd/raftkv", "./cmd/raftlab")
+	out, err := s.goCommand("list", "-buildvcs=false", "-deps", "-f", "{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}}\n{{end}}{{end}}", "./cmd/raftkv", "./cmd/raftlab")
 	require.NoError(t, err)
 	require.Contains(t, string(out), "github.com/spf13/cobra")
 	for module := range strings.Lines(string(out)) {

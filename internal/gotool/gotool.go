@@ -81,9 +81,11 @@ func (t Toolchain) Command(ctx context.Context, dir string, args ...string) *exe
 	cmd.Dir = dir
 	// Unlike os.Environ, cmd.Environ sets PWD to dir. So the go command spells its paths as the caller does.
 	cmd.Env = append(cmd.Environ(), "GOROOT="+t.Root, "GOTOOLCHAIN=local", "GOWORK=off", "GO111MODULE=on")
+	flags := t.flags + " -buildvcs=false" // git refuses to read a clone of another user
 	// A -mod=vendor that the user has set for another project cannot work without the folder. The later flag wins.
 	if _, err := os.Stat(filepath.Join(dir, "vendor")); err != nil && strings.Contains(t.flags, "-mod=vendor") {
-		cmd.Env = append(cmd.Env, "GOFLAGS="+t.flags+" -mod=readonly")
+		flags += " -mod=readonly"
 	}
+	cmd.Env = append(cmd.Env, "GOFLAGS="+flags)
 	return cmd
 }

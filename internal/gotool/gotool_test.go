@@ -32,3 +32,12 @@ func TestAStudentsModuleCannotChooseTheToolchain(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), toolchain.Language)
 }
+
+func TestACommandKeepsTheUsersFlagsAndNeedsNoGit(t *testing.T) {
+	t.Setenv("GOFLAGS", "-trimpath -buildvcs=auto")
+	toolchain, err := Find(t.Context())
+	require.NoError(t, err)
+	out, err := toolchain.Command(t.Context(), t.TempDir(), "env", "GOFLAGS").Output()
+	require.NoError(t, err)
+	require.Equal(t, "-trimpath -buildvcs=auto -buildvcs=false\n", string(out))
+}

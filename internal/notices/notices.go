@@ -65,7 +65,7 @@ func linked(goCommand GoCommand, programs []string) ([]*component, error) {
 	}
 	golang := &component{title: "Go " + version, source: "https://go.dev/dl", root: root}
 
-	out, err := goCommand(append([]string{"list", "-deps", "-json=Dir,Module"}, programs...)...)
+	out, err := goCommand(append([]string{"list", "-buildvcs=false", "-deps", "-json=Dir,Module"}, programs...)...)
 	if err != nil {
 		return nil, err
 	}
