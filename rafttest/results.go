@@ -117,7 +117,7 @@ func (kv *KV) checkLinearizable(calls []*Call) {
 		}
 		kv.failKey(v.Key, "Linearizability: not linearizable: key %s: %d of %d operations can be ordered, none of these can follow:%s",
 			v.Key, v.Ordered, v.Total, &next)
-	} else if err != nil {
-		kv.failHarm("Linearizability: %v", err)
+	} else if err != nil { // the search has no result, which shows no harm
+		kv.fail("Linearizability: %v", err)
 	}
 }

@@ -12,6 +12,12 @@ import (
 // tail is how many lines a failure prints.
 const tail = 20
 
+// These keep a line of the trace short, whatever the commands are.
+const (
+	mostItems = 20   // of a list in a message
+	mostBytes = 1000 // of a command, or of a line of a failure
+)
+
 // trace keeps the latest events. It makes text of them only when it is read, because
 // that takes time.
 type trace struct {
@@ -97,7 +103,7 @@ func (l *line) String() string {
 	if l.server != nil {
 		fmt.Fprintf(&b, "%v: ", l.server)
 	}
-	b.WriteString(l.what)
+	b.WriteString(parttest.Printable(l.what, mostBytes))
 	if l.body != nil {
 		b.WriteString(" " + Describe(l.body))
 	}
@@ -131,7 +137,8 @@ func (l *line) changes() (changes []string) {
 
 // Describe returns a message as text: the name of its type, and its fields that are
 // not zero. If the type has a String method, Describe uses it. Of a struct with an
-// interface field Body, it describes the Body.
+// interface field Body, it describes the Body. It shortens long lists and long commands, and
+// escapes the bytes of a command that are not printable.
 func Describe(body any) string {
 	if s, ok := body.(fmt.Stringer); ok {
 		return s.String()
@@ -163,17 +170,20 @@ func describeValue(v reflect.Value) string {
 		if v.IsNil() {
 			return "-"
 		}
-		return string(v.Bytes())
+		return parttest.Printable(string(v.Bytes()), mostBytes)
 	case v.Kind() == reflect.Slice:
 		var words []string
-		for i := range v.Len() {
+		for i := range min(v.Len(), mostItems) {
 			words = append(words, describeValue(v.Index(i)))
+		}
+		if more := v.Len() - mostItems; more > 0 {
+			words = append(words, fmt.Sprintf("and %d more", more))
 		}
 		return "[" + strings.Join(words, " ") + "]"
 	case v.Kind() == reflect.Struct && v.FieldByName("Command").IsValid():
 		return describeValue(v.FieldByName("Command"))
 	}
-	return fmt.Sprint(v)
+	return parttest.Printable(fmt.Sprint(v), mostBytes)
 }
 
 // fail ends the test with the problem, the last steps, and the command to repeat them.
@@ -190,6 +200,7 @@ func (c *Cluster) failHarm(format string, args ...any) {
 
 func (c *Cluster) end(v parttest.Verdict) {
 	c.t.Helper()
+	v.Problem = parttest.PrintableLines(v.Problem, mostBytes)
 	c.failure = v.Problem
 	if judge, ok := c.t.(parttest.Judge); ok {
 		if steps := c.Trace(tail); len(steps) > 0 {

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"raftkv/internal/parttest"
 )
 
 // Table is the CSV output. It keeps the columns and rows that a teacher has added in a spreadsheet.
@@ -35,6 +37,9 @@ const lateUpload = "late upload"
 // safetyBroken is the column with the checks that have found a broken safety rule. It is added after the
 // other columns, so that a formula that names a column by its position keeps working.
 const safetyBroken = "safety broken"
+
+// longestText is how many bytes a line of a message can have in the table.
+const longestText = 1000
 
 // ReadTable reads what [Table.Write] has written, also after a spreadsheet has saved it. It
 // returns an error if the text is not the marks of this part.
@@ -186,11 +191,12 @@ func (t *Table) Set(part string, m Mark) {
 		first, property, event, seed = f.ID, f.Property, f.Event, strconv.FormatUint(f.Seed, 10)
 	}
 	set("first failure", first)
-	set("property", cell(property))
-	set("event", cell(event))
+	text := func(s string) string { return cell(parttest.PrintableLines(s, longestText)) } // a student's files can cause any text
+	set("property", text(property))
+	set("event", text(event))
 	set("seed", seed)
 	set("same as", cell(m.SameAs))
-	set("remarks", cell(strings.Join(slices.Concat(m.Remarks, t.remarks[m.Login]), "; ")))
+	set("remarks", text(strings.Join(slices.Concat(m.Remarks, t.remarks[m.Login]), "; ")))
 	t.rows[i][safetyBroken] = m.Unsafe() // Write adds the column
 	delete(t.rows[i], lateUpload)
 	if m.Late {
