@@ -15,31 +15,49 @@ func Strict[ID ~uint64, D any, N Node](start Start[ID, D, N]) Start[ID, D, N] {
 	}
 }
 
-// checkPartStep checks a step that has taken s from the status was to its present status. extended says
-// that a message has made the log longer.
+// checkPartStep checks the rules that only the chapters demand (see Strict), after one step of the server s.
+// was is the status of s before the step, and e has the step's effects. extended is true if the step has
+// handled a message that made the log longer.
 func (c *Cluster) checkPartStep(s *Server, was Status, extended bool, e Effects) {
+	c.checkPartTimer(s, was, extended, e.ElectionTimer == RestartTimer)
+	c.checkPartLeaderID(s)
 	now := s.status
-	voted := now.VotedFor != 0 && now.VotedFor != s.id && (now.VotedFor != was.VotedFor || now.Term != was.Term)
-	if voted && e.ElectionTimer != RestartTimer {
-		c.t.Helper()
-		c.fail("A vote restarts the election timer (FOL-2): %v has voted for server %d, but its old timer still runs, so it can disturb that election", s, now.VotedFor)
+	if now.State != leader {
+		return
 	}
-	if extended && now.State == "follower" && (e.ElectionTimer != RestartTimer || now.LeaderID == 0) {
-		c.t.Helper()
-		c.fail("Entries and snapshots count as heartbeats (FOL-2): %v has taken some, so it must restart its election timer and follow their sender", s)
-	}
-	if _, hasLog := s.node.(LogNode); hasLog && now.State == leader && (len(s.log) == 0 || s.log[len(s.log)-1].Term != now.Term) {
+	if _, hasLog := s.node.(LogNode); hasLog && (len(s.log) == 0 || s.log[len(s.log)-1].Term != now.Term) {
 		c.t.Helper()
 		c.fail("A leader begins its term with an empty entry: %v leads term %d, but has no entry of that term, so it cannot commit the older entries", s, now.Term)
 	}
-	known := c.check.leaderOf[now.Term] // it is 0 also if the leader has crashed in its first step
-	if now.LeaderID != known && (now.State == leader || now.LeaderID != 0 && (known != 0 || now.State == "candidate")) {
+	if s.configuration.Index == 0 { // after a change, the voters of an earlier step can count
+		c.checkPartLeader(s, was)
+	}
+}
+
+// checkPartTimer checks that a step has restarted the election timer if it gave a vote or took entries.
+func (c *Cluster) checkPartTimer(s *Server, was Status, extended, restarted bool) {
+	now := s.status
+	voted := now.VotedFor != 0 && now.VotedFor != s.id && (now.VotedFor != was.VotedFor || now.Term != was.Term)
+	if voted && !restarted {
+		c.t.Helper()
+		c.fail("A vote restarts the election timer (FOL-2): %v has voted for server %d, but its old timer still runs, so it can disturb that election", s, now.VotedFor)
+	}
+	if extended && now.State == "follower" && (!restarted || now.LeaderID == 0) {
+		c.t.Helper()
+		c.fail("Entries and snapshots count as heartbeats (FOL-2): %v has taken some, so it must restart its election timer and follow their sender", s)
+	}
+}
+
+// checkPartLeaderID checks the leaderID of s. A leader names itself. Another server names the leader of its term, or none.
+func (c *Cluster) checkPartLeaderID(s *Server) {
+	now := s.status
+	known := c.check.leaderOf[now.Term]
+	// If known is 0, a follower can still be right: its leader can have crashed in its first step, unseen by the cluster.
+	canBeRight := now.LeaderID == 0 || known == 0 && now.State != "candidate"
+	if now.LeaderID != known && (now.State == leader || !canBeRight) {
 		c.t.Helper()
 		c.fail("A server knows who leads: %v is a %s of term %d, and its leaderID is %d. Set leaderID in each change of the state or the term",
 			s, now.State, now.Term, now.LeaderID)
-	}
-	if now.State == leader && s.configuration.Index == 0 { // after a change, the voters of an earlier step can count
-		c.checkPartLeader(s, was)
 	}
 }
 
