@@ -105,7 +105,7 @@ func newerTermWins(t *T) {
 	s.vote(3, 5, true)
 	told := s.heartbeat(2, 1).tells(2, 5)
 	now := s.node.Status()
-	t.wantSafe(now.Term == 5 && now.LeaderID != 2, "Old leaders are refused (AE-1)",
+	t.wantBoth(keepsVote(now, 5, 3), now.Term == 5 && now.LeaderID != 2, "Old leaders are refused (AE-1)",
 		"server 1 is in term 5 and receives a heartbeat of term 1; now it is in term %d and takes server %d for the leader", now.Term, now.LeaderID)
 	t.Want(told, "An old leader gets a reply with the newer term (AE-1)", "server 1 is in term 5, receives a heartbeat of term 1 from server 2, and does not answer with its term")
 	t.Want(s.vote(2, 4, false).tells(2, 5), "An old candidate gets a reply with the newer term (RV-1)",

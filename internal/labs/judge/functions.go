@@ -111,7 +111,7 @@ var functions = map[string]map[string]func(*T){
 		"service/1": all(snapshotsAreTaken, notRepeated(dataSurvive)),
 		"service/2": all(notRepeated(retryAfterSnapshot), retryAfterInstall),
 		"service/3": coveredRequest,
-		"chaos/1":   all(earlierLabs, bothWalks, story("chaos"), serviceInChaos, swarms("late-snapshot"), serviceSwarms),
+		"chaos/1":   all(earlierLabs, firstSeed(all(randomEvents, randomRequests)), story("chaos"), serviceInChaos, swarms("late-snapshot"), serviceSwarms),
 	},
 	"part7": {
 		"prevote/1": asksFirst,
@@ -126,7 +126,7 @@ var functions = map[string]map[string]func(*T){
 		"read/4":    readsOfNoLeader,
 		"cluster/1": all(story("elections"), story("replaced"), returnsQuietly, deafLeader),
 		"service/1": all(getWaitsForStore, getAfterSnapshot, getFindsEmptyValue, notRepeated(getTakesLock)),
-		"chaos/1":   all(cutOffLeaderReads, earlierLabs, bothWalks, serviceInChaos, swarms(), serviceSwarms),
+		"chaos/1":   all(cutOffLeaderReads, earlierLabs, firstSeed(randomRequests), serviceInChaos, swarms(), serviceSwarms),
 		"extra/1":   all(lease, cutOffLeaderReads, serviceInChaos),
 	},
 	"part8": {
@@ -144,21 +144,19 @@ var functions = map[string]map[string]func(*T){
 		"change/3":   oneChangeAtATime,
 		"leave/1":    leaderLeaves,
 		"cluster/1":  all(allServersReplaced, sendsNewerData, changeAfterCompaction),
-		"chaos/1":    all(earlierLabs, bothWalks, changesInChaos, swarms(), serviceSwarms),
+		"chaos/1":    all(earlierLabs, firstSeed(randomRequests), changesInChaos, swarms(), serviceSwarms),
 		"extra/1":    all(handsOver, takesOver, transferEndsLease),
 	},
 }
 
-var bothWalks = firstSeed(all(randomEvents, randomRequests))
-
 // swarms returns the end of the last check of a Raft: the walks that draw their shape, the named stories, and
-// the walks with repetitions. They are costly, so they run only with the first seed.
+// the walks that go through the table of situations. They are costly, so they run only with the first seed.
 func swarms(stories ...string) func(*T) {
-	return firstSeed(withHigherLimits(all(swarmEvents, all(rafttest.Map(stories, story)...), repeatedEvents)))
+	return firstSeed(withHigherLimits(all(swarmEvents, all(rafttest.Map(stories, story)...), everyCell)))
 }
 
 // serviceSwarms is the same for a service.
-var serviceSwarms = firstSeed(withHigherLimits(all(swarmRequests, serviceSwarm, repeatedValues)))
+var serviceSwarms = firstSeed(withHigherLimits(all(swarmRequests, serviceSwarm, freshKeys, repeatedValues)))
 
 // withHigherLimits returns a part of a check in which a server can do ten times the usual work. A correct
 // server needs that if a seed draws hundreds of clients and a long absence.

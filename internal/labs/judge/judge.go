@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"raftkv/internal/gotool"
+	"raftkv/internal/parttest"
 	"raftkv/rafttest/program"
 )
 
@@ -127,6 +128,9 @@ func newT(args []string, part string, seed, memory uint64) *T {
 // run runs the check id, and returns t with the result.
 func (t *T) run(part, id string) *T { return t.play(functionOf(part, id)) }
 
+// longestMessage is how many bytes a line of a result can have. The commands and logs of a run can be long.
+const longestMessage = 700
+
 func (t *T) play(check func(*T)) *T {
 	done := make(chan struct{})
 	go func() { // because Fatalf ends the goroutine
@@ -137,5 +141,6 @@ func (t *T) play(check func(*T)) *T {
 	}()
 	<-done
 	t.nameOrigin()
+	t.property, t.event = parttest.PrintableLines(t.property, longestMessage), parttest.Printable(t.event, longestMessage)
 	return t
 }

@@ -168,7 +168,7 @@ func lastSent[B any](d did, to int) (body B, ok bool) {
 // replicate delivers an AppendEntries with these entries, which follow the entry at index prev with term
 // prevTerm.
 func (s *scriptedServer) replicate(from, term, prev, prevTerm, commit int, list ...raft.LogEntry) did {
-	return s.deliver(from, raft.AppendEntriesArgs{
+	return s.offer(from, term, prev, prevTerm, raft.AppendEntriesArgs{
 		Term: raft.Term(term), LeaderID: raft.ServerID(from), PrevLogIndex: raft.Index(prev), PrevLogTerm: raft.Term(prevTerm),
 		Entries: list, LeaderCommit: raft.Index(commit),
 	})

@@ -1,10 +1,16 @@
 package judge
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+
+	raft "raftkv/part3-persistence"
+)
 
 // Points do not show whether a mistake does harm, so Result.Safety does. A mistake does harm if it can lose a
-// write, repeat a write, or give a client a wrong answer. A missing answer is no harm, and neither is a
-// cluster that stops or is slow. Each condition of a check says which kind of mistake it finds, by the
+// write, repeat a write, or give a client a wrong answer. A promise without its reason does harm, such as the
+// confirmation of entries that the server lacks. A refusal, a missing answer and a wrong note of who leads do
+// not, and neither does a cluster that stops or is slow. Each condition of a check says which kind of mistake it finds, by the
 // function of this file that it calls.
 
 // Want ends the run if ok is false, for a mistake that does no harm. property says which rule is broken.
@@ -22,6 +28,17 @@ func (t *T) wantSafe(safe bool, property, format string, args ...any) {
 // that only fails to act loses the points, but has done no harm.
 func (t *T) wantBoth(safe, acts bool, property, format string, args ...any) {
 	if !safe || !acts {
-		t.fail(property, fmt.Sprintf(format, args...), !safe)
+		t.fail(property, fmt.Sprintf(format, args...), !safe && !t.refused)
 	}
+}
+
+// offer delivers an AppendEntries, whose fields the other arguments repeat. If the request fits the log, but the
+// server neither accepts it nor changes its log, offer sets T.refused: such a refusal is like a lost message.
+func (s *server) offer(from, term, prev, prevTerm int, args any) did {
+	fits, log := !s.t.logless && term >= s.term() && prev >= s.covered() && s.holds(prev, prevTerm), s.log()
+	d := s.deliver(from, args)
+	if reply, _ := lastSent[raft.AppendEntriesReply](d, from); fits && !reply.Success && slices.Equal(log, s.log()) {
+		s.t.refused = true
+	}
+	return d
 }

@@ -65,7 +65,7 @@ func (t *T) restart(n int, saved raft.PersistentState) *server {
 
 // begin starts the server as one of n, with its disk.
 func (s *server) begin(n int) {
-	s.size, s.script = n, s.t.newScript(n, s.state)
+	s.size, s.script, s.t.refused = n, s.t.newScript(n, s.state), false
 	s.boot()
 }
 
@@ -170,7 +170,7 @@ func (s *server) heartbeat(from, term int) did { return s.append(from, term, 0, 
 
 // append sends entries with these terms. They follow the entry prev of term prevTerm.
 func (s *server) append(from, term, prev, prevTerm, commit int, terms ...raft.Term) did {
-	return s.receive(from, raft.AppendEntriesArgs{
+	return s.offer(from, term, prev, prevTerm, raft.AppendEntriesArgs{
 		Term: raft.Term(term), LeaderID: raft.ServerID(from), PrevLogIndex: raft.Index(prev), PrevLogTerm: raft.Term(prevTerm),
 		Entries: entries(terms...), LeaderCommit: raft.Index(commit),
 	})
@@ -239,14 +239,18 @@ func (s *server) voteFor(candidate, term, lastIndex, lastTerm int, want bool) di
 	if len(s.log()) > 0 {
 		has = fmt.Sprintf(" and has entries of terms %v", s.log())
 	}
+	its := ""
+	if !s.t.logless {
+		its = fmt.Sprintf(", whose log ends with entry %d of term %d,", lastIndex, lastTerm)
+	}
 	did := map[bool]string{true: "votes for it", false: "does not"}
 	property := "Votes: one in a term, for the first candidate whose log is up to date (RV-1, RV-2)"
 	if s.t.logless {
 		property = "Votes: one in a term, for the first candidate that asks (RV-1, RV-2)"
 	}
 	s.t.wantBoth(want || !granted, granted || !want, property,
-		"server 1, a %s in term %d that has voted for %s%s, is asked by server %d for its vote in term %d, and %s",
-		before.State, before.Term, who(before.VotedFor), has, candidate, term, did[granted])
+		"server 1, a %s in term %d that has voted for %s%s, is asked by server %d%s for its vote in term %d, and %s",
+		before.State, before.Term, who(before.VotedFor), has, candidate, its, term, did[granted])
 	return d
 }
 
@@ -290,6 +294,12 @@ func (s *server) last() int   { return s.covered() + len(s.node.Log()) }
 func (s *server) covered() int {
 	index, _ := s.node.Snapshot()
 	return index
+}
+
+// holds reports whether the server has this entry. An entry inside its snapshot is committed, so it is the same everywhere.
+func (s *server) holds(index, term int) bool {
+	covered, lastTerm := s.node.Snapshot()
+	return index < covered || index <= s.last() && append([]int{lastTerm}, s.log()...)[index-covered] == term
 }
 
 // log returns the terms in the log, after the snapshot.

@@ -29,6 +29,11 @@ type T struct {
 	withService bool   // the program runs its key/value service
 	step        string // what a single server is doing
 	cause       string // see explain
+	refused     bool   // the single server has refused entries that the check takes for granted, so its log proves no harm
+
+	// These can be nil. They get each event of a walk before the server does, so that a test can count them.
+	watch        func(w *walk, from int, event any)
+	watchService func(w *serviceWalk, event any)
 
 	recorded bool       // the run is recorded, see Record
 	scene    *recording // the latest in which something has happened; nil unless the run is recorded

@@ -1,11 +1,9 @@
 package judge
 
 import (
-	"cmp"
 	"math/rand/v2"
 	"slices"
 
-	part3 "raftkv/part3-persistence"
 	raft "raftkv/part8-membership"
 	"raftkv/rafttest"
 )
@@ -15,7 +13,8 @@ import (
 // more than a cluster does, because a broken rule rarely leads to visible damage in a short run.
 //
 // This file chooses the events. walk_follower.go and walk_leader.go have the rules for each event, and
-// walk_rules.go has those that hold after all events. walk_swarm.go has further walks, of other shapes.
+// walk_rules.go has those that hold after all events. walk_swarm.go and walk_cells.go have further walks, of
+// other shapes. cells_test.go has the table of the situations that the walks together must reach.
 
 const (
 	walks     = 16
@@ -31,6 +30,7 @@ type walk struct {
 	steps  int
 
 	before    rafttest.Status // of the server, before the current event
+	lastWas   int             // the last index of its log at that time
 	terms     []raft.Term     // the log that the server must have, including what its snapshot covers
 	committed []raft.Term     // the longest log that any leader has committed
 	leaders   []*rival        // the other leaders so far, in the order of their terms
@@ -41,6 +41,7 @@ type walk struct {
 	allAgree bool                    // no server refuses its vote by chance
 	preVotes map[int]bool            // nil unless the server asks for pre-votes
 	wishes   [][]raft.ServerID       // the voters that operators have asked for
+	ballots  []ballot                // the requests of other candidates so far
 	onDiskIs string                  // the state that the disk had when it was last checked
 
 	// The rest is about the server's latest election, and its leadership in that term.
@@ -69,12 +70,22 @@ func newWalk(random *rand.Rand) *walk {
 // event causes one event. An action can consist of several.
 func (w *walk) event(cause func()) {
 	w.steps++
-	w.before = w.node.Status()
+	w.before, w.lastWas = w.node.Status(), w.last()
 	cause()
 }
 
+// announce gives T.watch the next event: another server's request, a lateReply, a raft.Event, or crashed.
+func (w *walk) announce(from int, event any) {
+	if w.t.watch != nil {
+		w.t.watch(w, from, event)
+	}
+}
+
+type crashed struct{}
+
+// randomEvents runs walks of one shape. They know no pre-vote, so labs 7 and 8 have only the other walks.
 func randomEvents(t *T) {
-	for i := range walks {
+	for i := range walks / 2 {
 		t.aside(func() {
 			w := newWalk(rand.New(rand.NewPCG(t.seed, uint64(i))))
 			w.shape = shape{burst: 2, reach: 4, commits: 1, lag: 2}
@@ -107,10 +118,8 @@ func (w *walk) step() {
 		w.startElection()
 	case n == 13 && !w.t.logless:
 		w.takeCommand()
-	case n == 14 && w.t.since("part7") && w.chance(1, 2):
-		w.takeRead()
 	case n == 14 && w.t.since("part6"):
-		w.check(w.compact(w.upTo(w.commit())))
+		w.takeSnapshot(w.upTo(w.commit()))
 	default:
 		w.hearSomeReply()
 	}
@@ -118,7 +127,10 @@ func (w *walk) step() {
 
 func (w *walk) chance(n, of int) bool { return w.random.IntN(of) < n }
 func (w *walk) upTo(n int) int        { return w.random.IntN(n + 1) }
-func (w *walk) peer() int             { return cmp.Or(w.onlyPeer, 2+w.random.IntN(w.size-1)) }
+func (w *walk) peer() int             { return 2 + w.random.IntN(w.size-1) }
+
+// near returns n, or a number that is a little lower or higher.
+func (w *walk) near(n int) int { return n + (w.upTo(2)-1)*(1+w.upTo(1)*w.upTo(3)) }
 
 // recent returns an element of a list, usually one of the last n.
 func recent[E any](w *walk, list []E, n int) E {
@@ -131,16 +143,6 @@ func recent[E any](w *walk, list []E, n int) E {
 // electable reports whether a log has all committed entries. No other log can win an election.
 func (w *walk) electable(log []raft.Term) bool {
 	return len(log) >= len(w.committed) && slices.Equal(log[:len(w.committed)], w.committed)
-}
-
-// hearNewerTerm delivers a refusal from a server in the next term.
-func (w *walk) hearNewerTerm() {
-	term := w.term()
-	var reply any = raft.AppendEntriesReply{Term: raft.Term(term + 1), AskedTerm: raft.Term(term)}
-	if w.chance(1, 2) {
-		reply = part3.RequestVoteReply{Term: part3.Term(term + 1), AskedTerm: part3.Term(term)}
-	}
-	w.check(w.hear(w.peer(), term+1, reply))
 }
 
 // hear delivers a message of the given term, and checks the server's term afterwards.
@@ -156,7 +158,13 @@ func (w *walk) hear(from, term int, body any) did {
 	return d
 }
 
+func (w *walk) takeSnapshot(index int) {
+	w.announce(0, raft.Compact{Index: raft.Index(index)})
+	w.check(w.compact(index))
+}
+
 func (w *walk) crash() {
+	w.announce(0, crashed{})
 	w.node.Stop()
 	w.applied, w.waitingReads, w.before.CommitIndex = 0, nil, 0
 	w.electionRuns, w.heartbeatRuns, w.contactRuns = false, false, false

@@ -14,6 +14,11 @@ import (
 type rival struct {
 	id, term, commit int
 	log              []raft.Term
+	round            raft.Round // of its latest request
+}
+
+func (l *rival) ballot() ballot {
+	return ballot{l.id, l.term, int(l.log[len(l.log)-1]), len(l.log) - 1}
 }
 
 // leaderOf returns the other server that leads a term, or nil.
@@ -24,13 +29,8 @@ func (w *walk) leaderOf(term int) *rival {
 	return nil
 }
 
-// newLeader elects another server. Its log begins like that of server 1 or of an earlier leader.
+// newLeader elects another server, if one can win. Its log begins like that of server 1 or of an earlier leader.
 func (w *walk) newLeader() *rival {
-	l := &rival{id: w.peer(), term: w.term() + 1, commit: w.upTo(len(w.committed) - 1)}
-	c, _ := w.configuration()
-	if w.before.State == "candidate" && isQuorum(c, func(id int) bool { return !w.votes[id] }) && !w.votes[l.id] {
-		l.term-- // it has won the election in which server 1 is a candidate
-	}
 	log := w.terms
 	if len(w.leaders) > 0 && w.chance(1, 2) {
 		log = recent(w, w.leaders, 2).log
@@ -38,74 +38,176 @@ func (w *walk) newLeader() *rival {
 	if !w.electable(log) {
 		log = w.committed
 	}
-	l.log = slices.Clone(log[:len(w.committed)+w.upTo(len(log)-len(w.committed))])
+	return w.electRival(log[:len(w.committed)+w.upTo(len(log)-len(w.committed))])
+}
+
+// presentLeader returns the other server that leads the server's term, or else a new leader.
+func (w *walk) presentLeader() *rival {
+	if l := w.leaderOf(w.term()); l != nil {
+		return l
+	}
+	return w.newLeader()
+}
+
+// newerLeader is like newLeader, but the leader's term is newer than that of the server.
+func (w *walk) newerLeader() *rival {
+	if l := w.newLeader(); l == nil || l.term > w.term() || w.needsServer1(l.log) {
+		return l
+	}
+	return w.newLeader()
+}
+
+// needsServer1 reports whether a leader with this log has no majority without server 1.
+func (w *walk) needsServer1(log []raft.Term) bool {
+	c, _ := w.configurationIn(log)
+	return !isQuorum(c, func(id int) bool { return id != 1 })
+}
+
+// electRival elects another voter with an electable log. It returns nil if there is no other voter, or if
+// server 1 refuses a vote that is needed. The caller must let server 1 hear the latest leader.
+func (w *walk) electRival(log []raft.Term) *rival {
+	if w.needsServer1(log) && w.electable(w.terms) {
+		log = w.terms
+	}
+	c, _ := w.configurationIn(log)
+	others := slices.DeleteFunc(numbers(slices.Concat(c.Voters, c.OldVoters)), func(id int) bool { return id == 1 })
+	if len(others) == 0 {
+		return nil
+	}
+	l := &rival{id: others[w.random.IntN(len(others))], term: w.term() + 1, commit: w.upTo(len(w.committed) - 1), log: slices.Clone(log)}
+	switch n := len(w.leaders); {
+	case n > 0 && w.leaders[n-1].term >= w.term():
+		l.term = w.leaders[n-1].term + 1
+	case w.needsServer1(log) || int(log[len(log)-1]) >= w.term():
+	case w.before.VotedFor != 1,
+		w.before.State == "candidate" && isQuorum(c, func(id int) bool { return !w.votes[id] }) && !w.votes[l.id]:
+		l.term-- // it has won the election of the present term
+	}
+	if w.needsServer1(log) {
+		w.waitForVotes()
+		w.hearCandidate(l.ballot())
+		if w.before = w.node.Status(); w.before.Term != l.term || w.before.VotedFor != l.id {
+			return nil
+		}
+	}
 	w.leaders = append(w.leaders, l)
 	return l
 }
 
 // hearLeader delivers a request of a new leader, the current leader or a deposed leader.
 func (w *walk) hearLeader() {
-	l := w.leaderOf(w.term())
-	if len(w.leaders) > 0 && w.chance(1, 5) {
+	var l *rival
+	switch n := w.upTo(4); {
+	case n == 0 && len(w.leaders) > 0:
 		l = recent(w, w.leaders, 2)
-	} else if l == nil || w.chance(1, 5) {
-		l = w.newLeader()
+	case n == 1:
+		l = w.newerLeader()
+	default:
+		l = w.presentLeader()
 	}
-	w.hearRival(l, false)
+	w.advance(l)
+	if w.t.since("part6") && w.chance(1, 4) {
+		w.hearRival(l, aSnapshot)
+	} else {
+		w.hearRival(l, someEntries)
+	}
 }
 
 // catchUp delivers a request with all entries that the server lacks.
 func (w *walk) catchUp() {
-	l := w.leaderOf(w.term())
-	if l == nil {
-		l = w.newLeader()
+	l := w.presentLeader()
+	w.advance(l)
+	w.hearRival(l, allEntries)
+}
+
+func (w *walk) hearDeposedLeader(r request) {
+	if old := slices.DeleteFunc(slices.Clone(w.leaders), func(l *rival) bool { return l.term >= w.term() }); len(old) > 0 {
+		w.hearRival(recent(w, old, 2), r)
 	}
-	w.hearRival(l, true)
+}
+
+// advance lets another server go on with its log, if it still leads.
+func (w *walk) advance(l *rival) {
+	if l == nil || l.term < w.term() || w.t.logless {
+		return
+	}
+	if c, at := w.configurationIn(l.log); hasVoter(c, l.id) || at > l.commit {
+		w.extend(l, w.upTo(w.burst))
+		if w.chance(w.commits, 4) {
+			w.commitOwn(l)
+		}
+	}
+}
+
+// commitOwn lets another leader commit its log, as far as a majority can have it.
+func (w *walk) commitOwn(l *rival) {
+	last := len(l.log) - 1
+	for w.needsServer1(l.log) && !w.has(last, l.log[last]) {
+		last--
+	}
+	if int(l.log[last]) == l.term && last > l.commit {
+		l.commit, w.committed = last, slices.Clone(l.log[:last+1])
+	}
 }
 
 // extend appends n entries to the log of another leader.
 func (w *walk) extend(l *rival, n int) {
 	for range n {
-		at := place{len(l.log), raft.Term(l.term)}
-		e := commands(at.term)[0]
+		e := commands(raft.Term(l.term))[0]
 		switch {
 		case !w.swarm:
-		case l.log[at.index-1] != at.term:
+		case l.log[len(l.log)-1] != e.Term:
 			e = emptyEntry(l.term, 0)
 		default:
 			e.Command = []byte(text(w.random, len(w.entries)))
-			if c, ok := w.nextConfiguration(l); ok && w.changes && w.chance(2, 3) {
+			if c, ok := w.nextConfiguration(l); ok && w.restless && w.chance(2, 3) {
 				e = configurationEntry(l.term, c)
 			}
 		}
-		w.entries[at], l.log = e, append(l.log, at.term)
+		w.appendTo(l, e)
 	}
 }
 
-// hearRival lets another leader go on with its log, and delivers one of its requests. If whole is true, the
-// request has all entries that the server lacks.
-func (w *walk) hearRival(l *rival, whole bool) {
-	current := l.term >= w.term()
-	if current && !w.t.logless {
-		w.extend(l, w.upTo(w.burst))
-		if last := len(l.log) - 1; int(l.log[last]) == l.term && w.chance(w.commits, 4) {
-			l.commit, w.committed = last, slices.Clone(l.log)
-		}
+func (w *walk) appendTo(l *rival, e raft.LogEntry) {
+	w.entries[place{len(l.log), e.Term}], l.log = e, append(l.log, e.Term)
+}
+
+// request is what another leader sends.
+type request int
+
+const (
+	someEntries request = iota // they often end near the end of the server's log, where the cases differ
+	allEntries                 // all that the server lacks
+	aSnapshot                  // or some entries, if the leader has committed nothing
+)
+
+// hearRival delivers a request of another leader, unless l is nil.
+func (w *walk) hearRival(l *rival, r request) {
+	if l == nil {
+		return
 	}
-	var d did
-	switch last := len(l.log) - 1; {
-	case whole:
-		d = w.hearEntries(l, current, w.commit(), last)
-	case w.t.since("part6") && l.commit > 0 && w.chance(1, 4):
-		d = w.hearSnapshot(l, current)
-	default:
-		prev := max(min(last, len(w.terms))-w.upTo(w.reach), 0)
-		if w.chance(1, 2) {
-			last = prev + w.upTo(last-prev)
-		}
-		d = w.hearEntries(l, current, prev, last)
+	last := len(l.log) - 1
+	if r != allEntries && w.chance(2, 3) {
+		last = max(min(w.near(len(w.terms)-1), last), 0)
 	}
-	if now := w.node.Status(); current {
+	w.checkFollows(l, func() did {
+		switch {
+		case r == allEntries:
+			return w.hearEntries(l, w.commit(), last)
+		case r == aSnapshot && l.commit > 0:
+			return w.hearSnapshot(l, max(min(last, l.commit-w.upTo(1)*w.upTo(2)), 1))
+		}
+		return w.hearEntries(l, max(min(last, len(w.terms))-w.upTo(w.reach), 0), last)
+	})
+}
+
+// checkFollows checks what holds for every request of another leader. deliver delivers the request.
+func (w *walk) checkFollows(l *rival, deliver func() did) {
+	if w.t.since("part7") {
+		l.round += raft.Round(w.upTo(2))
+	}
+	d := deliver()
+	if now := w.node.Status(); l.term >= w.before.Term {
 		w.preVotes = nil
 		w.want(follows, now.State == "follower" && now.LeaderID == l.id, "now it is a %s, and takes %s for the leader", now.State, who(now.LeaderID))
 		w.want(leaderRestartsTimer, d.ElectionTimer == rafttest.RestartTimer, "it does not restart its election timer")
@@ -118,14 +220,16 @@ func (w *walk) has(index int, term raft.Term) bool {
 	return index < len(w.terms) && w.terms[index] == term
 }
 
-func (w *walk) hearEntries(l *rival, current bool, prev, last int) did {
+func (w *walk) hearEntries(l *rival, prev, last int) did {
+	current, leaderCommit := l.term >= w.term(), max(l.commit-w.upTo(1)*w.upTo(1)*w.upTo(3), 0) // an older request commits less
 	args := raft.AppendEntriesArgs{
 		Term: raft.Term(l.term), LeaderID: raft.ServerID(l.id), PrevLogIndex: raft.Index(prev), PrevLogTerm: l.log[prev],
-		LeaderCommit: raft.Index(l.commit),
+		LeaderCommit: raft.Index(leaderCommit), Round: l.round,
 	}
 	for i := prev + 1; i <= last; i++ {
 		args.Entries = append(args.Entries, w.entries[place{i, l.log[i]}])
 	}
+	w.announce(l.id, args)
 	d := w.hear(l.id, l.term, args)
 	reply, ok := lastSent[raft.AppendEntriesReply](d, l.id)
 	w.want(answers, ok, "it sends no reply")
@@ -133,6 +237,9 @@ func (w *walk) hearEntries(l *rival, current bool, prev, last int) did {
 		return d
 	}
 	said := rafttest.Describe(reply)
+	if current {
+		w.checkPromises(l, int(min(reply.MatchIndex, raft.Index(last))), reply.Success, reply.Round, said)
+	}
 	w.want(repeatsRequest, reply.AskedTerm == args.Term && (reply.Success || !current || reply.PrevLogIndex == args.PrevLogIndex), "it replies %s", said)
 	fits, compacted := current && w.has(prev, args.PrevLogTerm), prev < w.covered() // see appendsAcrossSnapshot
 	w.wantBoth(consistency, fits || !reply.Success, reply.Success || !fits || compacted, "its log had the terms %v, and it replies %s", w.terms[1:], said)
@@ -144,23 +251,35 @@ func (w *walk) hearEntries(l *rival, current bool, prev, last int) did {
 		if !w.has(last, l.log[last]) {
 			w.terms = slices.Clone(l.log[:last+1])
 		}
-		commit = max(commit, min(l.commit, last))
+		commit = max(commit, min(leaderCommit, last))
 		w.wantBoth(matchIndex, int(reply.MatchIndex) <= max(last, commit), last <= int(reply.MatchIndex), "it replies %s", said)
 	}
 	w.wantBoth(followerCommit, w.commit() <= commit, w.commit() >= commit, "its commitIndex goes from %d to %d, and not to %d", w.before.CommitIndex, w.commit(), commit)
 	return d
 }
 
-func (w *walk) hearSnapshot(l *rival, current bool) did {
-	index := max(l.commit-w.upTo(2), 1)
+// checkPromises checks that a reply to the leader confirms only entries that the server has, and only a round
+// that the leader has begun.
+func (w *walk) checkPromises(l *rival, match int, confirms bool, round raft.Round, said string) {
+	w.wantSafe(matchIndex, !confirms || w.holds(match, int(l.log[match])), "it replies %s, but lacks the leader's entry %d of term %d", said, match, l.log[match])
+	w.wantBoth(repeatsRound, round <= l.round, round >= l.round, "it replies %s", said)
+}
+
+func (w *walk) hearSnapshot(l *rival, index int) did {
+	current := l.term >= w.term()
 	snapshot := snapshotOf(index, int(l.log[index]))
 	if w.changes {
 		snapshot.Configuration, _ = w.configurationIn(l.log[:index+1])
 	}
-	d := w.hear(l.id, l.term, w.snapshotArgs(l.id, l.term, snapshot))
+	args := w.snapshotArgs(l.id, l.term, snapshot)
+	args.Round = l.round
+	w.announce(l.id, args)
+	d := w.hear(l.id, l.term, args)
 	reply, ok := lastSent[raft.InstallSnapshotReply](d, l.id)
 	w.want(answers, ok, "it sends no reply")
+	w.wantSafe(oldTerms, current || reply.MatchIndex == 0 || int(reply.AskedTerm) != w.term(), "it confirms the snapshot to the present leader: %s", rafttest.Describe(reply))
 	if current {
+		w.checkPromises(l, int(min(reply.MatchIndex, raft.Index(index))), true, reply.Round, rafttest.Describe(reply))
 		if !w.has(index, l.log[index]) {
 			w.terms = slices.Clone(l.log[:index+1])
 		}
@@ -171,37 +290,83 @@ func (w *walk) hearSnapshot(l *rival, current bool) did {
 	return d
 }
 
-// askForVote delivers the request of a candidate whose term and log are close to those of the server.
+// ballot is the request of another server for a vote or a pre-vote.
+type ballot struct{ from, term, lastTerm, lastIndex int }
+
+// drawBallot returns a request whose log is close to that of the server. It often comes from the server that
+// has the vote, or from the previous candidate.
+func (w *walk) drawBallot(ahead int) ballot {
+	last := len(w.terms) - 1
+	b := ballot{from: w.peer(), term: max(w.term()+ahead, 1), lastIndex: w.near(last)}
+	if votedFor := w.before.VotedFor; votedFor > 1 && w.chance(1, 2) {
+		b.from = votedFor
+	} else if len(w.ballots) > 0 && w.chance(1, 2) {
+		b.from = w.ballots[len(w.ballots)-1].from
+	}
+	if b.lastTerm = min(int(w.terms[last])-1+w.upTo(2), b.term-1); w.t.logless || min(b.lastTerm, b.lastIndex) <= 0 {
+		b.lastTerm, b.lastIndex = 0, 0
+	}
+	return b
+}
+
+// isUpToDate reports whether the log of a candidate is at least as new as that of the server.
+func (w *walk) isUpToDate(b ballot) bool {
+	return slices.Compare([]int{b.lastTerm, b.lastIndex}, []int{int(w.terms[len(w.terms)-1]), len(w.terms) - 1}) >= 0
+}
+
 func (w *walk) askForVote() {
-	if w.t.since("part7") && w.leads() {
-		return // see sticksToLeader
+	if w.chance(3, 4) {
+		w.waitForVotes()
 	}
-	w.contactTimeout()
-	w.before = w.node.Status()
-	from, term := w.peer(), max(w.term()-1+w.upTo(2), 1)
-	own := []int{int(w.terms[len(w.terms)-1]), len(w.terms) - 1} // the last term and the last index
-	end := []int{min(own[0]-1+w.upTo(2), term-1), own[1] - 1 + w.upTo(2)}
-	if w.t.logless || slices.Min(end) <= 0 {
-		end = []int{0, 0}
+	w.hearCandidate(w.drawBallot(w.upTo(2) - 1))
+}
+
+// hearBallots delivers requests for a vote and for a pre-vote, whose term is so far ahead of the server's term.
+func (w *walk) hearBallots(ahead int) {
+	w.take(4, action{"part1", true, func(w *walk) { w.hearCandidate(w.drawBallot(ahead)) }},
+		action{"part7", false, func(w *walk) { w.askForPreVote(w.drawBallot(ahead)) }})
+}
+
+// hearCandidate delivers the request of a candidate. A candidate has one log in a term, so its second request is a copy.
+func (w *walk) hearCandidate(b ballot) {
+	if w.isAlone() {
+		return
 	}
-	d := w.hear(from, term, part3.RequestVoteArgs{
-		Term: part3.Term(term), CandidateID: part3.ServerID(from), LastLogTerm: part3.Term(end[0]), LastLogIndex: part3.Index(end[1]),
-	})
-	reply, _ := lastSent[part3.RequestVoteReply](d, from)
+	if i := slices.IndexFunc(w.ballots, func(old ballot) bool { return old.from == b.from && old.term == b.term }); i >= 0 {
+		b = w.ballots[i]
+	}
+	args := part3.RequestVoteArgs{
+		Term: part3.Term(b.term), CandidateID: part3.ServerID(b.from), LastLogTerm: part3.Term(b.lastTerm), LastLogIndex: part3.Index(b.lastIndex),
+	}
+	w.ballots = append(w.ballots, b)
+	w.announce(b.from, args)
+	may, must := w.sticks()
+	var d did
+	if may {
+		d = w.deliver(b.from, args)
+		w.want(sticky, !must || w.term() == w.before.Term, "now it is in term %d", w.term())
+	} else {
+		d = w.hear(b.from, b.term, args)
+	}
+	reply, _ := lastSent[part3.RequestVoteReply](d, b.from)
 	votedFor := w.before.VotedFor
-	if term > w.before.Term {
+	if w.term() > w.before.Term {
 		votedFor = 0
 	}
-	free, upToDate := term >= w.before.Term && (votedFor == 0 || votedFor == from), slices.Compare(end, own) >= 0
+	free := b.term == w.term() && (votedFor == 0 || votedFor == b.from)
 	if reply.VoteGranted {
 		w.wantSafe(oneVote, free, "it has voted for %s, and says yes", who(votedFor))
-		w.wantSafe(restriction, upToDate, "its log has the terms %v, and it says yes", w.terms[1:])
-		votedFor = from
+		w.wantSafe(restriction, w.isUpToDate(b) || votedFor == b.from, "its log has the terms %v, and it says yes", w.terms[1:])
+		votedFor = b.from
 	} else { // a server can also refuse because the term has its leader
-		w.want(oneVote, !free || !upToDate || w.leaderOf(term) != nil, "its vote is free and its log is not ahead, but it does not say yes")
+		w.want(oneVote, may || !free || !w.isUpToDate(b) || w.leaderOf(b.term) != nil, "its vote is free and its log is not ahead, but it does not say yes")
 	}
 	w.wantBoth(oneVote, keepsVote(w.node.Status(), w.term(), votedFor), w.node.Status().VotedFor == votedFor, "it replies %s, and votedFor names %s", rafttest.Describe(reply), who(w.node.Status().VotedFor))
 	restarted := d.ElectionTimer == rafttest.RestartTimer
-	w.want(voteRestartsTimer, restarted == reply.VoteGranted || w.before.State == "leader", "vote given: %t, timer restarted: %t", reply.VoteGranted, restarted)
+	timerRule := voteRestartsTimer
+	if !w.isUpToDate(b) { // lab 1 has no such candidate
+		timerRule = oldLogWaits
+	}
+	w.want(timerRule, restarted == reply.VoteGranted || w.before.State == "leader", "vote given: %t, timer restarted: %t", reply.VoteGranted, restarted)
 	w.check(d)
 }

@@ -10,16 +10,6 @@ import (
 
 // The events of a walk in which the server is a candidate or the leader.
 
-// lateReply is what a correct server replies to a request of the server.
-type lateReply struct {
-	from, term int
-	askedAt    int // the step in which the request left
-	request    int // its place among the recorded requests, see script.answer
-	body       any
-	vote       bool // the reply grants a vote
-	match      int  // the index that the reply confirms
-}
-
 type waitingRead struct {
 	number, arrivedAt, committed int
 	confirmed                    bool // a majority has answered requests that were sent after it arrived
@@ -41,12 +31,17 @@ func (w *walk) agrees(id int) bool {
 	return w.electable(w.terms) && !w.away[id] && (w.allAgree || w.chance(5, 6))
 }
 
-func (w *walk) startElection() { w.checkElection(w.electionTimeout()) }
+func (w *walk) startElection() {
+	w.announce(0, raft.ElectionTimeout{})
+	w.checkElection(w.electionTimeout())
+}
 
 // checkElection checks an event in which the server must begin an election, and prepares the replies.
 func (w *walk) checkElection(d did) {
 	now := w.node.Status()
-	w.wantBoth(campaigns, now.State != "candidate" || now.VotedFor == 1 && keepsVote(now, w.before.Term, w.before.VotedFor), now.State == "candidate" && now.Term > w.before.Term, "now it is a %s in term %d, and has voted for %s", now.State, now.Term, who(now.VotedFor))
+	stands := now.State == "candidate" || w.leads()
+	w.wantSafe(counts, !w.leads() || w.isAlone(), "now it leads, but no other server has voted for it")
+	w.wantBoth(campaigns, !stands || now.VotedFor == 1 && keepsVote(now, w.before.Term, w.before.VotedFor), stands && now.Term > w.before.Term, "now it is a %s in term %d, and has voted for %s", now.State, now.Term, who(now.VotedFor))
 	w.votes, w.stored, w.match, w.heard = map[int]bool{1: true}, map[int]int{}, map[int]int{}, map[int]int{}
 	w.preVotes, w.answeredAt, w.told = nil, map[int]int{}, map[int]int{}
 	last := len(w.terms) - 1
@@ -57,14 +52,30 @@ func (w *walk) checkElection(d did) {
 			claim := slices.Compare([]int{int(args.LastLogTerm), int(args.LastLogIndex)}, []int{int(w.terms[last]), last})
 			w.wantBoth(restriction, claim <= 0, claim >= 0, "its log has the terms %v, and it sends %s", w.terms[1:], rafttest.Describe(args))
 			yes := w.agrees(to)
-			w.replies = append(w.replies, lateReply{from: to, term: now.Term, vote: yes, body: part3.RequestVoteReply{Term: args.Term, AskedTerm: args.Term, VoteGranted: yes}})
+			w.replies = append(w.replies, lateReply{from: to, term: now.Term, askedIn: now.Term, yes: yes, body: part3.RequestVoteReply{Term: args.Term, AskedTerm: args.Term, VoteGranted: yes}})
 		}
 		w.stored[to] = max(last-w.upTo(w.lag)*w.upTo(2), 0)
+	}
+	if w.leads() { // other checks demand that of a server that is alone
+		w.takeOffice()
 	}
 	w.check(d)
 }
 
+// takeOffice notes that the server has won its election.
+func (w *walk) takeOffice() {
+	w.quorumChecks = []int{w.steps}
+	if !w.t.logless {
+		w.want(emptyKind, !w.leads() || w.last() != len(w.terms)-1, "now it leads, and has appended no entry")
+		w.appendOwn(raft.LogEntry{Kind: raft.EntryEmpty})
+	}
+}
+
 func (w *walk) sendHeartbeats() {
+	if !w.heartbeatRuns { // a leader without followers needs no timer
+		return
+	}
+	w.announce(0, raft.HeartbeatTimeout{})
 	d := w.heartbeatTimeout()
 	for _, to := range w.followers() {
 		w.want(heartbeats, d.tells(to, w.term()) || w.isRemoved(), "it sends nothing to server %d", to)
@@ -83,6 +94,7 @@ func (w *walk) takeCommand() {
 	if w.swarm {
 		command = text(w.random, len(w.entries))
 	}
+	w.announce(0, raft.Submit{})
 	d := w.submit(command)
 	index := 0
 	if w.before.State == "leader" {
@@ -94,12 +106,14 @@ func (w *walk) takeCommand() {
 }
 
 func (w *walk) takeRead() {
+	w.announce(0, raft.Read{})
 	number := w.read()
 	w.waitingReads = append(w.waitingReads, waitingRead{number: number, arrivedAt: w.steps, committed: len(w.committed) - 1})
 	w.check(w.latest)
 }
 
 func (w *walk) hearReply(r lateReply) {
+	w.announce(r.from, r)
 	if reply, ok := r.body.(raft.PreVoteReply); ok && r.term == w.before.Term {
 		w.hearPreVote(r.from, reply)
 		return
@@ -108,13 +122,16 @@ func (w *walk) hearReply(r lateReply) {
 	d := w.hear(r.from, r.term, r.body)
 	state := w.before.State
 	switch {
-	case r.term < w.before.Term:
-	case r.vote && (state == "candidate" || state == "precandidate"): // a server that asks again need not count the vote
+	case r.term > w.before.Term:
+		state = "follower"
+	case r.askedIn < w.before.Term:
+		if state == "leader" && r.term == w.before.Term {
+			w.answeredAt[r.from] = w.steps // this proves nothing, but it is a sign of life
+		}
+	case r.yes && (state == "candidate" || state == "precandidate") && r.askedAt == 0: // a server that asks again need not count the vote
 		if w.votes[r.from] = true; w.isQuorum(w.votes) && (state == "candidate" || w.leads()) {
-			state, w.quorumChecks = "leader", []int{w.steps}
-			if !w.t.logless {
-				w.appendOwn(raft.LogEntry{Kind: raft.EntryEmpty})
-			}
+			state = "leader"
+			w.takeOffice()
 		}
 	case state == "leader":
 		w.answeredAt[r.from] = w.steps
@@ -127,7 +144,7 @@ func (w *walk) hearReply(r lateReply) {
 
 // answerRequest checks a message of the leader, and prepares the follower's reply.
 func (w *walk) answerRequest(m rafttest.Message, request int) {
-	r := lateReply{from: m.To, term: w.term(), askedAt: w.steps, request: request}
+	r := lateReply{from: m.To, term: w.term(), askedIn: w.term(), askedAt: w.steps, request: request}
 	var leader raft.ServerID
 	told := 0
 	if args, ok := bodyAs[raft.AppendEntriesArgs](m); ok {
@@ -142,13 +159,13 @@ func (w *walk) answerRequest(m rafttest.Message, request int) {
 			}
 		}
 		told = int(min(args.LeaderCommit, reply.MatchIndex))
-		leader, r.body, r.match = args.LeaderID, reply, int(reply.MatchIndex)
+		leader, r.body, r.match, r.yes = args.LeaderID, reply, int(reply.MatchIndex), reply.Success
 	} else if args, ok := bodyAs[raft.InstallSnapshotArgs](m); ok {
 		leader, r.match, told = args.LeaderID, int(args.LastIncludedIndex), int(args.LastIncludedIndex)
 		w.wantBoth(snapshots, w.has(r.match, args.LastIncludedTerm) && string(args.Data) == string(snapshotOf(r.match, 0).Data), r.match > w.match[m.To] || w.changes,
 			"server %d has confirmed entry %d, and is sent %s", m.To, w.match[m.To], rafttest.Describe(args))
 		w.checkSnapshotVoters(r.match, args.Configuration)
-		r.body = raft.InstallSnapshotReply{Term: args.Term, AskedTerm: args.Term, MatchIndex: args.LastIncludedIndex, Round: args.Round}
+		r.body, r.yes = raft.InstallSnapshotReply{Term: args.Term, AskedTerm: args.Term, MatchIndex: args.LastIncludedIndex, Round: args.Round}, true
 	} else {
 		return
 	}
@@ -187,9 +204,10 @@ func (w *walk) countReplies(commit int) int {
 }
 
 // checkCommit checks that a leader has committed exactly what the replies allow. If the voters change, it
-// can commit less, because it can forget the replies of a server that it has removed.
+// can commit less, because it can forget the replies of a server that it has removed. Other checks demand
+// the commits of a server that is alone.
 func (w *walk) checkCommit(commit int) {
-	w.wantBoth(leaderCommit, w.commit() <= commit, w.commit() >= commit || w.changes, "its log has the terms %v, the followers have confirmed %v in this term, and commitIndex is %d, not %d", w.terms[1:], w.match, w.commit(), commit)
+	w.wantBoth(leaderCommit, w.commit() <= commit, w.commit() >= commit || w.changes || w.isAlone(), "its log has the terms %v, the followers have confirmed %v in this term, and commitIndex is %d, not %d", w.terms[1:], w.match, w.commit(), commit)
 	if w.commit() >= len(w.committed) {
 		w.committed = slices.Clone(w.terms[:w.commit()+1])
 	}

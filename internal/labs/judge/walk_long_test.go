@@ -15,12 +15,11 @@ var walkSeeds = flag.Uint64("walks", 5, "the number of seeds for TestWalksAccept
 
 // A teacher can mark with any seeds, so a walk must not invent events that no cluster could cause.
 func TestWalksAcceptTheSolutions(t *testing.T) {
-	raftWalks, serviceWalks := all(randomEvents, swarms()), all(randomRequests, withHigherLimits(swarmRequests), repeatedValues)
-	bothWalks := all(raftWalks, serviceWalks)
-	for part, walk := range map[string]func(*T){"part1": raftWalks, "part2": raftWalks, "part4": serviceWalks, "part6": bothWalks, "part8": bothWalks} {
-		program := filepath.Join(t.TempDir(), "program.exe")
-		out, err := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", program, "../"+part+"/program").CombinedOutput()
-		require.NoError(t, err, "%s", out)
+	raftWalks, serviceWalks := all(randomEvents, swarms()), all(randomRequests, withHigherLimits(all(swarmRequests, freshKeys, repeatedValues)))
+	for part, walk := range map[string]func(*T){
+		"part1": raftWalks, "part2": raftWalks, "part4": serviceWalks, "part6": all(raftWalks, serviceWalks), "part8": all(swarms(), serviceWalks),
+	} {
+		program := buildSolution(t, part)
 		for seed := range *walkSeeds {
 			run := newT([]string{program}, part, seed+2, 0).play(walk)
 			require.False(t, run.failed, "%s, seed %d: %s: %s", part, run.seed, run.property, run.event)
@@ -30,9 +29,14 @@ func TestWalksAcceptTheSolutions(t *testing.T) {
 
 // With this seed, a correct server writes more than the usual limit allows.
 func TestLargeSwarmAcceptsTheSolution(t *testing.T) {
-	program := filepath.Join(t.TempDir(), "program.exe")
-	out, err := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", program, "../part6/program").CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	run := newT([]string{program}, "part6", 19, 0).play(serviceSwarms)
+	run := newT([]string{buildSolution(t, "part6")}, "part6", 19, 0).play(serviceSwarms)
 	require.False(t, run.failed, run.property)
+}
+
+// buildSolution compiles our solution of a lab, and returns the name of the program.
+func buildSolution(t *testing.T, part string) string {
+	program := filepath.Join(t.TempDir(), "program.exe")
+	out, err := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", program, "../"+part+"/program").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return program
 }

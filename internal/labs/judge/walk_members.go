@@ -8,8 +8,7 @@ import (
 	"raftkv/rafttest"
 )
 
-// The voters of a walk, and their changes. Server 1 is never the only voter, because the walk decides who
-// can win an election by the replies that it gives.
+// The voters of a walk, and their changes.
 
 func numbers(ids []raft.ServerID) []int {
 	return rafttest.Map(ids, func(id raft.ServerID) int { return int(id) })
@@ -74,6 +73,9 @@ func (w *walk) isQuorum(yes map[int]bool) bool {
 	return isQuorum(c, func(id int) bool { return yes[id] })
 }
 
+// isAlone reports whether server 1 is the only voter. Then no other server can begin a term.
+func (w *walk) isAlone() bool { return w.isQuorum(map[int]bool{1: true}) }
+
 // otherVoters draws voters among n servers: more than the present ones, fewer, or any.
 func (w *walk) otherVoters(now []raft.ServerID, n int) (next []raft.ServerID) {
 	grows, shrinks := w.chance(1, 3), w.chance(1, 2)
@@ -83,8 +85,8 @@ func (w *walk) otherVoters(now []raft.ServerID, n int) (next []raft.ServerID) {
 			next = append(next, id)
 		}
 	}
-	if len(next) == 0 || next[len(next)-1] == 1 {
-		next = append(next, raft.ServerID(2+w.upTo(n-2)))
+	if len(next) == 0 {
+		next = append(next, raft.ServerID(1+w.upTo(n-1)))
 	}
 	return next
 }
@@ -96,7 +98,7 @@ func (w *walk) nextConfiguration(l *rival) (raft.Configuration, bool) {
 		return voters(c.Voters...), at <= l.commit
 	}
 	next := w.otherVoters(c.Voters, w.size)
-	return raft.Configuration{Voters: next, OldVoters: c.Voters}, at <= l.commit && int(l.log[l.commit]) == l.term && !slices.Equal(next, c.Voters)
+	return raft.Configuration{Voters: next, OldVoters: c.Voters}, at <= l.commit && hasVoter(c, l.id) && int(l.log[l.commit]) == l.term && !slices.Equal(next, c.Voters)
 }
 
 func (w *walk) askForChange() {
@@ -116,6 +118,7 @@ func (w *walk) askForVoters(next []raft.ServerID) {
 	c, at := w.configuration()
 	finished, retry := at <= w.commit() && len(c.OldVoters) == 0, slices.Equal(next, w.asked)
 	ready := finished && w.leads() && int(w.terms[w.commit()]) == w.term()
+	w.announce(0, raft.ChangeConfiguration{Voters: next})
 	err := w.change(numbers(next)...)
 	w.wantBoth(oneChange, finished || err != nil, ready == (err == nil) || retry, "it uses %s, has committed entry %d, and returns the error %v", describeConfiguration(c), w.before.CommitIndex, err)
 	if err == nil && !retry {

@@ -9,7 +9,12 @@ import (
 
 // startPreVote fires the election timer, and prepares the replies.
 func (w *walk) startPreVote() {
+	w.announce(0, raft.ElectionTimeout{})
 	d, may, last := w.timeOut(), w.mayCampaign(), len(w.terms)-1
+	if w.isAlone() {
+		w.checkElection(d)
+		return
+	}
 	w.want(asksBefore, w.term() == w.before.Term, "now it is in term %d", w.term())
 	w.preVotes = map[int]bool{1: true}
 	for to := 2; to <= w.size; to++ {
@@ -18,7 +23,7 @@ func (w *walk) startPreVote() {
 		w.want(asksBefore, asks && int(args.LastLogIndex) == last && args.LastLogTerm == w.terms[last] || !asks && !(may && w.isVoter(to)),
 			"its log has the terms %v, and it sends server %d %s", w.terms[1:], to, rafttest.Describe(args))
 		if yes := w.agrees(to); asks {
-			w.replies = append(w.replies, lateReply{from: to, term: w.term(), body: raft.PreVoteReply{Term: args.Term, AskedTerm: args.Term, Attempt: args.Attempt, VoteGranted: yes}})
+			w.replies = append(w.replies, lateReply{from: to, term: w.term(), askedIn: w.term(), yes: yes, body: raft.PreVoteReply{Term: args.Term, AskedTerm: args.Term, Attempt: args.Attempt, VoteGranted: yes}})
 		}
 	}
 	w.check(d)
@@ -39,17 +44,32 @@ func (w *walk) hearPreVote(from int, reply raft.PreVoteReply) {
 	}
 }
 
-// askForPreVote delivers the request of a server whose log is up to date.
-func (w *walk) askForPreVote() {
-	if w.leads() || w.contactRuns && w.before.LeaderID != 0 {
-		w.t.origin = origin{"part7", "sticky/1"}
-		w.ignoresVotes(sticks, "server 1 leads, or has just heard its leader")
-		w.t.origin = origin{}
-	} else if !w.contactRuns {
-		reply, _ := w.preVoteFor(w.peer(), w.term(), len(w.terms)-1, int(w.terms[len(w.terms)-1]))
-		w.want(saysYes, reply.VoteGranted && w.node.Status() == w.before, "it hears no leader, and replies %s", rafttest.Describe(reply))
+// sticks says whether the server may ignore a request for a vote, and whether it must.
+func (w *walk) sticks() (may, must bool) {
+	may = w.t.since("part7") && (w.leads() || w.contactRuns)
+	return may, may && w.before.LeaderID != 0
+}
+
+// waitForVotes lets so much time pass that a follower gives votes again.
+func (w *walk) waitForVotes() {
+	if !w.leads() {
+		w.fireContactTimer()
+		w.before = w.node.Status()
 	}
-	w.check(did{})
+}
+
+// askForPreVote delivers a request for a pre-vote. If its term is newer, the server can take it over or not.
+func (w *walk) askForPreVote(b ballot) {
+	if w.isAlone() {
+		return
+	}
+	may, must := w.sticks()
+	w.announce(b.from, raft.PreVoteArgs{Term: raft.Term(b.term), LastLogIndex: raft.Index(b.lastIndex), LastLogTerm: raft.Term(b.lastTerm)})
+	reply, d := w.preVoteFor(b.from, b.term, b.lastIndex, b.lastTerm)
+	said, unchanged, qualifies := rafttest.Describe(reply), w.node.Status() == w.before, b.term >= w.before.Term && w.isUpToDate(b)
+	w.want(sticky, !must || !reply.VoteGranted && unchanged, "it replies %s, and is in term %d", said, w.term())
+	w.check(d)
+	w.want(saysYes, (reply.VoteGranted == qualifies || qualifies && (may || b.term > w.before.Term)) && (unchanged || b.term > w.before.Term), "its log has the terms %v, and it replies %s", w.terms[1:], said)
 }
 
 // fireContactTimer lets the minimum election timeout pass. A leader can take three of them to step down.
@@ -61,6 +81,7 @@ func (w *walk) fireContactTimer() {
 	if !w.contactRuns {
 		return
 	}
+	w.announce(0, raft.ContactTimeout{})
 	w.contactTimeout()
 	if n := len(w.quorumChecks); w.before.State == "leader" {
 		w.want(quorumCheck, w.leads() || w.isRemoved() || !w.reached(w.heard, w.quorumChecks[n-1]+1), "a majority has answered since the last check, and it steps down")

@@ -24,9 +24,10 @@ var (
 	heartbeats          = rule{"part1", "election/2", "Heartbeats: only a leader sends them, to all others and in its own name (LEAD-1)"}
 	timerRuns           = rule{"part1", "timers/1", "Timers: a leader's heartbeat timer runs, and every other server's election timer"}
 	leaderRestartsTimer = rule{"part1", "timers/1", "Election timer: each request of the leader restarts it, also a refused one (FOL-2)"}
-	voteRestartsTimer   = rule{"part1", "timers/1", "Election timer: a vote restarts it, and a refused vote does not, even in a newer term (FOL-2)"}
+	voteRestartsTimer   = rule{"part1", "timers/1", "Election timer: a vote restarts it, and a refused vote does not (FOL-2)"}
 
 	restriction    = rule{"part2", "votes/1", "Votes: a candidate says how its log ends, and wins only with a log that is up to date (RV-2)"}
+	oldLogWaits    = rule{"part2", "votes/1", "Election timer: a candidate that is refused for its old log does not restart it, even in a newer term (FOL-2)"}
 	submits        = rule{"part2", "replication/1", "Commands: only a leader appends a command, and returns its place (LEAD-2)"}
 	sendsItsLog    = rule{"part2", "replication/1", "Log matching: AppendEntries has a part of the leader's log, and the entry before that part (LEAD-3)"}
 	keepsLog       = rule{"part2", "replication/3", "Log matching: a log gets the new entries, and loses only those from a conflict on (AE-3, AE-4)"}
@@ -42,17 +43,20 @@ var (
 	progress       = rule{"part2", "replication/2", "Liveness: if its followers answer, a leader gives them its whole log, commits it, and finishes what waits (LEAD-3)"}
 
 	promises = rule{"part3", "save/2", "Durability: only a leader's requests can leave before the disk has written (§5.1)"}
+	ownCopy  = rule{"part3", "save/3", "Durability: a server's own vote and its own copy count only when they are on its disk (LEAD-4)"}
 	restarts = rule{"part3", "restart/1", "Restart: a server begins as a follower, with its term and its vote"}
 
 	snapshots = rule{"part6", "send/1", "Snapshots: a leader sends its snapshot only to a follower that has not confirmed those entries (SNAP-2)"}
 	installed = rule{"part6", "install/1", "Snapshots: a follower commits and confirms what the leader's snapshot covers (SNAP-4)"}
 
 	contact       = rule{"part7", "sticky/1", "Stickiness: each request of the leader restarts the contact timer, also a refused one (PV-2)"}
+	sticky        = rule{"part7", "sticky/1", sticks}
+	repeatsRound  = rule{"part7", "read/2", "Reads: a reply has the round of its request (READ-2)"}
 	confirmsReads = rule{"part7", "read/2", "Reads: a majority must answer requests that were sent after the read arrived (READ-2)"}
 	readIndex     = rule{"part7", "read/3", "Reads: the read index covers every entry that was committed when the read arrived (READ-1)"}
 	refusesReads  = rule{"part7", "read/4", "Reads: a server that does not lead answers each read with an error (READ-4)"}
 	asksBefore    = rule{"part7", "prevote/1", "Pre-vote: a server keeps its term, and asks all other voters with the end of its log (PV-1)"}
-	saysYes       = rule{"part7", "prevote/2", "Pre-vote: a server that hears no leader says yes to a log that is up to date, and changes nothing (PV-1)"}
+	saysYes       = rule{"part7", "prevote/2", "Pre-vote: a server that hears no leader says yes exactly if the term and the log are up to date, and changes nothing (PV-1)"}
 	countsYes     = rule{"part7", "prevote/3", "Pre-vote: an election begins when a majority has said yes to the present attempt, and no earlier (PV-1)"}
 	quorumCheck   = rule{"part7", "quorum/1", "Quorum check: a leader steps down if no majority answers, and only then (PV-3)"}
 
@@ -119,7 +123,7 @@ func (w *walk) check(d did) {
 		w.checkCommit(committable)
 	}
 	if w.leads() {
-		w.want(timerRuns, w.heartbeatRuns, "now it leads without a heartbeat timer")
+		w.want(timerRuns, w.heartbeatRuns || len(w.followers()) == 0, "now it leads without a heartbeat timer")
 		w.want(knowsLeader, now.LeaderID == 1, "now it leads, and takes %s for the leader", who(now.LeaderID))
 	} else {
 		w.asked = nil
@@ -144,6 +148,11 @@ func (w *walk) checkCommand(index int, e rafttest.Entry) {
 }
 
 func (w *walk) checkDisk(d did) {
+	if early := d.unsaved; d.Save != nil {
+		w.announce(0, raft.Saved{})
+		w.wantSafe(ownCopy, early.State != "leader" || early.Term == w.before.Term && early.CommitIndex <= w.lastWas,
+			"before its disk has written, it leads term %d and has committed entry %d", early.Term, early.CommitIndex)
+	}
 	for _, m := range d.early {
 		w.wantSafe(promises, w.led() || d.Save == nil, "%s stands in Send and not in SendAfter", described{m})
 	}

@@ -40,6 +40,13 @@ func (t *T) newServiceWalk(i uint64) *serviceWalk {
 	}
 }
 
+// announce gives T.watchService the next event: a client's command, the *submitted that is committed, or a snapshot.
+func (w *serviceWalk) announce(event any) {
+	if w.t.watchService != nil {
+		w.t.watchService(w, event)
+	}
+}
+
 // submitted is a request and its entry.
 type submitted struct {
 	cmd      kvservice.Command
@@ -93,6 +100,7 @@ func (w *serviceWalk) request(cmd kvservice.Command) {
 	if w.foreignTerm == w.term {
 		w.beginTerm(len(w.log))
 	}
+	w.announce(cmd)
 	s := &submitted{cmd: cmd, answer: w.ask(cmd)}
 	s.entry, w.log = w.newest(), append(w.log, s)
 	if _, _, ok := s.answer(); ok && w.needsNoEntry(cmd) {
@@ -102,6 +110,7 @@ func (w *serviceWalk) request(cmd kvservice.Command) {
 
 func (w *serviceWalk) commitNext() {
 	cmd, entry := w.log[0].cmd, w.log[0].entry
+	w.announce(w.log[0])
 	w.commit(entry)
 	for _, s := range w.waiting() {
 		status, _, ok := s.answer()

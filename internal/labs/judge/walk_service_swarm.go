@@ -65,6 +65,27 @@ func swarmRequests(t *T) {
 	}
 }
 
+// freshKeys uses each key for only a few requests and often writes the empty value, so that each kind of
+// request and of retry also meets a key that is missing or empty.
+func freshKeys(t *T) {
+	for i := range uint64(8) {
+		t.aside(func() {
+			w := t.newServiceWalk(3*walks + i)
+			w.clients, w.values = w.clients[:2], []string{"", "", "a"}
+			for n := range 30 {
+				w.keys = []string{fmt.Sprint("k", n)}
+				for range 6 {
+					[]func(){func() { w.request(w.choose()) }, func() { w.appendForeign(w.choose()) }, w.refuseRequest}[w.random.IntN(3)]()
+				}
+				if t.since("part6") && n%15 == 14 {
+					w.fallBehind()
+				}
+				w.commitAll()
+			}
+		})
+	}
+}
+
 // repeatedValues writes two values to one key, so that many writes change nothing and many snapshots have the
 // same data. Each client writes only once, so no later request hides a missing record. Then all writes come again.
 func repeatedValues(t *T) {
@@ -132,9 +153,9 @@ func (w *serviceWalk) commitAll() {
 	}
 }
 
-// appendForeign appends a write that a client has sent to another server, which leads a term of its own.
+// appendForeign appends a command that a client has sent to another server, which leads a term of its own.
 func (w *serviceWalk) appendForeign(cmd kvservice.Command) {
-	if cmd.Kind == kvservice.CommandGet {
+	if cmd.Kind == kvservice.CommandGet && w.t.since("part7") {
 		return
 	}
 	if w.foreignTerm != w.term {
@@ -146,15 +167,21 @@ func (w *serviceWalk) appendForeign(cmd kvservice.Command) {
 	w.log = append(w.log, s)
 }
 
-// refuseRequest sends a new write while the server does not lead.
+// refuseRequest sends a command while the server does not lead. A service can answer a retry without the log.
 func (w *serviceWalk) refuseRequest() {
 	cmd := w.choose()
-	if w.needsNoEntry(cmd) {
+	if cmd.Kind == kvservice.CommandGet && w.t.since("part7") {
 		return
 	}
 	w.refuse = true
-	status, _, _ := w.ask(cmd)()
+	w.announce(cmd)
+	s := &submitted{cmd: cmd, answer: w.ask(cmd)}
 	w.refuse = false
+	status, _, _ := s.answer()
+	if confirms(status) && w.needsNoEntry(cmd) {
+		w.wantAnswer(s)
+		return
+	}
 	w.t.wantBoth(!confirms(status), status == rafttest.NotLeader || slices.ContainsFunc(w.waiting(), func(s *submitted) bool { return s.cmd == cmd }) && status == "",
 		"A server that does not lead says so at once", "Submit has refused %s; the answer is %q", words(cmd), status)
 }
@@ -192,8 +219,8 @@ func (w *serviceWalk) restart() {
 // fallBehind commits entries without the service, which then gets the snapshot of another server.
 func (w *serviceWalk) fallBehind() {
 	applied := raft.Index(len(w.history))
-	w.beginTerm(w.random.IntN(len(w.log) + 1))
-	for range w.random.IntN(12) {
+	w.beginTerm(len(w.log) - w.random.IntN(2)*w.random.IntN(len(w.log)+1))
+	for range w.random.IntN(2) * w.random.IntN(12) {
 		w.appendForeign(w.choose())
 	}
 	waiting := w.waiting()
@@ -202,6 +229,9 @@ func (w *serviceWalk) fallBehind() {
 	}
 	other := w.replica()
 	other.process.Stop()
+	if other.snapshot.Index > applied {
+		w.announce(other.snapshot)
+	}
 	w.log, w.lost = nil, nil
 	w.load(w.service, other.snapshot, applied)
 	for _, s := range waiting {
@@ -238,6 +268,7 @@ func (w *serviceWalk) getLater() {
 	cmd := command(kvservice.CommandGet, 999, int64(len(w.history)+1), w.keys[w.random.IntN(len(w.keys))], "")
 	w.readIndex = raft.Index(len(w.history) + w.random.IntN(len(w.log)+1))
 	w.doing(fmt.Sprintf("a client asks: %s; its read index is %d", words(cmd), w.readIndex))
+	w.announce(cmd)
 	call, _ := w.call(cmd, raft.CommitEntry{}, false)
 	w.gets = append(w.gets, waitingGet{submitted: &submitted{cmd: cmd, entry: raft.CommitEntry{Index: w.readIndex, Term: w.term}, answer: w.answerTo(call)}})
 	w.readIndex = 0

@@ -14,7 +14,7 @@ import (
 // often, and how large they are. This is known as swarm testing.
 
 const (
-	swarmWalks = 24
+	swarmWalks = 19
 	swarmSteps = 130
 )
 
@@ -25,8 +25,9 @@ type shape struct {
 	reach     int  // how far back a request of another leader can begin
 	commits   int  // how many of four requests of another leader commit its log
 	lag       int  // a follower of server 1 can lack twice as many entries
-	onlyPeer  int  // if it is not 0, peer always returns this server
 	changes   bool // the voters change
+	restless  bool // other leaders change the voters, too
+	oldIsLast bool // the old voters answer after the new ones, see hearBySide
 	keepsSent bool // the program checks that its messages do not change, see [raftwire.GuardSent]
 	founders  raft.Configuration
 }
@@ -51,9 +52,9 @@ var actions = []action{
 	{"part2", true, (*walk).catchUp},
 	{"part2", false, (*walk).takeCommand},
 	{"part3", true, (*walk).crash},
-	{"part6", false, func(w *walk) { w.check(w.compact(max(w.commit()-w.upTo(1)*w.upTo(w.reach), 0))) }},
+	{"part6", false, (*walk).compactSome},
 	{"part7", false, (*walk).takeRead},
-	{"part7", false, (*walk).askForPreVote},
+	{"part7", false, func(w *walk) { w.askForPreVote(w.drawBallot(w.upTo(2) - 1)) }},
 	{"part7", true, (*walk).fireContactTimer},
 	{"part8", false, (*walk).askForChange},
 	{"part8", false, (*walk).askForChange},
@@ -70,7 +71,7 @@ var streaks = []action{
 }
 
 // swarmEvents runs walks of different shapes. So that each seed has the large sizes, the first walks have
-// one streak each, and the next two have a long backlog.
+// one streak each, and the next has a long backlog.
 func swarmEvents(t *T) {
 	for i := range swarmWalks {
 		t.aside(func() {
@@ -80,11 +81,12 @@ func swarmEvents(t *T) {
 			case i < len(streaks):
 				w.start(t, 3)
 				w.streak(streaks[i])
-			case i < len(streaks)+2:
+			case i == len(streaks):
 				w.start(t, 3)
 				w.backlog()
 			default:
 				w.changes = t.hasMembers && w.chance(3, 4)
+				w.restless = w.changes
 				w.keepsSent = w.chance(1, 3)
 				w.start(t, 3+w.upTo(4))
 				w.wander(swarmSteps)
@@ -102,11 +104,14 @@ func swarmEvents(t *T) {
 
 // start starts the server as one of n.
 func (w *walk) start(t *T, n int) {
-	for id := range raft.ServerID(n) {
-		w.founders.Voters = append(w.founders.Voters, id+1)
+	switch {
+	case w.founders.Voters != nil:
+	case w.changes:
+		w.founders.Voters = w.otherVoters(span(n, true, 2), n)
+	default:
+		w.founders.Voters = span(n, true, 2)
 	}
 	if w.changes {
-		w.founders.Voters = w.otherVoters(w.founders.Voters, n)
 		t.arguments(false, numbers(w.founders.Voters)...)
 	}
 	if w.keepsSent {
@@ -156,7 +161,8 @@ func (w *walk) backlog() {
 	w.event(func() {
 		l := w.newLeader()
 		w.extend(l, 130+w.upTo(200))
-		w.hearRival(l, true)
+		w.advance(l)
+		w.hearRival(l, allEntries)
 	})
 	w.lag, w.reach = len(w.terms), len(w.terms)
 	w.wander(15)
@@ -173,11 +179,7 @@ func (w *walk) fireTimer() {
 	}
 }
 
-func (w *walk) hearSomeReply() {
-	if len(w.replies) > 0 {
-		w.hearReply(recent(w, w.replies, 2*w.size))
-	}
-}
+func (w *walk) compactSome() { w.takeSnapshot(max(w.commit()-w.upTo(1)*w.upTo(w.reach), 0)) }
 
 // loseFollower begins or ends the absence of a server. An absent server gets no requests.
 func (w *walk) loseFollower() {
@@ -197,71 +199,6 @@ func (w *walk) takeCommandAndRead() {
 	}
 	if w.t.since("part7") {
 		w.event(w.takeRead)
-	}
-}
-
-// repetitions are walks in which the same server asks, lags or joins again and again. They find a cache or a
-// shortcut that takes "the same as before" for "nothing has changed".
-var repetitions = []action{
-	{"part3", true, (*walk).sameCandidate},
-	{"part6", false, (*walk).missSnapshots},
-	{"part8", false, (*walk).leaveAndReturn},
-}
-
-func repeatedEvents(t *T) {
-	for i, a := range repetitions {
-		if t.since(a.since) {
-			t.aside(func() {
-				w := newWalk(rand.New(rand.NewPCG(t.seed, uint64(walks+swarmWalks+i))))
-				w.shape = shape{swarm: true, burst: 1, reach: 2, commits: 2, lag: 1}
-				w.start(t, 3+w.upTo(1))
-				w.onlyPeer = w.peer()
-				a.do(w)
-			})
-		}
-	}
-}
-
-// sameCandidate lets one server ask for the vote in many terms, also in terms that server 1 knows already.
-func (w *walk) sameCandidate() {
-	for range 30 {
-		w.event(w.hearNewerTerm)
-		w.event(w.askForVote)
-	}
-}
-
-// commitWithout commits a command while a follower is absent.
-func (w *walk) commitWithout(id int) {
-	w.becomeLeader()
-	w.away[id] = true
-	w.event(w.takeCommand)
-	w.settle()
-}
-
-// missSnapshots lets only one of several snapshots reach a follower. Its reply arrives after the last has left.
-func (w *walk) missSnapshots() {
-	next := len(w.replies)
-	for round := range 3 + w.upTo(1) {
-		w.commitWithout(w.onlyPeer)
-		w.event(func() { w.check(w.compact(w.commit())) })
-		w.away[w.onlyPeer] = round != 1
-		w.event(w.fireTimer)
-	}
-	w.hearReplies(next)
-	clear(w.away)
-	w.settle()
-}
-
-// leaveAndReturn removes a server and adds it again, twice. The server is absent when each change is asked for.
-func (w *walk) leaveAndReturn() {
-	w.changes = true
-	everyone, others := w.founders.Voters, slices.Delete(slices.Clone(w.founders.Voters), w.onlyPeer-1, w.onlyPeer)
-	for _, next := range [][]raft.ServerID{others, everyone, others, everyone} {
-		w.commitWithout(w.onlyPeer)
-		w.event(func() { w.askForVoters(next) })
-		w.settle()
-		clear(w.away)
-		w.settle()
 	}
 }
 
