@@ -560,6 +560,7 @@ import "embed"
 //go:embed internal/labs/part1/wrong/only-new-terms-restart.txt
 //go:embed internal/labs/part1/wrong/opens-a-socket.txt
 //go:embed internal/labs/part1/wrong/own-term-only.txt
+//go:embed internal/labs/part1/wrong/posts-counts-replies.txt
 //go:embed internal/labs/part1/wrong/prints-the-verdict.txt
 //go:embed internal/labs/part1/wrong/shares-memory.txt
 //go:embed internal/labs/part1/wrong/vote-restarts-nothing.txt
@@ -583,6 +584,10 @@ import "embed"
 //go:embed internal/labs/part2/wrong/longer-log-wins.txt
 //go:embed internal/labs/part2/wrong/never-looks-before.txt
 //go:embed internal/labs/part2/wrong/overwrites-sent-entries.txt
+//go:embed internal/labs/part2/wrong/posts-late-refusal.txt
+//go:embed internal/labs/part2/wrong/posts-late-success.txt
+//go:embed internal/labs/part2/wrong/posts-no-empty-entry.txt
+//go:embed internal/labs/part2/wrong/posts-restart-the-timer.txt
 //go:embed internal/labs/part2/wrong/repeated-request-cached.txt
 //go:embed internal/labs/part2/wrong/truncates-always.txt
 //go:embed internal/labs/part3/checks.txt
@@ -648,6 +653,7 @@ import "embed"
 //go:embed internal/labs/part6/wrong/keeps-without-comparing.txt
 //go:embed internal/labs/part6/wrong/last-sent-index.txt
 //go:embed internal/labs/part6/wrong/late-reply-lowers-the-match.txt
+//go:embed internal/labs/part6/wrong/long-log-skips-the-snapshot.txt
 //go:embed internal/labs/part6/wrong/no-request-ids.txt
 //go:embed internal/labs/part6/wrong/obvious-install.txt
 //go:embed internal/labs/part6/wrong/older-data-replace-newer.txt
@@ -700,6 +706,7 @@ import "embed"
 //go:embed internal/labs/part7/wrong/round-goes-back.txt
 //go:embed internal/labs/part7/wrong/round-of-an-earlier-term.txt
 //go:embed internal/labs/part7/wrong/silent-peer-given-up.txt
+//go:embed internal/labs/part7/wrong/snapshot-reply-confirms-the-latest-round.txt
 //go:embed internal/labs/part7/wrong/votes-right-after-a-restart.txt
 //go:embed internal/labs/part7/wrong/waits-for-exactly-its-index.txt
 //go:embed internal/labs/part8/checks.txt

@@ -16,6 +16,8 @@
 // A line "comment NAME TEXT" in cut.txt replaces the doc comment of a function or type in the skeleton. It is
 // for published comments that answer a question of the chapter, or give away a trap that the chapter sets.
 //
+// A line "optional REASON" after a hole tells the student in the README why the hole can stay.
+//
 // Three kinds of lines in cut.txt are for code that a student carries from the lab before:
 //
 //	carries FILE...                  files that have holes only in earlier labs
@@ -79,6 +81,8 @@ type drop struct {
 
 	// points is what this function and those before it earn; 0 if it earns nothing new.
 	points int
+
+	optional string // why a solution can do without the function; "" if it cannot
 }
 
 // The types of package judge that callers of this package need.
@@ -170,6 +174,11 @@ func (l *Lab) parseCut(text string) error {
 		case "drop":
 			name, rule, _ := strings.Cut(strings.TrimSpace(value), " ")
 			l.drops = append(l.drops, drop{name: name, rule: strings.TrimSpace(rule)})
+		case "optional":
+			if len(l.drops) == 0 {
+				return fmt.Errorf("line %d: optional needs a drop before it", n+1)
+			}
+			l.drops[len(l.drops)-1].optional = strings.TrimSpace(value)
 		case "points":
 			points, err := strconv.Atoi(strings.TrimSpace(value))
 			if err != nil || len(l.drops) == 0 {

@@ -28,6 +28,13 @@ func TestOtherCuts(t *testing.T) {
 	require.ErrorContains(t, err, "no function handleSnapshots")
 }
 
+func TestReadmeNamesOptionalHoles(t *testing.T) {
+	m, _, err := load(t, "part3").skeleton(nil)
+	require.NoError(t, err)
+	require.Contains(t, string(m["README.md"]), "- `log.firstOfTerm` in log.go (optional: ")
+	require.Contains(t, string(m["README.md"]), "- `log.lastOfTerm` in log.go (optional: ")
+}
+
 // A submission can use only what cannot open a file or start a program.
 func TestImports(t *testing.T) {
 	l := Lab{Dir: "part4", Allowed: []string{"fmt", "net/http.Server"}}

@@ -15,7 +15,7 @@ func (l Lab) readme(files map[string]string) []byte {
 	usual := len(files) == len(l.drops) && !slices.ContainsFunc(l.drops, func(d drop) bool { return files[d.name] == "" })
 	if usual {
 		for _, d := range l.drops {
-			fmt.Fprintf(&b, "- `%s` in %s", d.name, files[d.name])
+			fmt.Fprintf(&b, "- %s", d.item(files[d.name]))
 			if d.points > 0 {
 				fmt.Fprintf(&b, ": up to here, %d points", d.points)
 			}
@@ -29,13 +29,21 @@ func (l Lab) readme(files map[string]string) []byte {
 	return []byte(b.String() + l.instructions())
 }
 
+// item names a hole in a README.
+func (d drop) item(file string) string {
+	if d.optional != "" {
+		return fmt.Sprintf("`%s` in %s (optional: %s)", d.name, file, d.optional)
+	}
+	return fmt.Sprintf("`%s` in %s", d.name, file)
+}
+
 // readme returns the README of a lab with carried code.
 func (c *carrier) readme() []byte {
 	l := c.lab
 	var holes, changes, breakages []string
 	for _, d := range l.drops {
 		if mine, file := c.find(d.name); mine != nil && mine.isHole() {
-			holes = append(holes, fmt.Sprintf("`%s` in %s", d.name, file))
+			holes = append(holes, d.item(file))
 		}
 	}
 	for _, change := range l.changes {

@@ -26,7 +26,8 @@ func TestSkeletons(t *testing.T) {
 		m, solution, err := l.skeleton(nil)
 		require.NoError(t, err, part)
 		require.NoError(t, l.leak(m, solution), part)
-		require.Contains(t, []int{50, 100}, l.Points(), part)
+		require.Contains(t, []int{50, 100}, l.Points(),
+			"the checks of %s add up to %d points; a lab keeps its total, so a new check must take its points from another check in checks.txt", part, l.Points())
 		if all {
 			t.Run(part, func(t *testing.T) { require.NoError(t, l.verify(t.TempDir())) })
 		}
