@@ -212,10 +212,10 @@ func TestBrowserPrintingCutsNoFigure(t *testing.T) {
 	b.call("Emulation.setEmulatedMedia", object{"media": "print"}, nil)
 	require.Equal(t, "[1]", fmt.Sprint(b.run(`{
 		const main = $('Text'); const figures = [...main.querySelectorAll('figure')]
-		Object.assign(main.style, { padding: 0, width: '660px' })
+		Object.assign(main.style, { padding: 0, width: '660px', height: '90000px', columnWidth: '600px', columnFill: 'auto' })
 		const ends = figures.map(f => f.firstChild.getBoundingClientRect().bottom - main.getBoundingClientRect().top);
 		[...new Set(figures.map((f, i) => {
-			Object.assign(main.style, { height: ends[i] + 5 + 'px', columnWidth: '600px', columnFill: 'auto' })
+			main.style.height = ends[i] + 5 + 'px'
 			return f.getClientRects().length
 		}))]
 	}`)), "the numbers of pieces that the figures have")
