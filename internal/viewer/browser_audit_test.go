@@ -24,11 +24,16 @@ func (b *browser) accessibilityTree() []axNode {
 	return slices.DeleteFunc(tree.Nodes, func(n axNode) bool { return n.Ignored })
 }
 
-// audit runs testdata/audit.js on the page as it is, in light and dark.
-func (b *browser) audit(name string) {
+// faults runs testdata/audit.js on the page as it is.
+func (b *browser) faults() any {
 	script, err := os.ReadFile("testdata/audit.js")
 	require.NoError(b.t, err)
-	b.inBothSchemes(func(scheme string) { assert.Empty(b.t, b.run("%s", script), "%s, %s", name, scheme) })
+	return b.run("%s", script)
+}
+
+// audit demands that the page has no fault, in light and dark.
+func (b *browser) audit(name string) {
+	b.inBothSchemes(func(scheme string) { assert.Empty(b.t, b.faults(), "%s, %s", name, scheme) })
 }
 
 // auditInAllSizes also demands that each control has a name (WCAG 4.1.2).
@@ -114,6 +119,7 @@ func TestBrowserForcedColours(t *testing.T) {
 	b.visit(address + PlayerPath + "#part=part2&seed=5&do=18:crash+3;19:submit+x%3Dbar&at=24")
 	b.awaitPicture()
 	b.picture("forced-colours")
+	assert.Empty(t, b.faults())
 	const background = `getComputedStyle(document.querySelector(%q)).backgroundColor.match(/\d+/g).slice(0, 3).join()`
 	for _, pair := range [][2]string{{"#logs .sure", "#logs .entry:not(.sure)"}, {".legend .sure", "body"}, {"#next", "#back"}} {
 		assert.NotEqual(t, b.run(background, pair[0]), b.run(background, pair[1]), pair)

@@ -369,7 +369,7 @@ addEventListener('keydown', e => {
     ' ': $('play').onclick, f: () => showFuture(futures.indexOf(mine) + 1), m: () => $('talk').querySelector('button')?.focus(), '/': () => $('find').focus()
   })
 })
-addEventListener('resize', () => mine && draw())
+addEventListener('resize', () => { if (mine) { showMessage(null); draw() } })
 
 say('The servers start …')
 download('data/contents.json').then(answer => answer.json()).then(offered => {
