@@ -177,3 +177,14 @@ func TestAForeignServerDoesNotTakeThePlaceOfTheRightOne(t *testing.T) {
 		require.NoError(t, shows(foreign, 3), "without a leader, this can be the only way to catch up")
 	})
 }
+
+// The leader calls a server that joins, and that is no sign of a lost disk.
+func TestSystemAServerThatJoinsDoesNotListenForCallers(t *testing.T) {
+	config := alone(t)
+	config.Identity = JoinIdentity(config.Identity.Cluster, "c", 1, 5)
+	ended, cancel := context.WithCancel(t.Context())
+	cancel() // any waiting would return this error
+	listener, err := AwaitFounding(ended, config, nil)
+	require.NoError(t, err)
+	require.NoError(t, listener.Close())
+}

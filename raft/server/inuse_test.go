@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/raft"
+	"raftkv/raft/loop"
 	"raftkv/raft/storage"
 )
 
@@ -50,5 +51,22 @@ func TestAFileInUseDoesNotStopTheServer(t *testing.T) {
 		}
 		require.NoError(t, n.Stop())
 		require.Equal(t, 1, strings.Count(log.String(), "remove log-1: in use"), "%s", &log)
+	})
+}
+
+// brokenPruner is a storage whose disk fails when it removes snapshots.
+type brokenPruner struct{ storage.Storage }
+
+func (brokenPruner) PruneSnapshots(raft.Index, []raft.Index) error { return syscall.EIO }
+
+func TestABrokenDiskStopsTheServerThatRemovesSnapshots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		c.prepare(1, brokenPruner{storage.NewMapStorage()}, 1)
+		n := c.nodes[1]
+		replace(n.needed, loop.NeededSnapshots{From: 1})
+		n.Start(&link{c, 1})
+		pass(time.Second)
+		require.ErrorIs(t, n.Err(), syscall.EIO)
 	})
 }

@@ -166,3 +166,10 @@ func TestOpenReportsADiskThatCannotRemoveATemporaryFile(t *testing.T) {
 	_, err := storage.Open(dir, o)
 	require.ErrorIs(t, err, syscall.EIO)
 }
+
+func TestABrokenDiskEndsTheRemovalOfASnapshot(t *testing.T) {
+	s, _, files := openHeld(t)
+	files.held, files.removeErr = snapshotName(10), syscall.EIO
+	require.ErrorIs(t, s.Compact(30), syscall.EIO)
+	require.ErrorIs(t, s.Save(saveAt(1, 31, entries(1, 1, 10)...)), syscall.EIO)
+}
