@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,9 +15,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/internal/bugs"
+	"raftkv/rafttest"
 )
 
-// These tests run each story of rafttest that steers to a situation, and no other story with it. A story
+// These tests run each story of rafttest by itself. A story
 // that never reaches its situation passes with every Raft.
 
 const (
@@ -76,39 +78,95 @@ func TestEachStoryReachesItsSituation(t *testing.T) {
 	}
 }
 
-func TestEachStoryCatchesABug(t *testing.T) {
-	catches := func(binary, test, story, planted, rule string) {
-		out, err := play(t, binary, test, story, planted)
-		assert.Error(t, err, "%s %s", story, planted)
-		assert.Regexp(t, `\.go:\d+: `+rule, out, "%s %s", story, planted)
-		t.Logf("%-13s %2d of 10 seeds: %s %s", story, len(regexp.MustCompile(`FAIL: \S+/seed=`).FindAllString(out, -1)), rule, planted)
-	}
-	binary := compile(t, sample)
-	for _, c := range []struct{ test, story, planted, rule string }{
-		{"TestPlain", "late-votes", "late-vote-counts", "Election safety"},
-		{"TestPlain", "saved-vote", "vote-not-saved", "One vote a term"},
-		{"TestPlain", "reply-term", "append-reply-term-ignored", "A reply's term counts"},
-		{"TestPlain", "reply-term", "vote-reply-term-ignored", "A reply's term counts"},
-		{"TestPlain", "figure8", "figure8", "Leader completeness"},
-		{"TestPlain", "second-term", "match-kept", "Commit rule"},
-		{"TestPlain", "second-term", "old-reply-counts", "Commit rule"},
-		{"TestSnapshots", "late-snapshot", "old-snapshot-installed", "Committed stays committed"},
-	} {
-		catches(binary, c.test, c.story, c.planted, c.rule)
+// plantedBug is a bug that a story must catch. It is one of the sample's, or a change of a part.
+type plantedBug struct {
+	story, rule   string
+	dir, test     string
+	planted       string // the sample's name for it
+	change        change
+	passesWithout string // a story without faults, which must not catch the bug; "" if the story itself has no faults
+}
+
+func inSample(test, story, planted, rule string) plantedBug {
+	return plantedBug{story: story, rule: rule, dir: sample, test: test, planted: planted}
+}
+
+func inPart(dir, story, rule string, c change) plantedBug {
+	return plantedBug{story: story, rule: rule, dir: dir, test: "TestConformance", change: c}
+}
+
+// behindFaults is a bug of part 3 that shows only if the story has its faults.
+func behindFaults(story, rule string, c change) plantedBug {
+	b := inPart("part3-persistence", story, rule, c)
+	b.passesWithout = "commands"
+	return b
+}
+
+func plantedBugs() []plantedBug {
+	const part3 = "part3-persistence"
+	var (
+		lateVote    = change{"election.go", "reply.AskedTerm == cm.currentTerm && ", ""}
+		lostVote    = change{"raft.go", "saved.VotedFor,", "None,"}
+		loyal       = change{"election.go", "	cm.state = Candidate\n", "	if cm.leaderID != None {\nreturn\n}\ncm.state = Candidate\n"}
+		anyLog      = change{"log.go", "	if term != l.lastTerm() {", "	if true {\nreturn true\n}\nif term != l.lastTerm() {"}
+		appendAfter = "	last := cm.log.appendAfter(args.PrevLogIndex, args.Entries)\n"
+	)
+	list := []plantedBug{
+		inSample("TestPlain", "late-votes", "late-vote-counts", "Election safety"),
+		inSample("TestPlain", "saved-vote", "vote-not-saved", "One vote a term"),
+		inSample("TestPlain", "reply-term", "append-reply-term-ignored", "A reply's term counts"),
+		inSample("TestPlain", "reply-term", "vote-reply-term-ignored", "A reply's term counts"),
+		inSample("TestPlain", "figure8", "figure8", "Leader completeness"),
+		inSample("TestPlain", "second-term", "match-kept", "Commit rule"),
+		inSample("TestPlain", "second-term", "old-reply-counts", "Commit rule"),
+		inSample("TestSnapshots", "late-snapshot", "old-snapshot-installed", "Committed stays committed"),
+
+		inPart("part1-election", "steady", "Heartbeats prevent elections", change{"replication.go", "cm.restartTimer(HeartbeatTimer)", ""}),
+		inPart(part3, "elections", "Commit rule", change{"election.go", "(len(cm.peerIDs)+1)/2", "len(cm.peerIDs)/2"}),
+		inPart(part3, "commands", "Liveness", change{"replication.go", "cm.commitTo(min(args.LeaderCommit, last))", ""}),
+		inPart(part3, "alone", "Liveness: no leader", change{"raft.go", "cm.receiveVote(cm.id)", "cm.votesReceived[cm.id] = true"}),
+		inPart(part3, "votes", "One vote a term", lostVote),
+
+		behindFaults("replaced", "Liveness: no single leader", loyal),
+		behindFaults("behind", "Liveness", change{"replication.go", "		cm.handleConflict(from, reply)\n", ""}),
+		behindFaults("conflicts", "(Log matching|Commit rule|State machine safety)", change{"log.go", "if l.matches(i, e.Term) {", "if _ = e; i <= l.lastIndex() {"}),
+		behindFaults("differences", "(Log matching|Commit rule|State machine safety)", change{"replication.go", "!cm.log.matches(args.PrevLogIndex, args.PrevLogTerm)", "args.PrevLogIndex > cm.log.lastIndex()"}),
+		behindFaults("crashes", "Leader completeness", change{"raft.go", "newLog(saved.Entries)", "newLog(nil)"}),
+		behindFaults("network", "Leader completeness", anyLog),
+		behindFaults("chaos", "Leader completeness", anyLog),
+		behindFaults("swarm-election", "Liveness", loyal),
+		behindFaults("swarm", "(Commit rule|Leader completeness|Committed stays)", change{"replication.go", appendAfter, "cm.log.appendAfter(args.PrevLogIndex, args.Entries[:min(len(args.Entries), 20)])\n" +
+			"last := args.PrevLogIndex + Index(len(args.Entries))\nargs.LeaderCommit = min(args.LeaderCommit, cm.log.lastIndex(), args.PrevLogIndex+20)\n"}),
 	}
 	// Parts 7 and 8 have pre-votes, which spoil a simpler plan.
-	for _, dir := range []string{"part3-persistence", "part7-reads", "part8-membership"} {
-		t.Log(dir)
-		binary := compile(t, dir, change{"election.go", "reply.AskedTerm == cm.currentTerm && ", ""})
-		catches(binary, "TestConformance", "late-votes", "", "Election safety")
-		binary = compile(t, dir, change{"raft.go", "saved.VotedFor,", "None,"})
-		catches(binary, "TestConformance", "saved-vote", "", "One vote a term")
-		if dir == "part3-persistence" {
-			catches(binary, "TestConformance", "votes", "", "One vote a term")
-		}
+	for _, dir := range []string{part3, "part7-reads", "part8-membership"} {
+		list = append(list, inPart(dir, "late-votes", "Election safety", lateVote), inPart(dir, "saved-vote", "One vote a term", lostVote))
 	}
-	binary = compile(t, "part1-election", change{"replication.go", "cm.restartTimer(HeartbeatTimer)", ""})
-	catches(binary, "TestConformance", "steady", "", "Heartbeats prevent elections")
+	return list
+}
+
+func TestEachStoryCatchesABug(t *testing.T) {
+	unchanged := compile(t, sample)
+	for _, story := range rafttest.Stories {
+		t.Run(story.Name, func(t *testing.T) {
+			own := slices.DeleteFunc(plantedBugs(), func(b plantedBug) bool { return b.story != story.Name })
+			require.NotEmpty(t, own, "add a bug that this story catches to plantedBugs; without one, the story may test nothing")
+			for _, b := range own {
+				binary := unchanged
+				if b.dir != sample {
+					binary = compile(t, b.dir, b.change)
+				}
+				out, err := play(t, binary, b.test, b.story, b.planted)
+				assert.Error(t, err, "%+v", b)
+				assert.Regexp(t, `\.go:\d+: `+b.rule, out, "%+v", b)
+				t.Logf("%2d of 10 seeds: %s, %s %s", len(regexp.MustCompile(`FAIL: \S+/seed=`).FindAllString(out, -1)), b.rule, b.dir, b.planted)
+				if b.passesWithout != "" {
+					out, err = play(t, binary, b.test, b.passesWithout, b.planted)
+					assert.NoError(t, err, "the bug shows without faults: %s", out)
+				}
+			}
+		})
+	}
 }
 
 func TestConformanceOfAUsersRaft(t *testing.T) {
@@ -116,11 +174,6 @@ func TestConformanceOfAUsersRaft(t *testing.T) {
 		out, err := play(t, compile(t, sample), "TestPlain", "alone", "counts-only-at-a-reply")
 		require.NoError(t, err, out)
 		require.Contains(t, out, "note: 0 of 10 seeds reach this situation: a cluster of one server")
-
-		alone := change{"raft.go", "cm.receiveVote(cm.id)", "cm.votesReceived[cm.id] = true"}
-		out, err = play(t, compile(t, "part3-persistence", alone), "TestConformance", "alone", "")
-		require.Error(t, err, "in a part it fails")
-		require.Contains(t, out, "Liveness: no leader")
 	})
 	t.Run("slow heartbeats pass", func(t *testing.T) {
 		slow := compile(t, sample,
