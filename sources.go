@@ -556,6 +556,7 @@ import "embed"
 //go:embed internal/labs/part1/wrong/late-votes.txt
 //go:embed internal/labs/part1/wrong/loops-for-ever.txt
 //go:embed internal/labs/part1/wrong/majority-of-peers.txt
+//go:embed internal/labs/part1/wrong/notes-an-old-leader.txt
 //go:embed internal/labs/part1/wrong/one-heartbeat.txt
 //go:embed internal/labs/part1/wrong/only-new-terms-restart.txt
 //go:embed internal/labs/part1/wrong/opens-a-socket.txt
@@ -588,6 +589,7 @@ import "embed"
 //go:embed internal/labs/part2/wrong/posts-late-success.txt
 //go:embed internal/labs/part2/wrong/posts-no-empty-entry.txt
 //go:embed internal/labs/part2/wrong/posts-restart-the-timer.txt
+//go:embed internal/labs/part2/wrong/refuses-conflicts.txt
 //go:embed internal/labs/part2/wrong/repeated-request-cached.txt
 //go:embed internal/labs/part2/wrong/truncates-always.txt
 //go:embed internal/labs/part3/checks.txt

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -123,11 +124,15 @@ func TestOldRepliesLeaveBeforeTheRead(t *testing.T) {
 
 // In a walk, too, a reply starts at the request that it answers, and not at a later request that is equal.
 func TestOldReplyOfAWalkLeavesBeforeTheRead(t *testing.T) {
-	rows := recordEdited(t, "part7", "first-commit-confirms-reads", "chaos/1", "read.go").Rows
+	run := recordEdited(t, "part7", "first-commit-confirms-reads", "chaos/1", "read.go")
+	failure := run.Frames[len(run.Frames)-1].Line.Text
+	tooEarly := regexp.MustCompile(`(read \d+) has its read index too early`).FindStringSubmatch(failure)
+	require.NotNil(t, tooEarly, failure)
+	arrives := regexp.MustCompile(tooEarly[1] + `\b`)
 	var read, reply figure.Row
-	for _, r := range rows {
+	for _, r := range run.Rows {
 		switch {
-		case r.Column < 0 && r.Message == nil && read.Frame == 0:
+		case r.Column < 0 && r.Message == nil && read.Frame == 0 && arrives.MatchString(run.Frames[r.Frame].Line.Text):
 			read = r
 		case r.Message != nil && r.Message.Kind == "ack":
 			reply = r
