@@ -29,7 +29,8 @@ import (
 
 // TestMain demands that the tests leave no goroutine.
 func TestMain(m *testing.M) {
-	flag.Set("test.parallel", "8") // most tests wait for timers, not for a core
+	// Most tests wait for timers, not for a core. But each cluster needs up to a hundred files and sockets.
+	flag.Set("test.parallel", fmt.Sprint(min(8, max(1, maxOpenFiles()/128))))
 	var leaks leaks
 	check := leaktest.CheckTimeout(&leaks, 10*time.Second)
 	code := m.Run()

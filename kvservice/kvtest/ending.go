@@ -16,6 +16,7 @@ import (
 // This file tells the user how to repeat a run, and where the program was when the run ended.
 
 // showLabels makes stack traces show the labels of their goroutines, unless GODEBUG says otherwise.
+// Package bubble has a copy, because the store and the course import nothing from each other.
 var showLabels = sync.OnceFunc(func() {
 	_ = os.Setenv("GODEBUG", strings.TrimSuffix("tracebacklabels=1,"+os.Getenv("GODEBUG"), ",")) // the name is valid
 })
