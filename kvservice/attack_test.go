@@ -35,6 +35,7 @@ func attack(from raft.ServerID, term raft.Term) []raft.Body {
 // The Raft ports accept only a server that has the certificate for its id. If such a server
 // sends nonsense, the others drop it. The cluster serves all the time.
 func TestSystemAttacksOnTheRaftPort(t *testing.T) {
+	needsOpenFiles(t, 1000)
 	dir, foreign := t.TempDir(), t.TempDir()
 	for _, dir := range []string{dir, foreign} {
 		_, err := certs.MakeCA(dir, time.Hour)
