@@ -143,7 +143,7 @@ func (r *restoreFlags) restore(ctx context.Context, path string) (*content, stri
 			"To rebuild the whole cluster, use a new directory", r.data, lostDataRunbook)
 	case err != nil:
 		if left := r.undo(before, existed); left != nil {
-			return nil, "", refused("nothing was restored: %v. Unfinished files are left in %s (%v), perhaps because another program has them open; "+
+			return nil, "", refused("nothing was restored: %v. Unfinished files are left in %s (%v); "+
 				"use a new directory, and see %s", err, r.data, left, restoreRunbook)
 		}
 		return nil, "", refused("nothing was restored: %v; see %s", err, restoreRunbook)
