@@ -709,6 +709,7 @@ import "embed"
 //go:embed internal/labs/part7/wrong/round-of-an-earlier-term.txt
 //go:embed internal/labs/part7/wrong/silent-peer-given-up.txt
 //go:embed internal/labs/part7/wrong/snapshot-reply-confirms-the-latest-round.txt
+//go:embed internal/labs/part7/wrong/snapshot-reply-of-an-older-term.txt
 //go:embed internal/labs/part7/wrong/votes-right-after-a-restart.txt
 //go:embed internal/labs/part7/wrong/waits-for-exactly-its-index.txt
 //go:embed internal/labs/part8/checks.txt
@@ -743,6 +744,8 @@ import "embed"
 //go:embed internal/labs/part8/wrong/one-majority-of-the-new.txt
 //go:embed internal/labs/part8/wrong/one-majority-pre-votes.txt
 //go:embed internal/labs/part8/wrong/one-majority-reads.txt
+//go:embed internal/labs/part8/wrong/one-old-voter-is-the-leader.txt
+//go:embed internal/labs/part8/wrong/one-voter-reads-at-once.txt
 //go:embed internal/labs/part8/wrong/overlap-shortcut.txt
 //go:embed internal/labs/part8/wrong/ready-kept.txt
 //go:embed internal/labs/part8/wrong/removed-too-early.txt
