@@ -11,8 +11,8 @@ import (
 // An int of 32 bits holds only two seconds in nanoseconds. The stage arm of .ci/run has such an int.
 func TestTimelineOfASteadyRun(t *testing.T) {
 	r := newReport()
-	for _, second := range []time.Duration{0, 3, 6, 9, 1, 4, 7, 2, 5, 8} {
-		r.samples = append(r.samples, sample{second * time.Second, time.Millisecond, Applied})
+	for _, second := range []int{0, 3, 6, 9, 1, 4, 7, 2, 5, 8} {
+		r.samples = append(r.samples, sample{time.Duration(second) * time.Second, time.Millisecond, Applied})
 	}
 	r = r.finish()
 	require.Len(t, r.Timeline, 10)

@@ -35,7 +35,7 @@ func Run(ctx context.Context, args []string, part string, checks []Check, o Opti
 			r.Status, r.Points, r.Property = Wait, 0, "needs "+c.Needs[i]
 		} else if t := c.run(args, part, o.Seeds, o.Memory); t.failed {
 			if err := t.program.StartError(); err != nil && part != Any { // the user of Any has chosen the program
-				return v, fmt.Errorf("%w: the system cannot start a server for the check %s: %w; try again", gotool.ErrSetup, c.ID, err)
+				return v, fmt.Errorf("%w: the system cannot run a server for the check %s: %w", gotool.ErrSetup, c.ID, err)
 			}
 			r.Status, r.Points = Fail, 0
 			r.Property, r.Event, r.Seed, r.Safety = t.property, t.event, t.seed, t.harm
