@@ -3,12 +3,7 @@
 package main
 
 import (
-	"bufio"
-	"context"
-	"fmt"
 	"io"
-	"net"
-	"net/http"
 	"slices"
 	"strconv"
 	"testing"
@@ -69,23 +64,6 @@ func TestUnconfirmedMembersAreShownButNotBelieved(t *testing.T) {
 				require.ErrorContains(t, err, "cannot read the members")
 			})
 		})
-	}
-}
-
-// answerInMemory makes a client get its answers from a function, without a socket.
-func answerInMemory(answer func(path string) string) kvclient.Option {
-	return func(_ *kvclient.KVClient, transport *http.Transport) {
-		transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
-			client, server := net.Pipe()
-			go func() {
-				defer server.Close()
-				if r, err := http.ReadRequest(bufio.NewReader(server)); err == nil {
-					_, _ = io.Copy(io.Discard, r.Body)
-					fmt.Fprint(server, "HTTP/1.0 200 OK\r\nContent-Type: application/json\r\n\r\n"+answer(r.URL.Path))
-				}
-			}()
-			return client, nil
-		}
 	}
 }
 

@@ -81,7 +81,7 @@ func TestSignalEndsEveryWait(t *testing.T) {
 
 	for _, args := range [][]string{{"put", "k", "-"}, {"txn"}} {
 		input, typed := io.Pipe()
-		interrupt(input, io.Discard, func() { typed.Write([]byte("[")) }, args...) // the write returns when the command has read
+		interrupt(input, io.Discard, func() { _, _ = typed.Write([]byte("[")) }, args...) // the write returns when the command has read
 		typed.Close()
 	}
 

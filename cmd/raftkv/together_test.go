@@ -1,7 +1,12 @@
 package main
 
 import (
+	"bufio"
+	"context"
 	"encoding/json"
+	"fmt"
+	"io"
+	"net"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -153,5 +158,22 @@ func TestSurveyWaitsLongerAfterAnAnswerThatNoOtherServerBacks(t *testing.T) {
 			assert.NoError(t, client.Close())
 			time.Sleep(noticeTimeout)
 		})
+	}
+}
+
+// answerInMemory makes a client get its answers from a function, without a socket.
+func answerInMemory(answer func(path string) string) kvclient.Option {
+	return func(_ *kvclient.KVClient, transport *http.Transport) {
+		transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
+			client, server := net.Pipe()
+			go func() {
+				defer server.Close()
+				if r, err := http.ReadRequest(bufio.NewReader(server)); err == nil {
+					_, _ = io.Copy(io.Discard, r.Body)
+					fmt.Fprint(server, "HTTP/1.0 200 OK\r\nContent-Type: application/json\r\n\r\n"+answer(r.URL.Path))
+				}
+			}()
+			return client, nil
+		}
 	}
 }
