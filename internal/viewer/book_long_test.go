@@ -24,7 +24,7 @@ func TestBookIsServedWithoutTheGoCommand(t *testing.T) {
 		"localhost/explore/data/contents.json":     `"Book":true`,
 		"localhost/data/contents.json":             `"Static":false`,
 		"localhost/go.sum":                         "Page not found",
-		"other.example/readme.html":                "by its IP address",
+		"other.example/readme.html":                "only under an IP address",
 	} {
 		got := httptest.NewRecorder()
 		handler.ServeHTTP(got, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+address, nil))
