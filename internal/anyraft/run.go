@@ -200,14 +200,17 @@ func (p *Program) run(ctx context.Context, story drive.Story, job drive.Job, tra
 	}
 	text, _ = os.ReadFile(filepath.Join(dir, drive.ResultFile)) // it is missing if the Raft dies in an init function
 	if json.Unmarshal(text, &out.Result) != nil || !out.Done {
-		if err := ulimit.Reached(fmt.Sprintln(tail(printed), ended), limits.CPU, limits.Memory); err != nil {
-			return out, fmt.Errorf("%w: the run has ended: %w", gotool.ErrSetup, err)
+		if lower := ulimit.Time(limits.CPU); lower != nil && !cmd.ProcessState.Exited() {
+			return out, fmt.Errorf("%w: the run was ended (%v), and %w", gotool.ErrSetup, cmd.ProcessState, lower)
 		}
 		exitStack, _ := os.ReadFile(filepath.Join(dir, drive.ExitFile)) // it is missing unless the code has called log.Fatal or the like
 		if err := out.explainDeath(tail(printed), string(exitStack), ended); err != nil {
 			return out, err
 		}
 		p.markLimit(&out)
+		if lower := ulimit.Memory(limits.Memory); lower != nil { // Go ends with the same exit code for a panic and for a lack of memory
+			out.Text += "; if it lacks memory: " + lower.Error()
+		}
 	}
 	out.checkHistory()
 	switch {

@@ -180,13 +180,14 @@ func (l Lab) build(ctx context.Context, files map[string][]byte, binary string) 
 			lines = append(lines, strings.TrimPrefix(strings.TrimSpace(line), "./"))
 		}
 	}
-	limits := l.compilerLimits()
-	switch reached := ulimit.Reached(fmt.Sprintln(printed, err), limits.CPU, limits.Memory); {
+	switch {
 	case len(lines) > 0:
 		return ProblemError(strings.Join(append(lines, l.explain(files, lines)...), "\n"))
-	case reached != nil:
-		return fmt.Errorf("%w: the compiler has ended: %w", gotool.ErrSetup, reached)
 	case tooMuch.MatchString(printed):
+		limits := l.compilerLimits()
+		if lower := errors.Join(ulimit.Time(limits.CPU), ulimit.Memory(limits.Memory)); lower != nil {
+			return fmt.Errorf("%w: the compiler has run out of time or memory, and %w", gotool.ErrSetup, lower)
+		}
 		return ProblemError("the compiler needs too much time or memory for your code")
 	case otherPackage.MatchString(printed):
 		return ProblemError(otherPackage.FindString(printed))

@@ -5,9 +5,6 @@ import (
 	"syscall"
 )
 
-// rlimitThreads is RLIMIT_NPROC, which package syscall lacks.
-const rlimitThreads = 6
-
 func inherited() limits {
 	get := func(resource int) syscall.Rlimit {
 		limit := syscall.Rlimit{Cur: math.MaxUint64, Max: math.MaxUint64}
@@ -15,5 +12,5 @@ func inherited() limits {
 		return limit
 	}
 	// A child gets its own limits for time and data, which can be as high as the hard limits.
-	return limits{get(syscall.RLIMIT_CPU).Max, get(syscall.RLIMIT_DATA).Max, get(syscall.RLIMIT_AS).Cur, get(rlimitThreads).Cur}
+	return limits{get(syscall.RLIMIT_CPU).Max, get(syscall.RLIMIT_DATA).Max, get(syscall.RLIMIT_AS).Cur}
 }

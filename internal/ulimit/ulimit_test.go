@@ -8,17 +8,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestOnlyALowerLimitThatWasReachedCounts(t *testing.T) {
-	const none = math.MaxUint64
-	for report, lower := range map[string]map[string]limits{
-		"signal: killed":                          {"-t 2": {2, none, none, none}},
-		"fatal error: runtime: out of memory":     {"-d 1024": {none, 1 << 20, none, none}, "-v 2097152": {none, none, 2 << 30, none}},
-		"runtime: failed to create new OS thread": {"-u 50": {none, none, none, 50}},
-	} {
-		for setting, l := range lower {
-			require.ErrorContains(t, l.reached(report, 3*time.Second, 1<<30), "`ulimit "+setting+"`")
-			require.NoError(t, l.reached("panic: write me", 3*time.Second, 1<<30), setting)
-		}
-		require.NoError(t, limits{3, 1 << 30, 4 << 30, 30_000}.reached(report, 3*time.Second, 1<<30), report)
-	}
+func TestOnlyALowerLimitCounts(t *testing.T) {
+	const none, cpu, memory = math.MaxUint64, 3 * time.Second, 1 << 30
+	require.ErrorContains(t, limits{2, none, none}.time(cpu), "`ulimit -t 2`")
+	require.ErrorContains(t, limits{none, 1 << 20, none}.memory(memory), "`ulimit -d 1024`")
+	require.ErrorContains(t, limits{none, none, 2 << 30}.memory(memory), "`ulimit -v 2097152`")
+
+	require.NoError(t, limits{3, 0, 0}.time(cpu))
+	require.NoError(t, limits{0, memory, memory + reserved}.memory(memory))
 }

@@ -32,4 +32,17 @@ func TestInheritedLimits(t *testing.T) {
 	defer killed.Close()
 	require.Panics(t, func() { killed.Run().Ask("event", nil) })
 	require.ErrorContains(t, killed.StartError(), "ulimit -t 2")
+
+	exits := program.Program{Args: []string{"sh", "-c", "read -r line; exit 2"}}
+	defer exits.Close()
+	require.Panics(t, func() { exits.Run().Ask("event", nil) })
+	require.NoError(t, exits.StartError(), "a limit that was not reached is no excuse")
+
+	require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_DATA, &syscall.Rlimit{Cur: 1 << 30, Max: 1 << 30}))
+	limits := program.DefaultLimits()
+	limits.Memory = 2 << 30
+	hungry := program.Program{Args: []string{"sh", "-c", "read -r line; echo 'fatal error: out of memory' >&2; exit 2"}, Limits: limits}
+	defer hungry.Close()
+	require.Panics(t, func() { hungry.Run().Ask("event", nil) })
+	require.ErrorContains(t, hungry.StartError(), "ulimit -d 1048576")
 }

@@ -155,16 +155,12 @@ func (p *Process) ending() string {
 	p.cmd.Wait()
 	p.closePrints()
 	printed := p.errors.String()
-	if err := ulimit.Reached(fmt.Sprintln(printed, p.cmd.ProcessState), p.limits.CPU, p.limits.Memory); err != nil {
-		p.program.err = err
-		return "has ended: " + err.Error()
-	}
 	_, panicked, found := strings.Cut(printed, "panic: ")
 	switch {
 	case overCPU(p.cmd.ProcessState):
-		return noAnswer + p.where()
-	case ulimit.OutOfMemory.MatchString(printed):
-		return fmt.Sprintf("needs more than %d MB of memory", p.limits.Memory>>20)
+		return p.ranOut("time", ulimit.Time(p.limits.CPU), noAnswer+p.where())
+	case outOfMemory.MatchString(printed):
+		return p.ranOut("memory", ulimit.Memory(p.limits.Memory), fmt.Sprintf("needs more than %d MB of memory", p.limits.Memory>>20))
 	case strings.Contains(printed, "stack overflow"):
 		_, stack, _ := strings.Cut(printed, "[running]:")
 		return "calls a function that calls itself without end" + repeatedPlace(stack)
@@ -185,6 +181,15 @@ func (p *Process) ending() string {
 	}
 	lines := strings.Split(strings.TrimSpace(printed), "\n")
 	return strings.TrimSuffix(fmt.Sprintf("has ended (%v): %s", p.cmd.ProcessState, shorten(lines[len(lines)-1])), ": ")
+}
+
+// ranOut returns fault, which blames the program, unless lower says that the shell has set a lower limit than ours.
+func (p *Process) ranOut(resource string, lower error, fault string) string {
+	if lower == nil {
+		return fault
+	}
+	p.program.err = fmt.Errorf("it has run out of %s, and %w", resource, lower)
+	return "has ended: " + p.program.err.Error()
 }
 
 // where returns a sentence with the place of a step that has not ended, or "" if the place is unknown.
@@ -232,6 +237,10 @@ func place(stack string, withCallers bool) string {
 
 // goLine matches a call in a stack that Go prints: the function, if it has a plain name, and the place.
 var goLine = regexp.MustCompile(`(?:\.([\pL\w]+)\([^()\n]*\))?\n\t.*?([^/\n]+/[^/\n]+\.go:\d+)`)
+
+// outOfMemory matches what programs in Go and Python print if they get no more memory. The
+// last one comes from Go's garbage collector.
+var outOfMemory = regexp.MustCompile(`out of memory|cannot allocate memory|MemoryError|SIGSEGV: segmentation violation\nPC=`)
 
 func shorten(s string) string {
 	s = strings.Join(strings.Fields(strings.ToValidUTF8(s, "?")), " ")

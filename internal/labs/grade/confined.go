@@ -133,8 +133,8 @@ func eachOfConfined(data []byte, limit func(io.Reader) io.Reader, visit func(mem
 	case cmd.ProcessState.ExitCode() == exitRefused:
 		return errors.New(said.String())
 	}
-	if err := ulimit.Reached(fmt.Sprintln(&said, cmd.ProcessState), unpackerLimits.CPU, unpackerLimits.Memory); err != nil {
-		return fmt.Errorf("%w: the unpacker has ended: %w", gotool.ErrSetup, err)
+	if lower := errors.Join(ulimit.Time(unpackerLimits.CPU), ulimit.Memory(unpackerLimits.Memory)); lower != nil {
+		return fmt.Errorf("%w: the unpacker has died (%v), and %w", gotool.ErrSetup, cmd.ProcessState, lower)
 	}
 	return errTooHard
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -16,14 +17,20 @@ var walkSeeds = flag.Uint64("walks", 5, "the number of seeds for TestWalksAccept
 // A teacher can mark with any seeds, so a walk must not invent events that no cluster could cause.
 func TestWalksAcceptTheSolutions(t *testing.T) {
 	raftWalks, serviceWalks := all(randomEvents, swarms()), all(randomRequests, withHigherLimits(all(swarmRequests, freshKeys, repeatedValues)))
-	for part, walk := range map[string]func(*T){
-		"part1": raftWalks, "part2": raftWalks, "part4": serviceWalks, "part6": all(raftWalks, serviceWalks), "part8": all(swarms(), serviceWalks),
-	} {
-		program := buildSolution(t, part)
-		for seed := range *walkSeeds {
-			run := newT([]string{program}, part, seed+2, 0).play(walk)
-			require.False(t, run.failed, "%s, seed %d: %s: %s", part, run.seed, run.property, run.event)
-		}
+	walks := map[string]func(*T){
+		"part1": raftWalks, "part2": raftWalks, "part3": raftWalks, "part4": serviceWalks, "part5": serviceWalks,
+		"part6": all(raftWalks, serviceWalks), "part7": all(swarms(), serviceWalks), "part8": all(swarms(), serviceWalks),
+	}
+	for part := range functions {
+		t.Run(part, func(t *testing.T) {
+			t.Parallel()
+			require.Contains(t, walks, part)
+			program := buildSolution(t, part)
+			for seed := range *walkSeeds {
+				run := newT([]string{program}, part, seed+2, 0).play(walks[part])
+				assert.False(t, run.failed, "seed %d: %s: %s", run.seed, run.property, run.event)
+			}
+		})
 	}
 }
 
