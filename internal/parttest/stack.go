@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // Call is a function on a stack, and the line that it is at.
@@ -17,12 +18,12 @@ type Call struct {
 }
 
 // call matches the two lines of a call in a stack. The path of a file can have spaces.
-var call = regexp.MustCompile(`(?m)^(\S+)\([^()\n]*\)\n\t(.+\.go):(\d+)`)
+var call = Pattern(`(?m)^(\S+)\([^()\n]*\)\n\t(.+\.go):(\d+)`)
 
 // Calls returns the calls in the stack of a goroutine, the innermost first. It leaves out the calls in
 // Go's standard library and in the modules that the program depends on.
 func Calls(stack string) (calls []Call) {
-	for _, m := range call.FindAllStringSubmatch(stack, -1) {
+	for _, m := range call().FindAllStringSubmatch(stack, -1) {
 		if !inLibrary(m[2]) {
 			line, _ := strconv.Atoi(m[3]) // the pattern has only digits
 			calls = append(calls, Call{m[1], m[2], line})
@@ -32,10 +33,10 @@ func Calls(stack string) (calls []Call) {
 }
 
 // downloaded matches the folder of a module in Go's module cache, such as testify@v1.11.1.
-var downloaded = regexp.MustCompile(`@v\d+\.\d+\.\d+[^/]*/`)
+var downloaded = Pattern(`@v\d+\.\d+\.\d+[^/]*/`)
 
 // inLibrary reports whether a file of this program belongs to Go or to a downloaded module.
-func inLibrary(file string) bool { return downloaded.MatchString(file) || inStandardLibrary(file) }
+func inLibrary(file string) bool { return downloaded().MatchString(file) || inStandardLibrary(file) }
 
 func inStandardLibrary(file string) bool {
 	// Go's sources are two levels above the file of runtime.Callers, which is GOROOT/src/runtime/extern.go.
@@ -57,12 +58,12 @@ func inStandardLibrary(file string) bool {
 
 // header matches the first line of a stack, as in "goroutine 7 [sleep (durable), synctest bubble 3]:". The
 // goroutine's labels can hold any text. Go 1.26 prints them inside the brackets, and Go 1.27 after them.
-var header = regexp.MustCompile(`^goroutine [^[]*\[(.*?)(?:\]| labels:\{)`)
+var header = Pattern(`^goroutine [^[]*\[(.*?)(?:\]| labels:\{)`)
 
 // Header returns the state of a goroutine, such as "sleep", and the number of its synctest bubble.
 // A result is "" if the stack does not have it.
 func Header(stack string) (state, bubble string) {
-	m := header.FindStringSubmatch(stack)
+	m := header().FindStringSubmatch(stack)
 	if m == nil {
 		return "", ""
 	}
@@ -84,4 +85,10 @@ func Line(stack string) string {
 		}
 	}
 	return ""
+}
+
+// Pattern returns a function that compiles a regular expression when it is first called. A check starts a lab's
+// program hundreds of times, and the patterns that explain a failure are rarely needed.
+func Pattern(expression string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expression) })
 }

@@ -7,9 +7,10 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
+
+	"raftkv/internal/parttest"
 )
 
 // What a process prints while it handles one event is kept up to these limits.
@@ -67,7 +68,7 @@ func newPrintPipe(raw io.Writer) (*printPipe, error) {
 }
 
 // goCrash matches the line with which Go begins to print its stacks.
-var goCrash = regexp.MustCompile(`^(goroutine .*\[running\]:$|fatal error: all goroutines|runtime: goroutine stack exceeds)`)
+var goCrash = parttest.Pattern(`^(goroutine .*\[running\]:$|fatal error: all goroutines|runtime: goroutine stack exceeds)`)
 
 func (p *printPipe) read(r *os.File, raw io.Writer) {
 	defer close(p.lines)
@@ -95,7 +96,7 @@ func (p *printPipe) read(r *os.File, raw io.Writer) {
 			_, _ = io.WriteString(raw, "\n")
 		}
 		// The failure says where a Go program has panicked or is stuck, so the stack is not repeated.
-		inPanic = inPanic || goCrash.Match(line)
+		inPanic = inPanic || goCrash().Match(line)
 		if !inLongLine && !inPanic && !bytes.HasPrefix(line, []byte("panic: ")) {
 			text := strings.ToValidUTF8(string(line), "?")
 			if more {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -159,15 +158,15 @@ func (p *Process) ending() string {
 	switch {
 	case overCPU(p.cmd.ProcessState):
 		return p.ranOut("time", ulimit.Time(p.limits.CPU), noAnswer+p.where())
-	case outOfMemory.MatchString(printed):
+	case outOfMemory().MatchString(printed):
 		return p.ranOut("memory", ulimit.Memory(p.limits.Memory), fmt.Sprintf("needs more than %d MB of memory", p.limits.Memory>>20))
 	case strings.Contains(printed, "stack overflow"):
 		_, stack, _ := strings.Cut(printed, "[running]:")
 		return "calls a function that calls itself without end" + repeatedPlace(stack)
 	case strings.Contains(printed, "all goroutines are asleep"):
 		return "waits for ever: does it lock twice, or has an earlier call not unlocked?" + p.where()
-	case found && failure.MatchString(panicked):
-		m := failure.FindStringSubmatch(panicked)
+	case found && failure().MatchString(panicked):
+		m := failure().FindStringSubmatch(panicked)
 		switch m[1] {
 		case "parttest.Harm":
 			panic(parttest.Harm(shorten(m[2])))
@@ -203,7 +202,7 @@ func (p *Process) where() string {
 // repeatedPlace returns the first place that occurs twice in a stack that Go prints.
 func repeatedPlace(stack string) string {
 	seen := map[string]bool{}
-	for _, call := range goLine.FindAllStringSubmatch(stack, -1) {
+	for _, call := range goLine().FindAllStringSubmatch(stack, -1) {
 		if seen[call[2]] {
 			return " (" + call[2] + ")"
 		}
@@ -213,14 +212,14 @@ func repeatedPlace(stack string) string {
 }
 
 // failure matches what Go prints if an adapter has panicked with a [rafttest.Failure] or a [parttest.Harmful].
-var failure = regexp.MustCompile(`^(rafttest\.Failure|parttest\.Harm|parttest\.Changed)\("(.*)"\)`)
+var failure = parttest.Pattern(`^(rafttest\.Failure|parttest\.Harm|parttest\.Changed)\("(.*)"\)`)
 
 // place returns where a stack that Go prints leaves the runtime, and on request the two callers.
 // An index that is out of range, for example, often comes from a caller. In a lab, place skips
 // every library that the student's code has called.
 func place(stack string, withCallers bool) string {
 	stack = stack[max(strings.Index(stack, "\nraftkv/part"), 0):]
-	calls := slices.DeleteFunc(goLine.FindAllStringSubmatch(stack, -1), func(call []string) bool {
+	calls := slices.DeleteFunc(goLine().FindAllStringSubmatch(stack, -1), func(call []string) bool {
 		return strings.Contains(call[0], "/src/runtime/")
 	})
 	if len(calls) == 0 {
@@ -236,11 +235,11 @@ func place(stack string, withCallers bool) string {
 }
 
 // goLine matches a call in a stack that Go prints: the function, if it has a plain name, and the place.
-var goLine = regexp.MustCompile(`(?:\.([\pL\w]+)\([^()\n]*\))?\n\t.*?([^/\n]+/[^/\n]+\.go:\d+)`)
+var goLine = parttest.Pattern(`(?:\.([\pL\w]+)\([^()\n]*\))?\n\t.*?([^/\n]+/[^/\n]+\.go:\d+)`)
 
 // outOfMemory matches what programs in Go and Python print if they get no more memory. The
 // last one comes from Go's garbage collector.
-var outOfMemory = regexp.MustCompile(`out of memory|cannot allocate memory|MemoryError|SIGSEGV: segmentation violation\nPC=`)
+var outOfMemory = parttest.Pattern(`out of memory|cannot allocate memory|MemoryError|SIGSEGV: segmentation violation\nPC=`)
 
 func shorten(s string) string {
 	s = strings.Join(strings.Fields(strings.ToValidUTF8(s, "?")), " ")

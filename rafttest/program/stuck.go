@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -73,17 +72,17 @@ func (w *watchdog) report(out io.Writer, inStep func() bool) {
 }
 
 var (
-	blockedState = regexp.MustCompile(`^(chan |select|sync\.)`)
-	harnessCall  = regexp.MustCompile(`^raftkv/(internal/|rafttest(/program|/part\d)?\.)`)
+	blockedState = parttest.Pattern(`^(chan |select|sync\.)`)
+	harnessCall  = parttest.Pattern(`^raftkv/(internal/|rafttest(/program|/part\d)?\.)`)
 )
 
 // stuckCalls returns the calls of the code under test in the stacks that Go prints, the outermost first.
 // It prefers a goroutine that is not blocked, and reports whether there is such a goroutine.
 func stuckCalls(stacks string) (calls []parttest.Call, running bool) {
 	for stack := range strings.SplitSeq(stacks, "\n\n") {
-		own := slices.DeleteFunc(parttest.Calls(stack), func(c parttest.Call) bool { return harnessCall.MatchString(c.Function) })
+		own := slices.DeleteFunc(parttest.Calls(stack), func(c parttest.Call) bool { return harnessCall().MatchString(c.Function) })
 		slices.Reverse(own)
-		if state, _ := parttest.Header(stack); len(own) > 0 && !blockedState.MatchString(state) {
+		if state, _ := parttest.Header(stack); len(own) > 0 && !blockedState().MatchString(state) {
 			return own, true
 		}
 		// In a deadlock, the main goroutine can wait for another goroutine that has the faulty call.
