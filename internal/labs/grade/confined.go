@@ -14,6 +14,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"time"
 
@@ -46,6 +47,12 @@ func UnpackIfAsked() {
 	if err := errors.Join(writeTar(out, os.Stdin), out.Flush()); err != nil {
 		fmt.Fprint(os.Stderr, err)
 		os.Exit(exitRefused)
+	}
+	// Linux lets one allocation pass the limit if Go has reserved its addresses before, and refuses only the
+	// next one. Whether a next one comes is chance, and a mark must not depend on chance.
+	var memory runtime.MemStats
+	if runtime.ReadMemStats(&memory); runtime.GOOS == "linux" && memory.Sys > unpackerLimits.Memory {
+		os.Exit(1)
 	}
 	os.Exit(0)
 }
