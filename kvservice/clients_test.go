@@ -6,8 +6,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -30,67 +28,6 @@ func (l *lone) dial(said string) net.Conn {
 // rawPost returns a whole request as it goes over the wire.
 func rawPost(path, body string) string {
 	return fmt.Sprintf("POST %s HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s", path, len(body), body)
-}
-
-// slowClients runs so many clients of each kind, all at once.
-func slowClients(t *testing.T, each int, short timeouts) {
-	if ranAlone(t) {
-		return
-	}
-	l := newLone(t, short)
-	l.client.Transport.(*http.Transport).DisableKeepAlives = true // or it would itself be cut off
-	code, _ := l.post(1, "/put", `{"Key":"big","Value":"`+strings.Repeat("x", 1<<20-10)+`"}`)
-	require.Equal(t, 200, code)
-	body := `{"Key":"x","Value":"` + strings.Repeat("x", 4000) + `"}`
-	var clients sync.WaitGroup
-	used := watched(func() {
-		began := time.Now()
-		for name, c := range map[string]struct {
-			says    string
-			trickle string // then, a byte at a time
-			reads   bool   // what it is answered
-			within  time.Duration
-		}{
-			"says nothing":            {"", "", true, short.header},
-			"sends a slow head":       {"POST /put HTTP/1.1\r\nHost: localhost\r\nX-Slow: ", strings.Repeat("x", 1000), true, short.header},
-			"stops within its head":   {"POST /put HTTP/1.1\r\nHo", "", true, short.header},
-			"sends a slow body":       {rawPost("/put", body)[:200], body, true, short.body},
-			"stops within its body":   {rawPost("/put", body)[:200], "", true, short.body},
-			"is gone after a request": {rawPost("/get", `{"Key":"x"}`), "", true, short.idle},
-			// It takes in nothing, so the system's buffers fill and the server has to wait.
-			"reads no answer": {strings.Repeat(rawPost("/get", `{"Key":"big"}`), 16), "", false, 0},
-		} {
-			for range each {
-				conn := l.dial(c.says)
-				clients.Go(func() {
-					for i := range c.trickle {
-						if _, err := io.WriteString(conn, c.trickle[i:i+1]); err != nil {
-							break
-						}
-						<-time.After(10 * time.Millisecond)
-					}
-					if c.reads {
-						answered, _ := io.Copy(io.Discard, conn) // until the server ends it
-						if c.says == "" && answered > 0 {
-							t.Errorf("a client that %s gets an answer", name)
-						}
-						if took := time.Since(began); took > c.within+5*time.Second {
-							t.Errorf("a client that %s is cut off after %v", name, took)
-						}
-					}
-				})
-			}
-		}
-		for i := range 20 {
-			code, body := l.post(1, "/put", fmt.Sprintf(`{"Key":"other","Value":"%d"}`, i))
-			require.Equal(t, 200, code, body)
-		}
-		require.Less(t, time.Since(began), 5*time.Second, "others are kept waiting")
-		l.eventually("all are cut off", func() bool { return l.open() == 0 })
-	})
-	clients.Wait()
-	t.Log(used)
-	require.Less(t, used.heap, uint64(64<<20))
 }
 
 // open returns how many connections of clients are open.

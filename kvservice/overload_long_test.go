@@ -106,7 +106,5 @@ func TestSystemFiveHundredConnections(t *testing.T) {
 }
 
 func TestSystemManySlowClientsAreCutOff(t *testing.T) {
-	short := defaultTimeouts
-	short.header, short.body, short.answer, short.idle = 500*time.Millisecond, time.Second, time.Second, 1500*time.Millisecond
-	slowClients(t, 80, short)
+	slowClients(t, 80)
 }

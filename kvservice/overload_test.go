@@ -202,13 +202,14 @@ func TestSystemOverloadWithSmallValues(t *testing.T) {
 	l.servesAtOnce()
 }
 
-// servesAtOnce shows that nothing of an overload is left.
+// servesAtOnce shows that nothing of an overload is left that the next request would have to wait for.
 func (l *lone) servesAtOnce() {
 	l.t.Helper()
-	began := time.Now()
+	before := l.status(1)
+	require.Equal(l.t, before.LastIndex, before.Applied, "entries wait to be applied")
 	code, body := l.post(1, "/put", `{"Key":"after","Value":"1"}`)
 	require.Equal(l.t, 200, code, body)
-	require.Less(l.t, time.Since(began), time.Second)
+	require.Equal(l.t, before.LastIndex+1, l.status(1).LastIndex, "commands waited for a place in the log")
 	s := l.nodes[1].service
 	require.Zero(l.t, s.waiting())
 	require.Zero(l.t, s.capacity.bodies.used)

@@ -13,6 +13,7 @@ type slowDisk struct {
 	storage.OSFS
 	nanosPerSync atomic.Int64
 	nanosPerKiB  atomic.Int64 // written
+	written      atomic.Int64 // bytes
 
 	// hang, if not nil, is what a sync of a file with this in its name waits for.
 	hang atomic.Pointer[hanging]
@@ -55,6 +56,7 @@ type slowFile struct {
 
 func (f slowFile) WriteAt(p []byte, off int64) (int, error) {
 	<-time.After(time.Duration(f.disk.nanosPerKiB.Load() * int64(len(p)) >> 10))
+	f.disk.written.Add(int64(len(p)))
 	return f.File.WriteAt(p, off)
 }
 

@@ -36,7 +36,8 @@ func newLone(t *testing.T, timeouts timeouts, capacity ...*capacity) *lone {
 	return l
 }
 
-func (l *lone) start(timeouts timeouts, capacity ...*capacity) {
+// launch starts the node, and does not wait until it serves.
+func (l *lone) launch(timeouts timeouts, capacity ...*capacity) {
 	l.t.Helper()
 	n, err := Start(NodeConfig{
 		ID: 1, Data: filepath.Join(l.dir, "1"), HTTPAddr: "127.0.0.1:0", RaftAddr: "127.0.0.1:0",
@@ -47,6 +48,11 @@ func (l *lone) start(timeouts timeouts, capacity ...*capacity) {
 	})
 	require.NoError(l.t, err)
 	l.nodes[1] = n
+}
+
+func (l *lone) start(timeouts timeouts, capacity ...*capacity) {
+	l.t.Helper()
+	l.launch(timeouts, capacity...)
 	l.eventually("it serves", func() bool {
 		code, _ := l.post(1, "/get", `{"Key":"x","Consistency":"log"}`)
 		return code == 200
@@ -96,22 +102,22 @@ func TestSystemStopAnswersEveryRequest(t *testing.T) {
 // wait for all of it, and the next start finds what was acknowledged.
 func TestSystemStopEndsASnapshotUnderWay(t *testing.T) {
 	t.Parallel()
-	l := newLone(t, defaultTimeouts)
+	timeouts := defaultTimeouts
+	timeouts.drain = time.Hour // so this is not what ends the snapshot
+	l := newLone(t, timeouts)
 	for i := range 8 {
 		_, body := l.post(1, "/put", fmt.Sprintf(`{"Key":"k%d","Value":"%s"}`, i, strings.Repeat("x", 1<<20)))
 		require.Contains(t, body, `"RespStatus":"OK"`)
 	}
 	l.disk.nanosPerKiB.Store(int64(time.Millisecond)) // 1 MiB/s
+	l.disk.written.Store(0)
 	answer := l.goPost("/admin/snapshot", "{}")
 	l.eventually("it is being written", func() bool {
 		found, _ := filepath.Glob(filepath.Join(l.dir, "1", "*.tmp"))
 		return len(found) > 0
 	})
-	began := time.Now()
 	require.NoError(t, l.nodes[1].Stop())
-	took := time.Since(began)
-	t.Log("stopped within", took)
-	require.Less(t, took, 4*time.Second)
+	require.Less(t, l.disk.written.Load(), int64(4<<20), "bytes that were written, of 8 MiB")
 	require.Contains(t, <-answer, "the server is stopping")
 
 	l.disk.nanosPerKiB.Store(0)
