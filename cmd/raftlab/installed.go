@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 
 	"raftkv"
+	"raftkv/internal/kv/disk"
 )
 
 // unpackSources writes the embedded sources to the user's cache and returns their folder.
@@ -78,8 +79,9 @@ func ensureFile(name string, text []byte) error {
 	if err := errors.Join(err, f.Close(), os.Chmod(f.Name(), mode)); err != nil {
 		return err
 	}
-	// Windows refuses to replace a file that another process has just written and is reading.
-	if err := os.Rename(f.Name(), name); err != nil && !isRight() {
+	// Windows refuses to replace a file that another process has just written and is reading. It also refuses
+	// to read a file that another process is replacing, so one attempt at each does not suffice.
+	if err := disk.Rename(f.Name(), name); err != nil && !isRight() {
 		return err
 	}
 	return nil

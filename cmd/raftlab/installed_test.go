@@ -14,15 +14,18 @@ import (
 
 func TestUnpackRepairsItsFolder(t *testing.T) {
 	sources := fstest.MapFS{"go.mod": {Data: []byte("module raftkv\n")}, "raft/log.go": {Data: []byte("package raft\n")}}
-	cache := t.TempDir()
-	var all sync.WaitGroup
-	for range 4 {
-		all.Go(func() {
-			_, err := unpack(sources, cache)
-			assert.NoError(t, err)
-		})
+	var cache string
+	for range 20 { // on Windows, the calls get in each other's way only in some rounds
+		cache = t.TempDir()
+		var all sync.WaitGroup
+		for range 4 {
+			all.Go(func() {
+				_, err := unpack(sources, cache)
+				assert.NoError(t, err)
+			})
+		}
+		all.Wait()
 	}
-	all.Wait()
 	root, err := unpack(sources, cache)
 	require.NoError(t, err)
 	require.NoError(t, os.RemoveAll(filepath.Join(root, "raft")))
