@@ -234,6 +234,10 @@ func TestRestartedPeerHearsFromUsPromptly(t *testing.T) {
 	nodes[0].Send([]raft.Message{heartbeat(1, 2, 1)})
 	nodes[1].in.wait(t)
 	for term := raft.Term(2); term < 5; term++ {
+		require.NoError(t, nodes[1].Close())
+		for len(nodes[1].in) > 0 { // only now: until it is closed, further heartbeats of the last round can arrive
+			<-nodes[1].in
+		}
 		nodes[1].restart(t)
 		restarted := time.Now()
 		// A leader sends heartbeats all the time, and the first that arrives must
@@ -251,9 +255,6 @@ func TestRestartedPeerHearsFromUsPromptly(t *testing.T) {
 		require.Equal(t, term, m.Term())
 		require.Less(t, time.Since(restarted), patience)
 		t.Logf("heard from a peer %v after the restart", time.Since(restarted))
-		for len(nodes[1].in) > 0 {
-			<-nodes[1].in
-		}
 	}
 }
 
