@@ -23,6 +23,10 @@ import (
 // output in the page.
 var onlyLooks = regexp.MustCompile(`^(raftkv (status|check)\b|raftkv get \S+ --consistency stale|curl -s \S+/(metrics|readyz)\b|five |grep |tail )`)
 
+// slowElection matches what a read prints first if it has waited for a leader for longer than waitingNotice.
+// With steadyTimeout, one split vote takes that long.
+var slowElection = regexp.MustCompile(`^raftkv: warning: waiting: no server knows a leader at \S+\n`)
+
 // Runs every command of docs/drills.md and docs/runbook.md in one shell, on three servers.
 func TestSystemRunbook(t *testing.T) {
 	t.Parallel()
@@ -45,7 +49,11 @@ func TestSystemRunbook(t *testing.T) {
 		for _, step := range c.steps {
 			command, output := here.Replace(step.command), strings.Join(step.output, "\n")
 			want := regexp.MustCompile(printed(here.Replace(output)))
+			began := time.Now()
 			got := term.do(command)
+			if strings.HasPrefix(command, "raftkv get ") && time.Since(began) >= waitingNotice {
+				got = slowElection.ReplaceAllString(got, "")
+			}
 			if onlyLooks.MatchString(command) {
 				require.Eventually(t, func() bool {
 					if want.MatchString(got) {
