@@ -228,17 +228,19 @@ func (s *site) play(slip slip) {
 
 	s.knows(slices.Concat(slip.servers, others)...) // the wrong servers are asked first
 	if len(others) > 1 {
-		s.judgeAnswers(others, "at once")
+		s.judgeAnswers(others, beforeTheyMeet)
 		for _, id := range serving { // a server that is alone in its cluster soon leads it
 			s.eventually("the wrong server has settled", func() bool {
 				own := s.statusOf(id)
 				return len(own.Configuration.Voters) != 1 || own.Leader == own.ID
 			})
-			s.judgeAnswers(others, "later")
 		}
 	}
 	for _, id := range serving {
-		s.judgeReports(id, others[0])
+		s.judgeReports(id, others[0]) // which waits until the servers have met
+		if len(others) > 1 {
+			s.judgeAnswers(others, afterTheyMet)
+		}
 	}
 	for _, id := range slip.servers {
 		s.judgeFlags(slip, id, dirs[id], slices.Contains(serving, id))
@@ -267,12 +269,22 @@ func (s *site) serves(id int) (serves bool) {
 	return serves
 }
 
+// moment is when a command runs. Only when servers meet can they find out that they do not belong together.
+type moment string
+
+const (
+	beforeTheyMeet moment = "at once"
+	afterTheyMet   moment = "later"
+)
+
 // judgeAnswers is the first rule: a command that names all servers gets a true answer or an error, and
 // the majority keeps serving.
-func (s *site) judgeAnswers(majority []int, when string) {
+func (s *site) judgeAnswers(majority []int, when moment) {
 	for _, level := range []string{"stale", "linearizable"} {
 		got := s.run("get", "cluster", "--consistency", level)
-		assert.True(s.t, got.stdout == "real\n" || got.code != 0 && got.code != api.ExitAbsent, "rule 1: a %s read gets %+v", level, got)
+		// A server that has just started has applied nothing, and says so. On its right directory it would answer the same.
+		behind := when == beforeTheyMeet && level == "stale" && got.code == api.ExitAbsent && strings.Contains(got.stderr, "may not have caught up")
+		assert.True(s.t, behind || got.stdout == "real\n" || got.code != 0 && got.code != api.ExitAbsent, "rule 1: a %s read gets %+v", level, got)
 	}
 	key := fmt.Sprintf("slip %d, %s", s.slips, when)
 	acknowledged := s.run("put", key, "v", "--session", s.path(key)).code == 0
