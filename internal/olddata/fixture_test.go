@@ -76,6 +76,7 @@ var contents = map[string]content{
 	"data-d79177d.tar.gz": {keys: 55, repeats: 102, settings: true},
 	"data-499b3ee.tar.gz": {keys: 55, repeats: 102, settings: true},
 	"data-936d4f8.tar.gz": {keys: 55, repeats: 102, settings: true},
+	"data-c32ca89.tar.gz": {keys: 55, repeats: 102, settings: true},
 }
 
 type content struct {
