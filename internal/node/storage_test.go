@@ -5,6 +5,7 @@ import (
 	"io"
 	"log"
 	"os"
+	"os/exec"
 	"runtime"
 	"slices"
 	"strings"
@@ -170,4 +171,29 @@ func TestFolderThatCannotBeSynced(t *testing.T) {
 		require.NoError(t, file.replace(file.header))
 		require.Equal(t, 1, strings.Count(printed.String(), "cannot sync a folder"))
 	}
+}
+
+// If the folder's sync fails after the rename, a power failure can bring back the old file, and every later
+// save would be lost with the new one. A failed Save ends the process, so the test runs itself as that process.
+func TestServerStopsIfTheSyncOfTheFolderFails(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the storage syncs no folder on Windows")
+	}
+	const isServer = "NODE_TEST_IS_SERVER"
+	if os.Getenv(isServer) != "" {
+		storage, _, err := open(t, 8, "1")
+		require.NoError(t, err)
+		storage.(*fileStorage[raft.PersistentState, raft.Save]).syncFolder = func(*os.File) error {
+			return &os.PathError{Op: "sync", Path: ".", Err: syscall.EIO}
+		}
+		require.NoError(t, storage.Save(raft.Save{CurrentTerm: 2, Snapshot: raft.Snapshot{Index: 2, Term: 1}, FirstIndex: 3}))
+		return
+	}
+	self, err := os.Executable()
+	require.NoError(t, err)
+	server := exec.CommandContext(t.Context(), self, "-test.run=^"+t.Name()+"$")
+	server.Dir, server.Env = t.TempDir(), append(os.Environ(), isServer+"=1")
+	printed, err := server.CombinedOutput()
+	require.Error(t, err, "the server went on:\n%s", printed)
+	require.Contains(t, string(printed), "the server stops because it cannot save: sync .: "+syscall.EIO.Error())
 }
