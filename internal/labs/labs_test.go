@@ -1,6 +1,7 @@
 package labs
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -56,5 +57,13 @@ func TestImports(t *testing.T) {
 		} else {
 			require.ErrorContains(t, err, why, text)
 		}
+	}
+}
+
+// The table is in a part's README, which the lab's folder lacks. Only parts 1 to 5 have a post.
+func TestReadmeLeadsToTheTableOfDifferences(t *testing.T) {
+	for i, part := range Parts() {
+		l := load(t, part)
+		require.Equal(t, i < 5, strings.Contains(l.instructions(), l.Dir+"/README.md"), part)
 	}
 }

@@ -92,11 +92,20 @@ func (c *carrier) find(function string) (mine *decl, file string) {
 	return mine, strings.TrimPrefix(file, c.lab.Dir+"/")
 }
 
+// tableOfDifferences leads a reader of the posts to the table in the part's README, which a lab's folder lacks.
+const tableOfDifferences = `
+If you come from Eli Bendersky's posts, first read the table "Beside the post". It says where this lab
+differs from the post, and what the post's way costs here. The table is in %[1]s/README.md of
+raftkv's sources. If you have no clone, run raftlab explore, and add this to the address that it prints:
+%[1]s/index.html#beside-the-post
+`
+
 // instructions returns the end of a README: the commands and the rules.
 func (l Lab) instructions() string {
-	posts := ""
+	posts, table := "", ""
 	if slices.Contains(l.ships, l.Dir+"/posts_test.go") {
 		posts = "; posts_test.go has those of the posts"
+		table = fmt.Sprintf(tableOfDifferences, l.Dir)
 	}
 	next := ""
 	if i := slices.Index(Parts(), l.Part) + 1; i < len(Parts()) {
@@ -108,7 +117,7 @@ func (l Lab) instructions() string {
     raftlab hint %-18[1]s # a hint; add --level 2 or --level 3 for more
     raftlab hint --take FUNCTION    # if you are stuck: our version of one function
     go test ./%-20[2]s  # tests that you can read and change%[5]s
-
+%[7]s
 You can change these files, and add functions and fields to them: %[3]s.
 You can add files beside them. All these files can import: %[4]s.
 Keep the names that are there: the other files use them. raftlab checks your files with its own copy
@@ -128,5 +137,5 @@ To start afresh, stop all servers. From lab 3 on, also delete their .data files 
 If you share the machine with other students, work in your own folder and choose your own ports.
 Otherwise your servers and theirs can join one cluster. Give all three servers the same list, such as
 -ports 6001,6002,6003. From lab 4 on, also give each server its own port for clients, such as -http 6011.
-%[6]s`, l.Checks[0].ID, l.Dir+"/", strings.Join(l.Files, ", "), strings.Join(l.Allowed, ", "), posts, next)
+%[6]s`, l.Checks[0].ID, l.Dir+"/", strings.Join(l.Files, ", "), strings.Join(l.Allowed, ", "), posts, next, table)
 }
