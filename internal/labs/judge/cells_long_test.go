@@ -21,8 +21,9 @@ func leastHits(c cell) int {
 	return 2
 }
 
-// A rule finds a mistake only in a situation that a walk reaches. If this test fails, widen what the walks
-// draw, or add the cell to the list of impossible ones, with the reason. With -v, the test prints its counts.
+// A rule finds a mistake only in a situation that a walk reaches. If this test fails, a change has made the walks
+// lose a situation, or has made the situation impossible; then list it as impossible, with the reason.
+// With -v, the test prints its counts.
 func TestWalksReachEveryCell(t *testing.T) {
 	for _, part := range slices.Sorted(maps.Keys(functions)) {
 		t.Run(part, func(t *testing.T) {

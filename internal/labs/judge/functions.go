@@ -152,7 +152,7 @@ var functions = map[string]map[string]func(*T){
 // swarms returns the end of the last check of a Raft: the walks that draw their shape, the named stories, and
 // the walks that go through the table of situations. They are costly, so they run only with the first seed.
 func swarms(stories ...string) func(*T) {
-	return firstSeed(withHigherLimits(all(swarmEvents, all(rafttest.Map(stories, story)...), everyCell)))
+	return firstSeed(withHigherLimits(all(swarmEvents, all(rafttest.Map(stories, story)...), visitEverySituation)))
 }
 
 // serviceSwarms is the same for a service.

@@ -8,13 +8,27 @@ import (
 	"raftkv/rafttest"
 )
 
-// The other checks each try a case that we have thought of. A walk gives one server random events, as a
-// correct cluster with a bad network could cause them, and checks the rules after every event. It finds
-// more than a cluster does, because a broken rule rarely leads to visible damage in a short run.
+// Besides running whole clusters in virtual time, the judge tests a student's Raft in three ways.
 //
-// This file chooses the events. walk_follower.go and walk_leader.go have the rules for each event, and
-// walk_rules.go has those that hold after all events. walk_swarm.go and walk_cells.go have further walks, of
-// other shapes. cells_test.go has the table of the situations that the walks together must reach.
+// A script gives one server a fixed list of events, for one case that we have thought of, such as a duplicate
+// vote. The judge plays all other servers. A script's failure is the easiest to understand, so most checks
+// are scripts.
+//
+// A walk gives one server random events, as a correct cluster with a bad network could cause them. The judge
+// again plays all other servers. It keeps a model of what the server must know, and compares the two after
+// every event. So a walk finds a broken rule long before a client of a cluster could see any damage.
+//
+// In the search, several copies of the student's ConsensusModule step against each other, inside the
+// student's process. That is several hundred times as fast as a walk, but the judge cannot trust that process.
+// So the search only proposes a failure, and the judge confirms it by a replay of the events on separate servers.
+//
+// The search finds the safety violations that we have not foreseen. Scripts and walks find what it cannot:
+// liveness faults, and mistakes that are harmless as long as all servers run the same code.
+// CONTRIBUTING.md says where a missed mistake belongs.
+//
+// This file chooses the events of a walk. walk_follower.go and walk_leader.go have the rules for each event,
+// and walk_rules.go has those that hold after all events. walk_swarm.go and walk_cells.go have further walks, of
+// other shapes. cells_test.go has the table of the situations that the walks together reach.
 
 const (
 	walks     = 16

@@ -159,8 +159,8 @@ func (w *walk) extend(l *rival, n int) {
 		case l.log[len(l.log)-1] != e.Term:
 			e = emptyEntry(l.term, 0)
 		default:
-			e.Command = []byte(text(w.random, len(w.entries)))
-			if c, ok := w.nextConfiguration(l); ok && w.restless && w.chance(2, 3) {
+			e.Command = []byte(uniqueText(w.random, len(w.entries)))
+			if c, ok := w.nextConfiguration(l); ok && w.rivalsChangeVoters && w.chance(2, 3) {
 				e = configurationEntry(l.term, c)
 			}
 		}
@@ -293,6 +293,9 @@ func (w *walk) hearSnapshot(l *rival, index int) did {
 // ballot is the request of another server for a vote or a pre-vote.
 type ballot struct{ from, term, lastTerm, lastIndex int }
 
+// How far the term of a ballot is ahead of the server's term.
+const olderTerm, sameTerm, newerTerm = -1, 0, 1
+
 // drawBallot returns a request whose log is close to that of the server. It often comes from the server that
 // has the vote, or from the previous candidate.
 func (w *walk) drawBallot(ahead int) ballot {
@@ -323,8 +326,8 @@ func (w *walk) askForVote() {
 
 // hearBallots delivers requests for a vote and for a pre-vote, whose term is so far ahead of the server's term.
 func (w *walk) hearBallots(ahead int) {
-	w.take(4, action{"part1", true, func(w *walk) { w.hearCandidate(w.drawBallot(ahead)) }},
-		action{"part7", false, func(w *walk) { w.askForPreVote(w.drawBallot(ahead)) }})
+	w.take(always, action{"part1", canDepose, func(w *walk) { w.hearCandidate(w.drawBallot(ahead)) }},
+		action{"part7", neverDeposes, func(w *walk) { w.askForPreVote(w.drawBallot(ahead)) }})
 }
 
 // hearCandidate delivers the request of a candidate. A candidate has one log in a term, so its second request is a copy.
@@ -340,7 +343,7 @@ func (w *walk) hearCandidate(b ballot) {
 	}
 	w.ballots = append(w.ballots, b)
 	w.announce(b.from, args)
-	may, must := w.sticks()
+	may, must := w.ignoresCandidates()
 	var d did
 	if may {
 		d = w.deliver(b.from, args)

@@ -92,7 +92,7 @@ func (w *walk) appendOwn(e raft.LogEntry) {
 func (w *walk) takeCommand() {
 	command := "x=1"
 	if w.swarm {
-		command = text(w.random, len(w.entries))
+		command = uniqueText(w.random, len(w.entries))
 	}
 	w.announce(0, raft.Submit{})
 	d := w.submit(command)

@@ -28,56 +28,62 @@ func (w *walk) forks() (pairs [][2][]int) {
 	return pairs
 }
 
+// logVisit says how a new leader replaces the log of the server.
+type logVisit struct {
+	bySnapshot       bool // the leader sends a snapshot, and not entries
+	asksForVote      bool // the leader first asks for the server's vote, so the server knows its term
+	beginsInSnapshot bool // the request that fits begins in the server's snapshot
+}
+
 // visitLogs lets other leaders take turns on two logs, as in Figure 8. The server gets the first log, and then a
-// new leader's requests that end with the second. If knowsTerm is true, that leader first asks for the vote.
-// If reachesBack is true, the request that fits begins in the server's snapshot.
-func (w *walk) visitLogs(bySnapshot, knowsTerm, reachesBack bool) {
+// new leader's requests that end with the second.
+func (w *walk) visitLogs(v logVisit) {
 	for _, pair := range w.forks() {
-		logs := w.write(pair)
+		logs := w.writeForks(pair)
 		w.hearRival(w.electRival(logs[0]), allEntries)
-		w.take(4, wholeCompaction)
+		w.take(always, wholeCompaction)
 		end := len(logs[1]) - 1
 		if w.has(end, logs[1][end]) && w.chance(1, 2) {
 			logs[1] = logs[0]
 		}
 		l := w.electRival(logs[1])
-		if w.event(w.waitForVotes); knowsTerm {
+		if w.event(w.waitForVotes); v.asksForVote {
 			w.event(func() { w.hearCandidate(l.ballot()) })
 		}
 		w.extend(l, 1)
-		if bySnapshot && w.t.since("part6") {
+		if v.bySnapshot && w.t.since("part6") {
 			w.commitOwn(l)
 			w.event(func() { w.checkFollows(l, func() did { return w.hearSnapshot(l, end) }) })
 		} else {
 			if w.chance(3, 4) {
 				w.commitOwn(l)
 			}
-			w.searchBack(l, end, reachesBack)
+			w.searchBack(l, end, v.beginsInSnapshot)
 		}
-		if knowsTerm && w.chance(1, 2) { // a copy of the request arrives when the log has grown
+		if v.asksForVote && w.chance(1, 2) { // a copy of the request arrives when the log has grown
 			w.event(w.catchUp)
 			w.event(w.waitForVotes)
 			w.event(func() { w.hearCandidate(l.ballot()) })
 		}
-		w.take(3, wholeCompaction)
+		w.take(usually, wholeCompaction)
 		w.event(w.waitForVotes)
 		w.hearBallots(w.upTo(1) - 1)
-		w.take(3, action{"part2", true, func(w *walk) { w.hearBallots(1) }})
+		w.take(usually, action{"part2", canDepose, func(w *walk) { w.hearBallots(newerTerm) }})
 	}
 }
 
 // searchBack delivers requests that end at the index end. Each begins earlier, until the server has the entry before it.
-func (w *walk) searchBack(l *rival, end int, reachesBack bool) {
+func (w *walk) searchBack(l *rival, end int, beginsInSnapshot bool) {
 	for prev, done := end-w.upTo(1)*w.upTo(1)*w.upTo(end), false; !done; prev-- {
-		if done = w.has(prev, l.log[prev]); done && reachesBack {
+		if done = w.has(prev, l.log[prev]); done && beginsInSnapshot {
 			prev = max(min(prev, w.covered()-1), prev-8, 0)
 		}
 		w.event(func() { w.checkFollows(l, func() did { return w.hearEntries(l, prev, end) }) })
 	}
 }
 
-// write elects a leader for each term of a pair of forks, and returns the two logs that they write.
-func (w *walk) write(pair [2][]int) (logs [2][]raft.Term) {
+// writeForks elects a leader for each term of a pair of forks, and returns the two logs that they write.
+func (w *walk) writeForks(pair [2][]int) (logs [2][]raft.Term) {
 	w.before = w.node.Status()
 	first, base := w.electRival(w.committed), len(w.committed)
 	w.extend(first, 2)

@@ -44,8 +44,8 @@ func (w *walk) hearPreVote(from int, reply raft.PreVoteReply) {
 	}
 }
 
-// sticks says whether the server may ignore a request for a vote, and whether it must.
-func (w *walk) sticks() (may, must bool) {
+// ignoresCandidates says whether the server may ignore a request for a vote, and whether it must.
+func (w *walk) ignoresCandidates() (may, must bool) {
 	may = w.t.since("part7") && (w.leads() || w.contactRuns)
 	return may, may && w.before.LeaderID != 0
 }
@@ -63,7 +63,7 @@ func (w *walk) askForPreVote(b ballot) {
 	if w.isAlone() {
 		return
 	}
-	may, must := w.sticks()
+	may, must := w.ignoresCandidates()
 	w.announce(b.from, raft.PreVoteArgs{Term: raft.Term(b.term), LastLogIndex: raft.Index(b.lastIndex), LastLogTerm: raft.Term(b.lastTerm)})
 	reply, d := w.preVoteFor(b.from, b.term, b.lastIndex, b.lastTerm)
 	said, unchanged, qualifies := rafttest.Describe(reply), w.node.Status() == w.before, b.term >= w.before.Term && w.isUpToDate(b)

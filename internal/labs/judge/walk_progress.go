@@ -33,8 +33,8 @@ func (w *walk) becomeLeader() {
 	w.allAgree = false
 }
 
-// quietRound lets an election timeout pass, in which the followers answer a heartbeat.
-func (w *walk) quietRound() {
+// passElectionTimeout lets an election timeout pass, in which the followers answer a heartbeat.
+func (w *walk) passElectionTimeout() {
 	if next := len(w.replies); w.leads() {
 		w.sendHeartbeats()
 		w.hearReplies(next)
@@ -42,9 +42,9 @@ func (w *walk) quietRound() {
 	}
 }
 
-// settle makes the server the leader, and answers its requests until it has nothing left to do. The limit
+// leadUntilIdle makes the server the leader, and answers its requests until it has nothing left to do. The limit
 // allows a leader that goes back by one entry in a round, and then sends one entry in a round.
-func (w *walk) settle() {
+func (w *walk) leadUntilIdle() {
 	w.becomeLeader()
 	next := len(w.replies)
 	for round := 0; w.leads() && w.unfinished() != ""; round++ {

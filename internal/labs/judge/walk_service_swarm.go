@@ -39,7 +39,8 @@ func swarmRequests(t *T) {
 			w := t.newServiceWalk(walks + i)
 			w.drawShape()
 			if i < 2 {
-				w.crowd(i == 0)
+				oneByOne := i == 0
+				w.crowd(oneByOne)
 			}
 			drawn := []func(*serviceWalk){serviceActions[0].do, serviceActions[1].do}
 			for _, a := range serviceActions {
@@ -121,7 +122,7 @@ func (w *serviceWalk) drawShape() {
 		w.clients = append(w.clients, first+n)
 	}
 	for n := range w.random.IntN(8) {
-		w.keys, w.values = append(w.keys, text(w.random, n)), append(w.values, text(w.random, n))
+		w.keys, w.values = append(w.keys, uniqueText(w.random, n)), append(w.values, uniqueText(w.random, n))
 	}
 	w.keys = w.keys[w.random.IntN(len(w.keys)):]
 	if w.random.IntN(4) == 0 {

@@ -20,16 +20,16 @@ const (
 
 // shape is what differs between walks.
 type shape struct {
-	swarm     bool // the walk is one of swarmEvents
-	burst     int  // the most entries that another leader appends at once
-	reach     int  // how far back a request of another leader can begin
-	commits   int  // how many of four requests of another leader commit its log
-	lag       int  // a follower of server 1 can lack twice as many entries
-	changes   bool // the voters change
-	restless  bool // other leaders change the voters, too
-	oldIsLast bool // the old voters answer after the new ones, see hearBySide
-	keepsSent bool // the program checks that its messages do not change, see [raftwire.GuardSent]
-	founders  raft.Configuration
+	swarm              bool // the walk is one of swarmEvents
+	burst              int  // the most entries that another leader appends at once
+	reach              int  // how far back a request of another leader can begin
+	commits            int  // how many of four requests of another leader commit its log
+	lag                int  // a follower of server 1 can lack twice as many entries
+	changes            bool // the voters change
+	rivalsChangeVoters bool // other leaders change the voters, too
+	oldIsLast          bool // the old voters answer after the new ones, see hearVoters
+	keepsSent          bool // the program checks that its messages do not change, see [raftwire.GuardSent]
+	founders           raft.Configuration
 }
 
 // action is a kind of event, or a sequence of events that chance alone would rarely produce.
@@ -39,35 +39,37 @@ type action struct {
 	do      func(*walk)
 }
 
+const canDepose, neverDeposes = true, false // the values of action.deposes
+
 var actions = []action{
-	{"part1", true, (*walk).hearLeader},
-	{"part1", true, (*walk).hearLeader},
-	{"part1", true, (*walk).askForVote},
-	{"part1", true, (*walk).hearNewerTerm},
-	{"part1", false, (*walk).fireTimer},
-	{"part1", false, (*walk).hearSomeReply},
-	{"part1", false, (*walk).becomeLeader},
-	{"part1", false, (*walk).settle},
-	{"part1", false, (*walk).loseFollower},
-	{"part2", true, (*walk).catchUp},
-	{"part2", false, (*walk).takeCommand},
-	{"part3", true, (*walk).crash},
-	{"part6", false, (*walk).compactSome},
-	{"part7", false, (*walk).takeRead},
-	{"part7", false, func(w *walk) { w.askForPreVote(w.drawBallot(w.upTo(2) - 1)) }},
-	{"part7", true, (*walk).fireContactTimer},
-	{"part8", false, (*walk).askForChange},
-	{"part8", false, (*walk).askForChange},
+	{"part1", canDepose, (*walk).hearLeader},
+	{"part1", canDepose, (*walk).hearLeader},
+	{"part1", canDepose, (*walk).askForVote},
+	{"part1", canDepose, (*walk).hearNewerTerm},
+	{"part1", neverDeposes, (*walk).fireTimer},
+	{"part1", neverDeposes, (*walk).hearSomeReply},
+	{"part1", neverDeposes, (*walk).becomeLeader},
+	{"part1", neverDeposes, (*walk).leadUntilIdle},
+	{"part1", neverDeposes, (*walk).loseFollower},
+	{"part2", canDepose, (*walk).catchUp},
+	{"part2", neverDeposes, (*walk).takeCommand},
+	{"part3", canDepose, (*walk).crash},
+	{"part6", neverDeposes, (*walk).compactSome},
+	{"part7", neverDeposes, (*walk).takeRead},
+	{"part7", neverDeposes, func(w *walk) { w.askForPreVote(w.drawBallot(w.upTo(2) - 1)) }},
+	{"part7", canDepose, (*walk).fireContactTimer},
+	{"part8", neverDeposes, (*walk).askForChange},
+	{"part8", neverDeposes, (*walk).askForChange},
 }
 
 // streaks are what a walk can repeat many times in a row. Each streak begins with server 1 as the leader.
 var streaks = []action{
-	{"part1", false, (*walk).quietRound},
-	{"part1", false, func(w *walk) { w.stepDown(); w.event(w.fireTimer) }},
-	{"part1", false, func(w *walk) { w.stepDown(); w.becomeLeader(); w.event(w.takeCommandAndRead) }},
-	{"part2", false, (*walk).takeCommand},
-	{"part2", false, func(w *walk) { w.takeCommandAndRead(); w.settle() }},
-	{"part7", false, (*walk).takeRead},
+	{"part1", neverDeposes, (*walk).passElectionTimeout},
+	{"part1", neverDeposes, func(w *walk) { w.stepDown(); w.event(w.fireTimer) }},
+	{"part1", neverDeposes, func(w *walk) { w.stepDown(); w.becomeLeader(); w.event(w.takeCommandAndRead) }},
+	{"part2", neverDeposes, (*walk).takeCommand},
+	{"part2", neverDeposes, func(w *walk) { w.takeCommandAndRead(); w.leadUntilIdle() }},
+	{"part7", neverDeposes, (*walk).takeRead},
 }
 
 // swarmEvents runs walks of different shapes. So that each seed has the large sizes, the first walks have
@@ -86,15 +88,15 @@ func swarmEvents(t *T) {
 				w.backlog()
 			default:
 				w.changes = t.hasMembers && w.chance(3, 4)
-				w.restless = w.changes
+				w.rivalsChangeVoters = w.changes
 				w.keepsSent = w.chance(1, 3)
 				w.start(t, 3+w.upTo(4))
-				w.wander(swarmSteps)
+				w.takeRandomActions(swarmSteps)
 			}
 			clear(w.away)
 			w.becomeLeader()
 			w.event(w.takeCommandAndRead)
-			w.settle()
+			w.leadUntilIdle()
 			if !t.forgets {
 				w.event(w.crash)
 			}
@@ -107,9 +109,9 @@ func (w *walk) start(t *T, n int) {
 	switch {
 	case w.founders.Voters != nil:
 	case w.changes:
-		w.founders.Voters = w.otherVoters(span(n, true, 2), n)
+		w.founders.Voters = w.otherVoters(firstServers(n), n)
 	default:
-		w.founders.Voters = span(n, true, 2)
+		w.founders.Voters = firstServers(n)
 	}
 	if w.changes {
 		t.arguments(false, numbers(w.founders.Voters)...)
@@ -120,8 +122,8 @@ func (w *walk) start(t *T, n int) {
 	w.scriptedServer = t.startEmpty(n)
 }
 
-// wander draws how often each action occurs, and then takes actions until so many more events have passed.
-func (w *walk) wander(events int) {
+// takeRandomActions draws how often each action occurs, and then takes actions until so many more events have passed.
+func (w *walk) takeRandomActions(events int) {
 	var drawn []action
 	for _, a := range actions {
 		if w.t.since(a.since) {
@@ -142,14 +144,14 @@ func (w *walk) streak(a action) {
 	if !w.t.since(a.since) {
 		return
 	}
-	w.wander(20)
+	w.takeRandomActions(20)
 	clear(w.away)
-	w.settle()
+	w.leadUntilIdle()
 	w.away[w.peer()] = true
 	for range 70 + w.upTo(20) {
 		w.event(func() { a.do(w) })
 	}
-	w.wander(20)
+	w.takeRandomActions(20)
 }
 
 // backlog lets another leader append hundreds of entries, which the followers lack when server 1 leads.
@@ -157,7 +159,7 @@ func (w *walk) backlog() {
 	if w.t.logless {
 		return
 	}
-	w.wander(15)
+	w.takeRandomActions(15)
 	w.event(func() {
 		l := w.newLeader()
 		w.extend(l, 130+w.upTo(200))
@@ -165,7 +167,7 @@ func (w *walk) backlog() {
 		w.hearRival(l, allEntries)
 	})
 	w.lag, w.reach = len(w.terms), len(w.terms)
-	w.wander(15)
+	w.takeRandomActions(15)
 }
 
 func (w *walk) fireTimer() {
@@ -202,8 +204,8 @@ func (w *walk) takeCommandAndRead() {
 	}
 }
 
-// text returns a command or a value that differs from all others with another number.
-func text(random *rand.Rand, number int) string {
+// uniqueText returns a command or a value that differs from all others with another number.
+func uniqueText(random *rand.Rand, number int) string {
 	odd := []string{"", "", " ", "\n", `"\`, "\x00", "é世🙂", ",:;=|/", "<&>", "%s"}
 	return fmt.Sprint(odd[random.IntN(len(odd))], number, odd[random.IntN(len(odd))])
 }

@@ -8,9 +8,14 @@ import (
 
 // The walks that go through the numbers of voters, alone and on either side of a joint configuration.
 
-// span returns n voters: server 1 if withServer1 is true, and the servers from the ID first on.
-func span(n int, withServer1 bool, first int) (ids []raft.ServerID) {
-	if withServer1 {
+const withServer1, withoutServer1 = true, false // for span
+
+// firstServers returns the servers 1 to n.
+func firstServers(n int) []raft.ServerID { return span(n, withServer1, 2) }
+
+// span returns n voters: server 1 if hasServer1 is true, and the servers from the ID first on.
+func span(n int, hasServer1 bool, first int) (ids []raft.ServerID) {
+	if hasServer1 {
 		ids = []raft.ServerID{1}
 	}
 	for id := first; len(ids) < n; id++ {
@@ -26,45 +31,47 @@ func jointConfigurations() (list []raft.Configuration) {
 		list = append(list, raft.Configuration{OldVoters: a, Voters: b}, raft.Configuration{OldVoters: b, Voters: a})
 	}
 	for n := 1; n <= 5; n++ {
-		add(span(n, true, 2), span(2+n%2, true, n+1))
-		add(span(n, false, 2), span(2+n%2, true, n+2))
+		add(firstServers(n), span(2+n%2, withServer1, n+1))
+		add(span(n, withoutServer1, 2), span(2+n%2, withServer1, n+2))
 	}
-	add(span(1, true, 2), span(1, false, 2))
-	add(span(2, true, 2), span(3, true, 2))
-	add(span(3, true, 2), span(4, true, 2))
-	add(span(3, true, 2), span(5, true, 2))
+	add(firstServers(1), span(1, withoutServer1, 2))
+	add(firstServers(2), firstServers(3))
+	add(firstServers(3), firstServers(4))
+	add(firstServers(3), firstServers(5))
 	return list
 }
 
 // visitSize lets each decision pass through all numbers of replies, among voters that do not change.
 func (w *walk) visitSize() {
 	w.event(w.catchUp)
-	w.take(4, presentSnapshot)
+	w.take(always, presentSnapshot)
 	for range 2 {
 		first := len(w.replies)
-		w.take(4, timer)
+		w.take(always, timer)
 		second := len(w.replies)
-		w.take(4, timer)
+		w.take(always, timer)
 		for range 2 { // the pre-votes and the votes, or twice the votes
-			w.hearBySide(second, false)
-			w.hearUseless(w.replies[first:second], w.replies[second:])
-			w.hearBySide(second, w.node.Status().State == "precandidate")
+			w.hearVoters(second, oneReplyShort)
+			w.hearOldRepliesAndRefusals(w.replies[first:second], w.replies[second:])
+			needsPreVotes := w.node.Status().State == "precandidate"
+			w.hearVoters(second, needsPreVotes)
 		}
-		w.hearBySide(w.winBySide(), true)
+		w.hearVoters(w.winByBareMajority(), bareMajority)
 		w.away[w.size] = true
-		w.settle()
+		w.leadUntilIdle()
 		clear(w.away)
 		from := len(w.replies)
-		w.take(4, append(work, timer)...)
-		w.hearBySide(from, false)
-		w.take(4, everyReply, contactTimer)
+		w.take(always, append(work, timer)...)
+		w.hearVoters(from, oneReplyShort)
+		w.take(always, everyReply, contactTimer)
 		w.stepDown()
-		w.take(2, crash)
+		w.take(sometimes, crash)
 	}
 }
 
-// hearUseless delivers replies that must not complete a majority: those to an earlier attempt, and twice a refusal.
-func (w *walk) hearUseless(earlier, present []lateReply) {
+// hearOldRepliesAndRefusals delivers replies that must not complete a majority:
+// those to an earlier attempt, and twice a refusal.
+func (w *walk) hearOldRepliesAndRefusals(earlier, present []lateReply) {
 	if n := len(present); n > 0 && present[n-1].askedAt == 0 {
 		refusal := present[n-1].refusedIn(w.term())
 		for _, r := range slices.Concat(earlier, []lateReply{refusal, refusal}) {
@@ -73,6 +80,8 @@ func (w *walk) hearUseless(earlier, present []lateReply) {
 	}
 }
 
+const withAllEvents, onlyMajorities = true, false // for visitVoters
+
 // visitVoters goes through a change to the voters next. In each of its configurations, the server first stays one
 // reply short of a majority as the leader. Then it loses its office and wins it again. If allEvents is true, it
 // also gets the events that do not depend on the number of voters.
@@ -80,30 +89,30 @@ func (w *walk) visitVoters(next []raft.ServerID, allEvents bool) {
 	w.proposeVoters(next)
 	for range 2 {
 		if allEvents {
-			w.take(4, append(others, crash)...)
+			w.take(always, append(roleKeepers, crash)...)
 		}
-		w.winBySide()
+		w.winByBareMajority()
 		from := len(w.replies)
-		w.take(4, append(work, timer, change)...)
-		w.hearBySide(from, false)
-		w.take(4, contactTimer)
+		w.take(always, append(work, timer, change)...)
+		w.hearVoters(from, oneReplyShort)
+		w.take(always, contactTimer)
 		if w.stepDown(); allEvents {
-			w.take(4, everyReply)
+			w.take(always, everyReply)
 		}
-		w.hearBySide(w.winBySide(), true)
+		w.hearVoters(w.winByBareMajority(), bareMajority)
 		if w.oldIsLast || !w.leads() || w.commit() == w.last() {
 			return // the walk with the other order tries the new configuration
 		}
 	}
 }
 
-// winBySide lets a server that does not lead win an election. It returns the position of the first new reply.
-func (w *walk) winBySide() int {
+// winByBareMajority lets a server that does not lead win an election. It returns the position of the first new reply.
+func (w *walk) winByBareMajority() int {
 	from := len(w.replies)
 	if w.allAgree = true; !w.leads() {
 		w.event(w.fireTimer)
-		w.hearBySide(from, true) // the pre-votes
-		w.hearBySide(from, true) // the votes
+		w.hearVoters(from, bareMajority) // the pre-votes
+		w.hearVoters(from, bareMajority) // the votes
 	}
 	w.allAgree = false
 	return from
@@ -120,7 +129,7 @@ func (w *walk) proposeVoters(next []raft.ServerID) {
 		w.hearRival(l, allEntries)
 		return
 	}
-	w.settle()
+	w.leadUntilIdle()
 	from := len(w.replies)
 	w.event(func() { w.askForVoters(next) })
 	for range 100 {
@@ -135,10 +144,12 @@ func (w *walk) proposeVoters(next []raft.ServerID) {
 	}
 }
 
-// hearBySide delivers the latest reply of each voter, from the given position on, until they are a majority. One
+const bareMajority, oneReplyShort = true, false // for hearVoters
+
+// hearVoters delivers the latest reply of each voter, from the given position on, until they are a majority. One
 // side of a joint configuration answers last, so that it is one reply short while the other side has its majority.
 // If complete is false, each reply that would complete the majority is lost.
-func (w *walk) hearBySide(from int, complete bool) {
+func (w *walk) hearVoters(from int, complete bool) {
 	c, _ := w.configuration()
 	first, last := c.OldVoters, c.Voters
 	if w.oldIsLast {
