@@ -163,7 +163,7 @@ func (f gradeFlags) run(ctx context.Context, dir string, out, progress io.Writer
 	for _, m := range class.Marks {
 		fmt.Fprintln(out, m.Summary())
 	}
-	return nil
+	return class.Unmarked
 }
 
 func readSeeds(path string) ([]uint64, error) {

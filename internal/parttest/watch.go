@@ -85,6 +85,25 @@ func Nap(span time.Duration) (paused bool) {
 	return time.Since(begin) > span+time.Second
 }
 
+// AfterAwake is like [time.AfterFunc], but it counts naps, as the watchdog does. So a pause of this process or of
+// the machine uses up only a sixtieth of the limit, however long it lasts. stop reports whether it has prevented the call.
+func AfterAwake(limit time.Duration, expire func()) (stop func() bool) {
+	const naps = 60
+	var over atomic.Bool
+	first := time.AfterFunc(limit/naps, func() {
+		for n := 1; n < naps && !over.Load(); n++ {
+			time.Sleep(limit / naps)
+		}
+		if !over.Swap(true) {
+			expire()
+		}
+	})
+	return func() bool {
+		first.Stop()
+		return !over.Swap(true)
+	}
+}
+
 func (w *Watch) look(paused bool) {
 	if steps := w.steps.Load(); steps != w.seen || steps%2 == 0 || paused {
 		w.seen, w.naps = steps, 0

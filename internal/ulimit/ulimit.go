@@ -3,6 +3,7 @@
 package ulimit
 
 import (
+	"errors"
 	"fmt"
 	"time"
 )
@@ -36,6 +37,9 @@ func (l limits) memory(memory uint64) error {
 	return nil
 }
 
+// ErrTooLow is wrapped by the errors of [Time] and [Memory].
+var ErrTooLow = errors.New("lower than the usual limit for such a run; raise it")
+
 func tooLow(option string, value uint64) error {
-	return fmt.Errorf("the shell's limit `ulimit %s %d` is lower than the usual limit for such a run; raise it", option, value)
+	return fmt.Errorf("the shell's limit `ulimit %s %d` is %w", option, value, ErrTooLow)
 }

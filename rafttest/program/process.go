@@ -18,7 +18,7 @@ import (
 
 // Limits are for one process.
 type Limits struct {
-	Answer time.Duration // from an event to its answer
+	Answer time.Duration // from an event to its answer; a pause of this process does not count
 	Output int           // bytes of an answer; all answers together can have 64 times as many
 	Events int           // a server that answers messages with messages, without end, gets so many
 
@@ -95,14 +95,15 @@ func (p *Process) Ask(event, answer any) {
 	if err != nil {
 		panic(err) // the event is ours
 	}
-	late := time.AfterFunc(p.limits.Answer, func() { kill(p.cmd) })
+	stop := parttest.AfterAwake(p.limits.Answer, func() { kill(p.cmd) })
+	defer stop() // p.line can panic
 	p.in.Write(append(data, '\n')) // if the program has ended, there is no answer
 	p.stuck = ""
 	line, err := p.line()
 	for ; err == nil && bytes.HasPrefix(line, []byte(stuckPrefix)); line, err = p.line() {
 		p.stuck = shorten(string(line[len(stuckPrefix):]))
 	}
-	if !late.Stop() {
+	if !stop() {
 		p.fail("%s", noAnswer+p.where())
 	}
 	if err != nil {

@@ -5,6 +5,8 @@ import (
 	"archive/zip"
 	"bytes"
 	"compress/gzip"
+	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -68,5 +70,14 @@ func TestZerosAfterAnArchiveAreNoDamage(t *testing.T) {
 			require.Len(t, sources, 1, name)
 			require.Equal(t, archivedText, string(sources[0].text), name)
 		}
+	}
+}
+
+// A second process unpacks 7z and xz. Its success must not hide that the submission was refused meanwhile.
+func TestTheErrorOfAMemberEndsTheArchive(t *testing.T) {
+	archives, refused := sampleArchives(t), errors.New("the member is refused")
+	for _, name := range []string{"lab.7z", "lab.tar.xz"} {
+		err := eachOfConfined(archives[name], func(r io.Reader) io.Reader { return r }, func(member) error { return refused })
+		require.ErrorIs(t, err, refused, name)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -18,6 +19,7 @@ import (
 	"raftkv/internal/gotool"
 	"raftkv/internal/labs"
 	"raftkv/internal/labs/judge"
+	"raftkv/internal/ulimit"
 )
 
 // Status says how far a submission has come.
@@ -62,6 +64,10 @@ type Class struct {
 	Max   int      `json:"max"`
 	Seeds []uint64 `json:"seeds,omitempty"` // only if they were set in Options
 	Marks []Mark   `json:"students"`
+
+	// Unmarked is nil, or names the students whom [Run] has left out of Marks. Their code has reached a limit of the
+	// shell that is lower than ours, so it is unknown whether the code is at fault.
+	Unmarked error `json:"-"`
 }
 
 // Options are the settings of [Run].
@@ -125,14 +131,16 @@ func Run(ctx context.Context, o Options, submissions []Submission) (Class, error
 	for _, m := range o.Known {
 		g.known[m.Login+" "+m.Key] = m
 	}
-	next := make(chan int)
+	next, unmarked := make(chan int), make([]error, len(submissions))
 	var workers sync.WaitGroup
 	for n := range max(1, o.Jobs) {
 		binary := filepath.Join(dir, fmt.Sprint(n, ".exe"))
 		workers.Go(func() {
 			for i := range next {
 				mark, err := g.grade(ctx, binary, submissions[i])
-				if err != nil {
+				if errors.Is(err, ulimit.ErrTooLow) {
+					unmarked[i] = fmt.Errorf("%s was not marked: %w", submissions[i].Login, err)
+				} else if err != nil {
 					cancel(fmt.Errorf("%s: %w", submissions[i].Login, err))
 				}
 				class.Marks[i] = mark
@@ -150,6 +158,8 @@ func Run(ctx context.Context, o Options, submissions []Submission) (Class, error
 	if ctx.Err() != nil {
 		return Class{}, context.Cause(ctx)
 	}
+	class.Marks = slices.DeleteFunc(class.Marks, func(m Mark) bool { return m.Status == "" })
+	class.Unmarked = errors.Join(unmarked...)
 	for i, m := range class.Marks {
 		class.Marks[i].SameAs = sameAs(m.Login, g.forms)
 	}
@@ -192,7 +202,9 @@ func (g *grader) grade(ctx context.Context, binary string, s Submission) (Mark, 
 			twin.Login, twin.Remarks, twin.Late = s.Login, w.remarks, w.late
 			return twin, g.tell(twin, true)
 		}
-		err = g.lab.Build(ctx, files, binary)
+		if err = g.lab.Build(ctx, files, binary); errors.Is(err, exec.ErrWaitDelay) {
+			err = nil // the go command has succeeded, and this process was paused before it had read the output
+		}
 		// The student is to blame only if our solution compiles at this moment, because a disk can fill up at any time.
 		if err != nil && !errors.As(err, new(labs.ProblemError)) && !errors.Is(err, gotool.ErrSetup) && g.compilesOurs(ctx, binary) {
 			err = refusef("the files do not compile with the rest of the lab; do not rename or delete what the skeleton declares\n%v", err)

@@ -3,6 +3,7 @@ package judge
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 
 	"raftkv/internal/gotool"
 	"raftkv/internal/parttest"
+	"raftkv/internal/ulimit"
 	"raftkv/rafttest/program"
 )
 
@@ -25,7 +27,8 @@ type Options struct {
 
 // Run runs the checks of a part. args are the student's program, with its arguments. If ctx
 // ends, Run returns its error after the present check. If the system cannot start a lab's program, the
-// error wraps [gotool.ErrSetup], because the student must not lose points for that.
+// error wraps [gotool.ErrSetup], because the student must not lose points for that. The same holds for
+// [ulimit.ErrTooLow], although there the code can be at fault, too.
 func Run(ctx context.Context, args []string, part string, checks []Check, o Options) (Verdict, error) {
 	v := Verdict{Part: part}
 	passed := map[string]bool{}
@@ -35,6 +38,9 @@ func Run(ctx context.Context, args []string, part string, checks []Check, o Opti
 			r.Status, r.Points, r.Property = Wait, 0, "needs "+c.Needs[i]
 		} else if t := c.run(args, part, o.Seeds, o.Memory); t.failed {
 			if err := t.program.StartError(); err != nil && part != Any { // the user of Any has chosen the program
+				if errors.Is(err, ulimit.ErrTooLow) {
+					return v, fmt.Errorf("a server has ended in the check %s: %w", c.ID, err)
+				}
 				return v, fmt.Errorf("%w: the system cannot run a server for the check %s: %w", gotool.ErrSetup, c.ID, err)
 			}
 			r.Status, r.Points = Fail, 0
