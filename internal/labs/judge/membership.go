@@ -374,23 +374,33 @@ func cancelledChange(t *T) {
 	t.Want(!slices.Contains(c.Voters, 4), "Changes: a request for the present voters cancels a change whose servers have not caught up (CONF-5)",
 		"an operator has asked for the voters [1 2 3 4], and then for [1 2 3] again; server 4 catches up, and server 1 uses %s", describeVoters(c.Voters, c.OldVoters))
 
-	forgetsChange(t, func(s *scriptedServer) { s.heartbeat(2, s.term()+1) })
-	forgetsChange(t, func(s *scriptedServer) {
-		s.stopsLeading("Quorum check: a leader that hears no server steps down (PV-3)", "no follower answers", func() {})
-	})
+	for _, otherChange := range []bool{true, false} {
+		forgetsChange(t, otherChange, func(s *scriptedServer) { s.heartbeat(2, s.term()+1) })
+		forgetsChange(t, otherChange, func(s *scriptedServer) {
+			s.stopsLeading("Quorum check: a leader that hears no server steps down (PV-3)", "no follower answers", func() {})
+		})
+	}
 }
 
-func forgetsChange(t *T, depose func(*scriptedServer)) {
+// forgetsChange lets a leader lose its office while a change waits, and win it again. If otherChange is true, another
+// leader has begun a change in between. To resume the first change then does harm, because it drops the old voters.
+func forgetsChange(t *T, otherChange bool, depose func(*scriptedServer)) {
 	s := t.startMember()
 	s.lead(2)
 	s.beginChange(1, 2, 3, 4)
 	depose(s)
-	s.win(2)
+	want, follower, why := voters(1, 2, 3), 2, "server 1 was asked to add server 4, was deposed, and leads again"
+	if term, log := s.term()+1, s.log(); otherChange {
+		want, follower, why = jointWith(1, 5), 5, why+", in the middle of another leader's change, which still needs the old voters"
+		s.replicate(2, term, len(log), log[len(log)-1], len(log)+1, emptyEntry(term, 0), configurationEntry(term, want))
+		s.win(2, 5)
+	} else {
+		s.win(2)
+	}
 	s.heartbeatTimeout()
 	s.accept(4, s.request(2), s.last()) // server 4 claims the whole log, even if it was sent nothing
-	s.answerRounds(s.last(), 2)
-	s.wantStep(voters(1, 2, 3), "Changes: a leader that steps down forgets a change that is not in its log, because the next leader can make another one (CONF-4)",
-		"server 1 was asked to add server 4, was deposed, and leads again")
+	s.answerRounds(s.last(), follower)
+	s.wantStep(want, "Changes: a leader that steps down forgets a change that is not in its log, because the next leader can make another one (CONF-4)", why)
 }
 
 const newAfterJoint = "Changes: the leader appends the new configuration when the joint configuration is committed, and no earlier (CONF-3)"

@@ -133,9 +133,9 @@ func replyBeforeOwnCopy(t *T) {
 func restored(t *T) {
 	s := t.restart(3, raft.PersistentState{CurrentTerm: 7, VotedFor: 2, Entries: entries(1, 4, 7)})
 	now := s.node.Status()
-	t.wantSafe(now.Term == 7 && now.VotedFor == 2, "Restart: term and vote come back", "the disk says term 7 and a vote for server 2; the server starts in term %d with a vote for %s", now.Term, who(now.VotedFor))
+	t.wantBoth(keepsVote(now, 7, 2), now.Term == 7, "Restart: term and vote come back", "the disk says term 7 and a vote for server 2; the server starts in term %d with a vote for %s", now.Term, who(now.VotedFor))
 	t.wantSafe(slices.Equal(s.log(), []int{1, 4, 7}), "Restart: the log comes back", "the disk has entries of terms 1 4 7; the server starts with %v", s.log())
-	t.wantSafe(now.State == "follower" && now.CommitIndex == 0, "Restart: a server begins as a follower and knows no committed entry", "the server starts as a %s with commitIndex %d; what is committed it learns from a leader", now.State, now.CommitIndex)
+	t.wantBoth(!s.leads() && now.CommitIndex == 0, now.State == "follower", "Restart: a server begins as a follower and knows no committed entry", "the server starts as a %s with commitIndex %d; what is committed it learns from a leader", now.State, now.CommitIndex)
 	s.voteFor(3, 7, 9, 7, false)
 	s.append(2, 8, 3, 7, 0, 8)
 	s.durable("a restart and one more entry")

@@ -27,15 +27,25 @@ func conflictingTail(t *T) {
 		"server 1 has entries of terms 1 3 4 4 4 from server 3, which leads again and sends 5 5 5 6 for after index 1; now it has %v", s.log())
 }
 
+// onlyTheRequest is the rule for a reply that confirms more than its request has, although the reply is true.
+const onlyTheRequest = "Replies: MatchIndex is the end of the request, also if later entries match (Figure 2)"
+
 func staleMessages(t *T) {
 	s := t.start(3)
 	s.append(2, 1, 0, 0, 0, 1, 1, 1)
-	for _, list := range [][]raft.Term{{1}, nil} { // sent earlier, arrived later
-		reply := s.append(2, 1, 0, 0, 0, list...).reply(s)
+	late := func(from, term int, list ...raft.Term) int {
+		reply := s.append(from, term, 0, 0, 0, list...).reply(s)
 		t.wantSafe(s.last() == 3, "Committed stays committed: an old message cuts nothing off (AE-3)",
 			"server 1 has three entries of term 1 and receives an older message with %d of them; now it has %d", len(list), s.last())
-		t.wantSafe(int(reply.MatchIndex) <= len(list), "A reply names the last index that is known to match, and no higher one",
-			"server 1 is sent %d entries from index 1 on and replies that it matches up to %d: its later entries may be from a dead leader", len(list), reply.MatchIndex)
+		return int(reply.MatchIndex)
+	}
+	sameLeader := []int{late(2, 1), late(2, 1, 1)} // by the number of entries; sent earlier, arrived later
+	for sent, match := range []int{late(3, 2), late(3, 2, 1)} {
+		t.wantSafe(match <= sent, "A reply names the last index that is known to match, and no higher one",
+			"a new leader sends server 1 %d entries from index 1 on, and it replies that it matches up to %d: its later entries may be from a dead leader", sent, match)
+	}
+	for sent, match := range sameLeader {
+		t.wantBoth(match <= 3, match <= sent, onlyTheRequest, "server 1 has three entries from its leader, is sent %d of them again, and replies that it matches up to %d", sent, match)
 	}
 
 	s = t.start(5)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	raft "raftkv/part3-persistence"
+	"raftkv/rafttest"
 )
 
 // Points do not show whether a mistake does harm, so Result.Safety does. A mistake does harm if it can lose a
@@ -12,6 +13,10 @@ import (
 // confirmation of entries that the server lacks. A refusal, a missing answer and a wrong note of who leads do
 // not, and neither does a cluster that stops or is slow. Each condition of a check says which kind of mistake it finds, by the
 // function of this file that it calls.
+//
+// Code can go beyond Figure 2 without harm, for example if a follower confirms more entries than a request has, because it
+// knows that they match. Such code loses the points, but is not called unsafe. A check stops at its first failure,
+// so a script tries the case in which the same reply would be false before the case in which it is true.
 
 // Want ends the run if ok is false, for a mistake that does no harm. property says which rule is broken.
 // The other arguments say what happened.
@@ -30,6 +35,13 @@ func (t *T) wantBoth(safe, acts bool, property, format string, args ...any) {
 	if !safe || !acts {
 		t.fail(property, fmt.Sprintf(format, args...), !safe && !t.refused)
 	}
+}
+
+// isPromise reports whether a message relies on the disk of a server that does not lead. A refusal and a pre-vote do not.
+func isPromise(m rafttest.Message) bool {
+	_, asks := bodyAs[raft.RequestVoteArgs](m)
+	vote, _ := bodyAs[raft.RequestVoteReply](m)
+	return asks || vote.VoteGranted || isConfirmation(m)
 }
 
 // offer delivers an AppendEntries, whose fields the other arguments repeat. If the request fits the log, but the

@@ -126,21 +126,24 @@ func installs(t *T) {
 }
 
 func keepsOnlyWhatFollows(t *T) {
-	s := t.startEmpty(3)
-	s.append(2, 2, 0, 0, 0, 1, 1, 2, 2, 2)
-	d := s.install(2, 2, snapshotOf(3, 2)) // a correct server can also apply its own entries 1 to 3 instead
-	t.wantSafe(s.last() == 5, "If the log has the last entry of a snapshot, the entries after it stay: the leader may have counted them (SNAP-3)",
-		"server 1 has entries of terms 1 1 2 2 2 and gets a snapshot up to entry 3 of term 2; now its log ends at %d", s.last())
-	reply, _ := lastSent[raft.InstallSnapshotReply](d, 2)
-	t.wantBoth(reply.MatchIndex <= 3, reply.MatchIndex >= 3, "A reply names the last index that is known to match, and no higher one",
-		"server 1 gets a snapshot up to entry 3 and replies that it matches up to %d: its later entries may be from a dead leader", reply.MatchIndex)
-	t.wantSafe(s.commit() <= 3, "Commit rule: a snapshot commits only what it covers", "server 1 gets a snapshot up to entry 3, and commitIndex is %d", s.commit())
-	s.wantStored("a snapshot that ends in the log")
-	s.append(2, 2, 5, 2, 5)
-	s.hasApplied(5, "the leader has committed entry 5")
+	for _, term := range []int{3, 2} { // a new leader, and the leader that has sent the entries
+		s := t.startEmpty(3)
+		s.append(2, 2, 0, 0, 0, 1, 1, 2, 2, 2)
+		d := s.install(2, term, snapshotOf(3, 2)) // a correct server can also apply its own entries 1 to 3 instead
+		t.wantSafe(s.last() == 5, "If the log has the last entry of a snapshot, the entries after it stay: the leader may have counted them (SNAP-3)",
+			"server 1 has entries of terms 1 1 2 2 2 and gets a snapshot up to entry 3 of term 2; now its log ends at %d", s.last())
+		reply, _ := lastSent[raft.InstallSnapshotReply](d, 2)
+		t.wantSafe(term == 2 || reply.MatchIndex <= 3, "A reply names the last index that is known to match, and no higher one",
+			"server 1 gets a snapshot up to entry 3 from a new leader, and replies that it matches up to %d: its later entries may be from a dead leader", reply.MatchIndex)
+		t.wantSafe(s.commit() <= 3, "Commit rule: a snapshot commits only what it covers", "server 1 gets a snapshot up to entry 3, and commitIndex is %d", s.commit())
+		t.wantBoth(reply.MatchIndex <= 5, reply.MatchIndex == 3, onlyTheRequest, "server 1 gets a snapshot up to entry 3, and replies that it matches up to %d", reply.MatchIndex)
+		s.wantStored("a snapshot that ends in the log")
+		s.append(2, term, 5, 2, 5)
+		s.hasApplied(5, "the leader has committed entry 5")
+	}
 
 	for _, index := range []int{3, 5, 7} {
-		s = t.startEmpty(3)
+		s := t.startEmpty(3)
 		s.append(2, 1, 0, 0, 1, 1, 1, 1, 1, 1)
 		s.install(3, 3, snapshotOf(index, 2))
 		why := fmt.Sprintf("server 1 has five entries of term 1 and gets a snapshot up to entry %d of term 2", index)
@@ -167,14 +170,19 @@ func olderSnapshot(t *T) {
 			return t.startFromDisk(3, raft.PersistentState{CurrentTerm: 1, Snapshot: snapshotOf(6, 1), Entries: commands(1)})
 		},
 	} {
-		s := prepare()
-		for _, index := range []int{3, 6} {
-			covered, commit := s.covered(), s.commit()
-			reply, _ := lastSent[raft.InstallSnapshotReply](s.install(2, 1, snapshotOf(index, 1)), 2)
+		var s *scriptedServer
+		for _, sent := range []struct{ term, index int }{{2, 3}, {2, 6}, {1, 3}, {1, 6}} { // only the leader of term 1 is known to have entry 7
+			if sent.index == 3 {
+				s = prepare()
+			}
+			index, covered, commit := sent.index, s.covered(), s.commit()
+			reply, _ := lastSent[raft.InstallSnapshotReply](s.install(2, sent.term, snapshotOf(index, 1)), 2)
 			t.wantSafe(s.covered() >= covered && s.commit() >= commit && s.last() == 7, "An older snapshot does not replace a newer state (SNAP-5)",
 				"server 1 has a snapshot up to entry %d, commitIndex %d and a log up to 7; a late snapshot up to entry %d makes that %d, %d and %d",
 				covered, commit, index, s.covered(), s.commit(), s.last())
-			t.wantBoth(reply.MatchIndex <= 6, index <= int(reply.MatchIndex), "An old snapshot is confirmed, too; otherwise the leader sends it for ever",
+			t.wantBoth(reply.MatchIndex <= 6 || reply.MatchIndex == 7 && sent.term == 1, reply.MatchIndex <= 6, onlyTheRequest,
+				"server 1 has applied entry 6, has entry 7 of term 1, and gets a snapshot up to entry %d in term %d; its reply has MatchIndex %d", index, sent.term, reply.MatchIndex)
+			t.Want(index <= int(reply.MatchIndex), "An old snapshot is confirmed, too; otherwise the leader sends it for ever",
 				"server 1 has applied entry 6 and gets a snapshot up to entry %d; its reply has MatchIndex %d", index, reply.MatchIndex)
 			s.wantStored("an old snapshot")
 		}

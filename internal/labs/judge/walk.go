@@ -43,12 +43,13 @@ type walk struct {
 	random *rand.Rand
 	steps  int
 
-	before    rafttest.Status // of the server, before the current event
-	lastWas   int             // the last index of its log at that time
-	terms     []raft.Term     // the log that the server must have, including what its snapshot covers
-	committed []raft.Term     // the longest log that any leader has committed
-	leaders   []*rival        // the other leaders so far, in the order of their terms
-	replies   []lateReply     // to the server's requests; each can arrive at any time, and more than once
+	before     rafttest.Status // of the server, before the current event
+	lastWas    int             // the last index of its log at that time
+	terms      []raft.Term     // the log that the server must have, including what its snapshot covers
+	committed  []raft.Term     // the longest log that any leader has committed
+	toldCommit int             // the highest index that another leader has reported as committed
+	leaders    []*rival        // the other leaders so far, in the order of their terms
+	replies    []lateReply     // to the server's requests; each can arrive at any time, and more than once
 
 	entries  map[place]raft.LogEntry // of all logs
 	away     map[int]bool            // the servers that get no requests
@@ -185,7 +186,7 @@ func (w *walk) crash() {
 	w.t.Logf("server 1: it crashes")
 	w.boot()
 	now := w.node.Status()
-	w.wantSafe(restarts, now.State == "follower" && now.Term == w.before.Term && now.VotedFor == w.before.VotedFor,
+	w.wantBoth(restarts, keepsVote(now, w.before.Term, w.before.VotedFor) && (!w.leads() || w.isAlone()), now.State == "follower" && now.Term == w.before.Term && now.VotedFor == w.before.VotedFor,
 		"it is a %s in term %d, and has voted for %s", now.State, now.Term, who(now.VotedFor))
 	w.before.State, w.preVotes = now.State, nil
 	w.check(did{})

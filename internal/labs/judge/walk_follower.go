@@ -15,6 +15,7 @@ type rival struct {
 	id, term, commit int
 	log              []raft.Term
 	round            raft.Round // of its latest request
+	accepted         int        // the highest index at which a request has ended that server 1 has accepted
 }
 
 func (l *rival) ballot() ballot {
@@ -220,6 +221,22 @@ func (w *walk) has(index int, term raft.Term) bool {
 	return index < len(w.terms) && w.terms[index] == term
 }
 
+// knownMatch returns how far the server can know that its log is equal to that of its leader: as far as it has
+// accepted or committed entries. If its last entry has the leader's term, it knows that of its whole log.
+func (w *walk) knownMatch(l *rival) int {
+	if last := len(w.terms) - 1; int(w.terms[last]) == l.term {
+		return last
+	}
+	return max(l.accepted, w.before.CommitIndex)
+}
+
+// checkFollowerCommit checks that a follower has committed as far as the rule says. To commit further is safe
+// as long as the entries are known to match, and some leader has reported them as committed.
+func (w *walk) checkFollowerCommit(r rule, l *rival, commit int) {
+	safe := w.commit() <= max(commit, min(w.toldCommit, w.knownMatch(l)))
+	w.wantBoth(r, safe, w.commit() == commit, "its commitIndex goes from %d to %d, and not to %d", w.before.CommitIndex, w.commit(), commit)
+}
+
 func (w *walk) hearEntries(l *rival, prev, last int) did {
 	current, leaderCommit := l.term >= w.term(), max(l.commit-w.upTo(1)*w.upTo(1)*w.upTo(3), 0) // an older request commits less
 	args := raft.AppendEntriesArgs{
@@ -247,14 +264,16 @@ func (w *walk) hearEntries(l *rival, prev, last int) did {
 		w.terms = w.terms[:prev] // a follower can delete a conflicting entry when it refuses
 	}
 	commit := w.before.CommitIndex
-	if reply.Success {
+	if w.toldCommit = max(w.toldCommit, leaderCommit); reply.Success {
 		if !w.has(last, l.log[last]) {
 			w.terms = slices.Clone(l.log[:last+1])
 		}
-		commit = max(commit, min(leaderCommit, last))
-		w.wantBoth(matchIndex, int(reply.MatchIndex) <= max(last, commit), last <= int(reply.MatchIndex), "it replies %s", said)
+		commit, l.accepted = max(commit, min(leaderCommit, last)), max(l.accepted, last)
+		w.wantSafe(matchIndex, int(reply.MatchIndex) <= w.knownMatch(l), "it replies %s", said)
+		w.want(matchIndex, last <= int(reply.MatchIndex), "it replies %s", said)
 	}
-	w.wantBoth(followerCommit, w.commit() <= commit, w.commit() >= commit, "its commitIndex goes from %d to %d, and not to %d", w.before.CommitIndex, w.commit(), commit)
+	w.checkFollowerCommit(followerCommit, l, commit)
+	w.want(confirmsRequest, !reply.Success || int(reply.MatchIndex) <= max(last, commit), "it replies %s", said)
 	return d
 }
 
@@ -284,8 +303,10 @@ func (w *walk) hearSnapshot(l *rival, index int) did {
 			w.terms = slices.Clone(l.log[:index+1])
 		}
 		commit := max(index, w.before.CommitIndex)
-		w.wantBoth(installed, max(w.commit(), int(reply.MatchIndex)) <= commit, w.commit() == commit && int(reply.AskedTerm) == l.term && index <= int(reply.MatchIndex),
-			"its commitIndex goes from %d to %d, and it replies %s", w.before.CommitIndex, w.commit(), rafttest.Describe(reply))
+		l.accepted, w.toldCommit = max(l.accepted, index), max(w.toldCommit, index)
+		w.wantSafe(matchIndex, int(reply.MatchIndex) <= w.knownMatch(l), "it replies %s", rafttest.Describe(reply))
+		w.checkFollowerCommit(installed, l, commit)
+		w.want(installed, int(reply.AskedTerm) == l.term && index <= int(reply.MatchIndex) && int(reply.MatchIndex) <= commit, "it replies %s", rafttest.Describe(reply))
 	}
 	return d
 }

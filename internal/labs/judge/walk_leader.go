@@ -138,7 +138,9 @@ func (w *walk) hearReply(r lateReply) {
 		w.match[r.from], w.heard[r.from] = max(w.match[r.from], r.match), max(w.heard[r.from], r.askedAt)
 	}
 	now := w.node.Status().State
-	w.wantBoth(counts, now != "leader" || state == "leader", now == state || w.isRemoved(), "the servers %v have voted for it in its last election, and now it is a %s", ids(w.votes), now)
+	const outcome = "the servers %v have voted for it in its last election, and now it is a %s"
+	w.wantSafe(counts, now != "leader" || state == "leader", outcome, ids(w.votes), now)
+	w.want(changesRole, now == state || w.isRemoved(), outcome, ids(w.votes), now)
 	w.check(d)
 }
 
@@ -205,9 +207,10 @@ func (w *walk) countReplies(commit int) int {
 
 // checkCommit checks that a leader has committed exactly what the replies allow. If the voters change, it
 // can commit less, because it can forget the replies of a server that it has removed. Other checks demand
-// the commits of a server that is alone.
+// the commits of a server that is alone. To commit an older term's entry is safe if every server has it (§5.4.2).
 func (w *walk) checkCommit(commit int) {
-	w.wantBoth(leaderCommit, w.commit() <= commit, w.commit() >= commit || w.changes || w.isAlone(), "its log has the terms %v, the followers have confirmed %v in this term, and commitIndex is %d, not %d", w.terms[1:], w.match, w.commit(), commit)
+	everywhere := !w.changes && !slices.ContainsFunc(w.followers(), func(id int) bool { return w.match[id] < w.commit() })
+	w.wantBoth(leaderCommit, w.commit() <= commit || everywhere, w.commit() == commit || w.commit() < commit && (w.changes || w.isAlone()), "its log has the terms %v, the followers have confirmed %v in this term, and commitIndex is %d, not %d", w.terms[1:], w.match, w.commit(), commit)
 	if w.commit() >= len(w.committed) {
 		w.committed = slices.Clone(w.terms[:w.commit()+1])
 	}
@@ -216,10 +219,12 @@ func (w *walk) checkCommit(commit int) {
 // checkRead reports whether a read has its answer, and checks that answer.
 func (w *walk) checkRead(r waitingRead) (answered bool) {
 	answer, answered := w.reads[r.number]
-	w.wantBoth(refusesReads, w.led() || !w.readAllowed(r.number), w.leads() || answer.Refused || answered && w.led(), "it does not lead, and read %d has no error", r.number)
+	const noError = "it does not lead, and read %d has no error"
+	w.wantSafe(refusesReads, w.led() || r.confirmed || !w.readAllowed(r.number), noError, r.number)
 	if w.readAllowed(r.number) {
 		w.wantSafe(confirmsReads, r.confirmed, "read %d has its read index too early", r.number)
 		w.wantBoth(readIndex, answer.Index >= r.committed, answer.Index <= w.last(), "entry %d was committed before read %d arrived, and the read index is %d", r.committed, r.number, answer.Index)
 	}
+	w.want(refusesReads, w.leads() || answer.Refused || answered && w.led(), noError, r.number)
 	return answered
 }

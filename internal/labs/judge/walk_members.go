@@ -119,8 +119,10 @@ func (w *walk) askForVoters(next []raft.ServerID) {
 	finished, retry := at <= w.commit() && len(c.OldVoters) == 0, slices.Equal(next, w.asked)
 	ready := finished && w.leads() && int(w.terms[w.commit()]) == w.term()
 	w.announce(0, raft.ChangeConfiguration{Voters: next})
+	last := w.last()
 	err := w.change(numbers(next)...)
-	w.wantBoth(oneChange, finished || err != nil, ready == (err == nil) || retry, "it uses %s, has committed entry %d, and returns the error %v", describeConfiguration(c), w.before.CommitIndex, err)
+	// A leader that accepts the request too early, but lets it wait, has done no harm yet.
+	w.wantBoth(oneChange, finished || err != nil || w.last() == last, ready == (err == nil) || retry && (finished || err != nil), "it uses %s, has committed entry %d, and returns the error %v", describeConfiguration(c), w.before.CommitIndex, err)
 	if err == nil && !retry {
 		if w.asked, w.mustHave = next, w.before.CommitIndex; slices.Equal(next, c.Voters) {
 			w.asked = nil

@@ -20,27 +20,30 @@ var (
 	answers             = rule{"part1", "terms/1", "Replies: every request of a leader is answered"}
 	oneVote             = rule{"part1", "votes/1", "Votes: one in a term, for the first candidate that qualifies (RV-1, RV-2)"}
 	counts              = rule{"part1", "votes/2", "Election safety: a candidate leads when a majority has voted for it in this term, and no earlier (CAN-2)"}
+	changesRole         = rule{"part1", "votes/2", "Roles: a reply changes the role if it completes a majority or has a newer term, and only then (CAN-2, ALL-2)"}
 	campaigns           = rule{"part1", "election/1", "Elections: a candidate begins a new term, votes for itself, and asks all others in its own name (CAN-1)"}
 	heartbeats          = rule{"part1", "election/2", "Heartbeats: only a leader sends them, to all others and in its own name (LEAD-1)"}
 	timerRuns           = rule{"part1", "timers/1", "Timers: a leader's heartbeat timer runs, and every other server's election timer"}
 	leaderRestartsTimer = rule{"part1", "timers/1", "Election timer: each request of the leader restarts it, also a refused one (FOL-2)"}
 	voteRestartsTimer   = rule{"part1", "timers/1", "Election timer: a vote restarts it, and a refused vote does not (FOL-2)"}
 
-	restriction    = rule{"part2", "votes/1", "Votes: a candidate says how its log ends, and wins only with a log that is up to date (RV-2)"}
-	oldLogWaits    = rule{"part2", "votes/1", "Election timer: a candidate that is refused for its old log does not restart it, even in a newer term (FOL-2)"}
-	submits        = rule{"part2", "replication/1", "Commands: only a leader appends a command, and returns its place (LEAD-2)"}
-	sendsItsLog    = rule{"part2", "replication/1", "Log matching: AppendEntries has a part of the leader's log, and the entry before that part (LEAD-3)"}
-	keepsLog       = rule{"part2", "replication/3", "Log matching: a log gets the new entries, and loses only those from a conflict on (AE-3, AE-4)"}
-	matchIndex     = rule{"part2", "replication/4", "Replies: MatchIndex is the last index that is known to match"}
-	nextIndex      = rule{"part2", "replication/4", "Late replies: nextIndex stays above matchIndex (LEAD-3)"}
-	repeatsRequest = rule{"part2", "replication/2", "Replies: a reply has the term of its request as AskedTerm, and a refusal has its PrevLogIndex"}
-	consistency    = rule{"part2", "replication/5", "Log matching: a follower accepts its leader's request exactly if it has the entry before the new ones (AE-1, AE-2)"}
-	leaderCommit   = rule{"part2", "commit/1", "Commit rule: a leader commits the entries of its term that a majority has confirmed in this term (LEAD-4)"}
-	followerCommit = rule{"part2", "commit/3", "Commit rule: a follower commits up to LeaderCommit, as far as an accepted message reaches (AE-5)"}
-	applies        = rule{"part2", "commit/3", "Committed stays committed, and is applied (ALL-1)"}
-	emptyKind      = rule{"part2", "commit/4", "Commands: a new leader's first entry has the kind EntryEmpty"}
-	keepsCommands  = rule{"part2", "replication/1", "State machine safety: an entry keeps its command, in the log and when it is applied (Figure 3)"}
-	progress       = rule{"part2", "replication/2", "Liveness: if its followers answer, a leader gives them its whole log, commits it, and finishes what waits (LEAD-3)"}
+	restriction     = rule{"part2", "votes/1", "Votes: a candidate says how its log ends, and wins only with a log that is up to date (RV-2)"}
+	oldLogWaits     = rule{"part2", "votes/1", "Election timer: a candidate that is refused for its old log does not restart it, even in a newer term (FOL-2)"}
+	submits         = rule{"part2", "replication/1", "Commands: only a leader appends a command, and returns its place (LEAD-2)"}
+	sendsItsLog     = rule{"part2", "replication/1", "Log matching: AppendEntries has a part of the leader's log, and the entry before that part (LEAD-3)"}
+	keepsLog        = rule{"part2", "replication/3", "Log matching: a log gets the new entries, and loses only those from a conflict on (AE-3, AE-4)"}
+	matchIndex      = rule{"part2", "replication/4", "Replies: MatchIndex is the last index that is known to match"}
+	confirmsRequest = rule{"part2", "replication/4", onlyTheRequest}
+	nextIndex       = rule{"part2", "replication/4", "Late replies: nextIndex stays above matchIndex (LEAD-3)"}
+	repeatsRequest  = rule{"part2", "replication/2", "Replies: a reply has the term of its request as AskedTerm, and a refusal has its PrevLogIndex"}
+	consistency     = rule{"part2", "replication/5", "Log matching: a follower accepts its leader's request exactly if it has the entry before the new ones (AE-1, AE-2)"}
+	leaderCommit    = rule{"part2", "commit/1", "Commit rule: a leader commits the entries of its term that a majority has confirmed in this term (LEAD-4)"}
+	followerCommit  = rule{"part2", "commit/3", "Commit rule: a follower commits up to LeaderCommit, as far as an accepted message reaches (AE-5)"}
+	applies         = rule{"part2", "commit/3", "Committed stays committed, and is applied (ALL-1)"}
+	emptyKind       = rule{"part2", "commit/4", "Commands: a new leader's first entry has the kind EntryEmpty"}
+	oneEmptyEntry   = rule{"part2", "commit/4", "Commands: a leader appends an empty entry only when it wins (§8)"}
+	keepsCommands   = rule{"part2", "replication/1", "State machine safety: an entry keeps its command, in the log and when it is applied (Figure 3)"}
+	progress        = rule{"part2", "replication/2", "Liveness: if its followers answer, a leader gives them its whole log, commits it, and finishes what waits (LEAD-3)"}
 
 	promises = rule{"part3", "save/2", "Durability: only a leader's requests can leave before the disk has written (§5.1)"}
 	ownCopy  = rule{"part3", "save/3", "Durability: a server's own vote and its own copy count only when they are on its disk (LEAD-4)"}
@@ -109,6 +112,10 @@ func (w *walk) check(d did) {
 	w.wantBoth(applies, now.CommitIndex >= w.before.CommitIndex, w.applied == now.CommitIndex, "its commitIndex goes from %d to %d, and it has applied entry %d", w.before.CommitIndex, now.CommitIndex, w.applied)
 	log := rafttest.Map(w.log(), func(term int) raft.Term { return raft.Term(term) })
 	covered, term := w.node.Snapshot()
+	if n := len(w.terms) - 1 - covered; w.led() && 0 <= n && n < len(log) && slices.Equal(log[:n], w.terms[covered+1:]) {
+		empty := w.node.Configuration().Index < len(w.terms) && !slices.ContainsFunc(w.node.Log()[n:], func(e rafttest.Entry) bool { return len(e.Command) > 0 })
+		w.want(oneEmptyEntry, !empty, "its log must end at entry %d, and ends at %d", len(w.terms)-1, w.last())
+	}
 	w.wantSafe(keepsLog, w.has(covered, raft.Term(term)) && slices.Equal(log, w.terms[covered+1:]), "its whole log must have the terms %v; after entry %d of term %d it has %v", w.terms[1:], covered, term, log)
 	for i, e := range w.node.Log() {
 		w.checkCommand(covered+1+i, e)
@@ -154,7 +161,7 @@ func (w *walk) checkDisk(d did) {
 			"before its disk has written, it leads term %d and has committed entry %d", early.Term, early.CommitIndex)
 	}
 	for _, m := range d.early {
-		w.wantSafe(promises, w.led() || d.Save == nil, "%s stands in Send and not in SendAfter", described{m})
+		w.wantBoth(promises, w.led() || d.Save == nil || !slices.ContainsFunc(d.early, isPromise), w.led() || d.Save == nil, "%s stands in Send and not in SendAfter", described{m})
 	}
 	state := fmt.Sprint(w.term(), w.node.Status().VotedFor, w.covered(), len(w.terms), w.terms[len(w.terms)-1])
 	if state == w.onDiskIs && d.Save == nil {

@@ -178,7 +178,18 @@ func (w *serviceWalk) wantAnswer(s *submitted) {
 	needsResult := !repeated || isGet && w.latest[s.cmd.ClientID] == s.cmd
 	dropped := status == rafttest.Duplicate && !repeated && !isGet
 	w.t.wantBoth(!dropped && (status != rafttest.OK || got == want), ok && (status == rafttest.OK || status == rafttest.Duplicate && !needsResult), "Results: a committed request gets the value before its command",
-		"%s; answered: %t, %s with %q, found %t (wanted: %q, found %t)", words(s.cmd), ok, status, got.ResultValue, got.ResultFound, want.ResultValue, want.ResultFound)
+		"%s; answered: %t, %s with %q, found %t (wanted: %q, found %t)%s", words(s.cmd), ok, status, got.ResultValue, got.ResultFound, want.ResultValue, want.ResultFound, w.repetition(s.cmd))
+}
+
+// repetition returns what a failure must say about a request that has been executed before, or else "".
+func (w *serviceWalk) repetition(cmd kvservice.Command) string {
+	switch _, repeated := w.results[cmd]; {
+	case !repeated:
+		return ""
+	case w.snapshot.Index == 0:
+		return "; this request was executed before"
+	}
+	return "; this request was executed before: does a snapshot keep every ClientID and RequestID, with all digits?"
 }
 
 // changeLeader lets the first entry of a new term replace the entries that are not committed.
