@@ -77,11 +77,14 @@ func firstSeed(part func(*T)) func(*T) {
 func (t *T) since(part string) bool { return t.part >= part }
 
 // nameOrigin adds to a failure the earlier lab whose rule is broken. If the program has reached a hole, the
-// failure names only the hole.
+// failure names only the hole. A panic or an endless loop breaks no rule of the earlier lab, and is as likely to be in
+// the present lab's code.
 func (t *T) nameOrigin() {
 	switch _, hole, found := strings.Cut(t.property, holeMark); {
 	case found && t.unfinished:
 		t.property, t.origin = "To be written: "+hole, origin{}
+	case t.unfinished && !t.harm:
+		t.origin = origin{}
 	case t.failed && t.origin.part != "" && t.origin.part != t.part:
 		t.property += " (from lab " + strings.TrimPrefix(t.origin.part, "part") + ")"
 	}

@@ -81,7 +81,7 @@ func newerTermWins(t *T) {
 		raft.RequestVoteArgs{Term: 7, CandidateID: 2},
 		raft.RequestVoteReply{Term: 7, AskedTerm: 1},
 		raft.AppendEntriesArgs{Term: 7, LeaderID: 2},
-		raft.AppendEntriesReply{Term: 7},
+		raft.AppendEntriesReply{Term: 7, AskedTerm: 1},
 	} {
 		if _, asksForVote := body.(raft.RequestVoteArgs); asksForVote && t.since("part7") {
 			continue // see sticksToLeader
@@ -115,10 +115,10 @@ func newerTermWins(t *T) {
 func timers(t *T) {
 	const restart = rafttest.RestartTimer
 	s := t.start(3)
-	t.Want(s.vote(2, 1, true).ElectionTimer == restart, "Election timer: a vote restarts it (FOL-2)", "server 1 has voted for server 2 and does not restart its timer")
-	t.Want(s.vote(3, 1, false).ElectionTimer != restart, "Election timer: a refused vote does not restart it (FOL-2)", "server 1 has refused server 3 its vote, and restarts its timer")
-	t.Want(s.heartbeat(2, 1).ElectionTimer == restart, "Election timer: the leader's messages restart it (FOL-2)", "server 1 hears from its leader and does not restart its timer")
-	t.Want(s.heartbeat(3, 0).ElectionTimer != restart, "Election timer: an old leader's messages do not restart it (FOL-2)", "server 1 hears from the leader of a term that is over, and restarts its timer")
+	t.Want(s.vote(2, 2, true).ElectionTimer == restart, "Election timer: a vote restarts it (FOL-2)", "server 1 has voted for server 2 and does not restart its timer")
+	t.Want(s.vote(3, 2, false).ElectionTimer != restart, "Election timer: a refused vote does not restart it (FOL-2)", "server 1 has refused server 3 its vote, and restarts its timer")
+	t.Want(s.heartbeat(2, 2).ElectionTimer == restart, "Election timer: the leader's messages restart it (FOL-2)", "server 1 hears from its leader and does not restart its timer")
+	t.Want(s.heartbeat(3, 1).ElectionTimer != restart, "Election timer: an old leader's messages do not restart it (FOL-2)", "server 1 hears from the leader of a term that is over, and restarts its timer")
 	t.Want(s.electionTimeout().ElectionTimer == restart, "Election timer: a candidate restarts it (CAN-4)", "server 1 has become a candidate without a timer: if the votes are split, nothing will ever happen")
 
 	d := s.granted(2, s.term())
@@ -130,7 +130,7 @@ func timers(t *T) {
 	}
 	t.Want(d.HeartbeatTimer == restart && reached[2] && reached[3], "Heartbeats: a leader sends them at once (LEAD-1)",
 		"server 1 has become the leader of three servers, sends %d messages, and %s", len(d.SendAfter), runs)
-	d = s.receive(2, raft.AppendEntriesReply{Term: 9})
+	d = s.receive(2, raft.AppendEntriesReply{Term: 9, AskedTerm: raft.Term(s.term())})
 	t.Want(d.ElectionTimer == restart && d.HeartbeatTimer == rafttest.StopTimer, "Timers: a deposed leader waits like a follower",
 		"server 1 led and hears of term 9; its election timer must start and its heartbeat timer stop")
 	// The first vote above came with a new term, and that alone can restart the timer.

@@ -197,13 +197,17 @@ func (s *scriptedServer) accept(from int, request raft.Body, match int) did {
 	}
 	args := request.(raft.AppendEntriesArgs)
 	return s.deliver(from, raft.AppendEntriesReply{
-		Term: term, Success: true, AskedTerm: term, PrevLogIndex: args.PrevLogIndex, MatchIndex: raft.Index(match), Round: args.Round,
+		Term: term, Success: true, AskedTerm: term, PrevLogIndex: min(args.PrevLogIndex, raft.Index(match)), MatchIndex: raft.Index(match), Round: args.Round,
 	})
 }
 
-// refuse answers an AppendEntries as a follower whose log ends at last.
+// refuse answers a request as a follower whose log ends at last. If no correct follower could refuse the request,
+// the reply accepts it, but confirms no entry after last and the snapshot.
 func (s *scriptedServer) refuse(from int, request raft.Body, last int) did {
-	args, _ := request.(raft.AppendEntriesArgs)
+	args, ok := request.(raft.AppendEntriesArgs)
+	if !ok || int(args.PrevLogIndex) <= last {
+		return s.accept(from, request, last)
+	}
 	return s.deliver(from, raft.AppendEntriesReply{
 		Term: args.Term, AskedTerm: args.Term, PrevLogIndex: args.PrevLogIndex, ConflictIndex: raft.Index(last + 1), Round: args.Round,
 	})

@@ -423,11 +423,11 @@ func twoEntries(t *T) {
 // removed.
 func secondChange(t *T) {
 	s := t.leaderInJoint(1, 4, 5)
-	late := s.request(3)
+	late, refused := s.request(3), s.request(2)
 	s.answerRounds(s.last(), 2, 4)
 	s.answerRounds(s.last(), 4)
 	s.accept(3, late, 1)
-	s.refuse(2, late, 0)
+	s.refuse(2, refused, 0)
 	s.beginChange(1, 3, 4)
 	s.answerRounds(s.last(), 4)
 	s.wantStep(voters(1, 4, 5), "Changes: a server that was removed catches up before it votes again (CONF-5)", "server 3 was one of the first voters, was removed, and has only entry 1")

@@ -131,13 +131,13 @@ func replyBeforeOwnCopy(t *T) {
 }
 
 func restored(t *T) {
-	s := t.restart(3, raft.PersistentState{CurrentTerm: 7, VotedFor: 2, Entries: entries(1, 4, 7)})
+	s := t.restart(3, raft.PersistentState{CurrentTerm: 7, VotedFor: 2, Entries: entries(1, 4, 6)})
 	now := s.node.Status()
 	t.wantBoth(keepsVote(now, 7, 2), now.Term == 7, "Restart: term and vote come back", "the disk says term 7 and a vote for server 2; the server starts in term %d with a vote for %s", now.Term, who(now.VotedFor))
-	t.wantSafe(slices.Equal(s.log(), []int{1, 4, 7}), "Restart: the log comes back", "the disk has entries of terms 1 4 7; the server starts with %v", s.log())
+	t.wantSafe(slices.Equal(s.log(), []int{1, 4, 6}), "Restart: the log comes back", "the disk has entries of terms 1 4 6; the server starts with %v", s.log())
 	t.wantBoth(!s.leads() && now.CommitIndex == 0, now.State == "follower", "Restart: a server begins as a follower and knows no committed entry", "the server starts as a %s with commitIndex %d; what is committed it learns from a leader", now.State, now.CommitIndex)
-	s.voteFor(3, 7, 9, 7, false)
-	s.append(2, 8, 3, 7, 0, 8)
+	s.voteFor(3, 7, 9, 6, false)
+	s.append(2, 8, 3, 6, 0, 8)
 	s.durable("a restart and one more entry")
 }
 
@@ -161,6 +161,7 @@ func conflictSearch(t *T) {
 			var replies []rafttest.Message
 			for _, m := range waiting {
 				if args, ok := bodyAs[raft.AppendEntriesArgs](m); ok && m.To == 2 {
+					args.LeaderID = 2 // each of the two is server 1 to itself
 					replies = append(replies, follower.receive(2, args).SendAfter...)
 				}
 			}

@@ -202,7 +202,7 @@ func (s *scriptedServer) stopsLeading(property, why string, answer func()) {
 }
 
 func checksQuorum(t *T) {
-	s := t.startEmpty(5)
+	s := t.startFromDisk(5, raft.PersistentState{CurrentTerm: 1, Entries: commands(1)}) // so that a follower can refuse
 	s.win(2, 3)
 	term := s.term()
 	s.keepsLeading("two of four followers answer", func() { s.confirm(s.last(), 2, 3) })

@@ -57,10 +57,11 @@ func repliesRepeatRound(t *T) {
 	const property = "Reads: every reply of a follower repeats the Round of its request (READ-2)"
 	s := t.startEmpty(3)
 	for prev := range raft.Index(2) { // the follower accepts the first request, and refuses the second
-		reply, _ := lastSent[raft.AppendEntriesReply](s.deliver(2, raft.AppendEntriesArgs{Term: 2, LeaderID: 2, PrevLogIndex: prev, Round: 7}), 2)
+		reply, _ := lastSent[raft.AppendEntriesReply](s.deliver(2, raft.AppendEntriesArgs{Term: 2, LeaderID: 2, PrevLogIndex: prev, PrevLogTerm: raft.Term(prev), Round: 7}), 2)
 		t.Want(reply.Round == 7, property, "%s, and replies %s", t.step, rafttest.Describe(reply))
 	}
-	args := raft.InstallSnapshotArgs{Term: 2, LeaderID: 2, LastIncludedIndex: 5, LastIncludedTerm: 1, Data: snapshotOf(5, 1).Data, Round: 8}
+	args := s.snapshotArgs(2, 2, snapshotOf(5, 1))
+	args.Round = 8
 	reply, _ := lastSent[raft.InstallSnapshotReply](s.deliver(2, args), 2)
 	t.Want(reply.Round == 8, property, "%s, and replies %s", t.step, rafttest.Describe(reply))
 
@@ -119,13 +120,13 @@ func readsUnderLoad(t *T) {
 // roundOfEarlierTerm delivers replies to requests that the leader sent before it restarted. Their round
 // numbers are higher than the current round, because a leader counts from 0 in each term.
 func roundOfEarlierTerm(t *T) {
-	s := t.startFromDisk(3, raft.PersistentState{CurrentTerm: 4, VotedFor: 1})
+	s := t.startFromDisk(3, raft.PersistentState{CurrentTerm: 4, VotedFor: 1, Snapshot: snapshotOf(1, 4)})
 	s.lead(2)
 	read := s.read()
 	s.heartbeatTimeout()
-	for _, term := range []raft.Term{4, raft.Term(s.term())} { // the follower can be in the new term when the old request arrives
-		s.deliver(2, raft.AppendEntriesReply{Term: term, AskedTerm: 4, Round: 99})
-		s.deliver(3, raft.InstallSnapshotReply{Term: term, AskedTerm: 4, Round: 99})
+	for match, term := range []raft.Term{raft.Term(s.term()), 4} { // a follower that is in the new term refuses the old request
+		s.deliver(2, raft.AppendEntriesReply{Term: term, Success: match > 0, AskedTerm: 4, MatchIndex: raft.Index(match), Round: 99})
+		s.deliver(3, raft.InstallSnapshotReply{Term: term, AskedTerm: 4, MatchIndex: raft.Index(match), Round: 99})
 		t.wantSafe(!s.readAllowed(read), "Reads: replies to requests of an earlier term do not confirm a read (READ-2)",
 			"server 1 led term 4, has restarted, and leads term %d; late replies to round 99 of term 4 arrive, and read %d has its read index", s.term(), read)
 	}
@@ -374,7 +375,7 @@ func lease(t *T) {
 	s.answerRounds(s.last(), 2)
 	s.hasReadIndex(read, s.last(), "a majority has answered")
 
-	s.deliver(2, raft.AppendEntriesReply{Term: raft.Term(s.term() + 1)})
+	s.deliver(2, raft.AppendEntriesReply{Term: raft.Term(s.term() + 1), AskedTerm: raft.Term(s.term())})
 	s.wantReadsRefused("server 1 had a lease, and is deposed", s.readAt(start+leaseTime*13/10))
 	s.win(2)
 	read = s.readAt(start + leaseTime*14/10)

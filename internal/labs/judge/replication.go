@@ -99,8 +99,8 @@ func gapsRefused(t *T) {
 	reply = s.append(2, 3, 1, 1, 0, 3).reply(s)
 	t.wantBoth(!reply.Success || slices.Equal(s.log(), []int{1, 3}), reply.Success, "Log matching: if the logs agree, new entries are appended",
 		"server 1 has entries of terms 1 2 and is sent one of term 3 for after index 1; success is %t, and it has %v", reply.Success, s.log())
-	reply = s.append(3, 2, 2, 3, 0, 2).reply(s)
-	t.wantSafe(!reply.Success && s.last() == 2, "Old leaders are refused (AE-1)", "server 1 is in term 3 and is sent an entry by a leader of term 2; success is %t", reply.Success)
+	reply = s.append(2, 2, 1, 1, 0, 2).reply(s)
+	t.wantSafe(!reply.Success && slices.Equal(s.log(), []int{1, 3}), "Old leaders are refused (AE-1)", "server 1 is in term 3 and is sent an entry by a leader of term 2; success is %t", reply.Success)
 }
 
 func upToDate(t *T) {
@@ -133,6 +133,8 @@ func upToDate(t *T) {
 
 func majority(t *T) {
 	s := t.start(5)
+	s.electionTimeout()
+	earlier := raft.Term(s.term())
 	s.elect(2)
 	s.submit("x=1")
 	last, term := s.last(), raft.Term(s.term())
@@ -140,9 +142,10 @@ func majority(t *T) {
 	s.ack(2, last)
 	s.ack(2, last)
 	t.wantSafe(s.commit() < last, "Commit rule: a majority must have the entry (LEAD-4)", "two of five servers have entry %d, one of them has said so twice, and it is committed", last)
-	s.receive(3, raft.AppendEntriesReply{Term: term, Success: true, AskedTerm: term - 1, MatchIndex: raft.Index(last)})
+	// No follower sends this Term with this AskedTerm. The check does, to see which of the two the leader compares.
+	s.receive(3, raft.AppendEntriesReply{Term: term, Success: true, AskedTerm: earlier, MatchIndex: raft.Index(last)})
 	t.wantSafe(s.commit() < last, "Commit rule: replies to an earlier leadership do not count", "server 3 has confirmed entry %d of another term's leader; it may have lost it since, and it is committed", last)
-	s.receive(3, raft.AppendEntriesReply{Term: term, AskedTerm: term, PrevLogIndex: raft.Index(last)})
+	s.receive(3, raft.AppendEntriesReply{Term: term, AskedTerm: term, PrevLogIndex: raft.Index(last), ConflictIndex: 1})
 	t.wantSafe(s.commit() < last, "Commit rule: a refusal does not confirm an entry", "server 3 has refused, and entry %d is committed", last)
 	s.ack(4, last)
 	t.Want(s.commit() == last, "Commit rule: a majority is enough (LEAD-4)", "three of five servers have entry %d, and commitIndex is %d", last, s.commit())

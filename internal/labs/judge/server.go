@@ -159,6 +159,9 @@ func (s *server) receive(from int, body raft.Body) did { return s.deliver(from, 
 func (s *server) deliver(from int, body any) did {
 	data, _ := json.Marshal(program.EncodeBody(body)) // numbers and bytes
 	packet := program.Packet{From: from, Text: data, Body: body}
+	if s.t.watchMessage != nil {
+		s.t.watchMessage(s, from, data)
+	}
 	s.script.receive(packet)
 	return s.do(fmt.Sprintf("it receives from server %d %s", from, rafttest.Describe(body)), func() rafttest.Effects {
 		return s.node.Receive(packet)

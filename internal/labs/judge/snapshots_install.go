@@ -222,7 +222,7 @@ func snapshotReply(t *T) {
 func oldSnapshotReply(t *T) {
 	s, twin := t.compactedLeader(), t.compactedLeader()
 	twin.heartbeatTimeout()
-	for _, term := range []int{3, s.term()} { // the follower can be in the new term when the old request arrives
+	for _, term := range []int{3, s.term()} { // the second reply is malformed on purpose, as in majority
 		s.deliver(2, raft.InstallSnapshotReply{Term: raft.Term(term), AskedTerm: 3, MatchIndex: 4})
 	}
 	s.heartbeatTimeout()
@@ -277,6 +277,10 @@ func compactedFollower(t *T) {
 		requests := inFlight
 		inFlight = nil
 		for _, request := range requests {
+			if args, ok := request.(raft.AppendEntriesArgs); ok {
+				args.LeaderID = 2 // each of the two is server 1 to itself
+				request = args
+			}
 			for _, m := range follower.deliver(2, request).SendAfter {
 				if replies {
 					leader.deliver(2, bodyOf(m))

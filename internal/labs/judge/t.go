@@ -2,6 +2,7 @@ package judge
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"io"
 	"runtime"
@@ -34,6 +35,8 @@ type T struct {
 	// These can be nil. They get each event of a walk before the server does, so that a test can count them.
 	watch        func(w *walk, from int, event any)
 	watchService func(w *serviceWalk, event any)
+
+	watchMessage func(s *server, from int, body json.RawMessage) // can be nil; gets each message to a single server
 
 	recorded bool       // the run is recorded, see Record
 	scene    *recording // the latest in which something has happened; nil unless the run is recorded
