@@ -100,12 +100,21 @@ raftkv's sources. If you have no clone, run raftlab explore, and add this to the
 %[1]s/index.html#beside-the-post
 `
 
+// malformedReply announces the one kind of message with which the checks leave the contract of messages.go.
+const malformedReply = `
+On purpose, the checks send your leader one kind of message that no correct follower sends: a reply that
+confirms entries or a snapshot, and has the leader's Term, but an earlier AskedTerm. Ignore that reply.
+`
+
 // instructions returns the end of a README: the commands and the rules.
 func (l Lab) instructions() string {
 	posts, table := "", ""
 	if slices.Contains(l.ships, l.Dir+"/posts_test.go") {
 		posts = "; posts_test.go has those of the posts"
 		table = fmt.Sprintf(tableOfDifferences, l.Dir)
+	}
+	if slices.Contains([]string{"part2", "part3", "part6", "part7", "part8"}, l.Part) {
+		table += malformedReply
 	}
 	next := ""
 	if i := slices.Index(Parts(), l.Part) + 1; i < len(Parts()) {
