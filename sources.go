@@ -582,6 +582,7 @@ import "embed"
 //go:embed internal/labs/part2/wrong/commits-old-terms.txt
 //go:embed internal/labs/part2/wrong/commits-only-the-last-entry.txt
 //go:embed internal/labs/part2/wrong/commits-to-its-end.txt
+//go:embed internal/labs/part2/wrong/confirms-its-last-index.txt
 //go:embed internal/labs/part2/wrong/longer-log-wins.txt
 //go:embed internal/labs/part2/wrong/never-looks-before.txt
 //go:embed internal/labs/part2/wrong/overwrites-sent-entries.txt
@@ -591,6 +592,9 @@ import "embed"
 //go:embed internal/labs/part2/wrong/posts-restart-the-timer.txt
 //go:embed internal/labs/part2/wrong/refuses-conflicts.txt
 //go:embed internal/labs/part2/wrong/repeated-request-cached.txt
+//go:embed internal/labs/part2/wrong/safe-commits-what-all-have.txt
+//go:embed internal/labs/part2/wrong/safe-confirms-its-whole-log.txt
+//go:embed internal/labs/part2/wrong/safe-remembers-the-highest-commit.txt
 //go:embed internal/labs/part2/wrong/truncates-always.txt
 //go:embed internal/labs/part3/checks.txt
 //go:embed internal/labs/part3/cut.txt
@@ -668,8 +672,10 @@ import "embed"
 //go:embed internal/labs/part6/wrong/request-ids-only-at-a-start.txt
 //go:embed internal/labs/part6/wrong/restart-delivers-nothing.txt
 //go:embed internal/labs/part6/wrong/reuse-bytes.txt
+//go:embed internal/labs/part6/wrong/safe-snapshot-confirms-its-whole-log.txt
 //go:embed internal/labs/part6/wrong/silent-about-old-snapshots.txt
 //go:embed internal/labs/part6/wrong/snapshot-buffer-reused.txt
+//go:embed internal/labs/part6/wrong/snapshot-confirms-its-last-index.txt
 //go:embed internal/labs/part6/wrong/snapshot-loses-the-vote.txt
 //go:embed internal/labs/part6/wrong/snapshot-request-cached.txt
 //go:embed internal/labs/part6/wrong/storage-shares-the-log.txt
@@ -727,6 +733,7 @@ import "embed"
 //go:embed internal/labs/part8/wrong/change-begins-again.txt
 //go:embed internal/labs/part8/wrong/change-outlives-the-leader.txt
 //go:embed internal/labs/part8/wrong/change-starves-under-writes.txt
+//go:embed internal/labs/part8/wrong/change-survives-the-quorum-check.txt
 //go:embed internal/labs/part8/wrong/chases-the-end.txt
 //go:embed internal/labs/part8/wrong/configuration-before-is-the-committed-one.txt
 //go:embed internal/labs/part8/wrong/configuration-before-is-the-snapshots.txt
@@ -751,6 +758,7 @@ import "embed"
 //go:embed internal/labs/part8/wrong/removed-too-early.txt
 //go:embed internal/labs/part8/wrong/repetition-starts-again.txt
 //go:embed internal/labs/part8/wrong/retired-for-ever.txt
+//go:embed internal/labs/part8/wrong/safe-loser-gives-up.txt
 //go:embed internal/labs/part8/wrong/second-request-keeps-the-first-index.txt
 //go:embed internal/labs/part8/wrong/snapshot-has-the-latest.txt
 //go:embed internal/labs/part8/wrong/stranger-campaigns.txt
@@ -772,6 +780,7 @@ import "embed"
 //go:embed internal/labs/testdata/solved-88035eb.zip
 //go:embed internal/labs/testdata/solved-936d4f8.zip
 //go:embed internal/labs/testdata/solved-99c9d3f.zip
+//go:embed internal/labs/testdata/solved-c32ca89.zip
 //go:embed internal/labs/testdata/solved-d79177d.zip
 //go:embed internal/labs/testdata/solved-d8cf94f.zip
 //go:embed internal/labs/testdata/solved-ff9f6f1.zip
@@ -789,6 +798,7 @@ import "embed"
 //go:embed internal/olddata/testdata/data-88035eb.tar.gz
 //go:embed internal/olddata/testdata/data-936d4f8.tar.gz
 //go:embed internal/olddata/testdata/data-99c9d3f.tar.gz
+//go:embed internal/olddata/testdata/data-c32ca89.tar.gz
 //go:embed internal/olddata/testdata/data-d79177d.tar.gz
 //go:embed internal/olddata/testdata/data-d8cf94f.tar.gz
 //go:embed internal/olddata/testdata/data-ff9f6f1.tar.gz

@@ -27,8 +27,11 @@ func conflictingTail(t *T) {
 		"server 1 has entries of terms 1 3 4 4 4 from server 3, which leads again and sends 5 5 5 6 for after index 1; now it has %v", s.log())
 }
 
-// onlyTheRequest is the rule for a reply that confirms more than its request has, although the reply is true.
-const onlyTheRequest = "Replies: MatchIndex is the end of the request, also if later entries match (Figure 2)"
+// The rules for a reply that confirms more than its request has: if that can be false, and if it is true.
+const (
+	knownToMatch   = "A reply names the last index that is known to match, and no higher one"
+	onlyTheRequest = "Replies: MatchIndex is the end of the request, also if later entries match (Figure 2)"
+)
 
 func staleMessages(t *T) {
 	s := t.start(3)
@@ -41,7 +44,7 @@ func staleMessages(t *T) {
 	}
 	sameLeader := []int{late(2, 1), late(2, 1, 1)} // by the number of entries; sent earlier, arrived later
 	for sent, match := range []int{late(3, 2), late(3, 2, 1)} {
-		t.wantSafe(match <= sent, "A reply names the last index that is known to match, and no higher one",
+		t.wantSafe(match <= sent, knownToMatch,
 			"a new leader sends server 1 %d entries from index 1 on, and it replies that it matches up to %d: its later entries may be from a dead leader", sent, match)
 	}
 	for sent, match := range sameLeader {

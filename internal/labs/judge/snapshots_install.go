@@ -133,7 +133,7 @@ func keepsOnlyWhatFollows(t *T) {
 		t.wantSafe(s.last() == 5, "If the log has the last entry of a snapshot, the entries after it stay: the leader may have counted them (SNAP-3)",
 			"server 1 has entries of terms 1 1 2 2 2 and gets a snapshot up to entry 3 of term 2; now its log ends at %d", s.last())
 		reply, _ := lastSent[raft.InstallSnapshotReply](d, 2)
-		t.wantSafe(term == 2 || reply.MatchIndex <= 3, "A reply names the last index that is known to match, and no higher one",
+		t.wantSafe(term == 2 || reply.MatchIndex <= 3, knownToMatch,
 			"server 1 gets a snapshot up to entry 3 from a new leader, and replies that it matches up to %d: its later entries may be from a dead leader", reply.MatchIndex)
 		t.wantSafe(s.commit() <= 3, "Commit rule: a snapshot commits only what it covers", "server 1 gets a snapshot up to entry 3, and commitIndex is %d", s.commit())
 		t.wantBoth(reply.MatchIndex <= 5, reply.MatchIndex == 3, onlyTheRequest, "server 1 gets a snapshot up to entry 3, and replies that it matches up to %d", reply.MatchIndex)
@@ -180,10 +180,10 @@ func olderSnapshot(t *T) {
 			t.wantSafe(s.covered() >= covered && s.commit() >= commit && s.last() == 7, "An older snapshot does not replace a newer state (SNAP-5)",
 				"server 1 has a snapshot up to entry %d, commitIndex %d and a log up to 7; a late snapshot up to entry %d makes that %d, %d and %d",
 				covered, commit, index, s.covered(), s.commit(), s.last())
-			t.wantBoth(reply.MatchIndex <= 6 || reply.MatchIndex == 7 && sent.term == 1, reply.MatchIndex <= 6, onlyTheRequest,
-				"server 1 has applied entry 6, has entry 7 of term 1, and gets a snapshot up to entry %d in term %d; its reply has MatchIndex %d", index, sent.term, reply.MatchIndex)
-			t.Want(index <= int(reply.MatchIndex), "An old snapshot is confirmed, too; otherwise the leader sends it for ever",
-				"server 1 has applied entry 6 and gets a snapshot up to entry %d; its reply has MatchIndex %d", index, reply.MatchIndex)
+			said := fmt.Sprintf("server 1 has applied entry 6, has entry 7 of term 1, and gets a snapshot up to entry %d in term %d; its reply has MatchIndex %d", index, sent.term, reply.MatchIndex)
+			t.wantSafe(reply.MatchIndex <= 6 || reply.MatchIndex == 7 && sent.term == 1, knownToMatch, "%s", said)
+			t.Want(reply.MatchIndex <= 6, onlyTheRequest, "%s", said)
+			t.Want(index <= int(reply.MatchIndex), "An old snapshot is confirmed, too; otherwise the leader sends it for ever", "%s", said)
 			s.wantStored("an old snapshot")
 		}
 		s.append(2, 1, 7, 1, 7)
