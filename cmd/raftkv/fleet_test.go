@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -20,7 +21,9 @@ import (
 // fleet is a cluster of processes that the test starts and kills.
 type fleet struct {
 	*shell
-	base            int // server n has HTTP port base+n-1 and raft port 1000 higher
+	base            int         // place n is the HTTP port base+n-1, and the raft port 1000 higher
+	places          map[int]int // of the servers whose place is not their id
+	program         string      // which the next server runs
 	running         map[int]*serverProcess
 	electionTimeout string
 }
@@ -54,6 +57,7 @@ func (b *lockedBuffer) String() string {
 
 func newFleet(t *testing.T, servers int) *fleet {
 	f := &fleet{shell: newShell(t), base: freePorts(t, servers), running: map[int]*serverProcess{}, electionTimeout: "200ms"}
+	f.places, f.program = map[int]int{}, binary
 	t.Cleanup(func() {
 		for id, p := range f.running {
 			if f.kill(id); t.Failed() {
@@ -64,8 +68,9 @@ func newFleet(t *testing.T, servers int) *fleet {
 	return f
 }
 
-func (f *fleet) http(id int) string { return local(f.base + id - 1) }
-func (f *fleet) raft(id int) string { return local(f.base + raftPortStep + id - 1) }
+func (f *fleet) place(id int) int   { return cmp.Or(f.places[id], id) }
+func (f *fleet) http(id int) string { return local(f.base + f.place(id) - 1) }
+func (f *fleet) raft(id int) string { return local(f.base + raftPortStep + f.place(id) - 1) }
 
 // knows sets the endpoints of the shell's commands.
 func (f *fleet) knows(ids ...int) {
@@ -123,7 +128,7 @@ func (f *fleet) serve(id int, args []string) {
 func (f *fleet) launch(id int, args []string) {
 	f.t.Helper()
 	p := &serverProcess{cmd: f.command(args...), output: &lockedBuffer{}, exited: make(chan struct{})}
-	p.cmd.Stdout, p.cmd.Stderr = p.output, p.output
+	p.cmd.Path, p.cmd.Stdout, p.cmd.Stderr = f.program, p.output, p.output
 	require.NoError(f.t, p.cmd.Start())
 	f.running[id] = p
 	go func() {
