@@ -86,3 +86,33 @@ func TestNonsenseIsDropped(t *testing.T) {
 		require.Equal(t, Leader, cm.state)
 	})
 }
+
+// A server that was rolled back to the time when it was the only voter leads a second history. Server 1 has
+// restarted, so it knows only that entry 2 is committed: another configuration follows it.
+func TestSnapshotOfAnotherHistoryIsDropped(t *testing.T) {
+	alone, grown := NewConfiguration(2), NewConfiguration(1, 2, 3)
+	entry := LogEntry{Term: 1, Kind: EntryConfiguration, Command: grown.AppendTo(nil)}
+	saved := PersistentState{CurrentTerm: 1, Entries: []LogEntry{{Term: 1}, entry, entry}}
+	for name, tc := range map[string]struct {
+		snapshot Snapshot
+		dropped  bool
+	}{
+		"lacks the committed configuration": {Snapshot{Index: 2, Term: 1, Configuration: alone, ConfigurationIndex: 1}, true},
+		"lacks it, and is longer":           {Snapshot{Index: 9, Term: 5, Configuration: alone, ConfigurationIndex: 1}, true},
+		"has another committed entry":       {Snapshot{Index: 1, Term: 5, Configuration: alone, ConfigurationIndex: 1}, true},
+
+		"ends before that configuration": {Snapshot{Index: 1, Term: 1, Configuration: alone, ConfigurationIndex: 1}, false},
+		"has that configuration":         {Snapshot{Index: 9, Term: 5, Configuration: grown, ConfigurationIndex: 2}, false},
+		"has a later configuration":      {Snapshot{Index: 9, Term: 5, Configuration: alone, ConfigurationIndex: 3}, false},
+		"release 0.5, without an index":  {Snapshot{Index: 9, Term: 5, Configuration: alone}, false},
+		"release 0.5, another index":     {Snapshot{Index: 9, Term: 5, Configuration: grown, ConfigurationIndex: 1}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cm, _ := start(t, plain(1, 3), saved)
+			tc.snapshot.Size = 10
+			effects := cm.Step(message(2, 1, InstallSnapshotArgs{Term: 5, LeaderID: 2, Snapshot: tc.snapshot}))
+			require.Equal(t, tc.dropped, len(effects.Rejected) > 0, effects.Rejected)
+			require.Equal(t, tc.dropped, cm.Status().LeaderID == None)
+		})
+	}
+}
