@@ -4,7 +4,9 @@ import "raftkv/raft"
 
 // If a server loses its disk, it is removed and added again with another store. A
 // server that was away in the meantime still knows the old store. So each server
-// announces since when it is a member, and a later store replaces an earlier one.
+// announces since when it is a member, and the others accept a store that was added after
+// their configuration. They write the new store down only when their own log has that
+// entry, because a server of another cluster with the same id can announce the same.
 //
 // Why this is safe: suppose that log entry 20 added server 2 again while server 3 was down.
 // Server 3 accepts the new store, and may still use a configuration C in which the old
@@ -19,6 +21,11 @@ import "raftkv/raft"
 //   - The new server votes only for candidates whose logs are at least as up-to-date as its
 //     own. These logs also have the configuration without server 2 (§5.4.3), so the candidates
 //     do not use C either.
+//
+// So the argument does not need server 3 to refuse the old store before it has entry 20. The old
+// server 2 has forgotten nothing, and Raft is safe with a removed server that still runs. When
+// entry 20 arrives, server 3 closes its connections to server 2, and writes down the next store
+// that it sees under that id.
 
 // memberSince returns what a server announces: the index of the configuration that
 // added it, or 0. c must be on its disk. If the server announced more, it could
@@ -42,8 +49,9 @@ func (l *Loop) updateSince() {
 
 // StoreSince returns since when another server has the store that it shows. The
 // storage decides with it whether to accept the store (RememberStore). newer says
-// that the other server was added after c. If check is false, the server is not in c
-// and can have any store, because its votes do not count.
+// that the other server was added after c; then accept its store, but do not
+// write it down. If check is false, the server is not in c and can have any
+// store, because its votes do not count.
 func StoreSince(c raft.Configuration, other raft.ServerID, announced raft.Index) (since raft.Index, newer, check bool) {
 	if !c.Has(other) {
 		return 0, false, false

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -97,19 +98,47 @@ func openDeaf(t *testing.T, ids ...raft.ServerID) (*Node, *strings.Builder) {
 	for _, id := range ids {
 		members = append(members, Member{ID: id, Addr: fmt.Sprint("no address ", id)})
 	}
+	return openDeafAs(t, NewIdentity("c", 1, members))
+}
+
+func openDeafAs(t *testing.T, identity Identity) (*Node, *strings.Builder) {
 	var listener deafListener
 	listener.closed, listener.close = context.WithCancel(context.Background())
 	log := new(strings.Builder)
 	return openDrained(t, NodeConfig{
-		Identity: NewIdentity("c", 1, members), Dir: t.TempDir(), Listener: listener, ElectionTimeout: time.Second,
-		Logger: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelError})),
+		Identity: identity, Dir: t.TempDir(), Listener: listener, ElectionTimeout: time.Second,
+		Logger: slog.New(slog.NewTextHandler(log, nil)),
+		Dial:   func(ctx context.Context, _, _ string) (net.Conn, error) { return nil, net.ErrClosed },
 	}), log
+}
+
+// fromLeader delivers entries of server 3, which leads term 1.
+func fromLeader(n *Node, prev, commit raft.Index, entries ...raft.LogEntry) {
+	args := raft.AppendEntriesArgs{Term: 1, LeaderID: 3, PrevLogIndex: prev, LeaderCommit: commit, Entries: entries}
+	if prev > 0 {
+		args.PrevLogTerm = 1
+	}
+	n.Deliver([]raft.Message{{Cluster: n.config.Raft.Cluster, From: 3, To: n.config.Raft.ID, Body: args}})
+	synctest.Wait()
+}
+
+var emptyEntry = raft.LogEntry{Term: 1, Kind: raft.EntryEmpty}
+
+// entryOf returns a configuration entry whose voters were added at these indexes.
+func entryOf(since map[raft.ServerID]raft.Index) raft.LogEntry {
+	var addresses []raft.Address
+	for id, index := range since {
+		addresses = append(addresses, raft.Address{ID: id, Addr: fmt.Sprint("no address ", id), Since: index})
+	}
+	c := raft.NewConfiguration(slices.Collect(maps.Keys(since))...).WithAddresses(addresses...)
+	return raft.LogEntry{Term: 1, Kind: raft.EntryConfiguration, Command: c.AppendTo(nil)}
 }
 
 func TestAServerIsForeignWhileItIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, log := openDeaf(t, 1, 2, 3)
 		shows := func(store byte) error {
+			fromLeader(n, 0, 1, emptyEntry)
 			_, err := n.checkPeer(2, raft.StoreID{store}, 0)
 			return err
 		}
@@ -175,7 +204,125 @@ func TestAForeignServerDoesNotTakeThePlaceOfTheRightOne(t *testing.T) {
 		require.ErrorIs(t, shows(foreign, 2), storage.ErrForeignStore, "entry 2 adds no server")
 		require.NoError(t, shows(right, 0))
 		require.NoError(t, shows(foreign, 3), "without a leader, this can be the only way to catch up")
+		require.Equal(t, right, n.files.KnownStores()[2], "an announcement replaces no store")
+		require.NoError(t, shows(right, 0))
+
+		fromLeader(n, 2, 2)
+		require.NoError(t, shows(foreign, 3), "if it is the leader, it must be able to connect again")
+		require.ErrorIs(t, shows(raft.StoreID{8}, 3), errNotInTheLog)
 	})
+}
+
+// Server 1 was down while server 2 lost its disk, was removed, and started again with --join.
+func TestAServerThatHasNotCaughtUpOnlyWarns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, log := openDeaf(t, 1, 2, 3)
+		require.NoError(t, n.files.RememberStore(2, 0, raft.StoreID{2}))
+		refuse := func() {
+			_, err := n.checkPeer(2, raft.StoreID{9}, 0)
+			require.ErrorIs(t, err, storage.ErrForeignStore)
+		}
+		refuse()
+		require.Equal(t, []raft.ServerID{2}, n.Foreign(), "a server on a wrong directory never gets a leader")
+		fromLeader(n, 0, 1, emptyEntry)
+		fromLeader(n, 1, 2)
+		refuse()
+		require.Empty(t, n.Foreign(), "the leader has more to say")
+		fromLeader(n, 1, 2, entryOf(map[raft.ServerID]raft.Index{1: 0, 3: 0}))
+		time.Sleep(2 * time.Second)
+		require.Zero(t, n.Status().LeaderID)
+		require.Empty(t, n.Foreign(), "that was about the removed server")
+		require.Equal(t, 1, strings.Count(log.String(), `level=WARN msg="another server has a new data directory`), log)
+		require.NotContains(t, log.String(), "level=ERROR")
+	})
+}
+
+func TestADoubtBecomesAnErrorOnlyUnderALeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, log := openDeaf(t, 1, 2, 3)
+		require.NoError(t, n.files.RememberStore(2, 0, raft.StoreID{2}))
+		errorsAfterRefusal := func() int {
+			_, err := n.checkPeer(2, raft.StoreID{9}, 0)
+			require.Error(t, err)
+			return strings.Count(log.String(), "level=ERROR")
+		}
+		fromLeader(n, 0, 1, emptyEntry)
+		time.Sleep(time.Minute)
+		require.Zero(t, errorsAfterRefusal(), "this server is cut off, and can have missed a change")
+		fromLeader(n, 1, 1)
+		require.Equal(t, 1, errorsAfterRefusal())
+		fromLeader(n, 1, 2)
+		require.Equal(t, 1, errorsAfterRefusal())
+		require.Equal(t, []raft.ServerID{2}, n.Foreign(), "although this server lags again")
+	})
+}
+
+// Server 1 was added by entry 3, and has no commit index, as after a restart. Server 2 announces entry 2.
+func TestOnlyOneOfTwoVotersBelievesThatTheOtherCameLater(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := openDeafAs(t, JoinIdentity(7, "c", 1, 0))
+		require.NoError(t, n.files.RememberStore(2, 1, raft.StoreID{2}))
+		members := entryOf(map[raft.ServerID]raft.Index{1: 3, 2: 1, 3: 0})
+		showsNewStore := func(announced raft.Index) error {
+			time.Sleep(time.Minute)
+			_, err := n.checkPeer(2, raft.StoreID{9}, announced)
+			return err
+		}
+		fromLeader(n, 0, 0, emptyEntry, emptyEntry, members)
+		require.NoError(t, showsNewStore(2), "another leader can have replaced these entries")
+		fromLeader(n, 3, 0, members)
+		require.ErrorIs(t, showsNewStore(2), storage.ErrForeignStore, "entry 3 is committed")
+		require.ErrorIs(t, showsNewStore(3), storage.ErrForeignStore)
+		require.NoError(t, showsNewStore(4))
+	})
+}
+
+// openOnSnapshot starts a server whose directory has only this snapshot.
+func openOnSnapshot(t *testing.T, config NodeConfig, c raft.Configuration) *Node {
+	files, err := storage.Open(config.Dir, storage.Options{Identity: config.Identity})
+	require.NoError(t, err)
+	require.NoError(t, files.Save(raft.Save{CurrentTerm: 1}))
+	w, err := files.CreateSnapshot(raft.Snapshot{Index: 9, Term: 1, Configuration: c})
+	require.NoError(t, err)
+	_, err = w.Write([]byte("state"))
+	require.NoError(t, err)
+	_, err = w.Commit()
+	require.NoError(t, err)
+	require.NoError(t, files.Close())
+	return openDrained(t, config)
+}
+
+// A new server has got the snapshot that the founder took while it was alone, and nothing else. Release 0.9
+// left such directories behind. The new server can also have the founder's id, at another address.
+func TestSystemAJoinerDoesNotTakeItselfForTheFounder(t *testing.T) {
+	for _, id := range []raft.ServerID{2, 1} {
+		config := alone(t)
+		log := new(strings.Builder)
+		config.Identity, config.Logger = JoinIdentity(7, "c", id, 20), slog.New(slog.NewTextHandler(log, nil))
+		n := openOnSnapshot(t, config, FirstConfiguration([]Member{{ID: 1, Addr: "127.0.0.1:1"}}))
+		_, err := n.checkPeer(3, raft.StoreID{3}, 15)
+		require.NoError(t, err)
+		require.NoError(t, n.Stop())
+		require.NotContains(t, log.String(), "at another address")
+	}
+}
+
+// Up to release 0.5, a program could store a snapshot with the ConfigurationIndex 0 after it had added members.
+func TestSystemAFounderWithMembersAcceptsOthers(t *testing.T) {
+	n := openOnSnapshot(t, alone(t), raft.NewConfiguration(1, 2))
+	_, err := n.checkPeer(2, raft.StoreID{2}, 0)
+	require.NoError(t, err)
+}
+
+func TestSystemAServerAtAnotherAddressThanItsOwnWarns(t *testing.T) {
+	for since, addedAfter := range map[raft.Index]raft.Index{0: 0, 5: 4} {
+		config := alone(t)
+		log := new(strings.Builder)
+		config.Identity, config.Logger = JoinIdentity(7, "c", 1, addedAfter), slog.New(slog.NewTextHandler(log, nil))
+		c := raft.NewConfiguration(1, 2).WithAddresses(raft.Address{ID: 1, Addr: "127.0.0.1:1", Since: since})
+		require.NoError(t, openOnSnapshot(t, config, c).Stop())
+		require.Contains(t, log.String(), "at another address")
+	}
 }
 
 // The leader calls a server that joins, and that is no sign of a lost disk.
