@@ -91,12 +91,14 @@ func (c *KVClient) membersBy(ctx context.Context, endpoint string) (
 // reachable returns the addresses of the members, and whether these are all members. An
 // address that was not given to New must answer as a server of the same cluster: outside
 // the servers' network their addresses can mean nothing, or another machine. A member that
-// the answering server reports as foreign has the id of the cluster, but other data.
+// the answering server reports as foreign has the id of the cluster, but other data. But if
+// the answering server knows no leader, that server itself can be the wrong one.
 func (c *KVClient) reachable(ctx context.Context, status *api.StatusResponse) (endpoints []string, complete bool) {
 	complete = true
 	for _, m := range status.Members {
 		endpoint := hintedEndpoint(c.scheme, m.HTTP)
-		if endpoint == "" || slices.Contains(status.Foreign, m.ID) || !slices.Contains(c.seeds, endpoint) && !c.belongsTo(ctx, status.Cluster, endpoint) {
+		foreign := status.Leader != 0 && slices.Contains(status.Foreign, m.ID)
+		if endpoint == "" || foreign || !slices.Contains(c.seeds, endpoint) && !c.belongsTo(ctx, status.Cluster, endpoint) {
 			complete = false
 			continue
 		}

@@ -21,6 +21,7 @@ type town struct {
 	mu            sync.Mutex
 	alive         []string
 	members       []string // addresses, as in Member.HTTP
+	leader        uint64
 	foreign       []uint64
 	configuration uint64
 	asked         []string // in order
@@ -36,7 +37,7 @@ func (w *town) try(_ context.Context, endpoint string, op operation) attempt {
 	}
 	if op.path == api.PathStatus {
 		w.statuses++
-		r := &api.StatusResponse{RespStatus: api.StatusOK, Outcome: api.OutcomeApplied, Cluster: "c1", ID: 1, Foreign: w.foreign}
+		r := &api.StatusResponse{RespStatus: api.StatusOK, Outcome: api.OutcomeApplied, Cluster: "c1", ID: 1, Leader: w.leader, Foreign: w.foreign}
 		r.Configuration.Index = w.configuration
 		for i, m := range w.members {
 			r.Members = append(r.Members, api.Member{ID: uint64(i + 1), HTTP: m})
@@ -149,13 +150,26 @@ func TestAddressesThatCannotBeReachedAreNotUsed(t *testing.T) {
 // The server at d has the cluster's id, but it has begun the cluster a second time.
 func TestForeignServersAreNotUsed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &town{fakeCluster: newFakeCluster(), foreign: []uint64{2}}
+		w := &town{fakeCluster: newFakeCluster(), leader: 1, foreign: []uint64{2}}
 		w.change(7, urls("a:1", "d:1"), []string{"a:1", "d:1"})
 		c := w.given(t)
 		_, err := c.Get(t.Context(), "k")
 		require.NoError(t, err)
 		synctest.Wait()
 		require.Equal(t, urls("a:1"), c.Endpoints())
+	})
+}
+
+// The server at a runs on the directory of an earlier cluster, so it reports the two right servers as foreign.
+func TestAServerWithoutALeaderDoesNotSayWhoIsForeign(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &town{fakeCluster: newFakeCluster(), foreign: []uint64{2, 3}}
+		w.change(7, urls("a:1", "b:1", "c:1"), []string{"a:1", "b:1", "c:1"})
+		c := w.given(t)
+		_, err := c.Get(t.Context(), "k")
+		require.NoError(t, err)
+		synctest.Wait()
+		require.Equal(t, urls("a:1", "b:1", "c:1"), c.Endpoints())
 	})
 }
 
