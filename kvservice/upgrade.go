@@ -112,11 +112,15 @@ func (s *KVService) refuseOlderVoters(ctx context.Context, promote []uint64) api
 	if len(promote) == 0 || format == api.FormatFirst {
 		return nil
 	}
-	ids := make([]raft.ServerID, len(promote))
-	for i, id := range promote {
-		ids[i] = raft.ServerID(id)
+	// Raft itself refuses learners that do not respond. If the leader waited for their answer, the client's
+	// attempt would time out, and its outcome would be unknown.
+	var ids []raft.ServerID
+	for _, id := range promote {
+		if id := raft.ServerID(id); s.raft.Connected(id) && !s.silent(id) {
+			ids = append(ids, id)
+		}
 	}
-	if older, _ := s.askFormats(ctx, ids, format); len(older) > 0 { // Raft itself refuses learners that do not respond
+	if older, _ := s.askFormats(ctx, ids, format); len(older) > 0 {
 		return s.refuse(api.StatusNotUpgraded, fmt.Sprintf(
 			"server %d runs an older version of raftkv, which cannot read this store; nothing was done; install the new version there", older[0]))
 	}

@@ -26,12 +26,15 @@ func TestRestoreTakesTheAddressOfServeOrSaysWhichItHasStored(t *testing.T) {
 		env, flags []string
 		stored     string
 		warns      bool
+		ignores    string
 	}{
-		{nil, nil, "127.0.0.1:9080", true},
-		{[]string{"RAFTKV_RAFT=0.0.0.0:9080"}, nil, "127.0.0.1:9080", true},
-		{[]string{"RAFTKV_RAFT=kv1:9080"}, nil, "kv1:9080", false},
-		{[]string{"RAFTKV_RAFT=kv1:9080", "RAFTKV_ADVERTISE_RAFT=outside:1"}, nil, "outside:1", false},
-		{[]string{"RAFTKV_RAFT=kv1:9080"}, []string{"--raft", "127.0.0.1:9080"}, "127.0.0.1:9080", false},
+		{nil, nil, "127.0.0.1:9080", true, ""},
+		{[]string{"RAFTKV_RAFT=0.0.0.0:9080"}, nil, "127.0.0.1:9080", true, ""},
+		{[]string{"RAFTKV_RAFT=kv1:9080"}, nil, "kv1:9080", false, ""},
+		{[]string{"RAFTKV_RAFT=kv1:9080", "RAFTKV_ADVERTISE_RAFT=outside:1"}, nil, "outside:1", false, ""},
+		{[]string{"RAFTKV_RAFT=kv1:9080"}, []string{"--raft", "127.0.0.1:9080"}, "127.0.0.1:9080", false, ""},
+		{[]string{"RAFTKV_RAFT=kv1:9080", "RAFTKV_ADVERTISE_RAFT=outside"}, nil, "kv1:9080", false, "RAFTKV_ADVERTISE_RAFT"},
+		{[]string{"RAFTKV_RAFT=kv1"}, nil, "127.0.0.1:9080", true, "RAFTKV_RAFT"},
 	} {
 		dir := fmt.Sprint("data", i)
 		s.env = tc.env
@@ -40,6 +43,7 @@ func TestRestoreTakesTheAddressOfServeOrSaysWhichItHasStored(t *testing.T) {
 		identity, err := server.StoredIdentity(s.path(dir))
 		require.NoError(t, err)
 		require.Equal(t, tc.stored, identity.Members[0].Addr, tc)
+		require.Equal(t, tc.ignores != "", strings.Contains(got.stderr, "ignoring the invalid "+tc.ignores), got.stderr)
 		if tc.warns {
 			require.Regexp(t, `the address 127\.0\.0\.1:9080 .* with --raft`, got.stderr)
 		} else {

@@ -43,8 +43,13 @@ func (m *memberCall) settle(ctx context.Context, ids, removed []uint64) (*api.Me
 			note, noted = progress, time.Now()
 		}
 		if len(still) > 0 {
-			return nil, unavailable("no progress for %v: %s; check whether raftkv serve --join runs there, "+
-				"and repeat the command", m.flags.timeout, describeCatchUp(now, still))
+			var addresses []string
+			for _, id := range still {
+				addresses = append(addresses, memberOf(now, id).Raft)
+			}
+			return nil, unavailable("no progress for %v: %s; check whether raftkv serve --join runs there, with the Raft address %s, "+
+				"and repeat the command; if the address is wrong, remove the server first",
+				m.flags.timeout, describeCatchUp(now, still), strings.Join(addresses, " and "))
 		}
 		select {
 		case <-time.After(catchUpPoll):

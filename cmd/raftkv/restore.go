@@ -59,7 +59,7 @@ If FILE is a pipe, restore holds it in memory.`,
 			if err := f.checkFormat(); err != nil {
 				return err
 			}
-			guessed := !cmd.Flags().Changed("raft") && !r.addressFromVariables()
+			guessed := !cmd.Flags().Changed("raft") && !r.addressFromVariables(cmd.ErrOrStderr())
 			c, cluster, err := r.restore(cmd.Context(), args[0])
 			if err != nil {
 				return f.explain(cmd, err)
@@ -92,11 +92,17 @@ If FILE is a pipe, restore holds it in memory.`,
 
 // addressFromVariables takes the Raft address from the variables that serve reads. An address such as 0.0.0.0:9080,
 // which the image has, only says where to listen.
-func (r *restoreFlags) addressFromVariables() (found bool) {
+func (r *restoreFlags) addressFromVariables(stderr io.Writer) (found bool) {
 	for _, name := range []string{"advertise-raft", "raft"} {
-		if address := setting.Lookup(name); api.CheckAddress(address) == nil {
+		address := setting.Lookup(name)
+		err := api.CheckAddress(address)
+		if err == nil {
 			r.raft = address
 			return true
+		}
+		if listensOnly := name == "raft" && checkAddress(address) == nil; address != "" && !listensOnly {
+			warn(stderr, "ignoring the invalid %s %q: %v. The directory keeps its Raft address for good, "+
+				"so correct the variable and restore again into an empty directory", setting.Variable(name), address, err)
 		}
 	}
 	return false
