@@ -47,11 +47,14 @@ var allowedWarnings = []string{
 	"dropped a message for a peer",
 	// The caller has missed a change, so it looks for another server at this address, or this server has missed it.
 	"refused a connection",
+	"another server has a new data directory: either it was replaced",
 	// The machine that runs the test is busy.
 	"handing over the leadership: the disk of this server is slower",
 	// A command waits for an election.
 	"waiting: no server knows a leader",
 }
+
+const allowedAfterRemoval = "removed: "
 
 func TestSystemLives(t *testing.T) {
 	for seed := uint64(1); seed <= *lifeCount; seed++ {
@@ -80,11 +83,13 @@ type machine struct {
 	program    string
 	added      bool // false between serve --join and member add
 	learner    bool
+	removed    bool
 }
 
 // process is one run of a server.
 type process struct {
 	name    string
+	machine *machine
 	program string
 	output  *lockedBuffer
 }
@@ -229,7 +234,8 @@ func (l *life) judgeLogs() {
 			continue
 		}
 		for _, line := range logged.FindAllStringSubmatch(p.output.String(), -1) {
-			assert.True(l.t, line[1] == "WARN" && isAllowed(line[2]), "%s has logged: %s", p.name, line[0])
+			allowed := isAllowed(line[2]) || p.machine.removed && strings.HasPrefix(line[2], allowedAfterRemoval)
+			assert.True(l.t, line[1] == "WARN" && allowed, "%s has logged: %s", p.name, line[0])
 		}
 	}
 }

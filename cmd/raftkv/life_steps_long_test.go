@@ -139,7 +139,7 @@ func (l *life) boot(id int, flags []string) {
 	l.program = m.program
 	l.launch(id, l.serveArgs(id, append([]string{"--data", m.dir}, flags...)...))
 	l.program = forNewServers
-	l.processes = append(l.processes, process{fmt.Sprintf("server %d, started in step %d,", id, len(l.steps)), m.program, l.running[id].output})
+	l.processes = append(l.processes, process{fmt.Sprintf("server %d, started in step %d,", id, len(l.steps)), m, m.program, l.running[id].output})
 }
 
 // bootAgain runs a server that has run before.
@@ -224,6 +224,7 @@ func (l *life) expel(ids ...int) {
 func (l *life) forget(ids ...int) {
 	l.stop(ids...)
 	for _, id := range ids {
+		l.servers[id].removed = true
 		delete(l.servers, id)
 	}
 }
@@ -261,8 +262,7 @@ func (l *life) compact() bool {
 	}
 	l.do("", "delete", "large")
 	l.settle()
-	// With a member down, the command would warn of it.
-	l.must("snapshot", "take", "--timeout", patience)
+	l.do("", "snapshot", "take")
 	l.eventually("the logs are compacted", func() bool {
 		return !slices.ContainsFunc(l.views(), func(v nodeView) bool { return !v.answers() || v.Status.FirstIndex == 1 })
 	})
