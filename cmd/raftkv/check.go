@@ -38,7 +38,7 @@ it advertises, check tries --endpoints, provided that this flag names all server
 			a := action{failed: "cannot compare the servers", later: "try again later", inSteps: true}
 			named := f.list() // call can leave a foreign server out
 			return call(&f, cmd, a, func(ctx context.Context, client *kvclient.KVClient) (checked, error) {
-				views := f.findMembers(ctx, client, named)
+				views := withoutSuperseded(f.findMembers(ctx, client, named))
 				if err := oneCluster(views); err != nil {
 					return checked{}, err
 				}

@@ -42,7 +42,8 @@ func (f *clientFlags) connect(ctx context.Context, stderr io.Writer, a action) (
 	ctx, cancel := context.WithTimeout(ctx, min(f.timeout, noticeTimeout))
 	defer cancel()
 	views := survey(ctx, client, f.list(), surveyGrace)
-	outcast := func(v nodeView) bool { return isOutcast(v, views) }
+	current := withoutSuperseded(views)
+	outcast := func(v nodeView) bool { return isSuperseded(v, views) || isOutcast(v, current) }
 	others := slices.DeleteFunc(slices.Clone(views), outcast)
 	if err := oneCluster(others); err != nil {
 		return nil, errors.Join(f.stillUnknown(err), client.Close())
@@ -59,7 +60,11 @@ func (f *clientFlags) connect(ctx context.Context, stderr io.Writer, a action) (
 	}
 	// One wrong disk must not stop the commands.
 	f.endpoints = strings.Join(endpoints, ",")
-	warn(stderr, "using only %s, because another server at --endpoints has the data of another cluster; see `raftkv status`", f.endpoints)
+	cause := "has the data of another cluster"
+	if len(current) == len(others) {
+		cause = "was replaced"
+	}
+	warn(stderr, "using only %s, because another server at --endpoints %s; see `raftkv status`", f.endpoints, cause)
 	if err := client.Close(); err != nil {
 		return nil, err
 	}

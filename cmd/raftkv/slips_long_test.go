@@ -240,6 +240,7 @@ func (s *site) play(slip slip) {
 		s.judgeReports(id, others[0]) // which waits until the servers have met
 		if len(others) > 1 {
 			s.judgeAnswers(others, afterTheyMet)
+			s.judgeUse(id, others[0])
 		}
 	}
 	for _, id := range slip.servers {
@@ -296,6 +297,18 @@ func (s *site) judgeAnswers(majority []int, when moment) {
 	if acknowledged {
 		assert.Equal(s.t, "v\n", s.run("get", key).stdout, "rule 1: the real cluster lacks an acknowledged write")
 	}
+}
+
+// judgeUse is the other half of the first rule: if one of the voters runs on the directory of an earlier cluster
+// with the same id, the commands do not refuse. They leave that server out.
+func (s *site) judgeUse(wrong, right int) {
+	if own := s.statusOf(wrong); own.Cluster != s.statusOf(right).Cluster || len(own.Configuration.Voters) != 3 {
+		return
+	}
+	var got output
+	leftOut := func() bool { return got.stdout == "real\n" && strings.Contains(got.stderr, "using only") }
+	s.soon(func() bool { got = s.run("get", "cluster"); return leftOut() })
+	assert.True(s.t, leftOut(), "rule 1: one wrong disk stops the commands: %+v", got)
 }
 
 // judgeReports is the second rule: status and check name the servers that do not belong together.

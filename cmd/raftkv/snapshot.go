@@ -202,7 +202,7 @@ save keeps the unbroken part of the log, and a warning says whether writes can b
 // refuse, so it asks again until the timeout.
 func (f *clientFlags) save(ctx context.Context, stderr io.Writer, client *kvclient.KVClient, path string, level api.Consistency) (*content, error) {
 	askCtx, cancel := context.WithTimeout(ctx, f.timeout)
-	views := survey(askCtx, client, f.list(), retry.DefaultTiming.FirstTimeout)
+	views := withoutSuperseded(survey(askCtx, client, f.list(), retry.DefaultTiming.FirstTimeout))
 	cancel()
 	if err := oneCluster(views); err != nil {
 		return nil, err

@@ -40,8 +40,8 @@ one line for each server, and then the newest configuration. If no server answer
 
 Each server answers for itself, so a server without connection to the others can still call itself
 leader. A warning says so. Status also warns if there is no leader, if only followers have answered,
-which can happen behind a load balancer, if the servers do not belong to one cluster, and if the
-cluster needs raftkv upgrade.
+which can happen behind a load balancer, if the servers do not belong to one cluster, if two servers
+have the same id, and if the cluster needs raftkv upgrade.
 
 With -w table, LAG is how many entries a server is behind, DISK is the size of its log and of its
 snapshots, and FORMAT is the data format. A second table shows what each server sees of the others.
@@ -164,15 +164,20 @@ func leaderOf(views []nodeView) uint64 {
 
 func (f *clientFlags) printStatus(cmd *cobra.Command, views []nodeView) error {
 	out := cmd.OutOrStdout()
-	now := configurationOf(views)
+	current := withoutSuperseded(views)
+	clusters := clustersOf(current)
 	switch f.format {
 	case formatJSON:
+		var now *configurationView
+		if len(clusters) == 1 { // otherwise only Nodes can say which configuration belongs to which server
+			now = configurationOf(current)
+		}
 		return printJSON(out, struct {
 			Leader        uint64
 			Unconfirmed   bool               `json:",omitzero"`
 			Configuration *configurationView `json:",omitzero"`
 			Nodes         []nodeView
-		}{leaderOf(views), unconfirmedLeader(views), now, views})
+		}{leaderOf(current), unconfirmedLeader(current), now, views})
 	case formatTable:
 		if err := printTable(out, clusterTable(views)...); err != nil {
 			return err
@@ -191,7 +196,7 @@ func (f *clientFlags) printStatus(cmd *cobra.Command, views []nodeView) error {
 			}
 		}
 	}
-	for _, line := range append(snapshotLines(views), warnings(views)...) {
+	for _, line := range append(snapshotLines(current), warnings(views)...) {
 		if _, err := fmt.Fprintln(out, line); err != nil {
 			return err
 		}
@@ -199,7 +204,16 @@ func (f *clientFlags) printStatus(cmd *cobra.Command, views []nodeView) error {
 	if slices.ContainsFunc(views, nodeView.awaitsUpgrade) {
 		fmt.Fprintf(out, "format %d: transactions, add, lifetimes and locks need `raftkv upgrade`\n", api.FormatFirst)
 	}
-	return now.print(out)
+	for _, cluster := range clusters {
+		now := configurationOf(cluster)
+		if now != nil && len(clusters) > 1 {
+			fmt.Fprintf(out, "%s: ", namesOf(cluster))
+		}
+		if err := now.print(out); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // configurationView is the newest configuration that any server reports. Halves describes what

@@ -109,8 +109,12 @@ func sight(s *api.StatusResponse, id uint64) string {
 
 // warnings returns what an operator must not miss, one line each.
 func warnings(views []nodeView) (lines []string) {
+	for _, line := range describeTwins(views) {
+		lines = append(lines, "warning: "+line)
+	}
+	views = withoutSuperseded(views)
 	if split := describeSplit(views); split != "" {
-		return []string{"warning: " + split} // the terms and leaders of different clusters cannot be compared
+		return append(lines, "warning: "+split) // the terms and leaders of different clusters cannot be compared
 	}
 	for _, line := range unseenForeigners(views) {
 		lines = append(lines, "warning: "+line)

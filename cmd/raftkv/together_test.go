@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -35,6 +36,12 @@ func withVoters(v nodeView, index uint64, voters ...uint64) nodeView {
 	return v
 }
 
+// withSnapshot gives a server a snapshot and a leader.
+func withSnapshot(v nodeView, leader uint64) nodeView {
+	v.Status.SnapshotIndex, v.Status.Leader = 4, leader
+	return v
+}
+
 func ofCluster(v nodeView, cluster string) nodeView {
 	v.Status.Cluster = cluster
 	return v
@@ -53,6 +60,14 @@ func TestWhichServersBelongTogether(t *testing.T) {
 		"shrunk to one":          {views: []nodeView{withVoters(refusing(1), 9, 1), refusing(2)}},
 		"the first member joins": {views: []nodeView{withVoters(refusing(1), 0, 1), withVoters(refusing(2), 3, 1), withVoters(refusing(3), 0)}},
 		"repaired, not added":    {views: []nodeView{withVoters(refusing(1), 0), refusing(2, 1), refusing(3, 1)}},
+		"a new server has the founder's snapshot": {
+			views: []nodeView{withSnapshot(withVoters(refusing(3), 0, 1), 2), refusing(1), refusing(2)},
+		},
+		"and also the founder's id": {views: []nodeView{withSnapshot(withVoters(refusing(1), 0, 1), 2), refusing(2), refusing(3)}},
+		"and has lost its leader":   {views: []nodeView{withSnapshot(withVoters(refusing(1), 0, 1), 0), refusing(2), refusing(3)}},
+		"the founder leads an earlier cluster": {
+			views: []nodeView{withSnapshot(withVoters(refusing(1), 0, 1), 1), refusing(2), refusing(3)}, split: oneAgainstTwo,
+		},
 		"the founder began again, and is cut off": {
 			views: []nodeView{withVoters(refusing(1), 0, 1), refusing(2), refusing(3)}, split: oneAgainstTwo,
 		},
@@ -176,4 +191,20 @@ func answerInMemory(answer func(path string) string) kvclient.Option {
 			return client, nil
 		}
 	}
+}
+
+func TestStatusGivesTheConfigurationOfEachCluster(t *testing.T) {
+	views := []nodeView{ofCluster(withVoters(refusing(1), 9, 1), "d"), withVoters(refusing(2), 0, 1, 2, 3)}
+	require.Regexp(t, `\nserver 1 at host:1: configuration 9: voters 1\n(  not finished.*\n)?server 2 at host:2: configuration 0: voters 1, 2, 3\n$`,
+		printedStatus(t, formatSimple, views))
+	require.Regexp(t, `^\{"Leader":0,"Nodes"`, printedStatus(t, formatJSON, views))
+	require.Contains(t, printedStatus(t, formatSimple, views[1:]), "\nconfiguration 0: voters 1, 2, 3\n")
+}
+
+func printedStatus(t *testing.T, format string, views []nodeView) string {
+	var out strings.Builder
+	var cmd cobra.Command
+	cmd.SetOut(&out)
+	require.NoError(t, (&clientFlags{format: format}).printStatus(&cmd, views))
+	return out.String()
 }

@@ -1,0 +1,64 @@
+//go:build long && unix
+
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Server 3 is moved as docs/operate.md says. Later its old machine boots, and starts the old server.
+func TestSystemTheOldServerBootsAfterAMove(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, 4)
+	f.electionTimeout = steadyTimeout
+	f.begin(3)
+	f.must("put", "k", "old")
+	f.awaitConnections()
+	oldArgs, oldEndpoint := f.serveArgs(3), f.http(3)
+	f.kill(3)
+	f.must("member", "remove", "3")
+	f.places[3] = 4
+	f.start(3, "--data", "moved", "--join", f.http(1))
+	f.must("member", "add", "3="+f.raft(3))
+	f.knows(1, 2, 3)
+	f.must("put", "k", "new")
+	f.awaitConnections()
+
+	const old = 0 // the fleet's name for that process
+	f.serve(old, oldArgs)
+	for _, id := range []int{1, 2} {
+		f.eventually("the old server has called", func() bool {
+			return strings.Contains(f.running[id].output.String(), "a second server uses the id of a connected member")
+		})
+		require.NotContains(t, f.running[id].output.String(), "level=ERROR")
+	}
+	require.NotContains(t, f.must("status"), "warning")
+	f.must("check")
+
+	f.must("leader", "transfer", "3")
+	f.endpoints = oldEndpoint + "," + f.endpoints
+	require.Regexp(t, `^(.* is .*\n){4}warning: two servers have the id 3, .* the one at `+oldEndpoint+` follows no leader.*\nconfiguration \d+: voters 1, 2, 3\n$`, f.must("status"))
+	f.must("check")
+	require.Contains(t, f.must("snapshot", "save", "backup.snap"), "by server 3")
+
+	f.kill(2) // servers 1 and 3 are a majority
+	require.Equal(t, "new\n", f.must("get", "k"))
+	// On a busy machine, a server can miss the command's survey.
+	f.eventually("a stale read leaves the old server out", func() bool {
+		got := f.run("get", "k", "--consistency", "stale")
+		return got.stdout == "new\n" && strings.Contains(got.stderr, "another server at --endpoints was replaced")
+	})
+}
+
+// The new server's HTTP address accepts the leader's connection, but never answers its handshake.
+func TestSystemMemberAddWithTheHTTPAddress(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, 2)
+	f.begin(1)
+	f.start(2, "--join", f.http(1))
+	f.serversHang = true
+	f.refuses(5, "with the Raft address "+f.http(2), "member", "add", "--timeout", "3s", "2="+f.http(2))
+}

@@ -1,0 +1,40 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// at returns an answer as it comes from another endpoint, and from a server that was added at this index.
+func at(v nodeView, endpoint string, since uint64) nodeView {
+	v.Endpoint, v.Status.Members[v.Status.ID-1].Since = endpoint, since
+	return v
+}
+
+func TestTwoEndpointsWithOneID(t *testing.T) {
+	const twins = "two servers have the id 3, at host:3 and at other:3: "
+	removed := withoutALeader(at(refusing(3), "other:3", 0))
+	removed.Status.Members = removed.Status.Members[:2]
+	for name, tc := range map[string]struct {
+		first, second nodeView
+		warning       string
+		used          int
+	}{
+		"two names of one server":  {refusing(3), at(refusing(3), "other:3", 0), "", 2},
+		"and it loses its leader":  {refusing(3), withoutALeader(at(refusing(3), "other:3", 0)), "", 2},
+		"two clusters":             {refusing(3), ofCluster(withoutALeader(at(refusing(3), "other:3", 7)), "d"), "", 2},
+		"the old server is first":  {withoutALeader(refusing(3)), at(refusing(3), "other:3", 7), twins + "the one at host:3 follows no leader", 1},
+		"the old server is second": {at(refusing(3), "host:3", 7), removed, twins + "the one at other:3 follows no leader", 1},
+		"during an election":       {withoutALeader(at(refusing(3), "host:3", 7)), removed, twins + "stop the one that", 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			views := []nodeView{tc.first, tc.second}
+			assert.Len(t, withoutSuperseded(views), tc.used)
+			said := strings.Join(warnings(views), "\n")
+			assert.Contains(t, said, tc.warning)
+			assert.Equal(t, tc.warning != "", strings.Contains(said, "two servers"), said)
+		})
+	}
+}
