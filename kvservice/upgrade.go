@@ -112,11 +112,12 @@ func (s *KVService) refuseOlderVoters(ctx context.Context, promote []uint64) api
 	if len(promote) == 0 || format == api.FormatFirst {
 		return nil
 	}
-	// Raft itself refuses learners that do not respond. If the leader waited for their answer, the client's
+	// Our own Raft refuses learners that do not respond. If the leader waited for their answer, the client's
 	// attempt would time out, and its outcome would be unknown.
+	_, own := s.raft.(viewer)
 	var ids []raft.ServerID
 	for _, id := range promote {
-		if id := raft.ServerID(id); s.raft.Connected(id) && !s.silent(id) {
+		if id := raft.ServerID(id); !own || s.raft.Connected(id) && !s.silent(id) {
 			ids = append(ids, id)
 		}
 	}
