@@ -577,12 +577,14 @@ import "embed"
 //go:embed internal/labs/part2/variants/sends-everything-twice.txt
 //go:embed internal/labs/part2/variants/small-messages.txt
 //go:embed internal/labs/part2/variants/terms-skip-numbers.txt
+//go:embed internal/labs/part2/wrong/batch-skips-what-does-not-fit.txt
 //go:embed internal/labs/part2/wrong/batches-share-prev.txt
 //go:embed internal/labs/part2/wrong/commits-at-once.txt
 //go:embed internal/labs/part2/wrong/commits-old-terms.txt
 //go:embed internal/labs/part2/wrong/commits-only-the-last-entry.txt
 //go:embed internal/labs/part2/wrong/commits-to-its-end.txt
 //go:embed internal/labs/part2/wrong/confirms-its-last-index.txt
+//go:embed internal/labs/part2/wrong/early-request-is-kept-across-terms.txt
 //go:embed internal/labs/part2/wrong/longer-log-wins.txt
 //go:embed internal/labs/part2/wrong/never-looks-before.txt
 //go:embed internal/labs/part2/wrong/overwrites-sent-entries.txt
@@ -606,10 +608,12 @@ import "embed"
 //go:embed internal/labs/part3/wrong/empty-entries-saved-lazily.txt
 //go:embed internal/labs/part3/wrong/forgets-its-term.txt
 //go:embed internal/labs/part3/wrong/hint-stands-still.txt
+//go:embed internal/labs/part3/wrong/pipeline-takes-a-short-log-as-matched.txt
 //go:embed internal/labs/part3/wrong/same-vote-not-saved.txt
 //go:embed internal/labs/part3/wrong/saves-entries-only.txt
 //go:embed internal/labs/part3/wrong/sends-before-saving.txt
 //go:embed internal/labs/part3/wrong/starts-anew.txt
+//go:embed internal/labs/part3/wrong/storage-overwrites-all-but-the-kind.txt
 //go:embed internal/labs/part3/wrong/vote-not-saved.txt
 //go:embed internal/labs/part4/checks.txt
 //go:embed internal/labs/part4/cut.txt
@@ -687,6 +691,7 @@ import "embed"
 //go:embed internal/labs/part7/variants/carries-a-slow-raft.txt
 //go:embed internal/labs/part7/variants/carries-an-eager-raft.txt
 //go:embed internal/labs/part7/variants/compacts-without-the-lock.txt
+//go:embed internal/labs/part7/variants/lease-includes-its-end.txt
 //go:embed internal/labs/part7/variants/lease.txt
 //go:embed internal/labs/part7/variants/new-leader-names-its-entry.txt
 //go:embed internal/labs/part7/variants/new-leader-refuses.txt
@@ -710,6 +715,7 @@ import "embed"
 //go:embed internal/labs/part7/wrong/reads-outlive-the-leader.txt
 //go:embed internal/labs/part7/wrong/reads-starve-under-reads.txt
 //go:embed internal/labs/part7/wrong/reads-starve-under-writes.txt
+//go:embed internal/labs/part7/wrong/ready-for-reads-survives-the-quorum-check.txt
 //go:embed internal/labs/part7/wrong/remembers-all-answers.txt
 //go:embed internal/labs/part7/wrong/round-goes-back.txt
 //go:embed internal/labs/part7/wrong/round-of-an-earlier-term.txt
@@ -761,6 +767,7 @@ import "embed"
 //go:embed internal/labs/part8/wrong/safe-loser-gives-up.txt
 //go:embed internal/labs/part8/wrong/second-request-keeps-the-first-index.txt
 //go:embed internal/labs/part8/wrong/snapshot-has-the-latest.txt
+//go:embed internal/labs/part8/wrong/snapshot-leaves-a-later-configuration-in-force.txt
 //go:embed internal/labs/part8/wrong/stranger-campaigns.txt
 //go:embed internal/labs/part8/wrong/survives-at-the-same-index.txt
 //go:embed internal/labs/part8/wrong/survives-its-entry.txt
@@ -773,6 +780,7 @@ import "embed"
 //go:embed internal/labs/platform/setup.sh
 //go:embed internal/labs/raftwire/[a-zA-Z0-9]*.go
 //go:embed internal/labs/released.txt
+//go:embed internal/labs/search/[a-zA-Z0-9]*.go
 //go:embed internal/labs/survivors.txt
 //go:embed internal/labs/testdata/carried-ff9f6f1.zip
 //go:embed internal/labs/testdata/solved-1b1ac4a.zip

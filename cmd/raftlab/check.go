@@ -254,6 +254,9 @@ func (f checkFlags) print(w io.Writer, lab labs.Lab, v labs.Verdict) error {
 	fmt.Fprintf(w, "%s\n  ok    your code compiles\n", heading(v.Part, v.Points, v.Max))
 	for _, r := range v.Checks {
 		printResult(w, r)
+		if r.Note != "" {
+			fmt.Fprintf(w, "        note    %s\n", strings.ReplaceAll(wrap(r.Note, columns-16), "\n", "\n                "))
+		}
 	}
 	for _, c := range lab.Checks {
 		if c.Extra && f.only == "" {

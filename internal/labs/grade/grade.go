@@ -41,7 +41,7 @@ type Mark struct {
 	// Notes say why there is no program. They are sentences or lines of the compiler.
 	Notes []string `json:"notes,omitempty"`
 
-	// Remarks say which files were left out, renamed or added. They change no points.
+	// Remarks say which files were left out, renamed or added, and repeat the notes of the checks. They change no points.
 	Remarks []string `json:"remarks,omitempty"`
 
 	Checks []labs.Result `json:"checks"`
@@ -195,11 +195,11 @@ func (g *grader) grade(ctx context.Context, binary string, s Submission) (Mark, 
 		twin, same := g.marked[mark.Key]
 		g.mu.Unlock()
 		if known, ok := g.known[s.Login+" "+mark.Key]; ok {
-			known.Remarks, known.Late = w.remarks, w.late
+			known.Remarks, known.Late = withNotes(w.remarks, known.Checks), w.late
 			return known, g.tell(known, false)
 		}
 		if same {
-			twin.Login, twin.Remarks, twin.Late = s.Login, w.remarks, w.late
+			twin.Login, twin.Remarks, twin.Late = s.Login, withNotes(w.remarks, twin.Checks), w.late
 			return twin, g.tell(twin, true)
 		}
 		if err = g.lab.Build(ctx, files, binary); errors.Is(err, exec.ErrWaitDelay) {
@@ -222,16 +222,27 @@ func (g *grader) grade(ctx context.Context, binary string, s Submission) (Mark, 
 	case err != nil:
 		return Mark{}, err
 	default:
-		v, err := g.lab.Judge(ctx, binary, judge.Options{Seeds: g.o.Seeds})
+		v, err := g.lab.Judge(ctx, binary, judge.Options{Seeds: g.o.Seeds, FindUnsafe: true})
 		if err != nil {
 			return Mark{}, err
 		}
 		mark.Status, mark.Points, mark.Checks = Graded, v.Points, v.Checks
+		mark.Remarks = withNotes(w.remarks, v.Checks)
 	}
 	g.mu.Lock()
 	g.marked[mark.Key] = mark
 	g.mu.Unlock()
 	return mark, g.tell(mark, true)
+}
+
+// withNotes returns the remarks about the files, followed by the notes of the checks.
+func withNotes(remarks []string, checks []labs.Result) []string {
+	for _, r := range checks {
+		if r.Note != "" {
+			remarks = append(slices.Clip(remarks), r.ID+": "+r.Note)
+		}
+	}
+	return remarks
 }
 
 // compilesOurs reports whether the published solution becomes a program.

@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -20,6 +21,9 @@ type Options struct {
 	Only  string   // run this check and those that it needs; "" runs all but the extra ones
 	Seeds []uint64 // replace the seeds of all checks that have more than one; can be nil
 
+	// FindUnsafe runs the search also for code that has failed a check. That changes no points.
+	FindUnsafe bool
+
 	Memory uint64 // bytes for each server; 0 means the usual limit
 
 	Report func(Result) // can be nil; gets each result as soon as there is one
@@ -37,17 +41,16 @@ func Run(ctx context.Context, args []string, part string, checks []Check, o Opti
 		if i := slices.IndexFunc(c.Needs, func(id string) bool { return !passed[id] }); i >= 0 {
 			r.Status, r.Points, r.Property = Wait, 0, "needs "+c.Needs[i]
 		} else if t := c.run(args, part, o.Seeds, o.Memory); t.failed {
-			if err := t.program.StartError(); err != nil && part != Any { // the user of Any has chosen the program
-				if errors.Is(err, ulimit.ErrTooLow) {
-					return v, fmt.Errorf("a server has ended in the check %s: %w", c.ID, err)
-				}
-				return v, fmt.Errorf("%w: the system cannot run a server for the check %s: %w", gotool.ErrSetup, c.ID, err)
+			if err := t.startError(c.ID); err != nil {
+				return v, err
 			}
 			r.Status, r.Points = Fail, 0
-			r.Property, r.Event, r.Seed, r.Safety = t.property, t.event, t.seed, t.harm
-			r.Replay = fmt.Sprintf("raftlab check --only %s --seed %d --trace", c.ID, t.seed)
-			hints := cmp.Or(t.origin, origin{part, c.ID})
-			r.Hint = fmt.Sprintf("raftlab hint %s --part %s", hints.id, hints.part)
+			r.describe(t)
+		}
+		if c.endsWithSearch(part) && ctx.Err() == nil {
+			if err := r.addSearch(args, part, v.Checks, o); err != nil {
+				return v, err
+			}
 		}
 		if ctx.Err() != nil {
 			return v, ctx.Err()
@@ -60,6 +63,26 @@ func Run(ctx context.Context, args []string, part string, checks []Check, o Opti
 		}
 	}
 	return v, nil
+}
+
+// startError returns an error if the run of the check id has failed because of the system.
+func (t *T) startError(id string) error {
+	err := t.program.StartError()
+	switch {
+	case err == nil || t.part == Any: // the user of Any has chosen the program
+		return nil
+	case errors.Is(err, ulimit.ErrTooLow):
+		return fmt.Errorf("a server has ended in the check %s: %w", id, err)
+	}
+	return fmt.Errorf("%w: the system cannot run a server for the check %s: %w", gotool.ErrSetup, id, err)
+}
+
+// describe copies the failure of a run into r.
+func (r *Result) describe(t *T) {
+	r.Property, r.Event, r.Seed, r.Safety = t.property, t.event, t.seed, t.harm
+	r.Replay = fmt.Sprintf("raftlab check --only %s --seed %d --trace", r.ID, t.seed)
+	hints := cmp.Or(t.origin, origin{t.part, r.ID})
+	r.Hint = fmt.Sprintf("raftlab hint %s --part %s", hints.id, hints.part)
 }
 
 // chosen returns the check named only and all that it needs; if only is "", all but the extra ones.
@@ -105,13 +128,23 @@ func Show(args []string, part string, c Check, seed uint64, w io.Writer) error {
 	fmt.Fprintf(w, "%s  %s, seed %d\n\n", c.ID, c.Title, seed)
 	t := newT(args, part, seed, 0)
 	t.trace, t.program.KeepPrints = w, true
+	var before bytes.Buffer // the steps before the search, which would bury its short run if they are correct
+	if c.endsWithSearch(part) {
+		t.trace = &before
+	}
 	t.run(part, c.ID)
 	t.showPrints()
-	if !t.failed {
-		_, err := fmt.Fprintln(w, "\nThis run is ok.")
+	if t.failed {
+		_, err := fmt.Fprintf(w, "%s\n%s\n  %s\n", &before, t.property, t.event)
+		if c.endsWithSearch(part) { // as with Options.FindUnsafe, whose results name this command
+			showSearch(args, part, seed, w)
+		}
 		return err
 	}
-	_, err := fmt.Fprintf(w, "\n%s\n  %s\n", t.property, t.event)
+	if c.endsWithSearch(part) && showSearch(args, part, seed, w) {
+		return nil
+	}
+	_, err := fmt.Fprintf(w, "%s\nThis run is ok.\n", &before)
 	return err
 }
 

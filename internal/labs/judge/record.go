@@ -21,7 +21,9 @@ func Record(args []string, part string, c Check, seed uint64) []trace.Line {
 	t.recorded, t.program.KeepPrints = true, true
 	t.program.Limits = program.DefaultLimits()
 	t.program.Limits.CPU *= 2 // reporting the fields must not make a check fail
-	t.run(part, c.ID)
+	if !t.run(part, c.ID).failed && c.endsWithSearch(part) {
+		t.search()
+	}
 	s := cmp.Or(t.scene, t.newRecording(1))
 	if s.script != nil {
 		s.script.catchUp()

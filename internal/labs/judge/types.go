@@ -71,6 +71,9 @@ type Result struct {
 	Replay   string `json:"replay,omitempty"`  // the command that shows the failing run
 	Explore  string `json:"explore,omitempty"` // the command that opens it in a browser; only raftlab check sets it
 	Hint     string `json:"hint,omitempty"`    // the command that shows a hint
+
+	// Note is a remark about the search, such as why it has stopped early. It changes no points.
+	Note string `json:"note,omitempty"`
 }
 
 // ParseChecks reads a checks.txt: paragraphs of lines that begin with check,

@@ -9,11 +9,15 @@ import (
 )
 
 func main() {
-	raftwire.Serve(part2.NewNode, program.FormatOf[struct{}](
+	format := program.FormatOf[struct{}](
 		[]raft.Body{raft.RequestVoteArgs{}, raft.RequestVoteReply{}, raft.AppendEntriesArgs{}, raft.AppendEntriesReply{}},
 		func(m raft.Message) raft.Body { return m.Body },
 		func(from, to int, body raft.Body) raft.Message {
 			return raft.Message{From: raft.ServerID(from), To: raft.ServerID(to), Body: body}
 		},
-	))
+	)
+	if raftwire.ServeSearch(format, newAdapter) {
+		return
+	}
+	raftwire.Serve(part2.NewNode, format)
 }

@@ -29,5 +29,8 @@ func main() {
 		p, _ := disk.Load() // never fails
 		return p
 	}
+	if raftwire.ServeSearch(format, newAdapter) {
+		return
+	}
 	raftwire.Serve(part3.NewNode, format)
 }

@@ -41,6 +41,9 @@ func main() {
 		p, _ := disk.Load() // never fails
 		return p
 	}
+	if raftwire.ServeSearch(format, newAdapter) {
+		return
+	}
 	raftwire.Part[raft.ServerID, raft.MapStorage, raft.Event]{
 		Format: format,
 		Events: []raft.Event{raft.Compact{}, raft.Read{}, raft.TransferLeadership{}},

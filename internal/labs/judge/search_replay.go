@@ -1,0 +1,217 @@
+package judge
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"raftkv/internal/labs/raftwire"
+	"raftkv/internal/labs/search"
+	"raftkv/internal/trace"
+	"raftkv/internal/trace/scene"
+	"raftkv/rafttest"
+	"raftkv/rafttest/program"
+)
+
+// replay is a script of the search, played with a process for each server.
+type replay struct {
+	t       *T
+	steps   []replayStep
+	failure *search.Failure
+}
+
+// replayStep is one input of a server.
+type replayStep struct {
+	in     raftwire.ReplayInput
+	out    *raftwire.ReplayOutput // nil if the server has failed in this step
+	disk   json.RawMessage        // after the step
+	prints []string
+}
+
+// replay plays the script of a proposed failure. It returns nil unless the same rule is broken in the same step.
+func (t *T) replay(lab int, proposed *search.Failure) *replay {
+	script := proposed.Script
+	if script.Lab != lab || !script.Valid() {
+		return nil
+	}
+	t.program.Args = append(slices.Clip(t.args), raftwire.Replay)
+	defer t.program.Close()
+	r := &replay{t: t}
+	r.failure = search.Play(script, func() search.Server { return &remoteServer{replay: r} })
+	if r.failure == nil || r.failure.Rule != proposed.Rule || len(r.failure.Script.Events) != len(script.Events) {
+		return nil
+	}
+	return r
+}
+
+// remoteServer is a [search.Server] in a process of its own. Each start begins a new process, so only the disk
+// survives a crash.
+type remoteServer struct {
+	replay  *replay
+	process *program.Process
+	disk    json.RawMessage
+	latest  *raftwire.ReplayOutput
+}
+
+func (s *remoteServer) Step(in search.Input) search.Effects {
+	t, step := s.replay.t, replayStep{in: raftwire.ReplayInput{Input: in}}
+	defer func() { // also if the server fails
+		step.disk, step.prints = s.disk, t.prints()
+		s.replay.steps = append(s.replay.steps, step)
+	}()
+	if text, ok := in.Message.(string); ok {
+		step.in.Message = json.RawMessage(text)
+	}
+	if in.Kind == search.Start {
+		if s.process != nil {
+			s.process.Stop()
+		}
+		s.process, step.in.Disk = t.program.Run(), s.disk
+	}
+	s.latest = new(raftwire.ReplayOutput)
+	s.process.Ask(step.in, s.latest)
+	if step.out = s.latest; in.Kind == search.Saved {
+		s.disk = s.latest.Disk
+	}
+	return s.latest.Effects
+}
+
+func (s *remoteServer) Entry(index int) search.Entry {
+	return s.latest.Log[index-s.latest.Status.SnapshotIndex-1]
+}
+
+// report writes the run to the trace, records it for the picture, and fails the check.
+func (r *replay) report() {
+	t, script := r.t, r.failure.Script
+	if t.trace != nil {
+		fmt.Fprintf(t.trace, "\nThe search has found this run of %d servers, with the voters %v. A message that no step receives is lost.\n\n",
+			script.Servers, search.IDs[int](script.Founders))
+	}
+	if t.recorded {
+		t.scene = t.newRecording(script.Servers)
+	}
+	numbers := map[int]int{} // by the number of an event: its place in the script, from 1
+	for i, e := range script.Events {
+		numbers[e.Number] = i + 1
+	}
+	states := make([]scene.State, script.Servers+1)
+	for rest := r.steps; len(rest) > 0; {
+		// The inputs Saved belong to the step that has caused them.
+		n := 1
+		for n < len(rest) && rest[n].in.Kind == search.Saved {
+			n++
+		}
+		in, last := rest[0].in, rest[n-1]
+		var prints []string
+		for _, step := range rest[:n] {
+			prints = append(prints, step.prints...)
+		}
+		rest = rest[n:]
+		what, now := r.describe(in, numbers), &states[in.Server]
+		crashes := len(rest) > 0 && last.out != nil && last.out.Save
+		if crashes {
+			what += ", and crashes before its disk has written"
+		}
+		r.update(now, last, prints)
+		if t.trace != nil && (in.Number > 0 || len(prints) > 0) {
+			fmt.Fprintf(t.trace, "%3d  server %d %s\n", numbers[in.Number], in.Server, what)
+			for _, line := range prints {
+				fmt.Fprintf(t.trace, "       prints | %s\n", line)
+			}
+			if last.out != nil {
+				fmt.Fprintf(t.trace, "       now %s\n", summary(last.out))
+			}
+		}
+		if t.recorded {
+			r.draw(in, what, *now, crashes, rest)
+		}
+	}
+	if t.recorded {
+		t.scene.DrawLastStep()
+	}
+	t.unfinished = !r.failure.Unsafe
+	t.fail(r.failure.Rule, fmt.Sprintf("in step %d of a run of %d servers, %s", len(script.Events), script.Servers, r.failure.What), r.failure.Unsafe)
+}
+
+// describe says what a server does in a step. numbers is as in report.
+func (r *replay) describe(in raftwire.ReplayInput, numbers map[int]int) string {
+	switch in.Kind {
+	case search.Start:
+		if in.Number == 0 {
+			return "starts"
+		}
+		return "restarts from its disk"
+	case search.Receive:
+		return fmt.Sprintf("receives from server %d (step %d) %s", in.Origin.From, numbers[in.Origin.Number], rafttest.Describe(r.t.program.Read(in.Message)))
+	case search.Submit:
+		if len(in.Data) > 4 {
+			return fmt.Sprintf("gets the command %.4s… of %d bytes", in.Data, len(in.Data))
+		}
+		return fmt.Sprintf("gets the command %s", in.Data)
+	case search.Compact:
+		return fmt.Sprint("takes a snapshot up to entry ", in.Index)
+	case search.Read:
+		return fmt.Sprint("gets read ", in.Index)
+	case search.ChangeVoters:
+		return fmt.Sprint("is asked to change the voters to ", search.IDs[int](in.Voters))
+	}
+	return "has " + [...]string{"an election", "a heartbeat", "a contact"}[in.Kind] + " timeout"
+}
+
+// summary describes a server after a step.
+func summary(out *raftwire.ReplayOutput) string {
+	s := out.Status
+	text := fmt.Sprintf("%s in term %d, commitIndex %d, ", s.State, s.Term, s.CommitIndex)
+	if s.SnapshotIndex != 0 {
+		text += fmt.Sprintf("snapshot up to entry %d, ", s.SnapshotIndex)
+	}
+	text += fmt.Sprint("terms in the log ", rafttest.Map(out.Log, func(e search.Entry) int { return e.Term }))
+	if s.Configuration.Voters != 0 {
+		text += ", " + s.Configuration.String()
+	}
+	return text
+}
+
+// update brings what the picture shows of a server up to date after a step.
+func (r *replay) update(now *scene.State, step replayStep, prints []string) {
+	now.Inside = &trace.Inside{Groups: r.t.inside(nil, step.disk), Prints: prints}
+	if step.out == nil {
+		return
+	}
+	now.Inside.Groups = append(now.Inside.Groups, groupsOf(step.out.Fields)...)
+	s := step.out.Status
+	now.Status = rafttest.Status{State: s.State, Term: s.Term, VotedFor: s.VotedFor, CommitIndex: s.CommitIndex}
+	now.Snapshot, now.Configuration = min(max(s.SnapshotIndex, 0), maxCovered), configurationOf(0, s.Configuration)
+	now.Log = make([]rafttest.Entry, now.Snapshot)
+	for _, e := range step.out.Log {
+		now.Log = append(now.Log, rafttest.At(e.Index, e.Term, e.Command))
+		if r.t.recorded && e.Configuration.Voters != 0 {
+			r.t.scene.NoteConfiguration(e.Term, configurationOf(e.Index, e.Configuration))
+		}
+	}
+}
+
+func configurationOf(index int, c search.Configuration) rafttest.Configuration {
+	return rafttest.Configuration{Index: index, Voters: search.IDs[int](c.Voters), OldVoters: search.IDs[int](c.OldVoters)}
+}
+
+// draw adds a step to the picture, with those of its messages that a later step receives. A message is
+// known to the picture by the number of the event that receives it.
+func (r *replay) draw(in raftwire.ReplayInput, what string, now scene.State, crashes bool, later []replayStep) {
+	s := r.t.scene
+	s.Now += eventTime
+	if in.Kind == search.Receive {
+		s.Take(scene.Event{Kind: "arrive", At: s.Now, Message: scene.Message{Number: in.Number, To: in.Server}})
+	}
+	s.Step(in.Server, trace.Step{What: what, Drawn: crashes || in.Kind != search.Receive && in.Number > 0}, now)
+	if crashes {
+		return // the restart has the same number, and draws the messages
+	}
+	for _, step := range later {
+		if o := step.in.Origin; step.in.Kind == search.Receive && o.Number == in.Number && o.From == in.Server {
+			m := s.between(o.From, step.in.Server, program.Packet{Text: step.in.Message, Body: r.t.program.Read(step.in.Message)})
+			m.Number = step.in.Number
+			s.Take(scene.Event{Kind: "send", At: s.Now, Message: m})
+		}
+	}
+}
