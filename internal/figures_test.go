@@ -45,6 +45,21 @@ func TestFiguresRunWithTheRulesOfTheirChapter(t *testing.T) {
 	}
 }
 
+// The player gives each step of a run as text. A drawing cannot be played, so it needs a text of its own.
+func TestDrawingsHaveATextBesideTheirCaption(t *testing.T) {
+	runs := read(t, "../docs/figures/runs.txt")
+	chapters, err := filepath.Glob("../docs/chapters/[0-9][0-9]*.md")
+	require.NoError(t, err)
+	picture := regexp.MustCompile(`\]\(\.\./figures/([\w-]+)\.svg\)\s+(\*[^*]+\*\r?\n)?`)
+	for _, chapter := range chapters {
+		for _, m := range picture.FindAllStringSubmatch(read(t, chapter), -1) {
+			if !strings.Contains(runs, "\n"+m[1]+" ") && m[2] == "" {
+				t.Errorf("%s, figure %s: say in the alt text what the drawing shows, and put its caption in italics below it", chapter, m[1])
+			}
+		}
+	}
+}
+
 // runsWith reports whether a run has the rule that a story can switch off with the setting.
 func runsWith(t *testing.T, link, setting string) bool {
 	t.Helper()

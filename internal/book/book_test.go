@@ -41,7 +41,8 @@ func TestPagesOfASmallBook(t *testing.T) {
 	for page, all := range map[string][]string{
 		"docs/chapters/01.html": {
 			`<figcaption>Seen, with <code>code</code>. <a class="play" href="../../explore/index.html#part=part1&amp;do=1:a;2:b">`,
-			`<figure><img src="../../docs/figures/b.svg" alt="Only `,
+			`<figure><img src="../../docs/figures/a.svg" alt="Blind">`,
+			`<figure><img src="../../docs/figures/b.svg" alt="A picture, which its caption describes."><figcaption>Only `,
 			`<a href="../../raft/a.go.html#L4"><code>raft/a.go#B.Step</code></a>`,
 			`<a href="../../raft/a.go.html#L3"><code>raft/a.go#Step</code></a>`,
 			`<a href="../../raft/a.go.html#L2"><code>raft/a.go#term</code></a> <code>mine/a.go</code> <a href="../../docs/cli.html"><code>raft/a.go</code></a>`,

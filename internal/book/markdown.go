@@ -50,11 +50,17 @@ func (b *Book) markdown(d *document, name string, source []byte) {
 	folder := path.Dir(name)
 	text := d.nameSections(nextLink.ReplaceAllString(converted.String(), ""))
 	text = replace(text, picture, func(m []string) string {
-		button := ""
+		alt, caption, button := m[2], m[3], ""
 		if link := b.options.Runs[path.Join(folder, m[1])]; link != "" {
 			button = play(link)
 		}
-		return fmt.Sprintf(`<figure><img src="%s" alt="%s"><figcaption>%s%s</figcaption></figure>`, m[1], m[2], cmp.Or(m[3], m[2]), button)
+		if caption == "" { // a screen reader must not read the same text twice
+			alt, caption = "A picture, which its caption describes.", alt
+			if button != "" {
+				alt = "A diagram of a run. The link “Play it” gives each step as text."
+			}
+		}
+		return fmt.Sprintf(`<figure><img src="%s" alt="%s"><figcaption>%s%s</figcaption></figure>`, m[1], alt, caption, button)
 	})
 	text = replace(text, localLink, func(m []string) string {
 		target := b.add(path.Join(folder, m[2]))

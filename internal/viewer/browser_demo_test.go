@@ -35,7 +35,7 @@ func TestBrowserDemoCoordination(t *testing.T) {
 	b.await(`!$('logs').textContent.includes('door =')`)
 	send("guarded", "your lock has ended")
 	require.Contains(t, b.text("#logs"), "ann = 0 bob = 10 room = mine")
-	require.Regexp(t, `your request \d+ · term \d+\s+if door has version \d+: put room mine`, b.text("#logs"))
+	require.Regexp(t, `request \d+ · term \d+\s+if door has version \d+: put room mine`, b.text("#logs"))
 	b.fits("demo-coordination")
 }
 
@@ -76,6 +76,23 @@ func TestBrowserDemoOpenedLate(t *testing.T) {
 	require.Regexp(t, `^Server \d leads term`, said)
 }
 
+// All tabs get the same frames, so a tab must not call the write of another tab its own.
+func TestBrowserDemoInASecondTab(t *testing.T) {
+	address := startDemo(t)
+	b := open(t, address)
+	b.sendOnDemo()
+	b.run(`sessionStorage.clear()`)
+	b.visit(address)
+	b.sendOnDemo()
+	b.click("#again")
+	b.await(`document.querySelector('#logs s') && $('story').textContent.includes('has seen')`)
+	require.Contains(t, b.text("#story"), "has seen request 1 of tab 2 before")
+	require.Contains(t, b.text("#logs .entry:has(s)"), "request 1 of tab 2")
+	require.NotContains(t, b.text("#logs"), "your")
+	require.Empty(t, b.run(overlaps))
+	b.picture("demo-second-tab")
+}
+
 // sendOnDemo presses Send, and waits for the answer. The tab must not have sent anything before.
 func (b *browser) sendOnDemo() {
 	b.await(`document.querySelector('#names .leader')`)
@@ -94,7 +111,7 @@ func TestBrowserDemoAfterAReloadBehindAProxy(t *testing.T) {
 	b.sendOnDemo()
 	b.click("#again")
 	b.await(`document.querySelector('#logs s')`)
-	require.Contains(t, b.text("#logs .entry:has(s)"), "your request 2")
+	require.Contains(t, b.text("#logs .entry:has(s)"), "request 2 ·")
 	b.run(`watch('basket'); 0`)
 	b.await(`$('watching').textContent.includes('pen;pen;')`)
 	b.click("#names button")

@@ -61,12 +61,13 @@ func showEntry(e raft.LogEntry) page.Entry {
 // tabID matches the ClientID of a browser tab that shows the page. The last four characters are random.
 var tabID = regexp.MustCompile(`^(?:you|tab(\d+))-[0-9a-f]{4}$`)
 
+// showRequest names a write. All tabs get the same words, so no write is called "your request".
 func showRequest(id api.ClientID, number uint64) string {
 	switch tab := tabID.FindStringSubmatch(string(id)); {
 	case tab == nil:
 		return fmt.Sprintf("request %d of %s", number, id)
 	case tab[1] == "":
-		return fmt.Sprint("your request ", number)
+		return fmt.Sprint("request ", number)
 	default:
 		return fmt.Sprintf("request %d of tab %s", number, tab[1])
 	}

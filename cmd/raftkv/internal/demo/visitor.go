@@ -133,7 +133,7 @@ func (v *visitor) ask(ctx context.Context, t *tab, want wish) (attempts []attemp
 			if t.last.Path == wishLock && answer.RespStatus == api.StatusOK {
 				t.lock, t.token = t.last.Key, answer.Version
 			}
-			v.end(call, *t.last, answer)
+			v.end(call, t, answer)
 			return attempts, nil
 		}
 		select {
@@ -206,7 +206,8 @@ func (v *visitor) note(call page.Call) {
 	})
 }
 
-func (v *visitor) end(call page.Call, r request, got answer) {
+func (v *visitor) end(call page.Call, t *tab, got answer) {
+	r := *t.last
 	v.recorder.add(time.Now(), func(at float64) {
 		calls := v.recorder.world.Clients[0].Calls
 		now := &calls[len(calls)-1]
@@ -218,7 +219,7 @@ func (v *visitor) end(call page.Call, r request, got answer) {
 			now.Answer = "no answer"
 			text = "No server could answer. Your request may still be executed later. Send the same request again to get its result."
 		case got.Duplicate || got.RespStatus == api.StatusDuplicateRequest:
-			text = fmt.Sprintf("The store has seen your request %d before. It did not do it again, and repeated the first answer.", r.number)
+			text = fmt.Sprintf("The store has seen %s before. It did not do it again, and repeated the first answer.", showRequest(t.id, r.number))
 		case text != "":
 		case v.recorder.world.Servers[call.Server-1].State == "follower":
 			text = fmt.Sprintf("Done. Server %d passed your %s on to the leader, and a majority of the servers has it on disk.", call.Server, verb)

@@ -71,7 +71,7 @@ func TestTransferLockAndWatchOfThePage(t *testing.T) {
 
 func TestEntriesAsThePageShowsThem(t *testing.T) {
 	for id, want := range map[api.ClientID]string{
-		"me": "request 1 of me", "cafe-1234": "request 1 of cafe-1234", "you-0a1f": "your request 1", "tab2-ffff": "request 1 of tab 2",
+		"me": "request 1 of me", "cafe-1234": "request 1 of cafe-1234", "you-0a1f": "request 1", "tab2-ffff": "request 1 of tab 2",
 	} {
 		require.Equal(t, want, showRequest(id, 1))
 	}

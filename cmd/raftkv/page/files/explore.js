@@ -208,7 +208,7 @@ function showFuture (i) {
 let loading = null // the latest wish for a run, until the run is there
 async function load (fields, orders) {
   const wish = loading = {}
-  if (fields.has('bug') || fields.has('replay')) say('The code runs …')
+  if (fields.has('bug') || fields.has('replay')) say(contents.Static ? 'The code runs …' : 'The code is compiled, and then it runs. The first time, that can take a minute …')
   const run = await fetchRun(link(fields, orders), contents, part => {
     if (wish !== loading) return
     say('The program downloads. It then runs in this page.')
@@ -275,7 +275,8 @@ async function follow (hash) {
   $('members').hidden = !!mine.about || part() !== 'part8'
   $('voters').innerHTML = mine.frames[0].World.Servers.map(s => `<label><input type="checkbox" value="${s.ID}" checked>S${s.ID}</label>`).join('')
   for (const item of document.querySelectorAll('[data-parts]')) item.hidden = !!mine.about || !item.dataset.parts.includes(part())
-  $('lesson').hidden = $('retry').hidden = $('onward').hidden = !lesson(); $('task').textContent = lesson()?.Task
+  $('lesson').hidden = $('title').hidden = $('retry').hidden = $('onward').hidden = !lesson(); $('task').textContent = lesson()?.Task
+  if (lesson()) $('title').innerHTML = `Lesson ${lesson().Number}<span>: ${safe(lesson().Title)}</span>`
   help(lesson() && lesson() === before ? help.level : 0)
   if (lesson()) { $('ask').reset(); $('path').onchange() } // the steps say only “Send”
   if (first) jump(firstShown(asked) ?? mine.frames[0])
@@ -318,7 +319,7 @@ $('part').onchange = $('bug').onchange = () => choose(new URLSearchParams({ ...m
 $('lessons').onchange = () => choose($('lessons').value && 'lesson=' + $('lessons').value)
 $('retry').onclick = () => follow('lesson=' + lesson().Number)
 $('onward').onclick = () => choose('lesson=' + contents.Lessons[(contents.Lessons.indexOf(lesson()) + 1) % contents.Lessons.length].Number)
-$('help-me').onclick = () => { help((help.level + 1) % 3); drawSuggestion(at()) }
+$('help-me').onclick = () => { help((help.level + 1) % 3); drawSuggestion(at()); draw() } // the diagram gets the room that is left
 $('book').onclick = e => { // back to the place in the text, if the reader came from there
   if (history.length > 1 && document.referrer.startsWith(new URL('..', location).href)) { e.preventDefault(); history.go(-1 - history.state) }
 }

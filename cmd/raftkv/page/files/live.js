@@ -5,6 +5,7 @@
 const still = matchMedia('(prefers-reduced-motion: reduce)')
 const playMillis = 6000 // how long slow motion takes
 let frames = []
+let start = 0 // the time of the first frame, which frames drops after some minutes
 let arrived = 0 // when the last frame came, by the clock of the browser
 let moment = null // the frame that is shown in slow motion; null shows now
 let began = 0 // when its slow motion began, by the clock of the browser
@@ -86,7 +87,6 @@ function tell () {
       : lines.length ? ['<button data-do="before">▶ Show it in slow motion</button>'] : [],
     ...cuts.length ? [`<span>Cut: ${cuts.map(([a, b]) => `S${a} – S${b}`).join(', ')}</span>`, '<button data-order="heal">Repair all connections</button>'] : []
   ])
-  const start = frames[0]?.World.Now ?? 0
   fill($('story').querySelector('ol'), lines.slice(-12).reverse().map(f =>
     `<li><button data-at="${f.World.Now}" ${f === moment ? 'aria-current="true"' : ''}><small>${((f.World.Now - start) / 1000).toFixed(1)} s</small><span>${safe(f.Line.Text)}</span></button></li>`))
   document.body.classList.toggle('slow', !!moment)
@@ -124,6 +124,7 @@ function pause (stops) {
 
 function take (frame) {
   frames.push(frame); arrived = performance.now()
+  if (frames.length === 1) start = frame.World.Now
   if (frames.length > 2000) frames.splice(0, 1000)
   const cuts = JSON.stringify(frame.World.Cut)
   if ((frame.Line && !moment) || tell.cuts !== cuts || frames.length === 1) { tell.cuts = cuts; tell() }

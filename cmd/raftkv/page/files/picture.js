@@ -40,7 +40,7 @@ function drawNames (list, world, orders) {
     const outside = s.State === 'follower' && s.Voters && ![...s.Voters, ...s.OldVoters ?? []].includes(s.ID)
     rows.push({
       key: JSON.stringify([serverName(s.ID), alone, outside, s.State, s.Term, s.VotedFor, first, more]), kind: 'server ' + s.State,
-      html: `<b>${serverName(s.ID)} ${hasTerm(s) ? `<span class="term ${color(s.Term)}">term ${s.Term}</span>` : ''}</b><span>${outside ? 'not a voter' : stateName(s.State)}${alone ? ', cut off' : ''}</span>` +
+      html: `<b><span>${serverName(s.ID)}</span> ${hasTerm(s) ? `<span class="term ${color(s.Term)}">term ${s.Term}</span>` : ''}</b><span>${outside ? 'not a voter' : stateName(s.State)}${alone ? ', cut off' : ''}</span>` +
         (!first && s.VotedFor ? `<small>voted for ${serverName(s.VotedFor).replace('Server ', 'S')}</small>` : '') +
         (first ? `<div role="group" aria-label="Server ${s.ID}">${button(first)}${more.length ? `<details><summary aria-label="More for server ${s.ID}">•••</summary><div>${more.map(button).join('')}</div></details>` : ''}</div>` : '')
     })
@@ -91,7 +91,7 @@ function drawLogs (box, world) {
       const last = i + (e.More ?? 0); const sure = last <= s.Commit
       const text = e.More ? `${e.More + 1} ${safe(e.Text)}s` : safe(e.Text)
       const about = `${text}: ${e.More ? `entries ${i} to ${last}` : 'entry ' + i} of term ${e.Term}, ${e.By ? safe(e.By) + ', ' : ''}${sure ? 'committed' : 'only written'}${e.Repeated ? '; it repeats an earlier request and was not done again' : ''}`
-      return `<td><div role="img" aria-label="${about}" class="entry ${color(e.Term)}${sure ? ' sure' : ''}${e.Text.startsWith('voters ') ? ' whole' : e.Text.length <= 20 ? ' short' : ''}" title="${about}"><small>${e.By ? safe(e.By) + ' · ' : ''}term ${e.Term}</small>${e.Repeated ? `<s>${text}</s><em>again</em>` : text}</div></td>`
+      return `<td><div role="img" aria-label="${about}" class="entry ${color(e.Term)}${sure ? ' sure' : ''}${e.Text.startsWith('voters ') ? ' whole' : e.Text.length <= 20 ? ' short' : ''}" title="${about}"><small>${e.By ? safe(e.By) + ' · ' : ''}term ${e.Term}</small><span>${e.Repeated ? `<s>${text}</s><em>again</em>` : text}</span></div></td>`
     })
     const data = Object.entries(s.Data ?? {}).map(([key, value]) => `<b>${safe(key)} = ${safe(value)}</b>`).join(' ')
     const holds = s.Unsaved > 0 ? `the last ${s.Unsaved} not on its disk` : s.State === 'down' ? (s.Log?.length ? 'on its disk' : '') : data && 'data: ' + data
