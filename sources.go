@@ -849,6 +849,7 @@ import "embed"
 //go:embed internal/trace/[a-zA-Z0-9]*.go
 //go:embed internal/trace/scene/[a-zA-Z0-9]*.go
 //go:embed internal/ulimit/[a-zA-Z0-9]*.go
+//go:embed internal/userfile/[a-zA-Z0-9]*.go
 //go:embed internal/viewer/[a-zA-Z0-9]*.go
 //go:embed internal/viewer/testdata/audit.js
 //go:embed internal/viewer/testdata/questions.txt

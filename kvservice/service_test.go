@@ -525,6 +525,7 @@ func TestBadInput(t *testing.T) {
 			require.Equal(t, api.OutcomeNotApplied, answer.Outcome, c.name)
 			require.NotEmpty(t, answer.Error, c.name)
 			require.NotContains(t, answer.Error, "\n", c.name)
+			require.NotContains(t, answer.Error, "no path ;", c.name)
 		}
 		require.Len(t, r.log, before, "something reached the log")
 	})

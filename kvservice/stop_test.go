@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -113,7 +115,7 @@ func TestSystemStopEndsASnapshotUnderWay(t *testing.T) {
 	l.disk.written.Store(0)
 	answer := l.goPost("/admin/snapshot", "{}")
 	l.eventually("it is being written", func() bool {
-		found, _ := filepath.Glob(filepath.Join(l.dir, "1", "*.tmp"))
+		found, _ := fs.Glob(os.DirFS(l.dir), "1/*.tmp")
 		return len(found) > 0
 	})
 	require.NoError(t, l.nodes[1].Stop())

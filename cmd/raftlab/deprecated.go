@@ -17,6 +17,7 @@ import (
 	"raftkv/internal/bugs"
 	"raftkv/internal/labs"
 	"raftkv/internal/trace"
+	"raftkv/internal/userfile"
 )
 
 func addDeprecated(root *cobra.Command) {
@@ -191,7 +192,7 @@ func showTrace(c *cobra.Command, name string) (verdict error) {
 	if formatOf(c) == "json" {
 		form = jsonLine
 	}
-	text, err := os.ReadFile(name)
+	text, err := userfile.ReadText(name)
 	if err != nil {
 		return err
 	}

@@ -1,12 +1,13 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
 	"raftkv/internal/explore"
+	"raftkv/internal/userfile"
 
 	"github.com/spf13/cobra"
 )
@@ -40,12 +41,11 @@ always give the same run.
 		if *script == "" || *script == "-" {
 			return play(c.InOrStdin())
 		}
-		file, err := os.Open(*script)
+		text, err := userfile.ReadText(*script)
 		if err != nil {
 			return err
 		}
-		defer file.Close()
-		return play(file)
+		return play(bytes.NewReader(text))
 	}
 	return c
 }

@@ -2,14 +2,15 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
 	"io"
-	"os"
 
 	"github.com/spf13/cobra"
 
 	"raftkv/internal/sim"
 	"raftkv/internal/trace"
+	"raftkv/internal/userfile"
 )
 
 func newReplay() *cobra.Command {
@@ -98,12 +99,11 @@ func (r *replay) show(out io.Writer) error {
 }
 
 func readDecisions(name string) (*sim.Decisions, error) {
-	f, err := os.Open(name)
+	text, err := userfile.ReadText(name)
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close()
-	d, err := sim.ReadDecisions(f)
+	d, err := sim.ReadDecisions(bytes.NewReader(text))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}

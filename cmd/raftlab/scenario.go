@@ -14,6 +14,7 @@ import (
 	"raftkv/internal/bugs"
 	"raftkv/internal/core"
 	"raftkv/internal/scenario"
+	"raftkv/internal/userfile"
 )
 
 func newScenario() *cobra.Command {
@@ -37,7 +38,7 @@ func stories(names []string) ([]*scenario.Story, error) {
 		if err != nil {
 			return nil, err
 		}
-		if names, err = filepath.Glob(filepath.Join(root, "docs", "stories", "*.txt")); err != nil {
+		if names, err = userfile.Glob(root, "docs/stories/*.txt"); err != nil {
 			return nil, err
 		}
 	}
@@ -54,14 +55,14 @@ func stories(names []string) ([]*scenario.Story, error) {
 
 func readStory(name string) (*scenario.Story, error) {
 	file := name
-	text, err := os.ReadFile(file)
+	text, err := userfile.ReadText(file)
 	if errors.Is(err, os.ErrNotExist) {
 		root, rootErr := bugs.Root(".")
 		if rootErr != nil {
 			return nil, rootErr
 		}
 		file = filepath.Join(root, "docs", "stories", strings.TrimSuffix(name, ".txt")+".txt")
-		text, err = os.ReadFile(file)
+		text, err = userfile.ReadText(file)
 	}
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("there is no story %s; raftlab scenario list prints the names", name)
@@ -126,6 +127,9 @@ is then 1.`,
 		all, err := stories(names)
 		if err != nil {
 			return err
+		}
+		if len(all) == 0 {
+			return errors.New("there is no story in docs/stories; name the file of a story, or restore that folder")
 		}
 		return playStories(c.OutOrStdout(), all, *format == "json")
 	}

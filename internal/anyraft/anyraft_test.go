@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/userfile"
 )
 
 // ours copies the Rafts in testdata to a temporary folder, and returns that folder. replace has pairs
@@ -16,7 +18,7 @@ func ours(t *testing.T, replace ...string) string {
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata")))
 	require.NoError(t, os.Rename(filepath.Join(dir, "go.mod.txt"), filepath.Join(dir, "go.mod")))
-	files, err := filepath.Glob(filepath.Join(dir, "*", "*.go"))
+	files, err := userfile.Glob(dir, "*/*.go")
 	require.NoError(t, err)
 	for _, name := range files {
 		text, err := os.ReadFile(name)

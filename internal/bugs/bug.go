@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"raftkv/internal/userfile"
 )
 
 // Folder is the folder of the bugs' pages, relative to the root of the repository.
@@ -74,7 +76,7 @@ func Root(dir string) (string, error) {
 
 // Bugs returns all bugs of the repository at root, in the order of their names.
 func Bugs(root string) ([]Bug, error) {
-	files, err := filepath.Glob(filepath.Join(root, filepath.FromSlash(Folder), "*.md"))
+	files, err := userfile.Glob(root, Folder+"/*.md")
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +85,7 @@ func Bugs(root string) ([]Bug, error) {
 		if filepath.Base(file) == "README.md" {
 			continue
 		}
-		text, err := os.ReadFile(file)
+		text, err := userfile.ReadText(file)
 		if err != nil {
 			return nil, err
 		}

@@ -19,6 +19,7 @@ import (
 
 	"raftkv/api"
 	"raftkv/internal/kv/setting"
+	"raftkv/internal/userfile"
 )
 
 // server is one server of the cluster: its proxies, its files, and its process if one runs.
@@ -179,7 +180,7 @@ func (s *server) status(ctx context.Context) (st api.StatusResponse, err error) 
 // tearTail writes garbage after the last record of the log, like a write during a power cut. It
 // does not damage earlier records: a synced record must survive (docs/formats.md).
 func (s *server) tearTail(random *rand.Rand) error {
-	segments, err := filepath.Glob(filepath.Join(s.dir, "data", "log-*"))
+	segments, err := userfile.Glob(s.dir, "data/log-*")
 	if err != nil || len(segments) == 0 {
 		return errors.Join(err, fmt.Errorf("server %d has no log segments", s.id))
 	}

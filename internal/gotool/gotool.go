@@ -7,10 +7,12 @@
 package gotool
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"go/version"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -29,7 +31,8 @@ type Toolchain struct {
 	Root     string // its GOROOT
 	Language string // the newest version of the language that it compiles, such as "go1.26"
 
-	flags string // the user's GOFLAGS, from the environment or from go env -w
+	flags        string // the user's GOFLAGS, from the environment or from go env -w
+	goos, goarch string // of this machine
 }
 
 // language finds the version in a GOVERSION such as "go1.26.8", "go1.27rc1" or "devel go1.28-0a1b2c3d".
@@ -47,13 +50,17 @@ func Find(ctx context.Context) (Toolchain, error) {
 		return Toolchain{}, err
 	}
 	var stderr strings.Builder
-	cmd := exec.CommandContext(ctx, "go", "env", "GOVERSION", "GOROOT", "GOFLAGS")
+	cmd := exec.CommandContext(ctx, "go", "env", "GOVERSION", "GOROOT", "GOHOSTOS", "GOHOSTARCH", "GOFLAGS")
 	cmd.Dir, cmd.Stderr = dir, &stderr
 	cmd.Env = append(cmd.Environ(), "GOWORK=off", "GO111MODULE=on")
 	out, err := cmd.Output()
-	name, rest, _ := strings.Cut(string(out), "\n")
-	root, flags, _ := strings.Cut(rest, "\n")
-	t := Toolchain{Root: strings.TrimSpace(root), Language: language.FindString(name), flags: strings.TrimSpace(flags)}
+	nextLine := func() string {
+		var line []byte
+		line, out, _ = bytes.Cut(out, []byte("\n"))
+		return string(bytes.TrimSpace(line))
+	}
+	name := nextLine()
+	t := Toolchain{Language: language.FindString(name), Root: nextLine(), goos: nextLine(), goarch: nextLine(), flags: nextLine()}
 	switch {
 	case ctx.Err() != nil:
 		return Toolchain{}, ctx.Err()
@@ -74,13 +81,13 @@ func install(reason string) error {
 	return fmt.Errorf("%w: this command compiles Go code, but %s; %s", ErrSetup, reason, advice)
 }
 
-// Command returns a go command that runs in dir, outside any workspace. To set more variables, append them
-// to the command's Env.
+// Command returns a go command that runs in dir, outside any workspace. It builds for this machine, even if
+// the user has left GOOS set. To set more variables, append them to the command's Env.
 func (t Toolchain) Command(ctx context.Context, dir string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, filepath.Join(t.Root, "bin", "go"), args...)
 	cmd.Dir = dir
 	// Unlike os.Environ, cmd.Environ sets PWD to dir. So the go command spells its paths as the caller does.
-	cmd.Env = append(cmd.Environ(), "GOROOT="+t.Root, "GOTOOLCHAIN=local", "GOWORK=off", "GO111MODULE=on")
+	cmd.Env = append(cmd.Environ(), "GOROOT="+t.Root, "GOTOOLCHAIN=local", "GOWORK=off", "GO111MODULE=on", "GOOS="+t.goos, "GOARCH="+t.goarch)
 	flags := t.flags + " -buildvcs=false" // git refuses to read a clone of another user
 	// A -mod=vendor that the user has set for another project cannot work without the folder. The later flag wins.
 	if _, err := os.Stat(filepath.Join(dir, "vendor")); err != nil && strings.Contains(t.flags, "-mod=vendor") {
@@ -88,4 +95,13 @@ func (t Toolchain) Command(ctx context.Context, dir string, args ...string) *exe
 	}
 	cmd.Env = append(cmd.Env, "GOFLAGS="+flags)
 	return cmd
+}
+
+// ExplainStart adds advice to the error with which the system has refused to start a program that raftlab has
+// built in the temporary folder.
+func ExplainStart(err error) error {
+	if errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("%w; if %s is mounted with noexec, set TMPDIR to a folder in which programs can run", err, os.TempDir())
+	}
+	return err
 }

@@ -3,6 +3,7 @@ package gotool
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -40,4 +41,20 @@ func TestACommandKeepsTheUsersFlagsAndNeedsNoGit(t *testing.T) {
 	out, err := toolchain.Command(t.Context(), t.TempDir(), "env", "GOFLAGS").Output()
 	require.NoError(t, err)
 	require.Equal(t, "-trimpath -buildvcs=auto -buildvcs=false\n", string(out))
+}
+
+func TestACommandBuildsForThisMachine(t *testing.T) {
+	t.Setenv("GOOS", "js")
+	t.Setenv("GOARCH", "wasm")
+	toolchain, err := Find(t.Context())
+	require.NoError(t, err)
+	out, err := toolchain.Command(t.Context(), t.TempDir(), "env", "GOOS", "GOARCH", "GOHOSTOS", "GOHOSTARCH").Output()
+	require.NoError(t, err)
+	values := strings.Fields(string(out))
+	require.Equal(t, values[2:], values[:2])
+}
+
+func TestAProgramThatMayNotRunNamesTheTemporaryFolder(t *testing.T) {
+	require.ErrorContains(t, ExplainStart(&os.PathError{Op: "fork/exec", Err: os.ErrPermission}), "set TMPDIR")
+	require.Equal(t, os.ErrNotExist, ExplainStart(os.ErrNotExist))
 }

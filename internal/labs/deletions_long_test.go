@@ -20,6 +20,7 @@ import (
 
 	"raftkv/internal/bugs"
 	"raftkv/internal/labs/mutate"
+	"raftkv/internal/userfile"
 )
 
 const explained = "rule and picture"
@@ -108,7 +109,7 @@ func (l Lab) checkPartTestsFail(t *testing.T, files map[string]string, mutants [
 // buildTests compiles the tests of the part with these files, and those of its service if it has one.
 func (l Lab) buildTests(t *testing.T, files bugs.Files) (binaries []string) {
 	for _, dir := range []string{l.Dir, l.Dir + "/kvservice"} {
-		if tests, _ := filepath.Glob(filepath.Join(l.root, dir, "*_test.go")); len(tests) > 0 {
+		if tests, _ := userfile.Glob(filepath.Join(l.root, dir), "*_test.go"); len(tests) > 0 {
 			binary := filepath.Join(t.TempDir(), "part.exe")
 			out, err := files.Go(t.Context(), l.root, "test", "-vet=off", "-c", "-o", binary, "./"+dir)
 			require.NoError(t, err, out)

@@ -42,7 +42,7 @@ func (l Lab) add(m module, pattern string) error {
 		if strings.HasSuffix(pattern, "*.go") && strings.HasSuffix(name, "_test.go") {
 			continue
 		}
-		if strings.HasPrefix(path.Base(name), ".#") { // the lock file of Emacs, which is a dangling link
+		if strings.HasPrefix(path.Base(name), ".") { // such as the lock file of Emacs, or ._NAME of macOS
 			continue
 		}
 		text, e := os.ReadFile(filepath.Join(l.root, filepath.FromSlash(name)))

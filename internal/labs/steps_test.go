@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/userfile"
 )
 
 // A student who fills the holes in the order of the chapter gets the points that cut.txt names after
@@ -60,7 +62,7 @@ func TestHolesAreInTheOrderOfTheChapter(t *testing.T) {
 		"part1": "02", "part2": "03", "part3": "04", "part4": "05", "part5": "07", "part6": "08", "part7": "09", "part8": "10",
 	} {
 		l := load(t, part)
-		chapter, err := filepath.Glob(filepath.Join(l.root, "docs", "chapters", number+"-*.md"))
+		chapter, err := userfile.Glob(l.root, "docs/chapters/"+number+"-*.md")
 		require.NoError(t, err)
 		require.Len(t, chapter, 1, part)
 		text, err := os.ReadFile(chapter[0])

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/internal/bugs"
+	"raftkv/internal/userfile"
 )
 
 const (
@@ -106,7 +107,7 @@ func TestFigure2(t *testing.T) {
 	}
 
 	// Every label in raft/ has a row.
-	files, err := filepath.Glob(filepath.Join(root(t), "raft", "*.go"))
+	files, err := userfile.Glob(root(t), "raft/*.go")
 	require.NoError(t, err)
 	label := regexp.MustCompile(`\b(ALL|FOL|CAN|LEAD|RV|AE|PV|SNAP|CONF|READ|LEASE|HAND)-[0-9]+\b`)
 	for _, file := range files {
@@ -124,7 +125,7 @@ func TestFigure2(t *testing.T) {
 		_, err := b.change.Apply(root(t))
 		assert.NoError(t, err, "%s:%d", breaksFile, b.line)
 	}
-	names, err := filepath.Glob(filepath.Join(folder(t), "*.txt"))
+	names, err := userfile.Glob(folder(t), "*.txt")
 	require.NoError(t, err)
 	stories := map[string]*Story{}
 	for _, file := range names {

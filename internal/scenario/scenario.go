@@ -22,7 +22,6 @@ package scenario
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -31,6 +30,7 @@ import (
 	"raftkv/internal/bugs"
 	"raftkv/internal/core"
 	"raftkv/internal/invariant"
+	"raftkv/internal/userfile"
 )
 
 // Stages are the implementations, in the order of the tutorial. A story's "from:" names the
@@ -81,7 +81,7 @@ func RunAll(t *testing.T, newCore core.New, stage string) {
 	if at < 0 {
 		t.Fatalf("no stage %q; there are %v", stage, Stages)
 	}
-	files, err := filepath.Glob(filepath.Join(folder(t), "*.txt"))
+	files, err := userfile.Glob(folder(t), "*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no stories in %s (%v)", folder(t), err)
 	}
@@ -110,7 +110,7 @@ func run(t testing.TB, newCore core.New, file string, volatile bool) {
 
 func read(t testing.TB, file string) *Story {
 	t.Helper()
-	text, err := os.ReadFile(file)
+	text, err := userfile.ReadText(file)
 	if err != nil {
 		t.Fatal(err)
 	}

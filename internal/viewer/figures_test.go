@@ -13,6 +13,7 @@ import (
 
 	"raftkv/internal/explore"
 	"raftkv/internal/figure"
+	"raftkv/internal/userfile"
 )
 
 var update = flag.Bool("update", false, "draw docs/figures again")
@@ -97,7 +98,7 @@ func TestFigureHasTheCauseFirst(t *testing.T) {
 
 // No two messages run down the same line at the same height, in any figure.
 func TestFigureMessagesShareNoRail(t *testing.T) {
-	files, err := filepath.Glob(filepath.Join(repository.Root, "docs", "figures", "*.svg"))
+	files, err := userfile.Glob(repository.Root, "docs/figures/*.svg")
 	require.NoError(t, err)
 	arrow := regexp.MustCompile(`d="M(\d+) (\d+)(?:h(-?\d+)q(-?8) 0 -?8 8)?V(\d+)q`)
 	for _, file := range files {

@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
-	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -21,6 +20,7 @@ import (
 	"raftkv/internal/explore"
 	"raftkv/internal/gotool"
 	"raftkv/internal/notices"
+	"raftkv/internal/userfile"
 )
 
 // site has the files of the static site, by their paths.
@@ -114,9 +114,9 @@ func (s site) addPage(ctx context.Context) (err error) {
 		s.files["explore/data/"+name+".wasm"], offered.Sizes[name] = program, len(program)
 	}
 	data := map[string]any{"contents": offered}
-	stories, _ := fs.Glob(os.DirFS(s.Root), "docs/stories/*.txt") // the pattern is valid
+	stories, _ := userfile.Glob(s.Root, "docs/stories/*.txt") // the pattern is valid
 	for _, file := range stories {
-		name := strings.TrimSuffix(path.Base(file), ".txt")
+		name := strings.TrimSuffix(filepath.Base(file), ".txt")
 		if data["story-"+name], err = s.story(name); err != nil {
 			return err
 		}

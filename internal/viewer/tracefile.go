@@ -6,13 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 
 	"raftkv/cmd/raftkv/page"
 	"raftkv/internal/explore"
 	"raftkv/internal/trace"
 	"raftkv/internal/trace/scene"
+	"raftkv/internal/userfile"
 )
 
 // traceFile returns the run in the file v.Trace. It reads the file each time, so a reload of the
@@ -21,11 +21,10 @@ func (v Viewer) traceFile() (explore.Run, error) {
 	if v.Trace == "" {
 		return explore.Run{}, errors.New("this link needs a file: raftlab explore FILE.jsonl")
 	}
-	data, err := os.ReadFile(v.Trace)
+	data, err := userfile.ReadText(v.Trace)
 	if err != nil {
 		return explore.Run{}, err
 	}
-	data = bytes.TrimPrefix(data, []byte("\ufeff"))
 	if scene.IsTestFile(data) {
 		lines, err := scene.ReadTestFile(data)
 		if err != nil {

@@ -20,7 +20,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -33,6 +32,7 @@ import (
 	"raftkv/internal/shrink"
 	"raftkv/internal/sim"
 	"raftkv/internal/trace"
+	"raftkv/internal/userfile"
 )
 
 // Viewer runs links on the code of a repository.
@@ -187,7 +187,7 @@ func (v Viewer) changedFiles(bug string) (bugs.Files, error) {
 }
 
 func (v Viewer) story(name string) (explore.Run, error) {
-	text, err := os.ReadFile(filepath.Join(v.Root, "docs", "stories", filepath.Base(name)+".txt"))
+	text, err := userfile.ReadText(filepath.Join(v.Root, "docs", "stories", filepath.Base(name)+".txt"))
 	if err != nil {
 		return explore.Run{}, fmt.Errorf("no story is named %q; raftlab scenario list prints the names", name)
 	}

@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"io"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -84,10 +85,10 @@ func TestDamageThatDoesNoHarmIsLogged(t *testing.T) {
 		takeSnapshotAt(t, n, "one")
 		takeSnapshotAt(t, n, "two")
 	})
-	files, err := filepath.Glob(filepath.Join(dir, "snapshot-*"))
+	files, err := fs.Glob(os.DirFS(dir), "snapshot-*")
 	require.NoError(t, err)
 	require.Len(t, files, 2)
-	newest := files[1]
+	newest := filepath.Join(dir, files[1])
 	data, err := os.ReadFile(newest)
 	require.NoError(t, err)
 	data[len(data)-1] ^= 0xff

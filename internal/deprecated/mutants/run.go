@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"raftkv/internal/bugs"
+	"raftkv/internal/userfile"
 	"raftkv/rafttest/program"
 )
 
@@ -78,7 +79,7 @@ func Run(ctx context.Context, o Options) (Result, error) {
 		return Result{}, err
 	}
 	p := parts[o.Part]
-	own, err := filepath.Glob(filepath.Join(o.Root, p.dir, "*_test.go"))
+	own, err := userfile.Glob(filepath.Join(o.Root, p.dir), "*_test.go")
 	if err != nil {
 		return Result{}, err
 	}

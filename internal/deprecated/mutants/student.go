@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"raftkv/internal/scenario"
+	"raftkv/internal/userfile"
 )
 
 // testImports are the packages that a student's tests can import. The list has no package for
@@ -48,7 +49,7 @@ const storyTest = "TestStudentStory"
 func read(dir string, p part) (student, error) {
 	s := student{files: map[string][]byte{}, stories: map[string]string{}}
 	for _, pattern := range []string{"*_test.go", "*.txt", "scenarios/*.txt"} {
-		paths, err := filepath.Glob(filepath.Join(dir, filepath.FromSlash(pattern)))
+		paths, err := userfile.Glob(dir, pattern)
 		if err != nil {
 			return student{}, err
 		}
@@ -64,7 +65,7 @@ func read(dir string, p part) (student, error) {
 			if !info.Mode().IsRegular() || info.Size() > 256<<10 {
 				return student{}, fmt.Errorf("%s is no file of at most 256 kB", name)
 			}
-			text, err := os.ReadFile(path)
+			text, err := userfile.ReadText(path)
 			if err != nil {
 				return student{}, err
 			}

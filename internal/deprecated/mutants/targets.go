@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"raftkv/internal/bugs"
+	"raftkv/internal/userfile"
 )
 
 // part is what this package must know about a part of the tutorial.
@@ -116,7 +117,7 @@ func Targets(root, name string) ([]Target, error) {
 	}
 	// Few of the service bugs in docs/zoo can be found in virtual time, so also use the lab's
 	// examples of wrong submissions.
-	wrong, err := filepath.Glob(filepath.Join(root, "internal", "labs", name, "wrong", "*.txt"))
+	wrong, err := userfile.Glob(filepath.Join(root, "internal", "labs", name, "wrong"), "*.txt")
 	if err != nil {
 		return nil, err
 	}

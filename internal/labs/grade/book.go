@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"raftkv/internal/kv/disk"
+	"raftkv/internal/userfile"
 )
 
 // Outputs names the files that marks are written to. If a name is empty, that file is not written.
@@ -113,7 +114,7 @@ func (b *Book) readStore(path string) error {
 	if err != nil || text == nil {
 		return err
 	}
-	class, err := ReadJSON(bytes.NewReader(plainText(text)))
+	class, err := ReadJSON(bytes.NewReader(userfile.Text(text)))
 	switch {
 	case err == nil && class.Part == b.o.Part:
 		b.stores[path] = class.Marks

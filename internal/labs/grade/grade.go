@@ -20,6 +20,7 @@ import (
 	"raftkv/internal/labs"
 	"raftkv/internal/labs/judge"
 	"raftkv/internal/ulimit"
+	"raftkv/internal/userfile"
 )
 
 // Status says how far a submission has come.
@@ -280,7 +281,7 @@ func ReadSeeds(r io.Reader) ([]uint64, error) {
 		return nil, err
 	}
 	var seeds []uint64
-	for n, line := range strings.Split(string(plainText(text)), "\n") {
+	for n, line := range strings.Split(string(userfile.Text(text)), "\n") {
 		line, _, _ = strings.Cut(line, "#")
 		for _, word := range strings.Fields(strings.NewReplacer(",", " ", ";", " ").Replace(line)) {
 			seed, err := strconv.ParseUint(word, 10, 64)

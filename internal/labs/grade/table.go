@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"raftkv/internal/parttest"
+	"raftkv/internal/userfile"
 )
 
 // Table is the CSV output. It keeps the columns and rows that a teacher has added in a spreadsheet.
@@ -46,7 +47,7 @@ const longestText = 1000
 func ReadTable(text []byte, part string) (Table, error) {
 	bom := slices.ContainsFunc([]string{"\ufeff", "\xff\xfe", "\xfe\xff"}, func(mark string) bool { return bytes.HasPrefix(text, []byte(mark)) })
 	bom = bom || !utf8.Valid(text) // Write converts Latin-1 to UTF-8, and the spreadsheet must notice that
-	text = plainText(text)
+	text = userfile.Text(text)
 	if len(bytes.TrimSpace(text)) == 0 {
 		return Table{bom: bom}, nil
 	}

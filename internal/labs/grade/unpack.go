@@ -1,9 +1,7 @@
 package grade
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -14,10 +12,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
 
 	"raftkv/internal/gotool"
+	"raftkv/internal/userfile"
 )
 
 // Limits for a submission.
@@ -206,7 +203,7 @@ func (u *unpacker) add(folder string, depth int, m member) error {
 		}
 		if m.mode.IsRegular() {
 			s.text, s.err = u.read(m.open, maxFile)
-			s.text = plainText(s.text)
+			s.text = userfile.Text(s.text)
 			if depth > 0 && s.err != nil && !errors.Is(s.err, errTooLarge) {
 				return damaged(s.err)
 			}
@@ -253,29 +250,4 @@ func (l limited) Read(p []byte) (int, error) {
 	n, err := l.r.Read(p)
 	*l.total += int64(n)
 	return n, err
-}
-
-// plainText converts a text to UTF-8 with Unix line endings and no byte order mark. It decodes UTF-16 if
-// the text begins with a byte order mark, and treats any other invalid UTF-8 as Latin-1.
-func plainText(data []byte) []byte {
-	var runes []rune
-	switch little := bytes.HasPrefix(data, []byte("\xff\xfe")); {
-	case little, bytes.HasPrefix(data, []byte("\xfe\xff")):
-		var order binary.ByteOrder = binary.BigEndian
-		if little {
-			order = binary.LittleEndian
-		}
-		var units []uint16
-		for i := 0; i+1 < len(data); i += 2 {
-			units = append(units, order.Uint16(data[i:]))
-		}
-		data = []byte(string(utf16.Decode(units)))
-	case !utf8.Valid(data):
-		for _, b := range data {
-			runes = append(runes, rune(b))
-		}
-		data = []byte(string(runes))
-	}
-	data = bytes.ReplaceAll(bytes.TrimPrefix(data, []byte("\ufeff")), []byte("\r\n"), []byte("\n"))
-	return bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
 }

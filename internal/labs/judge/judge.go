@@ -74,7 +74,7 @@ func (t *T) startError(id string) error {
 	case errors.Is(err, ulimit.ErrTooLow):
 		return fmt.Errorf("a server has ended in the check %s: %w", id, err)
 	}
-	return fmt.Errorf("%w: the system cannot run a server for the check %s: %w", gotool.ErrSetup, id, err)
+	return fmt.Errorf("%w: the system cannot run a server for the check %s: %w", gotool.ErrSetup, id, gotool.ExplainStart(err))
 }
 
 // describe copies the failure of a run into r.
