@@ -25,8 +25,8 @@ import (
 func newZoo() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "zoo",
-		Short: "Famous bugs, and the tests that find them",
-		Long: `Put a famous bug into the code and see which test finds it (mutation testing). The bugs
+		Short: "Planted bugs, and the tests that find them",
+		Long: `Put a bug into the code and see which test finds it (mutation testing). The bugs
 are described in docs/zoo. The commands that run tests need Go to be installed. In a
 clone of raftkv they use the sources of that clone, but do not change them.`,
 		Example: `  raftlab zoo list
