@@ -34,6 +34,7 @@ type folderTest struct {
 	out         io.Writer
 	outcomes    map[anyraft.Status]int
 	clusters    int
+	uncounted   int             // the failures and limits of a service that are only notes; see [anyraft.Choice]
 	late        bool            // a service must also pass the stories with late requests
 	calm        anyraft.Outcome // the outcome of the first story, which finds out what the Raft can do
 }
@@ -48,20 +49,14 @@ func (f *folderTest) run(ctx context.Context) error {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	began := time.Now()
-	dir := f.dir
-	service, err := anyraft.FindService(dir)
-	switch {
-	case err != nil:
-		return err
-	case service != nil:
-		dir = service.Dir
-	case isServiceStory(f.Only):
-		return fmt.Errorf("%s has no key/value service on a Raft; name the folder with StartKVServer and MakeClerk, or one above it", dir)
-	}
-	raft, err := anyraft.Find(dir)
+	choice, err := anyraft.Choose(f.dir)
 	if err != nil {
 		return err
 	}
+	if choice.Service == nil && isServiceStory(f.Only) {
+		return fmt.Errorf("%s has no key/value service on its Raft; name the folder of the service, or one above it", f.dir)
+	}
+	raft := choice.Raft
 	fmt.Fprintf(f.out, "A Raft in the style of %s: %s\n", raft.Style, raft.Start)
 	program, err := f.build(ctx, raft)
 	if err != nil {
@@ -71,7 +66,7 @@ func (f *folderTest) run(ctx context.Context) error {
 	if err := errors.Join(program.Test(ctx, f.Options, f.print), program.Close()); err != nil {
 		return err
 	}
-	if err := f.testService(ctx, service); err != nil {
+	if err := f.testService(ctx, choice); err != nil {
 		return err
 	}
 	fmt.Fprintf(f.out, "\n%d clusters in %v: ", f.clusters, time.Since(began).Round(time.Second))
@@ -80,6 +75,9 @@ func (f *folderTest) run(ctx context.Context) error {
 		fmt.Fprintln(f.out, "a rule is broken.")
 	case f.outcomes[anyraft.Limit] > 0:
 		fmt.Fprintln(f.out, "no verdict, because of a limit of raftlab.")
+	case f.uncounted > 0:
+		fmt.Fprintln(f.out, "the Raft has broken no rule. The service has notes, which do not count in this folder.")
+		return nil
 	default:
 		fmt.Fprintln(f.out, "no rule was broken.")
 		return nil

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/anyraft"
 )
 
 // A failure prints a command that repeats it, and one that shows it.
@@ -64,4 +66,43 @@ func TestTraceOfAProgramHasItsPrints(t *testing.T) {
 	out, err = lab(t, "test", "--only", "alone", "--trace", "--", "python3", raft)
 	require.NoError(t, err, out)
 	require.Regexp(t, `s  server 1: the election timer fires.*\n +0\.\d+ s    server 1 prints \| my own line\n`, out)
+}
+
+// A failure of the posts' service counts in the service's own folder, but not in a folder that has the Raft.
+func TestExitCodeForThePostsService(t *testing.T) {
+	dir := t.TempDir()
+	for _, folder := range []string{"core", "posts", "web", "webapi", "webclient"} {
+		require.NoError(t, os.CopyFS(filepath.Join(dir, folder), os.DirFS(filepath.Join("..", "..", "internal", "anyraft", "testdata", folder))))
+	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module ours\ngo 1.22\n"), 0o600))
+	replace := func(file, old, replacement string) {
+		text, err := os.ReadFile(filepath.Join(dir, file))
+		require.NoError(t, err)
+		require.Contains(t, string(text), old)
+		require.NoError(t, os.WriteFile(filepath.Join(dir, file), []byte(strings.ReplaceAll(string(text), old, replacement)), 0o600))
+	}
+	service := filepath.Join(dir, "web")
+	both := func(status, says string) {
+		out, err := lab(t, "test", dir, "--only", "kv-old-leader", "--out", t.TempDir())
+		require.NoError(t, err, out)
+		require.Regexp(t, `(?s)\n  note  kv-.*`+says, out)
+		require.Contains(t, out, "verdict  raftlab test "+anyraft.Quote(service)+"\n")
+
+		out, err = lab(t, "test", service, "--only", "kv-old-leader", "--out", t.TempDir())
+		require.ErrorIs(t, err, errNotAll, out)
+		require.Regexp(t, `(?s)\n  `+status+` +kv-.*`+says, out)
+	}
+	t.Setenv("PLANTED", "reads-without-the-log")
+	both("FAIL", "Raft +is not at fault")
+
+	t.Setenv("PLANTED", "")
+	for _, file := range []string{"web/web.go", "webapi/webapi.go", "webclient/webclient.go"} {
+		replace(file, "StatusFailedCommit", "Lost")
+	}
+	out, err := lab(t, "test", service, "--only", "kv-calm")
+	require.NoError(t, err, out)
+	require.Contains(t, out, "Retries were not tested")
+
+	replace("web/web.go", "server.ListenAndServe()", "server.Serve(nil)")
+	both("limit", "calls ListenAndServe of an http.Server")
 }

@@ -22,8 +22,9 @@ func newTest() *cobra.Command {
 		Long: `Run clusters of your Raft in virtual time.
 
 DIR has a Raft in Go, in the style of MIT's lab (6.824, 6.5840) or of Eli Bendersky's posts.
-If DIR also has the key/value service of that course, raftlab checks that the service is
-linearizable. You need no adapter, and raftlab changes none of your files. See docs/own-raft.md.
+If DIR has the key/value service of that course or of the posts, raftlab also checks that the
+service is linearizable. You need no adapter, and raftlab changes none of your files. See
+docs/own-raft.md.
 
 For any other language, each server is a process of PROGRAM. It reads events from its standard
 input and writes answers to its standard output, as lines of JSON. docs/protocol describes them.

@@ -10,6 +10,9 @@ import (
 	"raftkv/internal/anyraft/drive"
 )
 
+const noStatus = "Retries were not tested, because raftlab cannot read a status in the service's answers. So a write that\n" +
+	"returns an error has an unknown outcome. To test retries, answer in JSON, with the posts' StatusFailedCommit."
+
 func isServiceStory(name string) bool {
 	return slices.ContainsFunc(drive.ServiceStories, func(s drive.Story) bool { return s.Name == name })
 }
@@ -17,26 +20,21 @@ func isServiceStory(name string) bool {
 // testService runs the stories (test scenarios) of a key/value service, after those of its Raft. A
 // service that does not compile gets the status "limit", which means that raftlab cannot run it. That
 // is not returned as an error, so the verdict on the Raft is still printed.
-func (f *folderTest) testService(ctx context.Context, service *anyraft.Raft) error {
+func (f *folderTest) testService(ctx context.Context, choice anyraft.Choice) error {
 	if f.Only != "" && !isServiceStory(f.Only) {
 		return nil
 	}
-	if service == nil {
-		fmt.Fprintf(f.out, "\nNo key/value service was tested. raftlab tests only the service of MIT's course (StartKVServer and\n"+
-			"MakeClerk, on a Raft), and has found none in %s.\n", f.dir)
+	if f.announceService(choice); choice.Service == nil {
 		return nil
 	}
-	fmt.Fprintf(f.out, "\nA key/value service on this Raft: %s\nNo other service, such as a sharded one, is tested.\n\n", service.Service)
 	if !f.calm.Found.Commands {
 		fmt.Fprintf(f.out, "  %-5s %-16s it needs a Raft that commits\n", anyraft.Skipped, drive.ServiceCalm)
 		return nil
 	}
 	raftFails := f.outcomes[anyraft.Fail] > 0
-	program, err := f.build(ctx, service)
+	program, err := f.build(ctx, choice.Service)
 	if err != nil && ctx.Err() == nil {
-		f.outcomes[anyraft.Limit]++
-		fmt.Fprintf(f.out, "  %-5s %-16s the service cannot be built\n", anyraft.Limit, drive.ServiceCalm)
-		f.indent(err.Error(), "To test only the Raft: raftlab test "+anyraft.Quote(service.Dir))
+		f.cannotTest(choice, "the service cannot be built", err)
 		return nil
 	}
 	if err != nil {
@@ -44,21 +42,74 @@ func (f *folderTest) testService(ctx context.Context, service *anyraft.Raft) err
 	}
 	var lateHeading bool
 	told := map[string]bool{}
-	return errors.Join(program.TestService(ctx, f.Options, f.calm, f.late, func(o anyraft.Outcome) {
+	err = errors.Join(program.TestService(ctx, f.Options, f.calm, f.late, func(o anyraft.Outcome) {
 		if o.Story.Remark && !lateHeading {
 			lateHeading = true
 			fmt.Fprint(f.out, "\n  With requests that arrive after their call has returned. A real network does that, and the\n"+
 				"  course's network does not, so these stories count only with --late:\n\n")
 		}
-		f.printService(o, raftFails, told)
+		f.printService(o, choice, raftFails, told)
 	}), program.Close())
+	if err != nil && ctx.Err() == nil && choice.OnlyNotes {
+		f.cannotTest(choice, "the service cannot be run", err)
+		return nil
+	}
+	return err
+}
+
+// announceService says which service is tested, and which are not.
+func (f *folderTest) announceService(choice anyraft.Choice) {
+	switch service := choice.Service; {
+	case service == nil:
+		fmt.Fprintf(f.out, "\nNo key/value service was tested. raftlab tests the service of MIT's course (StartKVServer and MakeClerk)\n"+
+			"and that of the posts (an HTTP server and its client). For this Raft, it has found none in %s.\n", f.dir)
+	case service.Client == "":
+		fmt.Fprintf(f.out, "\nA key/value service on this Raft: %s\nNo other service, such as a sharded one, is tested.\n", service.Service)
+	default:
+		fmt.Fprintf(f.out, "\nA key/value service on this Raft: %s\nIts client: %s\n", service.Service, service.Client)
+		if choice.OnlyNotes {
+			fmt.Fprintln(f.out, "The exit code for this folder is the verdict on the Raft, so a failure of the service is only a note.")
+		}
+	}
+	for _, other := range choice.Others {
+		fmt.Fprintf(f.out, "Another service is not tested here: raftlab test %s\n", anyraft.Quote(other.ServiceDir))
+	}
+	if choice.Service != nil {
+		fmt.Fprintln(f.out)
+	}
+}
+
+// printStatus prints and counts the first line of a story's outcome.
+func (f *folderTest) printStatus(choice anyraft.Choice, status anyraft.Status, story, title string) {
+	if choice.OnlyNotes && (status == anyraft.Fail || status == anyraft.Limit) {
+		status = anyraft.Remark
+		f.uncounted++
+	}
+	f.outcomes[status]++
+	fmt.Fprintf(f.out, "  %-5s %-16s %s\n", status, story, title)
+}
+
+// offerVerdict prints the command with which a note about the service counts. There is no such command if the
+// service's own folder contains the Raft.
+func (f *folderTest) offerVerdict(choice anyraft.Choice) {
+	if !choice.OnlyNotes {
+		return
+	}
+	if own, err := anyraft.Choose(choice.Service.ServiceDir); err == nil && !own.OnlyNotes {
+		f.indent("verdict  raftlab test " + anyraft.Quote(choice.Service.ServiceDir))
+	}
+}
+
+func (f *folderTest) cannotTest(choice anyraft.Choice, title string, err error) {
+	f.printStatus(choice, anyraft.Limit, drive.ServiceCalm, title)
+	f.indent(err.Error(), "To test only the Raft: raftlab test "+anyraft.Quote(choice.Service.Dir))
+	f.offerVerdict(choice)
 }
 
 // printService prints the outcome of a service's story. One bug often fails several stories, so it
 // prints the details only for the first failure of each rule. The parameter told is the set of rules
 // that have already failed.
-func (f *folderTest) printService(o anyraft.Outcome, raftFails bool, told map[string]bool) {
-	f.outcomes[o.Status]++
+func (f *folderTest) printService(o anyraft.Outcome, choice anyraft.Choice, raftFails bool, told map[string]bool) {
 	f.clusters += o.Runs
 	title := o.Story.Title
 	switch {
@@ -67,7 +118,11 @@ func (f *folderTest) printService(o anyraft.Outcome, raftFails bool, told map[st
 	case o.Status == anyraft.OK && o.Reached == 0:
 		title += " (this service never got into the situation)"
 	}
-	fmt.Fprintf(f.out, "  %-5s %-16s %s\n", o.Status, o.Story.Name, title)
+	f.printStatus(choice, o.Status, o.Story.Name, title)
+	if h := o.History; h.Posts && !h.HasStatus && o.Status == anyraft.OK && !told[noStatus] {
+		told[noStatus] = true
+		f.indent(noStatus)
+	}
 	if f.Trace {
 		f.indent(o.Steps(true)...)
 	}
@@ -98,6 +153,9 @@ func (f *folderTest) printService(o anyraft.Outcome, raftFails bool, told map[st
 		repeat += " --late"
 	}
 	f.offer(o, repeat)
+	if o.Status != anyraft.Remark {
+		f.offerVerdict(choice)
+	}
 }
 
 // whoseFault says whether the Raft below the service has caused a failure.
@@ -108,7 +166,9 @@ func whoseFault(o anyraft.Outcome, raftFails bool) string {
 	case slices.Contains([]string{"Election safety", "Terms never fall", "Liveness"}, o.Rule):
 		return "is at fault: this is a rule of Raft"
 	case o.History.Doubt != "":
-		return "is at fault, unless the service changes a command after Start: " + o.History.Doubt
+		return "is at fault, unless the service changes a command after it has submitted it: " + o.History.Doubt
+	case raftFails && o.History.Posts && o.History.Stuck == nil && o.Request.Call != nil: // the posts' own Raft fails a story
+		return "fails a story of its own, but shows no fault in this run: all servers have applied the same entries in order"
 	case raftFails:
 		return "can be at fault: it fails its own stories, so fix it first"
 	case o.Request.Call == nil || o.History.Stuck != nil:

@@ -26,6 +26,6 @@ func TestRaftIsClearedOnlyWithEvidence(t *testing.T) {
 func TestReportSaysThatNoServiceWasTested(t *testing.T) {
 	var out strings.Builder
 	f := folderTest{dir: "my-raft", out: &out}
-	require.NoError(t, f.testService(t.Context(), nil))
+	require.NoError(t, f.testService(t.Context(), anyraft.Choice{}))
 	require.Regexp(t, `(?s)No key/value service was tested.*none in my-raft`, out.String())
 }

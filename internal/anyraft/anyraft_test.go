@@ -107,7 +107,7 @@ func TestOnlyTheServiceOfThePosts(t *testing.T) {
 		"kvservice/kvservice.go": "package kvservice\nimport \"mine/part3/raft\"\ntype KVService struct{ rs *raft.Server }\nfunc (kvs *KVService) ServeHTTP(port int) {}\n",
 	}))
 	_, err := Find(dir)
-	require.ErrorContains(t, err, "from mine/part3/raft. raftlab does not test that service; name the folder of its Raft")
+	require.ErrorContains(t, err, "from mine/part3/raft.\nTo test that service, raftlab needs that Raft in the service's module")
 	_, err = Find(filepath.Join("..", "..", "part4-kvservice"))
 	require.ErrorContains(t, err, "use raftlab check")
 }

@@ -98,7 +98,7 @@ func (r *Raft) workspace(newest string) (map[string]string, error) {
 	}
 	if needsModules {
 		goMod += strings.Join(requires.FindAllString(r.goMod, -1), "\n") + "\n"
-		sums, _ := os.ReadFile(filepath.Join(r.root, "go.sum")) // if go.sum is missing, the go command reports that later
+		sums, _ := os.ReadFile(filepath.Join(r.moduleDir(), "go.sum")) // if go.sum is missing, the go command reports that later
 		files["copy/go.sum"] = string(sums)
 	}
 	files["copy/go.mod"] = goMod
@@ -106,13 +106,21 @@ func (r *Raft) workspace(newest string) (map[string]string, error) {
 		files["copy/"+name] = text
 	}
 	return files, fs.WalkDir(driveSources, ".", func(name string, e fs.DirEntry, err error) error {
-		if err != nil || e.IsDir() {
+		if err != nil || e.IsDir() || !r.noSockets && strings.HasPrefix(e.Name(), "posts_") {
 			return err
 		}
 		text, err := driveSources.ReadFile(name)
 		files["kit/"+name] = string(text)
 		return err
 	})
+}
+
+// moduleDir returns the folder of the go.mod that says which other modules the code needs.
+func (r *Raft) moduleDir() string {
+	if r.posts != nil {
+		return r.posts.moduleDir
+	}
+	return r.root
 }
 
 func (p *Program) compile(ctx context.Context, toolchain gotool.Toolchain, files map[string]string) error {
@@ -130,7 +138,7 @@ func (p *Program) compile(ctx context.Context, toolchain gotool.Toolchain, files
 	}
 	text := regexp.MustCompile(`(?m)^(\.[/\\])?copy[/\\]`).ReplaceAllLiteralString(strings.TrimSpace(string(out)), p.raft.root+string(filepath.Separator))
 	if strings.Contains(text, "GOPROXY=off") || strings.Contains(text, "go.sum") {
-		text += "\nThe Raft imports other modules. Run go mod download in " + p.raft.root + " once."
+		text += "\nThe Raft imports other modules. Run go mod download in " + p.raft.moduleDir() + " once."
 	}
 	if !compilerMessage.MatchString(text) { // such as a full disk
 		return fmt.Errorf("go build has failed for the copy of your code in %s:\n%s", p.dir, text)

@@ -17,8 +17,10 @@
 //	explore.go    a failure as a file for raftlab explore
 //	service.go    which package is a key/value service, and what its copy needs
 //	history.go    the linearizability check of the service's calls, and which call explains a failure
+//	choose.go     which Raft and which service of a folder are tested
 //
-// history_rules.go has the additional checks for a service with versions.
+// history_rules.go has the additional checks for a service with versions. For the service of the posts,
+// postsservice.go finds its parts, postscopy.go changes its copy, and history_posts.go has its checks.
 package anyraft
 
 import (
@@ -55,6 +57,14 @@ type Raft struct {
 	Service    string // like Start, but for the key/value service; only [FindService] sets it
 	serviceDir string
 
+	// Only for the service of the posts.
+	Client     string // like Start, but for the client
+	ServiceDir string // like Dir
+	posts      *postsParts
+
+	renamed   bool // the constructor was found by its shape, not by its name
+	noSockets bool // the copy cannot open a socket; see [copier.replaceSockets]
+
 	root, module string // the folder and the import path of its module
 	goMod        string // the content of go.mod; "" if there is none
 	pkg          *pkg
@@ -64,28 +74,16 @@ type Raft struct {
 	data map[string]string // the files that the code may open at run time; see dataFiles
 }
 
+// noRaftError is the error of [Find] for a folder without a Raft.
+type noRaftError struct{ error }
+
 // Find returns the Raft in dir or below it. If there are several, and none in dir itself, the
-// error lists them.
+// error lists them. A Raft with a renamed constructor counts only if there is no other Raft.
 func Find(dir string) (*Raft, error) {
-	var found []*Raft
+	var found, renamed []*Raft
 	var syntaxErr error
 	var service string
-	top, err := realPath(dir)
-	if err != nil {
-		return nil, err
-	}
-	err = filepath.WalkDir(top, func(at string, e fs.DirEntry, err error) error {
-		switch {
-		case err != nil || !e.IsDir():
-			return err
-		case at != top && (strings.ContainsAny(e.Name()[:1], "._") || slices.Contains([]string{"vendor", "testdata", "node_modules"}, e.Name())):
-			return fs.SkipDir
-		}
-		below, _ := filepath.Rel(top, at)
-		typed := filepath.Join(dir, below)
-		if !sameFolder(typed, at) { // Join has removed a link that ".." follows
-			typed = at
-		}
+	err := eachFolder(dir, func(typed, at string) error {
 		p, err := readPackage(typed) // a syntax error has this path
 		if err != nil {
 			return err
@@ -96,21 +94,29 @@ func Find(dir string) (*Raft, error) {
 		} else if i := slices.IndexFunc(p.files, func(f *file) bool { return f.err != nil }); i >= 0 && syntaxErr == nil {
 			syntaxErr = p.files[i].err
 		}
+		if r := recogniseRenamed(p, typed); r != nil && (len(renamed) == 0 || !sameFolder(renamed[0].pkg.dir, dir)) {
+			renamed = append(renamed, r)
+		}
 		service = cmp.Or(service, postsService(p, typed))
-		if at == top && len(found) == 1 {
+		if len(found) == 1 && sameFolder(at, dir) {
 			return fs.SkipAll
 		}
 		return nil
 	})
+	if len(found) == 0 {
+		found = renamed
+	}
 	switch {
 	case err != nil:
 		return nil, err
 	case len(found) == 0 && service != "" && syntaxErr == nil:
-		return nil, fmt.Errorf("%s has no Raft, only %s. raftlab does not test that service; name the folder of its Raft", dir, service)
+		return nil, noRaftError{fmt.Errorf("%s has no Raft, only %s.\nTo test that service, raftlab needs that Raft in the service's module, or in a folder that a "+
+			"replace line of go.mod names. It also needs a client in the module, with a constructor that takes the addresses as a []string, "+
+			"and a method Put(context.Context, string, string) (string, bool, error)", dir, service)}
 	case len(found) == 0:
-		return nil, errors.Join(fmt.Errorf("%s has no Raft in a known style: no func Make(peers []*ClientEnd, me, persister, applyCh), "+
-			"and no func NewConsensusModule with a server that has a method Call.\n"+
-			"For a lab of raftlab skeleton, use raftlab check. For other Rafts, see docs/own-raft.md", dir), syntaxErr)
+		return nil, noRaftError{errors.Join(fmt.Errorf("%s has no Raft in a known style: no func Make(peers []*ClientEnd, me, persister, applyCh), "+
+			"and no constructor like NewConsensusModule, with a server that has a method Call.\n"+
+			"For a lab of raftlab skeleton, use raftlab check. For other Rafts, see docs/own-raft.md", dir), syntaxErr)}
 	case len(found) > 1:
 		lines := fmt.Sprintf("%s has %d Rafts; name one:", dir, len(found))
 		for _, r := range found {
@@ -156,11 +162,56 @@ func recognise(p *pkg, dir string) *Raft {
 	return nil
 }
 
+// recogniseRenamed returns a Raft of the posts whose constructor has any name, or nil. That constructor takes the
+// peers and a server with a method Call, and its result has a method Report or RequestVote.
+func recogniseRenamed(p *pkg, dir string) *Raft {
+	for _, f := range p.files {
+		for _, fn := range f.functions() {
+			r := &Raft{Dir: dir, Style: Posts, pkg: p, start: fn, startFile: f, renamed: true}
+			if fn.Recv != nil || resultType(fn) == "" || !takesSlice(fn) || slices.ContainsFunc(parameters(fn), clientEnds.MatchString) || r.network() == "" {
+				continue
+			}
+			_, report := p.method(resultType(fn), "Report")
+			if _, vote := p.method(resultType(fn), "RequestVote"); report != nil || vote != nil {
+				r.Start = fmt.Sprintf("%s in %s", fn.Name.Name, filepath.Join(dir, f.name))
+				return r
+			}
+		}
+	}
+	return nil
+}
+
+// postsRaftIn returns the Raft of the posts in one folder, or nil. The user would type that folder as dir, and
+// at is its [realPath].
+func postsRaftIn(dir, at string) *Raft {
+	p, err := readPackage(at)
+	if err != nil {
+		return nil
+	}
+	if r := recognise(p, dir); r != nil && r.Style == Posts {
+		return r
+	}
+	return recogniseRenamed(p, dir)
+}
+
+func takesSlice(fn *ast.FuncDecl) bool {
+	return slices.ContainsFunc(parameters(fn), func(param string) bool { return strings.HasPrefix(param, "[]") })
+}
+
+func takesStorage(fn *ast.FuncDecl) bool {
+	return slices.ContainsFunc(parameters(fn), func(param string) bool { return strings.HasSuffix(param, "Storage") })
+}
+
 var clientEnds = regexp.MustCompile(`^\[\]\*(\w+\.)?ClientEnd$`)
 
 // parameters returns the type of each parameter.
-func parameters(fn *ast.FuncDecl) (list []string) {
-	for _, field := range fn.Type.Params.List {
+func parameters(fn *ast.FuncDecl) []string { return typesOf(fn.Type.Params) }
+
+func typesOf(fields *ast.FieldList) (list []string) {
+	if fields == nil {
+		return nil
+	}
+	for _, field := range fields.List {
 		for range max(1, len(field.Names)) {
 			list = append(list, types.ExprString(field.Type))
 		}
@@ -186,7 +237,7 @@ func (r *Raft) network() string {
 // storage is for a Raft that follows Eli Bendersky's posts. It returns the name of the function that
 // creates the Raft's storage, or "" if the Raft takes no storage.
 func (r *Raft) storage() (string, error) {
-	if !slices.ContainsFunc(parameters(r.start), func(param string) bool { return strings.HasSuffix(param, "Storage") }) {
+	if !takesStorage(r.start) {
 		return "", nil
 	}
 	if _, fn := r.pkg.method("", "NewMapStorage"); fn == nil || len(parameters(fn)) > 0 {

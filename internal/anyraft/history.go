@@ -17,11 +17,11 @@ import (
 // TestService runs the stories (test scenarios) of a key/value service. The argument below is the
 // outcome of the story [drive.Calm] for the service's Raft. In some stories, a request arrives after
 // its call has returned. Their failures count only if the argument late is true; otherwise they are
-// reported as notes.
+// reported as notes. They always count for the posts, whose client gives up on a request that is in flight.
 func (p *Program) TestService(ctx context.Context, o Options, below Outcome, late bool, report func(Outcome)) error {
 	stories := slices.DeleteFunc(slices.Clone(drive.ServiceStories), func(s drive.Story) bool { return o.Only != "" && s.Name != o.Only })
 	for i := range stories {
-		stories[i].Remark = stories[i].Remark && !late
+		stories[i].Remark = stories[i].Remark && !late && p.raft.posts == nil
 	}
 	// The rules do not read the Raft's fields here, because they recognise only numbers as commands.
 	below.Found.Log, below.Found.Vote, below.Found.LastEntry = "", "", false
@@ -32,10 +32,10 @@ func (p *Program) TestService(ctx context.Context, o Options, below Outcome, lat
 	if err != nil {
 		return err
 	}
-	if first.History.Unwritten {
+	if first.History.Unwritten && !first.Limit {
 		first.Status, first.Text = Skipped, "its clerk sends no requests"
 	}
-	if report(first); first.Status != OK {
+	if report(first); first.Status != OK && !first.expected {
 		return nil // all other stories begin with the same calls, and would fail in the same way
 	}
 	return p.sideBySide(ctx, stories[1:], below, o, report)
@@ -63,20 +63,23 @@ type Request struct {
 const searchLimit = 5_000_000
 
 // checkHistory checks the history of the clerks (the service's clients), unless the run has already
-// broken another rule. In that case it only adds the call that is stuck, if any, to the report, and
-// restores the name Make in the stacks.
+// broken another rule. In that case it only adds the call that is stuck, if any, to the report.
 func (o *Outcome) checkHistory() {
 	h := history{o.History}
-	if h.Stuck != nil {
+	if h.Posts && (h.Unwritten || h.Stuck != nil && h.Calls[0].Copies == 0) {
+		o.Rule, o.Limit = "The interface differs", true
+		o.Text = "your client has sent no request; let it take addresses of the form host:port, and use an http.Client that has no Transport of its own"
+	} else if h.Stuck != nil {
 		o.Request = Request{h.Stuck, h.Stuck, readWaiting}
 	}
-	o.Goroutines = strings.ReplaceAll(o.Goroutines, "."+renamedMake, ".Make")
 	if o.Rule != "" || h.Unwritten {
 		return
 	}
 	checks := []func(history){o.checkLinearizable}
 	if h.Versions {
 		checks = []func(history){o.checkResults, o.checkFaultless, o.checkLinearizable, o.checkErrMaybe}
+	} else if h.Posts {
+		checks = []func(history){o.checkErrors, o.checkLinearizable}
 	}
 	for _, check := range checks {
 		if check(h); o.Rule != "" {
@@ -87,19 +90,39 @@ func (o *Outcome) checkHistory() {
 }
 
 func (o *Outcome) checkLinearizable(h history) {
+	switch witness, err := h.violation(); {
+	case err != nil:
+		o.Rule, o.Text, o.Limit = "The history is too hard to check", err.Error()+"; try another seed", true
+	case witness != nil && h.Posts:
+		o.explainRetries(h, witness)
+	case witness != nil:
+		o.explain(h, witness)
+	}
+}
+
+// violation returns the first call that fits into no order, or nil if the history is linearizable. The
+// further copies of the repeated writes count as writes of their own, whose outcome is unknown. An error
+// means that the search has taken too long.
+func (h history) violation(repeated ...*drive.Call) (*drive.Call, error) {
+	calls := slices.Clone(h.Calls)
+	for _, call := range repeated {
+		for range furtherCopies(call) {
+			calls = append(calls, &drive.Call{Clerk: call.Clerk, Method: call.Method, Key: call.Key, Value: call.Value, Called: call.Called})
+		}
+	}
 	var ops []lincheck.Operation
-	for i, call := range h.Calls {
+	for i, call := range calls {
 		op, _ := operation(h.History, call) // checkResults has already failed the run if a result is illegal
 		op.Client = i
 		ops = append(ops, op)
 	}
 	var violation *lincheck.Violation
-	if err := lincheck.Check(ops, searchLimit); errors.As(err, &violation) {
-		next := slices.MinFunc(violation.Next, func(a, b lincheck.Operation) int { return cmp.Compare(a.Return, b.Return) })
-		o.explain(h, h.Calls[next.Client])
-	} else if err != nil {
-		o.Rule, o.Text, o.Limit = "The history is too hard to check", err.Error()+"; try another seed", true
+	err := lincheck.Check(ops, searchLimit)
+	if !errors.As(err, &violation) {
+		return nil, err
 	}
+	next := slices.MinFunc(violation.Next, func(a, b lincheck.Operation) int { return cmp.Compare(a.Return, b.Return) })
+	return calls[next.Client], nil
 }
 
 // operation converts a call for the linearizability checker. It returns false if the call has returned
@@ -111,8 +134,10 @@ func operation(h drive.History, call *drive.Call) (lincheck.Operation, bool) {
 		op.IfVersion, op.Version = &call.Version, call.Version+1
 	}
 	switch {
-	case call.Returned == 0, call.Err == "ErrMaybe" && kind == lincheck.Put:
+	case call.Returned == 0, call.Err == "ErrMaybe" && kind == lincheck.Put, h.Posts && call.Err != "" && !call.Duplicate:
 		op.Outcome, op.Return = lincheck.Unknown, math.MaxInt64
+	case h.Posts: // a write also returns the previous value, unless it is a duplicate
+		op.Answered, op.KeyFound, op.Before = !call.Duplicate, call.Found, call.Result
 	case kind == lincheck.Get && !h.Versions:
 		op.Answered, op.KeyFound, op.Before = true, call.Result != "", call.Result
 	case kind == lincheck.Get && call.Err == "OK": // the checker takes version 0 as unknown, so pass an impossible version instead
@@ -132,12 +157,17 @@ func refused(call *drive.Call) bool { return call.Err == "ErrVersion" || call.Er
 
 // confirmed reports whether a call is a write that has returned success.
 func confirmed(call *drive.Call) bool {
-	return call.Method != drive.Get && call.Returned > 0 && (call.Err == "" || call.Err == "OK")
+	return call.Method != drive.Get && call.Returned > 0 && (call.Err == "" || call.Err == "OK" || call.Duplicate)
 }
 
 type history struct{ drive.History }
 
 func (h history) name(call *drive.Call) string { return h.Text(call) + " of clerk " + call.Clerk }
+
+// reads reports whether a call returns the value of its key. In the posts, a write does that, too.
+func (h history) reads(call *drive.Call) bool {
+	return call.Method == drive.Get || h.Posts && call.Err == ""
+}
 
 // find returns the first call on this key that satisfies fits, or nil.
 func (h history) find(key string, fits func(*drive.Call) bool) *drive.Call {
@@ -162,7 +192,7 @@ func (o *Outcome) explain(h history, witness *drive.Call) {
 	seen := fmt.Sprintf("%s %s", h.name(witness), h.Returns(witness))
 	shows := func(write *drive.Call) func(*drive.Call) bool {
 		return func(get *drive.Call) bool {
-			return get.Method == drive.Get && strings.Contains(get.Result, write.Value)
+			return h.reads(get) && strings.Contains(get.Result, write.Value)
 		}
 	}
 	calls := map[string]int{} // by value
@@ -172,7 +202,7 @@ func (o *Outcome) explain(h history, witness *drive.Call) {
 	// base is the Put with which the witness's result begins, or nil.
 	base := h.find(key, func(c *drive.Call) bool { return c.Method == drive.Put && strings.HasPrefix(witness.Result, c.Value) })
 	missing := h.find(key, func(c *drive.Call) bool {
-		return witness.Method == drive.Get && confirmed(c) && c.Returned < witness.Called && (base == nil || c.Called > base.Returned) &&
+		return h.reads(witness) && confirmed(c) && c.Returned < witness.Called && (base == nil || c.Called > base.Returned) &&
 			(!shows(c)(witness) || h.repeats(c) && strings.Count(witness.Result, c.Value) < calls[c.Value])
 	})
 	twice := h.find(key, func(c *drive.Call) bool {
@@ -220,7 +250,7 @@ func (h history) repeats(call *drive.Call) bool {
 // end returns the time at which the failure became visible. The history is checked only after the run,
 // so the report must cut off the later events.
 func (r Request) end() time.Duration {
-	if r.Call == nil || r.Witness.Returned == 0 {
+	if r.Call == nil || r.Witness.To == 0 {
 		return math.MaxInt64
 	}
 	return max(r.Call.To, r.Witness.To)

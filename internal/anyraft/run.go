@@ -43,6 +43,7 @@ type Outcome struct {
 
 	Request Request // for a service: the clerk's call that the failure is about
 
+	expected      bool   // the failure is the repeated write of a part 4, which is only a note
 	printsLeftOut int64  // bytes at the beginning of the tested code's output that Events lacks
 	logField      string // Found.Log of the first story; a service's stories read that field only to draw the logs
 }
@@ -141,15 +142,23 @@ func (p *Program) play(ctx context.Context, story drive.Story, calm Outcome, o O
 	if p.raft.Service != "" {
 		together = 1 // a process returns one history
 	}
+	var note Outcome // the first expected failure; it must not hide a real one with a later seed
 	for some := range slices.Chunk(seeds, together) {
 		before := out
 		var err error
 		journal := drive.JournalOptions{Prints: o.Only != "", Log: calm.logField}
 		out, err = p.run(ctx, story, drive.Job{Story: story.Name, Seeds: some, Found: calm.Found, Journal: journal}, o.Trace)
 		out.Runs, out.Reached = out.Runs+before.Runs, out.Reached+before.Reached
-		if err != nil || out.Status != OK {
+		if err != nil || out.Status != OK && !out.expected {
 			return out, err
 		}
+		if out.expected && !note.expected {
+			note = out
+		}
+	}
+	if note.expected {
+		note.Runs = out.Runs
+		return note, nil
 	}
 	return out, nil
 }
@@ -212,10 +221,12 @@ func (p *Program) run(ctx context.Context, story drive.Story, job drive.Job, tra
 			out.Text += "; if it lacks memory: " + lower.Error()
 		}
 	}
+	p.checkHandlers(&out)
 	out.checkHistory()
+	out.Goroutines = strings.ReplaceAll(out.Goroutines, "."+renamedMake, "."+p.raft.start.Name.Name)
 	switch {
 	case out.Rule == "":
-	case story.Remark:
+	case story.Remark, out.expected:
 		out.Status = Remark
 	case out.Limit:
 		out.Status = Limit
@@ -292,7 +303,7 @@ func (p *Program) markLimit(o *Outcome) {
 	case sharedBetweenServers.MatchString(o.Text):
 		o.Rule = "Servers share a channel or a timer"
 		o.Text += "; move it from a global variable or a pool into the server"
-	case p.raft.Style == Posts && strings.Contains(o.Text, "nil") && strings.Contains(o.Goroutines, ".(*"+p.raft.network()+")."):
+	case p.raft.Style == Posts && p.raft.posts == nil && strings.Contains(o.Text, "nil") && strings.Contains(o.Goroutines, ".(*"+p.raft.network()+")."):
 		o.Rule = "The interface differs"
 		o.Text += "; raftlab passes an empty " + p.raft.network() + ", so use only its method Call"
 	case p.ownFrames(o.Goroutines) == "":

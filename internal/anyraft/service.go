@@ -6,7 +6,6 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
-	"io/fs"
 	"path"
 	"path/filepath"
 	"slices"
@@ -18,21 +17,10 @@ import (
 // Raft that the service uses. [Raft.Build] then compiles the service, too. If there is no service,
 // FindService returns nil.
 func FindService(dir string) (*Raft, error) {
-	top, err := realPath(dir)
-	if err != nil {
-		return nil, err
-	}
 	var best *Raft
-	err = filepath.WalkDir(top, func(at string, e fs.DirEntry, err error) error {
-		switch {
-		case err != nil || !e.IsDir():
-			return err
-		case at != top && (strings.ContainsAny(e.Name()[:1], "._") || slices.Contains([]string{"vendor", "testdata", "node_modules"}, e.Name())):
-			return fs.SkipDir
-		}
-		below, _ := filepath.Rel(top, at)
-		r, err := serviceIn(filepath.Join(dir, below), at)
-		if r != nil && (best == nil || e.Name() == "kvraft" || e.Name() == "kvraft1") {
+	err := eachFolder(dir, func(typed, at string) error {
+		r, err := serviceIn(typed, at)
+		if name := filepath.Base(at); r != nil && (best == nil || name == "kvraft" || name == "kvraft1") {
 			best = r
 		}
 		return err
@@ -55,10 +43,7 @@ func serviceIn(dir, at string) (*Raft, error) {
 	if raftDir == "" { // the course also has a single-server service, which uses no Raft
 		return nil, nil
 	}
-	if way, err := filepath.Rel(at, raftDir); err == nil && sameFolder(filepath.Join(dir, way), raftDir) {
-		raftDir = filepath.Join(dir, way)
-	}
-	r, err := Find(raftDir)
+	r, err := Find(typedPath(dir, at, raftDir))
 	if err != nil {
 		return nil, err
 	}
@@ -128,6 +113,9 @@ func init() {
 
 // serviceMain returns the generated file of package main that passes the service to package drive.
 func (r *Raft) serviceMain() string {
+	if r.posts != nil {
+		return r.postsMain()
+	}
 	return fmt.Sprintf(serviceMainText, path.Join(r.module, r.below(r.pkg)), path.Join(r.module, r.serviceFolder()))
 }
 
@@ -138,7 +126,11 @@ func (c *copier) needService() error {
 	if _, err := c.open(dir); err != nil {
 		return err
 	}
-	c.used[dir]["StartKVServer"], c.used[dir]["MakeClerk"] = true, true
+	if c.r.posts == nil {
+		c.used[dir]["StartKVServer"], c.used[dir]["MakeClerk"] = true, true
+	} else if err := c.needPostsParts(); err != nil {
+		return err
+	}
 
 	// In the lab of 2026, NewServer connects the service with the tester's processes. Remove it,
 	// because it would pull the whole tester into the copy.
@@ -153,14 +145,14 @@ func (c *copier) needService() error {
 		params, names = append(params, fmt.Sprintf("p%d %s", i, param)), append(names, fmt.Sprint("p", i))
 	}
 	if start.Type.Results.NumFields() != 1 {
-		return fmt.Errorf("%s must return only the Raft, as in the handout", c.r.Start)
+		return fmt.Errorf("%s must return only the Raft, as in %s", c.r.Start, c.r.Style)
 	}
 	result := types.ExprString(start.Type.Results.List[0].Type)
 	// The new Make must be in the same file, which has the imports for its parameters. The line
 	// directive gives it the name of a generated file, so that reports leave it out of stacks.
 	f.replace(start.Name, renamedMake)
 	f.edits = append(f.edits, edit{f.syntax.FileEnd, f.syntax.FileEnd,
-		fmt.Sprintf("\n//line raftlab_watch.go:1\nfunc Make(%s) %s { return raftlabWatch(%s, %s).(%[2]s) }\n", strings.Join(params, ", "), result, renamedMake, strings.Join(names, ", "))})
+		fmt.Sprintf("\n//line raftlab_watch.go:1\nfunc %s(%s) %s { return raftlabWatch(%s, %s).(%[3]s) }\n", start.Name.Name, strings.Join(params, ", "), result, renamedMake, strings.Join(names, ", "))})
 	return nil
 }
 
@@ -170,7 +162,12 @@ const renamedMake = "raftlabOwnMake"
 // connectService adds the files that connect the service with package drive.
 func (c *copier) connectService(add func(dir, name, format string, args ...any)) {
 	const uses = "import raftlab " + `"` + drivePath + `"` + "\n"
-	add(c.r.below(c.r.pkg), "watch", uses+"var raftlabWatch = raftlab.Watch")
+	add(c.r.below(c.r.pkg), "watch", uses+"var raftlabWatch = raftlab.%s", map[Style]string{Lab: "Watch", Posts: "WatchPosts"}[c.r.Style])
+	if c.r.posts != nil {
+		if dir, code := c.statusesCode(); code != "" {
+			add(dir, "statuses", uses+"%s", code)
+		}
+	}
 	for dir, p := range c.pkgs {
 		if f, call := p.method("Clnt", "Call"); call != nil && c.taken[f] {
 			add(dir, "clnt", uses+"func (c *Clnt) Call(server, method string, args, reply interface{}) bool { return raftlab.CallClnt(c, server, method, args, reply) }")

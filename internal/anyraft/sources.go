@@ -253,6 +253,11 @@ func (c *copier) take(dir string, f *file) error {
 	if f.syntax.Name.Name == "main" { // package main cannot be imported
 		f.replace(f.syntax.Name, "raft")
 	}
+	if c.r.noSockets {
+		if err := c.replaceSockets(dir, f); err != nil {
+			return err
+		}
+	}
 	local := map[string]string{"": dir}
 	for _, spec := range f.syntax.Imports {
 		imported, _ := strconv.Unquote(spec.Path.Value)
@@ -333,7 +338,8 @@ func (c *copier) generate(storage string) (map[string]string, error) {
 	}
 	const uses = "import raftlab " + `"` + drivePath + `"` + "\n"
 	home, start := c.r.below(c.r.pkg), c.r.start.Name.Name
-	add(home, "parts", uses+"var RaftlabParts = raftlab.Parts{%s: %[1]s, NewStorage: %s}", start, cmp.Or(storage, "nil"))
+	add(home, "parts", uses+"var RaftlabParts = raftlab.Parts{%s: %s, Constructor: %[2]q, NewStorage: %s}",
+		map[Style]string{Lab: "Make", Posts: "NewConsensusModule"}[c.r.Style], start, cmp.Or(storage, "nil"))
 
 	if c.r.Service != "" {
 		c.connectService(add)

@@ -29,6 +29,12 @@
 //	kvnetwork.go  how the network loses, delays and repeats the clerks' requests
 //	kvpause.go    pauses of the service's handlers, which expose races
 //	kvstories.go  the stories of the service
+//
+// For the service of the posts. Other programs mostly lack these files, because package http is slow to link:
+//
+//	posts_service.go  how the service and its Raft are started
+//	posts_client.go   how the user's client is called, and when it is called again
+//	posts_http.go     HTTP on the virtual network
 package drive
 
 import (

@@ -33,6 +33,18 @@ type History struct {
 	// instead of Below if the service could have modified the command after submitting it, so that the
 	// Raft is not necessarily at fault.
 	Doubt string
+
+	// The other fields are for the service of the posts.
+	Posts     bool
+	NoAppend  bool   // the client has no Append, as in part 4, so each write is a Put
+	HasStatus bool   // the status of at least one response could be read
+	Panic     *Panic `json:",omitempty"`
+}
+
+// Panic is the first panic of an HTTP handler.
+type Panic struct {
+	Call        *Call // as it was at the time of the panic, which is in the field To
+	Text, Stack string
 }
 
 // Call is one call of a clerk.
@@ -57,6 +69,13 @@ type Call struct {
 	// has begun during the call.
 	Faultless bool
 	term      int // the highest term in the cluster when the call began
+
+	// The other fields are for the client of the posts. Its writes also have a Result, which is the
+	// previous value, and Err describes any error that it returns.
+	Found     bool // the key existed before the call
+	Duplicate bool // the error came with StatusDuplicateRequest, so the write was executed
+	Again     bool // the clerk has called the client again after an error
+	TimedOut  bool // the client has stopped waiting for at least one request
 }
 
 // Line is one line in the report of what has happened to a call.
@@ -80,6 +99,10 @@ func (h History) Text(call *Call) string {
 // Returns says what a call has returned, such as `returns "(a1)"`.
 func (h History) Returns(call *Call) string {
 	switch {
+	case h.Posts && call.Err == "" && call.Method != Get:
+		return fmt.Sprintf("returns the previous value %q, %v", call.Result, call.Found)
+	case h.Posts && call.Err == "":
+		return fmt.Sprintf("returns %q, %v", call.Result, call.Found)
 	case call.Method != Get || h.Versions && call.Err != "OK":
 		return strings.TrimSpace("returns " + call.Err)
 	case h.Versions:
@@ -97,7 +120,8 @@ func (c *cluster) line(call *Call, dull bool, format string, args ...any) {
 type clerk struct {
 	*server
 	letter string
-	call   *Call // the latest call
+	call   *Call  // the latest call
+	status string // in the posts: the name of the status in the response to the latest request, or ""
 
 	cutOff []*server
 	rule   func(*message) fate
@@ -199,6 +223,9 @@ func (k *clerk) begin(method Method, key string) *Call {
 
 func (k *clerk) beginWith(method Method, key, value string) *Call {
 	c, l, h := k.c, k.life, &k.c.result.History
+	if method == Append && h.NoAppend {
+		method = Put
+	}
 	c.service.moments++
 	call := &Call{Clerk: k.letter, Method: method, Key: key, Value: value, Called: c.service.moments, From: c.now, term: c.maxTerm}
 	args := []reflect.Value{reflect.ValueOf(key), reflect.ValueOf(value)}
@@ -231,7 +258,7 @@ func (k *clerk) returns(call *Call, out []reflect.Value) {
 	c.service.moments++
 	call.Returned, call.To = c.service.moments, c.now
 	call.Faultless = c.service.faultless && c.maxTerm == call.term
-	if call.Method == Get {
+	if call.Method == Get && !h.Posts { // a clerk of the posts records its results itself
 		call.Result = out[0].String()
 	}
 	if h.Versions {

@@ -51,7 +51,7 @@ func (k *clerk) carryRequest(m *message, lost bool) {
 	case pass:
 		k.arrive(m, "")
 	case hold:
-		c.line(sent.call, false, "the network holds back copy %d to %v, and Call returns false", sent.number, m.to)
+		c.line(sent.call, false, "the network holds back copy %d to %v, so the clerk gets no answer", sent.number, m.to)
 		k.held = append(k.held, m)
 		c.giveUp(m)
 	case drop:

@@ -85,7 +85,7 @@ func observeLock(change int, canPause bool) {
 	before := pauses.held[id]
 	after := max(0, before+change) // one goroutine can release the lock of another
 	pauses.held[id] = after
-	l, inStart := c.running.Load(), strings.Contains(stack, ").Start(")
+	l, inStart := c.running.Load(), strings.Contains(stack, ")."+c.parts.submitMethod()+"(")
 	// Some services call Start in another goroutine than the handler's.
 	canPause = canPause && min(before, after) == 0 && c.service.pausing && pauses.allowed[l] && (pauses.handlers[id] || inStart)
 	oneIn := 8
@@ -138,7 +138,7 @@ func pauseHint(call *Call) string {
 		return ""
 	}
 	return ". This story pauses handlers, so an entry can be applied before its handler waits for it; " +
-		"check that one lock is held from the call of Start until the handler has registered"
+		"check that one lock is held from the call of " + pauses.cluster.parts.submitMethod() + " until the handler has registered"
 }
 
 // playPauses makes calls while handlers are paused. It causes no other fault, because a change of

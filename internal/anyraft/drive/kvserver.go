@@ -110,20 +110,15 @@ func (l *life) handler(method string) reflect.Value {
 func Watch(mk any, params ...any) any {
 	var l *life
 	var to, from reflect.Value
-	var args []reflect.Value
-	for i, param := range params {
-		arg := reflect.New(reflect.TypeOf(mk).In(i)).Elem()
-		if param != nil {
-			arg.Set(reflect.ValueOf(param))
-		}
+	args := argumentsOf(reflect.ValueOf(mk), params)
+	for i, arg := range args {
 		switch t := arg.Type(); {
 		case isEnds(t):
 			l = endpointOf(arg.Index(0).Interface()).life
 		case t.Kind() == reflect.Chan && !to.IsValid():
 			to, from = arg, makeChan(t)
-			arg = from
+			args[i] = from
 		}
-		args = append(args, arg)
 	}
 	go l.relay(from, to, l.server.snapshotBytes() != "")
 	value := reflect.ValueOf(mk).Call(args)[0].Interface()
@@ -133,6 +128,18 @@ func Watch(mk any, params ...any) any {
 	}
 	l.below = &raft{value: reflect.ValueOf(value), state: rf.GetState}
 	return value
+}
+
+// argumentsOf gives each value the type of the function's parameter, even if the value is nil.
+func argumentsOf(fn reflect.Value, params []any) (args []reflect.Value) {
+	for i, param := range params {
+		arg := reflect.New(fn.Type().In(i)).Elem()
+		if param != nil {
+			arg.Set(reflect.ValueOf(param))
+		}
+		args = append(args, arg)
+	}
+	return args
 }
 
 // relay forwards the messages from the Raft's applyCh to the service's applyCh, and queues a check of

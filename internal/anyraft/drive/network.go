@@ -102,15 +102,23 @@ func (c *cluster) floodHint() string {
 	return fmt.Sprintf("; the servers have sent %d messages, so look for a request that is refused and sent again for ever", c.sent)
 }
 
-func (c *cluster) send(m *message) {
-	c.sent++
+// describe returns the message as a line of text.
+func (m *message) describe() string {
+	if body, isHTTP := m.body.Interface().(interface{ summary() string }); isHTTP {
+		return body.summary()
+	}
 	var text strings.Builder
 	text.WriteString(m.method[strings.LastIndex(m.method, ".")+1:])
 	if !m.isRequest() {
 		text.WriteString(" reply")
 	}
 	describe(&text, m.body, 0)
-	m.number, m.text = c.sent, text.String()
+	return text.String()
+}
+
+func (c *cluster) send(m *message) {
+	c.sent++
+	m.number, m.text = c.sent, m.describe()
 	if k := m.caller.server.clerk; k != nil {
 		k.carry(m)
 		return
@@ -181,6 +189,11 @@ func (c *cluster) deliver(m *message) {
 	heard := Event{Message: m.number, Text: "from " + m.from.String() + " " + m.text}
 	if !m.isRequest() {
 		m.to.step(heard, func() { m.result <- m.body })
+		return
+	}
+	if m.from.clerk != nil && c.parts.Posts != nil {
+		l.serving = append(l.serving, m)
+		m.to.step(heard, func() { go c.parts.Posts.answer(l, m) })
 		return
 	}
 	handler := l.handler(m.method)

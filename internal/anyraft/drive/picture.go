@@ -136,6 +136,11 @@ func (l *life) drawApplied(m reflect.Value) {
 		}
 		values = valuesIn(m.FieldByName("Command"), 0)
 	}
+	l.drawIndex(index, isSnapshot, values)
+}
+
+// drawIndex draws that the server has applied a snapshot, or an entry with these values of clerks.
+func (l *life) drawIndex(index int, isSnapshot bool, values []string) {
 	if index < 1 || index > longestDrawnLog {
 		return
 	}
@@ -160,7 +165,7 @@ func (l *life) drawApplied(m reflect.Value) {
 // recordLog records how a step has changed the log below a service.
 func (s *server) recordLog() {
 	c, p := s.c, &s.c.journal.picture
-	if c.parts.StartKVServer == nil || s.clerk != nil {
+	if c.parts.StartKVServer == nil && c.parts.Posts == nil || s.clerk != nil {
 		return
 	}
 	log := p.log(s)

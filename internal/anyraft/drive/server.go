@@ -54,6 +54,12 @@ func (s *server) String() string {
 	return fmt.Sprint("server ", s.id)
 }
 
+// port returns the port that a service of the posts is told to use. It is above 65535 on purpose: if code of
+// another module bypasses the virtual network, package net rejects the port before it opens a socket.
+func (s *server) port() int { return 70_000 + s.id }
+
+func (s *server) address() string { return fmt.Sprint("127.0.0.1:", s.port()) }
+
 func (s *server) others() []*server { return without(s.c.servers, s) }
 
 func without(all []*server, some ...*server) []*server {

@@ -11,10 +11,25 @@ import (
 type Parts struct {
 	Make any // the constructor in MIT's lab; nil for the other style
 
-	NewConsensusModule any // the constructor in Bendersky's posts; nil for the other style
-	NewStorage         any // nil if NewConsensusModule takes no storage
+	NewConsensusModule any    // the constructor in Bendersky's posts; nil for the other style
+	Constructor        string // the user's name for Make or NewConsensusModule
+	NewStorage         any    // nil if NewConsensusModule takes no storage
 
 	StartKVServer, MakeClerk any // the constructors of a key/value service and of its client; nil without a service
+
+	// Posts is the key/value service of the posts, or nil. It takes the place of StartKVServer and MakeClerk.
+	Posts interface {
+		start(l *life) *raft
+		answer(l *life, request *message)
+	}
+}
+
+// submitMethod returns the name of the method with which a service gives its Raft a command.
+func (p Parts) submitMethod() string {
+	if p.Posts != nil {
+		return "Submit"
+	}
+	return "Start"
 }
 
 // raft is a running Raft server. A style is one of the two interfaces that raftlab knows: that of MIT's
@@ -42,6 +57,9 @@ func (p Parts) newDisk() reflect.Value {
 // start starts a clerk (a client of the service), a service with its Raft, or a Raft alone. It runs in
 // the server's synctest bubble, so all goroutines that it creates use the server's fake clock.
 func (p Parts) start(l *life) *raft {
+	if p.Posts != nil {
+		return p.Posts.start(l)
+	}
 	if l.server.clerk != nil {
 		return startClerk(l, reflect.ValueOf(p.MakeClerk))
 	}
@@ -181,14 +199,23 @@ func (s *server) hasSaved() bool {
 	return true
 }
 
-// startPosts calls NewConsensusModule. Its parameters differ between the three parts of the posts, so
-// each argument is chosen by the parameter's type.
-func startPosts(l *life, mk reflect.Value) *raft {
+func isCommitChan(t reflect.Type) bool {
+	return t.Kind() == reflect.Chan && pointee(t.Elem()).Kind() == reflect.Struct && pointee(t.Elem()).NumField() > 0
+}
+
+// isPostsServer recognises the posts' type Server, through which a Raft sends RPCs.
+func isPostsServer(t reflect.Type) bool {
+	_, calls := t.MethodByName("Call")
+	return t.Kind() == reflect.Pointer && calls
+}
+
+// postsArguments returns the arguments for the constructor of a Raft or of a service. The parameters differ
+// between the parts of the posts, so each argument is chosen by the parameter's type.
+func (l *life) postsArguments(name string, mk reflect.Type) (args []reflect.Value) {
 	s := l.server
-	var args []reflect.Value
 	hasID, hasPeers := false, false
-	for i := range requiredParams(mk.Type()) {
-		arg := reflect.New(mk.Type().In(i)).Elem()
+	for i := range requiredParams(mk) {
+		arg := reflect.New(mk.In(i)).Elem()
 		switch t := arg.Type(); {
 		case !hasID && (arg.CanInt() || arg.CanUint()) && t != reflect.TypeFor[time.Duration]():
 			arg, hasID = reflect.ValueOf(s.id).Convert(t), true
@@ -197,23 +224,32 @@ func startPosts(l *life, mk reflect.Value) *raft {
 			for _, peer := range s.others() {
 				arg = reflect.Append(arg, reflect.ValueOf(peer.id).Convert(t.Elem()))
 			}
-		case t.Kind() == reflect.Chan && pointee(t.Elem()).Kind() == reflect.Struct && pointee(t.Elem()).NumField() > 0:
-			arg = makeChan(t)
-			go l.servePosts(arg)
+		case isCommitChan(t):
+			if arg = makeChan(t); s.c.parts.Posts == nil { // a service reads the channel itself
+				go l.servePosts(arg)
+			}
+		case t.Kind() == reflect.String && s.c.parts.Posts != nil:
+			arg.SetString(s.address())
 		case t.Kind() == reflect.Chan: // the channel that tells the Raft to begin
 			arg = makeChan(t)
 			arg.Close()
 		case s.disk.IsValid() && s.disk.Type().AssignableTo(t):
 			arg = s.disk
-		case t.Kind() == reflect.Pointer && arg.MethodByName("Call").IsValid(): // the posts' type Server, through which the Raft sends RPCs
+		case isPostsServer(t):
 			arg = reflect.New(t.Elem())
 			endpoints.Store(arg.Interface(), endpoint{life: l})
 		default:
-			arg = extraArgument("NewConsensusModule", mk.Type(), i)
+			arg = extraArgument(name, mk, i)
 		}
 		args = append(args, arg)
 	}
-	value := startedRaft("NewConsensusModule", mk.Call(args))
+	return args
+}
+
+// startPosts calls NewConsensusModule.
+func startPosts(l *life, mk reflect.Value) *raft {
+	name := l.server.c.parts.Constructor
+	value := startedRaft(name, mk.Call(l.postsArguments(name, mk.Type())))
 	r := &raft{value: value, state: stateMethod(value, "Report", 2, "() (id, term int, isLeader bool)")}
 	if submit := value.MethodByName("Submit"); submit.IsValid() {
 		if !takesNumber(submit.Type()) {

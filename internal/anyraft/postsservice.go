@@ -1,0 +1,232 @@
+package anyraft
+
+import (
+	"go/ast"
+	"go/types"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// postsParts names what starts the key/value service of the posts, and its client. Readers rename all of
+// these, so they are found by their shape.
+type postsParts struct {
+	newService, serviceType string
+	serve                   string // the method that reaches ListenAndServe; "" if there is none
+	clientDir, newClient    string
+
+	moduleDir string            // the top of the service's module
+	merged    map[string]string // if the Raft has another module: the folder of each module in the copy, by module path
+}
+
+// postsServices returns each service of the posts in dir and below it, as [FindService] would. It skips
+// what it cannot read, because the Raft in that folder must be tested all the same.
+func postsServices(dir string) (found []*Raft) {
+	_ = eachFolder(dir, func(typed, at string) error {
+		if r := postsServiceIn(typed, at); r != nil {
+			found = append(found, r)
+		}
+		return nil
+	})
+	return found
+}
+
+// postsServiceIn is like [serviceIn]. A service has a constructor, a Raft of the posts, and a client nearby.
+func postsServiceIn(dir, at string) *Raft {
+	p, err := readPackage(at)
+	parts := &postsParts{moduleDir: moduleRoot(at)}
+	if err != nil || parts.moduleDir == "" {
+		return nil
+	}
+	f, constructor := p.serviceConstructor()
+	goMod, _ := os.ReadFile(filepath.Join(parts.moduleDir, "go.mod"))
+	text := strings.TrimPrefix(string(goMod), "\ufeff")
+	module := moduleLine.FindStringSubmatch(text)
+	if constructor == nil || module == nil {
+		return nil
+	}
+	parts.newService, parts.serviceType = constructor.Name.Name, resultType(constructor)
+	parts.serve = p.serveMethod(parts.serviceType)
+	r, raftModule, raftRoot := p.importedRaft(localModules(text, module[1], parts.moduleDir))
+	if r == nil || r.pkg.dir == at && parts.serve == "" { // the second is the Raft's own NewServer
+		return nil
+	}
+	clientFile := parts.findClient(at)
+	if clientFile == "" {
+		return nil
+	}
+	r.Dir = typedPath(dir, at, r.pkg.dir)
+	r.Service = parts.newService + " in " + filepath.Join(dir, f.name)
+	r.Client = parts.newClient + " in " + filepath.Join(typedPath(dir, at, parts.clientDir), clientFile)
+	r.ServiceDir, r.serviceDir, r.posts, r.noSockets = dir, at, parts, true
+	r.root, r.module, r.goMod = parts.moduleDir, module[1], text
+	if raftModule != r.module {
+		r.mergeModule(raftModule, raftRoot)
+	}
+	return r
+}
+
+// resultType returns T if the function's first result is a *T, or else "".
+func resultType(fn *ast.FuncDecl) string {
+	if fn.Type.Results.NumFields() > 0 {
+		if pointer, ok := fn.Type.Results.List[0].Type.(*ast.StarExpr); ok {
+			return types.ExprString(pointer.X)
+		}
+	}
+	return ""
+}
+
+// bestConstructor returns the exported function with the highest rank above 0 that returns a pointer, and its file.
+func (p *pkg) bestConstructor(rank func(*ast.FuncDecl) int) (in *file, best *ast.FuncDecl) {
+	highest := 0
+	for _, f := range p.files {
+		for _, fn := range f.functions() {
+			if fn.Recv == nil && fn.Name.IsExported() && resultType(fn) != "" && rank(fn) > highest {
+				in, best, highest = f, fn, rank(fn)
+			}
+		}
+	}
+	return in, best
+}
+
+// serviceConstructor prefers a constructor whose result serves HTTP, and then one that takes the peers' IDs.
+// A constructor that only takes a storage belongs to a service that listens in another way, which must be told so.
+func (p *pkg) serviceConstructor() (*file, *ast.FuncDecl) {
+	return p.bestConstructor(func(fn *ast.FuncDecl) (rank int) {
+		if p.serveMethod(resultType(fn)) != "" {
+			rank += 4
+		}
+		if takesStorage(fn) {
+			rank++
+		}
+		if rank > 0 && takesSlice(fn) {
+			rank += 2
+		}
+		return rank
+	})
+}
+
+// serveMethod returns the exported method of a type that calls ListenAndServe, itself or through one of the
+// type's private methods. It returns "" if there is none.
+func (p *pkg) serveMethod(of string) string {
+	listens := func(fn *ast.FuncDecl) bool {
+		return selects(fn, func(name string) bool { return name == "ListenAndServe" })
+	}
+	for _, f := range p.files {
+		for _, fn := range f.functions() {
+			if receiver(fn) == of && fn.Name.IsExported() && (listens(fn) || selects(fn, func(name string) bool {
+				_, helper := p.method(of, name)
+				return helper != nil && !helper.Name.IsExported() && listens(helper)
+			})) {
+				return fn.Name.Name
+			}
+		}
+	}
+	return ""
+}
+
+// selects reports whether the function contains a selector x.name for which fits is true.
+func selects(fn *ast.FuncDecl, fits func(name string) bool) bool {
+	for n := range ast.Preorder(fn) {
+		if s, ok := n.(*ast.SelectorExpr); ok && fits(s.Sel.Name) {
+			return true
+		}
+	}
+	return false
+}
+
+// findClient looks for the client that is nearest to the service's folder, in the same module. It returns the
+// name of the file with the client's constructor, or "" if there is no client.
+func (parts *postsParts) findClient(dir string) (fileName string) {
+	for ; fileName == "" && moduleRoot(dir) == parts.moduleDir; dir = filepath.Dir(dir) {
+		_ = eachFolder(dir, func(_, at string) error { // a folder that cannot be read has no client
+			p, err := readPackage(at)
+			if err != nil || moduleRoot(at) != parts.moduleDir {
+				return err
+			}
+			f, constructor := p.bestConstructor(func(fn *ast.FuncDecl) int {
+				if _, put := p.method(resultType(fn), "Put"); put != nil && isPostsPut(put) && slices.Contains(parameters(fn), "[]string") {
+					return 1
+				}
+				return 0
+			})
+			if constructor == nil {
+				return nil
+			}
+			fileName, parts.clientDir, parts.newClient = f.name, at, constructor.Name.Name
+			return filepath.SkipAll
+		})
+	}
+	return fileName
+}
+
+func isPostsPut(put *ast.FuncDecl) bool {
+	return slices.Equal(parameters(put), []string{"context.Context", "string", "string"}) &&
+		slices.Equal(typesOf(put.Type.Results), []string{"string", "bool", "error"})
+}
+
+var localReplace = regexp.MustCompile(`(?m)^\s*(?:replace\s+)?(\S+)(?:\s+v\S+)?\s+=>\s+(\S+)\s*(?://.*)?$`)
+
+// localModules returns the folders of a module and of the modules that its go.mod replaces, by module path.
+func localModules(goMod, module, root string) map[string]string {
+	folders := map[string]string{module: root}
+	for _, m := range localReplace.FindAllStringSubmatch(goMod, -1) {
+		if !filepath.IsAbs(m[2]) {
+			m[2] = filepath.Join(root, m[2])
+		}
+		if folder, err := realPath(m[2]); err == nil {
+			folders[m[1]] = folder
+		}
+	}
+	return folders
+}
+
+// moduleOf returns the module that has an imported package, or "". The longest module path wins.
+func moduleOf(imported string, modules map[string]string) string {
+	for module := imported; module != "." && module != "/"; module = path.Dir(module) {
+		if _, ok := modules[module]; ok {
+			return module
+		}
+	}
+	return ""
+}
+
+// importedRaft returns the Raft of the posts that the package imports or contains, with the path and the
+// folder of the Raft's module. It returns nil if there is none.
+func (p *pkg) importedRaft(modules map[string]string) (r *Raft, module, root string) {
+	folders := []string{p.dir}
+	for _, f := range p.files {
+		for _, spec := range f.syntax.Imports {
+			imported, _ := strconv.Unquote(spec.Path.Value)
+			if module := moduleOf(imported, modules); module != "" {
+				folders = append(folders, filepath.Join(modules[module], imported[len(module):]))
+			}
+		}
+	}
+	for _, folder := range folders {
+		for module, root := range modules {
+			if root != moduleRoot(folder) {
+				continue
+			}
+			if r := postsRaftIn(folder, folder); r != nil {
+				return r, module, root
+			}
+		}
+	}
+	return nil, "", ""
+}
+
+// mergeModule makes the copy one module that contains both the service's module and the Raft's. It keeps the
+// service's go.mod, which also lists what the Raft needs.
+func (r *Raft) mergeModule(raftModule, raftRoot string) {
+	for r.root != filepath.Dir(r.root) && !strings.HasPrefix(raftRoot+string(filepath.Separator), r.root+string(filepath.Separator)) {
+		r.root = filepath.Dir(r.root)
+	}
+	r.posts.merged = map[string]string{r.module: r.below(&pkg{dir: r.posts.moduleDir}), raftModule: r.below(&pkg{dir: raftRoot})}
+	r.module = "student"
+	r.goMod = regexp.MustCompile(`(?m)^\s*(require\s+)?`+regexp.QuoteMeta(raftModule)+`\s+v.*`).ReplaceAllString(r.goMod, "")
+}

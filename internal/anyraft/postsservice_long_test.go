@@ -1,0 +1,114 @@
+//go:build long
+
+package anyraft
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/anyraft/drive"
+)
+
+func builtPostsService(t *testing.T, dir ...string) *Program {
+	t.Helper()
+	p, err := chosen(t, dir...).Service.Build(t.Context())
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, p.Close()) })
+	return p
+}
+
+// postsOutcomes is like [serviceOutcomes], for a Raft without snapshots.
+func postsOutcomes(t *testing.T, p *Program, planted string, o Options) (all []Outcome) {
+	t.Helper()
+	t.Setenv("PLANTED", planted)
+	below := Outcome{Status: OK}
+	below.Found = drive.Found{Leader: true, Commands: true, Disk: true}
+	require.NoError(t, p.TestService(t.Context(), o, below, false, func(o Outcome) { all = append(all, o) }))
+	return all
+}
+
+func TestPlantedBugsOfThePostsService(t *testing.T) {
+	p := builtPostsService(t, postsOnly(t), "web")
+	for _, c := range []serviceBug{
+		{"no-table", "kv-lost-answer", "executed twice"},
+		{"new-number-for-a-retry", "kv-lost-answer", "executed twice"},
+		{"duplicate-has-failed", "kv-lost-answer", "the service has answered StatusFailedCommit"},
+		{"reads-without-the-log", "kv-old-leader", "had returned before"},
+		{"answers-before-the-commit", drive.ServiceCalm, "had returned before"},
+		{"one-waiter", "kv-two-entries", "panics: a second waiter"},
+		{"equal-to-the-last", "kv-late-write", "executed twice"},
+		{"put-returns-an-error", drive.ServiceCalm, `returns the error "no idea" after StatusOK`},
+	} {
+		bad := firstBad(postsOutcomes(t, p, c.bug, Options{Only: c.story}))
+		assert.Equal(t, Fail, bad.Status, c.bug)
+		assert.Contains(t, bad.Text, c.says, c.bug)
+		assert.Empty(t, bad.History.Below, c.bug)
+		assert.Contains(t, strings.Join(bad.RequestStory(), "\n"), "Its first request was POST /v1.0/orders {", c.bug)
+	}
+
+	bad := firstBad(postsOutcomes(t, p, "duplicate-has-failed", Options{Only: "kv-lost-answer"}))
+	assert.Regexp(t, `(?s)copy \d+: StatusOK .* is lost.*copy \d+: StatusFailedCommit .*so the clerk calls \w+ again`, strings.Join(bad.RequestStory(), "\n"))
+	picture := draw(t, bad)
+	assert.Positive(t, picture.lostAnswers)
+	assert.Contains(t, strings.Join(picture.logs, "\n"), "x+(a3) by clerk A")
+
+	// The panic has ended only its request.
+	bad = firstBad(postsOutcomes(t, p, "one-waiter", Options{Only: "kv-two-entries"}))
+	assert.Regexp(t, `web\.go:\d+  web\.\(\*Shop\)\.submit`, bad.Goroutines)
+	assert.Greater(t, bad.History.Calls[len(bad.History.Calls)-1].To, bad.History.Panic.Call.To)
+}
+
+func TestRightPostsService(t *testing.T) {
+	p := builtPostsService(t, inTwoModules(t))
+	for _, o := range postsOutcomes(t, p, "", Options{Seeds: Seeds(*seeds)}) {
+		if o.Story.Needs != drive.NeedsSnapshots {
+			wantReached(t, "web", o)
+			assert.True(t, o.History.HasStatus, o.Story.Name)
+		}
+	}
+	// This client's error says "please retry", but comes with no status, so the write must not be repeated.
+	assert.Equal(t, OK, firstBad(postsOutcomes(t, p, "gives-up", Options{Only: "kv-lost-answer"})).Status)
+}
+
+func TestRepeatedWriteOfAPart4IsANote(t *testing.T) {
+	p := builtPostsService(t, postsOnly(t, ") Append(ctx", ") unused(ctx", `case isNew, planted == "no-table"`, "case isNew, true"), "web")
+	notes := 0
+	for _, o := range postsOutcomes(t, p, "", Options{}) {
+		assert.NotContains(t, []Status{Fail, Limit}, o.Status, "%s: %s", o.Story.Name, o.Text)
+		if o.Status == Remark {
+			notes++
+			assert.Contains(t, o.Text, "part 5")
+		}
+	}
+	assert.Positive(t, notes)
+	assert.Equal(t, Fail, firstBad(postsOutcomes(t, p, "reads-without-the-log", Options{Only: "kv-old-leader"})).Status)
+}
+
+func TestWriteIsNotRepeatedWithoutAStatus(t *testing.T) {
+	p := builtPostsService(t, postsOnly(t, "StatusFailedCommit", "Lost"), "web")
+	o := postsOutcomes(t, p, "duplicate-has-failed", Options{Only: "kv-lost-answer"})[0]
+	assert.Equal(t, OK, o.Status, o.Text)
+	assert.False(t, o.History.HasStatus)
+}
+
+func TestLimitsOfThePostsService(t *testing.T) {
+	for says, replace := range map[string][]string{
+		"calls net.Dial":            {"go rpcs.Accept()", `go rpcs.Accept(); new(Shop).Join("127.0.0.1:70000")`},
+		"calls http.ListenAndServe": {"server.ListenAndServe()", "http.ListenAndServe(server.Addr, routes)"},
+		"has sent no request":       {"(&http.Client{Timeout: 300 * time.Millisecond}).Do(request)", "(*http.Response)(nil), errors.New(request.Host); time.Sleep(time.Second)"},
+	} {
+		bad := firstBad(postsOutcomes(t, builtPostsService(t, postsOnly(t, replace...), "web"), "", Options{}))
+		assert.Equal(t, Limit, bad.Status, says)
+		assert.Contains(t, bad.Text, says)
+	}
+}
+
+func TestRaftBelowThePostsServiceIsBlamed(t *testing.T) {
+	p := builtPostsService(t, postsOnly(t, "CommitEntry struct{ Command any }", "CommitEntry struct{ Command any; Index int }",
+		"func(_ int, command any", "func(index int, command any", "CommitEntry{command}", "CommitEntry{command, 2 * index}"), "web")
+	o := postsOutcomes(t, p, "", Options{Only: drive.ServiceCalm})[0]
+	assert.Contains(t, o.History.Below, "an entry with Index 4 after one with Index 2")
+}

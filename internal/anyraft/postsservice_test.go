@@ -1,0 +1,159 @@
+package anyraft
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/anyraft/drive"
+)
+
+// postsOnly is like [ours], but leaves out the Raft and the services of MIT's course.
+func postsOnly(t *testing.T, replace ...string) string {
+	t.Helper()
+	dir := ours(t, replace...)
+	for _, folder := range []string{"lab", "kv", "kv1"} {
+		require.NoError(t, os.RemoveAll(filepath.Join(dir, folder)))
+	}
+	return dir
+}
+
+// inTwoModules moves the Raft into a module of its own, as in the posts, and returns the service's module.
+func inTwoModules(t *testing.T) string {
+	t.Helper()
+	dir := postsOnly(t, `"ours/web`, `"example.invalid/kv/web`)
+	kv := filepath.Join(filepath.Dir(dir), "kv")
+	require.NoError(t, writeFiles(kv, map[string]string{
+		"go.mod": "module example.invalid/kv\n\ngo 1.22\n\nrequire ours v0.0.0\n\nreplace ours => ../" + filepath.Base(dir) + "/\n",
+	}))
+	for _, folder := range []string{"web", "webapi", "webclient"} {
+		require.NoError(t, os.Rename(filepath.Join(dir, folder), filepath.Join(kv, folder)))
+	}
+	return kv
+}
+
+func chosen(t *testing.T, dir ...string) Choice {
+	t.Helper()
+	c, err := Choose(filepath.Join(dir...))
+	require.NoError(t, err)
+	return c
+}
+
+func TestPostsServiceIsFoundByItsShape(t *testing.T) {
+	dir := behindLink(t, postsOnly(t))
+	for folder, onlyNotes := range map[string]bool{".": true, "web": false} {
+		c := chosen(t, dir, folder)
+		require.Equal(t, onlyNotes, c.OnlyNotes, folder)
+		require.Equal(t, filepath.Join(dir, "posts"), c.Raft.Dir)
+		require.Equal(t, "Open in "+filepath.Join(dir, "web", "web.go"), c.Service.Service)
+		require.Equal(t, "Connect in "+filepath.Join(dir, "webclient", "webclient.go"), c.Service.Client)
+	}
+	require.Nil(t, chosen(t, dir, "posts").Service, "the folder of the Raft names only the Raft")
+	require.Contains(t, chosen(t, ours(t)).Service.Service, "StartKVServer", "the course's service comes first")
+
+	c := chosen(t, inTwoModules(t))
+	require.False(t, c.OnlyNotes)
+	require.Equal(t, "ours", c.Raft.module)
+	require.NotContains(t, c.Service.goMod, "require")
+}
+
+func TestRenamedConstructor(t *testing.T) {
+	dir := postsOnly(t, "NewConsensusModule", "Make")
+	c := chosen(t, dir)
+	require.Equal(t, "Make in "+filepath.Join(dir, "posts", "posts.go"), c.Raft.Start)
+	require.Equal(t, Posts, c.Raft.Style)
+	require.False(t, c.OnlyNotes)
+	require.True(t, c.Raft.noSockets)
+
+	// A Raft with the posts' name wins, even over one at the top of the folder.
+	top := filepath.Join(dir, "posts")
+	require.NoError(t, os.CopyFS(filepath.Join(top, "old"), os.DirFS(filepath.Join("testdata", "posts"))))
+	require.Equal(t, filepath.Join(top, "old"), chosen(t, top).Raft.Dir)
+	require.Equal(t, filepath.Join(top, "old"), chosen(t, dir).Raft.Dir)
+	require.Nil(t, chosen(t, dir).Service, "the service uses the other Raft")
+	require.Len(t, chosen(t, dir).Others, 1)
+}
+
+func TestSeveralServicesOfThePosts(t *testing.T) {
+	dir := postsOnly(t)
+	require.NoError(t, os.CopyFS(filepath.Join(dir, "web5"), os.DirFS(filepath.Join(dir, "web"))))
+	c := chosen(t, dir)
+	require.Equal(t, filepath.Join(dir, "web5"), c.Service.ServiceDir)
+	require.Equal(t, filepath.Join(dir, "web"), c.Others[0].ServiceDir)
+
+	require.NoError(t, os.CopyFS(filepath.Join(dir, "part1"), os.DirFS(filepath.Join(dir, "posts"))))
+	_, err := Choose(dir)
+	require.ErrorContains(t, err, "has 2 Rafts; name one")
+	require.ErrorContains(t, err, "raftlab test "+Quote(filepath.Join(dir, "web5")))
+}
+
+func TestCopyOfThePostsServiceOpensNoSocket(t *testing.T) {
+	copied := func(replace ...string) (string, error) {
+		files, _, err := chosen(t, postsOnly(t, replace...), "web").Service.sources()
+		return files["web/web.go"], err
+	}
+	text, err := copied()
+	require.NoError(t, err)
+	for _, want := range []string{`raftlab_net.Listen("tcp"`, `raftlab_net.ListenAndServe(server.Handler)()`, `raftlab_net.Refused("net.Dial", net.Dial)("tcp"`} {
+		require.Contains(t, text, want)
+	}
+	text, err = copied("\t\"net\"\n", "\tsocket \"net\"\n", "net.Listen(", "socket.ListenPacket(")
+	require.NoError(t, err)
+	require.Contains(t, text, `Refused("socket.ListenPacket", socket.ListenPacket)`)
+
+	for says, replace := range map[string][]string{
+		"uses net.ListenConfig":           {"net.Listen(", "new(net.ListenConfig).Listen(nil, "},
+		"uses http.Transport":             {"http.Client{", "http.Client{Transport: &http.Transport{}, "},
+		"uses a dot import of net":        {"\t\"net\"\n", "\t. \"net\"\n"},
+		"uses server.ListenAndServeTLS":   {"go rpcs.Accept()", `server.ListenAndServeTLS("", "")`},
+		"does not listen as in the posts": {"server.ListenAndServe()", "server.Serve(nil)"},
+	} {
+		_, err := copied(replace...)
+		require.ErrorContains(t, err, says)
+	}
+}
+
+// In each history the calls run one after the other, and the first call is the one to blame.
+func TestWhichRetryIsToBlame(t *testing.T) {
+	write := func(method drive.Method, value, before string, entries ...int) drive.Call {
+		return drive.Call{Method: method, Value: value, Result: before, Found: before != "", Entries: entries}
+	}
+	get := func(result string) drive.Call { return write(drive.Get, "", result) }
+	again := func(c drive.Call) drive.Call { c.Again = true; return c }
+	failed := func(duplicate bool) drive.Call {
+		return drive.Call{Method: drive.Append, Value: "(a1)", Err: "an error", Duplicate: duplicate}
+	}
+	putTwice := []drive.Call{write(drive.Put, "(a1)", "", 1, 3), write(drive.Put, "(b2)", "(a1)", 2), get("(a1)")}
+	for name, c := range map[string]struct {
+		rule           string
+		part4, isANote bool
+		calls          []drive.Call
+	}{
+		"append again":     {rule: "StatusFailedCommit means not executed", calls: []drive.Call{again(write(drive.Append, "(a1)", "(a1)", 1, 2)), get("(a1)(a1)")}},
+		"put again":        {rule: "StatusFailedCommit means not executed", calls: []drive.Call{again(write(drive.Put, "(a1)", "(a1)", 1, 2))}},
+		"no deduplication": {rule: "Exactly once", calls: putTwice},
+		"part 4":           {rule: "Exactly once", part4: true, isANote: true, calls: putTwice},
+		"false duplicate":  {rule: "Exactly once", calls: []drive.Call{failed(true), get("")}},
+		"unknown, lost":    {calls: []drive.Call{failed(false), get("")}},
+		"unknown, done":    {calls: []drive.Call{failed(false), get("(a1)")}},
+		"part 4, and a lost write": {rule: "Exactly once", part4: true,
+			calls: append([]drive.Call{write(drive.Put, "(a0)", "", 1), get("")}, putTwice...)},
+	} {
+		var o Outcome
+		o.History = drive.History{Posts: true, NoAppend: c.part4}
+		for i, call := range c.calls {
+			call.Called, call.Returned = int64(2*i+1), int64(2*i+2)
+			o.History.Calls = append(o.History.Calls, &call)
+		}
+		o.checkHistory()
+		require.Equal(t, c.rule, o.Rule, name)
+		require.Equal(t, c.isANote, o.expected, name)
+		require.Equal(t, c.isANote, strings.Contains(o.Text, "part 5"), name)
+		if c.rule != "" {
+			require.Same(t, o.History.Calls[0], o.Request.Call, name)
+		}
+	}
+}
