@@ -112,3 +112,12 @@ func TestRaftBelowThePostsServiceIsBlamed(t *testing.T) {
 	o := postsOutcomes(t, p, "", Options{Only: drive.ServiceCalm})[0]
 	assert.Contains(t, o.History.Below, "an entry with Index 4 after one with Index 2")
 }
+
+// A client without a timeout is correct if the service has one. A lost message must not make it wait for ever.
+func TestClientWithoutATimeout(t *testing.T) {
+	p := builtPostsService(t, postsOnly(t, "Timeout: 300 * time.Millisecond", "Timeout: 0 * time.Second",
+		"\t\"net/http\"\n\t\"os\"\n\t\"sync\"", "\t\"net/http\"\n\t\"os\"\n\t\"sync\"\n\t\"time\"",
+		"case <-r.Context().Done():", "case <-time.After(time.Second):"), "web")
+	bad := firstBad(postsOutcomes(t, p, "", Options{Seeds: Seeds(2)}))
+	assert.Equal(t, OK, bad.Status, "%s: %s", bad.Story.Name, bad.Text)
+}
