@@ -466,6 +466,9 @@ import "embed"
 //go:embed internal/anyraft/testdata/posts/[a-zA-Z0-9]*.go
 //go:embed internal/anyraft/testdata/store/[a-zA-Z0-9]*.go
 //go:embed internal/anyraft/testdata/tester/[a-zA-Z0-9]*.go
+//go:embed internal/anyraft/testdata/web/[a-zA-Z0-9]*.go
+//go:embed internal/anyraft/testdata/webapi/[a-zA-Z0-9]*.go
+//go:embed internal/anyraft/testdata/webclient/[a-zA-Z0-9]*.go
 //go:embed internal/anyraft/testdata/wire/[a-zA-Z0-9]*.go
 //go:embed internal/book/[a-zA-Z0-9]*.go
 //go:embed internal/book/files/404.html
