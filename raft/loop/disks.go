@@ -24,8 +24,8 @@ import "raftkv/raft"
 //
 // So the argument does not need server 3 to refuse the old store before it has entry 20. The old
 // server 2 has forgotten nothing, and Raft is safe with a removed server that still runs. When
-// entry 20 arrives, server 3 closes its connections to server 2, and writes down the next store
-// that it sees under that id.
+// entry 20 arrives, server 3 closes its connections to server 2. It writes down the store that
+// has announced 20, or else the next store that it sees under that id.
 
 // memberSince returns what a server announces: the index of the configuration that
 // added it, or 0. c must be on its disk. If the server announced more, it could

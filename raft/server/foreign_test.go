@@ -168,12 +168,13 @@ func TestAServerIsForeignWhileItIsRefused(t *testing.T) {
 // The founder has sent the entry that adds server 2, and has crashed before it saved that entry.
 func TestTheOnlyFounderAcceptsAServerThatItHasMet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, _ := openDeaf(t, 1)
+		n, log := openDeaf(t, 1)
 		require.NoError(t, n.files.RememberStore(2, 2, raft.StoreID{2}))
 		_, err := n.checkPeer(2, raft.StoreID{2}, 2)
 		require.NoError(t, err)
 		_, err = n.checkPeer(2, raft.StoreID{9}, 2)
 		require.ErrorIs(t, err, errNeverAdded)
+		require.Contains(t, log.String(), "level=ERROR", "the only founder needs no leader to be sure")
 	})
 }
 
@@ -210,6 +211,41 @@ func TestAForeignServerDoesNotTakeThePlaceOfTheRightOne(t *testing.T) {
 		fromLeader(n, 2, 2)
 		require.NoError(t, shows(foreign, 3), "if it is the leader, it must be able to connect again")
 		require.ErrorIs(t, shows(raft.StoreID{8}, 3), errNotInTheLog)
+	})
+}
+
+// Server 1 was down while server 2 was moved. The new server 2 leads, and the old one runs again.
+func TestTheLogConfirmsTheAnnouncedStoreAndNoOther(t *testing.T) {
+	old, announced := raft.StoreID{2}, raft.StoreID{9}
+	for entry, recorded := range map[raft.Index]raft.StoreID{2: announced, 7: old} {
+		synctest.Test(t, func(t *testing.T) {
+			n, _ := openDeaf(t, 1, 2, 3)
+			require.NoError(t, n.files.RememberStore(2, 0, old))
+			time.Sleep(time.Minute)
+			_, err := n.checkPeer(2, announced, entry)
+			require.NoError(t, err)
+			fromLeader(n, 0, 2, emptyEntry, entryOf(map[raft.ServerID]raft.Index{1: 0, 2: 2, 3: 0}))
+			_, err = n.checkPeer(2, old, 0)
+			require.Equal(t, recorded != old, errors.Is(err, storage.ErrForeignStore), err)
+			require.Equal(t, recorded, n.files.KnownStores()[2])
+		})
+	}
+}
+
+// Only a change of a member's own entry ends the doubt about that member.
+func TestAForeignServerStaysForeignWhileOthersAreAdded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := openDeaf(t, 1, 2, 3, 4, 5)
+		fromLeader(n, 0, 1, emptyEntry)
+		for _, id := range []raft.ServerID{5, 2, 4} {
+			require.NoError(t, n.files.RememberStore(id, 0, raft.StoreID{1}))
+			_, err := n.checkPeer(id, raft.StoreID{9}, 0)
+			require.Error(t, err)
+		}
+		fromLeader(n, 1, 2, entryOf(map[raft.ServerID]raft.Index{1: 0, 2: 0, 3: 0, 4: 0, 5: 0, 6: 2}))
+		for range 20 { // a map has a random order
+			require.Equal(t, []raft.ServerID{2, 4, 5}, n.Foreign())
+		}
 	})
 }
 
