@@ -92,17 +92,22 @@ func (c *KVClient) membersBy(ctx context.Context, endpoint string) (
 // address that was not given to New must answer as a server of the same cluster: outside
 // the servers' network their addresses can mean nothing, or another machine. A member that
 // the answering server reports as foreign has the id of the cluster, but other data. But if
-// the answering server knows no leader, that server itself can be the wrong one.
+// the answering server knows no leader, that server itself can be the wrong one. Then its
+// word removes no address that was given to New, and the client searches again later.
 func (c *KVClient) reachable(ctx context.Context, status *api.StatusResponse) (endpoints []string, complete bool) {
 	complete = true
 	for _, m := range status.Members {
 		endpoint := hintedEndpoint(c.scheme, m.HTTP)
-		foreign := status.Leader != 0 && slices.Contains(status.Foreign, m.ID)
-		if endpoint == "" || foreign || !slices.Contains(c.seeds, endpoint) && !c.belongsTo(ctx, status.Cluster, endpoint) {
-			complete = false
-			continue
+		foreign, usable := slices.Contains(status.Foreign, m.ID), false
+		if slices.Contains(c.seeds, endpoint) {
+			usable = !foreign || status.Leader == 0
+		} else if endpoint != "" {
+			usable = !foreign && c.belongsTo(ctx, status.Cluster, endpoint)
 		}
-		endpoints = append(endpoints, endpoint)
+		if usable {
+			endpoints = append(endpoints, endpoint)
+		}
+		complete = complete && usable && !foreign
 	}
 	return endpoints, complete && len(endpoints) > 0
 }

@@ -173,6 +173,19 @@ func TestAServerWithoutALeaderDoesNotSayWhoIsForeign(t *testing.T) {
 	})
 }
 
+// The server at a is the only right one, and the client was given no other member.
+func TestForeignServersAreNotAddedWithoutALeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &town{fakeCluster: newFakeCluster(), foreign: []uint64{2, 3}}
+		w.change(7, urls("a:1", "d:1", "e:1"), []string{"a:1", "d:1", "e:1"})
+		c := w.given(t)
+		_, err := c.Get(t.Context(), "k")
+		require.NoError(t, err)
+		synctest.Wait()
+		require.Equal(t, urls("a:1"), c.Endpoints())
+	})
+}
+
 // An address belongs to another cluster.
 func TestServersOfAnotherClusterAreNotUsed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
