@@ -38,11 +38,12 @@ it advertises, check tries --endpoints, provided that this flag names all server
 			a := action{failed: "cannot compare the servers", later: "try again later", inSteps: true}
 			named := f.list() // call can leave a foreign server out
 			return call(&f, cmd, a, func(ctx context.Context, client *kvclient.KVClient) (checked, error) {
-				views := withoutSuperseded(f.findMembers(ctx, client, named))
+				all := f.findMembers(ctx, client, named)
+				views := withoutSuperseded(all)
 				if err := oneCluster(views); err != nil {
 					return checked{}, err
 				}
-				for _, line := range unseenForeigners(views) {
+				for _, line := range append(describeTwins(all), unseenForeigners(views)...) {
 					warn(cmd.ErrOrStderr(), "%s", line)
 				}
 				return findHashes(ctx, client, f.list(), f.timeout)

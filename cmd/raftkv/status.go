@@ -94,11 +94,8 @@ func askCluster(ctx context.Context, client *kvclient.KVClient, endpoints []stri
 	for _, endpoint := range endpoints {
 		asked[hostPort(endpoint)] = true
 	}
-	answered := map[uint64]bool{}
-	for _, v := range views {
-		if v.Status != nil {
-			answered[v.Status.ID] = true
-		}
+	answered := func(m api.Member) bool {
+		return slices.ContainsFunc(views, func(v nodeView) bool { return v.answers() && v.Status.ID == m.ID && !precedes(v, m) })
 	}
 	var more []string
 	for _, v := range views {
@@ -106,7 +103,7 @@ func askCluster(ctx context.Context, client *kvclient.KVClient, endpoints []stri
 			continue
 		}
 		for _, m := range v.Status.Members {
-			if m.HTTP != "" && !answered[m.ID] && !asked[m.HTTP] {
+			if m.HTTP != "" && !answered(m) && !asked[m.HTTP] {
 				asked[m.HTTP] = true
 				more = append(more, m.HTTP)
 			}
@@ -168,16 +165,18 @@ func (f *clientFlags) printStatus(cmd *cobra.Command, views []nodeView) error {
 	clusters := clustersOf(current)
 	switch f.format {
 	case formatJSON:
-		var now *configurationView
-		if len(clusters) == 1 { // otherwise only Nodes can say which configuration belongs to which server
-			now = configurationOf(current)
+		var largest []nodeView // of several clusters; Nodes has the configuration of each server
+		for _, cluster := range clusters {
+			if len(cluster) > len(largest) {
+				largest = cluster
+			}
 		}
 		return printJSON(out, struct {
 			Leader        uint64
 			Unconfirmed   bool               `json:",omitzero"`
 			Configuration *configurationView `json:",omitzero"`
 			Nodes         []nodeView
-		}{leaderOf(current), unconfirmedLeader(current), now, views})
+		}{leaderOf(current), unconfirmedLeader(current), configurationOf(largest), views})
 	case formatTable:
 		if err := printTable(out, clusterTable(views)...); err != nil {
 			return err

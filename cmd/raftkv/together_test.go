@@ -197,7 +197,7 @@ func TestStatusGivesTheConfigurationOfEachCluster(t *testing.T) {
 	views := []nodeView{ofCluster(withVoters(refusing(1), 9, 1), "d"), withVoters(refusing(2), 0, 1, 2, 3)}
 	require.Regexp(t, `\nserver 1 at host:1: configuration 9: voters 1\n(  not finished.*\n)?server 2 at host:2: configuration 0: voters 1, 2, 3\n$`,
 		printedStatus(t, formatSimple, views))
-	require.Regexp(t, `^\{"Leader":0,"Nodes"`, printedStatus(t, formatJSON, views))
+	require.Contains(t, printedStatus(t, formatJSON, append(views, withVoters(refusing(3), 0, 1, 2, 3))), `{"Leader":0,"Configuration":{"Index":0,"Voters":[1,2,3]`)
 	require.Contains(t, printedStatus(t, formatSimple, views[1:]), "\nconfiguration 0: voters 1, 2, 3\n")
 }
 

@@ -26,10 +26,22 @@ func selfOf(s *api.StatusResponse) api.Member {
 	return api.Member{}
 }
 
-// isSuperseded reports whether a server knows no leader, while its twin follows one. No command needs such a server.
+// precedes reports whether a server can be the predecessor of a member that another server lists: it has that
+// member's id, but another address, no leader, and an earlier configuration.
+func precedes(v nodeView, m api.Member) bool {
+	s := v.Status
+	return v.answers() && s.ID == m.ID && s.Leader == 0 && len(s.Configuration.Voters) > 0 &&
+		selfOf(s).Since < m.Since && m.HTTP != "" && m.HTTP != hostPort(v.Endpoint) && m.HTTP != selfOf(s).HTTP
+}
+
+// isSuperseded reports whether a server knows no leader, while a server with a leader is its twin or lists its
+// successor. No command needs such a server.
 func isSuperseded(v nodeView, views []nodeView) bool {
-	return slices.ContainsFunc(views, func(twin nodeView) bool {
-		return areTwins(v, twin) && v.Status.Leader == 0 && twin.Status.Leader != 0
+	return v.answers() && v.Status.Leader == 0 && slices.ContainsFunc(views, func(other nodeView) bool {
+		if !other.answers() || other.Status.Leader == 0 || apart(v.Status, other.Status) {
+			return false
+		}
+		return areTwins(v, other) || slices.ContainsFunc(other.Status.Members, func(m api.Member) bool { return precedes(v, m) })
 	})
 }
 
@@ -37,21 +49,21 @@ func withoutSuperseded(views []nodeView) []nodeView {
 	return slices.DeleteFunc(slices.Clone(views), func(v nodeView) bool { return isSuperseded(v, views) })
 }
 
-// describeTwins has a line for each pair of twins.
+// describeTwins has a line for each superseded server, and for each other pair of twins.
 func describeTwins(views []nodeView) (lines []string) {
+	for _, v := range views {
+		if isSuperseded(v, views) {
+			lines = append(lines, fmt.Sprintf("two servers have the id %d, and the one at %s follows no leader, so the commands do not use it; "+
+				"stop it, and see %s", v.Status.ID, v.Endpoint, togetherRunbook))
+		}
+	}
+	views = withoutSuperseded(views)
 	for i, a := range views {
 		for _, b := range views[i+1:] {
-			if !areTwins(a, b) {
-				continue
+			if areTwins(a, b) {
+				lines = append(lines, fmt.Sprintf("two servers have the id %d, at %s and at %s; stop the one that `raftkv member list` does not show, "+
+					"and see %s", a.Status.ID, a.Endpoint, b.Endpoint, togetherRunbook))
 			}
-			advice := "stop the one that `raftkv member list` does not show"
-			for _, v := range []nodeView{a, b} {
-				if isSuperseded(v, views) {
-					advice = fmt.Sprintf("the one at %s follows no leader, so the commands do not use it; stop it", v.Endpoint)
-				}
-			}
-			lines = append(lines, fmt.Sprintf("two servers have the id %d, at %s and at %s: %s, and see %s",
-				a.Status.ID, a.Endpoint, b.Endpoint, advice, togetherRunbook))
 		}
 	}
 	return lines

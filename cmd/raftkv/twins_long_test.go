@@ -39,18 +39,21 @@ func TestSystemTheOldServerBootsAfterAMove(t *testing.T) {
 	f.must("check")
 
 	f.must("leader", "transfer", "3")
-	f.endpoints = oldEndpoint + "," + f.endpoints
-	require.Regexp(t, `^(.* is .*\n){4}warning: two servers have the id 3, .* the one at `+oldEndpoint+` follows no leader.*\nconfiguration \d+: voters 1, 2, 3\n$`, f.must("status"))
-	f.must("check")
+	for _, named := range [][]int{{1, 2}, {1, 2, 3}} {
+		f.knows(named...)
+		f.endpoints = oldEndpoint + "," + f.endpoints
+		require.Regexp(t, `^(.* is .*\n){4}warning: two servers have the id 3, and the one at `+oldEndpoint+` follows no leader.*\nconfiguration \d+: voters 1, 2, 3\n$`, f.must("status"))
+		f.must("check")
+		// On a busy machine, a server can miss the command's survey.
+		f.eventually("a stale read leaves the old server out", func() bool {
+			got := f.run("get", "k", "--consistency", "stale")
+			return got.stdout == "new\n" && strings.Contains(got.stderr, "another server at --endpoints was replaced")
+		})
+	}
 	require.Contains(t, f.must("snapshot", "save", "backup.snap"), "by server 3")
 
 	f.kill(2) // servers 1 and 3 are a majority
 	require.Equal(t, "new\n", f.must("get", "k"))
-	// On a busy machine, a server can miss the command's survey.
-	f.eventually("a stale read leaves the old server out", func() bool {
-		got := f.run("get", "k", "--consistency", "stale")
-		return got.stdout == "new\n" && strings.Contains(got.stderr, "another server at --endpoints was replaced")
-	})
 }
 
 // The new server's HTTP address accepts the leader's connection, but never answers its handshake.

@@ -14,7 +14,12 @@ func at(v nodeView, endpoint string, since uint64) nodeView {
 }
 
 func TestTwoEndpointsWithOneID(t *testing.T) {
-	const twins = "two servers have the id 3, at host:3 and at other:3: "
+	const twins = "two servers have the id 3, "
+	listing := func(successor string) nodeView {
+		v := refusing(1)
+		v.Status.Members[2].Since, v.Status.Members[2].HTTP = 7, successor
+		return v
+	}
 	removed := withoutALeader(at(refusing(3), "other:3", 0))
 	removed.Status.Members = removed.Status.Members[:2]
 	for name, tc := range map[string]struct {
@@ -22,12 +27,16 @@ func TestTwoEndpointsWithOneID(t *testing.T) {
 		warning       string
 		used          int
 	}{
-		"two names of one server":  {refusing(3), at(refusing(3), "other:3", 0), "", 2},
-		"and it loses its leader":  {refusing(3), withoutALeader(at(refusing(3), "other:3", 0)), "", 2},
-		"two clusters":             {refusing(3), ofCluster(withoutALeader(at(refusing(3), "other:3", 7)), "d"), "", 2},
-		"the old server is first":  {withoutALeader(refusing(3)), at(refusing(3), "other:3", 7), twins + "the one at host:3 follows no leader", 1},
-		"the old server is second": {at(refusing(3), "host:3", 7), removed, twins + "the one at other:3 follows no leader", 1},
-		"during an election":       {withoutALeader(at(refusing(3), "host:3", 7)), removed, twins + "stop the one that", 2},
+		"two names of one server":      {refusing(3), at(refusing(3), "other:3", 0), "", 2},
+		"and it loses its leader":      {refusing(3), withoutALeader(at(refusing(3), "other:3", 0)), "", 2},
+		"two clusters":                 {refusing(3), ofCluster(withoutALeader(at(refusing(3), "other:3", 7)), "d"), "", 2},
+		"the old server is first":      {withoutALeader(refusing(3)), at(refusing(3), "other:3", 7), twins + "and the one at host:3 follows no leader", 1},
+		"the old server is second":     {at(refusing(3), "host:3", 7), removed, twins + "and the one at other:3 follows no leader", 1},
+		"during an election":           {withoutALeader(at(refusing(3), "host:3", 7)), removed, twins + "at host:3 and at other:3; stop the one that", 2},
+		"only the old server is named": {withoutALeader(refusing(3)), listing("new:3"), twins + "and the one at host:3", 1},
+		"the new server catches up":    {withoutALeader(refusing(3)), listing("host:3"), "", 2},
+		"it follows the leader":        {refusing(3), listing("new:3"), "", 2},
+		"it waits to be added":         {withVoters(withoutALeader(refusing(3)), 0), listing("new:3"), "", 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			views := []nodeView{tc.first, tc.second}
