@@ -21,16 +21,17 @@ func TestTableOfTheSessionsPage(t *testing.T) {
 
 	c := issued('C')
 	first := Command{Kind: KindCAS, ClientID: c, RequestID: 5, AckedThrough: 4, Key: "x", CompareValue: "a", Value: "b"}
+	const notCached = "r is recorded with the same fingerprint, but [its result is not cached](#cached-or-reported)"
 	play := map[string]Command{
 		"the session is unknown, and its id is issued":                             appending(issued('Z'), 1, "x", "!"),
 		"the session is unknown, its id is chosen, and r > 1":                      appending("watch", 2, "x", "!"),
 		"the session is unknown, r = 1 opens it, but there is no [place](#limits)": appending(NewKeyID("4"), 1, "x", "!"),
 		"r ≤ Acked": appending(c, 4, "x", "!"),
-		"r is recorded with the same fingerprint":                           first,
-		"the same, but [the first result is not kept](#cached-or-reported)": first,
-		"r is recorded with another fingerprint":                            appending(c, 5, "x", "!"),
-		"r > Acked + window":                                                appending(c, 4+short.Window+1, "x", "!").inFlight(4),
-		"r > Acked + 1, and there is no place for r":                        appending("laptop", 4, "x", "!").inFlight(0),
+		"r is recorded with the same fingerprint, and its result is cached": first,
+		notCached:                                    first,
+		"r is recorded with another fingerprint":     appending(c, 5, "x", "!"),
+		"r > Acked + window":                         appending(c, 4+short.Window+1, "x", "!").inFlight(4),
+		"r > Acked + 1, and there is no place for r": appending("laptop", 4, "x", "!").inFlight(0),
 		"r is new, but the key does not have the version in `IfVersion`": {
 			Kind: KindPut, ClientID: c, RequestID: 6, AckedThrough: 5, Key: "x", Value: "!", IfVersion: new(uint64(7)),
 		},
@@ -42,7 +43,7 @@ func TestTableOfTheSessionsPage(t *testing.T) {
 		request, known := play[row[1]]
 		require.True(t, known, row[1])
 		settings := short
-		settings.ReportDuplicates = strings.HasPrefix(row[1], "the same, ")
+		settings.ReportDuplicates = row[1] == notCached
 		l := newLogWith(t, settings)
 		l.apply(opening(c))
 		for i := range uint64(3) { // as many as there are places
