@@ -27,7 +27,7 @@ const (
 	mostUnconfirmed = 3
 
 	// After a failure the search goes on, because a later one can be unsafe and not only a panic, or can be
-	// shorter. It ends at an unsafe failure with at most shortEnough steps, or after mostFailures.
+	// shorter. It ends at an unsafe failure with at most shortEnough events, or after mostFailures.
 	shortEnough, mostFailures = 25, 20
 )
 

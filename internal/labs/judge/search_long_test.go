@@ -53,7 +53,7 @@ func TestSearchFindsMistakesAlone(t *testing.T) {
 			require.Empty(t, run.search())
 			assert.Contains(t, run.property, rule)
 			assert.True(t, run.harm)
-			assert.Regexp(t, `^in step [123]?\d of a run of \d servers, .*[sS]erver \d`, run.event)
+			assert.Regexp(t, `^after [123]?\d events in a cluster of \d servers, .*[sS]erver \d`, run.event)
 		})
 	}
 }

@@ -28,7 +28,7 @@ type replayStep struct {
 	prints []string
 }
 
-// replay plays the script of a proposed failure. It returns nil unless the same rule is broken in the same step.
+// replay plays the script of a proposed failure. It returns nil unless the same rule is broken by the same event.
 func (t *T) replay(lab int, proposed *search.Failure) *replay {
 	script := proposed.Script
 	if script.Lab != lab || !script.Valid() {
@@ -84,7 +84,7 @@ func (s *remoteServer) Entry(index int) search.Entry {
 func (r *replay) report() {
 	t, script := r.t, r.failure.Script
 	if t.trace != nil {
-		fmt.Fprintf(t.trace, "\nThe search has found this run of %d servers, with the voters %v. A message that no step receives is lost.\n\n",
+		fmt.Fprintf(t.trace, "\nThe search has found this run of %d servers, with the voters %v. Messages that do not appear are lost.\n\n",
 			script.Servers, search.IDs[int](script.Founders))
 	}
 	if t.recorded {
@@ -107,20 +107,24 @@ func (r *replay) report() {
 			prints = append(prints, step.prints...)
 		}
 		rest = rest[n:]
-		what, now := r.describe(in, numbers), &states[in.Server]
+		what, now := r.describe(in), &states[in.Server]
 		crashes := len(rest) > 0 && last.out != nil && last.out.Save
 		if crashes {
 			what += ", and crashes before its disk has written"
 		}
 		r.update(now, last, prints)
 		if t.trace != nil && (in.Number > 0 || len(prints) > 0) {
-			fmt.Fprintf(t.trace, "%3d  server %d %s\n", numbers[in.Number], in.Server, what)
+			fmt.Fprintf(t.trace, "%3d  server %d %s", numbers[in.Number], in.Server, what)
+			if sent := numbers[in.Origin.Number]; in.Kind == search.Receive && sent != numbers[in.Number]-1 {
+				fmt.Fprintf(t.trace, " (sent in event %d)", sent)
+			}
 			for _, line := range prints {
-				fmt.Fprintf(t.trace, "       prints | %s\n", line)
+				fmt.Fprintf(t.trace, "\n       prints | %s", line)
 			}
 			if last.out != nil {
-				fmt.Fprintf(t.trace, "       now %s\n", summary(last.out))
+				fmt.Fprintf(t.trace, "\n       now %s", summary(last.out))
 			}
+			fmt.Fprintln(t.trace)
 		}
 		if t.recorded {
 			r.draw(in, what, *now, crashes, rest)
@@ -130,11 +134,11 @@ func (r *replay) report() {
 		t.scene.DrawLastStep()
 	}
 	t.unfinished = !r.failure.Unsafe
-	t.fail(r.failure.Rule, fmt.Sprintf("in step %d of a run of %d servers, %s", len(script.Events), script.Servers, r.failure.What), r.failure.Unsafe)
+	t.fail(r.failure.Rule, fmt.Sprintf("after %d events in a cluster of %d servers, %s", len(script.Events), script.Servers, r.failure.What), r.failure.Unsafe)
 }
 
-// describe says what a server does in a step. numbers is as in report.
-func (r *replay) describe(in raftwire.ReplayInput, numbers map[int]int) string {
+// describe says what a server does in a step.
+func (r *replay) describe(in raftwire.ReplayInput) string {
 	switch in.Kind {
 	case search.Start:
 		if in.Number == 0 {
@@ -142,7 +146,7 @@ func (r *replay) describe(in raftwire.ReplayInput, numbers map[int]int) string {
 		}
 		return "restarts from its disk"
 	case search.Receive:
-		return fmt.Sprintf("receives from server %d (step %d) %s", in.Origin.From, numbers[in.Origin.Number], rafttest.Describe(r.t.program.Read(in.Message)))
+		return fmt.Sprintf("receives from server %d %s", in.Origin.From, rafttest.Describe(r.t.program.Read(in.Message)))
 	case search.Submit:
 		if len(in.Data) > 4 {
 			return fmt.Sprintf("gets the command %.4s… of %d bytes", in.Data, len(in.Data))
