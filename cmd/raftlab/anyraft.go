@@ -35,6 +35,7 @@ type folderTest struct {
 	outcomes    map[anyraft.Status]int
 	clusters    int
 	uncounted   int             // the failures and limits of a service that are only notes; see [anyraft.Choice]
+	raftBlamed  bool            // a story of the service has found the Raft at fault
 	late        bool            // a service must also pass the stories with late requests
 	calm        anyraft.Outcome // the outcome of the first story, which finds out what the Raft can do
 }
@@ -75,8 +76,11 @@ func (f *folderTest) run(ctx context.Context) error {
 		fmt.Fprintln(f.out, "a rule is broken.")
 	case f.outcomes[anyraft.Limit] > 0:
 		fmt.Fprintln(f.out, "no verdict, because of a limit of raftlab.")
+	case f.raftBlamed:
+		fmt.Fprintln(f.out, "a story of the service blames the Raft. That is a note, which does not count for the exit code.")
+		return nil
 	case f.uncounted > 0:
-		fmt.Fprintln(f.out, "the Raft has broken no rule. The service has notes, which do not count in this folder.")
+		fmt.Fprintln(f.out, "the Raft has broken no rule in its own stories. The service has notes, which do not count in this folder.")
 		return nil
 	default:
 		fmt.Fprintln(f.out, "no rule was broken.")

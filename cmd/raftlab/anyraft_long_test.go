@@ -70,11 +70,7 @@ func TestTraceOfAProgramHasItsPrints(t *testing.T) {
 
 // A failure of the posts' service counts in the service's own folder, but not in a folder that has the Raft.
 func TestExitCodeForThePostsService(t *testing.T) {
-	dir := t.TempDir()
-	for _, folder := range []string{"core", "posts", "web", "webapi", "webclient"} {
-		require.NoError(t, os.CopyFS(filepath.Join(dir, folder), os.DirFS(filepath.Join("..", "..", "internal", "anyraft", "testdata", folder))))
-	}
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module ours\ngo 1.22\n"), 0o600))
+	dir := postsFolder(t)
 	replace := func(file, old, replacement string) {
 		text, err := os.ReadFile(filepath.Join(dir, file))
 		require.NoError(t, err)
@@ -105,4 +101,12 @@ func TestExitCodeForThePostsService(t *testing.T) {
 
 	replace("web/web.go", "server.ListenAndServe()", "server.Serve(nil)")
 	both("limit", "calls ListenAndServe of an http.Server")
+}
+
+func TestSummaryDoesNotClearARaftThatANoteBlames(t *testing.T) {
+	t.Setenv("PLANTED", "entries-not-saved")
+	out, err := lab(t, "test", postsFolder(t), "--only", "kv-restart", "--out", t.TempDir())
+	require.NoError(t, err, out)
+	require.Regexp(t, `(?s)Raft +is at fault.*clusters in \S+: a story of the service blames the Raft`, out)
+	require.NotContains(t, out, "no rule")
 }

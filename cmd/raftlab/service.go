@@ -102,7 +102,10 @@ func (f *folderTest) offerVerdict(choice anyraft.Choice) {
 
 func (f *folderTest) cannotTest(choice anyraft.Choice, title string, err error) {
 	f.printStatus(choice, anyraft.Limit, drive.ServiceCalm, title)
-	f.indent(err.Error(), "To test only the Raft: raftlab test "+anyraft.Quote(choice.Service.Dir))
+	f.indent(err.Error())
+	if own, err := anyraft.Choose(choice.Service.Dir); err == nil && own.Service == nil { // the Raft's folder can contain the service
+		f.indent("To test only the Raft: raftlab test " + anyraft.Quote(choice.Service.Dir))
+	}
 	f.offerVerdict(choice)
 }
 
@@ -143,6 +146,7 @@ func (f *folderTest) printService(o anyraft.Outcome, choice anyraft.Choice, raft
 	}
 	told[o.Rule] = true
 	if !o.Limit {
+		f.raftBlamed = f.raftBlamed || raftFault(o) != ""
 		f.indent("Raft     " + whoseFault(o, raftFails))
 	}
 	if o.Request.Chapter != "" {
@@ -158,8 +162,8 @@ func (f *folderTest) printService(o anyraft.Outcome, choice anyraft.Choice, raft
 	}
 }
 
-// whoseFault says whether the Raft below the service has caused a failure.
-func whoseFault(o anyraft.Outcome, raftFails bool) string {
+// raftFault describes the fault that the Raft has shown in a service's story. It returns "" if there is none.
+func raftFault(o anyraft.Outcome) string {
 	switch {
 	case o.History.Below != "":
 		return "is at fault: " + o.History.Below
@@ -167,6 +171,15 @@ func whoseFault(o anyraft.Outcome, raftFails bool) string {
 		return "is at fault: this is a rule of Raft"
 	case o.History.Doubt != "":
 		return "is at fault, unless the service changes a command after it has submitted it: " + o.History.Doubt
+	}
+	return ""
+}
+
+// whoseFault says whether the Raft below the service has caused a failure.
+func whoseFault(o anyraft.Outcome, raftFails bool) string {
+	switch fault := raftFault(o); {
+	case fault != "":
+		return fault
 	case raftFails && o.History.Posts && o.History.Stuck == nil && o.Request.Call != nil: // the posts' own Raft fails a story
 		return "fails a story of its own, but shows no fault in this run: all servers have applied the same entries in order"
 	case raftFails:

@@ -96,6 +96,9 @@ func (r *Raft) workspace(newest string) (map[string]string, error) {
 	if r.Service != "" {
 		files["main/service.go"] = r.serviceMain()
 	}
+	if r.noSockets {
+		files["kit/drive/posts_init.go"] = transportText
+	}
 	if needsModules {
 		goMod += strings.Join(requires.FindAllString(r.goMod, -1), "\n") + "\n"
 		sums, _ := os.ReadFile(filepath.Join(r.moduleDir(), "go.sum")) // if go.sum is missing, the go command reports that later
@@ -113,6 +116,14 @@ func (r *Raft) workspace(newest string) (map[string]string, error) {
 		files["kit/"+name] = string(text)
 		return err
 	})
+}
+
+// subject returns what is built, for a message. A service is built after its Raft, so an error is the service's.
+func (r *Raft) subject() string {
+	if r.Service != "" {
+		return "service"
+	}
+	return "Raft"
 }
 
 // moduleDir returns the folder of the go.mod that says which other modules the code needs.
@@ -138,7 +149,7 @@ func (p *Program) compile(ctx context.Context, toolchain gotool.Toolchain, files
 	}
 	text := regexp.MustCompile(`(?m)^(\.[/\\])?copy[/\\]`).ReplaceAllLiteralString(strings.TrimSpace(string(out)), p.raft.root+string(filepath.Separator))
 	if strings.Contains(text, "GOPROXY=off") || strings.Contains(text, "go.sum") {
-		text += "\nThe Raft imports other modules. Run go mod download in " + p.raft.moduleDir() + " once."
+		text += "\nThe " + p.raft.subject() + " imports other modules. Run go mod download in " + p.raft.moduleDir() + " once."
 	}
 	if !compilerMessage.MatchString(text) { // such as a full disk
 		return fmt.Errorf("go build has failed for the copy of your code in %s:\n%s", p.dir, text)

@@ -8,6 +8,7 @@
 //	folders.go    symbolic links, and the top of a module
 //	gopath.go     source trees without go.mod
 //	sources.go    which Go files are copied, and what changes in the copy
+//	resolve.go    whether a name in the copy refers to the user's own code
 //	datafiles.go  which other files are copied
 //	build.go      the Go workspace around the copy
 //	run.go        the processes that play the stories

@@ -36,6 +36,15 @@ func init() {
 }
 `
 
+// transportText is a file of package drive that replaces the transport before any copied package is initialized. It is
+// generated because raftlab itself imports package drive, and must keep its real transport.
+const transportText = `package drive
+
+import "net/http"
+
+func init() { http.DefaultTransport = transport{} }
+`
+
 func (r *Raft) postsMain() string {
 	p := r.posts
 	return fmt.Sprintf(postsMainText, path.Join(r.module, r.below(r.pkg)), path.Join(r.module, r.serviceFolder()),
@@ -85,7 +94,14 @@ func (c *copier) replaceSockets(dir string, f *file) error {
 		if !ok {
 			continue
 		}
+		var own types.Object
+		if strings.HasPrefix(s.Sel.Name, "ListenAndServe") {
+			own = c.ownObject(dir, f, s.Sel)
+		}
 		switch name := imports[types.ExprString(s.X)] + "." + s.Sel.Name; {
+		case isInterfaceMethod(own): // the interface can hold an http.Server
+			return refuse(f.source(s) + " of an interface")
+		case own != nil: // its code is copied, too, and its sockets are replaced there
 		case name == "net.Listener": // an interface, although its name begins like a function's
 		case name == "net.Listen":
 			f.replace(s.X, "raftlab_net")
@@ -99,9 +115,12 @@ func (c *copier) replaceSockets(dir string, f *file) error {
 			f.replace(s, fmt.Sprintf("raftlab_net.Refused(%q, %s)", types.ExprString(s), f.source(s)))
 		}
 	}
-	if top := f.syntax.Name.End(); len(f.edits) > before {
-		f.edits = append(f.edits, edit{top, top, fmt.Sprintf("; import raftlab_net %q", drivePath)})
+	// Every file imports package drive, so that Go initializes drive first; see [transportText].
+	name, top := "_", f.syntax.Name.End()
+	if len(f.edits) > before {
+		name = "raftlab_net"
 	}
+	f.edits = append(f.edits, edit{top, top, fmt.Sprintf("; import %s %q", name, drivePath)})
 	return nil
 }
 

@@ -18,6 +18,7 @@ type postsParts struct {
 	newService, serviceType string
 	serve                   string // the method that reaches ListenAndServe; "" if there is none
 	clientDir, newClient    string
+	startsRaft              bool // the service's constructor starts the Raft
 
 	moduleDir string            // the top of the service's module
 	merged    map[string]string // if the Raft has another module: the folder of each module in the copy, by module path
@@ -32,7 +33,12 @@ func postsServices(dir string) (found []*Raft) {
 		}
 		return nil
 	})
-	return found
+	// A status page also serves HTTP and imports the Raft, but it leaves the start of the Raft to the service.
+	return slices.DeleteFunc(slices.Clone(found), func(r *Raft) bool {
+		return !r.posts.startsRaft && slices.ContainsFunc(found, func(other *Raft) bool {
+			return other.posts.startsRaft && sameFolder(other.pkg.dir, r.pkg.dir)
+		})
+	})
 }
 
 // postsServiceIn is like [serviceIn]. A service has a constructor, a Raft of the posts, and a client nearby.
@@ -42,17 +48,23 @@ func postsServiceIn(dir, at string) *Raft {
 	if err != nil || parts.moduleDir == "" {
 		return nil
 	}
-	f, constructor := p.serviceConstructor()
+	f, constructor := p.bestConstructor(p.serviceRank)
 	goMod, _ := os.ReadFile(filepath.Join(parts.moduleDir, "go.mod"))
 	text := strings.TrimPrefix(string(goMod), "\ufeff")
 	module := moduleLine.FindStringSubmatch(text)
 	if constructor == nil || module == nil {
 		return nil
 	}
+	r, raftModule, raftRoot := p.importedRaft(localModules(text, module[1], parts.moduleDir))
+	if r == nil {
+		return nil
+	}
+	if in, starter := p.raftStarter(r); starter != nil {
+		f, constructor, parts.startsRaft = in, starter, true
+	}
 	parts.newService, parts.serviceType = constructor.Name.Name, resultType(constructor)
 	parts.serve = p.serveMethod(parts.serviceType)
-	r, raftModule, raftRoot := p.importedRaft(localModules(text, module[1], parts.moduleDir))
-	if r == nil || r.pkg.dir == at && parts.serve == "" { // the second is the Raft's own NewServer
+	if r.pkg.dir == at && parts.serve == "" { // this is the Raft's own NewServer
 		return nil
 	}
 	clientFile := parts.findClient(at)
@@ -93,21 +105,53 @@ func (p *pkg) bestConstructor(rank func(*ast.FuncDecl) int) (in *file, best *ast
 	return in, best
 }
 
-// serviceConstructor prefers a constructor whose result serves HTTP, and then one that takes the peers' IDs.
+// serviceRank prefers a constructor whose result serves HTTP, and then one that takes the peers' IDs.
 // A constructor that only takes a storage belongs to a service that listens in another way, which must be told so.
-func (p *pkg) serviceConstructor() (*file, *ast.FuncDecl) {
-	return p.bestConstructor(func(fn *ast.FuncDecl) (rank int) {
-		if p.serveMethod(resultType(fn)) != "" {
-			rank += 4
+func (p *pkg) serviceRank(fn *ast.FuncDecl) (rank int) {
+	if p.serveMethod(resultType(fn)) != "" {
+		rank += 4
+	}
+	if takesStorage(fn) {
+		rank++
+	}
+	if rank > 0 && takesSlice(fn) {
+		rank += 2
+	}
+	return rank
+}
+
+// raftStarter returns the best of the service's constructors that start the Raft, and its file.
+func (p *pkg) raftStarter(r *Raft) (*file, *ast.FuncDecl) {
+	// Collect the names of the functions and methods that call the Raft's constructor, directly or indirectly.
+	starts := map[string]bool{r.start.Name.Name: true}
+	for before := 0; before < len(starts); {
+		before = len(starts)
+		for _, f := range slices.Concat(p.files, r.pkg.files) {
+			for _, fn := range f.functions() {
+				if calls(fn, starts) {
+					starts[fn.Name.Name] = true
+				}
+			}
 		}
-		if takesStorage(fn) {
-			rank++
+	}
+	return p.bestConstructor(func(fn *ast.FuncDecl) int {
+		if !calls(fn, starts) {
+			return 0
 		}
-		if rank > 0 && takesSlice(fn) {
-			rank += 2
-		}
-		return rank
+		return p.serviceRank(fn)
 	})
+}
+
+// calls reports whether the function calls a function or a method that has one of the names.
+func calls(fn *ast.FuncDecl, names map[string]bool) bool {
+	for n := range ast.Preorder(fn) {
+		if call, ok := n.(*ast.CallExpr); ok {
+			if name := types.ExprString(call.Fun); names[name[strings.LastIndex(name, ".")+1:]] {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // serveMethod returns the exported method of a type that calls ListenAndServe, itself or through one of the

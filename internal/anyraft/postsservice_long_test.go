@@ -3,7 +3,10 @@
 package anyraft
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -120,4 +123,49 @@ func TestClientWithoutATimeout(t *testing.T) {
 		"case <-r.Context().Done():", "case <-time.After(time.Second):"), "web")
 	bad := firstBad(postsOutcomes(t, p, "", Options{Seeds: Seeds(2)}))
 	assert.Equal(t, OK, bad.Status, "%s: %s", bad.Story.Name, bad.Text)
+}
+
+func TestInitializationOpensNoSocket(t *testing.T) {
+	var requests atomic.Int64
+	outside := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { requests.Add(1) }))
+	defer outside.Close()
+	// Package early needs nothing that raftlab replaces, and by its name it is initialized before package drive.
+	withEarly := func(replace ...string) string {
+		dir := postsOnly(t, append(replace, `"ours/core"`, `"ours/core"; "ours/early"`, "\t<-ready\n", "\t<-ready; early.Announce()\n")...)
+		require.NoError(t, writeFiles(dir, map[string]string{"early/early.go": `package early
+import ("net/http"; "os")
+var client, url = &http.Client{Transport: http.DefaultTransport}, "` + outside.URL + `"
+func init() { if os.Getenv("PLANTED") == "in-init" { http.Get(url) } }
+func Announce() { if os.Getenv("PLANTED") == "captured" { client.Get(url) } }`}))
+		return dir
+	}
+	service := builtPostsService(t, withEarly(), "web")
+	for planted, says := range map[string]string{"in-init": "uses HTTP outside of the service", "captured": "let only the client use HTTP"} {
+		o := postsOutcomes(t, service, planted, Options{Only: drive.ServiceCalm})[0]
+		assert.Equal(t, Limit, o.Status, planted)
+		assert.Contains(t, o.Text, says)
+	}
+	assert.Zero(t, requests.Load())
+
+	// A Raft with a renamed constructor opens no socket either. One with the posts' own constructor keeps its verdict.
+	t.Setenv("PLANTED", "in-init")
+	for constructor, want := range map[string]Status{"Make": Limit, "NewConsensusModule": OK} {
+		requests.Store(0)
+		p, err := chosen(t, withEarly("NewConsensusModule", constructor)).Raft.Build(t.Context())
+		require.NoError(t, err)
+		assert.NoError(t, p.Test(t.Context(), Options{Only: drive.Calm}, func(o Outcome) { assert.Equal(t, want, o.Status, o.Text) }))
+		assert.True(t, want == OK || requests.Load() == 0, constructor)
+		require.NoError(t, p.Close())
+	}
+}
+
+func TestServiceWithItsOwnListenAndServe(t *testing.T) {
+	p := builtPostsService(t, postsOnly(t, "func (s *Shop) Run(", "func (s *Shop) Start(port int) { go s.ListenAndServe(port) }\nfunc (s *Shop) ListenAndServe("), "web")
+	o := postsOutcomes(t, p, "", Options{Only: drive.ServiceCalm})[0]
+	assert.Equal(t, OK, o.Status, o.Text)
+}
+
+func TestMissingModuleOfTheService(t *testing.T) {
+	_, err := chosen(t, postsOnly(t, `"ours/webapi"`, `"ours/webapi"; _ "example.invalid/checker"`)).Service.Build(t.Context())
+	require.ErrorContains(t, err, "The service imports other modules")
 }

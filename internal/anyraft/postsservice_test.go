@@ -1,6 +1,7 @@
 package anyraft
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"strings"
@@ -156,4 +157,65 @@ func TestWhichRetryIsToBlame(t *testing.T) {
 			require.Same(t, o.History.Calls[0], o.Request.Call, name)
 		}
 	}
+}
+
+func TestStatusPageIsNotTheService(t *testing.T) {
+	const page = `
+import ("net/http"; "ours/posts")
+type Page struct{ cm *posts.ConsensusModule }
+func NewPage(cm *posts.ConsensusModule, peers []int, disk *posts.Storage) *Page { return &Page{cm} }
+func (p *Page) Serve(addr string) error { return (&http.Server{Addr: addr}).ListenAndServe() }
+`
+	for _, folder := range []string{"status", "web", "zpages"} { // before the service by name, in its package, and after it
+		dir := postsOnly(t)
+		require.NoError(t, writeFiles(dir, map[string]string{folder + "/page.go": "package " + folder + page}))
+		c := chosen(t, dir)
+		require.Equal(t, "Open in "+filepath.Join(dir, "web", "web.go"), c.Service.Service, folder)
+		require.Empty(t, c.Others, folder)
+	}
+
+	// If nothing else fits, a service that does not start its Raft is chosen, so that its limit is reported.
+	require.NotNil(t, chosen(t, postsOnly(t, "posts.NewConsensusModule(", "elsewhere(")).Service)
+}
+
+func TestOwnListenAndServeIsKept(t *testing.T) {
+	copied := func(statement string) (string, error) {
+		dir := postsOnly(t, "go rpcs.Accept()", "go more()")
+		require.NoError(t, writeFiles(dir, map[string]string{
+			"front/front.go": `package front
+import "net/http"
+type Own struct{ *http.Server }
+type Embeds struct{ *http.Server }
+func New(http.Handler) *Own { return nil }
+func (*Own) ListenAndServe() error { return nil }
+func (*Own) ListenAndServeTLS() error { return nil }
+func ListenAndServe() {}`,
+			"web/more.go": `package web
+import ("log"; "net/http"; "ours/front")
+func (*Shop) ListenAndServe(int) error { return nil }
+func more() { ` + statement + ` }`,
+		}))
+		files, _, err := chosen(t, dir, "web").Service.sources()
+		return files["web/more.go"], err
+	}
+	for statement, want := range map[string]string{
+		"log.Fatal(new(Shop).ListenAndServe(1))":                 "",
+		"(*Shop).ListenAndServe(nil, 1)":                         "",
+		"s := front.New(http.NewServeMux()); s.ListenAndServe()": "",
+		"new(front.Own).ListenAndServeTLS()":                     "",
+		"front.ListenAndServe()":                                 "",
+		"new(front.Own).Server.ListenAndServe()":                 "raftlab_net.ListenAndServe(new(front.Own).Server.Handler)()",
+		"new(front.Embeds).ListenAndServe()":                     "raftlab_net.ListenAndServe(new(front.Embeds).Handler)()",
+	} {
+		text, err := copied(statement)
+		require.NoError(t, err, statement)
+		require.Contains(t, text, " "+cmp.Or(want, statement)+" }")
+	}
+	_, err := copied("var s interface{ ListenAndServe() error } = &http.Server{}; s.ListenAndServe()")
+	require.ErrorContains(t, err, "uses s.ListenAndServe of an interface")
+}
+
+func TestMissingPackageOfTheService(t *testing.T) {
+	_, _, err := chosen(t, postsOnly(t, `"ours/webapi"`, `"ours/missing"`)).Service.sources()
+	require.ErrorContains(t, err, "the service imports ours/missing")
 }

@@ -201,7 +201,7 @@ func (p *Program) run(ctx context.Context, story drive.Story, job drive.Job, tra
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, printed, printed
 	cmd.Env = append(cmd.Environ(), "GOTRACEBACK=single")
 	if err := limits.Start(cmd); err != nil {
-		return out, err
+		return out, gotool.ExplainStart(err)
 	}
 	ended := cmd.Wait()
 	if ctx.Err() != nil {

@@ -315,10 +315,10 @@ func (c *copier) open(dir string) (string, error) {
 	if c.pkgs[dir] == nil {
 		p, err := readPackage(filepath.Join(c.r.root, filepath.FromSlash(dir)))
 		if err != nil {
-			return "", fmt.Errorf("the Raft imports %s: %w", path.Join(c.r.module, dir), err)
+			return "", fmt.Errorf("the %s imports %s: %w", c.r.subject(), path.Join(c.r.module, dir), err)
 		}
 		if len(p.files) == 0 {
-			return "", fmt.Errorf("the Raft imports %s, but %s has no Go files", path.Join(c.r.module, dir), p.dir)
+			return "", fmt.Errorf("the %s imports %s, but %s has no Go files", c.r.subject(), path.Join(c.r.module, dir), p.dir)
 		}
 		if c.r.Service != "" {
 			p.splitTester()

@@ -40,7 +40,8 @@ func extraArgument(name string, fn reflect.Type, i int) reflect.Value {
 	case reflect.TypeFor[context.Context]():
 		return reflect.ValueOf(context.Background())
 	}
-	misfitf("it has no value for parameter %d of %s, a %v. Rename the function, and let a %[2]s without that parameter call it", i+1, name, fn.In(i))
+	misfitf("it has no value for parameter %d of %s, a %v. "+
+		"Give that function an unexported name, and call it from one that has the old name and lacks that parameter", i+1, name, fn.In(i))
 	return reflect.Value{}
 }
 

@@ -33,15 +33,19 @@ var Posts = &PostsService{handlers: map[*life]http.Handler{}, cancels: map[serve
 
 // running returns the server or the clerk whose code has called.
 func (p *PostsService) running() *life {
-	if p.process == nil {
+	var l *life
+	if p.process != nil {
+		l = p.process.running.Load()
+	}
+	if l == nil { // the caller is an init function, or a goroutine that such a function has started
 		misfitf("your code uses HTTP outside of the service and its client; move it there")
 	}
-	return p.process.running.Load()
+	return l
 }
 
 // start starts a clerk, or a service with its Raft.
 func (p *PostsService) start(l *life) *raft {
-	p.process, http.DefaultTransport = l.server.c.process, transport{}
+	p.process, http.DefaultTransport = l.server.c.process, transport{} // the user's init functions can have set another transport
 	if l.server.clerk != nil {
 		return startPostsClerk(l, reflect.ValueOf(p.NewClient))
 	}
