@@ -81,7 +81,8 @@ func (d *director) partition() {
 		d.separate(1<<d.leader() | 1<<d.anyServer())
 	default:
 		for id := range d.cut {
-			d.cut[id] = Set(d.Uint32()) & Set(d.Uint32())
+			half := Set(d.Uint32())
+			d.cut[id] = half & Set(d.Uint32())
 		}
 	}
 }
