@@ -57,7 +57,7 @@ func (r *Result) addSearch(args []string, part string, earlier []Result, o Optio
 	}
 	r.describe(t)
 	if !counts {
-		r.Note = "the search has found a broken safety rule, which changes no points because other checks have failed"
+		r.Note = "the search has found a broken safety rule, which changes no points because the code has already failed a check"
 	}
 	if counts || r.Status == Wait {
 		r.Status, r.Points = Fail, 0

@@ -65,6 +65,9 @@ func (c *cluster) those(condition func(*server) bool) (set Set) {
 
 // checkPromises checks and remembers what s promises in a message.
 func (c *cluster) checkPromises(s *server, m Message) {
+	if m.Votes && s.status.VotedFor == m.To {
+		m.Term = s.status.Term // a reply with a wrong or missing Term is a mistake, but it is no second vote
+	}
 	if (m.Votes || m.Confirms != 0) && m.Term > s.promisedIn {
 		s.promisedIn, s.confirmed = m.Term, nil
 	}

@@ -84,7 +84,7 @@ type Message struct {
 }
 
 // NewMessage returns the Message for a part's message, which has this receiver, term and body.
-func NewMessage[ID, T ~uint64](message any, to ID, term T, body any) Message {
+func NewMessage[ID ~uint64, T ~int | ~uint64](message any, to ID, term T, body any) Message {
 	return Message{To: int(to), Term: int(term), Type: reflect.TypeOf(body).Name(), Value: message}
 }
 
