@@ -96,7 +96,7 @@ func (p *Process) Ask(event, answer any) {
 		panic(err) // the event is ours
 	}
 	stop := parttest.AfterAwake(p.limits.Answer, func() { kill(p.cmd) })
-	defer stop() // p.line can panic
+	defer stop()                   // p.line can panic
 	p.in.Write(append(data, '\n')) // if the program has ended, there is no answer
 	p.stuck = ""
 	line, err := p.line()
