@@ -579,6 +579,7 @@ import "embed"
 //go:embed internal/labs/part2/variants/one-entry-a-message.txt
 //go:embed internal/labs/part2/variants/sends-everything-twice.txt
 //go:embed internal/labs/part2/variants/small-messages.txt
+//go:embed internal/labs/part2/variants/term-is-an-int.txt
 //go:embed internal/labs/part2/variants/terms-skip-numbers.txt
 //go:embed internal/labs/part2/wrong/batch-skips-what-does-not-fit.txt
 //go:embed internal/labs/part2/wrong/batches-share-prev.txt
@@ -600,6 +601,7 @@ import "embed"
 //go:embed internal/labs/part2/wrong/safe-commits-what-all-have.txt
 //go:embed internal/labs/part2/wrong/safe-confirms-its-whole-log.txt
 //go:embed internal/labs/part2/wrong/safe-remembers-the-highest-commit.txt
+//go:embed internal/labs/part2/wrong/safe-vote-reply-lacks-its-term.txt
 //go:embed internal/labs/part2/wrong/truncates-always.txt
 //go:embed internal/labs/part3/checks.txt
 //go:embed internal/labs/part3/cut.txt
