@@ -38,6 +38,7 @@ func listen(t *testing.T, s *KVService) string {
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
 		web.ShutdownWithContext(ctx)
+		l.Close() // if Serve has not begun, Shutdown does not know the listener
 		running.Wait()
 	})
 	return l.Addr().String()
