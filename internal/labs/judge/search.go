@@ -55,10 +55,13 @@ func (r *Result) addSearch(args []string, part string, earlier []Result, o Optio
 	if err := t.startError(r.ID); err != nil || !t.failed || !counts && !t.harm {
 		return err
 	}
-	r.describe(t)
 	if !counts {
 		r.Note = "the search has found a broken safety rule, which changes no points because the code has already failed a check"
+		if r.Status == Fail { // the search's failure takes the place of the one that has cost the points
+			r.Note += fmt.Sprintf(". Before the search, %s failed with seed %d: %s", r.ID, r.Seed, r.Property)
+		}
 	}
+	r.describe(t)
 	if counts || r.Status == Wait {
 		r.Status, r.Points = Fail, 0
 	}

@@ -84,7 +84,7 @@ func TestAFailureOfTheSearchRepeats(t *testing.T) {
 func TestSearchOfFailedCodeChangesNoPoints(t *testing.T) {
 	args := []string{buildWrong(t, "part3", "storage-overwrites-all-but-the-kind")}
 	for _, status := range []Status{OK, Fail, Wait} {
-		before := Result{ID: "chaos/1", Status: status, Points: map[Status]int{OK: 7}[status]}
+		before := Result{ID: "chaos/1", Status: status, Points: map[Status]int{OK: 7}[status], Property: "the earlier text"}
 		r, failed := before, []Result{{Status: Fail}}
 		require.NoError(t, r.addSearch(args, "part3", failed, Options{}))
 		require.Equal(t, before, r)
@@ -92,6 +92,7 @@ func TestSearchOfFailedCodeChangesNoPoints(t *testing.T) {
 		require.True(t, r.Safety)
 		require.Equal(t, before.Points, r.Points)
 		require.Contains(t, r.Note, "changes no points")
+		require.Equal(t, status == Fail, strings.Contains(r.Note, before.Property), "the failure that has cost the points must not vanish: %s", r.Note)
 	}
 }
 
