@@ -94,8 +94,8 @@ func askCluster(ctx context.Context, client *kvclient.KVClient, endpoints []stri
 	for _, endpoint := range endpoints {
 		asked[hostPort(endpoint)] = true
 	}
-	answered := func(m api.Member) bool {
-		return slices.ContainsFunc(views, func(v nodeView) bool { return v.answers() && v.Status.ID == m.ID && !precedes(v, m) })
+	answered := func(m api.Member, leader uint64) bool {
+		return slices.ContainsFunc(views, func(v nodeView) bool { return v.answers() && v.Status.ID == m.ID && !precedes(v, m, leader) })
 	}
 	var more []string
 	for _, v := range views {
@@ -103,7 +103,7 @@ func askCluster(ctx context.Context, client *kvclient.KVClient, endpoints []stri
 			continue
 		}
 		for _, m := range v.Status.Members {
-			if m.HTTP != "" && !answered(m) && !asked[m.HTTP] {
+			if m.HTTP != "" && !answered(m, v.Status.Leader) && !asked[m.HTTP] {
 				asked[m.HTTP] = true
 				more = append(more, m.HTTP)
 			}

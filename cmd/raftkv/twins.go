@@ -26,12 +26,21 @@ func selfOf(s *api.StatusResponse) api.Member {
 	return api.Member{}
 }
 
-// precedes reports whether a server can be the predecessor of a member that another server lists: it has that
-// member's id, but another address, no leader, and an earlier configuration.
-func precedes(v nodeView, m api.Member) bool {
+// precedes reports whether a server is the predecessor of a member that another server lists: it has that member's
+// id, but another address, no leader, and an earlier configuration. leader is the other server's leader.
+//
+// All of that can also be true of the member itself while it catches up, because it then replays earlier
+// configurations, and because its endpoint can be a port mapping or another host name. But the member is connected to
+// the leader, whereas the servers refuse a predecessor. A status shows only the connections to the servers that it lists.
+func precedes(v nodeView, m api.Member, leader uint64) bool {
 	s := v.Status
-	return v.answers() && s.ID == m.ID && s.Leader == 0 && len(s.Configuration.Voters) > 0 &&
-		selfOf(s).Since < m.Since && m.HTTP != "" && m.HTTP != hostPort(v.Endpoint) && m.HTTP != selfOf(s).HTTP
+	if !v.answers() || s.ID != m.ID || s.Leader != 0 || len(s.Configuration.Voters) == 0 {
+		return false
+	}
+	isReplaced := selfOf(s).Since < m.Since && m.HTTP != "" && m.HTTP != hostPort(v.Endpoint) && m.HTTP != selfOf(s).HTTP
+	listsLeader := slices.ContainsFunc(s.Members, func(peer api.Member) bool { return peer.ID == leader })
+	isConnected := slices.ContainsFunc(s.Members, func(peer api.Member) bool { return peer.Connected })
+	return isReplaced && listsLeader && !isConnected
 }
 
 // isSuperseded reports whether a server knows no leader, while a server with a leader is its twin or lists its
@@ -41,7 +50,7 @@ func isSuperseded(v nodeView, views []nodeView) bool {
 		if !other.answers() || other.Status.Leader == 0 || apart(v.Status, other.Status) {
 			return false
 		}
-		return areTwins(v, other) || slices.ContainsFunc(other.Status.Members, func(m api.Member) bool { return precedes(v, m) })
+		return areTwins(v, other) || slices.ContainsFunc(other.Status.Members, func(m api.Member) bool { return precedes(v, m, other.Status.Leader) })
 	})
 }
 

@@ -22,6 +22,12 @@ func TestTwoEndpointsWithOneID(t *testing.T) {
 	}
 	removed := withoutALeader(at(refusing(3), "other:3", 0))
 	removed.Status.Members = removed.Status.Members[:2]
+	// A server that catches up replays old configurations. They list its predecessor, or no server with its id.
+	replaying := func(members int, connected ...uint64) nodeView {
+		v := withoutALeader(refusing(3))
+		v.Status.Members = sees(3, "follower", 1, 0, 1, connected...).Status.Members[:members]
+		return v
+	}
 	for name, tc := range map[string]struct {
 		first, second nodeView
 		warning       string
@@ -35,6 +41,10 @@ func TestTwoEndpointsWithOneID(t *testing.T) {
 		"during an election":           {withoutALeader(at(refusing(3), "host:3", 7)), removed, twins + "at host:3 and at other:3; stop the one that", 2},
 		"only the old server is named": {withoutALeader(refusing(3)), listing("new:3"), twins + "and the one at host:3", 1},
 		"the new server catches up":    {withoutALeader(refusing(3)), listing("host:3"), "", 2},
+		"behind a port mapping":        {replaying(2, 2), listing("new:3"), "", 2},
+		"there, after a move":          {replaying(3, 2), listing("new:3"), "", 2},
+		"there, and its leader dies":   {replaying(3, 1), listing("new:3"), "", 2},
+		"there, with a later leader":   {replaying(1), listing("new:3"), "", 2},
 		"it follows the leader":        {refusing(3), listing("new:3"), "", 2},
 		"it waits to be added":         {withVoters(withoutALeader(refusing(3)), 0), listing("new:3"), "", 2},
 	} {
