@@ -29,18 +29,22 @@ func selfOf(s *api.StatusResponse) api.Member {
 // precedes reports whether a server is the predecessor of a member that another server lists: it has that member's
 // id, but another address, no leader, and an earlier configuration. leader is the other server's leader.
 //
-// All of that can also be true of the member itself while it catches up, because it then replays earlier
-// configurations, and because its endpoint can be a port mapping or another host name. But the member is connected to
-// the leader, whereas the servers refuse a predecessor. A status shows only the connections to the servers that it lists.
+// The member itself can look like that while it catches up, because it then replays earlier configurations, and
+// because its endpoint can be a port mapping or another host name.
 func precedes(v nodeView, m api.Member, leader uint64) bool {
 	s := v.Status
-	if !v.answers() || s.ID != m.ID || s.Leader != 0 || len(s.Configuration.Voters) == 0 {
+	if !v.answers() || s.ID != m.ID || s.Leader != 0 || len(s.Configuration.Voters) == 0 ||
+		selfOf(s).Since >= m.Since || m.HTTP == "" || m.HTTP == hostPort(v.Endpoint) {
 		return false
 	}
-	isReplaced := selfOf(s).Since < m.Since && m.HTTP != "" && m.HTTP != hostPort(v.Endpoint) && m.HTTP != selfOf(s).HTTP
+	// A server that lists its id gives the address that it advertises now, however old its configuration is.
+	if advertised := selfOf(s).HTTP; advertised != "" {
+		return advertised != m.HTTP
+	}
+	// The server was removed, or has not yet received the entry that adds it. In the second case it is connected to
+	// the leader, but its status shows only the connections to the servers that it lists.
 	listsLeader := slices.ContainsFunc(s.Members, func(peer api.Member) bool { return peer.ID == leader })
-	isConnected := slices.ContainsFunc(s.Members, func(peer api.Member) bool { return peer.Connected })
-	return isReplaced && listsLeader && !isConnected
+	return listsLeader && !slices.ContainsFunc(s.Members, func(peer api.Member) bool { return peer.Connected })
 }
 
 // isSuperseded reports whether a server knows no leader, while a server with a leader is its twin or lists its
