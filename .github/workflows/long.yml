@@ -17,7 +17,7 @@ jobs:
       matrix:
         set: [default, long]
     runs-on: ubuntu-latest
-    timeout-minutes: 240
+    timeout-minutes: 330
     steps:
       - uses: actions/checkout@v6
         with:
