@@ -32,7 +32,7 @@ var (
 
 const (
 	earlierMutants = 40  // the size of the sample from functions that only earlier labs ask for
-	mostMutants    = 400 // keeps a lab below ten minutes
+	mostMutants    = 400 // limits the time; a survivor takes longest, because it runs every check and the whole search
 )
 
 // Each mutant of the solution must lose points, or be listed in survivors.txt. Without the flag
