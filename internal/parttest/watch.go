@@ -105,9 +105,12 @@ func AfterAwake(limit time.Duration, expire func()) (stop func() bool) {
 }
 
 func (w *Watch) look(paused bool) {
-	if steps := w.steps.Load(); steps != w.seen || steps%2 == 0 || paused {
+	if steps := w.steps.Load(); steps != w.seen || steps%2 == 0 {
 		w.seen, w.naps = steps, 0
 		return
+	}
+	if paused {
+		return // the count stays, because an endless loop that fills the memory causes pauses, too
 	}
 	if w.naps++; w.naps < patience {
 		return

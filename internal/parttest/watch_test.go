@@ -13,3 +13,15 @@ func TestABuildForADebuggerIsRecognised(t *testing.T) {
 	}
 	require.False(t, turnsOptimizerOff(debug.BuildSetting{Key: "-ldflags", Value: "-N"}))
 }
+
+// An endless loop that appends to a slice stops the whole program whenever the slice is copied, which looks like a pause.
+func TestAPauseNeitherCountsNorRestartsTheWatchdog(t *testing.T) {
+	var w Watch
+	w.Toggle()
+	w.look(false) // sees that a step has begun
+	for range 3 {
+		w.look(false)
+		w.look(true)
+	}
+	require.EqualValues(t, 3, w.naps)
+}
