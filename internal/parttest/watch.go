@@ -17,6 +17,10 @@ import (
 const (
 	nap      = 20 * time.Millisecond
 	patience = 150
+
+	// A loop that appends can take gigabytes in that time. So the watchdog has less patience if the heap
+	// is far larger than the tests need.
+	shortPatience, largeHeap = 25, 512 << 20
 )
 
 // watches has the clusters that exist. Its keys are of type *Watch.
@@ -112,7 +116,7 @@ func (w *Watch) look(paused bool) {
 	if paused {
 		return // the count stays, because an endless loop that fills the memory causes pauses, too
 	}
-	if w.naps++; w.naps < patience {
+	if w.naps++; w.naps < shortPatience || w.naps < patience && heapSize() < largeHeap {
 		return
 	}
 	stacks, where := make([]byte, 1<<20), ""
@@ -123,4 +127,10 @@ func (w *Watch) look(paused bool) {
 	}
 	fmt.Println(w.explain(where))
 	os.Exit(1)
+}
+
+func heapSize() uint64 {
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return m.HeapAlloc
 }
