@@ -796,6 +796,7 @@ import "embed"
 //go:embed internal/labs/testdata/solved-c32ca89.zip
 //go:embed internal/labs/testdata/solved-d79177d.zip
 //go:embed internal/labs/testdata/solved-d8cf94f.zip
+//go:embed internal/labs/testdata/solved-fac8617.zip
 //go:embed internal/labs/testdata/solved-ff9f6f1.zip
 //go:embed internal/node/[a-zA-Z0-9]*.go
 //go:embed internal/node/testdata/ff9f6f1/part3-server1.data
@@ -814,6 +815,7 @@ import "embed"
 //go:embed internal/olddata/testdata/data-c32ca89.tar.gz
 //go:embed internal/olddata/testdata/data-d79177d.tar.gz
 //go:embed internal/olddata/testdata/data-d8cf94f.tar.gz
+//go:embed internal/olddata/testdata/data-fac8617.tar.gz
 //go:embed internal/olddata/testdata/data-ff9f6f1.tar.gz
 //go:embed internal/parts/[a-zA-Z0-9]*.go
 //go:embed internal/parttest/[a-zA-Z0-9]*.go
