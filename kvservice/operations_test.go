@@ -21,8 +21,8 @@ func keyWrites(t *testing.T) (paths []string) {
 	t.Helper()
 	for _, path := range api.Paths() {
 		if _, ok := api.NewRequest(path).(api.KeyRequest); ok && path != api.PathGet {
-			require.NotEmpty(t, samples[path].body, "add a sample for %s", path)
-			require.NotZero(t, kinds[path], "%s needs a row with its kind in listEndpoints", path)
+			require.NotEmpty(t, samples[path].body, "add %s to samples in kvservice/endpoints_test.go", path)
+			require.NotZero(t, kinds[path], "%s needs a row with its kind in listEndpoints in kvservice/endpoints.go", path)
 			paths = append(paths, path)
 		}
 	}
@@ -75,7 +75,8 @@ func TestEveryFieldReachesTheLog(t *testing.T) {
 					return
 				}
 				require.NotPanics(t, func() {
-					require.NotEqual(t, before, operationOf(q.Operation()).Encode(), "the field is dropped")
+					require.NotEqual(t, before, operationOf(q.Operation()).Encode(),
+						"the field is dropped by the method Operation, by operationOf in kvservice/requests.go, or in kvservice/store/encoding.go")
 				}, "Validate takes what the store refuses")
 			})
 		}
@@ -87,7 +88,7 @@ func TestEveryWriteRefusesALifetimeOfZero(t *testing.T) {
 	for _, path := range keyWrites(t) {
 		q := api.NewRequest(path)
 		body := regexp.MustCompile(`(,"TTLMillis":\d+)?}$`).ReplaceAllString(samples[path].body, `,"TTLMillis":0}`)
-		require.True(t, api.Decode([]byte(body), q) != nil || q.Validate(api.Limits{}) != nil, "%s %s", path, body)
+		require.True(t, api.Decode([]byte(body), q) != nil || q.Validate(api.Limits{}) != nil, "%s accepts %s; see checkGivenTTL in api/json.go", path, body)
 	}
 }
 
@@ -100,14 +101,14 @@ func TestEveryWriteInABatchAndInATransaction(t *testing.T) {
 		return true
 	}
 	for _, path := range keyWrites(t) {
-		require.NotEmpty(t, api.BatchName(path), "%s has no name in the table of requests", path)
+		require.NotEmpty(t, api.BatchName(path), "%s has no name in the table in api/requests.go", path)
 		operations := []api.BatchOperation{{Request: sampleOf(t, path)}}
 		for kind, q := range map[store.Kind]api.Request{
 			store.KindBatch: &api.BatchRequest{Operations: operations},
 			store.KindTxn:   &api.TxnRequest{Operations: operations},
 		} {
 			command := store.Command{Kind: kind, Operations: operationsOf(operations)}
-			require.Equal(t, q.Validate(api.Limits{}) == nil, encodes(command), "%s in a %T", path, q)
+			require.Equal(t, q.Validate(api.Limits{}) == nil, encodes(command), "api/txn.go and kvservice/store/kinds.go disagree about %s in a %T", path, q)
 		}
 	}
 }
@@ -116,6 +117,6 @@ func TestEveryPathIsOnTheHTTPPage(t *testing.T) {
 	page, err := os.ReadFile("../docs/http.md")
 	require.NoError(t, err)
 	for _, path := range api.Paths() {
-		require.True(t, strings.Contains(string(page), "\n| `"+path+"` |"), "the table of paths has no row for %s", path)
+		require.True(t, strings.Contains(string(page), "\n| `"+path+"` |"), "the table of paths in docs/http.md has no row for %s", path)
 	}
 }

@@ -145,9 +145,9 @@ func (s *KVService) awaitFormat(ctx context.Context, format int) (refusal api.Re
 	if s.format() >= format {
 		return nil
 	}
-	return s.refuse(api.StatusNotUpgraded,
-		"transactions, add, TTLs, long Idempotency-Keys and higher limits need the new format; "+
-			"this attempt did nothing; install the new version on all servers, then run raftkv upgrade")
+	return s.refuse(api.StatusNotUpgraded, fmt.Sprintf(
+		"this request needs format %d, but the store has format %d; "+
+			"this attempt did nothing; install the new version on all servers, then run raftkv upgrade", format, s.format()))
 }
 
 // checkData returns store.ErrNewerVersion if a newer version of raftkv has written the snapshot or the

@@ -35,7 +35,11 @@ func TestNothingNewIsWrittenBeforeTheUpgrade(t *testing.T) {
 		{api.PathSessionClose, `{"IdempotencyKey":"` + longKey + `"}`},
 		{api.PathAdminUpgrade, `{}`}, // refused, because the other members do not answer
 	} {
-		require.Contains(t, requireStatus(t, s, api.StatusNotUpgraded, q[0], q[1]), `"Outcome":"not_applied"`)
+		refusal := requireStatus(t, s, api.StatusNotUpgraded, q[0], q[1])
+		require.Contains(t, refusal, `"Outcome":"not_applied"`)
+		if q[0] != api.PathAdminUpgrade {
+			require.Contains(t, refusal, "needs format 4, but the store has format 1")
+		}
 	}
 	require.Equal(t, http.StatusConflict, postKeyed(s, api.PathDelete, longKey, `{"Key":"x"}`).Code)
 	require.Zero(t, r.submits)

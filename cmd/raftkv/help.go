@@ -31,8 +31,8 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 // examples formats command lines for cobra.Command.Example.
 func examples(lines ...string) string { return "  " + strings.Join(lines, "\n  ") }
 
-// habits has advice for the commands and flags that users of etcdctl type out of habit. The map's key is
-// the command line up to the word that raftkv does not know. If the advice applies to all commands, the
+// habits has advice for the commands and flags that users of other stores type out of habit. The map's key
+// is the command line up to the word that raftkv does not know. If the advice applies to all commands, the
 // key is only the flag.
 var habits = map[string]string{
 	"raftkv endpoint":        "use `raftkv status`, `raftkv health` or `raftkv check`",
@@ -43,6 +43,8 @@ var habits = map[string]string{
 	"raftkv compaction":      "servers compact their logs themselves; `raftkv snapshot take` makes them take a snapshot now",
 	"raftkv defrag":          "servers need no defragmentation; `raftkv snapshot take` makes them take a snapshot now",
 	"raftkv alarm":           "use `raftkv status`",
+	"raftkv incr":            "use `raftkv add KEY 1`",
+	"raftkv decr":            "use `raftkv add KEY -1`",
 	"raftkv snapshot status": "use `raftkv snapshot inspect FILE`",
 
 	"raftkv get --prefix":                "use `raftkv scan PREFIX --all`",

@@ -109,7 +109,7 @@ func TestHabitsFromEtcdctlLeadToOurCommand(t *testing.T) {
 	for line, advice := range lines {
 		got := runOffline(t, strings.Fields(line)...)
 		require.Equal(t, api.ExitRefused, got.code, line)
-		require.Contains(t, got.stderr, advice, line)
+		require.Contains(t, got.stderr, advice, "if you have added `raftkv %s`, remove it from habits in cmd/raftkv/help.go", line)
 	}
 }
 

@@ -333,7 +333,7 @@ func TestDamagedSessionFile(t *testing.T) {
 	s := newShell(t, g.URL)
 	for name, content := range map[string]string{
 		"half":              `{"Format": 1, "Clusters": {"a": {"Cli`,
-		"newer":             `{"Format": 3, "Clusters": {}, "More": 1}`,
+		"newer":             fmt.Sprintf(`{"Format": %d, "Clusters": {}, "More": 1}`, sessionFormat+1),
 		"no format":         `{"Clusters": {}}`,
 		"unknown field":     `{"Format": 1, "Clusters": {}, "Extra": 1}`,
 		"section twice":     `{"Format": 1, "Clusters": {"a": {"ClientID": "s", "LastRequestID": 1}, "a": {"ClientID": "s", "LastRequestID": 1}}}`,
@@ -384,10 +384,11 @@ func TestGoldenSessionFile(t *testing.T) {
 func TestNewerSessionFile(t *testing.T) {
 	t.Parallel()
 	s := newShell(t, "127.0.0.1:1")
-	require.NoError(t, os.WriteFile(s.path(sessionName), []byte(`{"Format": 3, "Clusters": [], "More": 1}`), 0o600))
+	require.NoError(t, os.WriteFile(s.path(sessionName), fmt.Appendf(nil, `{"Format": %d, "Clusters": [], "More": 1}`, sessionFormat+1), 0o600))
 	got := s.run("put", "k", "v")
 	require.Equal(t, 1, got.code)
-	require.Contains(t, got.stderr, "session: it was written by a newer raftkv: it has format 3, and this version of raftkv knows format 2; use that raftkv, or another file with --session\n")
+	require.Contains(t, got.stderr, fmt.Sprintf("session: it was written by a newer raftkv: it has format %d, and this version of raftkv knows format %d; "+
+		"use that raftkv, or another file with --session\n", sessionFormat+1, sessionFormat))
 }
 
 // Writes are pending for two other clusters.

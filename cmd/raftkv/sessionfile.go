@@ -24,8 +24,15 @@ import (
 // older program can share it.
 const (
 	firstSessionFormat = 1
-	sessionFormat      = 2 // has txn, add, renew and lifetimes
+	ttlSessionFormat   = 2 // the first in which a write can have a TTL
+	sessionFormat      = 2 // the newest
 )
+
+// sessionFormats has each write that can be pending, with the first version that can hold it.
+var sessionFormats = map[kvclient.Op]int{
+	kvclient.OpPut: 1, kvclient.OpAppend: 1, kvclient.OpCAS: 1, kvclient.OpDelete: 1,
+	kvclient.OpAdd: 2, kvclient.OpRenew: 2, kvclient.OpTxn: 2,
+}
 
 // userSessionFile returns the session file of this user. A user without a home directory, such as
 // a system service, has one in each working directory.
@@ -116,8 +123,6 @@ func parseSections(data []byte) (sections, error) {
 
 func validWrite(w kvclient.Write) bool {
 	switch w.Op {
-	case kvclient.OpPut, kvclient.OpAppend, kvclient.OpDelete, kvclient.OpAdd:
-		return w.Key != "" && !w.ExpectAbsent
 	case kvclient.OpCAS:
 		return w.Key != "" && w.IfVersion == nil
 	case kvclient.OpRenew:
@@ -125,17 +130,32 @@ func validWrite(w kvclient.Write) bool {
 	case kvclient.OpTxn:
 		return w.Txn != nil && len(w.Txn.Operations) > 0
 	}
-	return false
+	return sessionFormats[w.Op] != 0 && w.Key != "" && !w.ExpectAbsent
 }
 
 // format returns the lowest version that can hold the sections.
 func (s sections) format() int {
+	format := firstSessionFormat
 	for _, one := range s {
-		if w := one.Pending; w != nil && (w.TTLMillis != 0 || w.Op == kvclient.OpAdd || w.Op == kvclient.OpRenew || w.Op == kvclient.OpTxn) {
-			return sessionFormat
+		if one.Pending != nil {
+			format = max(format, sessionFormatOf(*one.Pending))
 		}
 	}
-	return firstSessionFormat
+	return format
+}
+
+// sessionFormatOf returns the lowest version that can hold w.
+func sessionFormatOf(w kvclient.Write) int {
+	format := sessionFormats[w.Op]
+	if w.TTLMillis != 0 {
+		format = max(format, ttlSessionFormat)
+	}
+	if w.Txn != nil {
+		for _, operation := range w.Txn.Operations {
+			format = max(format, sessionFormatOf(operation))
+		}
+	}
+	return format
 }
 
 // bytes returns the content of the session file.

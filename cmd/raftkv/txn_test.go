@@ -15,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
-	"raftkv/kvclient"
 	"raftkv/kvservice/store"
 )
 
@@ -139,23 +138,5 @@ func TestSessionFileHasFormat2OnlyForNewWrites(t *testing.T) {
 			hasFormat(1)
 			s.expect(step{args: "get k", stdout: "1\n"})
 		})
-	}
-}
-
-// The session file and kvclient each list the kinds of write. They must agree.
-func TestSessionFileKnowsEveryWriteOfTheClient(t *testing.T) {
-	client := kvclient.New([]string{"127.0.0.1:1"})
-	defer client.Close()
-	_, err := client.Send(t.Context(), kvclient.Identity{}, kvclient.Write{Op: "eat"})
-	require.ErrorContains(t, err, "; use ")
-	_, list, _ := strings.Cut(err.Error(), "; use ")
-	ops := splitList(strings.Replace(list, " or ", " ", 1))
-	require.Greater(t, len(ops), 7)
-	for _, name := range ops {
-		w := kvclient.Write{Op: kvclient.Op(name), Key: "k", Txn: &kvclient.Txn{Operations: make([]kvclient.Write, 1)}}
-		if w.Op != kvclient.OpCAS {
-			w.IfVersion = new(uint64(1))
-		}
-		require.Equal(t, w.Op != kvclient.OpCheck, validWrite(w), name) // a check is never alone
 	}
 }

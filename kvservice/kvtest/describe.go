@@ -121,13 +121,13 @@ func describe(request api.Request, idempotencyKey string, answer result) (o oper
 
 func describeKey(o api.Operation) string {
 	text := fmt.Sprintf("%s %q", o.Path[1:], o.Key)
-	switch o.Path {
-	case api.PathPut, api.PathAppend:
-		text += " " + quote(o.Value, o.Encoding)
-	case api.PathCAS:
+	switch {
+	case o.Path == api.PathCAS:
 		text += " " + quote(o.Value, o.Encoding) + when(o.ExpectAbsent, " if absent") +
 			when(!o.ExpectAbsent, " if value %s", quote(o.CompareValue, o.Encoding))
-	case api.PathAdd:
+	case o.Value != "", o.Path == api.PathPut, o.Path == api.PathAppend: // these two also show an empty value
+		text += " " + quote(o.Value, o.Encoding)
+	case o.Amount != 0, o.Path == api.PathAdd:
 		text += fmt.Sprintf(" %+d", o.Amount)
 	}
 	if o.IfVersion != nil {

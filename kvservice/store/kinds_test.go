@@ -38,10 +38,10 @@ func TestReleasedKinds(t *testing.T) {
 func TestEveryKindIsComplete(t *testing.T) {
 	for k := Kind(1); k < endOfKinds; k++ {
 		row := kinds[k]
-		require.True(t, row.format != 0 && row.class != 0 && row.where != 0, "kind %d has no complete row in kinds", k)
-		require.LessOrEqual(t, row.format, byte(NewestFormat), "kind %d: raise NewestFormat", k)
+		require.True(t, row.format != 0 && row.class != 0 && row.where != 0, "kind %d has no complete row in kvservice/store/kinds.go", k)
+		require.LessOrEqual(t, row.format, byte(NewestFormat), "kind %d: raise NewestFormat in kvservice/store/kinds.go", k)
 		example, ok := goldenOfKind(k)
-		require.True(t, ok, "kind %d has no line in goldenCommands", k)
+		require.True(t, ok, "kind %d has no line in goldenCommands in kvservice/store/encoding_test.go", k)
 		if !k.isOperation() {
 			l := newLog(t)
 			l.set("other", "1")
@@ -59,6 +59,17 @@ func TestEveryKindIsComplete(t *testing.T) {
 			grew = grew || to.set
 		}
 		require.Equal(t, grew, row.grows, "kind %d", k)
+	}
+}
+
+func TestInconsistentCommandNamesTheField(t *testing.T) {
+	for field, c := range map[string]Command{
+		"Amount":       {Kind: KindPut, Amount: 1},
+		"ExpectAbsent": {Kind: KindPut, ExpectAbsent: true},
+		"ClientID":     {Kind: KindPut, RequestID: 1},
+		"Kind":         {Kind: KindCheck},
+	} {
+		require.ErrorContains(t, c.checkEntry(), field)
 	}
 }
 

@@ -41,8 +41,10 @@ func TestTicksDoNotPushOtherEntriesOut(t *testing.T) {
 }
 
 func TestEachKindOfCommandHasWords(t *testing.T) {
-	for kind := store.KindSettings; kind <= store.KindRaiseLimits; kind++ {
-		require.NotEqual(t, "unknown command", showCommand(store.Command{Kind: kind}), kind)
+	exists := func(kind store.Kind) bool { return (&store.Command{Kind: kind}).Format() != 0 }
+	for kind := store.KindSettings; exists(kind); kind++ {
+		require.NotEqual(t, "unknown command", showCommand(store.Command{Kind: kind}),
+			"add a case for kind %d to showAction in cmd/raftkv/internal/demo/entries.go", kind)
 	}
 	guarded := []store.Command{{Kind: store.KindCheck, Key: "door", IfVersion: new(uint64(13))}, {Kind: store.KindPut, Key: "room", Value: "mine"}}
 	for want, c := range map[string]store.Command{
