@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
@@ -80,4 +81,48 @@ func TestEndlessHintsEnd(t *testing.T) {
 		r.learn(Answer{Status: api.StatusNotLeader, Leader: fmt.Sprint("x", asked)})
 	}
 	require.Equal(t, 1+maxHints, asked)
+}
+
+func TestAClientLeavesOnlyARemovedServer(t *testing.T) {
+	type event func(*Servers)
+	all := func(members ...string) event { return func(s *Servers) { s.SetMembers(members, true) } }
+	some := func(members ...string) event { return func(s *Servers) { s.SetMembers(members, false) } }
+	const now = time.Minute
+	xServes := func(s *Servers) { s.learn(now, "x", Answer{Status: api.StatusOK}) }
+	silent := func(server string, at time.Duration) event { return func(s *Servers) { s.learn(at, server, Answer{}) } }
+	for name, tc := range map[string]struct {
+		events []event
+		asked  string
+	}{
+		"x is removed":                   {[]event{all("a", "x"), xServes, all("a")}, "a"},
+		"an incomplete list has named x": {[]event{some("x"), some("a"), xServes, all("a")}, "a"},
+		"x answers after its removal":    {[]event{all("a", "x"), all("a"), xServes}, "a"},
+		"and after further lists":        {[]event{all("a", "x"), all("a"), all("a", "b"), some("a"), xServes}, "a"},
+		"another server is removed":      {[]event{all("a", "b", "x"), xServes, all("a", "x")}, "x"},
+		"x is a second name":             {[]event{xServes, all("a", "b"), all("a"), xServes}, "x"},
+		"an incomplete list lacks x":     {[]event{all("a", "x"), xServes, some("a")}, "x"},
+		"x is added again":               {[]event{all("a", "x"), all("a"), some("a", "x"), xServes}, "x"},
+		"one member is down":             {[]event{all("x"), all("a", "b"), silent("a", now), xServes}, "b"},
+		"all members are down":           {[]event{all("x"), all("a", "b"), silent("b", 0), silent("a", now), xServes}, "x"},
+		"they were down long ago":        {[]event{all("x"), all("a"), silent("a", 0), xServes}, "a"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			servers := NewServers([]string{"a", "x"})
+			for _, happen := range tc.events {
+				happen(&servers)
+			}
+			call := NewCall(false, DefaultTiming)
+			require.Equal(t, tc.asked, call.Next(now, 0, &servers).Ask)
+		})
+	}
+}
+
+func TestRepeatedListsOfMembersTakeNoMemory(t *testing.T) {
+	servers := NewServers([]string{"a"})
+	servers.SetMembers([]string{"a", "x"}, true)
+	for _, complete := range []bool{true, true, false, false} {
+		servers.SetMembers([]string{"a"}, complete)
+	}
+	require.Equal(t, []string{"a"}, servers.listed)
+	require.Equal(t, []string{"x"}, servers.removed)
 }
