@@ -257,6 +257,7 @@ func TestAServerThatHasNotCaughtUpOnlyWarns(t *testing.T) {
 		refuse := func() {
 			_, err := n.checkPeer(2, raft.StoreID{9}, 0)
 			require.ErrorIs(t, err, storage.ErrForeignStore)
+			require.NotContains(t, err.Error(), "lost its disk", "both servers log this reason")
 		}
 		refuse()
 		require.Equal(t, []raft.ServerID{2}, n.Foreign(), "a server on a wrong directory never gets a leader")
