@@ -37,3 +37,16 @@ func TestSnapshotTakeFailsIfOneServerTakesNone(t *testing.T) {
 	require.NoError(t, takeFailure([]taken{{Snapshot: &api.SnapshotResponse{}}, {Error: "connection refused"}}),
 		"no server runs at the second endpoint")
 }
+
+func TestSnapshotTakeAtARemovedServer(t *testing.T) {
+	took, failed, unanswered, down := taken{Snapshot: &api.SnapshotResponse{}}, taken{refused: true}, taken{open: true}, taken{}
+	views := []nodeView{withoutALeader(refusing(3)), withoutServer3(refusing(1), 9), withoutServer3(refusing(2), 9)}
+	verdict := func(results ...taken) error { return takeFailure(withoutSupersededFailures(results, views)) }
+	require.NoError(t, verdict(failed, took))
+	require.NoError(t, verdict(unanswered, took))
+	require.NoError(t, verdict(took))
+	require.NoError(t, verdict(took, down))
+	require.ErrorContains(t, verdict(failed, took, failed), "only some servers")
+	require.ErrorContains(t, verdict(failed), "no server has taken")
+	require.ErrorContains(t, verdict(unanswered), "unknown whether")
+}

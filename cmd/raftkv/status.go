@@ -41,7 +41,7 @@ one line for each server, and then the newest configuration. If no server answer
 Each server answers for itself, so a server without connection to the others can still call itself
 leader. A warning says so. Status also warns if there is no leader, if only followers have answered,
 which can happen behind a load balancer, if the servers do not belong to one cluster, if two servers
-have the same id, and if the cluster needs raftkv upgrade.
+have the same id, if a removed server still runs, and if the cluster needs raftkv upgrade.
 
 With -w table, LAG is how many entries a server is behind, DISK is the size of its log and of its
 snapshots, and FORMAT is the data format. A second table shows what each server sees of the others.
@@ -98,7 +98,7 @@ func askCluster(ctx context.Context, client *kvclient.KVClient, endpoints []stri
 		return slices.ContainsFunc(views, func(v nodeView) bool { return v.answers() && v.Status.ID == m.ID && !precedes(v, m, leader) })
 	}
 	var more []string
-	for _, v := range views {
+	for _, v := range withoutSuperseded(views) { // a superseded server can list members that have left since
 		if v.Status == nil {
 			continue
 		}

@@ -65,3 +65,30 @@ func TestSystemMemberAddWithTheHTTPAddress(t *testing.T) {
 	f.serversHang = true
 	f.refuses(5, "with the Raft address "+f.http(2), "member", "add", "--timeout", "3s", "2="+f.http(2))
 }
+
+// Server 3 is removed while it is down. When it boots again, it still lists server 2, which has left too.
+func TestSystemARemovedServerBoots(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, 3)
+	f.electionTimeout = steadyTimeout
+	f.begin(3)
+	f.must("put", "k", "v")
+	f.awaitConnections()
+	f.kill(3)
+	f.must("member", "remove", "2", "3")
+	f.start(3)
+	f.eventually("server 3 knows the address of server 2", func() bool {
+		return strings.Contains(f.run("status", "--endpoints", f.http(3)).stdout, f.http(2))
+	})
+	f.kill(2)
+	f.knows(3, 1)
+
+	warning := "warning: server 3 at " + f.http(3) + " is not a member"
+	require.Regexp(t, `^(.* is .*\n){2}`+warning+`.*\nconfiguration \d+: voters 1\n$`, f.must("status"))
+	// On a busy machine, a server can miss the command's survey.
+	f.eventually("snapshot take asks the removed server, and ignores its failure", func() bool {
+		got := f.run("snapshot", "take")
+		return got.code == 0 && strings.Contains(got.stdout, f.http(3)+": no snapshot") && strings.Contains(got.stderr, warning)
+	})
+	f.refuses(4, "no server has taken", "snapshot", "take", "--endpoints", f.http(3))
+}

@@ -64,3 +64,59 @@ func TestTwoEndpointsWithOneID(t *testing.T) {
 		})
 	}
 }
+
+// withoutServer3 gives an answer the configuration that has removed server 3 at this index.
+func withoutServer3(v nodeView, index uint64) nodeView {
+	v.Status.Members = v.Status.Members[:2]
+	return withVoters(v, index, 1, 2)
+}
+
+func TestARemovedServerThatStillRuns(t *testing.T) {
+	third := func() nodeView { return withoutALeader(refusing(3)) }
+	witness := func() nodeView { return withoutServer3(refusing(1), 9) }
+	for name, tc := range map[string]struct {
+		views   []nodeView
+		removed bool
+	}{
+		"it has missed its removal":   {[]nodeView{third(), witness()}, true},
+		"it has stored its removal":   {[]nodeView{withoutServer3(third(), 9), witness()}, true},
+		"a member is down":            {[]nodeView{third(), witness(), {Endpoint: "host:2"}}, true},
+		"a member has missed it, too": {[]nodeView{third(), witness(), withoutALeader(refusing(2))}, true},
+		"it is the only endpoint":     {[]nodeView{withoutServer3(third(), 9)}, false},
+		"it follows a leader":         {[]nodeView{refusing(3), witness()}, false},
+		"it waits to be added":        {[]nodeView{withVoters(third(), 0), witness()}, false},
+		"the witness is behind":       {[]nodeView{third(), withoutServer3(refusing(1), 4)}, false},
+		"another witness lists it":    {[]nodeView{third(), witness(), withVoters(refusing(2), 11, 1, 2, 3)}, false},
+		"no server knows a leader":    {[]nodeView{third(), withoutALeader(witness())}, false},
+		"two clusters":                {[]nodeView{third(), ofCluster(witness(), "d")}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			assert.Equal(t, tc.removed, isSuperseded(tc.views[0], tc.views))
+			said := strings.Join(warnings(tc.views), "\n")
+			assert.Equal(t, tc.removed, strings.Contains(said, "server 3 at host:3 is not a member"), said)
+			assert.NotContains(t, said, "two servers")
+		})
+	}
+}
+
+// A new server 3 is cut off before it has received the entry that adds it, so it looks like its own predecessor.
+func TestASecondNameOfANewServerIsNoTwin(t *testing.T) {
+	cutOff := func() nodeView { return withoutServer3(withoutALeader(refusing(3)), 5) }
+	witness := refusing(1)
+	witness.Status.Members[2].Since, witness.Status.Members[2].HTTP = 7, "new:3"
+	for name, tc := range map[string]struct {
+		atItsAddress nodeView
+		superseded   bool
+	}{
+		"the same answer":       {cutOff(), false},
+		"no answer":             {nodeView{}, true},
+		"a leader":              {withoutServer3(refusing(3), 5), true},
+		"another id":            {withoutServer3(withoutALeader(refusing(2)), 5), true},
+		"another configuration": {withoutServer3(cutOff(), 6), true},
+		"it lists itself":       {at(withoutALeader(refusing(3)), "new:3", 7), true},
+	} {
+		tc.atItsAddress.Endpoint = "new:3"
+		views := []nodeView{cutOff(), witness, tc.atItsAddress}
+		assert.Equal(t, tc.superseded, isSuperseded(views[0], views), name)
+	}
+}
