@@ -68,6 +68,8 @@ type life struct {
 	steps  []string // what the operator has done
 
 	servers   map[int]*machine // the members, whether they run or not
+	leftover  *leftover        // nil if all removed servers are disabled
+	newIDs    int              // how many ids newID has returned
 	dirs      int              // how many data directories there have been
 	processes []process        // all that have run
 
@@ -84,6 +86,7 @@ type machine struct {
 	added      bool // false between serve --join and member add
 	learner    bool
 	removed    bool
+	secondName bool // --endpoints names it as localhost
 }
 
 // process is one run of a server.
@@ -131,14 +134,30 @@ func (l *life) say(format string, args ...any) {
 
 var commandWarning = regexp.MustCompile(`(?m)^raftkv: warning: (.*)`)
 
-// do runs a command of the operator, who names all members in --endpoints. The command must succeed.
+// setEndpoints names all members in --endpoints. A removed server that runs comes first, where it does the most harm.
+func (l *life) setEndpoints() {
+	var endpoints []string
+	if l.runs(leftoverProcess) {
+		endpoints = append(endpoints, l.http(leftoverProcess))
+	}
+	for _, id := range l.ids(everyServer) {
+		endpoint := l.http(id)
+		if l.servers[id].secondName {
+			endpoint = strings.Replace(endpoint, "127.0.0.1", "localhost", 1)
+		}
+		endpoints = append(endpoints, endpoint)
+	}
+	l.endpoints = strings.Join(endpoints, ",")
+}
+
+// do runs a command of the operator. The command must succeed.
 func (l *life) do(stdin string, args ...string) string {
 	l.t.Helper()
-	l.knows(l.ids(everyServer)...)
+	l.setEndpoints()
 	got := l.runWith(stdin, append(args, "--timeout", patience)...)
 	require.Zero(l.t, got.code, "%s: %s%s", args, got.stdout, got.stderr)
 	for _, warning := range commandWarning.FindAllStringSubmatch(got.stderr, -1) {
-		require.True(l.t, isAllowed(warning[1]), "%s: %s", args, got.stderr)
+		require.True(l.t, isAllowed(warning[1]) || l.isAboutLeftover(warning[1]), "%s: %s", args, got.stderr)
 	}
 	return got.stdout
 }
@@ -152,6 +171,7 @@ func (l *life) judge() {
 	l.t.Helper()
 	l.settle()
 	l.judgeData()
+	l.judgeLeftover()
 	if len(l.ids(l.isDown)) > 0 {
 		return
 	}
@@ -159,12 +179,16 @@ func (l *life) judge() {
 	// On a busy machine, a member can be silent for a moment.
 	require.EventuallyWithT(l.t, func(t *assert.CollectT) {
 		got := l.run("status")
-		assert.NotRegexp(t, "warning|no answer|not finished", got.stdout+got.stderr)
+		for line := range strings.Lines(got.stdout + got.stderr) {
+			if !l.isAboutLeftover(line) {
+				assert.NotRegexp(t, "warning|no answer|not finished", line, got.stdout)
+			}
+		}
 	}, 30*time.Second, 50*time.Millisecond)
 }
 
 func (l *life) client() *kvclient.KVClient {
-	l.knows(l.ids(everyServer)...)
+	l.setEndpoints()
 	return kvclient.New(strings.Split(l.endpoints, ","))
 }
 

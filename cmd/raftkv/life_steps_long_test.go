@@ -33,8 +33,12 @@ var procedures = []struct {
 	{2, (*life).removeOne},
 	{1, (*life).shrinkToOne},
 	{1, (*life).transfer},
-	{4, (*life).replaceUnderItsID},
-	{1, (*life).replaceByAnother},
+	{3, (*life).replaceUnderItsID},
+	{3, (*life).replaceByAnother},
+	{1, (*life).replaceInItsPlace},
+	{4, (*life).bootLeftover},
+	{1, (*life).disableLeftover},
+	{2, (*life).useSecondName},
 	{2, (*life).restartOne},
 	{1, (*life).restartAll},
 	{3, (*life).leaveOneDown},
@@ -114,28 +118,36 @@ func (l *life) install(id, place int, firstFlags ...string) {
 	l.servers[id] = &machine{dir: fmt.Sprint("data-", l.dirs), firstFlags: firstFlags, program: l.program}
 }
 
-// freePlace returns a place that no member has. An earlier member can have had it.
+// freePlace returns a place that neither a member nor the leftover has. An earlier member can have had it.
 func (l *life) freePlace() int {
 	for {
 		place := 1 + l.random.IntN(placesOfLife)
-		if len(l.ids(func(id int) bool { return l.place(id) == place })) == 0 {
+		if len(l.ids(func(id int) bool { return l.place(id) == place })) == 0 && place != l.place(leftoverProcess) {
 			return place
 		}
 	}
 }
 
-// freeID returns an id that no member has. An earlier member can have had it.
+// freeID returns an id that neither a member nor the leftover has. An earlier member can have had it.
 func (l *life) freeID() int {
 	for {
-		if id := 1 + l.random.IntN(highestID); l.servers[id] == nil {
+		if id := 1 + l.random.IntN(highestID); l.servers[id] == nil && (l.leftover == nil || l.leftover.id != id) {
 			return id
 		}
 	}
 }
 
-// boot runs a server on its directory, with its own program.
-func (l *life) boot(id int, flags []string) {
-	m, forNewServers := l.servers[id], l.program
+// newID returns an id that no server has had.
+func (l *life) newID() int {
+	l.newIDs++
+	return highestID + l.newIDs
+}
+
+// boot runs a member on its directory, with its own program.
+func (l *life) boot(id int, flags []string) { l.bootMachine(id, l.servers[id], flags) }
+
+func (l *life) bootMachine(id int, m *machine, flags []string) {
+	forNewServers := l.program
 	l.program = m.program
 	l.launch(id, l.serveArgs(id, append([]string{"--data", m.dir}, flags...)...))
 	l.program = forNewServers
@@ -295,7 +307,8 @@ func (l *life) removeOne() bool {
 	id, found := l.choose(l.canLeave)
 	if found {
 		l.perhapsLet(id)
-		l.expel(id)
+		l.operate("member", "remove", strconv.Itoa(id))
+		l.leaveOver(id)
 	}
 	return found
 }
@@ -315,14 +328,15 @@ func (l *life) transfer() bool {
 	return true
 }
 
-// replaceUnderItsID follows "One server has lost its disk" or "Move a server" of docs/operate.md.
+// replaceUnderItsID follows "One server has lost its disk" of docs/operate.md. Sometimes it also moves the server. The
+// runbook advises against that, but it must work if the old server never runs again.
 func (l *life) replaceUnderItsID() bool {
 	id, found := l.choose(l.canStop)
 	if !found {
 		return false
 	}
 	place, learner := l.place(id), l.servers[id].learner
-	if l.coin() {
+	if l.random.IntN(3) == 0 {
 		place = l.freePlace()
 	}
 	l.perhapsLet(id)
@@ -336,21 +350,45 @@ func (l *life) replaceUnderItsID() bool {
 	return true
 }
 
-// replaceByAnother follows "A new machine takes its place".
+// replaceByAnother follows "Move a server", or "A new machine takes its place" if the old server is down.
 func (l *life) replaceByAnother() bool {
 	old, found := l.choose(l.votes)
 	if !found || len(l.servers) == mostMembers {
 		return false
 	}
+	l.perhapsLet(old)
 	if l.canStop(old) && l.coin() {
 		l.stop(old)
 	}
-	id := l.freeID()
+	id := l.newID()
 	l.join(id, l.freePlace())
 	l.servers[id].added = true
 	l.operate("member", "replace", fmt.Sprintf("%d=%d@%s", old, id, l.raft(id)))
-	l.forget(old)
+	l.leaveOver(old)
 	return true
+}
+
+// replaceInItsPlace follows "Replace a machine" of docs/deploy/README.md: a new id at the old addresses.
+func (l *life) replaceInItsPlace() bool {
+	old, found := l.choose(l.canStop)
+	if !found {
+		return false
+	}
+	id, learner := l.newID(), l.servers[old].learner
+	l.stop(old)
+	l.expel(old)
+	l.join(id, l.place(old))
+	l.admit(learner, id)
+	return true
+}
+
+func (l *life) useSecondName() bool {
+	id, found := l.choose(func(id int) bool { return !l.servers[id].secondName })
+	if found {
+		l.say("name server %d as localhost in --endpoints", id)
+		l.servers[id].secondName = true
+	}
+	return found
 }
 
 func (l *life) restartOne() bool {
@@ -391,6 +429,7 @@ func (l *life) bringBack() bool {
 
 // rebuild follows "Move a cluster" with a backup, or "Most servers have lost their disks" with a directory.
 func (l *life) rebuild() bool {
+	l.disableLeftover()
 	file := fmt.Sprintf("backup-%d.snap", len(l.steps))
 	left, _ := l.choose(l.runs)
 	dir, all := l.servers[left].dir, l.ids(everyServer)
