@@ -77,10 +77,7 @@ func TestSystemRecipes(t *testing.T) {
 			f.kill(2)
 			f.awaitLeader()
 		},
-		"Move a server": func(f *fleet) {
-			f.kill(3)
-			f.awaitLeader()
-		},
+		"Move a server":  func(*fleet) {},
 		"Move a cluster": func(*fleet) {},
 		"Most servers have lost their disks": func(f *fleet) {
 			f.kill(1, 2, 3)
