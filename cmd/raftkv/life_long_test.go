@@ -157,9 +157,17 @@ func (l *life) do(stdin string, args ...string) string {
 	got := l.runWith(stdin, append(args, "--timeout", patience)...)
 	require.Zero(l.t, got.code, "%s: %s%s", args, got.stdout, got.stderr)
 	for _, warning := range commandWarning.FindAllStringSubmatch(got.stderr, -1) {
-		require.True(l.t, isAllowed(warning[1]) || l.isAboutLeftover(warning[1]), "%s: %s", args, got.stderr)
+		require.True(l.t, isAllowed(warning[1]) || l.isAboutLeftover(warning[1]) || l.isAboutDownMember(warning[1]), "%s: %s", args, got.stderr)
 	}
 	return got.stdout
+}
+
+// isAboutDownMember reports whether a warning of snapshot take is about a member that is down and has a second name.
+// The command cannot know that --endpoints names that member, because neither address answers.
+func (l *life) isAboutDownMember(warning string) bool {
+	return slices.ContainsFunc(l.ids(l.isDown), func(id int) bool {
+		return l.servers[id].secondName && strings.HasPrefix(warning, "the member at "+l.http(id)+" has taken no snapshot")
+	})
 }
 
 func isAllowed(warning string) bool {
