@@ -48,3 +48,9 @@ func TestCommandsAreCopiedWithoutPromptAndOutput(t *testing.T) {
 		require.Contains(t, render(t, markdown), want)
 	}
 }
+
+func TestFlagsInRunningTextStayWhole(t *testing.T) {
+	assert.Contains(t, render(t, "Run `go-on --base-port 1 -v`."), `<code>go-on <span class="flag">--base-port</span> 1 <span class="flag">-v</span></code>`)
+	assert.Contains(t, render(t, "[`--out`](#a)"), `<span class="flag">--out</span>`)
+	assert.NotContains(t, render(t, "    run --out"), "flag")
+}

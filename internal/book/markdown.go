@@ -28,6 +28,8 @@ var (
 	picture        = regexp.MustCompile(`(?s)<p><img src="([^"]+)" alt="([^"]*)"[^>]*></p>(?:\n<p><em>((?:[^<]|</?(?:a|code|strong)\b)*)</em></p>)?`)
 	localLink      = regexp.MustCompile(` (href|src)="([^":#]+)(#[^"]*)?"`)
 	code           = regexp.MustCompile(`(?s)<a .*?</a>|(?:<!-- code (\S+)[^>]*-->\s*)?<pre><code(?: class="language-([^"]+)")?>(.*?)</code></pre>|<code>([^<]*)</code>`)
+	codeSpan       = regexp.MustCompile(`(?s)<pre.*?</pre>|<code>([^<]*)</code>`)
+	commandFlag    = regexp.MustCompile(`(^|[\s\[])(--?\w[\w-]*)`)
 	symbol         = regexp.MustCompile(`^[\w./-]+\.go(#[\w.]+)?$`)
 	exploreCommand = regexp.MustCompile(`raftlab explore '([^']+)'$`)
 	nextLink       = regexp.MustCompile(`<p><strong>Next:</strong> <a [^>]*>[^<]*</a>\.?</p>\n$`) // the page layout adds this link itself
@@ -84,7 +86,16 @@ func (b *Book) markdown(d *document, name string, source []byte) {
 		return m[0]
 	})
 	text = table.ReplaceAllStringFunc(text, layOutTable)
+	text = replace(text, codeSpan, keepFlagsWhole)
 	d.Body = template.HTML(strings.ReplaceAll(text, rootPlaceholder, d.pathToRoot()))
+}
+
+// keepFlagsWhole marks the flags in a match of codeSpan, because a browser would break the line after any dash.
+func keepFlagsWhole(m []string) string {
+	if m[1] == "" { // a block of code
+		return m[0]
+	}
+	return "<code>" + commandFlag.ReplaceAllString(m[1], `$1<span class="flag">$2</span>`) + "</code>"
 }
 
 // rootPlaceholder stands for the root of the site in the links that play returns. It is replaced

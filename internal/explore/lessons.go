@@ -42,7 +42,7 @@ type Remark struct {
 }
 
 // unfinished is the remark at the end of a run in which nothing has gone wrong, but too little was done.
-const unfinished = "The run has ended, and the task is not done. Do something now, or press Start again. Hint shows the way."
+const unfinished = "The run has ended, and the task is not done. Do something now, or press Start again. For help, press the button beside the task."
 
 // judge returns the first frame at which a lesson is solved, or 0, and the remarks before that frame.
 func (l Lesson) judge(run []page.Frame) (solved int, remarks []Remark) {

@@ -162,3 +162,29 @@ func TestBrowserDemoPauses(t *testing.T) {
 	b.prefer("prefers-reduced-motion", "reduce")
 	require.False(t, changes())
 }
+
+// The slow motion of an election plays inside the window, and the page says when the crashed server has caught up.
+func TestBrowserDemoSlowMotionIsInView(t *testing.T) {
+	b := open(t, startDemo(t))
+	b.sendOnDemo()
+	b.await(`document.querySelector('#names .leader')`)
+	b.click("#names .leader button")
+	b.await(`document.querySelector('#names .down') && document.querySelector('#names .leader')`)
+	b.prefer("prefers-reduced-motion", "reduce") // slow motion then shows its end at once
+	for name, size := range map[string][2]int{"laptop": {1366, 680}, "phone": {390, 664}} {
+		b.window(size[0], size[1])
+		b.click("[data-do=before]")
+		b.await(`show.done`)
+		require.Empty(t, b.run(`['[data-do=before]', '#names', '#sheet', '#lanes .now'].filter(selector => {
+			const box = document.querySelector(selector).getBoundingClientRect()
+			return box.top < -1 || box.bottom > innerHeight + 1
+		})`), "outside the window of a %s", name)
+		b.picture("demo-slow-motion-" + name)
+		b.press("Escape")
+		b.await(`document.querySelector('#names .down button')`)
+	}
+	b.click("#names .down button")
+	b.await(`$('story').textContent.includes('has caught up')`)
+	b.window(1366, 680)
+	b.picture("demo-caught-up")
+}

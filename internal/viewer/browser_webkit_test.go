@@ -51,6 +51,7 @@ func TestBrowserNothingOverlapsInWebKit(t *testing.T) {
 
 	w.visit(book+PlayerPath+"#lesson=10", `document.querySelector('#lanes .says')`)
 	w.judge("lesson")
+	assert.Less(t, evaluate[int](w, `document.querySelector('#logs .entry').offsetWidth`), 80, "the entry “empty” is stretched")
 }
 
 // webKit is a window of WebKit on a virtual screen. The test controls it with the WebDriver protocol.

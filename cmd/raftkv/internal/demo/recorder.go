@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -49,8 +50,14 @@ type recorder struct {
 	missed time.Time      // when reports were last dropped
 	disks  []disk
 	story  page.Story
+	behind map[int]restart // by server: it has restarted, and has not caught up yet
 
 	toldUpTo raft.Index // the expiries up to this entry have been told, or belong to an earlier demo
+}
+
+type restart struct {
+	at     float64
+	commit int // the highest commit index of any server at that time
 }
 
 type event struct {
@@ -59,7 +66,7 @@ type event struct {
 }
 
 func newRecorder(folder string, nodes int) *recorder {
-	r := &recorder{began: time.Now(), fresh: make(chan struct{}), away: make([]bool, nodes+1), story: page.NewStory(nodes)}
+	r := &recorder{began: time.Now(), fresh: make(chan struct{}), away: make([]bool, nodes+1), story: page.NewStory(nodes), behind: map[int]restart{}}
 	for id := 1; id <= nodes; id++ {
 		r.world.Servers = append(r.world.Servers, page.Server{ID: id, State: "starting"})
 		r.disks = append(r.disks, disk{dir: filepath.Join(folder, "node-"+strconv.Itoa(id))})
@@ -183,6 +190,13 @@ func (r *recorder) takeReport(at float64, next report) {
 		s.Notes = page.RoleNotes(before, *s)
 		r.frame(r.story.Role(r.world.Servers, before, *s, at))
 	}
+	if restarted, ok := r.behind[s.ID]; ok && s.Leader != 0 && s.Commit >= restarted.commit {
+		delete(r.behind, s.ID)
+		if s.State == "follower" {
+			text := fmt.Sprintf("Server %d has caught up after its restart, and follows server %d.", s.ID, s.Leader)
+			r.frame(&page.Line{Text: text, Turn: "follower", Since: restarted.at})
+		}
+	}
 }
 
 // takeMessage finds the two reports of a message: of the server that sent it, and of the one that
@@ -236,6 +250,10 @@ func (r *recorder) fault(id int, state string) {
 		r.away[id] = state == "down" || state == "paused"
 		if state != "resumed" { // then the next report says what it is
 			s.State = state
+		}
+		if state == "starting" {
+			ahead := slices.MaxFunc(r.world.Servers, func(a, b page.Server) int { return cmp.Compare(a.Commit, b.Commit) })
+			r.behind[id] = restart{at, ahead.Commit}
 		}
 		s.Notes = page.RoleNotes(before, *s)
 		text := page.FaultText(r.world.Servers, id, before.State, state)

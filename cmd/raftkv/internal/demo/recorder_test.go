@@ -127,3 +127,21 @@ func TestRecorderKeepsTheOrderOfACrash(t *testing.T) {
 	require.Equal(t, "down", world.Servers[0].State)
 	require.Contains(t, texts[len(texts)-1], "Server 1 has crashed.")
 }
+
+func TestRecorderTellsOnceThatAServerHasCaughtUp(t *testing.T) {
+	r := newRecording(t)
+	r.world.Servers[0].Commit = 6
+	r.fault(3, "starting")
+	now := int(time.Since(r.began).Milliseconds()) + 1
+	r.told(now)
+	toldAtCommit := func(commit int) []string {
+		now += 10
+		r.state[3] = page.Server{ID: 3, State: "follower", Term: 2, Leader: 1, Commit: commit}
+		r.reportOf(3, now, raft.Message{From: 1, To: 3, Body: raft.AppendEntriesArgs{Term: 2}}, true)
+		_, texts, _ := r.told(now)
+		return texts
+	}
+	require.Empty(t, toldAtCommit(5))
+	require.Equal(t, []string{"Server 3 has caught up after its restart, and follows server 1."}, toldAtCommit(6))
+	require.Empty(t, toldAtCommit(7))
+}

@@ -70,11 +70,12 @@ function drawFrame (n) {
   drawSuggestion(n)
 }
 
-// drawSuggestion offers the next action. Which server to harm is the puzzle of most lessons, so that waits for a hint.
+// drawSuggestion offers the next action. Which server to harm is the puzzle of most lessons, so until a hint
+// the action is offered at every server.
 function drawSuggestion (n) {
-  let step = lesson() && dueStep(lesson(), mine, n)
+  let step = lesson() && dueStep(lesson(), mine, n, !help.level)
   if (opening.startsWith(link(fields, mine.orders) + '&at=')) step = 'Beside “Done.”, press Lose it.'
-  suggest(step?.startsWith('At server') && !help.level ? null : step, n >= mine.solved)
+  suggest(step, n >= mine.solved, !help.level)
 }
 
 // drawVerdict says that the lesson is solved, or what has gone another way, or that the run is over.

@@ -107,6 +107,9 @@ function tell () {
 function go (to) {
   moment = to; began = performance.now(); show.done = null; show.last = 0
   pause(false)
+  if (!moment) return
+  draw(began) // the picture needs its new size before it can be scrolled into view
+  document.querySelector('.stage > .time').scrollIntoView({ block: 'nearest' })
 }
 
 // step goes to the moment before or after this one. After the last one comes now.

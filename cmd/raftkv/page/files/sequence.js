@@ -64,6 +64,7 @@ function drawSequence (svg, frames, rows, now, moves) {
   const text = (x, y, look, words) => `<text x="${x}" y="${y}" class="${look}">${safe(words)}</text>`
   const name = column => column > 0 ? serverName(column) : clientName(world.Clients[columns.indexOf(column)])
   const boxes = []; const arrows = []; const words = []
+  let gaps = '' // a path that hides the lines behind the messages' labels
   const heights = [] // [frame, y]: where each row has ended
   const hasColumns = ({ Message: m, Column: column }) => m ? columns.includes(m.From) && columns.includes(m.To) : !column || columns.includes(column)
   const [past, coming] = rowsAround(frames, rows, n, moves).map(some => some.filter(hasColumns))
@@ -95,6 +96,7 @@ function drawSequence (svg, frames, rows, now, moves) {
     const left = (heights[Math.min(after, past.length - 1)]?.[1] ?? 0) + 4
     const top = y + 2; const level = top + lines.length * lineHeight + 7
     y = level + 6
+    gaps += `M${middle - wide / 2 + 4} ${top + 5}h${wide - 8}V${level - 6}h${8 - wide}z`
     const lost = part === null && !m.Arrived
     const end = part === null ? to - way * (lost ? 30 : 6) : from + way * (offset + 18 + Math.max(0, far - offset - 34) * part)
     const tip = lost ? `<path class="lost" d="M${end - 6} ${level - 6}l12 12m0-12l-12 12"/>` : `<path class="tip" d="M${end} ${level}l${-way * 9} -4.5v9z"/>`
@@ -149,6 +151,6 @@ function drawSequence (svg, frames, rows, now, moves) {
     return `<g role="img" aria-label="${name(s.ID)}: election timer ${left}">${text(x(s.ID), height - 22, 'says soft', title)}${text(x(s.ID), height - 8, 'says soft', left)}</g>`
   })
   svg.setAttribute('height', height)
-  svg.innerHTML = [...lanes, `<path class="now" d="M0 ${nowAt}H${width}"/>`, ...boxes, ...arrows, text(6, nowAt - 4, 'says soft left', 'now'), ...words, ...timers].join('')
+  svg.innerHTML = [...lanes, `<path class="now" d="M0 ${nowAt}H${width}"/>`, ...boxes, ...arrows, `<path class="gaps" d="${gaps}"/>`, text(6, nowAt - 4, 'says soft left', 'now'), ...words, ...timers].join('')
   svg.parentNode.scrollTop = nowAt - Math.min(110, svg.parentNode.clientHeight / 2) // as far down as it goes, while the latest event stays in view
 }
