@@ -85,7 +85,7 @@ func TestFindKeepsTheTypedPath(t *testing.T) {
 	dir := behindLink(t, ours(t))
 	r, err := Find(filepath.Join(dir, "lab"))
 	require.NoError(t, err)
-	require.Equal(t, []string{dir, "lab"}, []string{r.root, r.below(r.pkg)})
+	require.Equal(t, []string{dir, "lab"}, []string{r.root, r.below(r.pkg.dir)})
 	r, err = FindService(dir)
 	require.NoError(t, err)
 	require.Equal(t, []string{dir, filepath.Join(dir, "lab"), filepath.Join(dir, "kv")}, []string{r.root, r.Dir, r.serviceDir})
@@ -94,7 +94,7 @@ func TestFindKeepsTheTypedPath(t *testing.T) {
 	r, err = FindService(behindLink(t, filepath.Join(dir, "kv")))
 	require.NoError(t, err)
 	require.True(t, sameFolder(dir, r.root))
-	require.Equal(t, []string{"lab", "kv"}, []string{r.below(r.pkg), r.serviceFolder()})
+	require.Equal(t, []string{"lab", "kv"}, []string{r.below(r.pkg.dir), r.serviceFolder()})
 
 	dir = behindLink(t, ours(t, "func Make(", "func Make(("))
 	_, err = Find(filepath.Join(dir, "lab"))

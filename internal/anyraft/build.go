@@ -79,7 +79,7 @@ func (r *Raft) workspace(newest string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	imported := path.Join(r.module, r.below(r.pkg))
+	imported := path.Join(r.module, r.below(r.pkg.dir))
 	goMod, newestLine := "module "+r.module+"\n", "go "+strings.TrimPrefix(newest, "go")+"\n"
 	switch line := goLine.FindStringSubmatch(r.goMod); {
 	case line != nil && version.Compare("go"+line[1], newest) < 0:

@@ -153,7 +153,7 @@ func (f *file) needsOtherLanguage() bool {
 // where paths relative to those two folders find them.
 func (p *Program) newWorkDir(top string) (string, error) {
 	r := p.raft
-	home := r.below(r.pkg)
+	home := r.below(r.pkg.dir)
 	work := home
 	if r.Service != "" {
 		work = r.serviceFolder()

@@ -263,7 +263,7 @@ func (r *Raft) findModule() error {
 		r.goMod = strings.TrimPrefix(string(text), "\ufeff")
 	}
 	// The search has followed symbolic links, but messages must have the path that the user knows.
-	below := r.below(r.pkg)
+	below := r.below(r.pkg.dir)
 	up, _ := filepath.Rel(r.pkg.dir, r.root)
 	if typed, err := filepath.Abs(filepath.Join(r.Dir, up)); err == nil && sameFolder(typed, r.root) {
 		r.root, r.pkg.dir = typed, filepath.Join(typed, below)
@@ -276,8 +276,8 @@ func (r *Raft) findModule() error {
 	return nil
 }
 
-// below returns the folder of a package relative to the top of the module, with slashes.
-func (r *Raft) below(p *pkg) string {
-	rel, _ := filepath.Rel(r.root, p.dir)
+// below returns the path of a folder relative to the top of the module, with slashes.
+func (r *Raft) below(dir string) string {
+	rel, _ := filepath.Rel(r.root, dir)
 	return path.Clean(filepath.ToSlash(rel))
 }

@@ -47,8 +47,8 @@ func init() { http.DefaultTransport = transport{} }
 
 func (r *Raft) postsMain() string {
 	p := r.posts
-	return fmt.Sprintf(postsMainText, path.Join(r.module, r.below(r.pkg)), path.Join(r.module, r.serviceFolder()),
-		path.Join(r.module, r.below(&pkg{dir: p.clientDir})), p.newService, p.serviceType, p.serve, p.newClient)
+	return fmt.Sprintf(postsMainText, path.Join(r.module, r.below(r.pkg.dir)), path.Join(r.module, r.serviceFolder()),
+		path.Join(r.module, r.below(p.clientDir)), p.newService, p.serviceType, p.serve, p.newClient)
 }
 
 // needPostsParts adds the constructors of the service and of the client to the copy.
@@ -57,7 +57,7 @@ func (c *copier) needPostsParts() error {
 	if parts.serve == "" {
 		return fmt.Errorf("%s does not listen as in the posts; give it an exported method that takes the port, and calls ListenAndServe of an http.Server", parts.serviceType)
 	}
-	dir := c.r.below(&pkg{dir: parts.clientDir})
+	dir := c.r.below(parts.clientDir)
 	if _, err := c.open(dir); err != nil {
 		return err
 	}

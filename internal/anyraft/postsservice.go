@@ -267,10 +267,22 @@ func (p *pkg) importedRaft(modules map[string]string) (r *Raft, module, root str
 // mergeModule makes the copy one module that contains both the service's module and the Raft's. It keeps the
 // service's go.mod, which also lists what the Raft needs.
 func (r *Raft) mergeModule(raftModule, raftRoot string) {
-	for r.root != filepath.Dir(r.root) && !strings.HasPrefix(raftRoot+string(filepath.Separator), r.root+string(filepath.Separator)) {
-		r.root = filepath.Dir(r.root)
+	serviceModule, serviceRoot := r.module, r.root
+	r.module, r.root = "student", commonFolder(serviceRoot, raftRoot)
+	r.posts.merged = map[string]string{serviceModule: r.below(serviceRoot), raftModule: r.below(raftRoot)}
+	r.goMod = withoutRequirement(r.goMod, raftModule)
+}
+
+// commonFolder returns the innermost folder that contains both a and b.
+func commonFolder(a, b string) string {
+	const separator = string(filepath.Separator)
+	for a != filepath.Dir(a) && !strings.HasPrefix(b+separator, a+separator) {
+		a = filepath.Dir(a)
 	}
-	r.posts.merged = map[string]string{r.module: r.below(&pkg{dir: r.posts.moduleDir}), raftModule: r.below(&pkg{dir: raftRoot})}
-	r.module = "student"
-	r.goMod = regexp.MustCompile(`(?m)^\s*(require\s+)?`+regexp.QuoteMeta(raftModule)+`\s+v.*`).ReplaceAllString(r.goMod, "")
+	return a
+}
+
+// withoutRequirement returns the text of a go.mod without the line that requires the module.
+func withoutRequirement(goMod, module string) string {
+	return regexp.MustCompile(`(?m)^\s*(require\s+)?`+regexp.QuoteMeta(module)+`\s+v.*`).ReplaceAllString(goMod, "")
 }

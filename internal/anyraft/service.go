@@ -93,7 +93,7 @@ func nearby(dir, imported string) *pkg {
 }
 
 // serviceFolder returns the folder of the service in its module, with slashes.
-func (r *Raft) serviceFolder() string { return r.below(&pkg{dir: r.serviceDir}) }
+func (r *Raft) serviceFolder() string { return r.below(r.serviceDir) }
 
 const serviceMainText = `package main
 
@@ -116,7 +116,7 @@ func (r *Raft) serviceMain() string {
 	if r.posts != nil {
 		return r.postsMain()
 	}
-	return fmt.Sprintf(serviceMainText, path.Join(r.module, r.below(r.pkg)), path.Join(r.module, r.serviceFolder()))
+	return fmt.Sprintf(serviceMainText, path.Join(r.module, r.below(r.pkg.dir)), path.Join(r.module, r.serviceFolder()))
 }
 
 // needService adds the service to the copy. It also wraps the Raft's Make, so that the service starts
@@ -162,7 +162,7 @@ const renamedMake = "raftlabOwnMake"
 // connectService adds the files that connect the service with package drive.
 func (c *copier) connectService(add func(dir, name, format string, args ...any)) {
 	const uses = "import raftlab " + `"` + drivePath + `"` + "\n"
-	add(c.r.below(c.r.pkg), "watch", uses+"var raftlabWatch = raftlab.%s", map[Style]string{Lab: "Watch", Posts: "WatchPosts"}[c.r.Style])
+	add(c.r.below(c.r.pkg.dir), "watch", uses+"var raftlabWatch = raftlab.%s", map[Style]string{Lab: "Watch", Posts: "WatchPosts"}[c.r.Style])
 	if c.r.posts != nil {
 		if dir, code := c.statusesCode(); code != "" {
 			add(dir, "statuses", uses+"%s", code)

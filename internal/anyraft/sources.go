@@ -169,7 +169,7 @@ func (r *Raft) sources() (files map[string]string, needsModules bool, err error)
 	if err != nil {
 		return nil, false, err
 	}
-	home := r.below(r.pkg)
+	home := r.below(r.pkg.dir)
 	c := &copier{r: r, pkgs: map[string]*pkg{home: r.pkg}, taken: map[*file]bool{}}
 	c.used = map[string]map[string]bool{home: {r.start.Name.Name: true, storage: true, "init": true}}
 	if r.Service != "" {
@@ -337,7 +337,7 @@ func (c *copier) generate(storage string) (map[string]string, error) {
 		files[path.Join(dir, "raftlab_"+name+".go")] = "package " + strings.Replace(c.name(dir)+"\n", "main\n", "raft\n", 1) + fmt.Sprintf(format, args...) + "\n"
 	}
 	const uses = "import raftlab " + `"` + drivePath + `"` + "\n"
-	home, start := c.r.below(c.r.pkg), c.r.start.Name.Name
+	home, start := c.r.below(c.r.pkg.dir), c.r.start.Name.Name
 	add(home, "parts", uses+"var RaftlabParts = raftlab.Parts{%s: %s, Constructor: %[2]q, NewStorage: %s}",
 		map[Style]string{Lab: "Make", Posts: "NewConsensusModule"}[c.r.Style], start, cmp.Or(storage, "nil"))
 

@@ -78,6 +78,13 @@ type Call struct {
 	TimedOut  bool // the client has stopped waiting for at least one request
 }
 
+// frozenAt returns a copy of the call whose report ends now.
+func (call *Call) frozenAt(now time.Duration) *Call {
+	frozen := *call
+	frozen.Lines, frozen.To = slices.Clone(call.Lines), now
+	return &frozen
+}
+
 // Line is one line in the report of what has happened to a call.
 type Line struct {
 	At   time.Duration
@@ -111,8 +118,9 @@ func (h History) Returns(call *Call) string {
 	return fmt.Sprintf("returns %q", call.Result)
 }
 
-func (c *cluster) line(call *Call, dull bool, format string, args ...any) {
-	call.Lines = append(call.Lines, Line{c.now, fmt.Sprintf(format, args...), dull})
+// line adds a line to the report of a call.
+func (c *cluster) line(call *Call, format string, args ...any) {
+	call.Lines = append(call.Lines, Line{At: c.now, Text: fmt.Sprintf(format, args...)})
 }
 
 // clerk is a client of the service, and makes one call at a time. It embeds a server with a negative
@@ -238,7 +246,7 @@ func (k *clerk) beginWith(method Method, key, value string) *Call {
 	k.call, h.Calls = call, append(h.Calls, call)
 	c.notef("%v calls %s", k, h.Text(call))
 	k.recordCall(call)
-	c.line(call, false, "%v calls %s", k, h.Text(call))
+	c.line(call, "%v calls %s", k, h.Text(call))
 	fn := l.raft.value.MethodByName(string(call.Method))
 	for i := range args {
 		args[i] = args[i].Convert(fn.Type().In(i))
@@ -274,7 +282,7 @@ func (k *clerk) returns(call *Call, out []reflect.Value) {
 	}
 	c.notef("%v: %s %s", k, h.Text(call), h.Returns(call))
 	k.recordCall(call)
-	c.line(call, false, "the call %s", h.Returns(call))
+	c.line(call, "the call %s", h.Returns(call))
 }
 
 // do makes a call, and waits until it returns.

@@ -1,6 +1,7 @@
 package drive
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"time"
@@ -16,6 +17,15 @@ type requestCopy struct {
 	over    bool // the clerk's RPC has already failed, so the response is dropped
 }
 
+// sent returns the clerk's record of one of its requests.
+func (m *message) sent() *requestCopy { return m.from.clerk.copies[m] }
+
+// lineAbout is like [cluster.line], but the line is dull if the copy has not arrived, or if its arrival is dull.
+func (c *cluster) lineAbout(sent *requestCopy, format string, args ...any) {
+	dull := sent.arrived == 0 || sent.call.Lines[sent.line].Dull
+	sent.call.Lines = append(sent.call.Lines, Line{At: c.now, Text: fmt.Sprintf(format, args...), Dull: dull})
+}
+
 // carry transports a message between a clerk and a server. In the network of MIT's course, an RPC does
 // not return while its request is in flight. The same holds here, unless a story (a test scenario)
 // holds the request back or repeats it.
@@ -29,7 +39,7 @@ func (k *clerk) carry(m *message) {
 		line := &sent.call.Lines[sent.line]
 		line.Text, line.Dull = line.Text+", which answers at once: "+m.text, !m.from.leads
 	} else {
-		c.line(sent.call, false, "%v answers copy %d: %s", m.from, sent.number, m.text)
+		c.line(sent.call, "%v answers copy %d: %s", m.from, sent.number, m.text)
 	}
 	lost := c.rng.Float64() < c.loss
 	c.after(time.Millisecond+c.randomDuration(9*time.Millisecond), func() {
@@ -51,11 +61,11 @@ func (k *clerk) carryRequest(m *message, lost bool) {
 	case pass:
 		k.arrive(m, "")
 	case hold:
-		c.line(sent.call, false, "the network holds back copy %d to %v, so the clerk gets no answer", sent.number, m.to)
+		c.line(sent.call, "the network holds back copy %d to %v, so the clerk gets no answer", sent.number, m.to)
 		k.held = append(k.held, m)
 		c.giveUp(m)
 	case drop:
-		c.line(sent.call, true, "copy %d to %v is lost", sent.number, m.to)
+		c.lineAbout(sent, "copy %d to %v is lost", sent.number, m.to)
 		c.giveUp(m)
 	}
 }
@@ -64,7 +74,7 @@ func (k *clerk) arrive(m *message, how string) {
 	c, sent := k.c, k.copies[m]
 	m.to.advanceClock(time.Microsecond)
 	sent.arrived, sent.line = c.now, len(sent.call.Lines)
-	c.line(sent.call, false, "copy %d%s reaches %v", sent.number, how, m.to)
+	c.line(sent.call, "copy %d%s reaches %v", sent.number, how, m.to)
 	if sent.call.Request == "" {
 		sent.call.Request = m.text
 	}
@@ -76,7 +86,7 @@ func (k *clerk) carryAnswer(m *message, lost bool) {
 	switch {
 	case sent.over:
 	case lost || slices.Contains(k.cutOff, m.from) || k.rule(m) != pass:
-		c.line(sent.call, sent.call.Lines[sent.line].Dull, "the answer to copy %d is lost", sent.number)
+		c.lineAbout(sent, "the answer to copy %d is lost", sent.number)
 		c.giveUp(m)
 	default:
 		k.call.Answer = m.text
@@ -103,7 +113,7 @@ func (k *clerk) hangUp(group ...*server) {
 				return false
 			}
 			sent.over = true
-			k.c.line(sent.call, false, "the connection to %v breaks while copy %d waits there", s, sent.number)
+			k.c.line(sent.call, "the connection to %v breaks while copy %d waits there", s, sent.number)
 			k.c.giveUp(m)
 			return true
 		})

@@ -248,7 +248,7 @@ func (s *server) checkHandedEntry(index, before int, values []string, command co
 		for _, call := range slices.Backward(c.result.History.Calls) {
 			if call.Value == value {
 				call.Entries = append(call.Entries, index)
-				c.line(call, false, "it is committed as entry %d, which %v applies first", index, s)
+				c.line(call, "it is committed as entry %d, which %v applies first", index, s)
 				break
 			}
 		}

@@ -91,7 +91,7 @@ func (p postsClerk) invoke(method Method, texts ...string) {
 		}
 		p.life.tell(func() {
 			call.Again = true
-			p.c.line(call, false, "your client returns %s, so the clerk calls %s again", failure, method)
+			p.c.line(call, "your client returns %s, so the clerk calls %s again", failure, method)
 		})
 	}
 }

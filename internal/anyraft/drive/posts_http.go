@@ -137,7 +137,7 @@ func (k *clerk) receive(response httpResponse, r *http.Request) (*http.Response,
 func (k *clerk) abandon(m *message) {
 	sent := k.copies[m]
 	sent.over, sent.call.TimedOut = true, true
-	k.c.line(sent.call, sent.arrived == 0 || sent.call.Lines[sent.line].Dull, "the client stops waiting for copy %d", sent.number)
+	k.c.lineAbout(sent, "the client stops waiting for copy %d", sent.number)
 	k.c.after(time.Millisecond, func() {
 		if cancel := Posts.cancels[served{m.to.life, m}]; cancel != nil {
 			m.to.step(Event{}, cancel)
@@ -168,7 +168,7 @@ func (l *life) handleHTTP(ctx context.Context, m *message) httpResponse {
 	defer func() {
 		if value := recover(); value != nil && value != http.ErrAbortHandler { //nolint:errorlint // package http compares in the same way
 			text, stack := fmt.Sprint(value), string(debug.Stack())
-			l.tell(func() { m.from.clerk.notePanic(m, text, stack) })
+			l.tell(func() { l.server.c.notePanic(m, text, stack) })
 		}
 	}()
 	request, _ := reflect.TypeAssert[httpRequest](m.body)
@@ -178,14 +178,13 @@ func (l *life) handleHTTP(ctx context.Context, m *message) httpResponse {
 	return httpResponse{w.Code, w.Header(), w.Body.String()}
 }
 
-// notePanic records the first panic of a handler. The story goes on, and fails afterwards.
-func (k *clerk) notePanic(m *message, text, stack string) {
-	c, sent := k.c, k.copies[m]
-	c.line(sent.call, false, "the handler of copy %d panics in %v: %s", sent.number, m.to, text)
-	if h := &c.result.History; h.Panic == nil {
-		call := *sent.call
-		call.Lines, call.To = slices.Clone(call.Lines), c.now
-		h.Panic = &Panic{Call: &call, Text: text, Stack: stack}
+// notePanic records that the handler of a request has panicked. The story goes on, and fails afterwards
+// with the first such panic.
+func (c *cluster) notePanic(request *message, text, stack string) {
+	sent, history := request.sent(), &c.result.History
+	c.line(sent.call, "the handler of copy %d panics in %v: %s", sent.number, request.to, text)
+	if history.Panic == nil {
+		history.Panic = &Panic{Call: sent.call.frozenAt(c.now), Text: text, Stack: stack}
 		c.save() // the panic can make the process die later
 	}
 }
