@@ -107,8 +107,7 @@ func (c *copier) replaceSockets(dir string, f *file) error {
 			f.replace(s.X, "raftlab_net")
 			f.edits = append(f.edits, edit{f.syntax.FileEnd, f.syntax.FileEnd, "\nvar _ " + f.source(s.X) + ".Conn\n"}) // the file may have no other use for its import
 		case name == ".ListenAndServe":
-			f.edits = append(f.edits, edit{s.Pos(), s.Pos(), "raftlab_net.ListenAndServe("})
-			f.replace(s.Sel, "Handler)")
+			f.edits = append(f.edits, edit{s.Pos(), s.Pos(), "raftlab_net.ServerOf("}, edit{s.X.End(), s.X.End(), ")"})
 		case socketTypes.MatchString(name):
 			return refuse(f.source(s))
 		case socketFunctions.MatchString(name):

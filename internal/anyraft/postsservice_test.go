@@ -98,7 +98,7 @@ func TestCopyOfThePostsServiceOpensNoSocket(t *testing.T) {
 	}
 	text, err := copied()
 	require.NoError(t, err)
-	for _, want := range []string{`raftlab_net.Listen("tcp"`, `raftlab_net.ListenAndServe(server.Handler)()`, `raftlab_net.Refused("net.Dial", net.Dial)("tcp"`} {
+	for _, want := range []string{`raftlab_net.Listen("tcp"`, `raftlab_net.ServerOf(server).ListenAndServe()`, `raftlab_net.Refused("net.Dial", net.Dial)("tcp"`} {
 		require.Contains(t, text, want)
 	}
 	text, err = copied("\t\"net\"\n", "\tsocket \"net\"\n", "net.Listen(", "socket.ListenPacket(")
@@ -204,8 +204,8 @@ func more() { ` + statement + ` }`,
 		"s := front.New(http.NewServeMux()); s.ListenAndServe()": "",
 		"new(front.Own).ListenAndServeTLS()":                     "",
 		"front.ListenAndServe()":                                 "",
-		"new(front.Own).Server.ListenAndServe()":                 "raftlab_net.ListenAndServe(new(front.Own).Server.Handler)()",
-		"new(front.Embeds).ListenAndServe()":                     "raftlab_net.ListenAndServe(new(front.Embeds).Handler)()",
+		"new(front.Own).Server.ListenAndServe()":                 "raftlab_net.ServerOf(new(front.Own).Server).ListenAndServe()",
+		"new(front.Embeds).ListenAndServe()":                     "raftlab_net.ServerOf(new(front.Embeds)).ListenAndServe()",
 	} {
 		text, err := copied(statement)
 		require.NoError(t, err, statement)

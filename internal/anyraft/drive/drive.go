@@ -35,6 +35,7 @@
 //	posts_service.go  how the service and its Raft are started
 //	posts_client.go   how the user's client is called, and when it is called again
 //	posts_http.go     HTTP on the virtual network
+//	posts_server.go   how package http serves a request without a socket
 package drive
 
 import (

@@ -325,6 +325,12 @@ func (k *clerk) wait() {
 // stuck fails the run because the clerk's call has not returned.
 func (k *clerk) stuck() {
 	c, h := k.c, &k.c.result.History
+	for _, request := range k.sent {
+		if sent := request.sent(); sent.call == k.call && sent.limit != "" {
+			c.result.Limit = true
+			c.failf("The network differs", "%s of %v has not returned for %v: %s", h.Text(k.call), k, patience, sent.limit)
+		}
+	}
 	h.Stuck, c.result.Goroutines = k.call, k.life.goroutines()
 	if !slices.ContainsFunc(c.servers, func(s *server) bool { return s.leads }) && h.Below == "" {
 		h.Below = "no server leads at the end"

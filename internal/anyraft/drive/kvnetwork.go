@@ -15,6 +15,10 @@ type requestCopy struct {
 	arrived time.Duration
 	line    int  // the index of the line in call.Lines that reports its arrival
 	over    bool // the clerk's RPC has already failed, so the response is dropped
+
+	// The other fields are for the client of the posts.
+	abandoned bool   // the client has closed the connection
+	limit     string // if the call never returns: why the virtual network can be the cause, or ""
 }
 
 // sent returns the clerk's record of one of its requests.
@@ -128,7 +132,7 @@ func (k *clerk) repeat(old *message, how string) {
 	}
 	m := *old
 	m.result = make(chan reflect.Value, 1)
-	k.copies[&m] = &requestCopy{call: k.copies[old].call, number: k.copies[old].number, over: true}
+	k.copies[&m] = &requestCopy{call: k.copies[old].call, number: k.copies[old].number, over: true, abandoned: true}
 	k.c.notef("an old request of %v reaches %v: %s", k, m.to, m.text)
 	k.arrive(&m, how)
 }

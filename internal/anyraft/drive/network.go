@@ -70,6 +70,11 @@ type message struct {
 
 func (m *message) isRequest() bool { return m.request == nil }
 
+// reply returns the message that answers a request.
+func (m *message) reply(body reflect.Value) *message {
+	return &message{from: m.to, to: m.from, method: m.method, body: body, request: m, caller: m.caller, result: m.result}
+}
+
 // fate is what the network does with a message.
 type fate int
 
@@ -219,13 +224,17 @@ func (l *life) answer(m *message, handler reflect.Value) {
 	failed := len(out) == 1 && out[0].Kind() == reflect.Interface && !out[0].IsNil()
 	body := clone(reply.Interface())
 	l.tell(func() {
-		l.serving = slices.DeleteFunc(l.serving, func(other *message) bool { return other == m })
+		l.finishServing(m)
 		if failed {
 			l.server.c.giveUp(m)
 			return
 		}
-		l.server.c.send(&message{from: m.to, to: m.from, method: m.method, body: body, request: m, caller: m.caller, result: m.result})
+		l.server.c.send(m.reply(body))
 	})
+}
+
+func (l *life) finishServing(request *message) {
+	l.serving = slices.DeleteFunc(l.serving, func(other *message) bool { return other == request })
 }
 
 // clone returns a pointer to a copy of a value, or of what it points to.

@@ -3,15 +3,16 @@ package drive
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"reflect"
 	"runtime/debug"
 	"slices"
 	"strings"
+	"testing/iotest"
 	"time"
 )
 
@@ -20,27 +21,15 @@ import (
 
 const howToListen = "serve HTTP with ListenAndServe of one http.Server that has its own ServeMux"
 
+// The values of requestCopy.limit.
+const (
+	limitLongTimeout = "a lost message causes no error on the virtual network, so your client has waited for its long timeout; give each request a timeout of 5 s or less"
+	limitStream      = "the virtual network carries only complete responses, and your handler has sent a part of one; let the handler return after it has answered"
+)
+
 // Listen replaces [net.Listen], with which a Raft waits for RPCs. Those arrive through [CallPeer], so
 // nobody connects to the listener.
-func Listen(_, _ string) (net.Listener, error) { return idleListener{}, nil }
-
-type idleListener struct{}
-
-func (idleListener) Accept() (net.Conn, error) { select {} }
-func (idleListener) Close() error              { return nil }
-func (idleListener) Addr() net.Addr            { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
-
-// ListenAndServe returns the replacement for the method ListenAndServe of an [http.Server] with this handler.
-func ListenAndServe(handler http.Handler) func() error {
-	return func() error {
-		l := Posts.running()
-		if handler == nil || Posts.handlers[l] != nil {
-			l.interfaceLimitf("%v has two HTTP servers, or one without a Handler; %s", l.server, howToListen)
-		}
-		Posts.handlers[l] = handler
-		select {}
-	}
-}
+func Listen(_, _ string) (net.Listener, error) { return listener(nil), nil }
 
 // Refused returns the replacement for any other function that opens a socket. The tested code can contain
 // such a function, as the posts' ConnectToPeer does, but a call of it ends the run with the status "limit".
@@ -54,26 +43,34 @@ func Refused[F any](name string, _ F) F {
 
 // httpRequest is the body of a message from a clerk.
 type httpRequest struct {
-	method, host, path, body string
-	header                   http.Header
+	head *http.Request // without a body, and without any channel of the clerk
+	body string
 }
 
 func (r httpRequest) summary() string {
-	return fmt.Sprintf("%s %s %.200s", r.method, r.path, strings.TrimSpace(r.body))
+	return fmt.Sprintf("%s %s %.200s", r.head.Method, r.head.URL.RequestURI(), strings.TrimSpace(r.body))
 }
 
 // httpResponse is the body of a message to a clerk.
 type httpResponse struct {
-	code   int // 0 if the server has closed the connection without a response
-	header http.Header
-	body   string
+	head *http.Response
+	body string
+	err  error // why there is no complete response
 }
 
 func (r httpResponse) summary() string {
-	if r.code == 0 {
-		return "no response, and the connection closes"
+	if r.err != nil {
+		return fmt.Sprintf("no response, and the connection closes (%v)", r.err)
 	}
-	return fmt.Sprintf("%s %.200s", cmp.Or(statusIn(r.body), fmt.Sprint("HTTP ", r.code)), strings.TrimSpace(r.body))
+	return fmt.Sprintf("%s %.200s", cmp.Or(statusIn(r.body), fmt.Sprint("HTTP ", r.head.StatusCode)), strings.TrimSpace(r.body))
+}
+
+// responseBody cannot be read after Close.
+type responseBody struct{ io.Reader }
+
+func (b *responseBody) Close() error {
+	b.Reader = iotest.ErrReader(errors.New("http: read on closed response body"))
+	return nil
 }
 
 // transport replaces [http.DefaultTransport].
@@ -95,7 +92,11 @@ func (transport) RoundTrip(r *http.Request) (*http.Response, error) {
 			return nil, io.ErrUnexpectedEOF
 		}
 	}
-	request := httpRequest{r.Method, r.URL.Host, r.URL.RequestURI(), string(body), r.Header.Clone()}
+	if err := context.Cause(r.Context()); err != nil {
+		return nil, err
+	}
+	head := &http.Request{Method: r.Method, URL: r.URL, Host: r.Host, Header: r.Header, Trailer: r.Trailer, ContentLength: r.ContentLength}
+	request := httpRequest{head.Clone(context.Background()), string(body)}
 	m := &message{from: l.server, to: c.servers[to], body: reflect.ValueOf(request), caller: l, result: make(chan reflect.Value, 1)}
 	k.status = ""
 	l.tell(func() { c.send(m) })
@@ -107,75 +108,110 @@ func (transport) RoundTrip(r *http.Request) (*http.Response, error) {
 				response, _ := reflect.TypeAssert[httpResponse](answer)
 				return k.receive(response, r)
 			}
-			if _, hasTimeout := r.Context().Deadline(); !hasTimeout {
+			if deadline, hasTimeout := r.Context().Deadline(); !hasTimeout {
 				noTimeout = time.After(time.Second)
+			} else if time.Until(deadline) > patience/4 {
+				l.tell(func() { m.sent().limit = limitLongTimeout })
 			}
 		case <-noTimeout:
-			return nil, ErrNoReply
+			l.tell(func() { k.abandon(m) })
+			return nil, &net.OpError{Op: "read", Net: "tcp", Err: ErrNoReply}
 		case <-r.Context().Done():
 			l.tell(func() { k.abandon(m) })
-			return nil, r.Context().Err()
+			return nil, context.Cause(r.Context())
 		}
 	}
 }
 
 // receive notes the status of a response, and converts the response for the user's client.
 func (k *clerk) receive(response httpResponse, r *http.Request) (*http.Response, error) {
-	if response.code == 0 {
-		return nil, io.EOF
+	if response.err != nil {
+		return nil, response.err
 	}
 	if k.status = statusIn(response.body); k.status != "" {
 		k.life.tell(func() { k.c.result.History.HasStatus = true })
 	}
-	return &http.Response{
-		StatusCode: response.code, Status: fmt.Sprint(response.code, " ", http.StatusText(response.code)), Header: response.header,
-		Body: io.NopCloser(strings.NewReader(response.body)), ContentLength: int64(len(response.body)), Request: r,
-	}, nil
+	if response.head.Body != http.NoBody {
+		response.head.Body = &responseBody{strings.NewReader(response.body)}
+	}
+	response.head.Request = r
+	return response.head, nil
 }
 
-// abandon closes the connection of a request, which cancels the context of the request's handler.
-func (k *clerk) abandon(m *message) {
-	sent := k.copies[m]
-	sent.over, sent.call.TimedOut = true, true
+// abandon records that the client has stopped waiting for a request.
+func (k *clerk) abandon(request *message) {
+	sent := request.sent()
+	sent.over, sent.abandoned, sent.call.TimedOut = true, true, true
 	k.c.lineAbout(sent, "the client stops waiting for copy %d", sent.number)
-	k.c.after(time.Millisecond, func() {
-		if cancel := Posts.cancels[served{m.to.life, m}]; cancel != nil {
-			m.to.step(Event{}, cancel)
+	k.c.closeIfAbandoned(request)
+}
+
+// closeIfAbandoned closes the connection of a request for which the client no longer waits. The server notices
+// that a moment later, and cancels the context of the request's handler.
+func (c *cluster) closeIfAbandoned(request *message) {
+	if !request.sent().abandoned {
+		return
+	}
+	c.after(time.Millisecond, func() {
+		if closeConnection := Posts.connections[served{request.to.life, request}]; closeConnection != nil {
+			request.to.step(Event{}, closeConnection)
 		}
 	})
 }
 
-// answer runs the handler of a clerk's request, and sends the response. It runs in a goroutine of the server.
-func (p *PostsService) answer(l *life, m *message) {
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	p.cancels[served{l, m}] = cancel
-	defer delete(p.cancels, served{l, m})
-
-	l.allowPause()
-	response := l.handleHTTP(ctx, m)
-	clientIsGone := ctx.Err() != nil
+// answer serves a clerk's request, and sends the response. It runs in a goroutine of the server.
+func (p *PostsService) answer(l *life, request *message) {
+	c := l.server.c
+	connection, closeConnection := context.WithCancel(context.Background())
+	defer closeConnection()
 	l.tell(func() {
-		l.serving = slices.DeleteFunc(l.serving, func(other *message) bool { return other == m })
+		p.connections[served{l, request}] = closeConnection
+		c.closeIfAbandoned(request) // a late request arrives after its client has given up
+	})
+
+	response := l.serveHTTP(connection, request)
+	clientIsGone := connection.Err() != nil
+	l.tell(func() {
+		delete(p.connections, served{l, request})
+		l.finishServing(request)
 		if !clientIsGone {
-			l.server.c.send(&message{from: m.to, to: m.from, body: reflect.ValueOf(response), request: m, caller: m.caller, result: m.result})
+			c.send(request.reply(reflect.ValueOf(response)))
 		}
 	})
 }
 
-// handleHTTP calls the user's handler. As in package http, a panic ends only this request.
-func (l *life) handleHTTP(ctx context.Context, m *message) httpResponse {
-	defer func() {
-		if value := recover(); value != nil && value != http.ErrAbortHandler { //nolint:errorlint // package http compares in the same way
-			text, stack := fmt.Sprint(value), string(debug.Stack())
-			l.tell(func() { l.server.c.notePanic(m, text, stack) })
-		}
-	}()
-	request, _ := reflect.TypeAssert[httpRequest](m.body)
-	r, w := httptest.NewRequestWithContext(ctx, request.method, request.path, strings.NewReader(request.body)), httptest.NewRecorder()
-	r.Host, r.Header = request.host, request.header.Clone()
-	Posts.handlers[l].ServeHTTP(w, r)
-	return httpResponse{w.Code, w.Header(), w.Body.String()}
+// serveHTTP gives a request to the user's handler, and waits until the response is complete or the connection closes.
+func (l *life) serveHTTP(connection context.Context, request *message) httpResponse {
+	server := Posts.servers[l]
+	content, _ := reflect.TypeAssert[httpRequest](request.body)
+	head, err := server.roundTrip(connection, content, func(w http.ResponseWriter, r *http.Request) {
+		defer l.catchPanic(request)
+		l.allowPause()
+		server.Handler.ServeHTTP(w, r)
+	})
+	if err != nil {
+		return httpResponse{err: err}
+	}
+	defer head.Body.Close()
+	l.tell(func() { request.sent().limit = limitStream }) // until the body ends
+	body, err := io.ReadAll(head.Body)
+	if connection.Err() == nil {
+		l.tell(func() { request.sent().limit = "" })
+	}
+	return httpResponse{head, string(body), err}
+}
+
+// catchPanic must be deferred. It notes a handler's panic, and lets package http close the connection.
+func (l *life) catchPanic(request *message) {
+	value := recover()
+	if value == nil {
+		return
+	}
+	if value != http.ErrAbortHandler { //nolint:errorlint // package http compares in the same way
+		text, stack := fmt.Sprint(value), string(debug.Stack())
+		l.tell(func() { l.server.c.notePanic(request, text, stack) })
+	}
+	panic(http.ErrAbortHandler)
 }
 
 // notePanic records that the handler of a request has panicked. The story goes on, and fails afterwards

@@ -14,12 +14,12 @@ type PostsService struct {
 	Serve     any // the method that starts its HTTP server, as a function that takes the receiver first
 	NewClient any
 
-	// The tested code calls [WatchPosts], [ListenAndServe] and http.DefaultTransport without saying which
+	// The tested code calls [WatchPosts], ListenAndServe and http.DefaultTransport without saying which
 	// server or client it belongs to. But only one of them runs at a time, and the process knows which.
 	process *process
 
-	handlers map[*life]http.Handler
-	cancels  map[served]context.CancelFunc
+	servers     map[*life]*HTTPServer
+	connections map[served]context.CancelFunc // each function closes the connection of its request
 }
 
 // served is a request whose handler is running in this life of a server.
@@ -29,7 +29,7 @@ type served struct {
 }
 
 // Posts is the service that this process tests.
-var Posts = &PostsService{handlers: map[*life]http.Handler{}, cancels: map[served]context.CancelFunc{}}
+var Posts = &PostsService{servers: map[*life]*HTTPServer{}, connections: map[served]context.CancelFunc{}}
 
 // running returns the server or the clerk whose code has called.
 func (p *PostsService) running() *life {
@@ -63,7 +63,7 @@ func (p *PostsService) start(l *life) *raft {
 		}
 	}
 	go serve.Call(args) // it can return at once, as in the posts, or never
-	for end := time.Now().Add(hangLimit / 3); p.handlers[l] == nil || l.below == nil; time.Sleep(tick) {
+	for end := time.Now().Add(hangLimit / 3); p.servers[l] == nil || l.below == nil; time.Sleep(tick) {
 		if time.Now().After(end) {
 			l.interfaceLimitf("the service has not started both its Raft and its HTTP server; start the Raft in the constructor, and %s", howToListen)
 		}
