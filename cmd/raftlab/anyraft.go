@@ -36,6 +36,7 @@ type folderTest struct {
 	clusters    int
 	uncounted   int             // the failures and limits of a service that are only notes; see [anyraft.Choice]
 	raftBlamed  bool            // a story of the service has found the Raft at fault
+	untested    []string        // sentences that say what the run has left out
 	late        bool            // a service must also pass the stories with late requests
 	calm        anyraft.Outcome // the outcome of the first story, which finds out what the Raft can do
 }
@@ -69,6 +70,9 @@ func (f *folderTest) run(ctx context.Context) error {
 	}
 	if err := f.testService(ctx, choice); err != nil {
 		return err
+	}
+	if len(f.untested) > 0 {
+		fmt.Fprintf(f.out, "\n%s\n", strings.Join(f.untested, "\n"))
 	}
 	fmt.Fprintf(f.out, "\n%d clusters in %v: ", f.clusters, time.Since(began).Round(time.Second))
 	switch {

@@ -95,12 +95,19 @@ func TestExitCodeForThePostsService(t *testing.T) {
 	for _, file := range []string{"web/web.go", "webapi/webapi.go", "webclient/webclient.go"} {
 		replace(file, "StatusFailedCommit", "Lost")
 	}
+	replace("webclient/webclient.go", "// Get returns", "func (*Caller) CAS(key, old, text string) {}\nfunc (*Caller) Close() {}\n// Get returns")
 	out, err := lab(t, "test", service, "--only", "kv-calm")
 	require.NoError(t, err, out)
 	require.Contains(t, out, "Retries were not tested")
+	require.Regexp(t, `Not tested: CAS\. .*\n\n.*no rule was broken`, out)
 
 	replace("web/web.go", "server.ListenAndServe()", "server.Serve(nil)")
 	both("limit", "calls ListenAndServe of an http.Server")
+
+	replace("webclient/webclient.go", ") Put(", ") Set(")
+	out, err = lab(t, "test", dir, "--seeds", "1")
+	require.NoError(t, err, out)
+	require.Regexp(t, `web looks like a key/value service.* Put\(context.*\n\n.*no rule was broken`, out)
 }
 
 func TestSummaryDoesNotClearARaftThatANoteBlames(t *testing.T) {

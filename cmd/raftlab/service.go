@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"raftkv/internal/anyraft"
 	"raftkv/internal/anyraft/drive"
@@ -24,6 +25,7 @@ func (f *folderTest) testService(ctx context.Context, choice anyraft.Choice) err
 	if f.Only != "" && !isServiceStory(f.Only) {
 		return nil
 	}
+	f.untested = choice.NearMisses
 	if f.announceService(choice); choice.Service == nil {
 		return nil
 	}
@@ -57,7 +59,7 @@ func (f *folderTest) testService(ctx context.Context, choice anyraft.Choice) err
 	return err
 }
 
-// announceService says which service is tested, and which are not.
+// announceService says which service is tested, and notes which are not.
 func (f *folderTest) announceService(choice anyraft.Choice) {
 	switch service := choice.Service; {
 	case service == nil:
@@ -72,10 +74,17 @@ func (f *folderTest) announceService(choice anyraft.Choice) {
 		}
 	}
 	for _, other := range choice.Others {
-		fmt.Fprintf(f.out, "Another service is not tested here: raftlab test %s\n", anyraft.Quote(other.ServiceDir))
+		f.noteUntested("Another service is not tested here: raftlab test " + anyraft.Quote(other.ServiceDir))
 	}
 	if choice.Service != nil {
 		fmt.Fprintln(f.out)
+	}
+}
+
+// noteUntested adds a sentence to the last lines of the output, unless they already have it.
+func (f *folderTest) noteUntested(sentence string) {
+	if !slices.Contains(f.untested, sentence) {
+		f.untested = append(f.untested, sentence)
 	}
 }
 
@@ -122,9 +131,11 @@ func (f *folderTest) printService(o anyraft.Outcome, choice anyraft.Choice, raft
 		title += " (this service never got into the situation)"
 	}
 	f.printStatus(choice, o.Status, o.Story.Name, title)
-	if h := o.History; h.Posts && !h.HasStatus && o.Status == anyraft.OK && !told[noStatus] {
-		told[noStatus] = true
-		f.indent(noStatus)
+	if h := o.History; h.Posts && !h.HasStatus && o.Status == anyraft.OK {
+		f.noteUntested(noStatus)
+	}
+	if names := o.History.Uncalled; len(names) > 0 {
+		f.noteUntested("Not tested: " + strings.Join(names, ", ") + ". raftlab calls only Get, Put and Append of your client.")
 	}
 	if f.Trace {
 		f.indent(o.Steps(true)...)
@@ -184,6 +195,8 @@ func whoseFault(o anyraft.Outcome, raftFails bool) string {
 		return "fails a story of its own, but shows no fault in this run: all servers have applied the same entries in order"
 	case raftFails:
 		return "can be at fault: it fails its own stories, so fix it first"
+	case o.History.Gap != "":
+		return "has applied the same entries in order on all servers, but " + o.History.Gap + ". That is correct if it skips only its own empty entries, which raftlab cannot tell"
 	case o.Request.Call == nil || o.History.Stuck != nil:
 		return "has applied the same entries in order on all servers; the lines above show whose code has stopped"
 	case o.Story.Needs == drive.NeedsSnapshots:

@@ -18,9 +18,11 @@ func TestRaftIsClearedOnlyWithEvidence(t *testing.T) {
 	require.Contains(t, whoseFault(failure, false), cleared)
 	require.NotContains(t, whoseFault(failure, true), cleared)
 
-	below, doubt, snapshots := failure, failure, failure
+	below, doubt, snapshots, gap := failure, failure, failure, failure
 	below.History.Below, doubt.History.Doubt, snapshots.Story.Needs = "a gap", "two entries", drive.NeedsSnapshots
-	for _, o := range []anyraft.Outcome{below, doubt, snapshots} {
+	gap.History.Gap = "Index 4 follows Index 2"
+	require.Empty(t, raftFault(gap))
+	for _, o := range []anyraft.Outcome{below, doubt, snapshots, gap} {
 		require.NotContains(t, whoseFault(o, false), cleared)
 	}
 }

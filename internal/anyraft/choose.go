@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // Choice is what raftlab test tests in a folder.
@@ -11,6 +12,8 @@ type Choice struct {
 	Raft    *Raft
 	Service *Raft   // the same Raft with its key/value service; nil if no service is tested
 	Others  []*Raft // the services of the posts that are not tested
+
+	NearMisses []string // for each package that nearly is a service of the posts: a sentence that says what it lacks
 
 	// OnlyNotes is true if the service's failures do not count. That holds for the posts' service in a folder
 	// whose Raft has the posts' own constructor. Scripts rely on the exit code for such a folder as the
@@ -28,7 +31,7 @@ func Choose(dir string) (c Choice, err error) {
 		c.Raft, err = Find(c.Service.Dir)
 		return c, err
 	}
-	c.Others = postsServices(dir)
+	c.Others, c.NearMisses = postsServices(dir)
 	c.Raft, err = Find(dir)
 	_, none := errors.AsType[noRaftError](err)
 	switch {
@@ -41,6 +44,8 @@ func Choose(dir string) (c Choice, err error) {
 			return c, err
 		}
 		err = c.Raft.findModule()
+	case none && len(c.NearMisses) > 0:
+		return c, fmt.Errorf("%w\n%s", err, strings.Join(c.NearMisses, "\n"))
 	default:
 		for _, service := range c.Others {
 			err = fmt.Errorf("%w\n  raftlab test %s   # a key/value service, and its Raft", err, Quote(service.ServiceDir))

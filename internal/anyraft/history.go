@@ -35,21 +35,22 @@ func (p *Program) TestService(ctx context.Context, o Options, below Outcome, lat
 	if first.History.Unwritten && !first.Limit {
 		first.Status, first.Text = Skipped, "its clerk sends no requests"
 	}
-	if report(first); first.Status != OK && !first.expected {
+	if report(first); first.Status != OK && !first.onlyNote {
 		return nil // all other stories begin with the same calls, and would fail in the same way
 	}
 	return p.sideBySide(ctx, stories[1:], below, o, report)
 }
 
-// The sections of the chapters that explain a failure.
+// The sections of the docs that explain a failure.
 const (
 	readWaiting   = "docs/chapters/05-a-key-value-service.md#waiting-for-an-entry"
-	readAnswers   = "docs/chapters/05-a-key-value-service.md#three-answers"
 	readMoments   = "docs/chapters/06-linearizability.md#one-moment-for-each-call"
 	readOldValue  = "docs/chapters/06-linearizability.md#a-call-without-an-entry"
 	readNames     = "docs/chapters/07-exactly-once.md#the-client-names-its-requests"
 	readRemembers = "docs/chapters/07-exactly-once.md#who-remembers"
 	readSnapshot  = "docs/chapters/08-snapshots.md#what-is-in-a-snapshot"
+	readVersions  = "docs/own-raft.md#keys-with-versions"
+	readResults   = "docs/own-raft.md#results-and-errors"
 )
 
 // Request is the call that a failure of a service is about.
@@ -84,9 +85,10 @@ func (o *Outcome) checkHistory() {
 	for _, check := range checks {
 		if check(h); o.Rule != "" {
 			o.Runs-- // the process has counted this run as passed
-			return
+			break
 		}
 	}
+	o.checkMissedEntry(h)
 }
 
 func (o *Outcome) checkLinearizable(h history) {
@@ -207,6 +209,7 @@ func (o *Outcome) explain(h history, witness *drive.Call) {
 	})
 	twice := h.find(key, func(c *drive.Call) bool {
 		return c.Method != drive.Get && (strings.Count(witness.Result, c.Value) > calls[c.Value] ||
+			c == witness && calls[c.Value] == 1 && shows(c)(witness) || // its previous value has its own value
 			c == base && !h.Versions && missing != nil && len(c.Entries) > 1 && len(missing.Entries) > 0 && slices.Max(c.Entries) > missing.Entries[0])
 	})
 	denied := h.find(key, func(c *drive.Call) bool {
@@ -223,7 +226,7 @@ func (o *Outcome) explain(h history, witness *drive.Call) {
 	case twice != nil:
 		o.blame("Exactly once", Request{twice, witness, remembers}, "%s was executed twice: %s", h.name(twice), seen)
 	case denied != nil:
-		o.blame("ErrVersion means not executed", Request{denied, cmp.Or(h.find(key, shows(denied)), witness), readAnswers},
+		o.blame("ErrVersion means not executed", Request{denied, cmp.Or(h.find(key, shows(denied)), witness), readVersions},
 			"%s %s, but one of its copies was executed; after a copy without a clear answer, it must return ErrMaybe", h.name(denied), h.Returns(denied))
 	case unlogged != nil:
 		chapter := readWaiting
@@ -231,15 +234,24 @@ func (o *Outcome) explain(h history, witness *drive.Call) {
 			chapter = readNames
 		}
 		o.blame("Exactly once", Request{unlogged, witness, chapter}, "%s has returned, but was never committed: %s", h.name(unlogged), seen)
+	case missing != nil && witness.Method != drive.Get:
+		o.explainPreviousValue(h, witness, missing)
 	case missing != nil && calls[missing.Value] == 1 && h.find(key, func(c *drive.Call) bool { return c.Called > witness.Returned && shows(missing)(c) }) != nil:
 		o.blame("A Get sees each earlier write", Request{witness, witness, readOldValue}, "%s, although %s had returned before", seen, h.name(missing))
 	case missing != nil:
-		o.blame("Exactly once", Request{missing, witness, lost}, "%s has returned, but was never executed, or its effect is lost: %s", h.name(missing), seen)
+		o.blameLostWrite(h, Request{missing, witness, lost})
 	case witness.Method == drive.Get && witness.Err == "OK" && witness.Result == "":
 		o.blameMissingKey(h, witness)
 	default:
 		o.blame("Linearizability", Request{witness, witness, readMoments}, "%s, and no order of the calls on this key explains that", seen)
+		if len(h.overlappingWrites(witness)) > 0 {
+			o.Text += "; raftlab cannot tell whether this result is wrong, or that of a write that ran at the same time"
+		}
 	}
+}
+
+func (o *Outcome) blameLostWrite(h history, r Request) {
+	o.blame("Exactly once", r, "%s has returned, but was never executed, or its effect is lost: %s %s", h.name(r.Call), h.name(r.Witness), h.Returns(r.Witness))
 }
 
 // repeats reports whether an earlier call has the same value.

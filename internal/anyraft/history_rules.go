@@ -14,7 +14,7 @@ import (
 // allowed to return.
 func (o *Outcome) checkResults(h history) {
 	for _, call := range h.Calls {
-		returns, r := h.name(call)+" "+h.Returns(call), Request{call, call, readAnswers}
+		returns, r := h.name(call)+" "+h.Returns(call), Request{call, call, readVersions}
 		_, legal := operation(h.History, call)
 		switch {
 		case !legal && call.Copies == 0:
@@ -39,7 +39,7 @@ const ruleRetry = "A clerk tries until it has an answer"
 func (o *Outcome) checkErrMaybe(h history) {
 	for _, call := range h.Calls {
 		if call.Err == "ErrMaybe" && call.Copies == 1 && strings.Contains(call.Answer, "ErrVersion") {
-			o.blame("ErrMaybe needs a retry", Request{call, call, readAnswers},
+			o.blame("ErrMaybe needs a retry", Request{call, call, readVersions},
 				"%s returns ErrMaybe, although its only request was answered with ErrVersion; that Put was not executed, so it must return ErrVersion", h.name(call))
 			return
 		}
@@ -92,7 +92,7 @@ func (o *Outcome) checkFaultlessGet(h history, get, write *drive.Call) {
 	case write.Err == "ErrMaybe" && get.Result != write.Value:
 		o.blameNoEffect(h, write, get)
 	case get.Err == "OK" && get.Result == write.Value && get.Version != versionAfter(write):
-		o.blame("The version counts the writes", Request{get, get, readMoments}, "%s %s, but after %s the version must be %d",
+		o.blame("The version counts the writes", Request{get, get, readVersions}, "%s %s, but after %s the version must be %d",
 			h.name(get), h.Returns(get), h.name(write), versionAfter(write))
 	}
 }
@@ -100,7 +100,7 @@ func (o *Outcome) checkFaultlessGet(h history, get, write *drive.Call) {
 // checkFaultlessPut checks the result of a Put. The argument write is the previous Put of the key, or
 // nil if the key does not exist.
 func (o *Outcome) checkFaultlessPut(h history, put, write *drive.Call) {
-	returns, r := h.name(put)+" "+h.Returns(put), Request{put, put, readAnswers}
+	returns, r := h.name(put)+" "+h.Returns(put), Request{put, put, readVersions}
 	switch version := versionAfter(write); {
 	case put.Version == version:
 		// If the Put is in the log twice, its first entry has probably been executed.
@@ -124,10 +124,10 @@ const (
 )
 
 func (o *Outcome) blameNoEffect(h history, write, witness *drive.Call) {
-	o.blame(ruleEffect, Request{write, witness, readAnswers}, "%s returns ErrMaybe and has no effect, although nothing has failed and no other clerk has written: %s %s",
+	o.blame(ruleEffect, Request{write, witness, readVersions}, "%s returns ErrMaybe and has no effect, although nothing has failed and no other clerk has written: %s %s",
 		h.name(write), h.name(witness), h.Returns(witness))
 }
 
 func (o *Outcome) blameMissingKey(h history, get *drive.Call) {
-	o.blame(ruleNoKey, Request{get, get, readAnswers}, "%s returns OK with an empty value, which no clerk has written; if the key does not exist, Get must return ErrNoKey", h.name(get))
+	o.blame(ruleNoKey, Request{get, get, readVersions}, "%s returns OK with an empty value, which no clerk has written; if the key does not exist, Get must return ErrNoKey", h.name(get))
 }

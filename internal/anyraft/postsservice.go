@@ -25,39 +25,66 @@ type postsParts struct {
 }
 
 // postsServices returns each service of the posts in dir and below it, as [FindService] would. It skips
-// what it cannot read, because the Raft in that folder must be tested all the same.
-func postsServices(dir string) (found []*Raft) {
+// what it cannot read, because the Raft in that folder must be tested all the same. It also returns
+// a sentence for each package that nearly has the shape of a service.
+func postsServices(dir string) (found []*Raft, nearMisses []string) {
+	var withoutConstructor []string
 	_ = eachFolder(dir, func(typed, at string) error {
-		if r := postsServiceIn(typed, at); r != nil {
+		p, err := readPackage(at)
+		if err != nil {
+			return nil //nolint:nilerr // see above
+		}
+		r, lacks := postsServiceIn(p, typed, at)
+		switch sentence := typed + " looks like a key/value service, but was not tested. It needs " + lacks + "."; {
+		case r != nil:
 			found = append(found, r)
+		case !p.handlesHTTP():
+		case lacks == needsConstructor:
+			withoutConstructor = append(withoutConstructor, sentence)
+		case lacks != "":
+			nearMisses = append(nearMisses, sentence)
 		}
 		return nil
 	})
+	if found == nil && nearMisses == nil { // beside a service, such a package is more likely its main program
+		nearMisses = withoutConstructor
+	}
 	// A status page also serves HTTP and imports the Raft, but it leaves the start of the Raft to the service.
 	return slices.DeleteFunc(slices.Clone(found), func(r *Raft) bool {
 		return !r.posts.startsRaft && slices.ContainsFunc(found, func(other *Raft) bool {
 			return other.posts.startsRaft && sameFolder(other.pkg.dir, r.pkg.dir)
 		})
-	})
+	}), nearMisses
 }
 
+// What a package can lack to be tested as a service.
+const (
+	needsConstructor = "an exported constructor such as New(id int, peers []int, storage raft.Storage, ready <-chan any) *KVService, " +
+		"whose result has an exported method that calls ListenAndServe of an http.Server"
+	needsClient = "a client in its module, with a method Put(context.Context, string, string) (string, bool, error) " +
+		"and an exported constructor such as New(addresses []string) *KVClient"
+)
+
 // postsServiceIn is like [serviceIn]. A service has a constructor, a Raft of the posts, and a client nearby.
-func postsServiceIn(dir, at string) *Raft {
-	p, err := readPackage(at)
+// If the package uses such a Raft, but is no service, the second result says what it lacks.
+func postsServiceIn(p *pkg, dir, at string) (service *Raft, lacks string) {
 	parts := &postsParts{moduleDir: moduleRoot(at)}
-	if err != nil || parts.moduleDir == "" {
-		return nil
+	if parts.moduleDir == "" {
+		return nil, ""
 	}
 	f, constructor := p.bestConstructor(p.serviceRank)
 	goMod, _ := os.ReadFile(filepath.Join(parts.moduleDir, "go.mod"))
 	text := strings.TrimPrefix(string(goMod), "\ufeff")
 	module := moduleLine.FindStringSubmatch(text)
-	if constructor == nil || module == nil {
-		return nil
+	if constructor == nil && !p.handlesHTTP() || module == nil {
+		return nil, ""
 	}
 	r, raftModule, raftRoot := p.importedRaft(localModules(text, module[1], parts.moduleDir))
 	if r == nil {
-		return nil
+		return nil, ""
+	}
+	if constructor == nil {
+		return nil, needsConstructor
 	}
 	if in, starter := p.raftStarter(r); starter != nil {
 		f, constructor, parts.startsRaft = in, starter, true
@@ -65,11 +92,11 @@ func postsServiceIn(dir, at string) *Raft {
 	parts.newService, parts.serviceType = constructor.Name.Name, resultType(constructor)
 	parts.serve = p.serveMethod(parts.serviceType)
 	if r.pkg.dir == at && parts.serve == "" { // this is the Raft's own NewServer
-		return nil
+		return nil, needsConstructor
 	}
 	clientFile := parts.findClient(at)
 	if clientFile == "" {
-		return nil
+		return nil, needsClient
 	}
 	r.Dir = typedPath(dir, at, r.pkg.dir)
 	r.Service = parts.newService + " in " + filepath.Join(dir, f.name)
@@ -79,7 +106,14 @@ func postsServiceIn(dir, at string) *Raft {
 	if raftModule != r.module {
 		r.mergeModule(raftModule, raftRoot)
 	}
-	return r
+	return r, ""
+}
+
+// handlesHTTP reports whether the package has an HTTP server or a handler.
+func (p *pkg) handlesHTTP() bool {
+	return slices.ContainsFunc(p.files, func(f *file) bool {
+		return selects(f.syntax, func(name string) bool { return name == "ListenAndServe" || name == "ResponseWriter" })
+	})
 }
 
 // resultType returns T if the function's first result is a *T, or else "".
@@ -173,9 +207,9 @@ func (p *pkg) serveMethod(of string) string {
 	return ""
 }
 
-// selects reports whether the function contains a selector x.name for which fits is true.
-func selects(fn *ast.FuncDecl, fits func(name string) bool) bool {
-	for n := range ast.Preorder(fn) {
+// selects reports whether the code contains a selector x.name for which fits is true.
+func selects(code ast.Node, fits func(name string) bool) bool {
+	for n := range ast.Preorder(code) {
 		if s, ok := n.(*ast.SelectorExpr); ok && fits(s.Sel.Name) {
 			return true
 		}

@@ -111,9 +111,59 @@ func TestLimitsOfThePostsService(t *testing.T) {
 
 func TestRaftBelowThePostsServiceIsBlamed(t *testing.T) {
 	p := builtPostsService(t, postsOnly(t, "CommitEntry struct{ Command any }", "CommitEntry struct{ Command any; Index int }",
-		"func(_ int, command any", "func(index int, command any", "CommitEntry{command}", "CommitEntry{command, 2 * index}"), "web")
-	o := postsOutcomes(t, p, "", Options{Only: drive.ServiceCalm})[0]
-	assert.Contains(t, o.History.Below, "an entry with Index 4 after one with Index 2")
+		`"ours/core"`, `"ours/core"; "os"`, "func(_ int, command any", "func(index int, command any", "CommitEntry{command}",
+		`CommitEntry{command, map[string]int{"constant": 7, "by-server": index + id, "gaps": 2 * index}[os.Getenv("PLANTED")]}`), "web")
+	history := func(planted string) drive.History {
+		return postsOutcomes(t, p, planted, Options{Only: drive.ServiceCalm})[0].History
+	}
+	assert.Contains(t, history("constant").Below, "an entry with Index 7 after one with Index 7")
+	assert.Contains(t, history("by-server").Below, "was first applied with Index")
+	gaps := history("gaps")
+	assert.Empty(t, gaps.Below)
+	assert.Equal(t, "Index 4 follows Index 2", gaps.Gap)
+}
+
+func TestVariationsOfThePostsService(t *testing.T) {
+	const (
+		wait    = "\tselect {\n\tcase answer := <-s.submit(order):"
+		answer  = "json.NewEncoder(w).Encode(answer)"
+		timeout = "Timeout: 300 * time.Millisecond"
+		inTurns = `slot, _ := s.turns.LoadOrStore(order.Client, make(chan bool, 1))
+			select {
+			case slot.(chan bool) <- true: defer func() { <-slot.(chan bool) }()
+			case <-r.Context().Done(): return
+			}
+		`
+	)
+	oneAtATime := []string{"type Shop struct {", "type Shop struct { turns sync.Map", wait, inTurns + wait}
+	for name, c := range map[string]struct {
+		story   string
+		status  Status
+		says    string
+		replace []string
+	}{
+		"late request is cancelled": {"kv-late-chaos", OK, "", oneAtATime},
+		"closed body":               {drive.ServiceCalm, Fail, "has not returned", []string{"defer response.Body", "response.Body"}},
+		"long timeout":              {"kv-lost-answer", Limit, "long timeout", []string{timeout, "Timeout: time.Minute"}},
+		"stream":                    {drive.ServiceCalm, Limit, "only complete responses", []string{answer, answer + "; w.(http.Flusher).Flush(); <-r.Context().Done()"}},
+		"hooks of the server": {drive.ServiceCalm, OK, "", []string{`"log"`, `"log"; "context"`,
+			"type identity", `var base, _ = context.WithCancel(context.WithValue(context.Background(), "k", 1)); type identity`,
+			answer, `_ = r.Context().Value("k").(int); ` + answer,
+			"Handler: routes", `Handler: http.TimeoutHandler(routes, 1e9, ""), BaseContext: func(net.Listener) context.Context { return base },
+				ConnContext: func(ctx context.Context, c net.Conn) context.Context { c.(*net.TCPConn).SetNoDelay(true); return ctx }`}},
+		"registers late": {"kv-pauses", Remark, "Hold one lock", []string{"switch _, _, leads := s.cm.Node.Submit(string(text)); {",
+			"s.mu.Unlock(); _, _, leads := s.cm.Node.Submit(string(text)); s.mu.Lock(); switch {"}},
+		"slower than its client": {"kv-pauses", OK, "", []string{`"log"`, `"log"; "time"`,
+			answer, `if answer.Verdict == webapi.StatusOK && order.Verb != "get" { time.Sleep(500 * time.Millisecond) }; ` + answer}},
+		"takes a struct": {drive.ServiceCalm, Limit, "such as id int, peers []int", []string{"func Open(id int, peers []int,", "func Open(c struct{ ID int; Peers []int },",
+			"NewConsensusModule(id, peers,", "NewConsensusModule(c.ID, c.Peers,"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := postsOutcomes(t, builtPostsService(t, postsOnly(t, c.replace...), "web"), "", Options{Only: c.story, Seeds: Seeds(6)})[0]
+			assert.Equal(t, c.status, o.Status, o.Text)
+			assert.Contains(t, o.Text, c.says)
+		})
+	}
 }
 
 // A client without a timeout is correct if the service has one. A lost message must not make it wait for ever.

@@ -151,7 +151,7 @@ func TestWhichRetryIsToBlame(t *testing.T) {
 		}
 		o.checkHistory()
 		require.Equal(t, c.rule, o.Rule, name)
-		require.Equal(t, c.isANote, o.expected, name)
+		require.Equal(t, c.isANote, o.onlyNote, name)
 		require.Equal(t, c.isANote, strings.Contains(o.Text, "part 5"), name)
 		if c.rule != "" {
 			require.Same(t, o.History.Calls[0], o.Request.Call, name)
@@ -218,4 +218,44 @@ func more() { ` + statement + ` }`,
 func TestMissingPackageOfTheService(t *testing.T) {
 	_, _, err := chosen(t, postsOnly(t, `"ours/webapi"`, `"ours/missing"`)).Service.sources()
 	require.ErrorContains(t, err, "the service imports ours/missing")
+}
+
+func TestNearMissIsNamed(t *testing.T) {
+	for lacks, replace := range map[string][]string{needsClient: {") Put(", ") Set("}, needsConstructor: {"func Open(", "func open("}} {
+		dir := postsOnly(t, replace...)
+		misses := chosen(t, dir).NearMisses
+		require.Len(t, misses, 1)
+		require.Contains(t, misses[0], filepath.Join(dir, "web"))
+		require.Contains(t, misses[0], lacks)
+		_, err := Choose(filepath.Join(dir, "web"))
+		require.ErrorContains(t, err, lacks)
+		require.Empty(t, chosen(t, dir, "posts").NearMisses)
+	}
+	require.Empty(t, chosen(t, postsOnly(t)).NearMisses)
+}
+
+// In each history, call 0 writes (a1). Then call 1 writes (a2), and call 2 is a Get that runs during that write.
+func TestWhichResultIsWrong(t *testing.T) {
+	for name, c := range map[string]struct {
+		method         drive.Method
+		previous, read string
+		blamed         int
+		says           string
+	}{
+		"wrong previous value": {drive.Append, "", "(a1)(a2)", 1, `returns the previous value "", false`},
+		"no evidence":          {drive.Put, "", "(a2)", 1, "cannot tell"},
+		"its own value":        {drive.Put, "(a2)", "(a2)", 1, "executed twice"},
+		"lost write":           {drive.Append, "", "(a2)", 0, "its effect is lost"},
+		"wrong Get":            {drive.Append, "(a1)", "(a1)?", 2, "no order"},
+	} {
+		var o Outcome
+		o.History = drive.History{Posts: true, Calls: []*drive.Call{
+			{Method: drive.Append, Value: "(a1)", Called: 1, Returned: 2},
+			{Method: c.method, Value: "(a2)", Result: c.previous, Found: c.previous != "", Called: 3, Returned: 6},
+			{Method: drive.Get, Result: c.read, Found: true, Called: 4, Returned: 5},
+		}}
+		o.checkHistory()
+		require.Contains(t, o.Text, c.says, name)
+		require.Same(t, o.History.Calls[c.blamed], o.Request.Call, name)
+	}
 }

@@ -43,7 +43,7 @@ type Outcome struct {
 
 	Request Request // for a service: the clerk's call that the failure is about
 
-	expected      bool   // the failure is the repeated write of a part 4, which is only a note
+	onlyNote      bool   // the failure is the repeated write of a part 4, or a handler that has missed its entry
 	printsLeftOut int64  // bytes at the beginning of the tested code's output that Events lacks
 	logField      string // Found.Log of the first story; a service's stories read that field only to draw the logs
 }
@@ -142,21 +142,21 @@ func (p *Program) play(ctx context.Context, story drive.Story, calm Outcome, o O
 	if p.raft.Service != "" {
 		together = 1 // a process returns one history
 	}
-	var note Outcome // the first expected failure; it must not hide a real one with a later seed
+	var note Outcome // the first note, or the first about a missed entry; it must not hide a failure with a later seed
 	for some := range slices.Chunk(seeds, together) {
 		before := out
 		var err error
 		journal := drive.JournalOptions{Prints: o.Only != "", Log: calm.logField}
 		out, err = p.run(ctx, story, drive.Job{Story: story.Name, Seeds: some, Found: calm.Found, Journal: journal}, o.Trace)
 		out.Runs, out.Reached = out.Runs+before.Runs, out.Reached+before.Reached
-		if err != nil || out.Status != OK && !out.expected {
+		if err != nil || out.Status != OK && !out.onlyNote {
 			return out, err
 		}
-		if out.expected && !note.expected {
+		if out.onlyNote && (!note.onlyNote || note.History.Missed == nil && out.History.Missed != nil) {
 			note = out
 		}
 	}
-	if note.expected {
+	if note.onlyNote {
 		note.Runs = out.Runs
 		return note, nil
 	}
@@ -226,7 +226,7 @@ func (p *Program) run(ctx context.Context, story drive.Story, job drive.Job, tra
 	out.Goroutines = strings.ReplaceAll(out.Goroutines, "."+renamedMake, "."+p.raft.start.Name.Name)
 	switch {
 	case out.Rule == "":
-	case story.Remark, out.expected:
+	case story.Remark, out.onlyNote:
 		out.Status = Remark
 	case out.Limit:
 		out.Status = Limit

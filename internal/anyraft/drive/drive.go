@@ -36,6 +36,7 @@
 //	posts_client.go   how the user's client is called, and when it is called again
 //	posts_http.go     HTTP on the virtual network
 //	posts_server.go   how package http serves a request without a socket
+//	posts_race.go     how a handler that has missed its entry is recognised
 package drive
 
 import (

@@ -40,8 +40,13 @@ func extraArgument(name string, fn reflect.Type, i int) reflect.Value {
 	case reflect.TypeFor[context.Context]():
 		return reflect.ValueOf(context.Background())
 	}
+	advice := "lacks that parameter"
+	if pointee(fn.In(i)).Kind() == reflect.Struct {
+		advice = "fills in the struct. If the struct holds the ID, the peers, the storage, a channel or addresses, " +
+			"let the new function take each of those as a parameter of its own, such as id int, peers []int"
+	}
 	misfitf("it has no value for parameter %d of %s, a %v. "+
-		"Give that function an unexported name, and call it from one that has the old name and lacks that parameter", i+1, name, fn.In(i))
+		"Give that function an unexported name, and call it from one that has the old name and %s", i+1, name, fn.In(i), advice)
 	return reflect.Value{}
 }
 

@@ -36,9 +36,12 @@ type History struct {
 
 	// The other fields are for the service of the posts.
 	Posts     bool
-	NoAppend  bool   // the client has no Append, as in part 4, so each write is a Put
-	HasStatus bool   // the status of at least one response could be read
-	Panic     *Panic `json:",omitempty"`
+	NoAppend  bool     // the client has no Append, as in part 4, so each write is a Put
+	HasStatus bool     // the status of at least one response could be read
+	Panic     *Panic   `json:",omitempty"`
+	Missed    *Call    `json:",omitempty"` // the first call whose handler has not answered although its entry was applied
+	Gap       string   // describes the first Index that the Raft has skipped on the commit channel, if any
+	Uncalled  []string // the client's other operations, such as CAS
 }
 
 // Panic is the first panic of an HTTP handler.

@@ -18,6 +18,7 @@ type requestCopy struct {
 
 	// The other fields are for the client of the posts.
 	abandoned bool   // the client has closed the connection
+	watched   bool   // the server must not notice that yet; see posts_race.go
 	limit     string // if the call never returns: why the virtual network can be the cause, or ""
 }
 

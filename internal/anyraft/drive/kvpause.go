@@ -26,6 +26,9 @@ const (
 	longestPause  = 50 * time.Millisecond
 )
 
+// AnswerLimit is how long a handler can take to answer after its entry is applied.
+const AnswerLimit = time.Second
+
 // Pauser pauses goroutines of a service. The generated code installs it as locks.Observer. This
 // package cannot do that itself, because package locks has a different import path in the compiled
 // copy. The methods of Pauser run in the goroutines of the tested code.
@@ -112,7 +115,9 @@ func (l *life) pause(span time.Duration, locking bool) {
 		l.server.c.service.paused = true
 		l.server.c.notef("%v pauses a goroutine for %v %s at %s", l.server, span, when, where)
 	})
+	l.paused.Add(1)
 	time.Sleep(span)
+	l.paused.Add(-1)
 }
 
 // callersInTestedCode returns the innermost lines of the tested code on the caller's stack.
@@ -145,6 +150,7 @@ func pauseHint(call *Call) string {
 // leader could wake a handler that has missed its entry, and so hide the bug.
 func playPauses(c *cluster) bool {
 	_, a, b := c.beginService()
+	c.service.watchesHandlers = c.parts.Posts != nil
 	for round := range 12 {
 		clerks := []*clerk{a, b}[:1+round%2]
 		c.service.pausing = true
@@ -158,6 +164,9 @@ func playPauses(c *cluster) bool {
 		b.wait()
 	}
 	b.do(Get, "x")
+	if c.service.watchesHandlers {
+		c.pass(AnswerLimit)
+	}
 	return c.service.paused
 }
 

@@ -26,6 +26,10 @@ type service struct {
 	faultless bool // the story (the test scenario) has caused no fault so far
 	pausing   bool // handlers can be paused; see [Pauser]
 	paused    bool // at least one handler has been paused
+
+	// The other fields are for the service of the posts.
+	watchesHandlers bool  // see posts_race.go
+	indexes         []int // the Raft's own Index of each entry on the commit channel
 }
 
 // startService calls StartKVServer, and returns the Raft that the service has created. StartKVServer

@@ -58,8 +58,22 @@ func startPostsClerk(l *life, mk reflect.Value) *raft {
 	if shape(client, Get) != get || !noAppend && shape(client, Append) != write {
 		l.interfaceLimitf("Get or Append of %v differs from the posts; let it take a context first, and return (string, bool, error)", client.Type())
 	}
-	l.tell(func() { l.server.c.result.History.Posts, l.server.c.result.History.NoAppend = true, noAppend })
+	l.tell(func() {
+		h := &l.server.c.result.History
+		h.Posts, h.NoAppend, h.Uncalled = true, noAppend, otherOperations(client)
+	})
 	return &raft{value: reflect.ValueOf(postsClerk{l.server.clerk, client}), state: func() (int, bool) { return 0, false }}
+}
+
+// otherOperations returns the methods of the client that take a string, such as a key, and that no story calls.
+func otherOperations(client reflect.Value) (names []string) {
+	for method := range client.Type().Methods() {
+		name := Method(method.Name)
+		if params, _, _ := strings.Cut(shape(client, name), ":"); strings.Contains(params, "s") && name != Get && name != Put && name != Append {
+			names = append(names, method.Name)
+		}
+	}
+	return names
 }
 
 func (p postsClerk) Get(key string)           { p.invoke(Get, key) }

@@ -47,6 +47,17 @@ type httpRequest struct {
 	body string
 }
 
+// newHTTPRequest copies a request, and closes its body.
+func newHTTPRequest(r *http.Request) (request httpRequest, err error) {
+	var body []byte
+	if r.Body != nil {
+		defer r.Body.Close()
+		body, err = io.ReadAll(r.Body)
+	}
+	head := &http.Request{Method: r.Method, URL: r.URL, Host: r.Host, Header: r.Header, Trailer: r.Trailer, ContentLength: r.ContentLength}
+	return httpRequest{head.Clone(context.Background()), string(body)}, err
+}
+
 func (r httpRequest) summary() string {
 	return fmt.Sprintf("%s %s %.200s", r.head.Method, r.head.URL.RequestURI(), strings.TrimSpace(r.body))
 }
@@ -85,18 +96,10 @@ func (transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if to < 0 || k == nil {
 		l.interfaceLimitf("%v sends a request to %v; let only the client use HTTP, with the addresses that its constructor gets", l.server, r.URL)
 	}
-	var body []byte
-	if r.Body != nil {
-		var err error
-		if body, err = io.ReadAll(r.Body); cmp.Or(err, r.Body.Close()) != nil {
-			return nil, io.ErrUnexpectedEOF
-		}
-	}
-	if err := context.Cause(r.Context()); err != nil {
+	request, err := newHTTPRequest(r)
+	if err := cmp.Or(err, context.Cause(r.Context())); err != nil {
 		return nil, err
 	}
-	head := &http.Request{Method: r.Method, URL: r.URL, Host: r.Host, Header: r.Header, Trailer: r.Trailer, ContentLength: r.ContentLength}
-	request := httpRequest{head.Clone(context.Background()), string(body)}
 	m := &message{from: l.server, to: c.servers[to], body: reflect.ValueOf(request), caller: l, result: make(chan reflect.Value, 1)}
 	k.status = ""
 	l.tell(func() { c.send(m) })
@@ -153,7 +156,7 @@ func (c *cluster) closeIfAbandoned(request *message) {
 		return
 	}
 	c.after(time.Millisecond, func() {
-		if closeConnection := Posts.connections[served{request.to.life, request}]; closeConnection != nil {
+		if closeConnection := Posts.connections[served{request.to.life, request}]; closeConnection != nil && !request.sent().watched {
 			request.to.step(Event{}, closeConnection)
 		}
 	})

@@ -32,6 +32,9 @@ func ServerOf(receiver any) *HTTPServer {
 			to.Set(from)
 		}
 	}
+	if s.BaseContext != nil {
+		s.base = valuesOf(func() context.Context { return s.BaseContext(listener(nil)) }, s.base)
+	}
 	return s
 }
 
@@ -40,9 +43,6 @@ func (s *HTTPServer) ListenAndServe() error {
 	l := Posts.running()
 	if s.Handler == nil || Posts.servers[l] != nil {
 		l.interfaceLimitf("%v has two HTTP servers, or one without a Handler; %s", l.server, howToListen)
-	}
-	if s.BaseContext != nil {
-		s.base = valuesOf(func() context.Context { return s.BaseContext(listener(nil)) }, s.base)
 	}
 	Posts.servers[l] = s
 	select {}

@@ -2,6 +2,7 @@ package drive
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"reflect"
 	"time"
@@ -95,7 +96,6 @@ func WatchPosts(mk any, params ...any) any {
 // relayPosts is like [life.relay]. Users number their entries from 0 or from 1, so it counts them itself.
 func (l *life) relayPosts(from, to reflect.Value) {
 	field, numbered := neededField(from.Type(), "Command"), fieldOf(from.Type(), "Index") != ""
-	first := 0 // the Raft's own index of the first entry
 	for index := 1; ; index++ {
 		m, open := from.Recv()
 		if !open {
@@ -103,19 +103,32 @@ func (l *life) relayPosts(from, to reflect.Value) {
 		}
 		if numbered { // a service finds the waiting request by this index
 			own := numberOf(reflect.Indirect(m).FieldByName("Index"))
-			if index == 1 {
-				first = own
-			}
-			if want := first + index - 1; own != want {
-				l.tell(func() {
-					l.server.noteRaftFaultf("hands its service an entry with Index %d after one with Index %d", own, want-1)
-				})
-			}
+			l.tell(func() { l.server.checkOwnIndex(index-1, own) })
 		}
 		command := reflect.Indirect(m).FieldByName(field)
 		values, content := valuesIn(command, 0), contentOf(command)
-		l.tell(func() { l.server.checkHandedEntry(index, index-1, values, content) })
+		l.tell(func() {
+			l.server.checkHandedEntry(index, index-1, values, content)
+			l.watchHandler(values)
+		})
 		l.drawIndex(index, false, values)
 		to.Send(m)
+	}
+}
+
+// checkOwnIndex checks the Index of an entry on the commit channel, where position entries have come before it. The Index must
+// rise, and be the same on all servers. A gap is legal, because a Raft can keep its empty entries from the service.
+func (s *server) checkOwnIndex(position, own int) {
+	service, h := &s.c.service, &s.c.result.History
+	if position == len(service.indexes) {
+		service.indexes = append(service.indexes, own)
+	}
+	switch indexes := service.indexes; {
+	case position > 0 && own <= indexes[position-1]:
+		s.noteRaftFaultf("hands its service an entry with Index %d after one with Index %d", own, indexes[position-1])
+	case own != indexes[position]:
+		s.noteRaftFaultf("hands its service entry %d with Index %d, but that entry was first applied with Index %d", position+1, own, indexes[position])
+	case position > 0 && own > indexes[position-1]+1 && h.Gap == "":
+		h.Gap = fmt.Sprintf("Index %d follows Index %d", own, indexes[position-1])
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -86,7 +87,8 @@ type life struct {
 	clock   time.Duration
 	asking  bool // a call of GetState, Report or the start function has not returned yet
 	asked   time.Duration
-	serving []*message // the requests whose handlers have not returned yet
+	serving []*message   // the requests whose handlers have not returned yet
+	paused  atomic.Int32 // how many of its goroutines [Pauser] holds up
 
 	mu  sync.Mutex
 	did []func()
