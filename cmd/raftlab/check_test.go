@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/internal/labs"
+	"raftkv/internal/labs/judge"
 )
 
 func TestTheTableFitsATerminal(t *testing.T) {
@@ -26,6 +27,17 @@ func TestTheTableFitsATerminal(t *testing.T) {
 		for line := range strings.SplitSeq(out.String(), "\n") {
 			require.LessOrEqual(t, utf8.RuneCountInString(line), 80, line)
 		}
+	}
+}
+
+func TestASearchWithoutAResultIsNeverOK(t *testing.T) {
+	for status, row := range map[labs.Status]string{labs.OK: `^part2 +93 / 100\n.*\n  note  chaos/1`, judge.Open: `^part2 \(not final\) +93 / 100\n.*\n  open  chaos/1 +\?/7`} {
+		v := labs.Verdict{Part: "part2", Points: 93, Max: 100, Checks: []labs.Result{{ID: "chaos/1", Max: 7, Status: status, Note: "the reason"}}}
+		var out strings.Builder
+		require.NoError(t, checkFlags{}.print(&out, labs.Lab{}, v))
+		printClosing(&out, labs.Lab{}, v)
+		require.Regexp(t, row, out.String())
+		require.Regexp(t, `Note on chaos/1: the reason\.\n$`, out.String())
 	}
 }
 

@@ -1,6 +1,6 @@
 package main
 
-// This file has what raftlab needs when it runs outside a clone: it unpacks its embedded sources.
+// This file has what an installed raftlab needs. Outside a clone, it unpacks its embedded sources.
 
 import (
 	"bytes"
@@ -10,10 +10,37 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
 
 	"raftkv"
+	"raftkv/internal/bugs"
 	"raftkv/internal/kv/disk"
+	"raftkv/internal/kv/release"
 )
+
+// nameOtherRelease warns if the command c is about to use the sources in a clone of another release.
+func nameOtherRelease(c *cobra.Command) {
+	usesSources := []string{"autograder", "check", "explore", "grade", "hint", "scenario", "skeleton", "starter", "zoo"}
+	if words := strings.Fields(c.CommandPath()); len(words) < 2 || !slices.Contains(usesSources, words[1]) {
+		return
+	}
+	root, err := bugs.Root(".")
+	if err != nil {
+		return // the command reports this error, if it needs the sources
+	}
+	theirs := "0.3 or earlier" // these releases do not have the file
+	text, _ := os.ReadFile(filepath.Join(root, "internal", "kv", "release", "release.go"))
+	if m := regexp.MustCompile(`const Number = "(.+)"`).FindSubmatch(text); m != nil {
+		theirs = string(m[1])
+	}
+	if theirs != release.Number {
+		fmt.Fprintf(c.ErrOrStderr(), "warning: this is raftlab %s, but it uses the sources of release %s in %s\n", release.Number, theirs, root)
+	}
+}
 
 // unpackSources writes the embedded sources to the user's cache and returns their folder.
 func unpackSources() (string, error) {

@@ -2,14 +2,18 @@ package main
 
 import (
 	"bytes"
+	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"testing/fstest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/kv/release"
 )
 
 func TestUnpackRepairsItsFolder(t *testing.T) {
@@ -57,4 +61,26 @@ func TestZooTryWithoutGo(t *testing.T) {
 func TestZooTrySaysThatABugDoesNotFitAPart(t *testing.T) {
 	_, err := runOld("zoo", "try", "half-a-transaction", "part1-election", "TestLeaderDies")
 	require.ErrorContains(t, err, "changes no file of part1-election")
+}
+
+func TestACloneOfAnotherReleaseIsNamed(t *testing.T) {
+	warning := func(args ...string) string {
+		var stderr strings.Builder
+		c := newCommand()
+		c.SetOut(io.Discard)
+		c.SetErr(&stderr)
+		c.SetArgs(args)
+		_ = c.Execute() // the clone below has no labs
+		return stderr.String()
+	}
+	require.Empty(t, warning("hint", "votes/1", "--part", "part1"))
+
+	clone := t.TempDir()
+	require.NoError(t, os.CopyFS(clone, fstest.MapFS{
+		"docs/zoo/README.md":             {},
+		"internal/kv/release/release.go": {Data: []byte("package release\n\nconst Number = \"0.9\"\n")},
+	}))
+	t.Chdir(clone)
+	require.Regexp(t, `^warning: this is raftlab `+release.Number+`, but it uses the sources of release 0\.9 in .*\n$`, warning("check"))
+	require.Empty(t, warning("hash", "--seeds", "0"), "this command uses no sources")
 }

@@ -45,7 +45,7 @@ func main() {
 	bugs.Unpack = sync.OnceValues(unpackSources)
 	if err := newCommand().Execute(); err != nil {
 		if !errors.Is(err, errFound) && !errors.Is(err, errNotAll) {
-			fmt.Fprintln(os.Stderr, "raftlab:", err)
+			fmt.Fprintln(plainText{os.Stderr}, "raftlab:", err)
 		}
 		os.Exit(1)
 	}
@@ -61,6 +61,11 @@ func newCommand() *cobra.Command {
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Version:       release.Line("raftlab"),
+		PersistentPreRun: func(c *cobra.Command, _ []string) {
+			c.SetOut(plainText{c.OutOrStdout()})
+			c.SetErr(plainText{c.ErrOrStderr()})
+			nameOtherRelease(c)
+		},
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
 	addGroup(root, "Learn how Raft works:", newExplore(), newPlay(), newScenario(), newZoo())

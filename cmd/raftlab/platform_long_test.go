@@ -51,6 +51,11 @@ func TestAutograder(t *testing.T) {
 
 	bash(t, dir, `sed -i 's/) startElection(.*{$/&\nfor s := []int{1}; len(s) > 0; { s = append(s, 1) }/' $(find submission -name election.go); `+mark)
 	require.Contains(t, textOf(t, dir, "results", "results.json"), "needs more than 128 MB")
+	// For a mark that is not final, grade writes the result and then fails.
+	notFinal := "#!/bin/sh\nmkdir \"${10}\" && echo not final >\"${10}/student.json\"\nexit 1\n"
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "source", "raftlab"), []byte(notFinal), 0o700))
+	bash(t, dir, mark)
+	require.Equal(t, "not final\n", textOf(t, dir, "results", "results.json"))
 	bash(t, dir, "rm source/raftlab; "+mark)
 	require.Contains(t, textOf(t, dir, "results", "results.json"), "Marking did not finish")
 }

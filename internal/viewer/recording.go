@@ -104,7 +104,7 @@ func (r *recording) take(line trace.Line) {
 		delete(r.faults, l.Fault)
 		r.fault(l.At, "A fault ends: "+text)
 	case trace.Verdict:
-		end := page.Line{Text: "The run ends. No rule was broken."}
+		end := page.Line{Text: strings.TrimSpace("The run ends. No rule was broken. " + l.Text)}
 		if l.Failure != "" {
 			text, more, _ := strings.Cut(strings.TrimPrefix(l.Text, l.Failure+": "), "\n")
 			end = page.Line{Text: fmt.Sprintf("The run fails at “%s”: %s", l.Failure, text), Detail: more, Turn: "broken"}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"raftkv/internal/labs"
+	"raftkv/internal/labs/judge"
 )
 
 //go:embed report.html
@@ -19,7 +20,7 @@ var reportHTML string
 var report = template.Must(template.New("").Funcs(template.FuncMap{
 	"words": words,
 	"sign": func(r labs.Result) string {
-		return map[labs.Status]string{labs.OK: "✓", labs.Fail: "✗"}[r.Status]
+		return map[labs.Status]string{labs.OK: "✓", labs.Fail: "✗", judge.Open: "?"}[r.Status]
 	},
 }).Parse(reportHTML))
 

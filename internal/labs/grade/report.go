@@ -10,6 +10,7 @@ import (
 
 	"raftkv/internal/labs"
 	"raftkv/internal/labs/judge"
+	"raftkv/internal/parttest"
 )
 
 // WriteJSON writes a class as JSON.
@@ -116,12 +117,18 @@ func words(r labs.Result) []string {
 	if len(lines) == 0 && r.Status == labs.Wait {
 		return []string{"not run"}
 	}
+	if r.Status == judge.Open {
+		return []string{r.Note}
+	}
 	return lines
 }
 
 // Summary returns one line about a mark, for a terminal.
 func (m Mark) Summary() string {
-	line := fmt.Sprintf("%-28s %3d / %d", m.Login, m.Points, m.Max)
+	line := fmt.Sprintf("%-28s %3d / %d", parttest.Printable(m.Login, longestText), m.Points, m.Max)
+	if m.Status == NotFinal {
+		line += "  " + string(NotFinal)
+	}
 	if m.Late {
 		line += "  late"
 	}
@@ -133,10 +140,10 @@ func (m Mark) Summary() string {
 		return line
 	}
 	if len(m.Notes) > 0 {
-		return line + "  " + string(m.Status) + ": " + m.Notes[0]
+		return line + "  " + string(m.Status) + ": " + parttest.Printable(m.Notes[0], longestText)
 	}
 	if m.SameAs != "" {
-		return line + "  same as " + m.SameAs
+		return line + "  same as " + parttest.Printable(m.SameAs, longestText)
 	}
 	return line
 }

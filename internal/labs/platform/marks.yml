@@ -23,7 +23,7 @@ jobs:
       - id: marks
         working-directory: raftkv
         run: |
-          go run ./cmd/raftlab grade ../class --part @PART@ --format gradescope --json ../marks
+          go run ./cmd/raftlab grade ../class --part @PART@ --format gradescope --json ../marks || test -f ../marks/student.json
           jq -r '"\(.score) of \([.tests[].max_score] | add) points", .output // empty,
             (.tests[] | "\(.number) \(.score)/\(.max_score) \(.output // "")")' ../marks/student.json |
             sed 's/^/    /' | tee -a "$GITHUB_STEP_SUMMARY"

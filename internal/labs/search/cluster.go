@@ -118,7 +118,8 @@ func (c *cluster) play(e Event) {
 	}
 }
 
-// find returns the message that an origin stands for, or nil.
+// find returns the message that an origin stands for, or nil. Shrinking can remove the event that has sent the
+// message. Then find takes the latest earlier message of the same sender and type, so that the run can still fail.
 func (s *server) find(o Origin) *letter {
 	for i := len(s.inbox) - 1; i >= 0; i-- {
 		sent := &s.inbox[i].origin

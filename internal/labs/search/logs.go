@@ -28,6 +28,8 @@ func (c *cluster) readLog(s *server, led bool) {
 	if !s.has(c.committed[covered]) {
 		s.log = append(s.log[:0], c.committed[:covered+1]...)
 	}
+	// The loop rebuilds s.log in place, so old shares its array. That is safe, because the loop reads old[i]
+	// before it appends the entry at index i.
 	old := s.log
 	s.log = s.log[:covered+1]
 	for i := covered + 1; i <= s.status.LastIndex; i++ {

@@ -6,7 +6,8 @@ import "slices"
 
 // give plays an event, and hands the messages that it causes to the network.
 func (d *director) give(e Event) {
-	if e.Number = d.now + 1; d.chance(d.crashInSave) {
+	e.Number = d.now + 1
+	if d.chance(d.crashInSave) {
 		e.CrashInSave = d.oneOf(1, 1, 1, 2)
 	}
 	d.play(e)
@@ -97,7 +98,8 @@ func (d *director) repair() {
 // separate cuts the links between some servers and the others, and repairs all other links.
 func (d *director) separate(some Set) {
 	for id := range d.cut {
-		if d.cut[id] = some; some.has(id) {
+		d.cut[id] = some
+		if some.has(id) {
 			d.cut[id] = ^some
 		}
 	}

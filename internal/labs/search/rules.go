@@ -157,14 +157,16 @@ func (c *cluster) checkDelivery(s *server, got Entry) {
 		s.applied = got.Index
 		return
 	}
-	if s.applied++; got.Index != s.applied {
+	s.applied++
+	if got.Index != s.applied {
 		fail(stateMachineSafety, "server %d delivers %v, but its state machine needs entry %d next", s.id, got, s.applied)
 	}
 	if got.Index == len(c.committed) { // s is the first to deliver this index
 		if got.Index >= len(s.log) || !s.has(c.committed[got.Index-1]) {
 			fail(stateMachineSafety, "server %d delivers %v, but its log does not have that entry after the committed %v", s.id, got, c.committed[got.Index-1])
 		}
-		if c.committed = append(c.committed, s.log[got.Index]); len(got.Command) > 0 {
+		c.committed = append(c.committed, s.log[got.Index])
+		if len(got.Command) > 0 {
 			c.lastWrite = got.Index
 		}
 	}

@@ -27,7 +27,8 @@ func shrink(f *Failure, newServer func() Server) *Failure {
 		for _, simplify := range simplifications {
 			for i := 0; i < len(f.Script.Events); i++ {
 				events := slices.Clone(f.Script.Events)
-				if simplify(&events[i]); events[i] != f.Script.Events[i] {
+				simplify(&events[i])
+				if events[i] != f.Script.Events[i] {
 					try(events)
 				}
 			}
@@ -37,7 +38,8 @@ func shrink(f *Failure, newServer func() Server) *Failure {
 			for j := 0; j < i && !try(without(without(f.Script.Events, i, 1), j, 1)); j++ {
 			}
 		}
-		if idleRounds++; len(f.Script.Events) < before {
+		idleRounds++
+		if len(f.Script.Events) < before {
 			idleRounds = 0
 		}
 	}
