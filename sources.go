@@ -623,6 +623,8 @@ import "embed"
 //go:embed internal/labs/part4/checks.txt
 //go:embed internal/labs/part4/cut.txt
 //go:embed internal/labs/part4/program/[a-zA-Z0-9]*.go
+//go:embed internal/labs/part4/races/cancel-takes-no-lock.txt
+//go:embed internal/labs/part4/races/lost-requests-are-dropped-without-the-lock.txt
 //go:embed internal/labs/part4/variants/lost-before-carried-out.txt
 //go:embed internal/labs/part4/variants/wait-ends-when-its-index-is-taken.txt
 //go:embed internal/labs/part4/wrong/answers-at-once.txt
@@ -636,6 +638,7 @@ import "embed"
 //go:embed internal/labs/part5/checks.txt
 //go:embed internal/labs/part5/cut.txt
 //go:embed internal/labs/part5/program/[a-zA-Z0-9]*.go
+//go:embed internal/labs/part5/races/duplicate-is-looked-up-before-the-lock.txt
 //go:embed internal/labs/part5/variants/duplicate-before-submit.txt
 //go:embed internal/labs/part5/variants/original-result.txt
 //go:embed internal/labs/part5/variants/unknown-clients-apart.txt
@@ -651,6 +654,7 @@ import "embed"
 //go:embed internal/labs/part6/checks.txt
 //go:embed internal/labs/part6/cut.txt
 //go:embed internal/labs/part6/program/[a-zA-Z0-9]*.go
+//go:embed internal/labs/part6/races/snapshot-is-restored-before-the-lock.txt
 //go:embed internal/labs/part6/variants/applies-its-own-entries.txt
 //go:embed internal/labs/part6/variants/carries-a-pipeline.txt
 //go:embed internal/labs/part6/variants/carries-a-slow-raft.txt
@@ -692,6 +696,8 @@ import "embed"
 //go:embed internal/labs/part7/checks.txt
 //go:embed internal/labs/part7/cut.txt
 //go:embed internal/labs/part7/program/[a-zA-Z0-9]*.go
+//go:embed internal/labs/part7/races/get-takes-only-a-read-lock.txt
+//go:embed internal/labs/part7/races/gets-are-answered-after-the-unlock.txt
 //go:embed internal/labs/part7/variants/carries-a-pipeline.txt
 //go:embed internal/labs/part7/variants/carries-a-slow-raft.txt
 //go:embed internal/labs/part7/variants/carries-an-eager-raft.txt

@@ -11,7 +11,7 @@
 // Each folder partN has all that belongs to one part: cut.txt lists the functions that a
 // student writes, in their order, checks.txt has points and hints, and program is the main function of the
 // student's program. wrong and variants have wrong and right submissions, which test the
-// checks. The checks themselves are in package judge.
+// checks. The checks themselves are in package judge. races has mistakes that the part's race test must show.
 //
 // A line "comment NAME TEXT" in cut.txt replaces the doc comment of a function or type in the skeleton. It is
 // for published comments that answer a question of the chapter, or give away a trap that the chapter sets.

@@ -3,6 +3,8 @@ package labs
 import (
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -106,6 +108,40 @@ On purpose, the checks send your leader one kind of message that no correct foll
 confirms entries or a snapshot, and has the leader's Term, but an earlier AskedTerm. Ignore that reply.
 `
 
+// raceTest is the file of the test that calls a service from many goroutines, relative to Lab.Dir.
+const raceTest = "kvservice/race_test.go"
+
+// raceCommand returns a paragraph with the command that runs raceTest, or "" if the lab has no such test.
+func (l Lab) raceCommand() string {
+	if !slices.Contains(l.ships, l.Dir+"/"+raceTest) {
+		return ""
+	}
+	return fmt.Sprintf(`
+The checks miss most data races, so a test calls your service from many
+goroutines. It gives no points. Run it in the folder that has go.mod:
+
+    go test -race -cpu 4 ./%s/kvservice
+
+On Linux and Windows, -race needs a C compiler. Without -race, the test finds
+only some of the races.
+`, l.Dir)
+}
+
+// RaceAdvice tells the student whose code is in dir how to look for data races. The text begins with an
+// empty line. It is "" if the lab has no test for races.
+func (l Lab) RaceAdvice(dir string) string {
+	advice := l.raceCommand()
+	if _, err := os.Stat(filepath.Join(l.folderIn(l.Locate(dir)), raceTest)); err == nil || advice == "" {
+		return advice
+	}
+	return fmt.Sprintf(`
+The checks miss most data races, and your folder lacks the test that looks for
+them. To get it, write a new folder with raftlab skeleton %s --out FOLDER,
+and copy %s/%s from there.
+The comment in that file has the command.
+`, l.Part, l.Dir, raceTest)
+}
+
 // instructions returns the end of a README: the commands and the rules.
 func (l Lab) instructions() string {
 	posts, table := "", ""
@@ -116,6 +152,7 @@ func (l Lab) instructions() string {
 	if slices.Contains([]string{"part2", "part3", "part6", "part7", "part8"}, l.Part) {
 		table += malformedReply
 	}
+	table += l.raceCommand()
 	next := ""
 	if i := slices.Index(Parts(), l.Part) + 1; i < len(Parts()) {
 		next = fmt.Sprintf("\nWhen you are done, take your code into the next lab:\n\n    raftlab skeleton %s --from . --out ../mine%d\n", Parts()[i], i+1)

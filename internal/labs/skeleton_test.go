@@ -165,3 +165,22 @@ func TestSkeletonsGiveAwayNoTrap(t *testing.T) {
 		}
 	}
 }
+
+func TestRaceAdviceFitsTheFolder(t *testing.T) {
+	for _, part := range Parts() {
+		l, dir := load(t, part), t.TempDir()
+		if part < "part4" || part > "part7" {
+			require.Empty(t, l.RaceAdvice(dir), part)
+			continue
+		}
+		require.NotContains(t, l.RaceAdvice(dir), "go test", "the folder has no such test")
+		m, _, err := l.skeleton(nil)
+		require.NoError(t, err)
+		name, command := l.Dir+"/"+raceTest, "go test -race -cpu 4 ./"+l.Dir+"/kvservice\n"
+		require.Contains(t, string(m[name]), command)
+		require.Contains(t, string(m["README.md"]), command)
+		require.NoError(t, module{name: m[name]}.write(dir))
+		require.Contains(t, l.RaceAdvice(dir), command)
+		require.Contains(t, l.RaceAdvice(filepath.Join(dir, l.Dir, "kvservice")), command)
+	}
+}
