@@ -650,6 +650,7 @@ import "embed"
 //go:embed internal/labs/part5/wrong/notes-of-the-leader.txt
 //go:embed internal/labs/part5/wrong/one-note-for-all.txt
 //go:embed internal/labs/part5/wrong/record-only-changes.txt
+//go:embed internal/labs/part5/wrong/safe-retry-is-answered-early.txt
 //go:embed internal/labs/part5/wrong/table-keeps-64-clients.txt
 //go:embed internal/labs/part6/checks.txt
 //go:embed internal/labs/part6/cut.txt
@@ -661,6 +662,8 @@ import "embed"
 //go:embed internal/labs/part6/variants/carries-an-eager-raft.txt
 //go:embed internal/labs/part6/variants/carries-the-original-result.txt
 //go:embed internal/labs/part6/variants/confirms-all-that-is-committed.txt
+//go:embed internal/labs/part6/variants/covered-request-gets-its-result.txt
+//go:embed internal/labs/part6/variants/covered-request-is-a-duplicate.txt
 //go:embed internal/labs/part6/variants/entries-follow-at-once.txt
 //go:embed internal/labs/part6/variants/snapshots-in-gob.txt
 //go:embed internal/labs/part6/wrong/compares-only-snapshots.txt
@@ -730,6 +733,7 @@ import "embed"
 //go:embed internal/labs/part7/wrong/remembers-all-answers.txt
 //go:embed internal/labs/part7/wrong/round-goes-back.txt
 //go:embed internal/labs/part7/wrong/round-of-an-earlier-term.txt
+//go:embed internal/labs/part7/wrong/safe-get-is-answered-late.txt
 //go:embed internal/labs/part7/wrong/silent-peer-given-up.txt
 //go:embed internal/labs/part7/wrong/snapshot-reply-confirms-the-latest-round.txt
 //go:embed internal/labs/part7/wrong/snapshot-reply-of-an-older-term.txt

@@ -39,7 +39,6 @@ func (s *service) repeat(cmd kvservice.Command, first kvservice.Result) {
 	answer := s.ask(cmd)
 	s.commit(s.newest())
 	status, result, ok := answer()
-	result.IsDuplicate = false
 	s.t.wantBoth(status != rafttest.OK || result == first, ok && (status == rafttest.Duplicate || status == rafttest.OK), "Answers: a duplicate gets DuplicateRequest or its first result",
 		"%s comes again; answered: %t, %s with the value %q; the first result was %q", words(cmd), ok, status, result.ResultValue, first.ResultValue)
 }

@@ -56,6 +56,7 @@ func (r *remote) do(q kvwire.Request) kvwire.Response {
 		if err := json.Unmarshal(a.Result, &done.result); err != nil {
 			panic(rafttest.Failure(fmt.Sprintf("gives a result that cannot be read: %v", err)))
 		}
+		done.result.IsDuplicate = false // a client sees only the status and the value
 		r.answers[a.Call] = done
 	}
 	return w

@@ -140,7 +140,8 @@ func coveredRequest(t *T) {
 	answer := s.call(rafttest.Request{Op: "put", Key: "x", Value: "2", ClientID: 1, RequestID: 2})
 	s.install(2, term+1, t.takeSnapshots(term, 8, putEntry)[0])
 	a, ok := answer()
-	t.wantBoth(a.Result != rafttest.OK, ok && (a.Result == rafttest.FailedCommit || a.Result == rafttest.Duplicate), "Waiting: a request stops waiting when a snapshot covers its entry, and its result is unknown",
+	first := rafttest.Answer{Result: rafttest.OK, Value: "1", Found: true} // a service can keep the results in its snapshot
+	t.wantBoth(a.Result != rafttest.OK || a == first, ok && (a.Result == rafttest.FailedCommit || confirms(a.Result)), "Waiting: a request stops waiting when a snapshot covers its entry, and its result is unknown",
 		"a request waits for entry 2 of term %d; a snapshot up to entry %d of the same term arrives; answered: %t, %s (wanted: %s)", term, s.covered(), ok, a.Result, rafttest.FailedCommit)
 	t.explain("a snapshot has ended the wait of a request, dropCoveredSubscriptions has not deleted its subscription, and the entry of a newer term closes the same channel again",
 		func() { s.replicate(2, term+1, s.covered(), term, s.covered()+1, emptyEntry(term+1, 0)) })

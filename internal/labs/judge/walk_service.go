@@ -103,7 +103,12 @@ func (w *serviceWalk) request(cmd kvservice.Command) {
 	w.announce(cmd)
 	s := &submitted{cmd: cmd, answer: w.ask(cmd)}
 	s.entry, w.log = w.newest(), append(w.log, s)
-	if _, _, ok := s.answer(); ok && w.needsNoEntry(cmd) {
+	if !w.needsNoEntry(cmd) {
+		return
+	}
+	_, _, ok := s.answer()
+	w.t.Want(ok || cmd.Kind != kvservice.CommandGet, getIsOnTime, "%s; the store has already applied its read index, and the get is not answered", w.t.step)
+	if ok {
 		w.wantAnswer(s)
 	}
 }
@@ -133,9 +138,27 @@ func (w *serviceWalk) waiting() []*submitted {
 }
 
 // confirmsFalsely reports whether a status tells a client that its request was executed, although it was not.
+// DuplicateRequest is also true if a later request of the same client was executed.
 func (w *serviceWalk) confirmsFalsely(s *submitted, status rafttest.Result) bool {
 	_, executed := w.results[s.cmd]
-	return confirms(status) && !executed
+	superseded := status == rafttest.Duplicate && s.cmd.RequestID < w.highest[s.cmd.ClientID]
+	return confirms(status) && !executed && !superseded
+}
+
+// answersFalsely reports whether a request whose entry is not committed has a false answer. The answer
+// can be true if an earlier copy of the request was executed.
+func (w *serviceWalk) answersFalsely(s *submitted) bool {
+	status, got, _ := s.answer()
+	return w.confirmsFalsely(s, status) || status == rafttest.OK && got != w.rightResult(s.cmd, got)
+}
+
+// rightResult returns the result that a command must get. A repeated get can have its first result or
+// the present value, so the choice depends on got, the result that the service has given.
+func (w *serviceWalk) rightResult(cmd kvservice.Command, got kvservice.Result) kvservice.Result {
+	if first, repeated := w.results[cmd]; repeated && (cmd.Kind != kvservice.CommandGet || got == first) {
+		return first
+	}
+	return w.result(cmd.Key)
 }
 
 // givenUp reports whether the service has ended a wait of an earlier term. It can do so at any time.
@@ -169,12 +192,9 @@ func (w *serviceWalk) result(key string) (r kvservice.Result) {
 // wantAnswer checks the answer to a request whose command the model is about to execute, or to skip.
 func (w *serviceWalk) wantAnswer(s *submitted) {
 	status, got, ok := s.answer()
-	s.answered, got.IsDuplicate = true, false
-	first, repeated := w.results[s.cmd]
-	isGet, want := s.cmd.Kind == kvservice.CommandGet, w.result(s.cmd.Key)
-	if repeated && (!isGet || got == first) {
-		want = first
-	}
+	s.answered = true
+	_, repeated := w.results[s.cmd]
+	isGet, want := s.cmd.Kind == kvservice.CommandGet, w.rightResult(s.cmd, got)
 	needsResult := !repeated || isGet && w.latest[s.cmd.ClientID] == s.cmd
 	dropped := status == rafttest.Duplicate && !repeated && !isGet
 	w.t.wantBoth(!dropped && (status != rafttest.OK || got == want), ok && (status == rafttest.OK || status == rafttest.Duplicate && !needsResult), "Results: a committed request gets the value before its command",
@@ -213,7 +233,7 @@ func (w *serviceWalk) check() {
 	waiting := slices.DeleteFunc(w.waiting(), w.givenUp)
 	for _, s := range waiting {
 		status, _, ok := s.answer()
-		w.t.wantBoth(status != rafttest.OK && !w.confirmsFalsely(s, status), !ok, "Answers: each request gets only its own answer", "%s; %s is not committed, and is answered %s", w.t.step, words(s.cmd), status)
+		w.t.wantBoth(!w.answersFalsely(s), !ok, "Answers: each request gets only its own answer", "%s; %s is not committed, and is answered %s", w.t.step, words(s.cmd), status)
 	}
 	w.t.Want(w.subscriptions <= len(waiting), "Waiting: a subscription that has its answer is deleted, or commitSubs grows with each request",
 		"%s; %d requests wait, and commitSubs has %d", w.t.step, len(waiting), w.subscriptions)

@@ -183,7 +183,7 @@ func (w *serviceWalk) refuseRequest() {
 		w.wantAnswer(s)
 		return
 	}
-	w.t.wantBoth(!confirms(status), status == rafttest.NotLeader || slices.ContainsFunc(w.waiting(), func(s *submitted) bool { return s.cmd == cmd }) && status == "",
+	w.t.wantBoth(!w.answersFalsely(s), status == rafttest.NotLeader || slices.ContainsFunc(w.waiting(), func(s *submitted) bool { return s.cmd == cmd }) && status == "",
 		"A server that does not lead says so at once", "Submit has refused %s; the answer is %q", words(cmd), status)
 }
 
@@ -238,7 +238,7 @@ func (w *serviceWalk) fallBehind() {
 	for _, s := range waiting {
 		status, _, ok := s.answer()
 		_, executed := w.results[s.cmd]
-		w.t.wantBoth(!w.confirmsFalsely(s, status), ok && (executed || status == rafttest.FailedCommit), "Waiting: a request stops waiting when a snapshot covers its entry, and its result is unknown",
+		w.t.wantBoth(!w.confirmsFalsely(s, status), ok && (executed || status == rafttest.FailedCommit || status == rafttest.Duplicate), "Waiting: a request stops waiting when a snapshot covers its entry, and its result is unknown",
 			"%s has waited for entry %d of term %d; answered: %t, %s", words(s.cmd), s.entry.Index, s.entry.Term, ok, status)
 	}
 	for i, g := range w.gets {
@@ -258,6 +258,8 @@ func (w *serviceWalk) idle() {
 	}
 	w.replica().process.Stop()
 }
+
+const getIsOnTime = "Reads: a get waits until the store has applied its read index, and no longer (READ-3)"
 
 // waitingGet is a get whose read index the service may not have applied.
 type waitingGet struct {
@@ -282,7 +284,7 @@ func (w *serviceWalk) checkGet(g waitingGet) bool {
 	}
 	status, got, ok := g.answer()
 	due, want := int(g.entry.Index) <= len(w.history), w.result(g.cmd.Key)
-	w.t.wantBoth(status != rafttest.OK || due && (got == want || g.skipped), ok == due, "Reads: a get waits until the store has applied its read index, and no longer (READ-3)",
+	w.t.wantBoth(status != rafttest.OK || due && (got == want || g.skipped), ok == due, getIsOnTime,
 		"%s; %s has the read index %d; answered: %t, %s with %q (the store has %q)", w.t.step, words(g.cmd), g.entry.Index, ok, status, got.ResultValue, want.ResultValue)
 	return ok
 }
