@@ -163,7 +163,7 @@ func Describe(body any) string {
 	return strings.Join(words, " ")
 }
 
-// describeValue returns bytes as text and entries as their commands.
+// describeValue returns bytes as text and entries as their commands or configurations.
 func describeValue(v reflect.Value) string {
 	switch {
 	case v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8:
@@ -181,6 +181,9 @@ func describeValue(v reflect.Value) string {
 		}
 		return "[" + strings.Join(words, " ") + "]"
 	case v.Kind() == reflect.Struct && v.FieldByName("Command").IsValid():
+		if c := v.FieldByName("Configuration"); c.IsValid() && !c.IsZero() {
+			return parttest.Printable(fmt.Sprintf("%+v", c), mostBytes)
+		}
 		return describeValue(v.FieldByName("Command"))
 	}
 	return parttest.Printable(fmt.Sprint(v), mostBytes)
