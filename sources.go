@@ -613,6 +613,7 @@ import "embed"
 //go:embed internal/labs/part3/wrong/empty-entries-saved-lazily.txt
 //go:embed internal/labs/part3/wrong/forgets-its-term.txt
 //go:embed internal/labs/part3/wrong/hint-stands-still.txt
+//go:embed internal/labs/part3/wrong/longer-log-taken-for-an-append.txt
 //go:embed internal/labs/part3/wrong/pipeline-takes-a-short-log-as-matched.txt
 //go:embed internal/labs/part3/wrong/same-vote-not-saved.txt
 //go:embed internal/labs/part3/wrong/saves-entries-only.txt
@@ -682,6 +683,7 @@ import "embed"
 //go:embed internal/labs/part6/wrong/older-replaces-newer.txt
 //go:embed internal/labs/part6/wrong/one-too-late.txt
 //go:embed internal/labs/part6/wrong/own-snapshot-is-late.txt
+//go:embed internal/labs/part6/wrong/placeholder-overwrites-a-sent-entry.txt
 //go:embed internal/labs/part6/wrong/refuses-below-the-snapshot.txt
 //go:embed internal/labs/part6/wrong/reply-has-the-present-term.txt
 //go:embed internal/labs/part6/wrong/reply-of-an-earlier-term.txt

@@ -28,9 +28,13 @@ func (s *server) durable(after string) {
 	now, disk := s.node.Status(), s.saved()
 	s.t.wantSafe(int(disk.CurrentTerm) == now.Term && int(disk.VotedFor) == now.VotedFor, "Durability: term and vote are on the disk (Figure 2, persistent state)",
 		"after %s server 1 is in term %d and has voted for %s; its disk says term %d, %s", after, now.Term, who(now.VotedFor), disk.CurrentTerm, who(int(disk.VotedFor)))
-	terms := rafttest.Map(disk.Entries, func(e raft.LogEntry) int { return int(e.Term) })
-	s.t.wantSafe(slices.Equal(terms, s.log()), "Durability: the log is on the disk (Figure 2, persistent state)",
-		"after %s server 1 has entries of terms %v; its disk has %v", after, s.log(), terms)
+	s.t.wantSafe(slices.Equal(s.savedLog(), s.log()), "Durability: the log is on the disk (Figure 2, persistent state)",
+		"after %s server 1 has entries of terms %v; its disk has %v", after, s.log(), s.savedLog())
+}
+
+// savedLog returns the terms of the entries on the server's disk.
+func (s *server) savedLog() []int {
+	return rafttest.Map(s.saved().Entries, func(e raft.LogEntry) int { return int(e.Term) })
 }
 
 // durableNode is a server of a cluster that must save a change before it answers. Otherwise the cluster
@@ -78,6 +82,14 @@ func changesAreSaved(t *T) {
 	s.durable("becoming the leader")
 	s.submit("x=1")
 	s.durable("taking a command")
+
+	// Only the new entries count here, because the check of the storage finds old entries that stay on the disk.
+	s = t.start(3)
+	s.append(2, 1, 0, 0, 0, 1, 1, 1)
+	s.append(3, 2, 1, 1, 0, 2, 2, 2)
+	countNew := func(terms []int) int { return len(slices.DeleteFunc(terms, func(term int) bool { return term != 2 })) }
+	t.wantSafe(countNew(s.savedLog()) >= countNew(s.log()), "Durability: a save begins at the first entry that has changed, also if the log has grown",
+		"server 1 had entries of terms [1 1 1], and a new leader has made them %v; its disk has %v; does changedFrom return 2?", s.log(), s.savedLog())
 }
 
 // storage checks what is on the disk after changes of a part of it.

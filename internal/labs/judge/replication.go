@@ -95,15 +95,17 @@ func gapsRefused(t *T) {
 	s := t.start(3)
 	s.append(2, 2, 0, 0, 0, 1, 2)
 	reply := s.append(2, 2, 4, 2, 0, 2).reply(s)
-	t.wantSafe(!reply.Success && s.last() == 2, "Log matching: no gaps (AE-2)", "server 1 has two entries and is sent one for after index 4; success is %t, and it has %d", reply.Success, s.last())
+	t.wantSafe(!reply.Success && s.last() == 2, "Log matching: no gaps (AE-2)",
+		"server 1 has two entries, and must refuse a request with PrevLogIndex 4; its reply has Success=%t, and its log has the terms %v", reply.Success, s.log())
 	reply = s.append(2, 3, 2, 3, 0, 3).reply(s)
 	t.wantSafe(!reply.Success && s.last() <= 2, "Log matching: the entry before the new ones must have the same term (AE-2)",
-		"server 1 has entries of terms 1 2 and is sent one for after an entry 2 of term 3; success is %t, and it has %d", reply.Success, s.last())
+		"entry 2 of server 1 has term 2, so it must refuse a request with PrevLogIndex 2 and PrevLogTerm 3; its reply has Success=%t, and its log has the terms %v", reply.Success, s.log())
 	reply = s.append(2, 3, 1, 1, 0, 3).reply(s)
 	t.wantBoth(!reply.Success || slices.Equal(s.log(), []int{1, 3}), reply.Success, "Log matching: if the logs agree, new entries are appended",
-		"server 1 has entries of terms 1 2 and is sent one of term 3 for after index 1; success is %t, and it has %v", reply.Success, s.log())
+		"entry 1 of server 1 matches the request, so it must replace its entry 2 with the request's entry of term 3; its reply has Success=%t, and its log has the terms %v", reply.Success, s.log())
 	reply = s.append(2, 2, 1, 1, 0, 2).reply(s)
-	t.wantSafe(!reply.Success && slices.Equal(s.log(), []int{1, 3}), "Old leaders are refused (AE-1)", "server 1 is in term 3 and is sent an entry by a leader of term 2; success is %t", reply.Success)
+	t.wantSafe(!reply.Success && slices.Equal(s.log(), []int{1, 3}), "Old leaders are refused (AE-1)",
+		"server 1 is in term 3 with entries of terms [1 3], and must refuse a request of term 2; its reply has Success=%t, and its log has the terms %v", reply.Success, s.log())
 }
 
 func upToDate(t *T) {

@@ -250,7 +250,9 @@ func lateSnapshotReply(t *T) {
 func sentEntriesStayAfterSnapshot(t *T) {
 	t.withArgument(raftwire.KeepSent, func() {
 		s := t.startEmpty(3)
-		s.losesSentEntries("MapStorage.Save must copy s.Entries and not keep that slice, and appendAfter must cut the log with slices.Clip", func() { s.compact(1) })
+		s.losesSentEntries("MapStorage.Save must copy s.Entries and not keep that slice, and appendAfter must cut the log with slices.Clip", func() {
+			t.explain("log.startAfter overwrites entry 1 in an array that an earlier message of server 1 shares; copy the entries that stay, as newLog does", func() { s.compact(1) })
+		})
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"raftkv/internal/parttest"
+	"raftkv/rafttest"
 	"raftkv/rafttest/program"
 )
 
@@ -20,19 +21,29 @@ func GuardSent[D any](f program.Format[D]) program.Format[D] {
 	if !slices.Contains(os.Args[1:], KeepSent) {
 		return f
 	}
-	encode := f.Encode
+	encode, input := f.Encode, f.Input
 	text := func(message any) string {
 		data, _ := json.Marshal(encode(message)) // cannot fail: a message has only numbers and bytes
 		return string(data)
 	}
 	var unchanged []func() bool
-	f.Encode = func(message any) any {
+	compare := func() {
 		for i, same := range unchanged {
 			// In a long run, a message is compared only when its age is a power of two.
 			if age := len(unchanged) - i; (len(unchanged) < 32 || age&(age-1) == 0) && !same() {
 				panic(parttest.Harm("Sent messages do not change: has changed a message after it was sent"))
 			}
 		}
+	}
+	if input != nil { // a compaction sends nothing, so the next event would get the blame
+		f.Input = func(event json.RawMessage) rafttest.Effects {
+			effects := input(event)
+			compare()
+			return effects
+		}
+	}
+	f.Encode = func(message any) any {
+		compare()
 		sent := text(message)
 		unchanged = append(unchanged, func() bool { return text(message) == sent })
 		return encode(message)
