@@ -20,35 +20,32 @@ func TestManyClientsAtOnce(t *testing.T) {
 	commits := make(chan raft.CommitEntry, clients*requests) // so that Submit never waits
 	rs := &raceTestRaft{term: 1, commits: commits}
 	kvs := New(1, rs, commits)
-	kvs.wg.Go(kvs.runUpdater)
+	go kvs.runUpdater()
+	defer kvs.quit()
 
 	kinds := []CommandKind{CommandPut, CommandAppend, CommandCAS, CommandGet}
-	var running sync.WaitGroup
+	finished := make(chan struct{}, clients*requests)
 	for range clients {
-		running.Go(func() {
+		go func() {
 			for i := range requests {
-				ctx, cancel := context.WithCancel(t.Context())
+				ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond) // a timeout is no failure
 				if i%7 == 0 {
 					cancel() // the client does not wait for this answer
 				}
 				_, _ = kvs.execute(ctx, Command{Kind: kinds[i%len(kinds)], Key: "x", Value: "1", CompareValue: "11"})
 				cancel()
+				finished <- struct{}{}
 			}
-		})
+		}()
 	}
 
-	done := make(chan struct{})
-	go func() {
-		running.Wait()
-		kvs.quit()
-		kvs.wg.Wait()
-		close(done)
-	}()
-	select {
-	case <-done:
-	case <-time.After(time.Minute): // a correct service needs less than a second
-		t.Fatal("the service is stuck: does it lock kvs.mu twice, return without unlocking it, or wait while it holds it? " +
-			"To see where each goroutine waits, run the test again with -timeout 10s")
+	for range clients * requests {
+		select {
+		case <-finished:
+		case <-time.After(time.Minute):
+			t.Fatal("no request has finished for a minute: does the service lock kvs.mu twice, return without unlocking it, " +
+				"or wait while it holds it? To see where each goroutine waits, run the test again with -timeout 10s")
+		}
 	}
 }
 
