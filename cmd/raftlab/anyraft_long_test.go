@@ -107,7 +107,7 @@ func TestExitCodeForThePostsService(t *testing.T) {
 	replace("webclient/webclient.go", ") Put(", ") Set(")
 	out, err = lab(t, "test", dir, "--seeds", "1")
 	require.NoError(t, err, out)
-	require.Regexp(t, `web looks like a key/value service.* Put\(context.*\n\n.*no rule was broken`, out)
+	require.Regexp(t, `web handles HTTP, but was not tested as a service.* Put\(context.*\n\n.*no rule was broken`, out)
 }
 
 func TestSummaryDoesNotClearARaftThatANoteBlames(t *testing.T) {

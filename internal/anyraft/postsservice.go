@@ -35,7 +35,7 @@ func postsServices(dir string) (found []*Raft, nearMisses []string) {
 			return nil //nolint:nilerr // see above
 		}
 		r, lacks := postsServiceIn(p, typed, at)
-		switch sentence := typed + " looks like a key/value service, but was not tested. It needs " + lacks + "."; {
+		switch sentence := typed + " handles HTTP, but was not tested as a service. If it is a key/value service, it needs " + lacks + "."; {
 		case r != nil:
 			found = append(found, r)
 		case !p.handlesHTTP():

@@ -232,6 +232,10 @@ func TestNearMissIsNamed(t *testing.T) {
 		require.Empty(t, chosen(t, dir, "posts").NearMisses)
 	}
 	require.Empty(t, chosen(t, postsOnly(t)).NearMisses)
+
+	// A Raft with a status page has the shape of a service that lacks its constructor, so the sentence must not call it one.
+	dir := postsOnly(t, `"ours/core"`, `"ours/core"; "net/http"`, "// Report returns", "func (cm *ConsensusModule) Status(http.ResponseWriter, *http.Request) {}\n// Report returns")
+	require.Contains(t, strings.Join(chosen(t, dir, "posts").NearMisses, ""), "If it is a key/value service")
 }
 
 // In each history, call 0 writes (a1). Then call 1 writes (a2), and call 2 is a Get that runs during that write.

@@ -40,13 +40,13 @@ func extraArgument(name string, fn reflect.Type, i int) reflect.Value {
 	case reflect.TypeFor[context.Context]():
 		return reflect.ValueOf(context.Background())
 	}
-	advice := "lacks that parameter"
+	var advice string
 	if pointee(fn.In(i)).Kind() == reflect.Struct {
-		advice = "fills in the struct. If the struct holds the ID, the peers, the storage, a channel or addresses, " +
-			"let the new function take each of those as a parameter of its own, such as id int, peers []int"
+		advice = ". If the struct holds the ID, the peers, the storage, a channel or addresses, " +
+			"let the new function take each of those as a parameter of its own, such as id int, peers []int, and fill in the struct"
 	}
 	misfitf("it has no value for parameter %d of %s, a %v. "+
-		"Give that function an unexported name, and call it from one that has the old name and %s", i+1, name, fn.In(i), advice)
+		"Give that function an unexported name, and call it from one that has the old name and lacks that parameter%s", i+1, name, fn.In(i), advice)
 	return reflect.Value{}
 }
 
