@@ -128,6 +128,7 @@ func TestVariationsOfThePostsService(t *testing.T) {
 		wait    = "\tselect {\n\tcase answer := <-s.submit(order):"
 		answer  = "json.NewEncoder(w).Encode(answer)"
 		timeout = "Timeout: 300 * time.Millisecond"
+		serve   = "log.Fatal(server.ListenAndServe())"
 		inTurns = `slot, _ := s.turns.LoadOrStore(order.Client, make(chan bool, 1))
 			select {
 			case slot.(chan bool) <- true: defer func() { <-slot.(chan bool) }()
@@ -143,9 +144,25 @@ func TestVariationsOfThePostsService(t *testing.T) {
 		replace []string
 	}{
 		"late request is cancelled": {"kv-late-chaos", OK, "", oneAtATime},
-		"closed body":               {drive.ServiceCalm, Fail, "has not returned", []string{"defer response.Body", "response.Body"}},
-		"long timeout":              {"kv-lost-answer", Limit, "long timeout", []string{timeout, "Timeout: time.Minute"}},
-		"stream":                    {drive.ServiceCalm, Limit, "only complete responses", []string{answer, answer + "; w.(http.Flusher).Flush(); <-r.Context().Done()"}},
+		"late request of unknown length": {"kv-late-chaos", OK, "", append([]string{`"errors"
+	"net/http"`, `"errors"; "io"; "net/http"`, "bytes.NewReader(body))", "io.NopCloser(bytes.NewReader(body)))"}, oneAtATime...)},
+		"long timeout on a broken connection": {"kv-two-entries", Limit, "long timeout", []string{timeout, "Timeout: time.Minute",
+			`"log"`, `"log"; "time"`, "case <-r.Context().Done():", "case <-time.After(time.Second):"}},
+		"deadline ends between two copies": {"kv-lost-answer", OK, "", []string{`case planted == "duplicate-has-failed":`, "case true:",
+			"for c.number++; ;", "ctx, cancel := context.WithTimeout(ctx, 2*time.Second); defer cancel(); for c.number++; ;",
+			`planted == "gives-up"`, "ctx.Err() != nil", `return "", false, errors.New("already completed")`, "time.Sleep(500 * time.Millisecond)"}},
+		"BaseContext reports the address": {drive.ServiceCalm, OK, "", []string{`"log"`, `"log"; "context"`, serve, `address := make(chan net.Addr)
+			server.BaseContext = func(l net.Listener) context.Context { address <- l.Addr(); return context.Background() }
+			go server.ListenAndServe(); <-address`}},
+		"ConnState undoes ConnContext": {drive.ServiceCalm, OK, "", []string{`"log"`, `"log"; "context"`, serve, `slots := make(chan bool, 8)
+			server.ConnContext = func(ctx context.Context, _ net.Conn) context.Context { slots <- true; return ctx }
+			server.ConnState = func(c net.Conn, state http.ConnState) { if state == http.StateClosed { <-slots } else { _ = c.(*net.TCPConn) } }
+			` + serve}},
+		"retry replaces a slow request": {"kv-pauses", OK, "", []string{timeout, "Timeout: 100 * time.Millisecond", `"log"`, `"log"; "time"`,
+			"\ts.apply(order)", "if order.Number > s.latest[order.Client] { time.Sleep(120 * time.Millisecond) }; s.apply(order)"}},
+		"closed body":  {drive.ServiceCalm, Fail, "has not returned", []string{"defer response.Body", "response.Body"}},
+		"long timeout": {"kv-lost-answer", Limit, "long timeout", []string{timeout, "Timeout: time.Minute"}},
+		"stream":       {drive.ServiceCalm, Limit, "only complete responses", []string{answer, answer + "; w.(http.Flusher).Flush(); <-r.Context().Done()"}},
 		"hooks of the server": {drive.ServiceCalm, OK, "", []string{`"log"`, `"log"; "context"`,
 			"type identity", `var base, _ = context.WithCancel(context.WithValue(context.Background(), "k", 1)); type identity`,
 			answer, `_ = r.Context().Value("k").(int); ` + answer,

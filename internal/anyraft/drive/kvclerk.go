@@ -1,6 +1,7 @@
 package drive
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -329,9 +330,10 @@ func (k *clerk) wait() {
 func (k *clerk) stuck() {
 	c, h := k.c, &k.c.result.History
 	for _, request := range k.sent {
-		if sent := request.sent(); sent.call == k.call && sent.limit != "" {
+		sent := request.sent()
+		if limit := cmp.Or(sent.streamLimit, sent.timeoutLimit); sent.call == k.call && limit != "" {
 			c.result.Limit = true
-			c.failf("The network differs", "%s of %v has not returned for %v: %s", h.Text(k.call), k, patience, sent.limit)
+			c.failf("The network differs", "%s of %v has not returned for %v: %s", h.Text(k.call), k, patience, limit)
 		}
 	}
 	h.Stuck, c.result.Goroutines = k.call, k.life.goroutines()

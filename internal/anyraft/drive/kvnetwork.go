@@ -17,9 +17,10 @@ type requestCopy struct {
 	over    bool // the clerk's RPC has already failed, so the response is dropped
 
 	// The other fields are for the client of the posts.
-	abandoned bool   // the client has closed the connection
-	watched   bool   // the server must not notice that yet; see posts_race.go
-	limit     string // if the call never returns: why the virtual network can be the cause, or ""
+	abandoned bool // the client has closed the connection
+	watched   bool // the server must not notice that yet; see posts_race.go
+
+	timeoutLimit, streamLimit string // if the call never returns: why the virtual network can be the cause, or ""
 }
 
 // sent returns the clerk's record of one of its requests.
@@ -59,7 +60,7 @@ func (k *clerk) carry(m *message) {
 func (k *clerk) carryRequest(m *message, lost bool) {
 	c, sent := k.c, k.copies[m]
 	fate := drop
-	if !lost && !slices.Contains(k.cutOff, m.to) && m.to.life != nil {
+	if !lost && !slices.Contains(k.cutOff, m.to) && m.to.life != nil && !k.isWatchedIn(m.to.life) {
 		fate = k.rule(m)
 	}
 	switch fate {

@@ -21,7 +21,7 @@ import (
 
 const howToListen = "serve HTTP with ListenAndServe of one http.Server that has its own ServeMux"
 
-// The values of requestCopy.limit.
+// The values of requestCopy.timeoutLimit and requestCopy.streamLimit.
 const (
 	limitLongTimeout = "a lost message causes no error on the virtual network, so your client has waited for its long timeout; give each request a timeout of 5 s or less"
 	limitStream      = "the virtual network carries only complete responses, and your handler has sent a part of one; let the handler return after it has answered"
@@ -55,6 +55,11 @@ func newHTTPRequest(r *http.Request) (request httpRequest, err error) {
 		body, err = io.ReadAll(r.Body)
 	}
 	head := &http.Request{Method: r.Method, URL: r.URL, Host: r.Host, Header: r.Header, Trailer: r.Trailer, ContentLength: r.ContentLength}
+	// Package http cancels a handler's context only after it has seen the end of the request's body. A pipe has no
+	// buffer, so it would deliver the end of a chunked body only after a JSON decoder has stopped reading.
+	if r.ContentLength <= 0 && r.Trailer == nil {
+		head.ContentLength = int64(len(body))
+	}
 	return httpRequest{head.Clone(context.Background()), string(body)}, err
 }
 
@@ -96,12 +101,12 @@ func (transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if to < 0 || k == nil {
 		l.interfaceLimitf("%v sends a request to %v; let only the client use HTTP, with the addresses that its constructor gets", l.server, r.URL)
 	}
+	k.status = "" // also if the request is not sent: the client's error then says nothing about the last answer
 	request, err := newHTTPRequest(r)
 	if err := cmp.Or(err, context.Cause(r.Context())); err != nil {
 		return nil, err
 	}
 	m := &message{from: l.server, to: c.servers[to], body: reflect.ValueOf(request), caller: l, result: make(chan reflect.Value, 1)}
-	k.status = ""
 	l.tell(func() { c.send(m) })
 	var noTimeout <-chan time.Time
 	for {
@@ -114,7 +119,7 @@ func (transport) RoundTrip(r *http.Request) (*http.Response, error) {
 			if deadline, hasTimeout := r.Context().Deadline(); !hasTimeout {
 				noTimeout = time.After(time.Second)
 			} else if time.Until(deadline) > patience/4 {
-				l.tell(func() { m.sent().limit = limitLongTimeout })
+				l.tell(func() { m.sent().timeoutLimit = limitLongTimeout })
 			}
 		case <-noTimeout:
 			l.tell(func() { k.abandon(m) })
@@ -196,10 +201,10 @@ func (l *life) serveHTTP(connection context.Context, request *message) httpRespo
 		return httpResponse{err: err}
 	}
 	defer head.Body.Close()
-	l.tell(func() { request.sent().limit = limitStream }) // until the body ends
+	l.tell(func() { request.sent().streamLimit = limitStream }) // until the body ends
 	body, err := io.ReadAll(head.Body)
 	if connection.Err() == nil {
-		l.tell(func() { request.sent().limit = "" })
+		l.tell(func() { request.sent().streamLimit = "" })
 	}
 	return httpResponse{head, string(body), err}
 }

@@ -5,6 +5,7 @@ package drive
 import (
 	"compress/gzip"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -42,7 +43,7 @@ func bothNetworks(t *testing.T, handler http.HandlerFunc) (url string, onLoopbac
 		return context.WithValue(ctx, contextKey("conn"), 2)
 	}
 	l := &life{}
-	Posts.servers[l] = ServerOf(server.Config)
+	ServerOf(server.Config).register(l)
 	server.Start()
 	t.Cleanup(func() {
 		server.Close()
@@ -130,16 +131,19 @@ func TestResponsesAreThoseOfPackageHTTP(t *testing.T) {
 
 // TestVariationsOfThePostsService, in package anyraft, requires the same of the virtual network.
 func TestPackageHTTPCancelsALateRequest(t *testing.T) {
-	ended := make(chan error)
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		<-r.Context().Done()
-		ended <- r.Context().Err()
-	}))
-	defer server.Close()
-	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", server.Listener.Addr().String())
-	require.NoError(t, err)
-	fmt.Fprint(conn, "GET / HTTP/1.1\r\nHost: shop\r\n\r\n")
-	require.NoError(t, conn.Close())
-	server.Start()
-	require.ErrorIs(t, <-ended, context.Canceled)
+	for _, body := range []string{"Content-Length: 2\r\n\r\n{}", "Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n"} {
+		ended := make(chan error)
+		server := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			_ = json.NewDecoder(r.Body).Decode(new(struct{}))
+			<-r.Context().Done()
+			ended <- r.Context().Err()
+		}))
+		t.Cleanup(server.Close)
+		conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", server.Listener.Addr().String())
+		require.NoError(t, err)
+		fmt.Fprint(conn, "POST / HTTP/1.1\r\nHost: shop\r\n"+body)
+		require.NoError(t, conn.Close())
+		server.Start()
+		require.ErrorIs(t, <-ended, context.Canceled)
+	}
 }

@@ -18,6 +18,7 @@ type HTTPServer struct {
 	Handler     http.Handler
 	BaseContext func(net.Listener) context.Context
 	ConnContext func(context.Context, net.Conn) context.Context
+	ConnState   func(net.Conn, http.ConnState)
 
 	base context.Context // what BaseContext has returned
 }
@@ -32,9 +33,6 @@ func ServerOf(receiver any) *HTTPServer {
 			to.Set(from)
 		}
 	}
-	if s.BaseContext != nil {
-		s.base = valuesOf(func() context.Context { return s.BaseContext(listener(nil)) }, s.base)
-	}
 	return s
 }
 
@@ -44,8 +42,17 @@ func (s *HTTPServer) ListenAndServe() error {
 	if s.Handler == nil || Posts.servers[l] != nil {
 		l.interfaceLimitf("%v has two HTTP servers, or one without a Handler; %s", l.server, howToListen)
 	}
-	Posts.servers[l] = s
+	s.register(l)
 	select {}
+}
+
+// register lets the server get requests. It calls BaseContext afterwards, because that hook can wait for a
+// function that raftlab never calls, such as one that returns the listener's address.
+func (s *HTTPServer) register(l *life) {
+	Posts.servers[l] = s
+	if s.BaseContext != nil {
+		s.base = valuesOf(func() context.Context { return s.BaseContext(listener(nil)) }, s.base)
+	}
 }
 
 // valuesOf calls BaseContext or ConnContext. It keeps only the values of the result, because that context
@@ -67,6 +74,12 @@ func (s *HTTPServer) roundTrip(ctx context.Context, request httpRequest, handler
 	if s.ConnContext != nil {
 		server.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
 			return valuesOf(func() context.Context { return s.ConnContext(ctx, conn) }, ctx)
+		}
+	}
+	if s.ConnContext != nil && s.ConnState != nil { // ConnState can release what ConnContext has acquired
+		server.ConnState = func(conn net.Conn, state http.ConnState) {
+			defer func() { _ = recover() }() // as in valuesOf
+			s.ConnState(conn, state)
 		}
 	}
 	client := http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
