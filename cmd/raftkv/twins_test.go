@@ -74,6 +74,8 @@ func withoutServer3(v nodeView, index uint64) nodeView {
 func TestARemovedServerThatStillRuns(t *testing.T) {
 	third := func() nodeView { return withoutALeader(refusing(3)) }
 	witness := func() nodeView { return withoutServer3(refusing(1), 9) }
+	empty := withVoters(refusing(4), 0) // it follows the leader, but has not received a configuration yet
+	empty.Status.Members = nil
 	for name, tc := range map[string]struct {
 		views   []nodeView
 		removed bool
@@ -86,6 +88,7 @@ func TestARemovedServerThatStillRuns(t *testing.T) {
 		"it follows a leader":         {[]nodeView{refusing(3), witness()}, false},
 		"it waits to be added":        {[]nodeView{withVoters(third(), 0), witness()}, false},
 		"the witness is behind":       {[]nodeView{third(), withoutServer3(refusing(1), 4)}, false},
+		"the witness is still empty":  {[]nodeView{withVoters(third(), 0, 1, 2, 3), empty}, false},
 		"another witness lists it":    {[]nodeView{third(), witness(), withVoters(refusing(2), 11, 1, 2, 3)}, false},
 		"no server knows a leader":    {[]nodeView{third(), withoutALeader(witness())}, false},
 		"two clusters":                {[]nodeView{third(), ofCluster(witness(), "d")}, false},
