@@ -46,7 +46,13 @@ it advertises, check tries --endpoints, provided that this flag names all server
 				for _, line := range append(describeTwins(all), unseenForeigners(views)...) {
 					warn(cmd.ErrOrStderr(), "%s", line)
 				}
-				return findHashes(ctx, client, f.list(), f.timeout)
+				endpoints := f.list()
+				for _, v := range all[:len(named)] {
+					if isRemoved(v, all) && !slices.Contains(endpoints, v.Endpoint) {
+						endpoints = append(endpoints, v.Endpoint) // endpointsByID counts it in place of its successor
+					}
+				}
+				return findHashes(ctx, client, endpoints, f.timeout)
 			}, f.printCheck)
 		},
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Server 3 is moved as docs/operate.md says. Later its old machine boots, and starts the old server.
+// Server 3 is moved under its old id. Later its old machine boots, and starts the old server.
 func TestSystemTheOldServerBootsAfterAMove(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, 4)
@@ -91,4 +91,22 @@ func TestSystemARemovedServerBoots(t *testing.T) {
 		return got.code == 0 && strings.Contains(got.stdout, f.http(3)+": no snapshot") && strings.Contains(got.stderr, warning)
 	})
 	f.refuses(4, "no server has taken", "snapshot", "take", "--endpoints", f.http(3))
+}
+
+// Server 1 is behind a port mapping, so check reaches it only through --endpoints. That flag still names the removed
+// server 3, and not its successor.
+func TestSystemCheckWithARemovedServerAndAPortMapping(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, 5)
+	f.electionTimeout = steadyTimeout
+	f.begin(3)
+	f.kill(1)
+	f.start(1, "--advertise-http", f.http(5)) // no server runs there
+	f.start(4, "--join", f.http(2))
+	f.must("member", "replace", "3=4@"+f.raft(4))
+	// On a busy machine, a server can miss the command's survey.
+	f.eventually("check leaves out server 3, and reaches all members", func() bool {
+		got := f.run("check")
+		return strings.Contains(got.stderr, "using only") && strings.Contains(got.stdout, "OK: servers 1, 2, 4 have the same state")
+	})
 }
