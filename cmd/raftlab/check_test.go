@@ -35,9 +35,19 @@ func TestASearchWithoutAResultIsNeverOK(t *testing.T) {
 		v := labs.Verdict{Part: "part2", Points: 93, Max: 100, Checks: []labs.Result{{ID: "chaos/1", Max: 7, Status: status, Note: "the reason"}}}
 		var out strings.Builder
 		require.NoError(t, checkFlags{}.print(&out, labs.Lab{}, v))
-		printClosing(&out, labs.Lab{}, v)
+		printClosing(&out, labs.Lab{}, ".", v)
 		require.Regexp(t, row, out.String())
 		require.Regexp(t, `Note on chaos/1: the reason\.\n$`, out.String())
+	}
+}
+
+func TestFullPointsEndWithTheTestForRaces(t *testing.T) {
+	lab, err := labs.Load("part4")
+	require.NoError(t, err)
+	for points, advised := range map[int]bool{lab.Points(): true, lab.Points() - 1: false} {
+		var out strings.Builder
+		printClosing(&out, lab, "../../part4-kvservice", labs.Verdict{Points: points})
+		require.Equal(t, advised, strings.Contains(out.String(), "go test -race"), out.String())
 	}
 }
 
