@@ -143,3 +143,9 @@ func (k *clerk) repeat(old *message, how string) {
 func (k *clerk) waitsIn(s *server) bool {
 	return s.life != nil && slices.ContainsFunc(s.life.serving, func(m *message) bool { return m.from == k.server && !k.copies[m].over })
 }
+
+// isWatchedIn reports whether a watched handler of the clerk still runs in this server. The network then loses the clerk's
+// requests to that server, because a correct service can let a retry take the place of the handler that waits.
+func (k *clerk) isWatchedIn(l *life) bool {
+	return slices.ContainsFunc(l.serving, func(m *message) bool { return m.from == k.server && m.sent().watched })
+}

@@ -30,12 +30,6 @@ func (l *life) watchHandler(values []string) {
 	}
 }
 
-// isWatchedIn reports whether a watched handler of the clerk still runs in this server. The network then loses the clerk's
-// requests to that server, because a correct service can let a retry take the place of the handler that waits.
-func (k *clerk) isWatchedIn(l *life) bool {
-	return slices.ContainsFunc(l.serving, func(m *message) bool { return m.from == k.server && m.sent().watched })
-}
-
 // hasSubmitted reports whether an entry with these values can come only from this request: the request's server
 // has led since the call began, and has received no other copy.
 func hasSubmitted(request *message, values []string) bool {
