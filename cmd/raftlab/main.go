@@ -62,6 +62,9 @@ func newCommand() *cobra.Command {
 		SilenceErrors: true,
 		Version:       release.Line("raftlab"),
 		PersistentPreRun: func(c *cobra.Command, _ []string) {
+			if c.Name() == "help" {
+				return // after SetOut, cobra would report an unknown topic on the standard output
+			}
 			c.SetOut(plainText{c.OutOrStdout()})
 			c.SetErr(plainText{c.ErrOrStderr()})
 			nameOtherRelease(c)

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"io"
+	"os"
 	"strings"
 	"testing"
 
@@ -41,4 +42,13 @@ func TestEscapedJSONKeepsItsValue(t *testing.T) {
 	var read string
 	require.NoError(t, json.Unmarshal([]byte(out.String()), &read))
 	require.Equal(t, text, read)
+}
+
+func TestAnUnknownHelpTopicIsNotOnTheStandardOutput(t *testing.T) {
+	root := newCommand()
+	root.InitDefaultHelpCmd()
+	help, _, err := root.Find([]string{"help"})
+	require.NoError(t, err)
+	root.PersistentPreRun(help, nil)
+	require.Same(t, os.Stderr, help.OutOrStderr())
 }
