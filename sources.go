@@ -589,6 +589,7 @@ import "embed"
 //go:embed internal/labs/part2/wrong/commits-to-its-end.txt
 //go:embed internal/labs/part2/wrong/confirms-its-last-index.txt
 //go:embed internal/labs/part2/wrong/early-request-is-kept-across-terms.txt
+//go:embed internal/labs/part2/wrong/large-message-loses-its-first-entries.txt
 //go:embed internal/labs/part2/wrong/longer-log-wins.txt
 //go:embed internal/labs/part2/wrong/never-looks-before.txt
 //go:embed internal/labs/part2/wrong/overwrites-sent-entries.txt
