@@ -35,6 +35,9 @@ func (t *T) replay(lab int, proposed *search.Failure) *replay {
 		return nil
 	}
 	t.program.Args = append(slices.Clip(t.args), raftwire.Replay)
+	// With the low limit that grade --memory gives a server, a run with long commands would not repeat, and unsafe
+	// code would keep its points. The search has just played this run, so all servers together fit into this limit.
+	t.program.Limits.Memory = raftwire.SearchMemory
 	defer t.program.Close()
 	r := &replay{t: t}
 	r.failure = search.Play(script, func() search.Server { return &remoteServer{replay: r} })
