@@ -603,6 +603,7 @@ import "embed"
 //go:embed internal/labs/part2/wrong/safe-confirms-its-whole-log.txt
 //go:embed internal/labs/part2/wrong/safe-remembers-the-highest-commit.txt
 //go:embed internal/labs/part2/wrong/safe-vote-reply-lacks-its-term.txt
+//go:embed internal/labs/part2/wrong/split-backlog-keeps-the-first-term.txt
 //go:embed internal/labs/part2/wrong/truncates-always.txt
 //go:embed internal/labs/part3/checks.txt
 //go:embed internal/labs/part3/cut.txt
@@ -620,6 +621,7 @@ import "embed"
 //go:embed internal/labs/part3/wrong/saves-entries-only.txt
 //go:embed internal/labs/part3/wrong/sends-before-saving.txt
 //go:embed internal/labs/part3/wrong/starts-anew.txt
+//go:embed internal/labs/part3/wrong/storage-drops-the-end-of-a-large-save.txt
 //go:embed internal/labs/part3/wrong/storage-overwrites-all-but-the-kind.txt
 //go:embed internal/labs/part3/wrong/vote-not-saved.txt
 //go:embed internal/labs/part4/checks.txt
@@ -675,6 +677,7 @@ import "embed"
 //go:embed internal/labs/part6/wrong/drops-what-follows.txt
 //go:embed internal/labs/part6/wrong/encoded-state-cached.txt
 //go:embed internal/labs/part6/wrong/keeps-without-comparing.txt
+//go:embed internal/labs/part6/wrong/large-message-forgets-the-base.txt
 //go:embed internal/labs/part6/wrong/last-sent-index.txt
 //go:embed internal/labs/part6/wrong/late-reply-lowers-the-match.txt
 //go:embed internal/labs/part6/wrong/long-log-skips-the-snapshot.txt

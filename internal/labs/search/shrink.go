@@ -6,7 +6,11 @@ import "slices"
 // safety rule than f does, but a broken safety rule never becomes a panic, nor the reverse.
 func shrink(f *Failure, newServer func() Server) *Failure {
 	// try plays other events, and keeps the run if it fails, too.
+	spareBytes := mostBytesToShrink
 	try := func(events []Event) bool {
+		if spareBytes -= longBytes(events); spareBytes < 0 {
+			return false
+		}
 		script := f.Script
 		script.Events = events
 		other := Play(script, newServer)
@@ -15,6 +19,8 @@ func shrink(f *Failure, newServer func() Server) *Failure {
 		}
 		f = other
 		return true
+	}
+	for longBytes(f.Script.Events) > 0 && try(withHalvedCommands(f.Script.Events)) {
 	}
 	// A round that removes nothing can still simplify an event, which can help the next round.
 	for idleRounds := 0; idleRounds < 2; {
@@ -48,6 +54,29 @@ func shrink(f *Failure, newServer func() Server) *Failure {
 
 // mostForPairs is the length of the longest script in which shrink tries to remove every pair of events.
 const mostForPairs = 80
+
+// mostBytesToShrink limits the long commands in all runs that shrink tries. Without it, code that prints its
+// messages would reach the search's time limit, and would get no mark although the search has found its mistake.
+const mostBytesToShrink = 16 << 20
+
+// longBytes returns the size of all long commands together.
+func longBytes(events []Event) (sum int) {
+	for _, e := range events {
+		if e.Size > shortestCommand {
+			sum += e.Size
+		}
+	}
+	return sum
+}
+
+// withHalvedCommands returns a copy of events in which each command has half its size.
+func withHalvedCommands(events []Event) []Event {
+	events = slices.Clone(events)
+	for i := range events {
+		events[i].Size /= 2
+	}
+	return events
+}
 
 // simplifications each make an event easier to follow.
 var simplifications = []func(*Event){
