@@ -24,7 +24,7 @@ func TestAMarkThatIsNotFinalIsShownButNotCached(t *testing.T) {
 	class := mark(t, lab.Part, submissions)
 	require.ErrorContains(t, class.Unmarked, "ada: chaos/1: the mark is not final")
 	m := class.Marks[0]
-	require.Regexp(t, `^ada +93 / 100  not final$`, m.Summary())
+	require.Regexp(t, `^ada +93 / 100  not final  same as the published solution`, m.Summary())
 
 	var table, gradescope strings.Builder
 	require.NoError(t, class.WriteCSV(&table))
