@@ -805,6 +805,7 @@ import "embed"
 //go:embed internal/labs/search/[a-zA-Z0-9]*.go
 //go:embed internal/labs/survivors.txt
 //go:embed internal/labs/testdata/carried-ff9f6f1.zip
+//go:embed internal/labs/testdata/solved-04478af.zip
 //go:embed internal/labs/testdata/solved-1b1ac4a.zip
 //go:embed internal/labs/testdata/solved-499b3ee.zip
 //go:embed internal/labs/testdata/solved-88035eb.zip
@@ -825,6 +826,7 @@ import "embed"
 //go:embed internal/node/testdata/ff9f6f1/part8-server1.data
 //go:embed internal/notices/[a-zA-Z0-9]*.go
 //go:embed internal/olddata/[a-zA-Z0-9]*.go
+//go:embed internal/olddata/testdata/data-04478af.tar.gz
 //go:embed internal/olddata/testdata/data-1b1ac4a.tar.gz
 //go:embed internal/olddata/testdata/data-499b3ee.tar.gz
 //go:embed internal/olddata/testdata/data-88035eb.tar.gz
