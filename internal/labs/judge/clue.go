@@ -36,7 +36,7 @@ type clueRun struct {
 
 // clueRuns returns what to try, in order, after the check id has failed.
 func (t *T) clueRuns(id string) []clueRun {
-	if t.atHole || id == ClueCheck {
+	if t.hole != "" || t.program.TimedOut() || id == ClueCheck {
 		return nil
 	}
 	switch t.part {

@@ -82,7 +82,8 @@ func (t *T) since(part string) bool { return t.part >= part }
 func (t *T) nameOrigin() {
 	switch _, hole, found := strings.Cut(t.property, holeMark); {
 	case found && t.unfinished:
-		t.property, t.origin, t.atHole = "To be written: "+hole, origin{}, true
+		t.property, t.origin = "To be written: "+hole, origin{}
+		t.hole, _, _ = strings.Cut(hole, " ")
 	case t.unfinished && !t.harm:
 		t.origin = origin{}
 	case t.failed && t.origin.part != "" && t.origin.part != t.part:
