@@ -96,6 +96,21 @@ func TestFigureHasTheCauseFirst(t *testing.T) {
 	require.Contains(t, string(svg), `class="lost"`)
 }
 
+// A leader appends the final configuration only after committing the joint one (CONF-3), although it
+// does both in one step.
+func TestFigureCommitsTheJointEntryFirst(t *testing.T) {
+	svg, err := draw(t, "part=part8&seed=5&do=30:voters+1,2,3,4&from=30&at=53&show=14")
+	require.NoError(t, err)
+	require.Regexp(t, `(?s)>commits entry.2<.*>entry.3: voters`, string(svg))
+}
+
+// Leaving out a lost heartbeat must not hide the reply from a server that did receive one.
+func TestFigureShowsTheReplyThatConfirmsARead(t *testing.T) {
+	svg, err := draw(t, "story=read-before-own-entry&lines=14-24&show=23&from=51")
+	require.NoError(t, err)
+	require.Regexp(t, `(?s)Round.3.*Round.3.*>the read sees`, string(svg))
+}
+
 // No two messages run down the same line at the same height, in any figure.
 func TestFigureMessagesShareNoRail(t *testing.T) {
 	files, err := userfile.Glob(repository.Root, "docs/figures/*.svg")
