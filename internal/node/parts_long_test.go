@@ -136,6 +136,9 @@ func TestSystemRetryIsAppendedOnce(t *testing.T) {
 			c.typeUntil("get x", `"Value":"foo"`)
 			require.Contains(t, c.post("/append", request), "DuplicateRequest")
 			c.typeUntil("get y", `"Value":"1234567890"`)
+			for _, p := range c.launched {
+				require.LessOrEqual(t, strings.Count(p.String(), `append "x" "foo"`), 1, "a duplicate is logged as if it had run")
+			}
 			c.typeUntil("put z old", `"PrevValue":"old"`) // typeUntil repeats the line
 			c.typeUntil("cas z old new", `"PrevValue":"new"`)
 			if part >= 6 {

@@ -13,6 +13,9 @@ import (
 // diagnostic matches the calls that only report: assertions, panics and log lines. They get no mutants.
 var diagnostic = regexp.MustCompile(`^(panic|\w+\.assertf|\w+\.kvlog)\(`)
 
+// logLine matches a call that writes a log line. A condition that guards nothing else gets no mutants either.
+var logLine = regexp.MustCompile(`^\w+\.kvlog\(`)
+
 // otherComparisons has the operators that a comparison is changed to.
 var otherComparisons = map[token.Token][]token.Token{
 	token.LSS: {token.LEQ, token.NEQ},
@@ -31,6 +34,9 @@ func (f *function) visit(n ast.Node) bool {
 	case *ast.BlockStmt:
 		f.statements(n.List)
 	case *ast.IfStmt:
+		if n.Init == nil && n.Else == nil && len(n.Body.List) == 1 && logLine.MatchString(f.text(n.Body.List[0])) {
+			return false
+		}
 		f.condition(n.Cond, "true")
 		if len(n.Body.List) > 1 || n.Else != nil { // otherwise the same as deleting the statement
 			f.condition(n.Cond, "false")
