@@ -83,7 +83,7 @@ func (t *T) nameOrigin() {
 	switch _, hole, found := strings.Cut(t.property, holeMark); {
 	case found && t.unfinished:
 		t.property, t.origin = "To be written: "+hole, origin{}
-		t.hole, _, _ = strings.Cut(hole, " ")
+		t.hole = hole
 	case t.unfinished && !t.harm:
 		t.origin = origin{}
 	case t.failed && t.origin.part != "" && t.origin.part != t.part:

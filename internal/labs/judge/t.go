@@ -50,7 +50,7 @@ type T struct {
 	eventIsStep     bool   // event only repeats the last step of a cluster
 	harm            bool   // the mistake does harm, see safety.go
 	unfinished      bool   // the program has failed in the middle of a step
-	hole            string // the unwritten function that the step has reached, or ""
+	hole            string // see Result.Hole
 }
 
 func (t *T) Helper()      {}
