@@ -28,7 +28,7 @@ func isRecorded(c *store.Command, a *store.Applied) bool {
 // asDuplicate returns a copy of a in which each result is marked as a duplicate.
 func asDuplicate(a store.Applied) store.Applied {
 	a.Result.Duplicate = true
-	a.Operations = slices.Clone(a.Operations) // the first answer shares them
+	a.Operations = slices.Clone(a.Operations) // the unmarked answer shares them
 	for i := range a.Operations {
 		a.Operations[i].Result.Duplicate = true
 	}

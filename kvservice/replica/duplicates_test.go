@@ -46,18 +46,19 @@ func TestOnlyOneOfSimultaneousCopiesIsUnmarked(t *testing.T) {
 			l := leader(t)
 			l.config.Settings.Window = 2
 			l.ready()
-			first, second := l.send(c.command), l.send(c.command)
+			oldest, middle, newest := l.send(c.command), l.send(c.command), l.send(c.command)
 			l.applyCommand(c.command)
 			later := l.send(c.command)
 			l.applyCommand(c.command)
 
-			require.Equal(t, c.status, first.got.Result.Status)
-			require.False(t, first.got.Result.Duplicate)
-			require.Equal(t, c.marked, second.got.Result.Duplicate)
-			require.Equal(t, later.got.Result, second.got.Result)
-			for i, o := range first.got.Operations {
+			require.Equal(t, c.status, newest.got.Result.Status)
+			require.False(t, newest.got.Result.Duplicate)
+			require.Equal(t, c.marked, oldest.got.Result.Duplicate)
+			require.Equal(t, later.got.Result, oldest.got.Result)
+			require.Equal(t, oldest.got, middle.got)
+			for i, o := range newest.got.Operations {
 				require.False(t, o.Result.Duplicate)
-				require.Equal(t, later.got.Operations[i].Result, second.got.Operations[i].Result)
+				require.Equal(t, later.got.Operations[i].Result, oldest.got.Operations[i].Result)
 			}
 		})
 	}
