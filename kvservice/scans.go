@@ -195,13 +195,15 @@ func (s *KVService) idlestScan() *keptScan {
 	return slices.MinFunc(s.scans, func(a, b *keptScan) int { return a.used.Compare(b.used) })
 }
 
-// scanToGiveUp returns the view to drop if memory is short. The views beyond keptScans go first, so that
-// a flood of first pages cannot end a scan that began before it. The lock is held.
+// scanToGiveUp returns the view to drop if memory is short. Views unused for scanGrace go first. Next come
+// the views beyond keptScans, newest first, so that a flood of first pages cannot end a running scan that
+// began before it. The lock is held.
 func (s *KVService) scanToGiveUp() *keptScan {
-	if len(s.scans) > keptScans {
+	idlest := s.idlestScan()
+	if time.Since(idlest.used) < scanGrace && len(s.scans) > keptScans {
 		return s.scans[len(s.scans)-1]
 	}
-	return s.idlestScan()
+	return idlest
 }
 
 // forgetScan drops a kept view. The lock is held.

@@ -227,6 +227,24 @@ func TestShortMemoryEndsTheFloodOfScansFirst(t *testing.T) {
 	})
 }
 
+func TestShortMemoryEndsIdleScansBeforeARunningOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := newInstant(t, nil)
+		abandoned := begun(t, s)
+		for range keptScans {
+			begun(t, s)
+		}
+		export := begun(t, s)
+		putKey(s, "b", "2")
+		<-time.After(scanGrace)
+		scanOf(t, s, export)
+		s.locked(func() { require.True(t, s.giveUpOldState(0)) })
+		code, _ := scanOf(t, s, export)
+		require.Equal(t, 200, code)
+		requireExpired(t, s, abandoned)
+	})
+}
+
 // Scans that begin in one state share it, and one that has all on one page keeps
 // none.
 func TestScansShareAState(t *testing.T) {
