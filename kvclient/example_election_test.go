@@ -9,14 +9,22 @@ import (
 )
 
 // lead waits until this program is the leader, and calls work. The function work must return when its
-// context ends, because another program can then become the leader.
+// context ends: either ctx has ended, or the lock may be lost and another program can become the leader.
 func lead(ctx context.Context, kv *kvclient.KVClient, address string, work func(context.Context) error) error {
 	lock, err := kv.Lock(ctx, "leader", address, 10*time.Second)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = lock.Unlock(ctx) }() // after an error, the lock expires
-	return work(lock.Context())
+	defer func() {
+		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second) // ctx may have ended
+		defer cancel()
+		_ = lock.Unlock(cleanup) // if this fails, the lock expires
+	}()
+	leading, resign := context.WithCancel(lock.Context())
+	defer resign()
+	stop := context.AfterFunc(ctx, resign) // cancelling ctx does not cancel the lock's context
+	defer stop()
+	return work(leading)
 }
 
 // The leader is the holder of a lock. All others can read or watch who that is.

@@ -17,8 +17,12 @@ func signReport(ctx context.Context, kv *kvclient.KVClient, name string) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = lock.Unlock(ctx) }() // after an error, the lock expires
-	line := strconv.Quote(name)             // one line, whatever the name contains
+	defer func() {
+		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second) // ctx may have ended
+		defer cancel()
+		_ = lock.Unlock(cleanup) // if this fails, the lock expires
+	}()
+	line := strconv.Quote(name) // one line, whatever the name contains
 	report, err := kv.Get(lock.Context(), "report")
 	if err != nil || slices.Contains(strings.Split(report.Value, "\n"), line) {
 		return err

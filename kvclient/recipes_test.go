@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -65,5 +66,33 @@ func TestProducerFindsItsResult(t *testing.T) {
 		require.ErrorContains(t, err, "no job")
 		cancel()
 		require.Error(t, <-ended)
+	})
+}
+
+func TestCancelledLeaderStopsWorkingAndReleasesTheLock(t *testing.T) {
+	kvtest.Run(t, func(t *testing.T, c *kvtest.Cluster) {
+		ctx, shutDown := context.WithCancel(t.Context())
+		defer shutDown()
+		err := lead(ctx, c.Client(), "ann", func(work context.Context) error {
+			shutDown()
+			synctest.Wait()
+			return work.Err()
+		})
+		require.ErrorIs(t, err, context.Canceled)
+		require.False(t, must(c.Client().Get(t.Context(), "leader")).KeyFound)
+	})
+}
+
+func TestCancelledSignerReleasesTheLock(t *testing.T) {
+	kvtest.Run(t, func(t *testing.T, c *kvtest.Cluster) {
+		kv := c.Client()
+		must(kv.Put(t.Context(), "report", "")) // opens the session and finds the leader
+		const delay = 200 * time.Millisecond
+		c.DelayClient(kv, delay)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*delay) // enough to acquire the lock, but not to finish
+		defer cancel()
+		require.NoError(t, signReport(ctx, kv, "ann"))
+		require.Error(t, ctx.Err())
+		require.False(t, must(kv.Get(t.Context(), "lock/report")).KeyFound)
 	})
 }

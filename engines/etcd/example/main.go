@@ -30,7 +30,11 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer session.Close(ctx)
+	defer func() {
+		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second) // ctx may have ended
+		defer cancel()
+		_ = session.Close(cleanup) // if this fails, the session expires
+	}()
 	client.KV = session
 	if _, err := client.Put(ctx, "pens", "10"); err != nil {
 		log.Fatal(err)
