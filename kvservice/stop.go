@@ -87,6 +87,7 @@ func (n *Node) Stop() error {
 	return n.err
 }
 
-// StopNow makes Stop, before or after it is called, close all connections without
-// waiting for clients or other servers. Acknowledged writes are safe.
+// StopNow does not stop the node by itself: it only makes [Node.Stop] close all connections
+// without waiting for clients or transferring leadership. Call it before or during Stop.
+// Acknowledged writes are safe.
 func (n *Node) StopNow() { n.stopNow() }

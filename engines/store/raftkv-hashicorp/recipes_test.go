@@ -43,9 +43,14 @@ func TestSystemRecipes(t *testing.T) {
 	cluster, err := kv.Members(t.Context())
 	require.NoError(t, err)
 	nodes[cluster.Leader-1].StopNow()
+	require.NoError(t, nodes[cluster.Leader-1].Stop())
 	require.Eventually(t, func() bool {
 		got, err := kv.Get(t.Context(), "brief")
 		return err == nil && !got.KeyFound
 	}, time.Minute, 20*time.Millisecond)
 	require.GreaterOrEqual(t, time.Since(sent), ttl)
+	after, err := kv.Members(t.Context())
+	require.NoError(t, err)
+	require.NotZero(t, after.Leader)
+	require.NotEqual(t, cluster.Leader, after.Leader, "the leader has not changed")
 }
