@@ -214,7 +214,7 @@ func newHTTPServer(s *KVService, t timeouts) *fasthttp.Server {
 		Logger:                slog.NewLogLogger(s.config.Logger.Handler(), slog.LevelDebug),
 
 		DisablePreParseMultipartForm: true,
-		MaxIdleWorkerDuration:        100 * time.Millisecond, // its goroutines live so long after Shutdown
+		MaxIdleWorkerDuration:        40 * time.Millisecond, // a goroutine outlives Shutdown by up to this long
 	}
 }
 
