@@ -434,3 +434,17 @@ func text(n int) string {
 	}
 	return string(b)
 }
+
+// A client that also numbers its gets may send its first write with a RequestID above 1.
+func TestRefusalOfAHighFirstNumberSaysWhatToDo(t *testing.T) {
+	l := newLogWith(t, short)
+	refusal := l.apply(appending("laptop", 2, "x", "a").at(1000))
+	requireRefused(t, refusal, api.StatusSessionExpired, api.OutcomeUnknown)
+	require.Contains(t, refusal.Error, "a get opens no session")
+	require.Contains(t, refusal.Error, api.PathSession)
+
+	l.apply(opening(issued('A')).at(1000))
+	require.Equal(t, api.StatusOK, l.apply(appending(issued('A'), 2, "x", "a").at(1000)).Status)
+	l.apply(opening(issued('B')).at(1000))
+	require.Equal(t, api.StatusOK, l.apply(appending(issued('B'), 1_000_000, "x", "a").at(1000)).Status)
+}

@@ -64,7 +64,9 @@ func (st *Store) refuseWrite(id api.ClientID, v once.Verdict) Result {
 					"get a new ClientID from "+api.PathSession)
 		}
 		return refuse(api.StatusSessionExpired, api.OutcomeUnknown,
-			"this cluster does not know the ClientID, and only RequestID 1 opens a session; nothing was done now; an earlier copy may have been applied")
+			"this cluster does not know the ClientID; this attempt did nothing, but an earlier one may have been applied; "+
+				"a get opens no session, so a new client must give its first write RequestID 1, "+
+				"or use a ClientID from "+api.PathSession+", which can start at any number")
 	case once.Full:
 		name := "ClientIDs that clients have chosen"
 		if IsKey(id) {
