@@ -89,6 +89,7 @@ import "embed"
 //go:embed docs/deploy/prometheus-alerts.yml
 //go:embed docs/deploy/raftkv.service
 //go:embed docs/deploy/restored.yaml
+//go:embed docs/deploy/retire
 //go:embed docs/divergences.md
 //go:embed docs/drills.md
 //go:embed docs/explore.md
