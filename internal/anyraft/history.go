@@ -43,12 +43,12 @@ func (p *Program) TestService(ctx context.Context, o Options, below Outcome, lat
 
 // The sections of the docs that explain a failure.
 const (
-	readWaiting    = "docs/chapters/05-a-key-value-service.md#waiting-for-an-entry"
-	readMoments    = "docs/chapters/06-linearizability.md#one-moment-for-each-call"
-	readOldValue   = "docs/chapters/06-linearizability.md#a-call-without-an-entry"
-	readNames      = "docs/chapters/07-exactly-once.md#the-client-names-its-requests"
-	readRemembers  = "docs/chapters/07-exactly-once.md#who-remembers"
-	readSnapshot   = "docs/chapters/08-snapshots.md#what-is-in-a-snapshot"
+	readWaiting    = "docs/chapters/05-a-key-value-service.md#waiting-for-an-entry-to-commit"
+	readMoments    = "docs/chapters/06-linearizability.md#histories-and-linearization-points"
+	readOldValue   = "docs/chapters/06-linearizability.md#stale-reads-a-call-without-an-entry"
+	readNames      = "docs/chapters/07-exactly-once.md#client-ids-and-sequence-numbers"
+	readRemembers  = "docs/chapters/07-exactly-once.md#the-deduplication-table"
+	readSnapshot   = "docs/chapters/08-snapshots.md#what-belongs-in-a-snapshot"
 	readVersions   = "docs/own-raft.md#keys-with-versions"
 	readResults    = "docs/own-raft.md#results-and-errors"
 	readMissed     = "docs/own-raft.md#a-handler-that-misses-its-entry"

@@ -265,8 +265,8 @@ func testTablesOnAPhone(t *testing.T, b *browser, address string) {
 	const snapshots, membership = "docs/chapters/08-snapshots.html", "docs/chapters/10-membership.html"
 	b.show(address+"docs/chapters/03-commands.html", `figure:has([src$="figure8.svg"])`, "figure8-phone")
 	b.show(address+snapshots, "h1", "chapter-8-phone")
-	b.show(address+snapshots, "#installing", "chapter-8-phone-check")
+	b.show(address+snapshots, "#installing-a-snapshot", "chapter-8-phone-check")
 	b.show(address+snapshots, "#what-raft-adds", "chapter-8-phone-table")
-	b.show(address+membership, "#straight-to-the-new-voters", "chapter-10-phone-check")
-	b.show(address+membership, "#two-majorities", "chapter-10-phone-figure")
+	b.show(address+membership, "#switching-directly-to-the-new-configuration", "chapter-10-phone-check")
+	b.show(address+membership, "#joint-consensus-two-majorities", "chapter-10-phone-figure")
 }

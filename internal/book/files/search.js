@@ -87,7 +87,7 @@ function termsOf (sections, text, mayGoOn) {
 
 // weightOf prefers the sections that teach one subject. Exercises and the like touch on many subjects.
 const kindWeights = { chapter: 1, manual: 0.85, other: 0.6 }
-const mixed = /^(Exercises|In the paper|Take a line out|Run it, and|What raft\/ adds|Further reading)/
+const mixed = /^(Summary|Exercises|In the paper|Take a line out|Run it, and|What raft\/ adds|Further reading)/
 const weightOf = section => kindWeights[section.Kind] * (mixed.test(section.Title) ? 0.75 : 1)
 
 // hitsByWords returns the sections that have some words of the query, the best first. As in BM25, a rare word
