@@ -42,7 +42,7 @@ type Remark struct {
 }
 
 // unfinished is the remark at the end of a run in which nothing has gone wrong, but too little was done.
-const unfinished = "The run has ended, and the task is not done. Do something now, or press Start again. For help, press the button beside the task."
+const unfinished = "The run has ended with the task unfinished. Do something now, or press Start again. For help, press the button beside the task."
 
 // judge returns the first frame at which a lesson is solved, or 0, and the remarks before that frame.
 func (l Lesson) judge(run []page.Frame) (solved int, remarks []Remark) {
@@ -87,53 +87,53 @@ var loseTheAnswer = []string{pressSend, "Press Next until the page says “is on
 
 // Lessons are all lessons, in the order in which the page offers them: a problem comes before its repair.
 var Lessons = append([]Lesson{{
-	Number: 1, Title: "Another leader", Begin: "part=part1&" + firstLeader, WasStore: true,
-	Task:   "Server 1 leads. Make another server the leader, without crashing or cutting anything.",
-	Hint:   "A server asks for votes when it has waited long enough. The menu ••• of a server can end its wait.",
+	Number: 1, Title: "Elect a new leader", Begin: "part=part1&" + firstLeader, WasStore: true,
+	Task:   "Server 1 is the leader. Make a different server the leader without crashing a server or cutting a connection.",
+	Hint:   "A server asks for votes when its election timeout expires. You can end the wait early from its ••• menu.",
 	Steps:  []string{"At server 3, press ••• and then Let it ask for votes now.", untilDone},
-	Done:   "A newer term is enough. The old leader follows as soon as a message tells it of that term.",
+	Done:   "All it takes is a newer term. The old leader steps down as soon as it sees that term in a message.",
 	solved: func(run []page.Frame) bool { return len(leaders(run)) > 1 && !harmed(run) },
 	missed: func(run []page.Frame) string {
-		return when(harmed(run), "You have crashed a server or cut a connection. That can bring another leader, but the task is to do it without. Press Start again.")
+		return when(harmed(run), "You have crashed a server or cut a connection. That can produce a new leader, but the task rules it out. Press Start again.")
 	},
 	Way: "part=part1&seed=5&do=18:timeout+3", Wrong: "part=part1&seed=5&do=18:crash+1",
 }, {
-	Number: 2, Title: "Nobody wins", Begin: "part=part1&" + firstCandidate, WasStore: true,
-	Task:  "Server 1 has just asked for votes. Bring about an election in which each server gets one vote, so that none wins.",
-	Hint:  "Each server has one vote in a term. A server that asks for votes gives its own vote to itself.",
+	Number: 2, Title: "A split vote", Begin: "part=part1&" + firstCandidate, WasStore: true,
+	Task:  "Server 1 has just asked for votes. Arrange for each server to get exactly one vote, so that nobody wins.",
+	Hint:  "Each server has one vote per term, and a candidate always votes for itself.",
 	Steps: []string{"At server 2, press ••• and then Let it ask for votes now.", "At server 3, press ••• and then Let it ask for votes now."},
-	Done:  "The votes are split. The servers wait for random times, so that will hardly happen again and again.",
+	Done:  "This is a split vote. Election timeouts are random, so it is unlikely to keep happening.",
 	solved: func(run []page.Frame) bool {
 		now := latest(run).Servers
 		return !slices.ContainsFunc(now, func(s page.Server) bool { return s.State != "candidate" || s.Term != now[0].Term })
 	},
 	missed: func(run []page.Frame) string {
-		return when(told(run, "gives its one vote"), "A server has given its vote to another one, which has two of three now. All must ask before a request arrives. Press Start again.")
+		return when(told(run, "gives its one vote"), "One server has voted for another, giving it two votes out of three. All three must ask before any request arrives. Press Start again.")
 	},
 	Way: "part=part1&seed=5&do=1:timeout+2;2:timeout+3", Wrong: "part=part1&seed=5&do=1:timeout+2",
 }, {
-	Number: 3, Title: "Two of three", Begin: "part=part2&" + firstLeader, WasStore: true,
-	Task:  "Crash a server. After that, send a command. It must be committed.",
-	Hint:  "Two of three are a majority. If you crash the leader, wait for the next leader before you send the command.",
+	Number: 3, Title: "Two out of three", Begin: "part=part2&" + firstLeader, WasStore: true,
+	Task:  "Crash a server, then send a command and get it committed.",
+	Hint:  "Two out of three is a majority. If you crash the leader, wait for a new one before sending the command.",
 	Steps: []string{"At server 3, press Crash.", pressSend, untilDone},
-	Done:  "The entry is in two logs of three. That is a majority, so the leader does not need the third server.",
+	Done:  "The entry is in two of the three logs. That is a majority, so the leader does not need the third server.",
 	solved: func(run []page.Frame) bool {
 		crash := slices.IndexFunc(run, func(f page.Frame) bool { return down(f.World) > 0 })
 		return down(latest(run)) == 1 && lastCommitted(latest(run)) > longestLog(run[crash].World)
 	},
 	missed: func(run []page.Frame) string {
 		if down(latest(run)) > 1 {
-			return "Too many servers are down: the rest is no majority, so nothing can be committed. Restart one."
+			return "Too many servers are down: there is no majority left, so nothing can be committed. Restart one."
 		}
 		return when(lastCommitted(latest(run)) > 0, "A command is committed, but it was sent while all servers were running. Send one while a server is down.")
 	},
 	Way: "part=part2&seed=5&do=18:crash+3;19:submit+x=bar", Wrong: "part=part2&seed=5&do=18:submit+x=bar;40:crash+3",
 }, {
-	Number: 4, Title: "One of three", Begin: "part=part4&" + firstLeader, WasStore: true,
-	Task:  "Crash two servers, and let a client send a request. What does the client hear within a second?",
-	Hint:  "Send the request after both crashes, and let time pass.",
+	Number: 4, Title: "One out of three", Begin: "part=part4&" + firstLeader, WasStore: true,
+	Task:  "Crash two servers, then have a client send a request. What does the client hear within a second?",
+	Hint:  "Send the request after both crashes, then let time pass.",
 	Steps: []string{"At server 2, press Crash.", "At server 3, press Crash.", pressSend, untilDone},
-	Done:  "No result. One server cannot know what the other two have decided without it.",
+	Done:  "It gets no result. A lone server cannot know what the other two have decided without it.",
 	solved: func(run []page.Frame) bool {
 		now := latest(run)
 		return down(now) == 2 && slices.ContainsFunc(calls(now), func(c page.Call) bool { return c.Ended == 0 && now.Now-c.Began > 1000 })
@@ -143,13 +143,13 @@ var Lessons = append([]Lesson{{
 	},
 	Way: "part=part4&seed=5&do=18:crash+2;19:crash+3;20:A+put+x+1", Wrong: "part=part4&seed=5&do=18:crash+2;19:A+put+x+1",
 }, {
-	Number: 5, Title: "Written is not committed", Begin: "part=part2&" + firstLeader, WasStore: true,
-	Task: "Make an entry vanish from a log.",
-	Hint: "A leader that is cut off still writes the commands that it gets, but cannot commit them.",
+	Number: 5, Title: "Written but not committed", Begin: "part=part2&" + firstLeader, WasStore: true,
+	Task: "Make an entry disappear from a log.",
+	Hint: "A leader that is cut off still appends the commands it receives, but cannot commit them.",
 	Steps: []string{
 		"At server 1, press ••• and then Cut it off.", pressSend, "Press Next until the page says “leads now”.", pressRepair, untilDone,
 	},
-	Done: "The entry was never committed, so no client had been promised anything. A client must send that command again.",
+	Done: "The entry was never committed, so no client had been promised anything. The client must resend the command.",
 	solved: func(run []page.Frame) bool {
 		return ever(run, func(f page.Frame) bool { return f.Line != nil && f.Line.Turn == "overwritten" })
 	},
@@ -164,43 +164,43 @@ var Lessons = append([]Lesson{{
 	},
 	Way: "part=part2&seed=5&do=18:isolate+1;19:submit+x=bar;60:heal", Wrong: "part=part2&seed=5&do=18:isolate+1;60:heal",
 }, {
-	Number: 6, Title: "No leader without the committed entries", Begin: "part=part2&" + firstLeader, WasStore: true,
-	Task: "Server 3 must ask for votes while it lacks a committed entry. Who refuses, and why?",
-	Hint: "Server 3 misses a write while it is cut off. After the repair it must ask before the leader has sent the entry.",
+	Number: 6, Title: "The election restriction", Begin: "part=part2&" + firstLeader, WasStore: true,
+	Task: "Make server 3 ask for votes while it is missing a committed entry. Who refuses, and why?",
+	Hint: "Cut off server 3 so that it misses a write. Once reconnected, it must ask before the leader sends it the entry.",
 	Steps: []string{
 		"At server 3, press ••• and then Cut it off.", pressSend, "Press Next until the page says “is committed”.", pressRepair,
 		"At server 3, press ••• and then Let it ask for votes now.", untilDone,
 	},
-	Done: "A server does not vote for a log that is behind its own: one with an older last term, or the same last term and fewer entries. So no server can win without the committed entries.",
+	Done: "A server refuses a candidate whose log is behind its own: an older last term, or the same last term and fewer entries. No server can therefore win without the committed entries.",
 	solved: func(run []page.Frame) bool {
 		return told(run, "has a log that is more up-to-date than that of server 3")
 	},
 	missed: func(run []page.Frame) string {
 		if told(run, "vote of this term to server 3") {
-			return "Server 3 has got a vote, because its log was not behind the voter's log. Press Start again."
+			return "Server 3 received a vote because its log was not behind the voter's log. Press Start again."
 		}
 		now := latest(run)
 		return when(lastCommitted(now) > 0 && len(now.Servers[2].Log) >= len(now.Servers[0].Log),
-			"Server 3 has got the entry, so its log is as good as the others. It must miss a write, and ask for votes before it catches up.")
+			"Server 3 has received the entry, so its log is up to date. It must miss a write and ask for votes before it catches up.")
 	},
 	Way: "part=part2&seed=5&do=18:isolate+3;19:submit+x=bar;26:heal;27:timeout+3", Wrong: "part=part2&seed=5&do=18:isolate+3;19:heal;20:timeout+3",
 }, {
-	Number: 8, Title: "A lost answer does it twice", Begin: "part=part4&seed=5&at=14",
-	Task:  "Part 4 does not know which requests it has seen. Let a client append “bar” to x only once. Lose the answer, so that x becomes “barbar”.",
-	Hint:  "Send the request, and press Next until the answer “Done.” is on its way. Lose that answer.",
+	Number: 8, Title: "A retry appends twice", Begin: "part=part4&seed=5&at=14",
+	Task:  "Part 4 does not remember which requests it has seen. Have a client append “bar” to x just once, and lose the answer so that x becomes “barbar”.",
+	Hint:  "Send the request and press Next until the answer “Done.” is on its way. Then lose that answer.",
 	Steps: loseTheAnswer,
-	Done:  "The client got no answer, so it asked again, and part 4 appended again. The next lesson shows the repair.",
+	Done:  "The client got no answer, so it retried, and part 4 appended a second time. The next lesson shows the fix.",
 	solved: func(run []page.Frame) bool {
 		return count(run, " wants: append") == 1 && told(run, " wants: append x bar.") && holds(latest(run), "barbar")
 	},
 	missed: missedTheAnswer,
 	Way:    "part=part4&seed=5&do=14:A+append+x+bar;21:message+lose+35", Wrong: "part=part4&seed=5&do=14:A+append+x+bar;40:A+append+x+bar",
 }, {
-	Number: 7, Title: "A lost answer does no harm", Begin: "part=part5&" + firstLeader, WasStore: true,
-	Task:  "These servers remember the requests that they have done. A client appends “bar” to x. Lose the answer “Done.” In the end x must hold one bar, and the client must know it.",
-	Hint:  "Send the request, and press Next until the answer is on its way. Each message on its way has a button Lose it.",
+	Number: 7, Title: "A safe retry", Begin: "part=part5&" + firstLeader, WasStore: true,
+	Task:  "These servers remember the requests they have carried out. Append “bar” to x and lose the answer “Done.” In the end, x must hold one bar, and the client must know it.",
+	Hint:  "Send the request and press Next until the answer is on its way. Every message in flight has a Lose it button.",
 	Steps: loseTheAnswer,
-	Done:  "The client asked again with the same request number, “A 1”. The server knew that number, and did not do it again.",
+	Done:  "The client retried with the same request number, “A 1”. The server recognised it and did not append again.",
 	solved: func(run []page.Frame) bool {
 		now := latest(run)
 		return holds(now, "bar") && slices.ContainsFunc(calls(now), func(c page.Call) bool { return c.Duplicate })
@@ -209,21 +209,21 @@ var Lessons = append([]Lesson{{
 	Way:    "part=part5&seed=5&do=18:A+append+x+bar;26:message+lose+42", Wrong: "part=part5&seed=5&do=18:A+append+x+bar;19:message+lose+33",
 }, {
 	Number: 9, Title: "Two leaders", Begin: "part=part1&" + firstLeader, WasStore: true,
-	Task:   "Bring about a moment at which two servers believe that they lead. Is that a fault?",
-	Hint:   "In this part, a leader leads until it hears of a newer term. Take care that it hears nothing.",
+	Task:   "Make two servers believe that they are the leader at the same time. Is that a bug?",
+	Hint:   "In this part, a leader steps down only when it hears of a newer term. Make sure that it hears nothing.",
 	Steps:  []string{"At server 1, press ••• and then Cut it off.", untilDone},
-	Done:   "It is no fault. They lead in different terms, and the old leader reaches no majority, so it can decide nothing.",
+	Done:   "It is not a bug. Their terms differ, and the old leader cannot reach a majority, so it cannot decide anything.",
 	solved: func(run []page.Frame) bool { return len(leaders(run[len(run)-1:])) == 2 },
 	missed: func(run []page.Frame) string {
-		return when(len(leaders(run)) > 1, "There is a new leader, but the old one has crashed or has heard of the new term. It must keep running, and hear nothing.")
+		return when(len(leaders(run)) > 1, "There is a new leader, but the old one has crashed or has heard of the new term. It must keep running but hear nothing.")
 	},
 	Way: "part=part1&seed=5&do=18:isolate+1", Wrong: "part=part1&seed=5&do=18:crash+1",
 }, {
-	Number: 10, Title: "Two of five may go", Begin: "part=part4&seed=1&servers=5&at=60", WasStore: true,
-	Task:  "Of five servers, crash the leader and another one. After that, a client must still get an answer.",
-	Hint:  "Three servers are left. They must elect a leader before the client can get its answer.",
+	Number: 10, Title: "Five servers, two failures", Begin: "part=part4&seed=1&servers=5&at=60", WasStore: true,
+	Task:  "Crash the leader and one more of the five servers. Then show that a client can still get an answer.",
+	Hint:  "The three remaining servers must elect a leader before the client can get its answer.",
 	Steps: []string{"At server 4, press Crash.", "At server 2, press Crash.", "Press Next until the page says “leads now”.", pressSend, untilDone},
-	Done:  "Three of five are a majority. With six servers, too, only two could go.",
+	Done:  "Three out of five is a majority. Six servers would still tolerate only two failures.",
 	solved: func(run []page.Frame) bool {
 		now := latest(run)
 		return down(now) == 2 && len(leaders(run)) > 1 && slices.ContainsFunc(calls(now), func(c page.Call) bool { return c.Ended > 0 && c.Began >= firstCrash(run) })
@@ -237,10 +237,10 @@ var Lessons = append([]Lesson{{
 	Way: "part=part4&seed=1&servers=5&do=60:crash+4;61:crash+2;62:A+append+x+bar", Wrong: "part=part4&seed=1&servers=5&do=60:crash+4;61:crash+5;62:crash+1;63:A+append+x+bar",
 }, {
 	Number: 12, Title: "A server that votes twice", Begin: "bug=double-vote&part=part1&" + firstCandidate, WasStore: true,
-	Task:   "This code has a bug: a server does not check whether it has voted. Make the bug break a rule of Raft.",
-	Hint:   "With one candidate nothing goes wrong. Server 1 has just asked for votes. Make a second candidate at once.",
+	Task:   "This code has a bug: a server does not check whether it has already voted. Use it to break one of Raft’s rules.",
+	Hint:   "Nothing goes wrong with a single candidate. Server 1 has just asked for votes, so add a second candidate right away.",
 	Steps:  []string{"At server 3, press ••• and then Let it ask for votes now.", untilDone},
-	Done:   "With two votes of one server, two candidates can win the same term. Most elections never show this bug.",
+	Done:   "If one server votes twice, two candidates can win the same term. Most elections never expose this bug.",
 	solved: func(run []page.Frame) bool { return told(run, "A rule of Raft is broken") },
 	missed: func(run []page.Frame) string {
 		return when(told(run, "leads now") && count(run, "begins term 1.") == 1,
@@ -248,14 +248,14 @@ var Lessons = append([]Lesson{{
 	},
 	Way: "bug=double-vote&part=part1&seed=5&do=1:timeout+3", Wrong: "bug=double-vote&part=part1&seed=5&do=1:timeout+1",
 }, {
-	Number: 11, Title: "The vote on the disk", Begin: "part=part3&" + firstCandidate, WasStore: true,
-	Task: "Server 2 votes, crashes and starts again. Then another server asks for its vote in the same term. What does it say?",
-	Hint: "You need a second candidate in term 1. Crash server 2 after the first request has reached it, and before the second one does.",
+	Number: 11, Title: "A vote survives a crash", Begin: "part=part3&" + firstCandidate, WasStore: true,
+	Task: "Make server 2 vote, crash and restart. What does it say when another server asks for its vote in the same term?",
+	Hint: "You need a second candidate in term 1. Crash server 2 after the first request reaches it but before the second does.",
 	Steps: []string{
 		"At server 3, press ••• and then Let it ask for votes now.", "Press Next until the page says “Yes: server 2”.",
 		"At server 2, press Crash.", "At server 2, press Restart.", untilDone,
 	},
-	Done: "The vote was on its disk before it was sent. If the server could vote twice, there could be two leaders in one term.",
+	Done: "The server saved its vote to disk before sending it. If it could vote twice, there could be two leaders in one term.",
 	solved: func(run []page.Frame) bool {
 		return told(since(since(run, "Yes: server 2"), "Server 2 starts again"), "server 2 has voted for server")
 	},
@@ -275,11 +275,11 @@ var Lessons = append([]Lesson{{
 func missedTheAnswer(run []page.Frame) string {
 	switch {
 	case count(run, " wants: ") > 1:
-		return "That is a second request, with a number of its own. The task needs one request that the client repeats by itself. Press Start again."
+		return "That is a second request, with its own number. The task needs a single request that the client retries by itself. Press Start again."
 	case told(run, " wants: ") && !told(run, " wants: append x bar."):
 		return "The task needs the request “append x bar”. Press Start again."
 	case (told(run, "“append x bar” is lost") || told(run, "“append x bar (A, request 1)” is lost")) && !told(run, "is on its way"):
-		return "You have lost the request, so the store has done nothing yet. The client will ask again. Lose the answer then."
+		return "You have lost the request, so the store has done nothing yet. When the client retries, lose the answer."
 	}
-	return when(answered(latest(run)), "The answer has arrived, so the client has no reason to ask again. Press Back until “Done.” is on its way, and lose it.")
+	return when(answered(latest(run)), "The answer has arrived, so the client has no reason to retry. Press Back until “Done.” is on its way, and lose it.")
 }

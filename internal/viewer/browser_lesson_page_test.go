@@ -21,7 +21,7 @@ func openLesson(t *testing.T, number string) *browser {
 // Lesson 10 has the most columns: five servers and a client.
 func TestBrowserLessonShowsItsTitleAndItsServers(t *testing.T) {
 	b := openLesson(t, "10")
-	assert.Contains(t, b.run(`document.body.innerText`), "Lesson 10: Two of five may go")
+	assert.Contains(t, b.run(`document.body.innerText`), "Lesson 10: Five servers, two failures")
 	b.picture("lesson")
 	require.Equal(t, 6.0, b.run(`$('names').children.length`))
 	for width := 320; width <= 440; width += 5 {
