@@ -53,7 +53,7 @@ func TestNumbersOfTheHTTPPage(t *testing.T) {
 func TestNumbersOfTheSessionsPage(t *testing.T) {
 	s := store.DefaultSettings()
 	requirePageSays(t, "sessions.md",
-		fmt.Sprintf("| capacity for issued ids | %d,%03d places |", s.Places/1000, s.Places%1000),
+		fmt.Sprintf("| capacity for issued IDs | %d,%03d places |", s.Places/1000, s.Places%1000),
 		fmt.Sprintf("can be above Acked | %d |", s.Window),
 		fmt.Sprintf("of one session | %d KiB |", s.SessionBytes>>10),
 		fmt.Sprintf("of all sessions | %d MiB,", s.ResultBytes>>20),

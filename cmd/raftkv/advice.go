@@ -23,7 +23,7 @@ const (
 
 // newMachineAdvice follows each advice that lets a server keep its id. If a new machine kept the id and the old
 // one started again, the cluster could not tell the two apart.
-const newMachineAdvice = "a new machine gets a new id instead, see docs/operate.md#a-new-machine-takes-its-place"
+const newMachineAdvice = "a new machine gets a new id instead, see docs/operate.md#replace-a-lost-machine"
 
 // cannotStart is the refusal of a server to start, with the next step.
 func cannotStart(id raft.ServerID, err error) error {

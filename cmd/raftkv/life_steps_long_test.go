@@ -350,7 +350,7 @@ func (l *life) replaceUnderItsID() bool {
 	return true
 }
 
-// replaceByAnother follows "Move a server", or "A new machine takes its place" if the old server is down.
+// replaceByAnother follows "Move a server", or "Replace a lost machine" if the old server is down.
 func (l *life) replaceByAnother() bool {
 	old, found := l.choose(l.votes)
 	if !found || len(l.servers) == mostMembers {

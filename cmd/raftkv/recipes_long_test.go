@@ -78,7 +78,7 @@ func TestSystemRecipes(t *testing.T) {
 			f.refuses(1, "run `raftkv member remove 2`", f.serveArgs(2, "--cluster", f.members(3))...)
 			f.awaitLeader()
 		},
-		"A new machine takes its place": func(f *fleet) {
+		"Replace a lost machine": func(f *fleet) {
 			f.kill(2)
 			f.awaitLeader()
 		},

@@ -23,8 +23,8 @@ func TestTableOfTheSessionsPage(t *testing.T) {
 	first := Command{Kind: KindCAS, ClientID: c, RequestID: 5, AckedThrough: 4, Key: "x", CompareValue: "a", Value: "b"}
 	const notCached = "r is recorded with the same fingerprint, but [its result is not cached](#cached-or-reported)"
 	play := map[string]Command{
-		"the session is unknown, and its id is issued":                             appending(issued('Z'), 1, "x", "!"),
-		"the session is unknown, its id is chosen, and r > 1":                      appending("watch", 2, "x", "!"),
+		"the session is unknown, and its ID is issued":                             appending(issued('Z'), 1, "x", "!"),
+		"the session is unknown, its ID is chosen, and r > 1":                      appending("watch", 2, "x", "!"),
 		"the session is unknown, r = 1 opens it, but there is no [place](#limits)": appending(NewKeyID("4"), 1, "x", "!"),
 		"r ≤ Acked": appending(c, 4, "x", "!"),
 		"r is recorded with the same fingerprint, and its result is cached": first,
