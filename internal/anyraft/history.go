@@ -49,11 +49,11 @@ const (
 	readNames      = "docs/chapters/07-exactly-once.md#client-ids-and-sequence-numbers"
 	readRemembers  = "docs/chapters/07-exactly-once.md#the-deduplication-table"
 	readSnapshot   = "docs/chapters/08-snapshots.md#what-belongs-in-a-snapshot"
-	readVersions   = "docs/own-raft.md#keys-with-versions"
+	readVersions   = "docs/own-raft.md#versioned-keys"
 	readResults    = "docs/own-raft.md#results-and-errors"
 	readMissed     = "docs/own-raft.md#a-handler-that-misses-its-entry"
 	readPanic      = "docs/own-raft.md#a-handler-that-panics"
-	readSecondTerm = "docs/own-raft.md#a-server-that-leads-twice"
+	readSecondTerm = "docs/own-raft.md#a-re-elected-leader"
 )
 
 // Reading returns the section of the docs that explains a failure, or "" if there is none.

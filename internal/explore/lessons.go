@@ -88,7 +88,7 @@ var loseTheAnswer = []string{pressSend, "Press Next until the page says “is on
 // Lessons are all lessons, in the order in which the page offers them: a problem comes before its repair.
 var Lessons = append([]Lesson{{
 	Number: 1, Title: "Elect a new leader", Begin: "part=part1&" + firstLeader, WasStore: true,
-	Task:   "Server 1 is the leader. Make a different server the leader without crashing a server or cutting a connection.",
+	Task:   "Server 1 is the leader. Make another server the leader without crashing anything or cutting any connections.",
 	Hint:   "A server asks for votes when its election timeout expires. You can end the wait early from its ••• menu.",
 	Steps:  []string{"At server 3, press ••• and then Let it ask for votes now.", untilDone},
 	Done:   "All it takes is a newer term. The old leader steps down as soon as it sees that term in a message.",
@@ -249,7 +249,7 @@ var Lessons = append([]Lesson{{
 	Way: "bug=double-vote&part=part1&seed=5&do=1:timeout+3", Wrong: "bug=double-vote&part=part1&seed=5&do=1:timeout+1",
 }, {
 	Number: 11, Title: "A vote survives a crash", Begin: "part=part3&" + firstCandidate, WasStore: true,
-	Task: "Make server 2 vote, crash and restart. What does it say when another server asks for its vote in the same term?",
+	Task: "Server 2 votes, crashes and restarts. What does it say when another server asks for its vote in the same term?",
 	Hint: "You need a second candidate in term 1. Crash server 2 after the first request reaches it but before the second does.",
 	Steps: []string{
 		"At server 3, press ••• and then Let it ask for votes now.", "Press Next until the page says “Yes: server 2”.",
