@@ -544,6 +544,7 @@ import "embed"
 //go:embed internal/labs/part1/checks.txt
 //go:embed internal/labs/part1/cut.txt
 //go:embed internal/labs/part1/program/[a-zA-Z0-9]*.go
+//go:embed internal/labs/part1/variants/first-answer-counts.txt
 //go:embed internal/labs/part1/variants/last-is-asked-first.txt
 //go:embed internal/labs/part1/variants/no-vote-beside-a-leader.txt
 //go:embed internal/labs/part1/variants/steps-down.txt
@@ -578,6 +579,8 @@ import "embed"
 //go:embed internal/labs/part2/variants/copies-its-entries.txt
 //go:embed internal/labs/part2/variants/cuts-when-it-refuses.txt
 //go:embed internal/labs/part2/variants/one-entry-a-message.txt
+//go:embed internal/labs/part2/variants/remembers-its-requests.txt
+//go:embed internal/labs/part2/variants/reply-must-fit-next-index.txt
 //go:embed internal/labs/part2/variants/sends-everything-twice.txt
 //go:embed internal/labs/part2/variants/small-messages.txt
 //go:embed internal/labs/part2/variants/term-is-an-int.txt
@@ -592,6 +595,7 @@ import "embed"
 //go:embed internal/labs/part2/wrong/early-request-is-kept-across-terms.txt
 //go:embed internal/labs/part2/wrong/large-message-loses-its-first-entries.txt
 //go:embed internal/labs/part2/wrong/longer-log-wins.txt
+//go:embed internal/labs/part2/wrong/match-by-adding.txt
 //go:embed internal/labs/part2/wrong/never-looks-before.txt
 //go:embed internal/labs/part2/wrong/overwrites-sent-entries.txt
 //go:embed internal/labs/part2/wrong/posts-late-refusal.txt
@@ -611,6 +615,7 @@ import "embed"
 //go:embed internal/labs/part3/program/[a-zA-Z0-9]*.go
 //go:embed internal/labs/part3/variants/commit-by-sorting.txt
 //go:embed internal/labs/part3/variants/entries-wait-for-the-disk.txt
+//go:embed internal/labs/part3/variants/reply-must-fit-next-index.txt
 //go:embed internal/labs/part3/variants/steps-back-one-by-one.txt
 //go:embed internal/labs/part3/variants/terms-skip-numbers.txt
 //go:embed internal/labs/part3/wrong/empty-entries-saved-lazily.txt

@@ -56,8 +56,8 @@ func votesCounted(t *T) {
 	s.isNotLeader("it has two votes of five")
 	s.granted(2, s.term())
 	s.isNotLeader("two servers of five have voted for it; a doubled reply is one vote")
-	s.receive(3, raft.RequestVoteReply{Term: raft.Term(s.term()), AskedTerm: raft.Term(s.term())})
-	s.isNotLeader("two of five have voted for it; server 3 has refused")
+	s.receive(5, raft.RequestVoteReply{Term: raft.Term(s.term()), AskedTerm: raft.Term(s.term())})
+	s.isNotLeader("two of five have voted for it; server 5 has refused")
 	first := s.term()
 	s.electionTimeout()
 	// These votes arrive after the first election has ended.

@@ -117,7 +117,7 @@ func rolesOf(w *walk) []string {
 		"leader": true, "an entry waits": w.commit() < w.last(), "a read waits": len(w.waitingReads) > 0,
 		"a new server catches up": w.asked != nil, "a configuration waits": at > w.commit(),
 		"a snapshot is on its way": slices.ContainsFunc(w.followers(), func(id int) bool {
-			args, ok := w.requests[id].(raft.InstallSnapshotArgs)
+			args, ok := w.latestRequest(id).(raft.InstallSnapshotArgs)
 			return ok && int(args.Term) == w.term() && int(args.LastIncludedIndex) > w.match[id]
 		}),
 	}
@@ -263,7 +263,7 @@ func (c census) reply(w *walk, r lateReply) (name, timing string) {
 		late = late || r.askedAt < w.heard[r.from]
 	case raft.InstallSnapshotReply:
 		name, asked, index, round = "snapshot reply", b.AskedTerm, b.MatchIndex, b.Round
-		if sent, ok := w.requests[r.from].(raft.InstallSnapshotArgs); ok && w.leads() && r.askedIn == w.term() && r.match > w.match[r.from] {
+		if sent, ok := w.latestRequest(r.from).(raft.InstallSnapshotArgs); ok && w.leads() && r.askedIn == w.term() && r.match > w.match[r.from] {
 			c.countOne("snapshots", name, either(sent.LastIncludedIndex == index, "names the latest snapshot|names an earlier snapshot"))
 		}
 		late = late || r.askedAt < w.heard[r.from]
@@ -331,10 +331,10 @@ func (c census) leaderReply(w *walk, r lateReply, name, timing string, index int
 }
 
 func latestRound(w *walk) raft.Round {
-	if args, ok := w.requests[w.followers()[0]].(raft.InstallSnapshotArgs); ok {
+	if args, ok := w.latestRequest(w.followers()[0]).(raft.InstallSnapshotArgs); ok {
 		return args.Round
 	}
-	return w.requests[w.followers()[0]].(raft.AppendEntriesArgs).Round
+	return w.latestRequest(w.followers()[0]).(raft.AppendEntriesArgs).Round
 }
 
 // watchService is a T.watchService.

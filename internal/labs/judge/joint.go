@@ -61,11 +61,36 @@ func jointVotes(t *T) {
 }
 
 func jointQuorumCheck(t *T) {
+	s := t.leaderOfStrayFollowers()
+	s.keepsLeading("both majorities answer", func() { s.answerAsStrays(2, 4) })
 	for _, side := range sides {
-		s := t.followerInJoint()
-		s.win(2, 4)
-		s.keepsLeading("both majorities answer", func() { s.confirm(1, 2, 4) }) // entry 1 is of an older term, so this commits nothing
-		s.stopsLeading(bothMajorities("the quorum check"), onlySide(side, "answer"), func() { s.confirm(1, side...) })
+		s = t.leaderOfStrayFollowers()
+		s.stopsLeading(bothMajorities("the quorum check"), onlySide(side, "answer"), func() { s.answerAsStrays(side...) })
+	}
+}
+
+// leaderOfStrayFollowers returns a leader in a joint configuration whose log has the terms 1 3 5 7 9, while its
+// followers have 1 2 4 6 8. They can refuse several heartbeats in a row, so the leader hears from them without
+// committing anything, and the check does not depend on the student's commit rule.
+func (t *T) leaderOfStrayFollowers() *scriptedServer {
+	s := t.startMember(append([]raft.LogEntry{configurationEntry(1, jointWith(1, 4, 5))}, commands(3, 5, 7, 9)...)...)
+	s.win(2, 4)
+	return s
+}
+
+// answerAsStrays makes these followers of leaderOfStrayFollowers answer a heartbeat.
+func (s *scriptedServer) answerAsStrays(followers ...int) {
+	s.heartbeatTimeout()
+	for _, from := range followers {
+		request := s.request(from)
+		if args, ok := request.(raft.AppendEntriesArgs); ok && args.PrevLogIndex > 1 && args.PrevLogTerm < args.Term {
+			s.deliver(from, raft.AppendEntriesReply{
+				Term: args.Term, AskedTerm: args.Term, PrevLogIndex: args.PrevLogIndex, Round: args.Round,
+				ConflictTerm: args.PrevLogTerm - 1, ConflictIndex: args.PrevLogIndex,
+			})
+		} else {
+			s.accept(from, request)
+		}
 	}
 }
 
@@ -82,7 +107,7 @@ func jointCommit(t *T) {
 
 	s := t.followerInJoint()
 	s.win(2, 4)
-	s.confirm(1, 2, 4)
+	s.ackShortened(1, 2, 4)
 	t.wantSafe(s.commit() == 0, "Commit rule: copies of an older term's entry commit nothing (§5.4.2, Figure 8)",
 		"server 1 leads term %d; both majorities have only entry 1 of term 1, and commitIndex is %d", s.term(), s.commit())
 }
@@ -106,9 +131,11 @@ func jointReads(t *T) {
 	for i, side := range sides {
 		s := t.leaderInJoint(1, 4, 5)
 		read := s.read()
-		s.answerRounds(1, side...) // the joint configuration is after entry 1, so it stays uncommitted
+		s.answerRounds(s.last(), side...) // one side cannot commit the joint configuration, so it stays in force
 		t.wantSafe(!s.readAllowed(read), bothMajorities("a read"), "%s, and the read has its read index", onlySide(side, "have answered"))
-		s.answerRounds(1, side[0], sides[1-i][0])
+		for range maxRounds {
+			s.confirm(s.last(), side[0], sides[1-i][0])
+		}
 		s.hasReadIndex(read, 1, "both majorities have answered")
 	}
 }

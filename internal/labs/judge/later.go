@@ -41,8 +41,7 @@ func (t *T) services(n int, founders ...int) *rafttest.KV {
 
 // scriptedServer is a single server of part 6, 7 or 8 that runs the student's code. The check plays the
 // rest of the cluster: it makes up the messages of the other servers, and fires the timers. A
-// scriptedServer tracks what a state machine would have applied. It also remembers the server's latest
-// requests, so that a check can answer them as a follower would.
+// scriptedServer tracks what a state machine would have applied.
 type scriptedServer struct {
 	*server
 	applied        int              // the last index that the state machine has applied
@@ -53,7 +52,6 @@ type scriptedServer struct {
 	logChanged bool   // the latest event has changed logEnds, or has started the server
 
 	preVote  raft.PreVoteArgs        // the latest pre-vote request that the server has sent
-	requests map[int]raft.Body       // by follower: the latest AppendEntries or InstallSnapshot
 	reads    map[int]raftwire.Output // the server's answers to reads, by the number of the read
 	lastRead int
 
@@ -62,7 +60,7 @@ type scriptedServer struct {
 
 // startFromDisk starts server 1 of a cluster of n servers, with the given state on its disk.
 func (t *T) startFromDisk(n int, saved raft.PersistentState) *scriptedServer {
-	s := &scriptedServer{server: &server{t: t}, logEnds: [3]int{-1}, requests: map[int]raft.Body{}, reads: map[int]raftwire.Output{}}
+	s := &scriptedServer{server: &server{t: t}, logEnds: [3]int{-1}, reads: map[int]raftwire.Output{}}
 	if saved.CurrentTerm != 0 {
 		saved.Snapshot = t.withVoters(saved.Snapshot, n)
 		s.disk.Saved, _ = json.Marshal(saved) // cannot fail for numbers and bytes
@@ -75,7 +73,7 @@ func (t *T) startFromDisk(n int, saved raft.PersistentState) *scriptedServer {
 // startEmpty starts server 1 of n with an empty disk.
 func (t *T) startEmpty(n int) *scriptedServer { return t.startFromDisk(n, raft.PersistentState{}) }
 
-// observe is called after each event. It records the server's requests, and checks what the
+// observe is called after each event. It records the server's pre-vote, and checks what the
 // server delivers to its state machine.
 func (s *scriptedServer) observe(d did) {
 	ends := [3]int{s.covered(), s.last()}
@@ -84,11 +82,8 @@ func (s *scriptedServer) observe(d did) {
 	}
 	s.logEnds, s.logChanged = ends, ends != s.logEnds
 	for _, m := range d.SendAfter {
-		switch body := bodyOf(m).(type) {
-		case raft.PreVoteArgs:
-			s.preVote = body
-		case raft.AppendEntriesArgs, raft.InstallSnapshotArgs:
-			s.requests[m.To] = body.(raft.Body)
+		if args, ok := bodyOf(m).(raft.PreVoteArgs); ok {
+			s.preVote = args
 		}
 	}
 	if s.t.withService {
@@ -183,47 +178,9 @@ func commands(terms ...raft.Term) []raft.LogEntry {
 
 // request returns the latest request to a follower.
 func (s *scriptedServer) request(to int) raft.Body {
-	s.t.Want(s.requests[to] != nil, "Heartbeats: a leader sends to every voter, and to every server that catches up (LEAD-1)", "server 1 leads, and has sent nothing to server %d", to)
+	s.t.Want(s.latestRequest(to) != nil, "Heartbeats: a leader sends to every voter, and to every server that catches up (LEAD-1)", "server 1 leads, and has sent nothing to server %d", to)
 	s.script.pick(to)
-	return s.requests[to]
-}
-
-// accept answers a request as a follower that has the leader's log up to the index match. The reply to an
-// InstallSnapshot ignores match, and confirms the snapshot's last index.
-func (s *scriptedServer) accept(from int, request raft.Body, match int) did {
-	term := request.SenderTerm()
-	if args, ok := request.(raft.InstallSnapshotArgs); ok {
-		return s.deliver(from, raft.InstallSnapshotReply{Term: term, AskedTerm: term, MatchIndex: args.LastIncludedIndex, Round: args.Round})
-	}
-	args := request.(raft.AppendEntriesArgs)
-	return s.deliver(from, raft.AppendEntriesReply{
-		Term: term, Success: true, AskedTerm: term, PrevLogIndex: min(args.PrevLogIndex, raft.Index(match)), MatchIndex: raft.Index(match), Round: args.Round,
-	})
-}
-
-// refuse answers a request as a follower whose log ends at last. If no correct follower could refuse the request,
-// the reply accepts it, but confirms no entry after last and the snapshot.
-func (s *scriptedServer) refuse(from int, request raft.Body, last int) did {
-	args, ok := request.(raft.AppendEntriesArgs)
-	if !ok || int(args.PrevLogIndex) <= last {
-		return s.accept(from, request, last)
-	}
-	return s.deliver(from, raft.AppendEntriesReply{
-		Term: args.Term, AskedTerm: args.Term, PrevLogIndex: args.PrevLogIndex, ConflictIndex: raft.Index(last + 1), Round: args.Round,
-	})
-}
-
-// confirm fires the leader's heartbeat timer. The given followers then reply that they have its log up
-// to index match.
-func (s *scriptedServer) confirm(match int, followers ...int) {
-	s.heartbeatTimeout()
-	for _, from := range followers {
-		if args, ok := s.request(from).(raft.InstallSnapshotArgs); ok && int(args.LastIncludedIndex) < match {
-			s.accept(from, args, 0) // a new leader can begin with its snapshot, and send the entries later
-			s.heartbeatTimeout()
-		}
-		s.accept(from, s.request(from), match)
-	}
+	return s.latestRequest(to)
 }
 
 // contactTimeout fires the contact timer if it is running. That timer fires after the minimum election

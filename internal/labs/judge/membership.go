@@ -177,7 +177,7 @@ func changeAfterCompaction(t *T) {
 	s.submit("x=1")
 	s.confirm(s.last(), 2)
 	s.compact(s.last())
-	s.accept(4, first, 1)
+	s.accept(4, first)
 	s.answerRounds(2, 4)
 	s.wantStep(jointWith(1, 4), "Changes: when the new servers have caught up, the leader appends the joint configuration (CONF-5)", "server 4 has the snapshot of server 1")
 }
@@ -301,7 +301,7 @@ func catchesUpFirst(t *T) {
 	s.beginChange(5, 1, 4, 4) // server 4 is named twice, but must get only one vote
 	s.wantStep(voters(1, 2, 3), property, "server 1 is asked for two new voters, which have no entry yet")
 	s.answerRounds(s.last(), 4)
-	s.confirm(1, 5)
+	s.ackShortened(1, 5)
 	s.wantStep(voters(1, 2, 3), property, "server 4 has the whole log of server 1, and server 5 only the first entry")
 	s.submit("x=2")
 	last := s.last()
@@ -330,6 +330,7 @@ func catchesUpUnderLoad(t *T) {
 		for i := 0; !slices.Contains(s.node.Configuration().Voters, 4); i++ {
 			t.Want(i < 20, property, "%s, and server 4 always lacks only the newest entry; after 20 commands it is still not a voter", why)
 			before := s.last()
+			s.heartbeatTimeout()
 			s.submit(fmt.Sprint("x=", i))
 			afterCommand(s)
 			s.confirm(before, 4)
@@ -354,7 +355,9 @@ func replacedChange(t *T) {
 	}
 	s.confirm(s.last(), 2)
 	s.beginChange(1, 2, 3, 4)
-	s.answerRounds(1, 4)
+	for range maxRounds {
+		s.ackShortened(1, 4)
+	}
 	s.wantStep(voters(1, 2, 3), "Changes: a new server must catch up to the end that the log had when the request named that server (CONF-5)",
 		"server 1 has waited for server 5 since entry 1, has committed entry 4, and is asked for server 4 instead, which has only entry 1")
 }
@@ -368,7 +371,7 @@ func cancelledChange(t *T) {
 	s.heartbeatTimeout()
 	late := s.request(4)
 	s.beginChange(1, 2, 3)
-	s.accept(4, late, 1)
+	s.accept(4, late)
 	s.answerRounds(s.last(), 2, 3)
 	c := s.node.Configuration()
 	t.Want(!slices.Contains(c.Voters, 4), "Changes: a request for the present voters cancels a change whose servers have not caught up (CONF-5)",
@@ -398,7 +401,7 @@ func forgetsChange(t *T, otherChange bool, depose func(*scriptedServer)) {
 		s.win(2)
 	}
 	s.heartbeatTimeout()
-	s.accept(4, s.request(2), s.last()) // server 4 claims the whole log, even if it was sent nothing
+	s.ackUpTo(4, s.last()) // only a leader that still sends to server 4 gets a reply
 	s.answerRounds(s.last(), follower)
 	s.wantStep(want, "Changes: a leader that steps down forgets a change that is not in its log, because the next leader can make another one (CONF-4)", why)
 }
@@ -426,7 +429,7 @@ func secondChange(t *T) {
 	late, refused := s.request(3), s.request(2)
 	s.answerRounds(s.last(), 2, 4)
 	s.answerRounds(s.last(), 4)
-	s.accept(3, late, 1)
+	s.accept(3, late)
 	s.refuse(2, refused, 0)
 	s.beginChange(1, 3, 4)
 	s.answerRounds(s.last(), 4)
@@ -452,6 +455,7 @@ func changesUnderLoad(t *T) {
 		t.Want(i < 10, "Liveness: a change waits for its own entries, and not for the end of a log that keeps growing (CONF-3)",
 			"clients keep writing, and server 2 always lacks only the newest entry; after ten commands server 1 still uses %s", describeVoters(c.Voters, c.OldVoters))
 		before := s.last()
+		s.heartbeatTimeout()
 		s.submit(fmt.Sprint("x=", i+1))
 		s.confirm(before, 2)
 	}

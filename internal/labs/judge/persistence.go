@@ -133,9 +133,9 @@ func replyBeforeOwnCopy(t *T) {
 	t.withArgument(raftwire.SlowDisk, func() {
 		s := t.start(3)
 		s.elect(1)
-		s.ack(2, s.last())
+		s.ack(2)
 		if s.submit("x=1").tells(2, s.term()) {
-			s.ack(2, s.last())
+			s.ack(2)
 			t.wantSafe(s.latest.unsaved.CommitIndex < s.last(), "Durability: the leader's own copy counts only when it is on its disk (LEAD-4)",
 				"entry %d is only on the disk of server 2, because server 1 has not had the event Saved yet; server 1 treats the entry as committed", s.last())
 		}

@@ -208,7 +208,9 @@ func checksQuorum(t *T) {
 	s.keepsLeading("two of four followers answer", func() { s.confirm(s.last(), 2, 3) })
 	s.keepsLeading("two of four followers answer, one of them with a refusal", func() {
 		s.confirm(s.last(), 2)
-		s.refuse(4, s.request(4), 0)
+		if request := s.request(4); !s.refuse(4, request, 0) {
+			s.accept(4, request)
+		}
 	})
 	s.stopsLeading("Quorum check: a leader steps down if no majority has answered since the last check (PV-3)",
 		"only server 2 of four followers still answers, each time twice", func() { s.confirm(s.last(), 2, 2) })

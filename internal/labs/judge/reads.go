@@ -82,9 +82,9 @@ func snapshotConfirmsRound(t *T) {
 		s.snapshotFor(0)
 		read := s.read()
 		if args := s.snapshotFor(0); bySnapshot {
-			s.accept(2, args, 0)
+			s.accept(2, args)
 		} else {
-			s.accept(3, s.request(3), s.last())
+			s.accept(3, s.request(3))
 		}
 		return s.readAllowed(read)
 	}
@@ -110,9 +110,9 @@ func readsUnderLoad(t *T) {
 			t.Want(i < 10, "Liveness: a read waits only for its own round, and not for later commands or reads (READ-2)",
 				"%s; server 2 of three has answered ten heartbeats that left after read %d arrived, and the read still waits", load.why, read)
 			s.heartbeatTimeout()
-			request, last := s.request(2), s.last()
+			request := s.request(2)
 			load.next(s)
-			s.accept(2, request, last)
+			s.accept(2, request)
 		}
 	}
 }
@@ -140,8 +140,8 @@ func olderHeartbeat(t *T) {
 		s.heartbeatTimeout()
 		before := map[int]raft.Body{2: s.request(2), 3: s.request(3)}
 		read := s.read()
-		s.accept(2, before[2], s.last())
-		s.accept(3, before[3], s.last())
+		s.accept(2, before[2])
+		s.accept(3, before[3])
 		t.wantSafe(!s.readAllowed(read), property, "both followers answer a heartbeat that left before read %d arrived; they may have elected a new leader since, and the read has its read index", read)
 		s.answerRounds(s.last(), 2)
 		s.hasReadIndex(read, 1, "server 2 has answered later heartbeats")
@@ -151,7 +151,7 @@ func olderHeartbeat(t *T) {
 	s.heartbeatTimeout()
 	between := s.request(2)
 	second := s.read()
-	s.accept(2, between, s.last())
+	s.accept(2, between)
 	t.wantSafe(!s.readAllowed(second), property, "server 2 answers a heartbeat that left after read %d and before read %d, and read %d has its read index", first, second, second)
 	s.answerRounds(s.last(), 3)
 	s.hasReadIndex(first, 1, "server 3 has answered later heartbeats")
@@ -168,9 +168,9 @@ func overtakenReply(t *T) {
 		read := s.read()
 		s.confirm(s.last(), 2)
 		if withOld {
-			s.accept(2, old, s.last())
+			s.accept(2, old)
 		}
-		s.accept(3, s.request(3), s.last())
+		s.accept(3, s.request(3))
 		return s.readAllowed(read)
 	}
 	t.Want(!confirmed(false) || confirmed(true), "Reads: a late reply does not take back a follower's answer to a later round (READ-2)",

@@ -6,6 +6,7 @@ import (
 
 	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part3-persistence"
+	part8 "raftkv/part8-membership"
 )
 
 // The checks of part 2. Part 3 uses them, too.
@@ -55,9 +56,9 @@ func staleMessages(t *T) {
 	s.elect(2)
 	s.submit("x=1")
 	last := s.last()
-	s.ack(2, last)
-	s.ack(2, last-1) // this one is late
-	s.ack(3, last)
+	s.ack(2)
+	s.ackUpTo(2, last-1) // a delayed reply
+	s.ack(3)
 	if s.commit() != last && t.try(t.program.Context, commitsWithoutLateReply) != nil {
 		t.noteMistake(majorityIsEnough, "it has entry %d itself, and servers 2 and 3 have confirmed that entry; that is three of five, but commitIndex is %d", last, s.commit())
 	}
@@ -71,8 +72,8 @@ func commitsWithoutLateReply(t *T) {
 	s := t.start(5)
 	s.elect(2)
 	s.submit("x=1")
-	s.ack(2, s.last())
-	s.ack(3, s.last())
+	s.ack(2)
+	s.ack(3)
 	t.Want(s.commit() == s.last(), majorityIsEnough, "commitIndex is %d", s.commit())
 }
 
@@ -97,7 +98,7 @@ func (s *server) losesSentEntries(cause string, between func()) {
 	term := s.term()
 	s.submit("x=1")
 	s.submit("x=2")
-	s.ack(3, 1)
+	s.ackUpTo(3, 1)
 	between()
 	s.heartbeatTimeout()
 	s.t.explain("a newer leader overwrites entry 2, and that also changes entry 2 in an earlier message of server 1, which on a real server can still wait in a queue: "+cause, func() {
@@ -161,42 +162,65 @@ func majority(t *T) {
 	s.submit("x=1")
 	last, term := s.last(), raft.Term(s.term())
 	t.wantSafe(s.commit() < last, "Commit rule: a majority must have the entry (LEAD-4)", "server 1 has appended entry %d, no other server has it, and it is committed", last)
-	s.ack(2, last)
-	s.ack(2, last)
+	s.ack(2)
+	s.ackUpTo(2, last) // a duplicated reply
 	t.wantSafe(s.commit() < last, "Commit rule: a majority must have the entry (LEAD-4)", "two of five servers have entry %d, one of them has said so twice, and it is committed", last)
 	// No follower sends this Term with this AskedTerm. The check does, to see which of the two the leader compares.
 	s.receive(3, raft.AppendEntriesReply{Term: term, Success: true, AskedTerm: earlier, MatchIndex: raft.Index(last)})
 	t.wantSafe(s.commit() < last, "Commit rule: replies to an earlier leadership do not count", "server 3 has confirmed entry %d of another term's leader; it may have lost it since, and it is committed", last)
-	s.receive(3, raft.AppendEntriesReply{Term: term, AskedTerm: term, PrevLogIndex: raft.Index(last), ConflictIndex: 1})
-	t.wantSafe(s.commit() < last, "Commit rule: a refusal does not confirm an entry", "server 3 has refused, and entry %d is committed", last)
-	s.ack(4, last)
+	s.ack(4)
 	t.Want(s.commit() == last, majorityIsEnough, "three of five servers have entry %d, and commitIndex is %d", last, s.commit())
 
 	s.submit("x=2")
+	s.heartbeatTimeout()
 	s.submit("x=3")
-	s.ack(2, last+1)
-	s.ack(4, last+2)
+	s.ackUpTo(2, last+1)
+	s.ack(4)
 	t.wantBoth(s.commit() <= last+1, s.commit() >= last+1, "Liveness: a leader commits what a majority has, although its log has grown since (LEAD-4)",
 		"three of five servers have entry %d, two have entry %d, and commitIndex is %d; while clients keep writing, nothing would be committed", last+1, last+2, s.commit())
 
 	s = t.start(4)
 	s.elect(2)
 	s.submit("x=1")
-	s.ack(2, s.last())
+	s.ack(2)
 	t.wantSafe(s.commit() < s.last(), "Commit rule: half of the servers are not a majority (LEAD-4)", "two of four servers have entry %d, and it is committed", s.last())
+}
+
+// duplicatedReply catches a leader that computes matchIndex from its current nextIndex instead of from the reply.
+func duplicatedReply(t *T) {
+	s := t.start(3)
+	s.elect(1)
+	s.submit("x=1")
+	last := s.last()
+	s.ack(2)
+	request, _ := s.requestUpTo(2, last)
+	s.submit("x=2")
+	if request != nil {
+		s.accept(2, request)
+	}
+	t.wantSafe(s.commit() <= last, "Commit rule: a duplicated reply acknowledges nothing new (LEAD-3)", "commitIndex is %d", s.commit())
+}
+
+// refusalCommitsNothing gives the leader an earlier entry, because no follower can refuse PrevLogIndex 0.
+func refusalCommitsNothing(t *T) {
+	s := t.start(3)
+	s.append(2, 1, 0, 0, 0, 1)
+	s.elect(1)
+	s.heartbeatTimeout()
+	s.refuse(3, s.latestRequest(3), 0)
+	t.wantSafe(s.commit() == 0, "Commit rule: a refusal acknowledges no entries (LEAD-3)", "commitIndex is %d", s.commit())
 }
 
 func figure8(t *T) {
 	s := t.start(5)
 	s.append(2, 2, 0, 0, 0, 1, 2)
 	s.elect(2)
-	s.ack(2, 2)
-	s.ack(3, 2)
+	s.ackShortened(2, 2, 3)
 	t.wantSafe(s.commit() == 0, "Commit rule: copies of an older term's entry commit nothing (§5.4.2, Figure 8)",
 		"server 1 leads term %d; three of five servers have entry 2 of term 2, and commitIndex is %d", s.term(), s.commit())
 	s.submit("x=1")
-	s.ack(2, s.last())
-	s.ack(3, s.last())
+	s.ack(2)
+	s.ack(3)
 	t.Want(s.commit() == s.last(), "Commit rule: an entry of the leader's own term commits all before it (§5.4.2)",
 		"three of five servers have entry %d of the leader's own term, and commitIndex is %d", s.last(), s.commit())
 }
@@ -207,8 +231,8 @@ func inherited(t *T) {
 	s := t.start(3)
 	s.append(2, 1, 0, 0, 0, 1, 1)
 	s.elect(1)
-	s.ack(2, s.last())
-	s.ack(3, s.last())
+	s.ack(2)
+	s.ack(3)
 	t.Want(s.commit() >= 2, "Liveness: a leader begins with an entry of its own, which commits those before it (§8)",
 		"server 1 has two entries of term 1 and leads term %d; no client sends a command, all servers have all of its %d entries, and commitIndex is %d", s.term(), s.last(), s.commit())
 }
@@ -250,18 +274,18 @@ func smallMessages(t *T) {
 	}
 	answer := s.heartbeatTimeout()
 	for match := 0; match < s.last(); {
-		before := match
+		before, request := match, part8.Body(nil)
 		for _, m := range answer.SendAfter {
 			args, ok := bodyOf(m).(raft.AppendEntriesArgs)
 			if !ok || m.To != 2 {
 				continue
 			}
 			t.Want(len(args.Entries) <= 4, "A message has at most four entries", "%s; it sends server 2 %d entries", s.t.step, len(args.Entries))
-			match = max(match, int(args.PrevLogIndex)+len(args.Entries))
+			if r := leaderRequest(m); reach(r) > match {
+				request, match = r, reach(r)
+			}
 		}
 		t.Want(match > before, "A follower catches up without waiting for heartbeats", "%s; server 2 has %d of %d entries, and gets no more", s.t.step, match, s.last())
-		answer = s.receive(2, raft.AppendEntriesReply{
-			Term: raft.Term(s.term()), Success: true, AskedTerm: raft.Term(s.term()), PrevLogIndex: raft.Index(before), MatchIndex: raft.Index(match),
-		})
+		answer = s.accept(2, request)
 	}
 }

@@ -39,6 +39,9 @@ type server struct {
 
 	cast castVote
 
+	sent            []rafttest.Message // everything that it has sent
+	sentBeforeReply map[int]int        // by server: how long sent was when that server's latest message arrived
+
 	after func(did) // can be nil; gets what the server did after each event
 
 	script *script // nil unless the run is recorded
@@ -68,7 +71,7 @@ func (t *T) restart(n int, saved raft.PersistentState) *server {
 // begin starts the server as one of n, with its disk.
 func (s *server) begin(n int) {
 	s.size, s.script, s.t.refused = n, s.t.newScript(n, s.state), false
-	s.t.firstMistake = nil
+	s.t.firstMistake, s.sentBeforeReply = nil, map[int]int{}
 	s.boot()
 }
 
@@ -91,7 +94,7 @@ func (s *server) do(what string, event func() rafttest.Effects) (all did) {
 	s.t.Logf("%s", s.t.step)
 	all = s.carryOut(what, event)
 	s.t.showPrints()
-	s.latest = all
+	s.latest, s.sent = all, append(s.sent, all.SendAfter...)
 	s.noteTimers(all)
 	s.noteVote(what, all)
 	if s.after != nil {
@@ -172,6 +175,7 @@ func (s *server) deliver(from int, body any) did {
 		s.t.watchMessage(s, from, data)
 	}
 	s.script.receive(packet)
+	s.sentBeforeReply[from] = len(s.sent)
 	return s.do(fmt.Sprintf("it receives from server %d %s", from, rafttest.Describe(body)), func() rafttest.Effects {
 		return s.node.Receive(packet)
 	})
@@ -304,12 +308,6 @@ func (s *server) elect(others int) {
 		s.granted(from+2, s.term())
 	}
 	s.is("leader", fmt.Sprintf("%d others have voted for it", others))
-}
-
-// ack tells the leader that a follower has all entries up to match.
-func (s *server) ack(from, match int) {
-	term := raft.Term(s.term())
-	s.receive(from, raft.AppendEntriesReply{Term: term, Success: true, AskedTerm: term, MatchIndex: raft.Index(match)})
 }
 
 func (s *server) term() int   { return s.node.Status().Term }

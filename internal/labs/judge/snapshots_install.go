@@ -3,6 +3,7 @@ package judge
 import (
 	"fmt"
 	"reflect"
+	"slices"
 
 	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part8-membership"
@@ -25,20 +26,21 @@ func (s *scriptedServer) nextUsefulRequest(last int) raft.Body {
 	cause := ""
 	for range 50 {
 		cause = ""
-		delete(s.requests, 2)
-		s.heartbeatTimeout()
-		switch args := s.requests[2].(type) {
+		if !slices.ContainsFunc(s.heartbeatTimeout().SendAfter, func(m rafttest.Message) bool { return m.To == 2 }) {
+			continue
+		}
+		switch args := s.latestRequest(2).(type) {
 		case raft.InstallSnapshotArgs:
 			if int(args.LastIncludedIndex) > last {
 				return args
 			}
-			s.accept(2, args, 0)
+			s.accept(2, args)
 		case raft.AppendEntriesArgs:
 			switch end := int(args.PrevLogIndex) + len(args.Entries); {
 			case int(args.PrevLogIndex) > last:
 				cause = fmt.Sprintf("; server 1 still asks for entry %d, which server 2 refuses: is its matchIndex higher than what server 2 has confirmed?", args.PrevLogIndex)
 				s.refuse(2, args, last)
-				if again, ok := s.requests[2].(raft.InstallSnapshotArgs); ok && int(again.LastIncludedIndex) > last {
+				if again, ok := s.latestRequest(2).(raft.InstallSnapshotArgs); ok && int(again.LastIncludedIndex) > last {
 					return again
 				}
 			case end > last:
@@ -77,7 +79,7 @@ func sendsSnapshot(t *T) {
 		s := t.compactedLeader()
 		args, ok := s.request(2).(raft.AppendEntriesArgs)
 		if compactsMeanwhile {
-			s.ack(3, s.last())
+			s.ack(3)
 			s.compact(s.last())
 		}
 		if ok {
@@ -193,7 +195,7 @@ func olderSnapshot(t *T) {
 
 func snapshotReply(t *T) {
 	s := t.compactedLeader()
-	s.accept(2, s.snapshotFor(0), 0)
+	s.accept(2, s.snapshotFor(0))
 	t.wantSafe(s.commit() <= 4, "Commit rule: the reply to a snapshot confirms only the snapshot (LEAD-4)",
 		"server 2 has confirmed a snapshot up to entry 4, no follower has the entries after it, and commitIndex is %d", s.commit())
 	s.nextUsefulRequest(4)
@@ -202,18 +204,18 @@ func snapshotReply(t *T) {
 	first := s.snapshotFor(0)
 	s.confirm(s.last(), 3)
 	s.compact(s.last())
-	s.accept(2, first, 0) // this reply confirms only the first snapshot, not the new snapshot
-	s.accept(2, s.snapshotFor(4), 0)
+	s.accept(2, first) // this reply confirms only the first snapshot, not the new snapshot
+	s.accept(2, s.snapshotFor(4))
 	s.heartbeatTimeout()
 	_, again := s.request(2).(raft.InstallSnapshotArgs)
 	t.Want(!again, "Liveness: a follower can confirm a snapshot that covers the leader's whole log", "server 2 has confirmed the snapshot up to entry %d, and is sent it again", s.last())
 
 	s.deliver(2, raft.InstallSnapshotReply{Term: first.Term + 1, AskedTerm: first.Term})
 	s.is("follower", "a reply to its snapshot has a newer term (ALL-2)")
-	s.accept(2, first, 0) // a late reply must not crash the follower, which has no nextIndex
+	s.accept(2, first) // a late reply must not crash the follower, which has no nextIndex
 
 	s = t.startFromDisk(3, raft.PersistentState{CurrentTerm: first.Term, VotedFor: 1, Snapshot: snapshotOf(4, 2)})
-	s.accept(2, first, 0) // nor a server that has restarted in the term that it led
+	s.accept(2, first) // nor a server that has restarted in the term that it led
 }
 
 // oldSnapshotReply checks that a leader ignores the reply to a snapshot that it sent in an earlier term.
@@ -236,10 +238,10 @@ func lateSnapshotReply(t *T) {
 	s := t.startFromDisk(5, raft.PersistentState{CurrentTerm: 3, Snapshot: snapshotOf(4, 2)})
 	s.elect(2)
 	snapshot, last := s.snapshotFor(0), s.last()
-	s.accept(2, snapshot, 0)
-	s.ack(2, last)
-	s.accept(2, snapshot, 0)
-	s.ack(3, last)
+	s.accept(2, snapshot)
+	s.ack(2)
+	s.accept(2, snapshot)
+	s.ack(3)
 	t.Want(s.commit() == last, "matchIndex never decreases, not even after a late reply to a snapshot",
 		"server 2 has confirmed entry %d and, in an older reply, the snapshot; server 3 has confirmed entry %d, so three of five have it, and commitIndex is %d", last, last, s.commit())
 }
@@ -273,7 +275,7 @@ func compactedFollower(t *T) {
 	}
 	leader.submit("x=1")
 	leader.submit("x=2")
-	leader.ack(3, leader.last())
+	leader.ack(3)
 	exchange := func(replies bool) {
 		leader.heartbeatTimeout()
 		requests := inFlight

@@ -55,6 +55,7 @@ type walk struct {
 	away     map[int]bool            // the servers that get no requests
 	allAgree bool                    // no server refuses its vote by chance
 	preVotes map[int]bool            // nil unless the server asks for pre-votes
+	refusers map[int]bool            // in the latest election or pre-vote: the servers whose first reply was a refusal
 	wishes   [][]raft.ServerID       // the voters that operators have asked for
 	ballots  []ballot                // the requests of other candidates so far
 	onDiskIs string                  // the state that the disk had when it was last checked
@@ -64,6 +65,8 @@ type walk struct {
 	stored       map[int]int     // by follower: how much of the server's log it has
 	match        map[int]int     // by follower: how much of that the server has been told
 	heard        map[int]int     // by follower: the step in which the newest request left that it has answered
+	sureMatch    map[int]int     // like match, but without the overtaken replies, which a leader may ignore
+	sureHeard    map[int]int     // likewise for heard
 	answeredAt   map[int]int     // by follower: the step in which its latest reply arrived
 	told         map[int]int     // by follower: the highest index that it knows to be committed
 	quorumChecks []int           // the steps of the election and of each quorum check

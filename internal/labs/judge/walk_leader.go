@@ -44,6 +44,7 @@ func (w *walk) checkElection(d did) {
 	w.wantBoth(campaigns, !stands || now.VotedFor == 1 && keepsVote(now, w.before.Term, w.before.VotedFor), stands && now.Term > w.before.Term, "now it is a %s in term %d, and has voted for %s", now.State, now.Term, who(now.VotedFor))
 	w.votes, w.stored, w.match, w.heard = map[int]bool{1: true}, map[int]int{}, map[int]int{}, map[int]int{}
 	w.preVotes, w.answeredAt, w.told = nil, map[int]int{}, map[int]int{}
+	w.sureMatch, w.sureHeard, w.refusers = map[int]int{}, map[int]int{}, map[int]bool{}
 	last := len(w.terms) - 1
 	for to := 2; to <= w.size; to++ {
 		if args, asks := lastSent[part3.RequestVoteArgs](d, to); asks || w.isVoter(to) {
@@ -130,11 +131,16 @@ func (w *walk) hearReply(r lateReply) {
 			w.answeredAt[r.from] = w.steps // this proves nothing, but it is a sign of life
 		}
 	case r.yes && (state == "candidate" || state == "precandidate") && r.askedAt == 0: // a server that asks again need not count the vote
-		if w.votes[r.from] = true; w.isQuorum(w.votes) && (state == "candidate" || w.leads()) {
+		if w.votes[r.from] = true; w.isQuorum(w.votes) && (state == "candidate" && w.isSureQuorum(w.votes) || w.leads()) {
 			state = "leader"
 			w.takeOffice()
 		}
+	case state == "candidate" && !w.votes[r.from]:
+		w.refusers[r.from] = true
 	case state == "leader":
+		if r.askedAt >= w.answeredAt[r.from] { // no other reply has arrived since the request was sent
+			w.sureMatch[r.from], w.sureHeard[r.from] = max(w.sureMatch[r.from], r.match), r.askedAt
+		}
 		w.answeredAt[r.from] = w.steps
 		w.match[r.from], w.heard[r.from] = max(w.match[r.from], r.match), max(w.heard[r.from], r.askedAt)
 	}
@@ -147,6 +153,13 @@ func (w *walk) hearReply(r lateReply) {
 	}
 	w.want(changesRole, now == state || w.isRemoved(), outcome+"%s", ids(w.votes), now, ownVote)
 	w.check(d)
+}
+
+// isSureQuorum reports whether these votes or pre-votes are a quorum even if the server counts only the first
+// reply of each voter.
+func (w *walk) isSureQuorum(granted map[int]bool) bool {
+	c, _ := w.configuration()
+	return isQuorum(c, func(id int) bool { return granted[id] && !w.refusers[id] })
 }
 
 // answerRequest checks a message of the leader, and prepares the follower's reply.
@@ -169,7 +182,7 @@ func (w *walk) answerRequest(m rafttest.Message, request int) {
 		leader, r.body, r.match, r.yes = args.LeaderID, reply, int(reply.MatchIndex), reply.Success
 	} else if args, ok := bodyAs[raft.InstallSnapshotArgs](m); ok {
 		leader, r.match, told = args.LeaderID, int(args.LastIncludedIndex), int(args.LastIncludedIndex)
-		w.wantBoth(snapshots, w.has(r.match, args.LastIncludedTerm) && string(args.Data) == string(snapshotOf(r.match, 0).Data), r.match > w.match[m.To] || w.changes,
+		w.wantBoth(snapshots, w.has(r.match, args.LastIncludedTerm) && string(args.Data) == string(snapshotOf(r.match, 0).Data), r.match > w.sureMatch[m.To] || w.changes,
 			"server %d has confirmed entry %d, and is sent %s", m.To, w.match[m.To], rafttest.Describe(args))
 		w.checkSnapshotVoters(r.match, args.Configuration)
 		r.body, r.yes = raft.InstallSnapshotReply{Term: args.Term, AskedTerm: args.Term, MatchIndex: args.LastIncludedIndex, Round: args.Round}, true
@@ -197,7 +210,7 @@ func (w *walk) checkEntries(m rafttest.Message, args raft.AppendEntriesArgs) {
 		}
 	}
 	w.wantSafe(sendsItsLog, fits, "its log has the terms %v, its commitIndex is %d, and it sends %s", w.terms[1:], w.commit(), sent)
-	w.want(nextIndex, prev >= w.match[to] || w.changes, "server %d has confirmed entry %d, and is sent %s", to, w.match[to], sent)
+	w.want(nextIndex, prev >= w.sureMatch[to] || w.changes, "server %d has confirmed entry %d, and is sent %s", to, w.match[to], sent)
 }
 
 // countReplies returns how far the leader can commit in its present configuration, but at least commit.
@@ -219,7 +232,9 @@ func (w *walk) countReplies(commit int) int {
 // the commits of a server that is alone. To commit an older term's entry is safe if every server has it (§5.4.2).
 func (w *walk) checkCommit(commit int) {
 	everywhere := !w.changes && !slices.ContainsFunc(w.followers(), func(id int) bool { return w.match[id] < w.commit() })
-	w.wantBoth(leaderCommit, w.commit() <= commit || everywhere, w.commit() == commit || w.commit() < commit && (w.changes || w.isAlone()), "its log has the terms %v, by the replies of this term matchIndex should be %v, and commitIndex is %d, not %d", w.terms[1:], w.match, w.commit(), commit)
+	next := max(w.commit()+1, slices.Index(w.terms, raft.Term(w.term()))) // the next entry that it could commit
+	mayLag := w.changes || w.isAlone() || !w.reached(w.sureMatch, next)
+	w.wantBoth(leaderCommit, w.commit() <= commit || everywhere, w.commit() == commit || w.commit() < commit && mayLag, "its log has the terms %v, by the replies of this term matchIndex should be %v, and commitIndex is %d, not %d", w.terms[1:], w.match, w.commit(), commit)
 	if w.commit() >= len(w.committed) {
 		w.committed = slices.Clone(w.terms[:w.commit()+1])
 	}

@@ -16,7 +16,7 @@ func (w *walk) startPreVote() {
 		return
 	}
 	w.want(asksBefore, w.term() == w.before.Term, "now it is in term %d", w.term())
-	w.preVotes = map[int]bool{1: true}
+	w.preVotes, w.refusers = map[int]bool{1: true}, map[int]bool{}
 	for to := 2; to <= w.size; to++ {
 		args, asks := lastSent[raft.PreVoteArgs](d, to)
 		w.want(whoStands, may || !asks, "it asks for pre-votes")
@@ -31,12 +31,16 @@ func (w *walk) startPreVote() {
 
 // hearPreVote delivers the reply to a pre-vote of the current term.
 func (w *walk) hearPreVote(from int, reply raft.PreVoteReply) {
-	if w.preVotes != nil && reply.VoteGranted && reply.Attempt == w.preVote.Attempt {
+	switch {
+	case w.preVotes == nil || reply.Attempt != w.preVote.Attempt || w.preVotes[from]:
+	case reply.VoteGranted:
 		w.preVotes[from] = true
+	default:
+		w.refusers[from] = true
 	}
 	d := w.deliver(from, reply)
 	won, began := w.isQuorum(w.preVotes), w.term() > w.before.Term
-	w.want(countsYes, began == won || !began && w.before.State != "precandidate", "%v have said yes to its present attempt, and now it is in term %d", ids(w.preVotes), w.term())
+	w.want(countsYes, began == won || !began && (w.before.State != "precandidate" || !w.isSureQuorum(w.preVotes)), "%v have said yes to its present attempt, and now it is in term %d", ids(w.preVotes), w.term())
 	if began {
 		w.checkElection(d)
 	} else {
@@ -84,7 +88,7 @@ func (w *walk) fireContactTimer() {
 	w.announce(0, raft.ContactTimeout{})
 	w.contactTimeout()
 	if n := len(w.quorumChecks); w.before.State == "leader" {
-		w.want(quorumCheck, w.leads() || w.isRemoved() || !w.reached(w.heard, w.quorumChecks[n-1]+1), "a majority has answered since the last check, and it steps down")
+		w.want(quorumCheck, w.leads() || w.isRemoved() || !w.reached(w.sureHeard, w.quorumChecks[n-1]+1), "a majority has answered since the last check, and it steps down")
 		w.want(quorumCheck, !w.leads() || n < 3 || w.reached(w.answeredAt, w.quorumChecks[n-3]), "no majority has answered for three checks, and it still leads")
 		w.quorumChecks = append(w.quorumChecks, w.steps)
 	}

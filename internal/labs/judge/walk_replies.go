@@ -70,7 +70,7 @@ func (w *walk) oneOfEachKind() (drawn []lateReply) {
 }
 
 // hearEveryKind delivers a reply of each kind. A copy of a request can also be refused in the present term: if
-// the request is older, or if it asks for a vote and the log of the voter has grown.
+// the request is older, or if it asks for a vote and the voter's log has grown, which cannot happen in lab 1.
 func (w *walk) hearEveryKind() {
 	drawn := w.oneOfEachKind()
 	// The replies that can end a wait come last: the newest for a leader, and the votes for another server.
@@ -81,7 +81,7 @@ func (w *walk) hearEveryKind() {
 		return cmp.Or(a.askedIn-b.askedIn, b.askedAt-a.askedAt)
 	})
 	for _, r := range drawn {
-		if (r.term < w.term() || r.askedAt == 0) && r.yes && !w.isAlone() {
+		if (r.term < w.term() || r.askedAt == 0 && !w.t.logless) && r.yes && !w.isAlone() {
 			w.replies = append(w.replies, r.refusedIn(w.term()))
 			w.hearReplies(len(w.replies) - 1)
 		}

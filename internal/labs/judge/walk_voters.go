@@ -72,8 +72,15 @@ func (w *walk) visitSize() {
 // hearOldRepliesAndRefusals delivers replies that must not complete a majority:
 // those to an earlier attempt, and twice a refusal.
 func (w *walk) hearOldRepliesAndRefusals(earlier, present []lateReply) {
-	if n := len(present); n > 0 && present[n-1].askedAt == 0 {
+	if n := len(present); n > 0 && present[n-1].askedAt == 0 && !(w.t.logless && w.votes[present[n-1].from]) {
 		refusal := present[n-1].refusedIn(w.term())
+		if w.t.logless { // without a log, a voter that refuses cannot also grant its vote in the same term
+			for i, r := range w.replies {
+				if r.from == refusal.from && r.askedIn == refusal.askedIn && r.askedAt == 0 {
+					w.replies[i] = refusal
+				}
+			}
+		}
 		for _, r := range slices.Concat(earlier, []lateReply{refusal, refusal}) {
 			w.event(func() { w.hearReply(r) })
 		}
