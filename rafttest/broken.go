@@ -29,19 +29,22 @@ func (c *Cluster) failPanic(s *Server, broken any) {
 
 // failLiveness fails the test after a wait. If the cluster is stuck because it has lost a committed
 // entry, failLiveness names that cause instead.
-func (c *Cluster) failLiveness(format string, args ...any) {
+func (c *Cluster) failLiveness(s stall, limit string) {
 	c.t.Helper()
 	for i := 1; c.check.committed[i].by != nil && !c.forgets; i++ {
 		e := c.check.committed[i]
 		if !slices.ContainsFunc(c.servers, func(s *Server) bool { return i <= len(s.log) && s.log[i-1].Term == e.Term }) {
 			if !slices.ContainsFunc(c.servers, func(s *Server) bool { return s.life > 1 }) {
-				c.failHarm("Committed stays committed: entry %d (%s, term %d) was committed, but no server has it in its log", i, e.text(), e.Term)
+				c.failHarm(broke("Committed stays committed", "entry %d (%s, term %d) was committed, but no server has it in its log", i, e.describe(), e.Term).
+					want("a majority keeps the entry"))
 			}
-			c.failHarm("Durability: entry %d (%s, term %d) was committed, but after a restart no server has it. "+
-				"A server must save an entry before it confirms or counts the entry, and load it at its start", i, e.text(), e.Term)
+			c.failHarm(broke("Durability", "entry %d (%s, term %d) was committed, but after a restart no server has it. "+
+				"A server must save an entry before it confirms or counts the entry, and load it at its start",
+				i, e.describe(), e.Term).
+				want("the entry survives the restart"))
 		}
 	}
-	c.fail("Liveness: "+format, args...)
+	c.failRule(broke("Liveness: "+s.missing+" "+limit, "%s", s.got).wantBelow("%s", s.want))
 }
 
 // mostSaves limits the saves of one step. A step of a correct server needs two or three.
@@ -67,7 +70,9 @@ func (c *Cluster) checkStorm() {
 		c.window = Waiting{At: c.Now(), Number: c.serial}
 	} else if c.serial > c.window.Number+limit {
 		c.t.Helper()
-		c.fail("Termination: the servers have sent more than %d messages in %v of virtual time. Does each reply cause a new request?", limit, stormWindow)
+		c.failRule(broke("Termination", "the servers have sent more than %d messages in %v of virtual time. Does each reply cause a new request?",
+			limit, stormWindow).
+			want("the servers fall quiet between heartbeats"))
 	}
 }
 

@@ -50,7 +50,7 @@ func newChecker() checker {
 func (k *checker) restarted(s *Server) { delete(k.before, s.id) }
 
 // afterStep checks a server that has taken a step.
-func (k *checker) afterStep(c *Cluster, s *Server) error {
+func (k *checker) afterStep(c *Cluster, s *Server) *violation {
 	was, now := k.before[s.id], s.status
 	is := memory{status: now, configuration: s.configuration, length: len(s.log), snapshot: s.snapshot, leaderChecked: was.leaderChecked}
 	if is.length > 0 {
@@ -58,27 +58,29 @@ func (k *checker) afterStep(c *Cluster, s *Server) error {
 	}
 
 	if now.Term < was.status.Term {
-		return fmt.Errorf("Terms never fall: %v has gone back from term %d to term %d", s, was.status.Term, now.Term)
+		return broke("Terms never fall", "%v has gone back from term %d to term %d", s, was.status.Term, now.Term).
+			want("currentTerm never decreases")
 	}
-	if err := k.vote(s); err != nil {
-		return err
+	if v := k.vote(s); v != nil {
+		return v
 	}
 	if now.CommitIndex < was.status.CommitIndex {
-		return fmt.Errorf("Committed stays committed: %v has taken back its commitIndex, from %d to %d",
-			s, was.status.CommitIndex, now.CommitIndex)
+		return broke("Committed stays committed", "%v has taken back its commitIndex, from %d to %d", s, was.status.CommitIndex, now.CommitIndex).
+			want("commitIndex never decreases")
 	}
 	if now.CommitIndex > is.length {
-		return fmt.Errorf("Commit rule: %v has commitIndex %d, but its log ends at %d", s, now.CommitIndex, is.length)
+		return broke("Commit rule", "%v has commitIndex %d, but its log ends at %d", s, now.CommitIndex, is.length).
+			want("commitIndex stays within the log")
 	}
 	// A snapshot can replace the beginning of a log and leave its end as it was.
 	if is.length != was.length || is.term != was.term || is.snapshot != was.snapshot {
-		if err := k.logMatching(s); err != nil {
-			return err
+		if v := k.logMatching(s); v != nil {
+			return v
 		}
 	}
 	if now.State == leader {
-		if err := k.leader(c, s, &is, was); err != nil {
-			return err
+		if v := k.leader(c, s, &is, was); v != nil {
+			return v
 		}
 	}
 	k.before[s.id] = is
@@ -87,15 +89,15 @@ func (k *checker) afterStep(c *Cluster, s *Server) error {
 
 // vote checks that a server votes for one candidate in a term, also across crashes
 // (§5.2).
-func (k *checker) vote(s *Server) error {
+func (k *checker) vote(s *Server) *violation {
 	if s.status.VotedFor == 0 {
 		return nil
 	}
 	key := ballot{s.id, s.status.Term}
 	first, voted := k.voteOf[key]
 	if voted && first != s.status.VotedFor {
-		return fmt.Errorf("One vote a term: double vote: in term %d %v has voted for server %d and for server %d",
-			s.status.Term, s, first, s.status.VotedFor)
+		return broke("One vote a term", "double vote: in term %d %v has voted for server %d and for server %d", s.status.Term, s, first, s.status.VotedFor).
+			want("a server keeps its first vote for the whole term, even across a restart")
 	}
 	k.voteOf[key] = s.status.VotedFor
 	return nil
@@ -103,25 +105,27 @@ func (k *checker) vote(s *Server) error {
 
 // logMatching checks that logs with the same term at an index are equal up to that
 // index (Figure 3), and that committed entries stay.
-func (k *checker) logMatching(s *Server) error {
+func (k *checker) logMatching(s *Server) *violation {
 	prevTerm := 0
 	for _, e := range s.log {
 		if e.Term < prevTerm {
-			return fmt.Errorf("Log matching: the log of %v goes from term %d at index %d to term %d at index %d",
-				s, prevTerm, e.Index-1, e.Term, e.Index)
+			return broke("Log matching", "the log of %v goes from term %d at index %d to term %d at index %d", s, prevTerm, e.Index-1, e.Term, e.Index).
+				want("terms never decrease along a log")
 		}
 		key, is := place{e.Index, e.Term}, content{prevTerm, e.text()}
 		first, seen := k.places[key]
 		if seen && first != is {
-			return fmt.Errorf("Log matching: entry %d of term %d is %q after term %d in the log of %v, but elsewhere it was %q after term %d",
-				e.Index, e.Term, is.command, is.prevTerm, s, first.command, first.prevTerm)
+			return broke("Log matching", "entry %d of term %d is %q after term %d in the log of %v, but elsewhere it was %q after term %d",
+				e.Index, e.Term, is.command, is.prevTerm, s, first.command, first.prevTerm).
+				want("logs that share an entry are identical up to that entry")
 		}
 		if !seen {
 			k.places[key] = is
 		}
 		if done := k.committed[e.Index]; e.Index <= s.status.CommitIndex && done.by != nil && done.Term != e.Term {
-			return fmt.Errorf("Committed stays committed: %v counts its entry %d of term %d as committed, but %v had committed another entry there (%s, term %d)",
-				s, e.Index, e.Term, done.by, done.text(), done.Term)
+			return broke("Committed stays committed", "%v counts its entry %d of term %d as committed, but %v had committed another entry there (%s, term %d)",
+				s, e.Index, e.Term, done.by, done.describe(), done.Term).
+				want("every server commits the same entry at each index")
 		}
 		prevTerm = e.Term
 	}
@@ -131,11 +135,12 @@ func (k *checker) logMatching(s *Server) error {
 // leader checks that a term has one leader (Election Safety), that the leader has
 // every entry committed in earlier terms (Leader Completeness), and that it commits
 // only entries that a majority has.
-func (k *checker) leader(c *Cluster, s *Server, is *memory, was memory) error {
+func (k *checker) leader(c *Cluster, s *Server, is *memory, was memory) *violation {
 	term := s.status.Term
 	first, seen := k.leaderOf[term]
 	if seen && first != s.id {
-		return fmt.Errorf("Election safety: two leaders: term %d was led by server %d and is led by %v", term, first, s)
+		return broke("Election safety", "two leaders: term %d was led by server %d and is led by %v", term, first, s).
+			want("at most one leader per term")
 	}
 	k.leaderOf[term] = s.id
 
@@ -144,8 +149,8 @@ func (k *checker) leader(c *Cluster, s *Server, is *memory, was memory) error {
 		for i := 1; k.committed[i].by != nil; i++ {
 			e := k.committed[i]
 			if e.in < term && (i > len(s.log) || s.log[i-1].Term != e.Term) {
-				return fmt.Errorf("Leader completeness: %v leads term %d without entry %d (%s, term %d), which %v had committed",
-					s, term, i, e.text(), e.Term, e.by)
+				return broke("Leader completeness", "%v leads term %d without entry %d (%s, term %d), which %v had committed", s, term, i, e.describe(), e.Term, e.by).
+					want("only a server with every committed entry wins an election")
 			}
 		}
 	}
@@ -158,11 +163,11 @@ func (k *checker) leader(c *Cluster, s *Server, is *memory, was memory) error {
 
 // commit checks a leader that has raised its commitIndex. In one step a leader can commit a
 // configuration, append the next one, and commit more entries with that one.
-func (k *checker) commit(c *Cluster, s *Server, was memory) error {
+func (k *checker) commit(c *Cluster, s *Server, was memory) *violation {
 	n, before := s.status.CommitIndex, was.configuration
 	if was.status.CommitIndex < before.Index && before.Index <= n {
-		if err := copies(c, s, before.Index, before); err != nil {
-			return err
+		if v := copies(c, s, before.Index, before); v != nil {
+			return v
 		}
 	}
 	if copies(c, s, n, before) == nil {
@@ -172,7 +177,7 @@ func (k *checker) commit(c *Cluster, s *Server, was memory) error {
 }
 
 // copies checks that a majority of a configuration has entry n of the leader s.
-func copies(c *Cluster, s *Server, n int, configuration Configuration) error {
+func copies(c *Cluster, s *Server, n int, configuration Configuration) *violation {
 	e := s.log[n-1]
 	has := func(other *Server) bool { return n <= len(other.log) && other.log[n-1].Term == e.Term }
 	if c.quorum(configuration, has) {
@@ -185,20 +190,22 @@ func copies(c *Cluster, s *Server, n int, configuration Configuration) error {
 	if len(voters) != len(c.servers) {
 		which = fmt.Sprint("voters ", voters)
 	}
-	return fmt.Errorf("Commit rule: commit without a majority: %v says that entry %d (%s) is committed, and only %d of %d %s have it",
-		s, n, e.text(), c.count(voters, has), len(voters), which)
+	return broke("Commit rule", "commit without a majority: %v says that entry %d (%s) is committed, and only %d of %d %s have it",
+		s, n, e.describe(), c.count(voters, has), len(voters), which).
+		want("the leader waits until a majority has the entry")
 }
 
 // applied checks an entry that a server applies: there is no gap, and every server
 // applies the same entry at an index (State Machine Safety).
-func (k *checker) applied(c *Cluster, s *Server, e Entry) error {
+func (k *checker) applied(c *Cluster, s *Server, e Entry) *violation {
 	if e.Index != len(s.applied)+1 {
-		return fmt.Errorf("State machine safety: %v applies entry %d after entry %d", s, e.Index, len(s.applied))
+		return broke("State machine safety", "%v applies entry %d after entry %d", s, e.Index, len(s.applied)).
+			want("entry %v is applied next", len(s.applied)+1)
 	}
 	// An adapter can show the commands of its log in another form, so only the course's commands are compared.
 	if own := s.log[min(e.Index-1, len(s.log)):]; len(own) > 0 && (own[0].Term != e.Term || c.strict && own[0].text() != e.text()) {
-		return fmt.Errorf("State machine safety: %v applies %s (term %d) as entry %d, but its own log has %s (term %d) there",
-			s, e.text(), e.Term, e.Index, own[0].text(), own[0].Term)
+		return broke("State machine safety", "%v applies %s (term %d) as entry %d, but its own log has %s (term %d) there", s, e.describe(), e.Term, e.Index, own[0].describe(), own[0].Term).
+			want("it applies the entry that is in its log")
 	}
 	first := k.committed[e.Index]
 	if first.by == nil {
@@ -206,8 +213,8 @@ func (k *checker) applied(c *Cluster, s *Server, e Entry) error {
 		return nil
 	}
 	if first.Term != e.Term || first.text() != e.text() {
-		return fmt.Errorf("State machine safety: %v applies %s (term %d) as entry %d, but %v had applied %s (term %d) there",
-			s, e.text(), e.Term, e.Index, first.by, first.text(), first.Term)
+		return broke("State machine safety", "%v applies %s (term %d) as entry %d, but %v had applied %s (term %d) there", s, e.describe(), e.Term, e.Index, first.by, first.describe(), first.Term).
+			want("every server applies the same entry at each index")
 	}
 	return nil
 }

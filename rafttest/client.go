@@ -151,7 +151,13 @@ func (call *Call) Committed() bool {
 func (call *Call) Wait() string {
 	kv := call.client.kv
 	kv.t.Helper()
-	kv.runUntil(call.Done, func() string { return fmt.Sprintf("%v has no answer to %v", call.client, call.request) })
+	kv.runUntil(call.Done, func() stall {
+		got := "the request is not committed; " + kv.progress()
+		if call.Committed() {
+			got = "the request is committed, but the client is still waiting or retrying"
+		}
+		return stall{call.describe(), got, "the client receives its result"}
+	})
 	return call.Value()
 }
 

@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"raftkv/internal/parttest"
@@ -257,7 +256,7 @@ func (c *Cluster) Leader() *Server {
 // WaitForLeader waits until a server leads a majority, and returns the server.
 func (c *Cluster) WaitForLeader() *Server {
 	c.t.Helper()
-	c.runUntil(func() bool { return c.Leader() != nil }, func() string { return "no leader" })
+	c.runUntil(func() bool { return c.Leader() != nil }, c.noLeader)
 	return c.Leader()
 }
 
@@ -268,7 +267,7 @@ func (c *Cluster) CheckSingleLeader() *Server {
 	c.t.Helper()
 	c.runUntil(func() bool {
 		return len(c.leaders()) == 1 && c.Leader() != nil
-	}, func() string {
+	}, func() stall {
 		if l := c.Leader(); l != nil {
 			for _, old := range c.leaders() {
 				if old != l && (!c.Connected(l, old) || !c.Connected(old, l)) {
@@ -278,7 +277,7 @@ func (c *Cluster) CheckSingleLeader() *Server {
 				}
 			}
 		}
-		return "no single leader"
+		return stall{"no single leader", c.roles(), "exactly one leader, with a majority in its term"}
 	})
 	return c.Leader()
 }
@@ -347,13 +346,13 @@ func (sub *Submission) WaitCommitted() {
 	if sub.Refused() {
 		c.fail("%v refused %s: it is a %s", sub.Server, sub.Command, sub.Server.status.State)
 	}
-	c.runUntil(func() bool { return sub.Committed() || sub.Lost() }, func() string {
-		return fmt.Sprintf("%s was not committed: it is entry %d of term %d on %v",
-			sub.Command, sub.Index, sub.Term, sub.Server)
+	c.runUntil(func() bool { return sub.Committed() || sub.Lost() }, func() stall {
+		return c.notCommitted(fmt.Sprintf("%s (entry %d, term %d)", sub.Command, sub.Index, sub.Term))
 	})
 	if sub.Lost() {
-		c.failHarm("Committed stays committed: %s is lost: %v took it as entry %d of term %d, but the entry of term %d was committed there",
-			sub.Command, sub.Server, sub.Index, sub.Term, c.check.committed[sub.Index].Term)
+		c.failHarm(broke("Committed stays committed", "%s is lost: %v took it as entry %d of term %d, but the entry of term %d was committed there",
+			sub.Command, sub.Server, sub.Index, sub.Term, c.check.committed[sub.Index].Term).
+			want("the command is committed"))
 	}
 }
 
@@ -367,16 +366,16 @@ func (c *Cluster) Commit(commands ...string) {
 		begin := c.Now()
 		for done := false; !done; {
 			if c.Now() > begin+time.Minute {
-				c.failLiveness("%s was submitted again and again, and not committed within a minute of virtual time", command)
+				c.failLiveness(c.notCommitted(command), "within a minute of virtual time, despite many retries")
 			}
-			c.runUntil(func() bool { return len(c.leaders()) > 0 }, func() string { return "no leader" })
+			c.runUntil(func() bool { return len(c.leaders()) > 0 }, c.noLeader)
 			leaders := c.leaders()
 			sub := leaders[c.rng.IntN(len(leaders))].Submit(command)
 			again := c.Now() + max(2*ElectionTimeout, (c.Now()-begin)/20) // a slow Raft needs longer for each commit
 			c.runUntil(func() bool {
 				done = sub.Committed()
 				return done || sub.Lost() || c.Now() > again
-			}, func() string { return command + " was not committed" })
+			}, func() stall { return c.notCommitted(command) })
 		}
 	}
 }
@@ -390,10 +389,7 @@ func (c *Cluster) leaders() []*Server {
 // started, in this order.
 func (c *Cluster) WaitApplied(s *Server, commands ...string) {
 	c.t.Helper()
-	c.runUntil(func() bool { return slices.Equal(s.Applied(), commands) }, func() string {
-		return fmt.Sprintf("%v has applied [%s], not [%s]",
-			s, strings.Join(s.Applied(), " "), strings.Join(commands, " "))
-	})
+	c.runUntil(func() bool { return slices.Equal(s.Applied(), commands) }, func() stall { return notApplied(s, commands...) })
 }
 
 // WaitAllApplied is WaitApplied for every running server. Like all waits for "every
@@ -409,12 +405,8 @@ func (c *Cluster) WaitAllApplied(commands ...string) {
 // leader. It returns the commands.
 func (c *Cluster) WaitAllEqual() []string {
 	c.t.Helper()
-	c.runUntil(c.allEqual, func() string {
-		words := "the servers have not all applied the same:"
-		for _, s := range c.members() {
-			words += fmt.Sprintf(" %d entries on %v,", len(s.applied), s)
-		}
-		return strings.TrimSuffix(words, ",")
+	c.runUntil(c.allEqual, func() stall {
+		return stall{"the servers did not all catch up", c.progress(), "every running server has committed and applied the leader's whole log"}
 	})
 	return c.Leader().Applied()
 }

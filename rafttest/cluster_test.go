@@ -50,7 +50,7 @@ func TestWhatFailuresSay(t *testing.T) {
 		"other commands", func(c *rafttest.Cluster) {
 			c.Commit("x=1")
 			c.WaitApplied(c.Server(2), "x=2")
-		}, "server 2 has applied [x=1], not [x=2] within 20s of virtual time",
+		}, "server 2 did not apply the expected commands within 20s of virtual time\n\tgot:  it has applied x=1\n\twant: it has applied x=2",
 	}, {
 		"a leader that never commits", func(c *rafttest.Cluster) {
 			c.Isolate(c.Others(c.CheckSingleLeader())...)
@@ -59,20 +59,20 @@ func TestWhatFailuresSay(t *testing.T) {
 	}, {
 		"a condition that never holds", func(c *rafttest.Cluster) {
 			c.RunUntil(func() bool { return false })
-		}, "the condition of RunUntil is still false within 20s of virtual time",
+		}, "the condition of RunUntil did not become true within 20s of virtual time",
 	}, {
 		"nothing runs", func(c *rafttest.Cluster) {
 			for _, s := range c.Servers() {
 				c.Crash(s)
 			}
 			c.WaitForLeader()
-		}, "no leader within",
+		}, "no leader within 20s of virtual time\n\tgot:  servers 1, 2 and 3: down\n\twant: one server wins",
 	}} {
 		t.Run(test.name, func(t *testing.T) {
 			failure := failureOf(7, func(t rafttest.TB) { test.story(rafttest.New(t, 3, part3.NewNode)) })
 			require.Contains(t, failure, test.says)
 			require.Contains(t, failure, "The last steps:\n")
-			require.Contains(t, failure, "Seed 7. To see the same run again:\n  go test -run '^TestX$' -rafttest.seed=7\n")
+			require.Contains(t, failure, "Seed 7. To see the same run again:\n  go test raftkv/rafttest -run '^TestX$' -rafttest.seed=7\n")
 		})
 	}
 }

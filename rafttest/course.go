@@ -72,8 +72,8 @@ func (c *Cluster) checkPartLeader(s *Server, was Status) {
 	elects := func(voter *Server) bool { return c.check.voteOf[ballot{voter.id, now.Term}] == s.id }
 	if was.State != leader && !c.majority(voters, elects) {
 		c.t.Helper()
-		c.failHarm("A leader needs a majority (CAN-2): %v leads term %d, but only %d of %d servers have voted for it in that term",
-			s, now.Term, c.count(voters, elects), len(voters))
+		c.failHarm(broke("A leader needs a majority (CAN-2)", "%v leads term %d, but only %d of %d servers have voted for it in that term", s, now.Term, c.count(voters, elects), len(voters)).
+			want("it remains a candidate"))
 	}
 	node, ok := s.node.(progressNode)
 	if !ok {
@@ -149,10 +149,13 @@ func (c *Cluster) checkPartMayWait(at *attempt) {
 	case p.index == 0 && s.status.State == leader:
 		at.readLimit = len(s.log)
 	case p.index == 0 && n >= at.readLimit: // until then, a read that the server has confirmed as the leader can wait
-		c.fail("Only the leader lets a client wait: %v is a %s, and has not refused the request %q of %v", s, s.status.State, at.call, at.call.client)
+		c.failRule(broke("Only the leader lets a client wait", "%v is a %s, and has not refused the request %q of %v", s, s.status.State, at.call, at.call.client).
+			want("an immediate NotLeader"))
 	case p.index != 0 && n >= p.index && s.applied[n-1].Term >= p.term:
-		c.fail("Every wait ends: %v has put the request %q of %v at index %d in term %d. It has applied that index, but has not answered. "+
-			"If the entry is lost or a snapshot covers it, the answer is FailedCommit", s, at.call, at.call.client, p.index, p.term)
+		c.failRule(broke("Every wait ends", "%v has put the request %q of %v at index %d in term %d. It has applied that index, but has not answered. "+
+			"If the entry is lost or a snapshot covers it, the answer is FailedCommit",
+			s, at.call, at.call.client, p.index, p.term).
+			want("a result, or FailedCommit"))
 	}
 }
 
@@ -162,11 +165,13 @@ func (c *Cluster) checkPartAnswer(at *attempt, answer Answer) {
 	switch {
 	case !c.strict || p.index == 0:
 	case answer.Result == FailedCommit && s.status.State == leader && s.status.Term == p.term:
-		c.fail("A leader's own entries are not lost: %v still leads term %d, and has the request %q of %v as entry %d, but answers FailedCommit",
-			s, p.term, at.call, at.call.client, p.index)
+		c.failRule(broke("A leader's own entries are not lost", "%v still leads term %d, and has the request %q of %v as entry %d, but answers FailedCommit",
+			s, p.term, at.call, at.call.client, p.index).
+			want("the request waits for its entry"))
 	case (answer.Result == OK || answer.Result == Duplicate) && !at.call.Committed():
-		c.failHarm("Only committed commands get a result: %v answers the request %q of %v with %v, but its entry %d of term %d is not committed",
-			s, at.call, at.call.client, answer, p.index, p.term)
+		c.failHarm(broke("Only committed commands get a result", "%v answers the request %q of %v with %v, but its entry %d of term %d is not committed",
+			s, at.call, at.call.client, answer, p.index, p.term).
+			want("no result until the entry is committed"))
 	}
 }
 

@@ -115,12 +115,14 @@ func (kv *KV) Read(key string) string {
 func (kv *KV) Expect(key, value string) {
 	kv.t.Helper()
 	if got := kv.Read(key); got != value {
-		kv.failKey(key, "Results: %s is %q and not %q", key, got, value)
+		kv.failKey(key, broke("Results", "%s is %q and not %q", key, got, value).
+			want("%v is %q", key, value))
 	}
 	kv.WaitAllEqual()
 	for _, s := range kv.members() {
 		if got := s.node.(Service).Data()[key]; got != value {
-			kv.failKey(key, "Results: on %v %s is %q and not %q", s, key, got, value)
+			kv.failKey(key, broke("Results", "on %v %s is %q and not %q", s, key, got, value).
+				want("%v is %q on every server", key, value))
 		}
 	}
 	kv.checkLinearizable(kv.calls)
@@ -172,7 +174,8 @@ func (kv *KV) WaitDataEqual() map[string]string {
 		if other := s.node.(Service).Data(); !maps.Equal(data, other) {
 			keys := slices.Concat(slices.Sorted(maps.Keys(data)), slices.Sorted(maps.Keys(other)))
 			key := keys[slices.IndexFunc(keys, func(key string) bool { return held(data, key) != held(other, key) })]
-			kv.failKey(key, "State machine safety: %v holds %s, but %v holds %s", first, held(data, key), s, held(other, key))
+			kv.failKey(key, broke("State machine safety", "%v holds %s, but %v holds %s", first, held(data, key), s, held(other, key)).
+				want("the same data on every server"))
 		}
 	}
 	return data

@@ -25,7 +25,7 @@ func TestTwiceIsNotLinearizable(t *testing.T) {
 			call.Wait()
 			c.Expect("x", "barbar")
 		})
-		require.Contains(t, failure, "not linearizable: key x")
+		require.Regexp(t, `not linearizable: key x\n\tgot:  client \w's \w+\(x.*\) found .*\n\twant: results that fit`, failure)
 	}
 }
 
@@ -96,7 +96,7 @@ func TestWhatKVFailuresSay(t *testing.T) {
 			a.StartPut("x", "1")
 			a.StartPut("x", "2")
 		},
-		"client A has no answer to put x 1 within 20s of virtual time": func(c *rafttest.KV) {
+		`client A's put(x, "1") got no response within 20s of virtual time`: func(c *rafttest.KV) {
 			c.Lose(1)
 			c.Client().Put("x", "1")
 		},

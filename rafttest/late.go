@@ -12,8 +12,10 @@ func playSteady(start func(n int) *Cluster) {
 	term, heard := l.status.Term, l.received
 	for _, s := range c.servers {
 		if c.try(time.Second, func() bool { return s.status.Term > term }) {
-			c.fail("Heartbeats prevent elections (LEAD-1, FOL-2): %v led term %d and nothing has failed, but %v has reached term %d. "+
-				"A leader sends heartbeats again and again, and each of them restarts the election timer of its receiver", l, term, s, s.status.Term)
+			c.failRule(broke("Heartbeats prevent elections (LEAD-1, FOL-2)", "%v led term %d and nothing has failed, but %v has reached term %d. "+
+				"A leader sends heartbeats again and again, and each of them restarts the election timer of its receiver",
+				l, term, s, s.status.Term).
+				want("every server stays in term %v", term))
 		}
 	}
 	c.checkPartIsSteady(l, heard)
@@ -105,9 +107,10 @@ func (c *Cluster) checkReplyTerm(s, peer *Server) {
 	// A pre-vote can be for the next term. If the peer is in that term, its yes names no newer term.
 	excused := s.status.State != leader && newer == s.status.Term+1 && !c.strict
 	if s.status.Term < newer && s.received-before > enoughReplies && !excused {
-		c.fail("A reply's term counts (ALL-2): %v is still a %s of term %d after %d replies from %v, which is in term %d. "+
+		c.failRule(broke("A reply's term counts (ALL-2)", "%v is still a %s of term %d after %d replies from %v, which is in term %d. "+
 			"Put currentTerm into every reply. If a reply has a newer term, take that term and become a follower",
-			s, s.status.State, s.status.Term, s.received-before, peer, newer)
+			s, s.status.State, s.status.Term, s.received-before, peer, newer).
+			want("%v is a follower in term %v", s, newer))
 	}
 	c.repair()
 }

@@ -62,7 +62,17 @@ func (c *Cluster) ChangeConfiguration(voters ...int) {
 		}
 		refusal = s.ChangeConfiguration(voters...)
 	}
-	c.fail("Liveness: the voters are not %v after a minute of virtual time; the last refusal: %v", voters, refusal)
+	got := c.survey(func(s *Server) string {
+		if now := s.configuration; len(now.OldVoters) > 0 {
+			return fmt.Sprintf("old voters %v, new voters %v", now.OldVoters, now.Voters)
+		}
+		return fmt.Sprint("voters ", s.configuration.Voters)
+	})
+	if refusal != nil {
+		got += fmt.Sprint("; the last refusal: ", refusal)
+	}
+	c.failRule(broke(fmt.Sprintf("Liveness: the voters are not %v after a minute of virtual time", voters), "%s", got).
+		wantBelow("the leader has committed a configuration with just those voters"))
 }
 
 // members returns the running servers that are in the leader's configuration. Without a

@@ -35,7 +35,8 @@ func (kv *KV) RunWithoutFaults() {
 		call := a.Start(step.request)
 		call.Wait()
 		if want := (Answer{OK, step.found, step.found != ""}); call.answer != want {
-			kv.failKey(step.request.Key, "Results: %v has asked %q, and the answer is %v. It must be %v", a, call, call.answer, want)
+			kv.failKey(step.request.Key, broke("Results", "%v has asked %q, and the answer is %v. It must be %v", a, call, call.answer, want).
+				want("%v", want))
 		}
 	}
 	var calls []*Call
@@ -86,7 +87,7 @@ func (kv *KV) apply(s *Server, e Entry) {
 
 // failKey fails the test for a wrong value of a key. If a write to that key was executed never or twice,
 // the failure begins with that cause.
-func (kv *KV) failKey(key, format string, args ...any) {
+func (kv *KV) failKey(key string, v *violation) {
 	kv.t.Helper()
 	var never, twice string
 	for _, call := range slices.Backward(kv.calls) { // so the earliest call is named
@@ -103,7 +104,9 @@ func (kv *KV) failKey(key, format string, args ...any) {
 			twice = fmt.Sprintf("%s was executed twice. %s.\n", name, call.twice)
 		}
 	}
-	kv.failHarm("%s%s", cmp.Or(never, twice), fmt.Sprintf(format, args...))
+	cause := cmp.Or(never, twice)
+	v.Problem, v.Rule = cause+v.Problem, cause+v.Rule
+	kv.failHarm(v)
 }
 
 // checkLinearizable fails the test if no order explains these calls.
@@ -111,12 +114,11 @@ func (kv *KV) checkLinearizable(calls []*Call) {
 	kv.t.Helper()
 	err := linearizable(calls)
 	if v, ok := errors.AsType[*lincheck.Violation](err); ok {
-		var next strings.Builder
-		for _, op := range v.Next { // the trace and the picture name a client by a letter
-			fmt.Fprintf(&next, "\n\t%v: %s", kv.clients[op.Client-1], op.Text())
-		}
-		kv.failKey(v.Key, "Linearizability: not linearizable: key %s: %d of %d operations can be ordered, none of these can follow:%s",
-			v.Key, v.Ordered, v.Total, &next)
+		next := Map(v.Next, func(op lincheck.Operation) string {
+			return calls[slices.IndexFunc(calls, func(call *Call) bool { return call.client.id == op.Client && call.began == op.Call })].describe()
+		})
+		kv.failKey(v.Key, broke("Linearizability: not linearizable: key "+v.Key, "%s", strings.Join(next, "; ")).
+			wantBelow("results that fit one order of all %d operations on the key; the best order explains %d, but then none of the above can come next", v.Total, v.Ordered))
 	} else if err != nil { // the search has no result, which shows no harm
 		kv.fail("Linearizability: %v", err)
 	}

@@ -3,6 +3,7 @@ package rafttest
 import (
 	"flag"
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -75,5 +76,16 @@ func pathOf(t TB) []string {
 
 // repeat returns the command that repeats a test with its seed.
 func repeat(t TB, seed uint64) string {
-	return fmt.Sprintf("go test -run '^%s$' -rafttest.seed=%d", strings.Join(pathOf(t), "$/^"), seed)
+	return fmt.Sprintf("go test %s-run '^%s$' -rafttest.seed=%d", testedPackage(), strings.Join(pathOf(t), "$/^"), seed)
+}
+
+// testedPackage returns the import path of the package under test, followed by a space, or "" if it is unknown.
+// Unlike a relative path, it works in every folder of the module.
+func testedPackage() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		if path, isTest := strings.CutSuffix(info.Path, ".test"); isTest && path != "command-line-arguments" {
+			return path + " "
+		}
+	}
+	return ""
 }

@@ -12,6 +12,7 @@ func (c *Cluster) step(s *Server, what string, body any, event func() Effects) {
 	}
 	line := c.trace.add(c.Now(), s, what, body)
 	c.stepping, c.saves = true, 0
+	c.trace.step = line
 	c.watch.Toggle()
 	defer c.watch.Toggle()
 	defer func() {
@@ -39,8 +40,8 @@ func (c *Cluster) step(s *Server, what string, body any, event func() Effects) {
 		return
 	}
 	line.after, line.last = s.status, len(s.log) // Save can have changed them
-	if err := c.check.afterStep(c, s); err != nil {
-		c.failHarm("%v", err)
+	if v := c.check.afterStep(c, s); v != nil {
+		c.failHarm(v)
 	}
 	if c.strict {
 		c.checkPartStep(s, status, body != nil && len(s.log) > len(log), effects)
@@ -97,12 +98,14 @@ func (s *Server) withCovered(index, term int, rest []Entry) []Entry {
 		case i <= len(s.log): // applied in this step
 			entries = append(entries, s.log[i-1])
 		default:
-			s.c.failHarm("State machine safety: the snapshot of %v covers entry %d, which no server has applied", s, i)
+			s.c.failHarm(broke("State machine safety", "the snapshot of %v covers entry %d, which no server has applied", s, i).
+				want("a snapshot covers only applied entries"))
 		}
 	}
 	if index > 0 && entries[index-1].Term != term {
-		s.c.failHarm("State machine safety: the snapshot of %v covers entry %d of term %d, but there the entry of term %d was committed",
-			s, index, term, entries[index-1].Term)
+		s.c.failHarm(broke("State machine safety", "the snapshot of %v covers entry %d of term %d, but there the entry of term %d was committed",
+			s, index, term, entries[index-1].Term).
+			want("a snapshot has the term of its last entry"))
 	}
 	s.snapshot = index
 	return append(entries, rest...)
@@ -122,7 +125,8 @@ func (c *Cluster) carryOut(s *Server, e Effects) {
 			return
 		}
 		if c.saves++; c.saves > mostSaves {
-			c.fail("Termination: %v asks for another save after each save. It must remember what it has saved", s)
+			c.failRule(broke("Termination", "%v asks for another save after each save. It must remember what it has saved", s).
+				want("no Save unless the term, the vote or the log has changed"))
 		}
 		saved = e.Save()
 		s.observe()
@@ -137,8 +141,8 @@ func (c *Cluster) carryOut(s *Server, e Effects) {
 		s.applied = slices.Clone(s.log[:s.snapshot])
 	}
 	for _, entry := range e.Commit {
-		if err := c.check.applied(c, s, entry); err != nil {
-			c.failHarm("%v", err)
+		if v := c.check.applied(c, s, entry); v != nil {
+			c.failHarm(v)
 		}
 		s.applied = append(s.applied, entry)
 		c.committed(s, entry)

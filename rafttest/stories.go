@@ -55,8 +55,9 @@ func playReplaced(start func(n int) *Cluster) {
 	old := c.CrashLeader()
 	next := c.CheckSingleLeader()
 	if next.status.Term <= old.status.Term {
-		c.failHarm("Election safety: a new leader has a new term: %v led term %d and has crashed; now %v leads term %d",
-			old, old.status.Term, next, next.status.Term)
+		c.failHarm(broke("Election safety", "a new leader has a new term: %v led term %d and has crashed; now %v leads term %d",
+			old, old.status.Term, next, next.status.Term).
+			want("the new leader has a higher term"))
 	}
 	c.CrashLeader()
 	c.CheckSingleLeader()
@@ -90,7 +91,8 @@ func playCommands(start func(n int) *Cluster) {
 		leader := c.CheckSingleLeader()
 		for _, s := range c.Others(leader) {
 			if !s.Submit("y=1").Refused() {
-				c.fail("Only the leader takes commands (LEAD-2): %v, a %s, has taken a command", s, s.status.State)
+				c.failRule(broke("Only the leader takes commands (LEAD-2)", "%v, a %s, has taken a command", s, s.status.State).
+					want("it refuses the command"))
 			}
 		}
 		c.commitQuietly("x=1")
@@ -134,13 +136,15 @@ func playConflicts(start func(n int) *Cluster) {
 	c.WaitQuiet()
 	c.Heal()
 	for _, s := range c.members() { // in a slow Raft, Commit has submitted a command several times
-		c.runUntil(func() bool { return slices.Equal(slices.Compact(s.Applied()), []string{"y=1", "y=2"}) }, func() string {
-			return fmt.Sprintf("%v has applied %v, not [y=1 y=2]", s, s.Applied())
+		c.runUntil(func() bool { return slices.Equal(slices.Compact(s.Applied()), []string{"y=1", "y=2"}) }, func() stall {
+			return notApplied(s, "y=1", "y=2")
 		})
 	}
 	for _, sub := range lost {
 		if sub.Committed() {
-			c.failHarm("Log matching: entries that only a cut-off leader had are overwritten: %s is still at index %d", sub.Command, sub.Index)
+			c.failHarm(broke("Log matching", "entries that only a cut-off leader had are overwritten: %s is still at index %d",
+				sub.Command, sub.Index).
+				want("the new leader's entries replace it"))
 		}
 	}
 }
@@ -251,7 +255,8 @@ func (c *Cluster) checkKept(committed ...string) {
 	all := c.WaitAllEqual()
 	for _, command := range committed {
 		if !slices.Contains(all, command) {
-			c.failHarm("Committed stays committed: %s was committed, and the servers have applied %v", command, all)
+			c.failHarm(broke("Committed stays committed", "%s was committed, and the servers have applied %v", command, all).
+				want("the servers have applied %v", command))
 		}
 	}
 }

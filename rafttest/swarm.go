@@ -188,8 +188,8 @@ func (w *swarm) checkElection(s *Server) {
 		w.letTimeOut(s)
 	}
 	w.connectOnly(group...)
-	w.runUntil(func() bool { return w.Leader() != nil }, func() string {
-		return "the connected servers are a majority, but have elected no leader"
+	w.runUntil(func() bool { return w.Leader() != nil }, func() stall {
+		return stall{"the connected majority elected no leader", w.roles(), "one of the connected servers wins an election"}
 	})
 }
 

@@ -72,7 +72,8 @@ func (w *kvSwarm) writeLetters(letters string) {
 		w.RestartAll()
 	}
 	if got := a.Get(key); got != want {
-		w.kv.failKey(key, "Results: a value can have any characters, but %s is %q and not %q", key, got, want)
+		w.kv.failKey(key, broke("Results", "a value can have any characters, but %s is %q and not %q", key, got, want).
+			want("the value comes back unchanged"))
 	}
 	w.kv.WaitDataEqual()
 }
@@ -171,9 +172,12 @@ func (w *kvSwarm) waitForAnswers() {
 		}
 		switch n := strings.Count(data[r.Key], r.Value); {
 		case n > 1 && !w.options.AtLeastOnce:
-			w.failHarm("Exactly once: %v has appended %q to %s once, but the servers have executed the request %d times", call.client, r.Value, r.Key, n)
+			w.failHarm(broke("Exactly once", "%v has appended %q to %s once, but the servers have executed the request %d times",
+				call.client, r.Value, r.Key, n).
+				want("the request is executed once"))
 		case n == 0 && !slices.Contains(w.ops, "put"):
-			w.kv.failKey(r.Key, "Durability: %v was told that %q is appended to %s, but the servers hold %q", call.client, r.Value, r.Key, data[r.Key])
+			w.kv.failKey(r.Key, broke("Durability", "%v was told that %q is appended to %s, but the servers hold %q", call.client, r.Value, r.Key, data[r.Key]).
+				want("a value that contains %q", r.Value))
 		}
 	}
 }

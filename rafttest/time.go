@@ -1,6 +1,9 @@
 package rafttest
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // The times of a cluster. As the paper demands (§5.6), a message takes much less
 // time than an election timeout.
@@ -126,19 +129,21 @@ func (c *Cluster) RunFor(span time.Duration) {
 // virtual time, the test fails.
 func (c *Cluster) RunUntil(cond func() bool) {
 	c.t.Helper()
-	c.runUntil(cond, func() string { return "the condition of RunUntil is still false" })
+	c.runUntil(cond, func() stall {
+		return stall{"the condition of RunUntil did not become true", c.progress(), "the cluster reaches the state that the test is waiting for"}
+	})
 }
 
-// runUntil is RunUntil. problem returns the failure message.
-func (c *Cluster) runUntil(cond func() bool, problem func() string) {
+// runUntil is RunUntil. problem explains a timeout.
+func (c *Cluster) runUntil(cond func() bool, problem func() stall) {
 	c.t.Helper()
 	end, first := c.Now()+waitLimit, c.serial
 	for !cond() {
 		if c.serial > first+waitEvents && c.strict {
-			c.failLiveness("%s, after %d messages and timers. Does a refusal cause the same request again?", problem(), waitEvents)
+			c.failLiveness(problem(), fmt.Sprintf("after %d messages and timers. Does a refusal cause the same request again?", waitEvents))
 		}
 		if h := c.next(); h == nil || h.what.At > end {
-			c.failLiveness("%s within %v of virtual time", problem(), waitLimit)
+			c.failLiveness(problem(), fmt.Sprintf("within %v of virtual time", waitLimit))
 		}
 		c.Step()
 	}

@@ -24,6 +24,7 @@ type trace struct {
 	lines   []*line
 	total   int
 	printed int
+	step    *line // the latest step of a server
 }
 
 // line is one event of the trace.
@@ -195,20 +196,12 @@ func (c *Cluster) fail(format string, args ...any) {
 	c.end(parttest.Verdict{Problem: fmt.Sprintf(format, args...)})
 }
 
-// failHarm is fail for a mistake that can lose a write, repeat a write, or give a client a wrong answer.
-func (c *Cluster) failHarm(format string, args ...any) {
-	c.t.Helper()
-	c.end(parttest.Verdict{Problem: fmt.Sprintf(format, args...), Harm: true})
-}
-
 func (c *Cluster) end(v parttest.Verdict) {
 	c.t.Helper()
 	v.Problem = parttest.PrintableLines(v.Problem, mostBytes)
 	c.failure = v.Problem
 	if judge, ok := c.t.(parttest.Judge); ok {
-		if steps := c.Trace(tail); len(steps) > 0 {
-			v.LastStep = strings.TrimSpace(steps[len(steps)-1])
-		}
+		c.addCircumstances(&v)
 		judge.Broken(v)
 	}
 	c.t.Fatalf("%s", c.explain())

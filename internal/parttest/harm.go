@@ -32,7 +32,16 @@ type Judge interface {
 
 // Verdict is the failure of a cluster.
 type Verdict struct {
-	Problem, LastStep string
-	Harm              bool
-	Unfinished        bool // a server has failed in the middle of its step
+	Problem    string // the whole failure, as go test prints it
+	Harm       bool
+	Unfinished bool // a server has failed in the middle of its step
+
+	// Rule, Got and Want are the parts of Problem. They are empty if it is a single sentence, such as a panic.
+	Rule, Got, Want string
+
+	Given, When string // the cluster with its faults, and what was happening
+
+	// If the failure happened while a server was handling a message, these identify the two.
+	Receiver int
+	Message  any
 }

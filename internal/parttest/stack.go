@@ -79,7 +79,7 @@ func Header(stack string) (state, bubble string) {
 func Line(stack string) string {
 	// A library can recover a panic and start another one. The last "panic(" is the first of them.
 	for _, c := range Calls(stack[max(strings.LastIndex(stack, "\npanic("), 0):]) {
-		function := strings.ReplaceAll(c.Function, "[...]", "") // these dots stand for type arguments
+		function := strings.ReplaceAll(WithoutClosures(c.Function), "[...]", "") // these dots stand for type arguments
 		if name := function[strings.LastIndex(function, ".")+1:]; name != "assertf" {
 			return path.Base(c.File) + ":" + strconv.Itoa(c.Line) + ", in " + name
 		}
@@ -92,3 +92,10 @@ func Line(stack string) string {
 func Pattern(expression string) func() *regexp.Regexp {
 	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expression) })
 }
+
+// closure matches the suffix that Go gives to the name of a function literal or a range-over-func body.
+var closure = Pattern(`(\.(func|deferwrap|gowrap)\d+|-range\d+)(\.\d+)*`)
+
+// WithoutClosures replaces names such as "apply.func1" with that of the enclosing function, which a reader can
+// find in the source.
+func WithoutClosures(names string) string { return closure().ReplaceAllString(names, "") }

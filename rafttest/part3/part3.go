@@ -36,7 +36,7 @@ func (n Node) Submit(command []byte) rafttest.Effects {
 	out := n.cm.Step(raft.Submit{Command: command})
 	refusal, refused := errors.AsType[*raft.NotLeaderError](out.Submitted.Err)
 	if now := n.cm.Status(); now.State != raft.Leader && (!refused || refusal.Leader != now.LeaderID) {
-		panic(rafttest.Failure("does not lead, and must answer Submit with a *NotLeaderError that has its leaderID"))
+		panic(rafttest.Failure("is not the leader, so it must answer Submit with a *NotLeaderError that carries its leaderID"))
 	}
 	if (out.Submitted.Index == 0) == (out.Submitted.Err == nil) {
 		panic(rafttest.Failure("must answer Submit with either an index or an error"))

@@ -48,7 +48,7 @@ func (c counter) due(now raft.Status) raft.Compact {
 
 func (c counter) restore(e raft.CommitEntry) {
 	if want := c.state(e.Index); string(e.Command) != string(want) {
-		panic(parttest.Harm(fmt.Sprintf("State machine safety: delivers a snapshot up to entry %d with the data %q, not %q", e.Index, e.Command, want)))
+		panic(parttest.Harm(fmt.Sprintf("State machine safety: delivers a snapshot up to entry %d whose data is %q; the state machine expects the bytes it saved, %q", e.Index, e.Command, want)))
 	}
 }
 
@@ -79,7 +79,7 @@ func (n Node) Submit(command []byte) rafttest.Effects {
 	out := n.cm.Step(raft.Submit{Command: command})
 	refusal, refused := errors.AsType[*raft.NotLeaderError](out.Submitted.Err)
 	if now := n.cm.Status(); now.State != raft.Leader && (!refused || refusal.Leader != now.LeaderID) {
-		panic(rafttest.Failure("does not lead, and must answer Submit with a *NotLeaderError that has its leaderID"))
+		panic(rafttest.Failure("is not the leader, so it must answer Submit with a *NotLeaderError that carries its leaderID"))
 	}
 	if (out.Submitted.Index == 0) == (out.Submitted.Err == nil) {
 		panic(rafttest.Failure("must answer Submit with either an index or an error"))

@@ -118,7 +118,7 @@ func describeCalls(calls []parttest.Call) string {
 	calls = slices.DeleteFunc(slices.Clone(calls), func(c parttest.Call) bool { return labProgram().MatchString(c.File) })
 	var places []string
 	for _, c := range slices.Backward(calls[max(len(calls)-2, 0):]) {
-		_, name, _ := strings.Cut(path.Base(c.Function), ".")
+		_, name, _ := strings.Cut(path.Base(parttest.WithoutClosures(c.Function)), ".")
 		if _, method, ok := strings.Cut(name, ")."); ok {
 			name = method
 		}

@@ -18,8 +18,9 @@ func TestReportsShowTheClueAndTheLastStep(t *testing.T) {
 		ID: "election/1", Status: labs.Fail, Property: "no leader", Event: "a timer fires", LastStep: true,
 		Clue: &judge.Clue{Property: "the rule", Event: "Term=0", Replay: "the command"},
 	}
+	explained := labs.Result{ID: "votes/1", Status: labs.Fail, Property: "a rule", Account: judge.Account{When: "a request", Got: "<b>", Want: "a vote"}}
 	var stored, gradescope bytes.Buffer
-	require.NoError(t, Class{Part: "part1", Marks: []Mark{{Login: "ada", Checks: []labs.Result{failed}}}}.WriteJSON(&stored))
+	require.NoError(t, Class{Part: "part1", Marks: []Mark{{Login: "ada", Checks: []labs.Result{failed, explained}}}}.WriteJSON(&stored))
 	require.Contains(t, stored.String(), `"event": "a timer fires"`)
 	class, err := ReadJSON(&stored)
 	require.NoError(t, err)
@@ -31,5 +32,7 @@ func TestReportsShowTheClueAndTheLastStep(t *testing.T) {
 	require.NoError(t, err)
 	for _, report := range []string{gradescope.String(), string(page)} {
 		require.Regexp(t, `(?s)last step.*a timer fires.*a clue.*the rule.*Term=0.*the command`, report)
+		require.Regexp(t, `(?s)a rule.*when.*a request.*got.*want.*a vote`, report)
 	}
+	require.Contains(t, string(page), "&lt;b&gt;")
 }

@@ -35,9 +35,9 @@ func resultOf(t *testing.T, e edit, id string) labs.Result {
 // The file of a wrong submission records only the broken rule. The event must lead to the mistake, too.
 func TestEventsLeadToTheMistake(t *testing.T) {
 	for _, c := range []struct{ part, name, id, event string }{
-		{"part2", "never-looks-before", "replication/5", `must refuse a request with PrevLogIndex`},
+		{"part2", "never-looks-before", "replication/5", `PrevLogIndex=.*got: its reply has Success=true`},
 		{"part3", "longer-log-taken-for-an-append", "save/1", `changedFrom`},
-		{"part6", "placeholder-overwrites-a-sent-entry", "reply/1", `has taken a snapshot up to entry 1; .*log.startAfter overwrites entry 1`},
+		{"part6", "placeholder-overwrites-a-sent-entry", "reply/1", `compact its log up to entry 1 .*log.startAfter overwrites entry 1`},
 		{"part6", "storage-shares-the-log", "reply/1", `MapStorage.Save must copy`},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -104,18 +104,24 @@ func (m Mark) WriteGradescope(w io.Writer) error {
 // words returns what a student reads about a check that has not passed.
 func words(r labs.Result) []string {
 	var lines []string
-	for _, line := range []struct{ before, text string }{
-		{"", r.Property}, {r.EventLabel() + ": ", r.Event}, {"replay: ", r.Replay}, {"hint: ", r.Hint},
-	} {
-		if line.text != "" {
-			lines = append(lines, line.before+line.text)
+	add := func(details ...judge.Detail) {
+		for _, d := range details {
+			if d.Text != "" {
+				lines = append(lines, d.Label+": "+d.Text)
+			}
 		}
 	}
+	if r.Property != "" {
+		lines = append(lines, r.Property)
+	}
+	add(r.Details()...)
+	add(judge.Detail{Label: "replay", Text: r.Replay}, judge.Detail{Label: "hint", Text: r.Hint})
 	if r.Safety {
 		lines = append(lines, "this is a safety rule")
 	}
 	if c := r.Clue; c != nil {
-		lines = append(lines, "", "a clue, from another run with a single server: "+c.Property, c.Event)
+		lines = append(lines, "", "a clue, from another run with a single server: "+c.Property)
+		add(c.Details()...)
 		if c.Replay != "" {
 			lines = append(lines, "replay of the clue: "+c.Replay)
 		}

@@ -1,8 +1,6 @@
 package judge
 
 import (
-	"fmt"
-
 	raft "raftkv/part3-persistence"
 )
 
@@ -10,14 +8,25 @@ import (
 // on the way, that reaction can be right for the state that the server really has. The code in this file lets the
 // failure name the earlier mistake. It only chooses words, because a further condition would change marks.
 
-// mistake is a broken rule that no condition of the script has looked at.
-type mistake struct{ property, event string }
+// mistake is a broken rule, and how the code has broken it.
+type mistake struct {
+	property string
+	account  Account
+	field    string // see mismatch
+}
+
+func newMistake(property string, e expectation) *mistake {
+	return &mistake{property, e.account(), e.mismatch.field}
+}
+
+// text returns the mistake as the last lines of a trace.
+func (m mistake) text() string { return m.property + "\n  " + m.account.join("\n  ") }
 
 // noteMistake records a mistake in the present step. If a condition fails later, the failure has the words of the
 // server's first such mistake.
-func (t *T) noteMistake(property, format string, args ...any) {
+func (t *T) noteMistake(property string, e expectation) {
 	if t.firstMistake == nil {
-		t.firstMistake = &mistake{property, t.step + "; " + fmt.Sprintf(format, args...)}
+		t.firstMistake = newMistake(property, e)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	raft "raftkv/part3-persistence"
+	"raftkv/rafttest"
 )
 
 // A cluster often sees only a late effect of a forgotten line, such as that no leader is elected. A walk sees the
@@ -17,7 +18,12 @@ type Clue struct {
 	Property string `json:"property"`
 	Event    string `json:"event"`
 	Replay   string `json:"replay,omitempty"` // the command that shows the run, if there is one
+
+	Account // Event has the same text on one line
 }
+
+// Details returns the lines that a report shows below c.Property.
+func (c Clue) Details() []Detail { return detailsOf(c.Account, Detail{"event", c.Event}) }
 
 // The check and the seed whose trace shows the run of a clue.
 const (
@@ -34,9 +40,10 @@ type clueRun struct {
 	beginsChaos bool // chaos/1 begins with this part, so its trace shows the same run
 }
 
-// clueRuns returns what to try, in order, after the check id has failed.
+// clueRuns returns what to try, in order, after the check id has failed. A failure of a single server, a panic and a
+// hang already point to the wrong step, so a clue could only distract from them.
 func (t *T) clueRuns(id string) []clueRun {
-	if t.hole != "" || t.program.TimedOut() || id == ClueCheck {
+	if t.step != "" || t.unfinished || id == ClueCheck {
 		return nil
 	}
 	switch t.part {
@@ -46,9 +53,7 @@ func (t *T) clueRuns(id string) []clueRun {
 		}
 		return []clueRun{{play: randomEvents, beginsChaos: true}, {play: winsAndStays}, {play: swarmEvents}}
 	case "part5":
-		if t.eventIsStep || t.unfinished { // a service's script says as much as its walk
-			return []clueRun{{play: randomRequests}}
-		}
+		return []clueRun{{play: randomRequests}}
 	}
 	return nil // the other labs begin with scripts, whose failures name the step
 }
@@ -87,14 +92,15 @@ func (t *T) try(ctx context.Context, part func(*T)) *Clue {
 	if !other.failed {
 		return nil
 	}
-	return &Clue{Property: other.property, Event: other.event}
+	return &Clue{Property: other.property, Event: other.account.join(" | "), Account: other.account}
 }
 
 // winsAlone looks at the one step in which a server without peers must become the leader.
 func winsAlone(t *T) {
 	s := t.start(1)
 	s.electionTimeout()
-	s.is("leader", "its election timer has fired, and its own vote is a majority of one server (CAN-2)")
+	s.is("leader",
+		given("server 1 is the only server, so its own vote is a majority").when("its election timer fires"))
 }
 
 // winsAndStays has two events that no walk has: a vote that the student's own code has written, and the election
@@ -103,13 +109,22 @@ func winsAndStays(t *T) {
 	voter, s := t.start(3), t.start(3)
 	s.electionTimeout()
 	term := s.term()
-	vote := lastTo[raft.RequestVoteReply](voter.vote(2, term, true), 2)
-	s.deliver(2, bodyOf(vote.Message))
-	t.Want(s.leads(), "Replies: a vote has the term of its request as AskedTerm, so that the candidate counts it",
-		"your code gives its vote with %s; a candidate of term %d that needs only this vote does not become the leader", vote, term)
-	if s.electionRuns { // that is legal, because a leader can use this timer to step down
+	vote, _ := lastSent[raft.RequestVoteReply](voter.vote(2, term, true), 2)
+	s.deliver(2, vote)
+	t.Want(s.leads(), "Replies: a vote must carry its request's term as AskedTerm, so that the candidate counts it",
+		given("a candidate in term %v needs one more vote", term).
+			when("it receives the vote that your code grants").
+			compare(
+				field("the vote", "AskedTerm", int(vote.AskedTerm), term),
+				field("the vote", "Term", int(vote.Term), term),
+				s.roleIs("leader")))
+	// A leader may keep this timer running, either to step down or because each heartbeat restarts it.
+	if s.electionRuns && s.heartbeatTimeout().ElectionTimer == rafttest.LeaveTimer {
 		s.timeOut()
-		t.Want(s.term() == term, "Election timer: a leader starts no election",
-			"server 1 wins term %d, and does not stop its election timer; the timer fires, and it begins term %d", term, s.term())
+		t.Want(s.term() == term, "Election timer: a leader must not start an election",
+			given("server 1 has won term %v but has not stopped its election timer", term).
+				when("that timer fires").
+				got("it starts an election for term %v", s.term()).
+				want("it stays in term %v", term))
 	}
 }

@@ -32,13 +32,13 @@ func TestAClueLeadsToAForgottenLine(t *testing.T) {
 	for _, c := range []struct{ part, id, change, clue string }{
 		{"part1", "alone/1", election1 + "-\tcm.state = Leader\n", "its own vote is a majority"},
 		{"part1", "election/1", election1 + "-\t\tAskedTerm:   args.Term,\n", "AskedTerm=0"},
-		{"part1", "election/2", keepsTimer, "does not stop its election timer"},
+		{"part1", "election/2", keepsTimer, "has not stopped its election timer"},
 		{"part2", "replication/1", noMatchIndex, "MatchIndex=0"},
-		{"part2", "replication/1", replication2 + "-\t\tPrevLogTerm:  cm.log[prev].Term,\n", "PrevLogTerm=0"}, // the walk calls this unsafe
-		{"part2", "replication/1", replication2 + "-\t\tEntries:      cm.log[prev+1:],\n+\t\tEntries:      cm.log[prev:],\n", "an entry of term 1 for index 2"},
-		{"part3", "replication/1", "--- part3-persistence/commit.go\n-\t\t\tcm.commitTo(n)\n", "commitIndex is 0, not 1"},
-		{"part3", "election/1", "--- part3-persistence/raft.go\n-\t\tcm.receiveVote(cm.id)\n", "handleSaved"},
-		{"part5", "dedup/2", "--- part5-dedup/kvservice/kvservice.go\n-\t\treturn Result{IsDuplicate: true}\n+\t\treturn Result{}\n", "executed before"},
+		{"part2", "replication/1", replication2 + "-\t\tPrevLogTerm:  cm.log[prev].Term,\n", "the PrevLogTerm that it sends is 0"}, // the walk calls this unsafe
+		{"part2", "replication/1", replication2 + "-\t\tEntries:      cm.log[prev+1:],\n+\t\tEntries:      cm.log[prev:],\n", "an entry that it sends"},
+		{"part3", "replication/1", "--- part3-persistence/commit.go\n-\t\t\tcm.commitTo(n)\n", "got: commitIndex is 0 | want: commitIndex is 1"},
+		{"part3", "alone/1", "--- part3-persistence/raft.go\n-\t\tcm.receiveVote(cm.id)\n", "want: it is the leader, with votes from servers 1"},
+		{"part5", "dedup/2", "--- part5-dedup/kvservice/kvservice.go\n-\t\treturn Result{IsDuplicate: true}\n+\t\treturn Result{}\n", "already carried out"},
 	} {
 		t.Run(c.clue, func(t *testing.T) {
 			args := []string{buildChanged(t, c.part, c.change)}
@@ -46,7 +46,7 @@ func TestAClueLeadsToAForgottenLine(t *testing.T) {
 			require.NotNil(t, r.Clue)
 			require.Contains(t, r.Clue.Event, c.clue)
 			if r.Clue.Replay != "" {
-				require.Equal(t, r.Clue.Event, newT(t.Context(), args, c.part, ClueSeed, 0).run(c.part, ClueCheck).event)
+				require.Equal(t, r.Clue.Account, newT(t.Context(), args, c.part, ClueSeed, 0).run(c.part, ClueCheck).account)
 			}
 			r.Clue = nil
 			require.Equal(t, failureOf(t, args, c.part, c.id, Options{}), r, "a clue must change nothing else")
@@ -59,7 +59,7 @@ func TestOnlyTheFirstFailureHasAClue(t *testing.T) {
 	v, err := Run(t.Context(), []string{buildChanged(t, "part2", noMatchIndex)}, "part2", checks, Options{FindClue: true})
 	require.NoError(t, err)
 	for i, r := range v.Checks {
-		require.Equal(t, "last step", r.EventLabel())
+		require.True(t, r.LastStep)
 		require.Equal(t, i == 0, r.Clue != nil)
 	}
 }
@@ -79,12 +79,12 @@ func TestAScriptNamesWhatWentWrongFirst(t *testing.T) {
 		part, ids, change, words string
 		unsafe                   bool
 	}{
-		{"part1", "votes/1", election1 + " \tcm.state = Follower\n+\tcm.votedFor = None\n", `has voted for server 2.*named no server since .*AppendEntriesArgs`, true},
+		{"part1", "votes/1", election1 + " \tcm.state = Follower\n+\tcm.votedFor = None\n", `has voted for server 2.*votedFor was None instead of server 2.*AppendEntries`, true},
 		{"part1", "terms/1", election1 + "-\tcm.leaderID = leader\n+\tcm.leaderID = max(cm.leaderID, leader)\n", `^Roles: leaderID`, false},
-		{"part2", "replication/5 commit/3 votes/1", refuses, `must store the entries.*Success=false`, false},
-		{"part2", "votes/1", storesNothing, `must store the entries.*Success=true`, true},
+		{"part2", "replication/5 commit/3 votes/1", refuses, `must store the new entries.*got: its reply has Success=false`, false},
+		{"part2", "votes/1", storesNothing, `must store the new entries.*got: its log has no entries`, true},
 		{"part2", "replication/4", "--- part2-commands/commit.go\n-\t\tif cm.quorum(copies) {\n+\t\tif cm.quorum(copies - 1) {\n", `^Commit rule: a majority is enough`, false},
-		{"part2", "replication/4", replication2 + "-\tif match <= cm.matchIndex[from] {\n+\tif false {\n", `^matchIndex never goes back`, false},
+		{"part2", "replication/4", replication2 + "-\tif match <= cm.matchIndex[from] {\n+\tif false {\n", `^Delayed replies: matchIndex must never decrease`, false},
 	} {
 		args := []string{buildChanged(t, c.part, c.change)}
 		for id := range strings.FieldsSeq(c.ids) {
@@ -93,4 +93,38 @@ func TestAScriptNamesWhatWentWrongFirst(t *testing.T) {
 			require.Equal(t, c.unsafe, r.Safety, id)
 		}
 	}
+}
+
+func TestNoClueDistractsFromAFailure(t *testing.T) {
+	const restartsTimer = "--- part1-election/replication.go\n func (cm *ConsensusModule) leaderSendAEs() {\n+\tdefer cm.restartTimer(ElectionTimer)\n" +
+		election1 + "-\tcm.assertf(cm.state != Leader, \"the election timer of a leader fired\")\n"
+	for name, c := range map[string]struct{ part, id, change string }{
+		"a script has its own step":             {"part2", "commit/3", replication2 + "-\tcm.commitTo(min(args.LeaderCommit, last))\n@@\n-\t\tMatchIndex:   last,\n"},
+		"heartbeats restart the election timer": {"part1", "extra/1", restartsTimer},
+	} {
+		t.Run(name, func(t *testing.T) {
+			require.Nil(t, failureOf(t, []string{buildChanged(t, c.part, c.change)}, c.part, c.id, Options{FindClue: true}).Clue)
+		})
+	}
+}
+
+func TestAHangIsReportedAsSuch(t *testing.T) {
+	const loops = replication2 + "+\tfor args.Term > 0 {\n+\t}\n \tcm.commitTo(min(args.LeaderCommit, last))\n"
+	require.True(t, failureOf(t, []string{buildChanged(t, "part2", loops)}, "part2", "commit/3", Options{}).Hung)
+	require.False(t, failureOf(t, []string{buildChanged(t, "part2", noMatchIndex)}, "part2", "replication/1", Options{}).Hung)
+}
+
+func TestATraceShowsWhatEachStepDid(t *testing.T) {
+	show := func(program, part, id string) string {
+		var out strings.Builder
+		require.NoError(t, Show(t.Context(), []string{program}, part, Check{ID: id}, 1, &out))
+		return out.String()
+	}
+	trace := show(buildSolution(t, "part2"), "part2", "commit/1")
+	require.Contains(t, trace, "    now commitIndex is 2\n")
+	require.Contains(t, trace, "    it sends RequestVote (Term=1, LastLogIndex=0, LastLogTerm=0) to server 2\n")
+	require.NotContains(t, trace, "Conflict")
+
+	const prints = "--- part4-kvservice/kvservice/kvservice.go\n func (kvs *KVService) apply(entry raft.CommitEntry) {\n+\tprintln(\"in apply\")\n"
+	require.Regexp(t, `entry 1 of term 1 is committed.*\n.*in apply`, show(buildChanged(t, "part4", prints), "part4", "store/1"))
 }

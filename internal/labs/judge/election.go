@@ -19,12 +19,18 @@ func leaderStays(t *T) {
 	term := first.Status().Term
 	c.RunFor(5 * time.Second)
 	t.Want(first.Status().State == "leader" && first.Status().Term == term,
-		"Liveness: a leader that all servers hear stays the leader",
-		"%v led term %d; six quiet seconds later it is a %s in term %d", first, led, first.Status().State, first.Status().Term)
+		"Liveness: a leader must stay in office while the network works",
+		given("%v is the leader of term %v in a cluster of 5", first, led).
+			when("six seconds pass without any fault").
+			got("%v is %v", first, standing(first.Status())).
+			want("no further election, because its heartbeats keep restarting the followers' election timers"))
 	for _, s := range c.Servers() {
-		t.Want(s.Status().LeaderID == first.ID() && s.Status().Term == term,
-			"Liveness: all servers know the leader",
-			"%v leads term %d, but %v takes server %d for the leader of term %d", first, term, s, s.Status().LeaderID, s.Status().Term)
+		t.Want(s.Status().LeaderID == first.ID() && s.Status().Term == term, "Liveness: every server must know who the leader is",
+			given("%v is the leader of term %v", first, term).
+				when("five seconds pass without any fault").
+				compare(
+					equal(s.String()+"'s currentTerm", s.Status().Term, term),
+					equal(s.String()+"'s leaderID", who(s.Status().LeaderID), who(first.ID()))))
 	}
 }
 
@@ -53,28 +59,41 @@ func votesCounted(t *T) {
 	s := t.start(5)
 	s.electionTimeout()
 	s.granted(2, s.term())
-	s.isNotLeader("it has two votes of five")
+	s.isNotLeader(
+		given("server 1 is a candidate in a cluster of 5").when("server 2 votes for it, which makes 2 votes"))
 	s.granted(2, s.term())
-	s.isNotLeader("two servers of five have voted for it; a doubled reply is one vote")
+	s.isNotLeader(
+		given("server 1 is a candidate in a cluster of 5").
+			when("server 2's vote arrives twice, which still makes 2 votes"))
 	s.receive(5, raft.RequestVoteReply{Term: raft.Term(s.term()), AskedTerm: raft.Term(s.term())})
-	s.isNotLeader("two of five have voted for it; server 5 has refused")
+	s.isNotLeader(
+		given("server 1 is a candidate with 2 of 5 votes").when("server 5 replies with VoteGranted=false"))
 	first := s.term()
 	s.electionTimeout()
 	// These votes arrive after the first election has ended.
 	s.granted(3, first)
 	s.granted(4, first)
-	s.isNotLeader("the votes that it has received were given in an earlier term than the one in which it is a candidate")
+	s.isNotLeader(
+		given("server 1 has started a second election in a cluster of 5").
+			when("two delayed votes from its first election arrive"))
 	s.granted(3, s.term())
-	s.isNotLeader("two of five have voted for it in this term; the vote of server 2 was for the election before")
+	s.isNotLeader(
+		given("server 1 has started a second election in a cluster of 5; server 2 voted for it only in the first").
+			when("server 3 votes for it, which makes 2 votes in this term"))
 	s.granted(2, s.term())
-	s.is("leader", "three of five have voted for it in this term")
+	s.is("leader",
+		given("server 1 has started a second election in a cluster of 5").
+			when("servers 3 and 2 vote for it in this term"))
 
 	s = t.start(4)
 	s.electionTimeout()
 	s.granted(2, s.term())
-	s.isNotLeader("it has two votes of four, and that is no majority")
+	s.isNotLeader(
+		given("server 1 is a candidate in a cluster of 4").
+			when("server 2 votes for it, which makes only half of the votes"))
 	s.granted(3, s.term())
-	s.is("leader", "three of four have voted for it")
+	s.is("leader",
+		given("server 1 is a candidate in a cluster of 4").when("servers 2 and 3 vote for it"))
 }
 
 func newerTermWins(t *T) {
@@ -89,63 +108,87 @@ func newerTermWins(t *T) {
 		}
 		s := t.start(3)
 		s.elect(1)
-		led := s.term()
 		s.receive(2, body)
 		now := s.node.Status()
-		t.Want(now.State == "follower" && now.Term == 7, "Newer terms win: a server that sees a newer term becomes a follower in it (ALL-2)",
-			"server 1 leads term %d and receives %s; now it is a %s in term %d", led, rafttest.Describe(body), now.State, now.Term)
+		t.Want(now.State == "follower" && now.Term == 7, newerTerms.property,
+			s.lastStep.compare(s.termIs(7), s.roleIs("follower")))
 	}
 
 	s := t.start(3)
 	s.electionTimeout()
 	s.heartbeat(2, s.term())
-	s.is("follower", "server 2 leads the term in which it was a candidate (CAN-3)")
+	s.is("follower", s.lastStep)
 	leader := s.node.Status().LeaderID
-	t.Want(leader == 2, "A follower knows its leader", "server 2 has sent a heartbeat, and server 1 takes server %d for the leader", leader)
+	t.Want(leader == 2, "Roles: a follower must remember who its leader is", s.lastStep.compare(s.leaderIs(2)))
 
 	s.vote(3, 5, true)
-	keptLeader := s.node.Status().LeaderID == 2
+	keptLeader, newTerm := s.node.Status().LeaderID == 2, s.lastStep
 	told := s.heartbeat(2, 1).tells(2, 5)
 	now := s.node.Status()
 	if keptLeader && now.LeaderID == 2 && keepsVote(now, 5, 3) {
-		t.firstMistake = &mistake{knowsLeader.property, "server 1 follows server 2, and a candidate's request makes it a follower in term 5; that term has no leader yet, but leaderID still names server 2"}
+		t.firstMistake = newMistake(knowsLeader.property, newTerm.got("leaderID is still server 2").want("leaderID is None, because term 5 has no leader yet"))
 	}
-	t.wantBoth(keepsVote(now, 5, 3), now.Term == 5 && now.LeaderID != 2, "Old leaders are refused (AE-1)",
-		"server 1 is in term 5 and receives a heartbeat of term 1; now it is in term %d, has voted for %s, and takes %s for the leader", now.Term, who(now.VotedFor), who(now.LeaderID))
-	t.Want(told, "An old leader gets a reply with the newer term (AE-1)", "server 1 is in term 5, receives a heartbeat of term 1 from server 2, and does not answer with its term")
-	t.Want(s.vote(2, 4, false).tells(2, 5), "An old candidate gets a reply with the newer term (RV-1)",
-		"server 1 is in term 5, server 2 asks it for its vote in term 4, and the answer with its term does not come")
+	t.wantBoth(keepsVote(now, 5, 3), now.Term == 5 && now.LeaderID != 2,
+		"Old terms: a heartbeat from an earlier term must change nothing (AE-1)",
+		s.lastStep.compare(s.termIs(5), s.voteIs(3), s.leaderIs(0)))
+	t.Want(told, "Old terms: a deposed leader must get a reply with the newer term (AE-1)",
+		s.lastStep.compare(tellsTerm(s.latest, 2, 5)))
+	told = s.vote(2, 4, false).tells(2, 5)
+	t.Want(told, "Old terms: a stale candidate must get a reply with the newer term (RV-1)",
+		s.lastStep.compare(tellsTerm(s.latest, 2, 5)))
 }
 
 func timers(t *T) {
 	const restart = rafttest.RestartTimer
 	s := t.start(3)
-	t.Want(s.vote(2, 2, true).ElectionTimer == restart, "Election timer: a vote restarts it (FOL-2)", "server 1 has voted for server 2 and does not restart its timer")
-	t.Want(s.vote(3, 2, false).ElectionTimer != restart, "Election timer: a refused vote does not restart it (FOL-2)", "server 1 has refused server 3 its vote, and restarts its timer")
-	t.Want(s.heartbeat(2, 2).ElectionTimer == restart, "Election timer: the leader's messages restart it (FOL-2)", "server 1 hears from its leader and does not restart its timer")
-	t.Want(s.heartbeat(3, 1).ElectionTimer != restart, "Election timer: an old leader's messages do not restart it (FOL-2)", "server 1 hears from the leader of a term that is over, and restarts its timer")
-	t.Want(s.electionTimeout().ElectionTimer == restart, "Election timer: a candidate restarts it (CAN-4)", "server 1 has become a candidate without a timer: if the votes are split, nothing will ever happen")
+	d := s.vote(2, 2, true)
+	t.Want(d.ElectionTimer == restart, "Election timer: granting a vote must restart it (FOL-2)",
+		s.lastStep.compare(timerAction("election", d.ElectionTimer, restart)))
+	d = s.vote(3, 2, false)
+	t.Want(d.ElectionTimer != restart, "Election timer: refusing a vote must not restart it (FOL-2)",
+		s.lastStep.compare(timerAction("election", d.ElectionTimer, rafttest.LeaveTimer)))
+	d = s.heartbeat(2, 2)
+	t.Want(d.ElectionTimer == restart, "Election timer: a message from the leader must restart it (FOL-2)",
+		s.lastStep.compare(timerAction("election", d.ElectionTimer, restart)))
+	d = s.heartbeat(3, 1)
+	t.Want(d.ElectionTimer != restart, "Election timer: a message from a deposed leader must not restart it (FOL-2)",
+		s.lastStep.compare(timerAction("election", d.ElectionTimer, rafttest.LeaveTimer)))
+	d = s.electionTimeout()
+	t.Want(d.ElectionTimer == restart, "Election timer: a candidate must restart it, so that it can retry after a split vote (CAN-4)",
+		given("server 1 is a follower").
+			when("it starts an election").
+			compare(timerAction("election", d.ElectionTimer, restart)))
 
-	d := s.granted(2, s.term())
-	s.is("leader", "two of three have voted for it")
-	runs := map[bool]string{true: "its heartbeat timer runs", false: "its heartbeat timer does not run"}[d.HeartbeatTimer == restart]
+	d = s.granted(2, s.term())
+	s.is("leader",
+		given("server 1 is a candidate in a cluster of 3").when("server 2 votes for it"))
 	reached := map[int]bool{}
 	for _, m := range d.SendAfter {
 		reached[m.To] = true
 	}
-	t.Want(d.HeartbeatTimer == restart && reached[2] && reached[3], "Heartbeats: a leader sends them at once (LEAD-1)",
-		"server 1 has become the leader of three servers, sends %d messages, and %s", len(d.SendAfter), runs)
+	t.Want(d.HeartbeatTimer == restart && reached[2] && reached[3],
+		"Heartbeats: a new leader must start sending them immediately (LEAD-1)",
+		given("server 1 is a candidate in a cluster of 3").
+			when("it wins the election").
+			compare(
+				sends[raft.AppendEntriesArgs](d, 2),
+				sends[raft.AppendEntriesArgs](d, 3),
+				timerAction("heartbeat", d.HeartbeatTimer, restart)))
 	d = s.receive(2, raft.AppendEntriesReply{Term: 9, AskedTerm: raft.Term(s.term())})
-	t.Want(d.ElectionTimer == restart && d.HeartbeatTimer == rafttest.StopTimer, "Timers: a deposed leader waits like a follower",
-		"server 1 led and hears of term 9; its election timer must start and its heartbeat timer stop")
+	t.Want(d.ElectionTimer == restart && d.HeartbeatTimer == rafttest.StopTimer,
+		"Timers: a deposed leader must restart its election timer and stop its heartbeat timer",
+		s.lastStep.compare(
+			timerAction("election", d.ElectionTimer, restart),
+			timerAction("heartbeat", d.HeartbeatTimer, rafttest.StopTimer)))
 	// The first vote above came with a new term, and that alone can restart the timer.
-	t.Want(s.voteFor(3, 9, 9, 8, true).ElectionTimer == restart, "Election timer: a vote restarts it (FOL-2)",
-		"server 1 is in term 9 already, votes for server 3 and does not restart its timer")
+	d = s.voteFor(3, 9, 9, 8, true)
+	t.Want(d.ElectionTimer == restart, "Election timer: granting a vote must restart it (FOL-2)",
+		s.lastStep.compare(timerAction("election", d.ElectionTimer, restart)))
 }
 
 // stepsDown is beyond the paper: a leader that a majority does not answer must stop leading.
 func stepsDown(t *T) {
-	const property = "A leader steps down if a majority does not answer it, and only then"
+	const property = "Quorum check: a leader must step down if, and only if, it stops hearing from a majority"
 	c := t.Cluster(5)
 	old := c.CheckSingleLeader()
 	c.RunFor(time.Second) // all have answered it
@@ -155,10 +198,17 @@ func stepsDown(t *T) {
 	c.Crash(other(2))
 	c.RunFor(10 * time.Second)
 	t.Want(old.Status().State == "leader" && old.Status().Term == term, property,
-		"%v led term %d; with two of its four followers it is a %s in term %d", old, term, old.Status().State, old.Status().Term)
+		given("%v is the leader of term %v in a cluster of 5", old, term).
+			when("two followers crash, and ten seconds pass").
+			got("%v is %v", old, standing(old.Status())).
+			want("it is still the leader of term %v", term))
 	c.Crash(other(3))
 	c.RunFor(5 * rafttest.ElectionTimeout)
-	t.Want(old.Status().State != "leader", property, "three of four followers of %v have crashed, and it still leads", old)
+	t.Want(old.Status().State != "leader", property,
+		given("%v is the leader of a cluster of 5", old).
+			when("three followers crash, and five election timeouts pass").
+			got("it is still the leader").
+			want("it has stepped down"))
 
 	c = t.Cluster(5)
 	old = c.CheckSingleLeader()
@@ -167,5 +217,9 @@ func stepsDown(t *T) {
 		c.CutOneWay(other(n+1), old) // the others hear it, so they elect nobody
 	}
 	c.RunFor(5 * rafttest.ElectionTimeout)
-	t.Want(c.Leader() != old, property, "%v hears no server, the others hear its heartbeats, and it still leads", old)
+	t.Want(c.Leader() != old, property,
+		given("the leader, %v, can send messages but receives none", old).
+			when("five election timeouts pass").
+			got("it is still the leader").
+			want("it has stepped down"))
 }

@@ -116,7 +116,11 @@ func (s *server) ackUpTo(from, match int) {
 		}
 	}
 	if match == s.last() {
-		s.t.noteMistake(progress.property, "it never sends entry %d to server %d", match, from)
+		s.t.noteMistake(progress.property,
+			given("server 1 is the leader, and its log ends at entry %v", match).
+				when("server %v accepts every request for several heartbeats", from).
+				got("no request to server %v ends at entry %v", from, match).
+				want("server %v is sent the whole log", from))
 	}
 }
 

@@ -19,8 +19,11 @@ func bothMajorities(decision string) string {
 	return fmt.Sprintf("Joint consensus: %s needs a majority of the old voters and a majority of the new ones (CONF-2)", decision)
 }
 
-func onlySide(side []int, did string) string {
-	return fmt.Sprintf("the old voters are 1 2 3 and the new ones 1 4 5; besides server 1, only the servers %v %s", side, did)
+const jointVoters = "the old voters are [1 2 3] and the new voters are [1 4 5]"
+
+// onlySide begins an account in which just one side of the joint configuration acts.
+func onlySide(side []int, action string) occasion {
+	return given(jointVoters).when("only %v %s", servers(side), action)
 }
 
 // followerInJoint returns a follower whose log has an uncommitted joint configuration.
@@ -35,16 +38,17 @@ func jointPreVote(t *T) {
 		for _, from := range side {
 			s.answerPreVote(from, s.preVote, true)
 		}
-		s.staysInTerm(1, bothMajorities("a pre-vote"), onlySide(side, "have said yes"))
+		s.staysInTerm(1, bothMajorities("a pre-vote"), onlySide(side, "grant server 1 their pre-votes"))
 		s.answerPreVote(sides[1-i][0], s.preVote, true)
-		s.is("candidate", "both majorities have said yes to its pre-vote")
+		s.is("candidate", given(jointVoters).when("a majority of each grants server 1 its pre-vote"))
 	}
 
 	s := t.startMember(configurationEntry(1, jointWith(1, 2, 3, 4)), configurationEntry(1, voters(1, 2, 3, 4)))
 	s.timeOut()
 	s.answerPreVote(2, s.preVote, true)
 	s.answerPreVote(5, s.preVote, true)
-	s.staysInTerm(1, "Majorities: more than half of the voters, and only voters count (CONF-2)", "two of its four voters have said yes; server 5 is not a voter")
+	s.staysInTerm(1, "Majorities: a quorum is more than half of the voters, and only voters count (CONF-2)",
+		given("the voters are [1 2 3 4]").when("servers 2 and 5 grant server 1 their pre-votes"))
 }
 
 func jointVotes(t *T) {
@@ -54,18 +58,19 @@ func jointVotes(t *T) {
 		for _, from := range side {
 			s.granted(from, s.term())
 		}
-		t.wantSafe(!s.leads(), bothMajorities("an election"), "%s, and server 1 leads", onlySide(side, "have voted for it"))
+		t.wantSafe(!s.leads(), bothMajorities("an election"),
+			onlySide(side, "vote for server 1").got("it becomes the leader").want("it remains a candidate"))
 		s.granted(sides[1-i][0], s.term())
-		s.is("leader", "both majorities have voted for it")
+		s.is("leader", given(jointVoters).when("a majority of each votes for server 1"))
 	}
 }
 
 func jointQuorumCheck(t *T) {
 	s := t.leaderOfStrayFollowers()
-	s.keepsLeading("both majorities answer", func() { s.answerAsStrays(2, 4) })
+	s.keepsLeading(jointVoters+"; servers 2 and 4 reply, even if only with refusals", func() { s.answerAsStrays(2, 4) })
 	for _, side := range sides {
 		s = t.leaderOfStrayFollowers()
-		s.stopsLeading(bothMajorities("the quorum check"), onlySide(side, "answer"), func() { s.answerAsStrays(side...) })
+		s.stopsLeading(bothMajorities("the quorum check"), fmt.Sprintf("%s; only %v reply", jointVoters, servers(side)), func() { s.answerAsStrays(side...) })
 	}
 }
 
@@ -100,16 +105,20 @@ func jointCommit(t *T) {
 		s.win(2, 4)
 		last := s.last()
 		s.confirm(last, side...)
-		t.wantSafe(s.commit() == 0, bothMajorities("a commit"), "%s, and commitIndex is %d", onlySide(side, fmt.Sprint("have entry ", last)), s.commit())
+		t.wantSafe(s.commit() == 0, bothMajorities("a commit"),
+			onlySide(side, fmt.Sprint("acknowledge server 1's entry ", last)).compare(s.commitIs(0)))
 		s.confirm(last, sides[1-i][0])
-		t.Want(s.commit() == last, "Commit rule: both majorities are enough (CONF-2)", "both majorities have entry %d, and commitIndex is %d", last, s.commit())
+		t.Want(s.commit() == last, "Commit rule: both majorities are enough (CONF-2)",
+			given(jointVoters).when("a majority of each acknowledges entry %d", last).compare(s.commitIs(last)))
 	}
 
 	s := t.followerInJoint()
 	s.win(2, 4)
 	s.ackShortened(1, 2, 4)
-	t.wantSafe(s.commit() == 0, "Commit rule: copies of an older term's entry commit nothing (§5.4.2, Figure 8)",
-		"server 1 leads term %d; both majorities have only entry 1 of term 1, and commitIndex is %d", s.term(), s.commit())
+	t.wantSafe(s.commit() == 0, ownTermOnly,
+		given("server 1 is the leader of term %v in a joint configuration, and its entry 1 is from term 1", s.term()).
+			when("both majorities reply with MatchIndex=1").
+			compare(s.commitIs(0)))
 }
 
 // nestedCommit has changes that only add servers, or only remove servers. Even then, a majority of one
@@ -122,7 +131,10 @@ func nestedCommit(t *T) {
 			s := t.startFromDisk(5, raft.PersistentState{CurrentTerm: 1, Entries: []raft.LogEntry{configurationEntry(1, c)}})
 			s.win(2, 4)
 			s.confirm(s.last(), side...)
-			t.wantSafe(s.commit() == 0, bothMajorities("a commit"), "server 1 uses %s; only it and the servers %v have entry %d, and commitIndex is %d", describeConfiguration(c), side, s.last(), s.commit())
+			t.wantSafe(s.commit() == 0, bothMajorities("a commit"),
+				given("the leader, server 1, uses %v", describeConfiguration(c)).
+					when("entry %v is acknowledged only by %v", s.last(), servers(side)).
+					compare(s.commitIs(0)))
 		}
 	}
 }
@@ -132,11 +144,12 @@ func jointReads(t *T) {
 		s := t.leaderInJoint(1, 4, 5)
 		read := s.read()
 		s.answerRounds(s.last(), side...) // one side cannot commit the joint configuration, so it stays in force
-		t.wantSafe(!s.readAllowed(read), bothMajorities("a read"), "%s, and the read has its read index", onlySide(side, "have answered"))
+		t.wantSafe(!s.readAllowed(read), bothMajorities("a read"),
+			onlySide(side, "reply to server 1 after a read has arrived").compare(stillWaits(read)))
 		for range maxRounds {
 			s.confirm(s.last(), side[0], sides[1-i][0])
 		}
-		s.hasReadIndex(read, 1, "both majorities have answered")
+		s.hasReadIndex(read, 1, "majorities of both the old and the new voters reply")
 	}
 }
 

@@ -47,11 +47,11 @@ func TestAServerThatTheSystemCannotStartCostsNoPoints(t *testing.T) {
 // A panic can be in the present lab's code, also if the check that causes it is from an earlier lab.
 func TestOnlyABrokenRuleNamesAnEarlierLab(t *testing.T) {
 	earlier := origin{"part2", "commit/1"}
-	rule := &T{part: "part3", origin: earlier, failed: true, property: "Commit rule"}
+	rule := &T{part: "part3", origin: earlier, failed: true, mistake: mistake{property: "Commit rule"}}
 	rule.nameOrigin()
 	require.Equal(t, "Commit rule (from lab 2)", rule.property)
 
-	panicked := &T{part: "part3", origin: earlier, failed: true, unfinished: true, property: "server 1 has panicked"}
+	panicked := &T{part: "part3", origin: earlier, failed: true, unfinished: true, mistake: mistake{property: "server 1 has panicked"}}
 	panicked.nameOrigin()
 	require.Equal(t, "server 1 has panicked", panicked.property)
 	require.Zero(t, panicked.origin, "the hint is that of the present check")

@@ -94,29 +94,35 @@ func (s *scriptedServer) observe(d did) {
 	}
 	for _, data := range s.node.Output() {
 		var o raftwire.Output
-		s.t.Want(json.Unmarshal(data, &o) == nil, "The program's output can be read", "%s", data)
+		s.t.Want(json.Unmarshal(data, &o) == nil, "The program's output must be readable",
+			s.lastStep.got("%q", data).want("JSON that the judge can decode"))
 		if o.Change {
 			s.askInstead = *cmp.Or(o.Leader, new(0))
 			continue
 		}
 		if o.Read != 0 {
 			_, twice := s.reads[int(o.Read)]
-			s.t.Want(!twice, "Reads: each read gets one answer", "%s; it answers read %d a second time", s.t.step, o.Read)
+			s.t.Want(!twice, oneResultPerRead,
+				s.lastStep.got("it answers read %v a second time", o.Read).want("no further result for that read"))
 			s.reads[int(o.Read)] = o
 			continue
 		}
 		s.t.Logf("server 1: it delivers a snapshot up to entry %d", o.Index)
-		s.t.wantSafe(o.Index >= s.applied, "State machine safety: a snapshot must not return the state machine to an earlier state (SNAP-5)",
-			"%s; the state machine has entry %d, and gets a snapshot that ends at entry %d", s.t.step, s.applied, o.Index)
+		s.t.wantSafe(o.Index >= s.applied, "State machine safety: a snapshot must not roll the state machine back (SNAP-5)",
+			s.lastStep.
+				got("it delivers a snapshot that ends at entry %v", o.Index).
+				want("no such snapshot, because entry %v is already applied", s.applied))
 		if index, term := s.node.Snapshot(); index == o.Index {
-			s.t.Want(o.Term == term, "The state machine gets a snapshot with the index and the term of its last entry",
-				"%s; the snapshot ends at entry %d of term %d, and its CommitEntry has the term %d", s.t.step, index, term, o.Term)
+			s.t.Want(o.Term == term, "Snapshots: the state machine must get a snapshot with the index and term of its last entry",
+				s.lastStep.compare(equal("the Term of the snapshot's CommitEntry", o.Term, term)))
 		}
 		s.applied = o.Index
 	}
 	for _, e := range d.Commit {
-		s.t.wantSafe(e.Index == s.applied+1, "State machine safety: each entry is applied once and in order, also around a snapshot (ALL-1)",
-			"%s; the state machine has everything up to entry %d, and gets entry %d", s.t.step, s.applied, e.Index)
+		s.t.wantSafe(e.Index == s.applied+1, "State machine safety: each entry must be applied once, in order, even around a snapshot (ALL-1)",
+			s.lastStep.
+				got("it delivers entry %v to the state machine", e.Index).
+				want("entry %v comes next, because the state machine has everything up to index %v", s.applied+1, s.applied))
 		s.applied++
 	}
 }
@@ -125,6 +131,7 @@ func (s *scriptedServer) observe(d did) {
 func (s *scriptedServer) releaseEntries() {
 	for _, e := range s.delayedEntries {
 		s.t.Logf("server 1: the service applies entry %d", e.Index)
+		s.t.lastStep = when("the service applies entry %d", e.Index)
 		s.node.Apply(e)
 	}
 	s.delayedEntries = nil
@@ -139,7 +146,7 @@ func (s *scriptedServer) event(what string, event raft.Event) did {
 // call gives the service a request. It returns a function that returns the answer.
 func (s *scriptedServer) call(r rafttest.Request) (answer func() (rafttest.Answer, bool)) {
 	s.recordCall(r, &answer)
-	s.do(fmt.Sprint("a client asks: ", r), func() (e rafttest.Effects) {
+	s.do(fmt.Sprint("a client sends ", words(commandOf(r))), func() (e rafttest.Effects) {
 		answer, e = s.node.Call(r)
 		return e
 	})
@@ -178,7 +185,8 @@ func commands(terms ...raft.Term) []raft.LogEntry {
 
 // request returns the latest request to a follower.
 func (s *scriptedServer) request(to int) raft.Body {
-	s.t.Want(s.latestRequest(to) != nil, "Heartbeats: a leader sends to every voter, and to every server that catches up (LEAD-1)", "server 1 leads, and has sent nothing to server %d", to)
+	s.t.Want(s.latestRequest(to) != nil, "Heartbeats: a leader must send to every voter, and to every server that is catching up (LEAD-1)",
+		s.lastStep.got("it has sent nothing to server %v", to).want("a request to server %v", to))
 	s.script.pick(to)
 	return s.latestRequest(to)
 }
@@ -211,7 +219,7 @@ func (s *scriptedServer) campaign(voters ...int) {
 	for _, from := range voters {
 		s.answerPreVote(from, s.preVote, true)
 	}
-	s.is("candidate", fmt.Sprintf("the servers %v have said yes to its pre-vote", voters))
+	s.is("candidate", given("server 1 has asked for pre-votes").when("it gets them from %v, which completes a quorum", servers(voters)))
 }
 
 // win makes the server a leader, with the pre-votes and votes of these servers.
@@ -220,7 +228,7 @@ func (s *scriptedServer) win(voters ...int) {
 	for _, from := range voters {
 		s.granted(from, s.term())
 	}
-	s.is("leader", fmt.Sprintf("the servers %v have voted for it", voters))
+	s.is("leader", given("server 1 is a candidate").when("it gets votes from %v, which completes a quorum", servers(voters)))
 }
 
 // lead is like win, but the same servers then confirm the leader's first entry, which commits it.
@@ -233,10 +241,15 @@ func (s *server) leads() bool { return s.node.Status().State == "leader" }
 
 // hasStoppedHeartbeats checks that a leader that has just stepped down sends no more heartbeats.
 func (s *scriptedServer) hasStoppedHeartbeats() {
-	const property = "Timers: a leader that steps down stops its heartbeat timer, as becomeFollower does"
+	const property = "Timers: a leader that steps down must stop its heartbeat timer, as becomeFollower does"
 	if s.heartbeatRuns { // a running timer is harmless if the server ignores it
-		const event = "server 1 has stepped down, but its heartbeat timer still runs, and it tries to send entries"
-		s.t.explain("it has stepped down without stopping its heartbeat timer, which becomeFollower does", func() { s.t.Want(len(s.heartbeatTimeout().SendAfter) == 0, property, event) })
+		s.t.explain("It stepped down without stopping its heartbeat timer, which becomeFollower would have done", func() {
+			s.t.Want(len(s.heartbeatTimeout().SendAfter) == 0, property,
+				given("server 1 has stepped down, but its heartbeat timer is still running").
+					when("that timer fires").
+					got("it sends heartbeats").
+					want("it sends nothing"))
+		})
 	}
 }
 

@@ -16,21 +16,30 @@ func asksFirst(t *T) {
 	for range 2 {
 		d := s.timeOut()
 		now := s.node.Status()
-		t.wantBoth(keepsVote(now, 4, 3), now.Term == 4, "Pre-vote: the term and the vote do not change until a majority has said yes (PV-1)",
-			"server 1 was in term 4 and had voted for server 3; after its election timeout it is in term %d and has voted for %s", now.Term, who(now.VotedFor))
-		t.Want(d.ElectionTimer == rafttest.RestartTimer, "Election timer: a pre-vote restarts it (CAN-4)", "server 1 asks for pre-votes without a timer: if they get lost, nothing will ever happen")
+		t.wantBoth(keepsVote(now, 4, 3), now.Term == 4, "Pre-vote: asking for pre-votes must not change the term or the vote (PV-1)",
+			s.lastStep.compare(s.termIs(4), s.voteIs(3)))
+		t.Want(d.ElectionTimer == rafttest.RestartTimer,
+			"Election timer: asking for pre-votes must restart it, in case the requests are lost (CAN-4)",
+			s.lastStep.compare(timerAction("election", d.ElectionTimer, rafttest.RestartTimer)))
 		for to := 2; to <= 3; to++ {
 			args, _ := lastSent[raft.PreVoteArgs](d, to)
-			t.Want(args.Term == 4 && args.LastLogIndex == 3 && args.LastLogTerm == 2, "Pre-vote: ask all others, with your present term and the end of your log (PV-1)",
-				"server 1 is in term 4, and its log ends with entry 3 of term 2; server %d is sent %s", to, rafttest.Describe(args))
+			t.Want(args.Term == 4 && args.LastLogIndex == 3 && args.LastLogTerm == 2, asksBefore.property,
+				s.lastStep.compare(
+					sends[raft.PreVoteArgs](d, to),
+					field("its PreVote", "Term", args.Term, 4),
+					field("its PreVote", "LastLogIndex", args.LastLogIndex, 3),
+					field("its PreVote", "LastLogTerm", args.LastLogTerm, 2)))
 		}
 	}
 	s.answerPreVote(2, s.preVote, true)
-	s.is("candidate", "two of three have said yes to its pre-vote")
+	s.is("candidate",
+		given("server 1 has asked for pre-votes in a cluster of 3").when("server 2 grants its pre-vote"))
 
 	s = t.startEmpty(1)
 	s.timeOut()
-	s.is("leader", "it is alone, and its own yes is a majority")
+	s.is("leader",
+		given("server 1 is the only server, so its own pre-vote and vote are majorities").
+			when("its election timer fires"))
 }
 
 // preVoteFor asks the server for its pre-vote, and returns its reply; the zero value if there is none.
@@ -47,81 +56,114 @@ func answersPreVotes(t *T) {
 		s := t.startFromDisk(3, raft.PersistentState{CurrentTerm: 4, VotedFor: votedFor, Entries: commands(1, 2)})
 		cause := ""
 		if !s.contactRuns {
-			cause = "; server 1 has restarted without a contact timer: if startContact sets leaderContact, nothing clears it"
+			cause = "Server 1 restarted without a contact timer. If startContact sets leaderContact, nothing ever clears it"
 		}
 		s.contactTimeout()
 		for _, from := range []int{2, 3} {
 			reply, d := s.preVoteFor(from, 4, 2, 2)
-			t.Want(reply.VoteGranted, "Pre-vote: a pre-vote is for the next term, in which the server has not voted yet (PV-1)",
-				"server 1 is in term 4, has voted for %s and hears no leader; server %d has the same term and log, and gets no yes%s", who(int(votedFor)), from, cause)
-			t.Want(reply.Term == 4 && reply.AskedTerm == 4 && reply.Attempt == 7, "Pre-vote: a reply has your term, and the Term and Attempt of its request",
-				"server 1 is in term 4, is asked with Term=4 Attempt=7, and replies %s", rafttest.Describe(reply))
+			t.Want(reply.VoteGranted,
+				"Pre-vote: a server that has not heard from a leader must grant it to an up-to-date log, even if it has voted (PV-1)",
+				s.lastStep.compare(sends[raft.PreVoteReply](d, from), replyField("VoteGranted", reply.VoteGranted, true)).
+					tip(cause))
+			t.Want(reply.Term == 4 && reply.AskedTerm == 4 && reply.Attempt == 7,
+				"Pre-vote: a reply must carry the server's term, and repeat the request's Term and Attempt",
+				s.lastStep.compare(
+					replyField("Term", reply.Term, 4),
+					replyField("AskedTerm", reply.AskedTerm, 4),
+					replyField("Attempt", reply.Attempt, 7)))
 			now := s.node.Status()
-			t.wantBoth(keepsVote(now, 4, int(votedFor)), now.Term == 4 && now.VotedFor == int(votedFor) && d.ElectionTimer == rafttest.LeaveTimer, "Pre-vote: a yes changes no term, no vote and no timer (PV-1)",
-				"server 1 was in term 4 and had voted for %s; after its yes it is in term %d and has voted for %s; election timer changed: %t",
-				who(int(votedFor)), now.Term, who(now.VotedFor), d.ElectionTimer != rafttest.LeaveTimer)
+			t.wantBoth(keepsVote(now, 4, int(votedFor)), now.Term == 4 && now.VotedFor == int(votedFor) && d.ElectionTimer == rafttest.LeaveTimer,
+				"Pre-vote: granting one must not change the term, the vote or the election timer (PV-1)",
+				s.lastStep.compare(
+					s.termIs(4),
+					s.voteIs(int(votedFor)),
+					timerAction("election", d.ElectionTimer, rafttest.LeaveTimer)))
 		}
 		for _, end := range [][2]int{{9, 1}, {1, 2}} {
 			reply, _ := s.preVoteFor(2, 4, end[0], end[1])
-			t.Want(!reply.VoteGranted, "Pre-vote: only a server whose log is up to date gets a yes (PV-1, RV-2)",
-				"the log of server 1 ends with entry 2 of term 2, that of server 2 with entry %d of term %d, and server 2 gets a yes", end[0], end[1])
+			t.Want(!reply.VoteGranted, "Pre-vote: it must be refused if the candidate's log is not up to date (PV-1, RV-2)",
+				s.lastStep.compare(replyField("VoteGranted", reply.VoteGranted, false)))
 		}
 		reply, _ := s.preVoteFor(2, 2, 2, 2)
-		t.Want(!reply.VoteGranted && reply.Term == 4, "Pre-vote: a server of an old term gets a no with the newer term (RV-1)",
-			"server 1 is in term 4, is asked by a server in term 2, and replies %s", rafttest.Describe(reply))
+		t.Want(!reply.VoteGranted && reply.Term == 4,
+			"Pre-vote: a request from an earlier term must be refused, with the newer term in the reply (RV-1)",
+			s.lastStep.compare(
+				sends[raft.PreVoteReply](s.latest, 2),
+				replyField("VoteGranted", reply.VoteGranted, false),
+				replyField("Term", reply.Term, 4)))
 	}
 }
 
 // staysInTerm checks that the server has begun no election.
-func (s *scriptedServer) staysInTerm(term int, property, why string) {
-	s.t.Want(s.term() == term, property, "server 1 has begun an election for term %d, but %s", s.term(), why)
+func (s *scriptedServer) staysInTerm(term int, property string, why occasion) {
+	s.t.Want(s.term() == term, property,
+		why.got("server 1 starts an election for term %v", s.term()).want("it stays in term %v", term))
 }
 
 func countsPreVotes(t *T) {
-	const property = "Pre-vote: an election needs the yes of a majority, for the present attempt (PV-1)"
+	const property = "Pre-vote: an election must wait for a majority of pre-votes in the current attempt (PV-1)"
 	s := t.startEmpty(5)
 	s.timeOut()
 	first := s.preVote
 	s.answerPreVote(2, first, true)
 	s.answerPreVote(2, first, true)
-	s.staysInTerm(0, property, "two of five have said yes; a duplicate reply counts once")
+	s.staysInTerm(0, property,
+		given("server 1 has asked for pre-votes in a cluster of 5").
+			when("server 2's pre-vote arrives twice, which still makes 2"))
 	s.answerPreVote(3, first, false)
-	s.staysInTerm(0, property, "two of five have said yes; server 3 has said no")
+	s.staysInTerm(0, property,
+		given("server 1 has 2 of 5 pre-votes").when("server 3 replies with VoteGranted=false"))
 	s.timeOut()
 	s.answerPreVote(3, s.preVote, true)
-	s.staysInTerm(0, property, "only server 3 has said yes to this attempt; the yes of server 2 was for the one before")
+	s.staysInTerm(0, property,
+		given("server 1 has begun a second attempt in a cluster of 5; server 2 granted its pre-vote only in the first").
+			when("server 3 grants its pre-vote, which makes 2"))
 	s.answerPreVote(4, first, true)
-	s.staysInTerm(0, property, "the yes of server 4 is late, and belongs to the attempt before")
+	s.staysInTerm(0, property,
+		given("server 1 has 2 of 5 pre-votes in its second attempt").
+			when("a delayed pre-vote from its first attempt arrives"))
 	s.answerPreVote(4, s.preVote, true)
-	s.is("candidate", "three of five have said yes to this attempt")
+	s.is("candidate",
+		given("server 1 has 2 of 5 pre-votes in its second attempt").
+			when("server 4 grants its pre-vote for that attempt"))
 	s.answerPreVote(5, s.preVote, true)
 	s.granted(2, s.term())
-	s.isNotLeader("two of five have voted for it; a yes to a pre-vote is not a vote")
+	s.isNotLeader(
+		given("server 1 has just become a candidate in a cluster of 5").
+			when("it receives one delayed pre-vote and one real vote"))
 
 	s = t.startFromDisk(3, raft.PersistentState{CurrentTerm: 4})
 	s.timeOut()
 	old := s.preVote
 	old.Term--
 	s.answerPreVote(2, old, true)
-	s.staysInTerm(4, property, "the yes is for an attempt in term 3, before its restart, which had the same number")
+	s.staysInTerm(4, property,
+		given("server 1 has restarted in term 4 and asked for pre-votes").
+			when("a pre-vote from term 3 arrives, with the same Attempt"))
 	old = s.preVote
 	old.Attempt += 5
 	s.answerPreVote(2, old, true)
-	s.staysInTerm(4, property, "the yes is for an attempt before its restart, which had a higher number")
+	s.staysInTerm(4, property,
+		given("server 1 has restarted and asked for pre-votes").
+			when("a pre-vote from before the restart arrives, with a higher Attempt"))
 
 	s = t.startEmpty(4)
 	s.timeOut()
 	s.answerPreVote(2, s.preVote, true)
-	s.staysInTerm(0, property, "two of four have said yes, and half is not a majority")
+	s.staysInTerm(0, property,
+		given("server 1 has asked for pre-votes in a cluster of 4").
+			when("server 2 grants its pre-vote, which makes only half"))
 	s.answerPreVote(3, s.preVote, true)
-	s.is("candidate", "three of four have said yes to its pre-vote")
+	s.is("candidate",
+		given("server 1 has asked for pre-votes in a cluster of 4").when("servers 2 and 3 grant theirs"))
 
 	s = t.startEmpty(3)
 	s.heartbeat(2, 1)
 	s.timeOut()
 	s.heartbeat(2, 1)
 	s.answerPreVote(3, s.preVote, true)
-	s.staysInTerm(1, property, "it has heard its leader again, so its pre-vote is over")
+	s.staysInTerm(1, property,
+		given("server 1 asked for pre-votes, but has since heard from its leader").when("a delayed pre-vote arrives"))
 }
 
 // ignoresVotes checks that the server grants neither a pre-vote nor a vote, and keeps its term, although
@@ -129,53 +171,66 @@ func countsPreVotes(t *T) {
 func (s *scriptedServer) ignoresVotes(property, why string) {
 	before := s.node.Status()
 	reply, _ := s.preVoteFor(3, before.Term, 99, before.Term)
-	s.t.Want(!reply.VoteGranted, property, "%s, and says yes to a pre-vote", why)
+	s.t.Want(!reply.VoteGranted, property,
+		given("%v", why).
+			when("server 3 asks for its pre-vote").
+			compare(replyField("VoteGranted", reply.VoteGranted, false)))
 	vote, _ := lastSent[part3.RequestVoteReply](s.receive(3, part3.RequestVoteArgs{
 		Term: part3.Term(before.Term + 1), CandidateID: 3, LastLogIndex: 99, LastLogTerm: part3.Term(before.Term),
 	}), 3)
 	s.t.Want(!vote.VoteGranted && s.term() == before.Term, property,
-		"%s, in term %d; a candidate asks for its vote; vote given: %t, and the term is %d", why, before.Term, vote.VoteGranted, s.term())
+		given("%v", why).
+			when("server 3 asks for its vote in term %v", before.Term+1).
+			compare(replyField("VoteGranted", vote.VoteGranted, false), s.termIs(before.Term)))
 }
 
 // votesAgain checks that the server grants votes again after its contact timer has fired.
 func (s *scriptedServer) votesAgain(why string) {
-	const property = "Stickiness ends with the contact timer, after the minimum election timeout (PV-2)"
-	s.t.Want(s.contactRuns, property, "%s, and its contact timer does not run", why)
+	const property = "Stickiness: it must end when the contact timer fires, after the minimum election timeout (PV-2)"
+	s.t.Want(s.contactRuns, property,
+		when("%v", why).got("its contact timer is not running").want("it has started its contact timer"))
 	s.contactTimeout()
 	reply, _ := s.preVoteFor(3, s.term(), 99, s.term())
-	s.t.Want(reply.VoteGranted, property, "%s; then its contact timer fires, and a pre-vote still gets no yes", why)
+	s.t.Want(reply.VoteGranted, property,
+		given("%v, and its contact timer has since fired", why).
+			when("a server with an up-to-date log asks for its pre-vote").
+			compare(sends[raft.PreVoteReply](s.latest, 3), replyField("VoteGranted", reply.VoteGranted, true)))
 	s.voteFor(3, s.term()+1, 99, s.term(), true)
 }
 
-const sticks = "Stickiness: a server that leads, or hears a leader, ignores requests for votes and their term (PV-2)"
+const sticks = "Stickiness: a leader, or a server that has just heard from one, must ignore requests for votes (PV-2)"
 
 func sticksToLeader(t *T) {
 	const property = sticks
 	s := t.startEmpty(3)
 	for range 2 {
 		d := s.heartbeat(2, 1)
-		t.Want(d.ElectionTimer == rafttest.RestartTimer && d.ContactTimer == rafttest.RestartTimer, "Timers: each message of the leader restarts the election timer and the contact timer (FOL-2, PV-2)",
-			"server 1 hears its leader, and does not restart both")
+		t.Want(d.ElectionTimer == rafttest.RestartTimer && d.ContactTimer == rafttest.RestartTimer,
+			"Timers: every message from the leader must restart the election timer and the contact timer (FOL-2, PV-2)",
+			s.lastStep.compare(
+				timerAction("election", d.ElectionTimer, rafttest.RestartTimer),
+				timerAction("contact", d.ContactTimer, rafttest.RestartTimer)))
 	}
-	s.ignoresVotes(property, "server 1 has just heard its leader")
+	s.ignoresVotes(property, "server 1 has just heard from its leader")
 	s.heartbeat(3, 2)
-	t.Want(s.term() == 2, "Stickiness is only about requests for votes: a newer leader is followed (ALL-2)", "server 1 hears the leader of term 1, then that of term 2, and is in term %d", s.term())
-	s.votesAgain("server 1 has heard a leader")
+	t.Want(s.term() == 2, "Stickiness: it applies only to requests for votes, so a server must still follow a newer leader (ALL-2)",
+		s.lastStep.compare(s.termIs(2)))
+	s.votesAgain("server 1 has heard from a leader")
 
 	s = t.startEmpty(3)
 	s.install(2, 1, snapshotOf(5, 1))
-	s.ignoresVotes(property, "server 1 has just got a snapshot from its leader")
-	s.votesAgain("server 1 has got a snapshot from its leader")
+	s.ignoresVotes(property, "server 1 has just received a snapshot from its leader")
+	s.votesAgain("server 1 has received a snapshot from its leader")
 
 	s = t.startEmpty(3)
 	s.win(2)
-	s.ignoresVotes(property, "server 1 leads")
+	s.ignoresVotes(property, "server 1 is the leader")
 }
 
 func sticksAfterRestart(t *T) {
 	for _, votedFor := range []raft.ServerID{2, raft.None} {
 		s := t.startFromDisk(3, raft.PersistentState{CurrentTerm: 4, VotedFor: votedFor})
-		s.ignoresVotes("A server that has restarted gives no vote for an election timeout: it may have answered a leader just before (LEASE-2)", "server 1 has just restarted")
+		s.ignoresVotes("Stickiness: a restarted server must refuse votes for one election timeout, as it may just have answered a leader (LEASE-2)", "server 1 has just restarted")
 		s.votesAgain("server 1 has restarted")
 	}
 }
@@ -185,9 +240,16 @@ func sticksAfterRestart(t *T) {
 func (s *scriptedServer) keepsLeading(why string, answer func()) {
 	for range 3 {
 		answer()
-		s.t.Want(s.contactRuns, "Quorum check: a leader repeats the check after each election timeout (PV-3)", "server 1 leads, and its contact timer does not run")
+		s.t.Want(s.contactRuns, "Quorum check: a leader must keep its contact timer running (PV-3)",
+			when("server 1 has just won an election or passed a quorum check").
+				got("its contact timer is not running").
+				want("it has restarted that timer for the next check"))
 		s.contactTimeout()
-		s.t.Want(s.leads(), "Quorum check: a leader that a majority answers stays the leader (PV-3)", "%s, and server 1 steps down", why)
+		s.t.Want(s.leads(), "Quorum check: a leader must stay in office while a majority replies (PV-3)",
+			given("server 1 is the leader; %v", why).
+				when("its contact timer fires").
+				got("it steps down").
+				want("it remains the leader"))
 	}
 }
 
@@ -195,35 +257,43 @@ func (s *scriptedServer) keepsLeading(why string, answer func()) {
 // it calls answer, which delivers the followers' replies.
 func (s *scriptedServer) stopsLeading(property, why string, answer func()) {
 	for i := 0; s.leads(); i++ {
-		s.t.Want(i < 3, property, "%s, and after three election timeouts server 1 still leads", why)
+		s.t.Want(i < 3, property,
+			given("server 1 is the leader; %v", why).
+				when("three election timeouts pass").
+				got("it is still the leader").
+				want("it has stepped down"))
 		answer()
 		s.contactTimeout()
 	}
 }
 
+const stepsDownAlone = "Quorum check: a leader must step down if no majority has replied since the last check (PV-3)"
+
 func checksQuorum(t *T) {
 	s := t.startFromDisk(5, raft.PersistentState{CurrentTerm: 1, Entries: commands(1)}) // so that a follower can refuse
 	s.win(2, 3)
 	term := s.term()
-	s.keepsLeading("two of four followers answer", func() { s.confirm(s.last(), 2, 3) })
-	s.keepsLeading("two of four followers answer, one of them with a refusal", func() {
+	s.keepsLeading("2 of its 4 followers reply to each heartbeat", func() { s.confirm(s.last(), 2, 3) })
+	s.keepsLeading("2 of its 4 followers reply, one of them with Success=false", func() {
 		s.confirm(s.last(), 2)
 		if request := s.request(4); !s.refuse(4, request, 0) {
 			s.accept(4, request)
 		}
 	})
-	s.stopsLeading("Quorum check: a leader steps down if no majority has answered since the last check (PV-3)",
-		"only server 2 of four followers still answers, each time twice", func() { s.confirm(s.last(), 2, 2) })
-	now := s.node.Status()
-	t.wantBoth(keepsVote(now, term, 1), now.Term == term && now.LeaderID != 1, "Quorum check: a leader that steps down keeps its term and its vote, and knows no leader (PV-3)",
-		"server 1 led term %d; now it is in term %d, has voted for %s, and treats %s as the leader", term, now.Term, who(now.VotedFor), who(now.LeaderID))
+	s.stopsLeading(stepsDownAlone,
+		"only 1 of its 4 followers still replies, twice to each heartbeat", func() { s.confirm(s.last(), 2, 2) })
+	now, resigns := s.node.Status(), given("server 1 is the leader of term %d", term).when("it fails its quorum check and steps down")
+	t.wantBoth(keepsVote(now, term, 1), now.Term == term && now.LeaderID != 1,
+		"Quorum check: a leader that steps down must keep its term and its vote, and clear leaderID (PV-3)",
+		resigns.compare(s.termIs(term), s.voteIs(1), s.leaderIs(0)))
 	s.hasStoppedHeartbeats()
-	t.Want(s.electionRuns, "Timers: a leader that steps down starts its election timer, as becomeFollower does", "server 1 has stepped down without an election timer, so it starts no election")
+	t.Want(s.electionRuns, "Timers: a leader that steps down must start its election timer, as becomeFollower does",
+		resigns.got("its election timer is not running").want("it restarts its election timer"))
 
 	s = t.startEmpty(4)
 	s.win(2, 3)
-	s.keepsLeading("three of four servers answer, with the leader", func() { s.confirm(s.last(), 2, 3) })
-	s.stopsLeading("Quorum check: half of the servers are not a majority (PV-3)", "only server 2 of three followers still answers", func() { s.confirm(s.last(), 2) })
+	s.keepsLeading("2 of its 3 followers reply to each heartbeat", func() { s.confirm(s.last(), 2, 3) })
+	s.stopsLeading("Quorum check: half of the servers are not a majority (PV-3)", "only 1 of its 3 followers still replies", func() { s.confirm(s.last(), 2) })
 
 	s = t.startEmpty(1)
 	s.timeOut()
@@ -240,8 +310,12 @@ func returnsQuietly(t *T) {
 		c.RunFor(2 * time.Second)
 		c.Heal()
 		c.RunFor(time.Second)
-		t.Want(c.Leader() == leader && leader.Status().Term == term, "Liveness: a server that does not hear the leader does not depose it (PV-1, PV-2)",
-			"%v led term %d with a majority; %v did not hear it for two seconds, and now %v is a %s in term %d", leader, term, away, leader, leader.Status().State, leader.Status().Term)
+		t.Want(c.Leader() == leader && leader.Status().Term == term,
+			"Liveness: a partitioned server must not depose a working leader (PV-1, PV-2)",
+			given("%v is the leader of term %v", leader, term).
+				when("%v cannot reach it for two seconds, and then reconnects", away).
+				got("%v is %v", leader, standing(leader.Status())).
+				want("it is still the leader of term %v", term))
 	}
 }
 
@@ -254,6 +328,10 @@ func deafLeader(t *T) {
 		c.CutOneWay(s, old)
 	}
 	c.RunFor(5 * rafttest.ElectionTimeout)
-	t.Want(old.Status().State != "leader", "Quorum check: a leader that hears no server steps down (PV-3)", "%v hears no server, the others hear its heartbeats, and it still leads", old)
+	t.Want(old.Status().State != "leader", stepsDownAlone,
+		given("the leader, %v, can send messages but receives none", old).
+			when("five election timeouts pass").
+			got("it is still the leader").
+			want("it has stepped down"))
 	c.Commit("x=1")
 }

@@ -20,6 +20,7 @@ type clusterScene struct {
 
 // Observe makes T a [rafttest.Observer].
 func (t *T) Observe(c *rafttest.Cluster) func(rafttest.Event) {
+	t.step, t.firstMistake = "", nil // no single server is to blame for what this cluster does
 	if !t.recorded {
 		return nil
 	}

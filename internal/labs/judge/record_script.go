@@ -82,9 +82,10 @@ func (s *script) receive(p program.Packet) {
 	}
 	m := s.between(p.From, 1, p).Line()
 	m.After = s.requestOf(m)
-	if s.t.logless { // the check's types have fields for the log, which are zero
-		m.Text = rafttest.Describe(p.Body)
-	}
+	m.Text = strings.Join(slices.DeleteFunc(strings.Split(m.Text, " "), func(word string) bool {
+		name, _, _ := strings.Cut(word, "=")
+		return !s.t.hasField(m.Type, name)
+	}), " ")
 	s.Now += eventTime
 	s.Arrived = s.deliver(m)
 }

@@ -15,23 +15,26 @@ func conflictingTail(t *T) {
 	s := t.start(3)
 	s.append(2, 1, 0, 0, 0, 1, 1, 1)
 	s.append(3, 4, 1, 1, 0, 3, 4)
-	t.wantSafe(slices.Equal(s.log(), []int{1, 3, 4}), "Log matching: a conflicting entry is deleted, with all that follow it (AE-3, AE-4)",
-		"server 1 has entries of terms 1 1 1 and is sent 3 4 for after index 1; now it has %v", s.log())
+	t.wantSafe(slices.Equal(s.log(), []int{1, 3, 4}),
+		"Log matching: a follower must replace a conflicting entry and all that follow it (AE-3, AE-4)",
+		s.lastStep.compare(s.logIs(1, 3, 4)))
 
 	s.append(3, 4, 1, 1, 0, 3, 4, 4, 4)
-	t.wantSafe(slices.Equal(s.log(), []int{1, 3, 4, 4, 4}), "Log matching: equal entries stay, and new ones are appended (AE-3, AE-4)",
-		"server 1 has entries of terms 1 3 4 and is sent 3 4 4 4 for after index 1; now it has %v", s.log())
+	t.wantSafe(slices.Equal(s.log(), []int{1, 3, 4, 4, 4}),
+		"Log matching: a follower must keep the entries that match and append the new ones (AE-3, AE-4)",
+		s.lastStep.compare(s.logIs(1, 3, 4, 4, 4)))
 
 	// The same server leads again, and its request differs from its previous one only in the terms.
 	s.append(3, 6, 1, 1, 0, 5, 5, 5, 6)
-	t.wantSafe(slices.Equal(s.log(), []int{1, 5, 5, 5, 6}), "Log matching: a request of a later term is no repetition, even from the same leader and for the same place (AE-3)",
-		"server 1 has entries of terms 1 3 4 4 4 from server 3, which leads again and sends 5 5 5 6 for after index 1; now it has %v", s.log())
+	t.wantSafe(slices.Equal(s.log(), []int{1, 5, 5, 5, 6}),
+		"Log matching: a request from a later term is not a duplicate, even with the same sender and indexes (AE-3)",
+		s.lastStep.compare(s.logIs(1, 5, 5, 5, 6)))
 }
 
 // The rules for a reply that confirms more than its request has: if that can be false, and if it is true.
 const (
-	knownToMatch   = "A reply names the last index that is known to match, and no higher one"
-	onlyTheRequest = "Replies: MatchIndex is the end of the request, also if later entries match (Figure 2)"
+	knownToMatch   = "Replies: MatchIndex must cover only entries that are known to match the leader's log"
+	onlyTheRequest = "Replies: MatchIndex must be the end of the request, even if later entries match (Figure 2)"
 )
 
 func staleMessages(t *T) {
@@ -39,17 +42,22 @@ func staleMessages(t *T) {
 	s.append(2, 1, 0, 0, 0, 1, 1, 1)
 	late := func(from, term int, list ...raft.Term) int {
 		reply := s.append(from, term, 0, 0, 0, list...).reply(s)
-		t.wantSafe(s.last() == 3, "Committed stays committed: an old message cuts nothing off (AE-3)",
-			"server 1 has three entries of term 1 and receives an older message with %d of them; now it has %d", len(list), s.last())
+		t.wantSafe(s.last() == 3, "Committed stays committed: a delayed request must not truncate the log (AE-3)",
+			s.lastStep.compare(s.logIs(1, 1, 1)))
 		return int(reply.MatchIndex)
 	}
 	sameLeader := []int{late(2, 1), late(2, 1, 1)} // by the number of entries; sent earlier, arrived later
 	for sent, match := range []int{late(3, 2), late(3, 2, 1)} {
 		t.wantSafe(match <= sent, knownToMatch,
-			"a new leader sends server 1 %d entries from index 1 on, and it replies that it matches up to %d: its later entries may be from a dead leader", sent, match)
+			given("server 1 has 3 entries from an earlier leader").
+				when("a new leader sends it an AppendEntries that ends at index %v", sent).
+				compare(replyField("MatchIndex", match, sent)))
 	}
 	for sent, match := range sameLeader {
-		t.wantBoth(match <= 3, match <= sent, onlyTheRequest, "server 1 has three entries from its leader, is sent %d of them again, and replies that it matches up to %d", sent, match)
+		t.wantBoth(match <= 3, match <= sent, onlyTheRequest,
+			given("server 1 has 3 entries from its leader").
+				when("a delayed AppendEntries arrives that ends at index %v", sent).
+				compare(replyField("MatchIndex", match, sent)))
 	}
 
 	s = t.start(5)
@@ -60,12 +68,14 @@ func staleMessages(t *T) {
 	s.ackUpTo(2, last-1) // a delayed reply
 	s.ack(3)
 	if s.commit() != last && t.try(t.program.Context, commitsWithoutLateReply) != nil {
-		t.noteMistake(majorityIsEnough, "it has entry %d itself, and servers 2 and 3 have confirmed that entry; that is three of five, but commitIndex is %d", last, s.commit())
+		t.noteMistake(majorityIsEnough,
+			s.asLeader().when("servers 2 and 3 acknowledge entry %d", last).compare(s.commitIs(last)))
 	}
-	t.Want(s.commit() == last, "matchIndex never goes back", "server 2 has confirmed index %d and, in an older reply, index %d; server 3 has confirmed %d, so three of five have it, and commitIndex is %d", last, last-1, last, s.commit())
+	t.Want(s.commit() == last, "Delayed replies: matchIndex must never decrease (LEAD-3)",
+		s.asLeader().when("server 2 acknowledges entry %d, its delayed reply for entry %d arrives, and server 3 acknowledges entry %[1]d", last, last-1).compare(s.commitIs(last)))
 }
 
-const majorityIsEnough = "Commit rule: a majority is enough (LEAD-4)"
+const majorityIsEnough = "Commit rule: a majority is enough to commit an entry of the leader's term (LEAD-4)"
 
 // commitsWithoutLateReply is the end of staleMessages without the late reply. If it fails too, that reply is not the cause.
 func commitsWithoutLateReply(t *T) {
@@ -74,12 +84,12 @@ func commitsWithoutLateReply(t *T) {
 	s.submit("x=1")
 	s.ack(2)
 	s.ack(3)
-	t.Want(s.commit() == s.last(), majorityIsEnough, "commitIndex is %d", s.commit())
+	t.Want(s.commit() == s.last(), majorityIsEnough, s.lastStep.compare(s.commitIs(s.last())))
 }
 
 func sentEntriesStay(t *T) {
 	t.withArgument(raftwire.KeepSent, func() {
-		t.start(3).losesSentEntries("the log was cut with log[:i], and append has reused its array; cut with log[:i:i]", func() {})
+		t.start(3).losesSentEntries("If you truncate the log with log[:i], append reuses the array; use log[:i:i]", func() {})
 	})
 }
 
@@ -101,29 +111,31 @@ func (s *server) losesSentEntries(cause string, between func()) {
 	s.ackUpTo(3, 1)
 	between()
 	s.heartbeatTimeout()
-	s.t.explain("a newer leader overwrites entry 2, and that also changes entry 2 in an earlier message of server 1, which on a real server can still wait in a queue: "+cause, func() {
+	s.t.explain("Overwriting entry 2 also changed an earlier message, which may still be waiting to be sent. "+cause, func() {
 		s.append(2, term+1, 1, term, 1, raft.Term(term+1))
 		s.heartbeat(2, term+1)
 	})
 }
 
-const appendsEntries = "Log matching: if the logs agree, new entries are appended"
+const appendsEntries = "Log matching: if the entry at PrevLogIndex matches, the follower must store the new entries (AE-4)"
 
 func gapsRefused(t *T) {
 	s := t.start(3)
 	s.append(2, 2, 0, 0, 0, 1, 2)
 	reply := s.append(2, 2, 4, 2, 0, 2).reply(s)
-	t.wantSafe(!reply.Success && s.last() == 2, "Log matching: no gaps (AE-2)",
-		"server 1 has two entries, and must refuse a request with PrevLogIndex 4; its reply has Success=%t, and its log has the terms %v", reply.Success, s.log())
+	t.wantSafe(!reply.Success && s.last() == 2, "Log matching: a follower must refuse a request if it has no entry at PrevLogIndex (AE-2)",
+		s.lastStep.compare(replyField("Success", reply.Success, false), s.logIs(1, 2)))
 	reply = s.append(2, 3, 2, 3, 0, 3).reply(s)
-	t.wantSafe(!reply.Success && s.last() <= 2, "Log matching: the entry before the new ones must have the same term (AE-2)",
-		"entry 2 of server 1 has term 2, so it must refuse a request with PrevLogIndex 2 and PrevLogTerm 3; its reply has Success=%t, and its log has the terms %v", reply.Success, s.log())
+	t.wantSafe(!reply.Success && s.last() <= 2,
+		"Log matching: a follower must refuse a request if its entry at PrevLogIndex has a different term (AE-2)",
+		s.lastStep.compare(replyField("Success", reply.Success, false), s.logIs(1, 2)))
 	reply = s.append(2, 3, 1, 1, 0, 3).reply(s)
 	t.wantBoth(!reply.Success || slices.Equal(s.log(), []int{1, 3}), reply.Success, appendsEntries,
-		"entry 1 of server 1 matches the request, so it must replace its entry 2 with the request's entry of term 3; its reply has Success=%t, and its log has the terms %v", reply.Success, s.log())
+		s.lastStep.compare(replyField("Success", reply.Success, true), s.logIs(1, 3)))
 	reply = s.append(2, 2, 1, 1, 0, 2).reply(s)
-	t.wantSafe(!reply.Success && slices.Equal(s.log(), []int{1, 3}), "Old leaders are refused (AE-1)",
-		"server 1 is in term 3 with entries of terms [1 3], and must refuse a request of term 2; its reply has Success=%t, and its log has the terms %v", reply.Success, s.log())
+	t.wantSafe(!reply.Success && slices.Equal(s.log(), []int{1, 3}),
+		"Old terms: a follower must refuse a request from an earlier term (AE-1)",
+		s.lastStep.compare(replyField("Success", reply.Success, false), s.logIs(1, 3)))
 }
 
 func upToDate(t *T) {
@@ -148,10 +160,29 @@ func upToDate(t *T) {
 	for _, m := range s.electionTimeout().SendAfter {
 		if args, ok := bodyOf(m).(raft.RequestVoteArgs); ok {
 			claim := slices.Compare([]int{int(args.LastLogTerm), int(args.LastLogIndex)}, []int{2, 2})
-			t.wantBoth(claim <= 0, claim >= 0, "A candidate says how its log ends (§5.4.1)",
-				"server 1 has two entries, the last of term 2, and says that its log ends at index %d, term %d", args.LastLogIndex, args.LastLogTerm)
+			t.wantBoth(claim <= 0, claim >= 0, "Votes: RequestVote must carry the index and term of the candidate's last entry (§5.4.1)",
+				given("server 1's log has entries of terms [1 2]").
+					when("it starts an election").
+					compare(
+						field("its RequestVote", "LastLogIndex", args.LastLogIndex, 2),
+						field("its RequestVote", "LastLogTerm", args.LastLogTerm, 2)))
 		}
 	}
+}
+
+const (
+	needsMajority = "Commit rule: an entry must not be committed until a majority has it (LEAD-4)"
+	ownTermOnly   = "Commit rule: a leader must not commit an earlier term's entry by counting replicas (§5.4.2, Figure 8)"
+)
+
+// notCommitted completes the account of a leader that has committed an entry too early.
+func (s *server) notCommitted(index int) *mismatch {
+	return &mismatch{got: phrasef("commitIndex is %d", s.commit()), want: phrasef("entry %d is not committed yet", index)}
+}
+
+// asLeader begins an account with the leader's cluster and log.
+func (s *server) asLeader() setting {
+	return given("server 1 is the leader of a cluster of %d, and its log ends at entry %d", s.size, s.last())
 }
 
 func majority(t *T) {
@@ -161,29 +192,39 @@ func majority(t *T) {
 	s.elect(2)
 	s.submit("x=1")
 	last, term := s.last(), raft.Term(s.term())
-	t.wantSafe(s.commit() < last, "Commit rule: a majority must have the entry (LEAD-4)", "server 1 has appended entry %d, no other server has it, and it is committed", last)
+	t.wantSafe(s.commit() < last, needsMajority,
+		given("server 1 is the leader of a cluster of 5").
+			when("it appends entry %v, which no follower has acknowledged", last).
+			compare(s.notCommitted(last)))
 	s.ack(2)
 	s.ackUpTo(2, last) // a duplicated reply
-	t.wantSafe(s.commit() < last, "Commit rule: a majority must have the entry (LEAD-4)", "two of five servers have entry %d, one of them has said so twice, and it is committed", last)
+	t.wantSafe(s.commit() < last, needsMajority,
+		s.asLeader().when("only server 2 acknowledges entry %d, and its reply arrives twice", last).compare(s.notCommitted(last)))
 	// No follower sends this Term with this AskedTerm. The check does, to see which of the two the leader compares.
 	s.receive(3, raft.AppendEntriesReply{Term: term, Success: true, AskedTerm: earlier, MatchIndex: raft.Index(last)})
-	t.wantSafe(s.commit() < last, "Commit rule: replies to an earlier leadership do not count", "server 3 has confirmed entry %d of another term's leader; it may have lost it since, and it is committed", last)
+	t.wantSafe(s.commit() < last, "Commit rule: a reply to a request from an earlier term must not count",
+		given("server 1 is the leader of term %v, and 2 of 5 servers have entry %v", term, last).
+			when("server 3 acknowledges that index in a reply with AskedTerm=%v", earlier).
+			compare(s.notCommitted(last)))
 	s.ack(4)
-	t.Want(s.commit() == last, majorityIsEnough, "three of five servers have entry %d, and commitIndex is %d", last, s.commit())
+	t.Want(s.commit() == last, majorityIsEnough,
+		s.asLeader().when("servers 2 and 4 acknowledge entry %d", last).compare(s.commitIs(last)))
 
 	s.submit("x=2")
 	s.heartbeatTimeout()
 	s.submit("x=3")
 	s.ackUpTo(2, last+1)
 	s.ack(4)
-	t.wantBoth(s.commit() <= last+1, s.commit() >= last+1, "Liveness: a leader commits what a majority has, although its log has grown since (LEAD-4)",
-		"three of five servers have entry %d, two have entry %d, and commitIndex is %d; while clients keep writing, nothing would be committed", last+1, last+2, s.commit())
+	t.wantBoth(s.commit() <= last+1, s.commit() >= last+1,
+		"Commit rule: a leader must commit exactly as far as a majority has acknowledged (LEAD-4)",
+		s.asLeader().when("server 2 replies with MatchIndex=%d, and server 4 with MatchIndex=%d", last+1, last+2).compare(s.commitIs(last+1)))
 
 	s = t.start(4)
 	s.elect(2)
 	s.submit("x=1")
 	s.ack(2)
-	t.wantSafe(s.commit() < s.last(), "Commit rule: half of the servers are not a majority (LEAD-4)", "two of four servers have entry %d, and it is committed", s.last())
+	t.wantSafe(s.commit() < s.last(), "Commit rule: half of the servers are not a majority (LEAD-4)",
+		s.asLeader().when("only server 2 acknowledges entry %d", s.last()).compare(s.notCommitted(s.last())))
 }
 
 // duplicatedReply catches a leader that computes matchIndex from its current nextIndex instead of from the reply.
@@ -198,7 +239,10 @@ func duplicatedReply(t *T) {
 	if request != nil {
 		s.accept(2, request)
 	}
-	t.wantSafe(s.commit() <= last, "Commit rule: a duplicated reply acknowledges nothing new (LEAD-3)", "commitIndex is %d", s.commit())
+	t.wantSafe(s.commit() <= last, "Commit rule: a duplicated reply acknowledges nothing new (LEAD-3)",
+		given("server 2 has acknowledged entry %v, and the leader has since appended entry %v", last, last+1).
+			when("the same reply, with MatchIndex=%v, arrives a second time", last).
+			compare(s.notCommitted(last+1)))
 }
 
 // refusalCommitsNothing gives the leader an earlier entry, because no follower can refuse PrevLogIndex 0.
@@ -208,7 +252,8 @@ func refusalCommitsNothing(t *T) {
 	s.elect(1)
 	s.heartbeatTimeout()
 	s.refuse(3, s.latestRequest(3), 0)
-	t.wantSafe(s.commit() == 0, "Commit rule: a refusal acknowledges no entries (LEAD-3)", "commitIndex is %d", s.commit())
+	t.wantSafe(s.commit() == 0, "Commit rule: a refusal acknowledges no entries (LEAD-3)",
+		s.lastStep.compare(s.commitIs(0)))
 }
 
 func figure8(t *T) {
@@ -216,13 +261,15 @@ func figure8(t *T) {
 	s.append(2, 2, 0, 0, 0, 1, 2)
 	s.elect(2)
 	s.ackShortened(2, 2, 3)
-	t.wantSafe(s.commit() == 0, "Commit rule: copies of an older term's entry commit nothing (§5.4.2, Figure 8)",
-		"server 1 leads term %d; three of five servers have entry 2 of term 2, and commitIndex is %d", s.term(), s.commit())
+	t.wantSafe(s.commit() == 0, ownTermOnly,
+		given("server 1 is the leader of term %v in a cluster of 5, and its entry 2 is from term 2", s.term()).
+			when("servers 2 and 3 reply with MatchIndex=2").
+			compare(s.commitIs(0)))
 	s.submit("x=1")
 	s.ack(2)
 	s.ack(3)
-	t.Want(s.commit() == s.last(), "Commit rule: an entry of the leader's own term commits all before it (§5.4.2)",
-		"three of five servers have entry %d of the leader's own term, and commitIndex is %d", s.last(), s.commit())
+	t.Want(s.commit() == s.last(), "Commit rule: committing an entry of the leader's term commits all earlier entries (§5.4.2)",
+		s.asLeader().when("servers 2 and 3 acknowledge entry %d, which is from the leader's term", s.last()).compare(s.commitIs(s.last())))
 }
 
 // inherited checks that a new leader commits the entries of a dead one, without a command
@@ -233,8 +280,11 @@ func inherited(t *T) {
 	s.elect(1)
 	s.ack(2)
 	s.ack(3)
-	t.Want(s.commit() >= 2, "Liveness: a leader begins with an entry of its own, which commits those before it (§8)",
-		"server 1 has two entries of term 1 and leads term %d; no client sends a command, all servers have all of its %d entries, and commitIndex is %d", s.term(), s.last(), s.commit())
+	t.Want(s.commit() >= 2, "Liveness: a new leader must append an empty entry, which commits the entries before it (§8)",
+		given("server 1 has won term %v, and its log now has %v", s.term(), logOf(s.log())).
+			when("both followers acknowledge the whole log, and no client sends a command").
+			got("commitIndex is %v", s.commit()).
+			want("the two entries of term 1 are committed"))
 }
 
 // shortMessage is for leaders that do not send all entries at once.
@@ -242,17 +292,19 @@ func shortMessage(t *T) {
 	s := t.start(3)
 	s.append(2, 1, 0, 0, 0, 1, 1, 1)
 	s.append(3, 2, 1, 1, 3) // a new leader that shares only the first entry, as far as this message tells
-	t.wantSafe(s.commit() <= 1, "Commit rule: a follower commits up to the last entry of the message (AE-5)",
-		"server 1 has three entries; the leader of term 2 says commit 3, and that the logs are equal up to 1; now commitIndex is %d", s.commit())
+	t.wantSafe(s.commit() <= 1, "Commit rule: a follower must not commit beyond the last entry that the request covers (AE-5)",
+		s.lastStep.compare(s.commitIs(1)))
 }
 
 func followersCommit(t *T) {
 	s := t.start(3)
 	s.append(2, 1, 0, 0, 0, 1, 1, 1)
 	s.append(3, 2, 1, 1, 3, 2, 2, 2)
-	t.wantBoth(s.commit() <= 3, s.commit() >= 3, "Commit rule: a follower learns from the leader what is committed (AE-5)", "the leader says commit 3, and the message reaches up to index 4; commitIndex is %d", s.commit())
+	t.wantBoth(s.commit() <= 3, s.commit() >= 3, "Commit rule: a follower must advance commitIndex to LeaderCommit (AE-5)",
+		s.lastStep.compare(s.commitIs(3)))
 	s.append(3, 2, 1, 1, 2) // late
-	t.wantSafe(s.commit() == 3, "Committed stays committed", "an older message says commit 2, and commitIndex has gone from 3 to %d", s.commit())
+	t.wantSafe(s.commit() == 3, "Committed stays committed: commitIndex must never decrease",
+		s.lastStep.compare(s.commitIs(3)))
 
 	var applied []int
 	s = t.start(3)
@@ -262,7 +314,11 @@ func followersCommit(t *T) {
 		}
 	}
 	inOrder := slices.Equal(applied, []int{1, 2, 3}[:min(len(applied), 3)])
-	t.wantBoth(inOrder, len(applied) == 3, "What is committed is applied, each entry once and in order (ALL-1)", "commitIndex went from 0 to 3, and these entries were applied: %v", applied)
+	t.wantBoth(inOrder, len(applied) == 3, "State machine safety: each committed entry must be applied once, in order (ALL-1)",
+		given("server 1 is a follower with 3 entries").
+			when("LeaderCommit rises from 0 to 3, one step at a time").
+			got("it applies entries %v", applied).
+			want("it applies entries [1 2 3]"))
 }
 
 // smallMessages gives server 2 the entries that it has missed. A message can have four.
@@ -280,12 +336,14 @@ func smallMessages(t *T) {
 			if !ok || m.To != 2 {
 				continue
 			}
-			t.Want(len(args.Entries) <= 4, "A message has at most four entries", "%s; it sends server 2 %d entries", s.t.step, len(args.Entries))
+			t.Want(len(args.Entries) <= 4, "Small messages: a request may carry at most four entries",
+				s.lastStep.got("it sends server 2 a request with %v entries", len(args.Entries)).want("at most 4 entries"))
 			if r := leaderRequest(m); reach(r) > match {
 				request, match = r, reach(r)
 			}
 		}
-		t.Want(match > before, "A follower catches up without waiting for heartbeats", "%s; server 2 has %d of %d entries, and gets no more", s.t.step, match, s.last())
+		t.Want(match > before, "Small messages: a follower must catch up without waiting for heartbeats",
+			s.lastStep.got("it sends server 2 no new entries").want("it sends the entries from index %v on", match+1))
 		answer = s.accept(2, request)
 	}
 }

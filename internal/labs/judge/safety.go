@@ -2,7 +2,6 @@ package judge
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	raft "raftkv/part3-persistence"
@@ -20,22 +19,21 @@ import (
 // so a script tries the case in which the same reply would be false before the case in which it is true.
 
 // Want ends the run if ok is false, for a mistake that does no harm. property says which rule is broken.
-// The other arguments say what happened.
-func (t *T) Want(ok bool, property, format string, args ...any) {
-	t.wantBoth(true, ok, property, format, args...)
+// See [Account] for how to write the expectation.
+func (t *T) Want(ok bool, property string, e expectation) {
+	t.wantBoth(true, ok, property, e)
 }
 
 // wantSafe is [T.Want] for a mistake that does harm.
-func (t *T) wantSafe(safe bool, property, format string, args ...any) {
-	t.wantBoth(safe, true, property, format, args...)
+func (t *T) wantSafe(safe bool, property string, e expectation) {
+	t.wantBoth(safe, true, property, e)
 }
 
 // wantBoth is [T.Want] for a rule that says both what a server must not do, and what it must do. A server
 // that only fails to act loses the points, but has done no harm.
-func (t *T) wantBoth(safe, acts bool, property, format string, args ...any) {
+func (t *T) wantBoth(safe, acts bool, property string, e expectation) {
 	if !safe || !acts {
-		m := cmp.Or(t.firstMistake, &mistake{property, fmt.Sprintf(format, args...)})
-		t.fail(m.property, m.event, !safe && !t.refused)
+		t.fail(*cmp.Or(t.firstMistake, newMistake(property, e)), !safe && !t.refused)
 	}
 }
 

@@ -100,6 +100,7 @@ func (r *replay) report() {
 		numbers[e.Number] = i + 1
 	}
 	states := make([]scene.State, script.Servers+1)
+	lastEvent := ""
 	for rest := r.steps; len(rest) > 0; {
 		// The inputs Saved belong to the step that has caused them.
 		n := 1
@@ -117,6 +118,7 @@ func (r *replay) report() {
 		if crashes {
 			what += ", and crashes before its disk has written"
 		}
+		lastEvent = fmt.Sprintf("server %d %s", in.Server, what)
 		r.update(now, last, prints)
 		if t.trace != nil && (in.Number > 0 || len(prints) > 0) {
 			fmt.Fprintf(t.trace, "%3d  server %d %s", numbers[in.Number], in.Server, what)
@@ -139,7 +141,11 @@ func (r *replay) report() {
 		t.scene.DrawLastStep()
 	}
 	t.unfinished = !r.failure.Unsafe
-	t.fail(r.failure.Rule, fmt.Sprintf("after %d events in a cluster of %d servers, %s", len(script.Events), script.Servers, r.failure.What), r.failure.Unsafe)
+	e := given("a cluster of %d servers, all running your code", script.Servers).
+		when("in event %d of a random run, %s", len(script.Events), lastEvent).
+		got("%s", r.failure.What).
+		want("%s", r.failure.Wanted())
+	t.fail(*newMistake(r.failure.Rule, e), r.failure.Unsafe)
 }
 
 // describe says what a server does in a step.
@@ -151,7 +157,7 @@ func (r *replay) describe(in raftwire.ReplayInput) string {
 		}
 		return "restarts from its disk"
 	case search.Receive:
-		return fmt.Sprintf("receives from server %d %s", in.Origin.From, rafttest.Describe(r.read(in.Message)))
+		return r.t.describeDelivery(program.Packet{From: in.Origin.From, Body: r.read(in.Message)})
 	case search.Submit:
 		return fmt.Sprintf("gets the command %s", shortCommand(in.Data))
 	case search.Compact:

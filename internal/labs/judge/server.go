@@ -37,7 +37,8 @@ type server struct {
 	electionRuns, heartbeatRuns, contactRuns bool // which timers are running
 	latest                                   did  // in the latest event
 
-	cast castVote
+	lastStep occasion // its latest event and its state before that event, which can begin an Account
+	cast     castVote
 
 	sent            []rafttest.Message // everything that it has sent
 	sentBeforeReply map[int]int        // by server: how long sent was when that server's latest message arrived
@@ -81,7 +82,11 @@ func (s *server) boot() {
 	for peer := 2; peer <= s.size; peer++ {
 		peers = append(peers, uint64(peer))
 	}
-	s.do(fmt.Sprintf("it starts, one of %d", s.size), func() (e rafttest.Effects) {
+	what := fmt.Sprintf("it starts in a cluster of %d", s.size)
+	if s.disk.Saved != nil {
+		what = "it restarts from its disk"
+	}
+	s.do(what, func() (e rafttest.Effects) {
 		s.node, e = s.t.program.Start(1, peers, &s.disk)
 		return e
 	})
@@ -90,10 +95,13 @@ func (s *server) boot() {
 
 // do gives the server an event and carries out the effects.
 func (s *server) do(what string, event func() rafttest.Effects) (all did) {
-	s.t.step = "server 1: " + what
+	was := s.currentState()
+	s.lastStep = given("%v", situation{was, s.t.logless}).when("%s", what)
+	s.t.step, s.t.lastStep = "server 1: "+what, s.lastStep
 	s.t.Logf("%s", s.t.step)
 	all = s.carryOut(what, event)
 	s.t.showPrints()
+	s.traceStep(was, all)
 	s.latest, s.sent = all, append(s.sent, all.SendAfter...)
 	s.noteTimers(all)
 	s.noteVote(what, all)
@@ -145,7 +153,7 @@ func (s *server) electionTimeout() did {
 	before := s.term()
 	d := s.timeOut()
 	if now := s.node.Status(); !s.t.since("part7") && (now.State == "follower" || now.Term == before) {
-		s.t.noteMistake(campaigns.property, "it was in term %d, and now it is a %s in term %d", before, now.State, now.Term)
+		s.t.noteMistake(campaigns.property, s.lastStep.compare(s.roleIs("candidate"), s.termIs(before+1)))
 	}
 	args, asks := lastSent[part8.PreVoteArgs](d, 2)
 	for from := 2; asks && from <= s.size && s.term() == int(args.Term); from++ {
@@ -176,7 +184,7 @@ func (s *server) deliver(from int, body any) did {
 	}
 	s.script.receive(packet)
 	s.sentBeforeReply[from] = len(s.sent)
-	return s.do(fmt.Sprintf("it receives from server %d %s", from, rafttest.Describe(body)), func() rafttest.Effects {
+	return s.do("it "+s.t.describeDelivery(packet), func() rafttest.Effects {
 		return s.node.Receive(packet)
 	})
 }
@@ -192,12 +200,14 @@ func (s *server) append(from, term, prev, prevTerm, commit int, terms ...raft.Te
 		Entries: entries(terms...), LeaderCommit: raft.Index(commit),
 	})
 	if s.term() < term {
-		s.t.noteMistake(newerTerms.property, "it stays in term %d", s.term())
+		s.t.noteMistake(newerTerms.property, s.lastStep.compare(s.termIs(term)))
 	}
 	// If a server accepts entries for a log that has some already, the scripts have better words for a wrong result.
 	if n := len(terms); fits && n > 0 && (s.t.refused || len(had) == 0) && !s.holds(prev+n, int(terms[n-1])) {
-		s.t.noteMistake(appendsEntries, "its log had the terms %v and matches at PrevLogIndex %d, so it must store the entries of terms %v; it replies %s, and has %v",
-			had, prev, terms, lastTo[raft.AppendEntriesReply](d, from), s.log())
+		s.t.noteMistake(appendsEntries,
+			s.lastStep.compare(
+				verdictOn(d, from, true),
+				unless(false, fmt.Sprint("its log has ", logOf(s.log())), fmt.Sprint("it stores the new entries after index ", prev))))
 	}
 	return d
 }
@@ -217,7 +227,8 @@ func (d did) reply(s *server) raft.AppendEntriesReply {
 			return reply
 		}
 	}
-	s.t.Want(false, "Every AppendEntries is answered", "%s; it sends no reply", s.t.step)
+	s.t.Want(false, "Replies: every AppendEntries must get a reply",
+		s.lastStep.got("it sends no reply").want("an AppendEntriesReply"))
 	return raft.AppendEntriesReply{}
 }
 
@@ -225,13 +236,15 @@ func bodyOf(m rafttest.Message) any { return m.Body.(program.Packet).Body }
 
 // bodyAs returns the body of a message as a B, if its type has the same name. B can be the type of another part.
 func bodyAs[B any](m rafttest.Message) (body B, ok bool) {
-	if body, ok = bodyOf(m).(B); ok || reflect.TypeOf(bodyOf(m)).Name() != reflect.TypeFor[B]().Name() {
+	if body, ok = bodyOf(m).(B); ok || typeOf(m) != reflect.TypeFor[B]().Name() {
 		return body, ok
 	}
 	data, _ := json.Marshal(bodyOf(m)) // numbers and bytes
 	err := json.Unmarshal(data, &body)
 	return body, err == nil
 }
+
+func typeOf(m rafttest.Message) string { return reflect.TypeOf(bodyOf(m)).Name() }
 
 func termOf(m rafttest.Message) int {
 	return int(reflect.ValueOf(bodyOf(m)).FieldByName("Term").Uint())
@@ -253,7 +266,7 @@ func (s *server) vote(candidate, term int, want bool) did {
 // voteFor is vote for a candidate whose log ends with this entry.
 func (s *server) voteFor(candidate, term, lastIndex, lastTerm int, want bool) did {
 	s.contactTimeout() // from lab 7 on, a server that has just heard a leader gives no vote
-	before, cast := s.node.Status(), s.cast
+	before, cast := s.currentState(), s.cast
 	d := s.receive(candidate, raft.RequestVoteArgs{
 		Term: raft.Term(term), CandidateID: raft.ServerID(candidate), LastLogIndex: raft.Index(lastIndex), LastLogTerm: raft.Term(lastTerm),
 	})
@@ -261,39 +274,26 @@ func (s *server) voteFor(candidate, term, lastIndex, lastTerm int, want bool) di
 		reply, ok := bodyOf(m).(raft.RequestVoteReply)
 		return ok && m.To == candidate && reply.VoteGranted
 	})
-	has := ""
-	if len(s.log()) > 0 {
-		has = fmt.Sprintf(" and has entries of terms %v", s.log())
-	}
-	its := ""
-	if !s.t.logless {
-		its = fmt.Sprintf(", whose log ends with entry %d of term %d,", lastIndex, lastTerm)
-	}
-	did := map[bool]string{true: "votes for it", false: "does not"}
-	property := "Votes: one in a term, for the first candidate whose log is up to date (RV-1, RV-2)"
+	property := "Votes: grant one vote per term, to the first candidate whose log is up to date (RV-1, RV-2)"
 	if s.t.logless {
-		property = "Votes: one in a term, for the first candidate that asks (RV-1, RV-2)"
+		property = "Votes: grant one vote per term, to the first candidate that asks (RV-1, RV-2)"
 	}
-	because := ""
+	cause := ""
 	if cast.differsSince != "" {
-		because = fmt.Sprintf("; its votedFor has wrongly named %s since the step in which %s", who(before.VotedFor), cast.differsSince)
+		cause = fmt.Sprintf("votedFor was %v instead of %v. It went wrong in an earlier step: %s", who(before.VotedFor), who(cast.in(before.Term)), cast.differsSince)
 	}
+	before.VotedFor = cast.in(before.Term)
 	s.t.wantBoth(want || !granted, granted || !want, property,
-		"server 1, a %s in term %d that has voted for %s%s, is asked by server %d%s for its vote in term %d, and %s%s",
-		before.State, before.Term, who(cast.in(before.Term)), has, candidate, its, term, did[granted], because)
+		given("%v", situation{before, s.t.logless}).
+			when("%v", s.lastStep.event).
+			compare(sends[raft.RequestVoteReply](d, candidate), replyField("VoteGranted", granted, want)).
+			tip(cause))
 	return d
 }
 
 // keepsVote reports whether a server that was in a term with this vote cannot vote twice in that term.
 func keepsVote(now rafttest.Status, term, votedFor int) bool {
 	return now.Term > term || now.Term == term && (votedFor == 0 || now.VotedFor == votedFor)
-}
-
-func who(id int) string {
-	if id == 0 {
-		return "no server"
-	}
-	return fmt.Sprint("server ", id)
 }
 
 // granted gives the server the vote of another one for an election in term.
@@ -307,7 +307,7 @@ func (s *server) elect(others int) {
 	for from := range others {
 		s.granted(from+2, s.term())
 	}
-	s.is("leader", fmt.Sprintf("%d others have voted for it", others))
+	s.is("leader", given("server 1 has started an election").when("%d of the %d servers, including itself, have voted for it", others+1, s.size))
 }
 
 func (s *server) term() int   { return s.node.Status().Term }
@@ -331,11 +331,19 @@ func (s *server) log() []int {
 	return rafttest.Map(s.node.Log(), func(e rafttest.Entry) int { return e.Term })
 }
 
-func (s *server) is(state, why string) {
-	now := s.node.Status().State
-	s.t.Want(now == state, fmt.Sprintf("Roles: server 1 must be the %s now", state), "it is a %s, but %s", now, why)
+// roleRules has the rule that leads to each role.
+var roleRules = map[string]string{
+	"leader":    "Roles: a candidate with a majority of the votes must become the leader (CAN-2)",
+	"candidate": "Roles: a server must start an election once it is allowed to (CAN-1)",
+	"follower":  "Roles: a server must yield to its term's leader and to a newer term (CAN-3, ALL-2)",
 }
 
-func (s *server) isNotLeader(why string) {
-	s.t.wantSafe(s.node.Status().State != "leader", "Election safety: only the votes of a majority make a leader (CAN-2)", "server 1 leads, but %s", why)
+func (s *server) is(state string, why occasion) {
+	now := s.node.Status().State
+	s.t.Want(now == state, roleRules[state], why.compare(s.roleIs(state)))
+}
+
+func (s *server) isNotLeader(why occasion) {
+	s.t.wantSafe(s.node.Status().State != "leader", "Election safety: only the votes of a majority make a leader (CAN-2)",
+		why.got("server 1 becomes the leader").want("it remains a candidate"))
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 
 	"raftkv/internal/labs/kvwire"
 	raft "raftkv/part3-persistence"
@@ -99,9 +98,7 @@ func (s kvServer) Call(r rafttest.Request) (func() (rafttest.Answer, bool), raft
 	if now := s.Status(); now.State == "leader" {
 		place.Index, place.Term = raft.Index(len(s.Log())+1), raft.Term(now.Term)
 	}
-	cmd := command(kvservice.CommandKind(r.Op), int64(r.ClientID), int64(r.RequestID), r.Key, r.Value)
-	cmd.CompareValue = r.Compare
-	call, submitted := s.call(cmd, place, false)
+	call, submitted := s.call(commandOf(r), place, false)
 	var effects rafttest.Effects
 	if submitted != nil {
 		effects = s.Submit(submitted)
@@ -145,14 +142,15 @@ func (s *service) ask(cmd kvservice.Command) (answer func() (rafttest.Result, kv
 
 func (s *service) askWith(cmd kvservice.Command, early bool) (answer func() (rafttest.Result, kvservice.Result, bool)) {
 	cmd = s.t.identify(cmd)
-	s.doing("a client asks: " + words(cmd))
+	s.doing(fmt.Sprint("a client sends ", words(cmd)))
 	var place raft.CommitEntry
 	if !s.refuse {
 		place = s.next(s.term, raft.EntryCommand)
 	}
 	call, submitted := s.call(cmd, place, early)
 	if !s.refuse {
-		s.t.Want(submitted != nil || s.needsNoEntry(cmd), "Every command goes into the log", "%s: the service does not submit it", words(cmd))
+		s.t.Want(submitted != nil || s.needsNoEntry(cmd), "Commands: every command must go through the log",
+			s.t.lastStep.got("the service does not call Submit").want("it submits the command"))
 		switch place.Command = submitted; {
 		case submitted != nil:
 		case cmd.Kind == kvservice.CommandGet:
@@ -191,7 +189,8 @@ func (t *T) identify(cmd kvservice.Command) kvservice.Command {
 }
 
 func (s *service) doing(what string) {
-	s.t.step = "server 1: " + what
+	s.t.showPrints() // they belong to the previous step
+	s.t.step, s.t.lastStep = "server 1: "+what, when("%s", what)
 	s.t.Logf("%s", s.t.step)
 }
 
@@ -203,9 +202,17 @@ func (s *service) next(term raft.Term, kind raft.EntryKind) raft.CommitEntry {
 
 // commit commits an entry.
 func (s *service) commit(e raft.CommitEntry) {
-	s.doing(strings.TrimSuffix(fmt.Sprintf("entry %d of term %d is committed: %s", e.Index, e.Term, e.Command), ": "))
+	var cmd kvservice.Command
+	decoded := json.Unmarshal(e.Command, &cmd) == nil
+	content := "no command"
+	if decoded {
+		content = words(cmd).String()
+	} else if len(e.Command) > 0 {
+		content = quoted(string(e.Command))
+	}
+	s.doing(fmt.Sprintf("entry %d of term %d is committed, with %s", e.Index, e.Term, content))
 	s.do(kvwire.Request{Commit: &e})
-	if cmd := (kvservice.Command{}); json.Unmarshal(e.Command, &cmd) == nil {
+	if decoded {
 		s.highest[cmd.ClientID] = max(s.highest[cmd.ClientID], cmd.RequestID)
 	}
 }
@@ -220,9 +227,13 @@ func (s *service) carryOut(cmd kvservice.Command, statuses ...rafttest.Result) k
 	answer := s.ask(cmd)
 	s.commit(s.newest())
 	status, result, ok := answer()
-	s.t.wantSafe(!newWrite || status != rafttest.Duplicate, "Exactly once: a new request is no duplicate",
-		"%s is committed for the first time, and its client is told that it was executed earlier", words(cmd))
-	s.t.Want(ok && slices.Contains(statuses, status), "Answers: a committed request is answered", "%s is committed; answered: %t, %s (wanted: %v)", words(cmd), ok, status, statuses)
+	committed := given("a client has sent %v and is waiting", words(cmd)).when("its entry is committed")
+	s.t.wantSafe(!newWrite || status != rafttest.Duplicate, "Exactly once: a new request must not be treated as a duplicate",
+		committed.
+			got("%v", statusOf(status)).
+			want("the response OK, because this RequestID is the client's highest so far"))
+	s.t.Want(ok && slices.Contains(statuses, status), "Responses: a client must get its result once its command is committed",
+		committed.got("%v", statusOf(status)).want("%v", statusOf(statuses[0])))
 	return result
 }
 
@@ -231,16 +242,14 @@ func confirms(status rafttest.Result) bool {
 	return status == rafttest.OK || status == rafttest.Duplicate
 }
 
-func words(cmd kvservice.Command) string {
-	text := strings.Join(strings.Fields(fmt.Sprint(cmd.Kind, " ", cmd.Key, " ", cmd.CompareValue, " ", cmd.Value)), " ")
-	if cmd.ClientID != 0 {
-		text = fmt.Sprintf("request %d of client %d, %s", cmd.RequestID, cmd.ClientID, text)
-	}
-	return text
-}
-
 func command(kind kvservice.CommandKind, client, request int64, key, value string) kvservice.Command {
 	return kvservice.Command{Identity: api.Identity{ClientID: client, RequestID: request}, Kind: kind, Key: key, Value: value}
+}
+
+func commandOf(r rafttest.Request) kvservice.Command {
+	cmd := command(kvservice.CommandKind(r.Op), int64(r.ClientID), int64(r.RequestID), r.Key, r.Value)
+	cmd.CompareValue = r.Compare
+	return cmd
 }
 
 func put(client, request int64, key, value string) kvservice.Command {

@@ -18,7 +18,7 @@ func snapshotOf(index, term int) raft.Snapshot {
 }
 
 func (s *scriptedServer) compact(index int) did {
-	return s.event(fmt.Sprintf("its state machine has taken a snapshot up to entry %d", index),
+	return s.event(fmt.Sprintf("it is asked to compact its log up to entry %d", index),
 		raft.Compact{Index: raft.Index(index), Data: snapshotOf(index, 0).Data})
 }
 
@@ -48,12 +48,11 @@ func (s *scriptedServer) snapshotArgs(from, term int, snapshot raft.Snapshot) ra
 // wantLog checks that the server's snapshot ends at the given index and term. The argument log lists the
 // terms of the entries that must follow the snapshot. A server that has neither changed its log nor confirmed
 // anything in the latest event has done no harm.
-func (s *scriptedServer) wantLog(property, why string, index, term int, log ...int) {
+func (s *scriptedServer) wantLog(property string, why occasion, index, term int, log ...int) {
 	gotIndex, gotTerm := s.node.Snapshot()
 	right := gotIndex == index && gotTerm == term && slices.Equal(s.log(), log)
 	s.t.wantBoth(right || !s.logChanged && !slices.ContainsFunc(s.latest.SendAfter, isConfirmation), right, property,
-		"%s; now its snapshot ends at entry %d of term %d, and entries of terms %v follow (wanted: entry %d of term %d, and %v)",
-		why, gotIndex, gotTerm, s.log(), index, term, log)
+		why.compare(sameSnapshot("it", snapshotEnd{gotIndex, gotTerm}, snapshotEnd{index, term}), s.logIs(log...)))
 }
 
 // isConfirmation reports whether a message tells a leader that the server has entries or a snapshot.
@@ -67,61 +66,71 @@ func isConfirmation(m rafttest.Message) bool {
 func (s *scriptedServer) onDisk() (p raft.PersistentState) {
 	if s.disk.Saved != nil {
 		err := json.Unmarshal(s.disk.Saved, &p)
-		s.t.Want(err == nil, "Storage: the state can be read", "%v", err)
+		s.t.Want(err == nil, "Storage: the saved state must be readable",
+			s.lastStep.got("%v", err).want("a state that can be decoded"))
 	}
 	return p
 }
 
 // wantStored checks that the server's snapshot, log, term and vote are on its disk. The argument after
 // names the last event, for the failure message.
-func (s *scriptedServer) wantStored(after string) {
+func (s *scriptedServer) wantStored(after occasion) {
 	disk := s.onDisk()
 	want := snapshotOf(s.node.Snapshot())
 	terms := rafttest.Map(disk.Entries, func(e raft.LogEntry) int { return int(e.Term) })
 	s.t.wantSafe(disk.Snapshot.Index == want.Index && disk.Snapshot.Term == want.Term && slices.Equal(terms, s.log()),
-		"Durability: the disk has the snapshot, and exactly the entries after it",
-		"after %s server 1 has a snapshot up to entry %d of term %d, then entries of terms %v; its disk has one up to entry %d of term %d, then %v",
-		after, want.Index, want.Term, s.log(), disk.Snapshot.Index, disk.Snapshot.Term, terms)
-	s.t.wantSafe(want.Index == 0 || string(disk.Snapshot.Data) == string(want.Data), "Durability: a snapshot is saved with its data",
-		"after %s the data on the disk are %q, and not %q", after, disk.Snapshot.Data, want.Data)
+		"Durability: the disk must hold the snapshot and exactly the entries after it",
+		after.compare(
+			sameSnapshot("its disk", snapshotEnd{int(disk.Snapshot.Index), int(disk.Snapshot.Term)}, snapshotEnd{int(want.Index), int(want.Term)}),
+			sameLog("the saved log", s.covered(), terms, s.log())))
+	s.t.wantSafe(want.Index == 0 || string(disk.Snapshot.Data) == string(want.Data), "Durability: a snapshot must be saved with its data",
+		after.
+			got("the saved snapshot has Data=%q", disk.Snapshot.Data).
+			want("Data=%q, the bytes that the server was given", want.Data))
 	now := s.node.Status()
-	s.t.wantSafe(int(disk.CurrentTerm) == now.Term && int(disk.VotedFor) == now.VotedFor, "Durability: term and vote are saved, also with a snapshot",
-		"after %s server 1 is in term %d and has voted for %s; its disk has term %d and a vote for %s",
-		after, now.Term, who(now.VotedFor), disk.CurrentTerm, who(int(disk.VotedFor)))
+	s.t.wantSafe(int(disk.CurrentTerm) == now.Term && int(disk.VotedFor) == now.VotedFor,
+		"Durability: currentTerm and votedFor must be saved along with a snapshot",
+		after.compare(
+			equal("the saved term", int(disk.CurrentTerm), now.Term),
+			equal("the saved vote", who(disk.VotedFor), who(now.VotedFor))))
 }
 
 // hasApplied checks how far the state machine is. If it is behind the snapshot, it has lost entries for good.
-func (s *scriptedServer) hasApplied(index int, why string) {
-	s.t.wantBoth(s.covered() <= s.applied && s.applied <= index, s.applied == index, "What is committed reaches the state machine, as entries or as a snapshot (ALL-1)",
-		"%s; the state machine has everything up to entry %d, and not %d", why, s.applied, index)
+func (s *scriptedServer) hasApplied(index int) {
+	s.t.wantBoth(s.covered() <= s.applied && s.applied <= index, s.applied == index,
+		"State machine safety: everything committed must reach the state machine, as entries or as a snapshot (ALL-1)",
+		s.lastStep.compare(s.appliedIs(index)))
 }
 
 func compacts(t *T) {
-	const property = "Log compaction: a snapshot replaces the entries up to its index, and keeps the term of the last one (SNAP-1)"
+	const property = "Log compaction: a snapshot must replace the entries up to its index, and keep the last one's term (SNAP-1)"
 	s := t.startEmpty(3)
 	s.append(2, 5, 0, 0, 4, 1, 2, 2, 3, 4, 4)
 	s.compact(3)
-	s.wantLog(property, "server 1 has entries of terms 1 2 2 3 4 4, has applied four, and compacts up to entry 3", 3, 2, 3, 4, 4)
-	t.wantSafe(s.commit() == 4, "Committed stays committed", "server 1 had commitIndex 4 and compacts up to entry 3; now it is %d", s.commit())
+	s.wantLog(property, s.lastStep, 3, 2, 3, 4, 4)
+	t.wantSafe(s.commit() == 4, "Committed stays committed: compaction must not change commitIndex",
+		s.lastStep.compare(s.commitIs(4)))
 	s.append(2, 5, 6, 4, 7, 5)
-	s.hasApplied(7, "the leader has committed entry 7")
+	s.hasApplied(7)
 	s.compact(7)
-	s.wantLog(property, "server 1 compacts its whole log, up to entry 7 of term 5", 7, 5)
+	s.wantLog(property, s.lastStep, 7, 5)
 	s.voteFor(3, 6, 9, 4, false) // an empty log still ends in term 5
 	s.voteFor(3, 6, 6, 5, false) // and it still ends at index 7
 	s.append(2, 6, 7, 5, 7, 6)
-	s.wantLog("Log matching: the last entry of the snapshot is the entry before the log (AE-2)", "server 1 is sent an entry for right after its snapshot", 7, 5, 6)
+	s.wantLog("Log matching: PrevLogIndex can be the snapshot's last entry (AE-2)", s.lastStep, 7, 5, 6)
 }
+
+const onlyApplied = "Log compaction: a snapshot may cover only entries that have been applied (SNAP-1)"
 
 func compactsOnlyForward(t *T) {
 	s := t.startEmpty(3)
 	s.append(2, 2, 0, 0, 4, 1, 1, 2, 2, 2, 2)
 	s.compact(5)
-	s.wantLog("Log compaction: a snapshot covers only entries that are applied (SNAP-1)", "server 1 has applied four of six entries and is asked to compact up to entry 5", 0, 0, 1, 1, 2, 2, 2, 2)
+	s.wantLog(onlyApplied, s.lastStep, 0, 0, 1, 1, 2, 2, 2, 2)
 	s.compact(4)
 	for _, index := range []int{2, 4} {
 		s.compact(index)
-		s.wantLog("Log compaction: an older snapshot does not replace a newer one (SNAP-5)", fmt.Sprint("server 1 has a snapshot up to entry 4 and is asked to compact up to entry ", index), 4, 2, 2, 2)
+		s.wantLog("Log compaction: an older snapshot must not replace a newer one (SNAP-5)", s.lastStep, 4, 2, 2, 2)
 	}
 }
 
@@ -130,18 +139,19 @@ func appendsAcrossSnapshot(t *T) {
 	s.append(2, 2, 0, 0, 4, 1, 1, 1, 2, 2, 2)
 	s.compact(4)
 	s.append(2, 2, 1, 1, 1, 1, 1) // a delayed message, which the leader sent before the previous message
-	s.wantLog("Committed stays committed: an old message cuts nothing off (AE-3)", "server 1 has a snapshot up to entry 4 and two entries, and is sent the entries 2 and 3 again", 4, 2, 2, 2)
+	s.wantLog("Committed stays committed: a delayed request must not truncate the log (AE-3)", s.lastStep, 4, 2, 2, 2)
 	// A correct follower can refuse this request, provided that its leader then sends later entries.
 	if reply, _ := lastSent[raft.AppendEntriesReply](s.append(2, 2, 2, 1, 4, 1, 2, 2, 2, 2), 2); reply.Success {
-		s.wantLog("Log matching: entries that the snapshot covers are skipped, and new ones are appended (AE-4)", "server 1 has a snapshot up to entry 4 and two entries, and accepts the entries 3 to 7", 4, 2, 2, 2, 2)
+		s.wantLog("Log matching: a follower must skip the entries that its snapshot covers and append the rest (AE-4)", s.lastStep, 4, 2, 2, 2, 2)
 	}
 	for _, m := range []struct {
 		prev, term int
 		want       bool
 	}{{4, 2, true}, {6, 2, true}, {5, 3, false}, {9, 2, false}} {
 		reply, _ := lastSent[raft.AppendEntriesReply](s.append(3, 3, m.prev, m.term, 4), 3)
-		t.wantBoth(m.want || !reply.Success, reply.Success || !m.want, "Log matching: from the last entry of the snapshot on, index and term must match (AE-2)",
-			"server 1 has a snapshot up to entry 4 of term 2, then entries of terms %v, and is asked for entry %d of term %d; success is %t", s.log(), m.prev, m.term, reply.Success)
+		t.wantBoth(m.want || !reply.Success, reply.Success || !m.want,
+			"Log matching: from the snapshot's last entry on, both PrevLogIndex and PrevLogTerm must match (AE-2)",
+			s.lastStep.compare(verdictOn(s.latest, 3, m.want)))
 	}
 }
 
@@ -157,10 +167,9 @@ func lateEntries(t *T) {
 			if !reply.Success {
 				continue // compactedFollower checks that the leader then sends later entries
 			}
-			why := fmt.Sprintf("server 1 has a snapshot up to entry 4, and accepts the entries after index %d, up to %d", prev, last)
-			s.wantLog("Log matching: entries that the snapshot covers are skipped, and new ones are appended (AE-4)", why, 4, 2, []int{3, 3}[:max(last-4, 0)]...)
-			t.wantBoth(int(reply.MatchIndex) <= max(last, 4), last <= int(reply.MatchIndex), "A reply names the last index that is known to match",
-				"%s; its reply has MatchIndex %d", why, reply.MatchIndex)
+			s.wantLog("Log matching: a follower must skip the entries that its snapshot covers and append the rest (AE-4)", s.lastStep, 4, 2, []int{3, 3}[:max(last-4, 0)]...)
+			t.wantBoth(int(reply.MatchIndex) <= max(last, 4), last <= int(reply.MatchIndex), matchIndex.property,
+				s.lastStep.compare(replyField("MatchIndex", int(reply.MatchIndex), last)))
 		}
 	}
 
@@ -170,37 +179,49 @@ func lateEntries(t *T) {
 	s.append(2, 2, 0, 0, 4, 2, 2, 2, 2, 2, 2)
 	s.compact(4)
 	conflict, _ := lastSent[raft.AppendEntriesReply](s.append(3, 3, 6, 3, 4), 3)
+	accepted := s.lastStep
 	old, _ := lastSent[raft.AppendEntriesReply](s.append(2, 2, 2, 2, 2), 2)
-	t.wantSafe(!conflict.Success && !old.Success, "Log matching: a wrong term and an old leader are refused, also after a snapshot (AE-1, AE-2)",
-		"server 1 has a snapshot up to entry 4; to a request with a wrong term it replies %s, and to an old leader %s", rafttest.Describe(conflict), rafttest.Describe(old))
+	if !conflict.Success {
+		accepted = s.lastStep
+	}
+	t.wantSafe(!conflict.Success && !old.Success,
+		"Log matching: a follower with a snapshot must still refuse a wrong PrevLogTerm and an old term (AE-1, AE-2)",
+		accepted.compare(replyField("Success", true, false)))
 }
 
 func snapshotStored(t *T) {
 	s := t.startEmpty(3)
 	s.vote(2, 1, true)
 	s.append(2, 1, 0, 0, 3, 1, 1, 1, 1, 1)
-	s.wantStored("five entries")
+	s.wantStored(s.lastStep)
 	s.compact(2)
-	s.wantStored("a snapshot")
+	s.wantStored(s.lastStep)
 	s.append(2, 1, 5, 1, 3, 1)
-	s.wantStored("a snapshot and one more entry")
+	s.wantStored(s.lastStep)
 	s.heartbeat(3, 2)
-	s.wantStored("a new term (Snapshot.Index 0 means that the snapshot has not changed)")
+	s.wantStored(
+		given("server 1 has saved a snapshot").
+			when("it saves a new term; Snapshot.Index is 0 because the snapshot has not changed"))
 	s.append(3, 2, 4, 1, 5, 2)
-	s.wantStored("an entry that replaces two others (FirstIndex counts from the beginning of the whole log)")
+	s.wantStored(
+		given("server 1 has saved a snapshot up to entry 2, and entries 3 to 6").
+			when("one entry replaces entries 5 and 6, so the save starts at FirstIndex 5"))
 	s.compact(5)
-	s.wantStored("a second snapshot, of the whole log")
+	s.wantStored(s.lastStep)
 }
 
 func startsFromSnapshot(t *T) {
+	starts := given("server 1's disk has a snapshot up to entry 4 of term 2, followed by entries of terms [3 4]").when("it restarts")
 	s := t.startFromDisk(3, raft.PersistentState{CurrentTerm: 4, Snapshot: snapshotOf(4, 2), Entries: commands(3, 4)})
-	s.wantLog("Restart: the snapshot and the log after it come back (SNAP-6)", "server 1 starts", 4, 2, 3, 4)
-	t.wantSafe(s.applied == 4 && s.commit() <= 4, "Restart: the state machine gets the snapshot, and no entry after it before a leader has committed it (SNAP-6)",
-		"the disk has a snapshot up to entry 4 and two entries; the state machine starts with everything up to entry %d, and commitIndex is %d", s.applied, s.commit())
+	s.wantLog("Restart: a server must restore its snapshot and the log after it (SNAP-6)", starts, 4, 2, 3, 4)
+	t.wantSafe(s.applied == 4 && s.commit() <= 4,
+		"Restart: the state machine must get the snapshot, but no later entry until a leader commits it (SNAP-6)",
+		starts.compare(s.appliedIs(4), s.commitIs(4)))
 	s.append(2, 4, 6, 4, 7, 4)
-	s.hasApplied(7, "the leader has committed entry 7")
-	s.wantStored("a restart and one more entry")
+	s.hasApplied(7)
+	s.wantStored(s.lastStep)
 
 	s = t.startFromDisk(3, raft.PersistentState{CurrentTerm: 4, Entries: commands(3, 4)})
-	s.wantLog("Restart: without a snapshot, the whole log comes back", "server 1 starts", 0, 0, 3, 4)
+	s.wantLog("Restart: without a snapshot, a server must restore its whole log",
+		given("server 1's disk has entries of terms [3 4] and no snapshot").when("it restarts"), 0, 0, 3, 4)
 }

@@ -38,7 +38,7 @@ func (s *scriptedServer) nextUsefulRequest(last int) raft.Body {
 		case raft.AppendEntriesArgs:
 			switch end := int(args.PrevLogIndex) + len(args.Entries); {
 			case int(args.PrevLogIndex) > last:
-				cause = fmt.Sprintf("; server 1 still asks for entry %d, which server 2 refuses: is its matchIndex higher than what server 2 has confirmed?", args.PrevLogIndex)
+				cause = fmt.Sprintf("The leader keeps sending PrevLogIndex=%d, which server 2 refuses. Is matchIndex higher than what server 2 has acknowledged?", args.PrevLogIndex)
 				s.refuse(2, args, last)
 				if again, ok := s.latestRequest(2).(raft.InstallSnapshotArgs); ok && int(again.LastIncludedIndex) > last {
 					return again
@@ -48,9 +48,16 @@ func (s *scriptedServer) nextUsefulRequest(last int) raft.Body {
 			}
 		}
 	}
-	s.t.Want(false, "Liveness: a follower that is behind gets the snapshot, also if a message was lost, and then the entries after it (SNAP-2)",
-		"server 1 has a snapshot up to entry %d, and the log of server 2 ends at %d; 50 heartbeats bring server 2 nothing that it can use%s", s.covered(), last, cause)
+	s.t.Want(false, "Liveness: a lagging follower must get the snapshot and then the later entries, even if a message is lost (SNAP-2)",
+		s.withFollowerAt(last).when("the leader's heartbeat timer fires 50 times").
+			got("server 2 receives nothing that it can use").
+			want("a snapshot or entries that take server 2 beyond index %v", last).
+			tip(cause))
 	return nil
+}
+
+func (s *scriptedServer) withFollowerAt(last int) setting {
+	return given("the leader has %v, and server 2's log ends at index %d", s.currentState().snapshot, last)
 }
 
 // snapshotFor is like nextUsefulRequest, but also checks that the request is an InstallSnapshot with the
@@ -58,11 +65,12 @@ func (s *scriptedServer) nextUsefulRequest(last int) raft.Body {
 func (s *scriptedServer) snapshotFor(last int) raft.InstallSnapshotArgs {
 	want := snapshotOf(s.node.Snapshot())
 	args, ok := s.nextUsefulRequest(last).(raft.InstallSnapshotArgs)
-	s.t.Want(ok, "A follower gets the snapshot if its next entry is no longer in the log (SNAP-2)",
-		"server 1 has a snapshot up to entry %d; the log of server 2 ends at %d, and it is sent entries", want.Index, last)
+	behind := s.withFollowerAt(last).when("the leader sends server 2 its next request")
+	s.t.Want(ok, "Snapshots: a follower must get the snapshot if its next entry has been compacted (SNAP-2)",
+		behind.got("an AppendEntries").want("an InstallSnapshot"))
 	s.t.wantBoth(args.LastIncludedIndex == want.Index && args.LastIncludedTerm == want.Term && string(args.Data) == string(want.Data), int(args.Term) == s.term(),
-		"InstallSnapshot has the leader's term, and index, term and data of the snapshot (Figure 13)",
-		"server 1 leads term %d, its snapshot ends at entry %d of term %d, and it sends %s", s.term(), want.Index, want.Term, rafttest.Describe(args))
+		"Snapshots: InstallSnapshot must carry the leader's term, and the snapshot's index, term and data (Figure 13)",
+		behind.compare(carriesSnapshot(args, want), field("its InstallSnapshot", "Term", int(args.Term), s.term())))
 	return args
 }
 
@@ -94,8 +102,11 @@ func sendsSnapshot(t *T) {
 func (s *scriptedServer) keepsNewerData() {
 	s.compact(2)
 	if args, ok := s.nextUsefulRequest(0).(raft.InstallSnapshotArgs); ok {
-		s.t.wantSafe(string(args.Data) == string(snapshotOf(4, 2).Data), "Log compaction: an older snapshot replaces neither the index nor the data of a newer snapshot (SNAP-5)",
-			"server 1 has a snapshot up to entry 4 and is asked to compact up to entry 2; then it sends %s", rafttest.Describe(args))
+		s.t.wantSafe(string(args.Data) == string(snapshotOf(4, 2).Data),
+			"Log compaction: an older snapshot must not replace a newer snapshot's data (SNAP-5)",
+			given("the leader has a snapshot up to entry 4, and was then asked to compact up to entry 2").
+				when("it sends its snapshot to a follower").
+				compare(carriesSnapshot(args, snapshotOf(4, 2))))
 	}
 }
 
@@ -104,27 +115,39 @@ func installs(t *T) {
 	s.electionTimeout()
 	term := s.term()
 	d := s.install(2, term, snapshotOf(5, 1))
-	s.is("follower", "the leader of its term has sent it a snapshot (CAN-3)")
-	t.Want(d.ElectionTimer == rafttest.RestartTimer && s.node.Status().LeaderID == 2, "A snapshot is a message of the leader, like AppendEntries (FOL-2)",
-		"server 1 gets a snapshot from server 2; it must restart its election timer, and treat server 2 as the leader")
-	s.wantLog("A follower continues from the leader's snapshot (SNAP-4)", "server 1 has no entries and gets a snapshot", 5, 1)
-	s.hasApplied(5, "server 1 has installed a snapshot up to entry 5")
-	s.wantStored("a snapshot of the leader")
-	t.wantSafe(len(d.early) == 0, "Durability: no promise is sent before it is on the disk", "server 1 confirms a snapshot in Send and not in SendAfter; after a crash the server would not have the snapshot that it has confirmed")
+	s.is("follower", s.lastStep)
+	t.Want(d.ElectionTimer == rafttest.RestartTimer && s.node.Status().LeaderID == 2,
+		"Snapshots: InstallSnapshot counts as a message from the leader, just like AppendEntries (FOL-2)",
+		s.lastStep.compare(timerAction("election", d.ElectionTimer, rafttest.RestartTimer), s.leaderIs(2)))
+	s.wantLog("Snapshots: a follower must continue from the leader's snapshot (SNAP-4)", s.lastStep, 5, 1)
+	s.hasApplied(5)
+	s.wantStored(s.lastStep)
+	t.wantSafe(len(d.early) == 0, savesFirst,
+		s.lastStep.got("its reply is in Send, which does not wait for the disk").want("the reply is in SendAfter"))
 	reply, _ := lastSent[raft.InstallSnapshotReply](d, 2)
-	t.wantBoth(reply.MatchIndex <= 5, int(reply.Term) == term && int(reply.AskedTerm) == term && reply.MatchIndex == 5, "The reply to a snapshot has Term, AskedTerm, and the snapshot's index as MatchIndex",
-		"server 1 installs a snapshot up to entry 5 in term %d, and replies %s", term, rafttest.Describe(reply))
+	t.wantBoth(reply.MatchIndex <= 5, int(reply.Term) == term && int(reply.AskedTerm) == term && reply.MatchIndex == 5,
+		"Replies: the reply to a snapshot must carry Term, AskedTerm, and the snapshot's index as MatchIndex",
+		s.lastStep.compare(
+			sends[raft.InstallSnapshotReply](d, 2),
+			replyField("MatchIndex", reply.MatchIndex, 5),
+			replyField("Term", int(reply.Term), term),
+			replyField("AskedTerm", int(reply.AskedTerm), term)))
 	s.append(2, term+2, 5, 1, 6, 1)
-	s.hasApplied(6, "an entry after the snapshot is committed")
+	s.hasApplied(6)
 
 	d = s.install(3, term+1, snapshotOf(9, 1))
-	s.wantLog("Old leaders are refused (Figure 13, rule 1)", "the leader of a term that is over sends server 1 a snapshot", 5, 1, 1)
+	s.wantLog("Old terms: a follower must refuse a snapshot from an earlier term (Figure 13, rule 1)", s.lastStep, 5, 1, 1)
 	reply, _ = lastSent[raft.InstallSnapshotReply](d, 3)
 	t.Want(int(reply.Term) == s.term() && d.ElectionTimer != rafttest.RestartTimer && s.node.Status().LeaderID == 2,
-		"An old leader gets a reply with the newer term, and changes nothing (Figure 13, rule 1)",
-		"server 1 is in term %d and gets a snapshot of term %d; it must reply with its term, keep its leader, and leave its election timer", s.term(), term+1)
-	t.wantSafe(reply.MatchIndex == 0 || int(reply.AskedTerm) != s.term(), "A refused snapshot is not confirmed",
-		"server 1 refuses a snapshot of term %d, and replies %s", term+1, rafttest.Describe(reply))
+		"Old terms: a snapshot from a deposed leader must get a reply with the newer term, and change nothing (Figure 13, rule 1)",
+		s.lastStep.compare(
+			sends[raft.InstallSnapshotReply](d, 3),
+			replyField("Term", int(reply.Term), s.term()),
+			s.leaderIs(2),
+			timerAction("election", d.ElectionTimer, rafttest.LeaveTimer)))
+	t.wantSafe(reply.MatchIndex == 0 || int(reply.AskedTerm) != s.term(),
+		"Replies: a follower must not acknowledge a snapshot that it refuses",
+		s.lastStep.compare(replyField("MatchIndex", reply.MatchIndex, 0)))
 }
 
 func keepsOnlyWhatFollows(t *T) {
@@ -132,26 +155,26 @@ func keepsOnlyWhatFollows(t *T) {
 		s := t.startEmpty(3)
 		s.append(2, 2, 0, 0, 0, 1, 1, 2, 2, 2)
 		d := s.install(2, term, snapshotOf(3, 2)) // a correct server can also apply its own entries 1 to 3 instead
-		t.wantSafe(s.last() == 5, "If the log has the last entry of a snapshot, the entries after it stay: the leader may have counted them (SNAP-3)",
-			"server 1 has entries of terms 1 1 2 2 2 and gets a snapshot up to entry 3 of term 2; now its log ends at %d", s.last())
+		t.wantSafe(s.last() == 5, "Snapshots: a follower whose log has the snapshot's last entry must keep the entries after it (SNAP-3)",
+			s.lastStep.compare(equal("its last index", s.last(), 5)))
 		reply, _ := lastSent[raft.InstallSnapshotReply](d, 2)
 		t.wantSafe(term == 2 || reply.MatchIndex <= 3, knownToMatch,
-			"server 1 gets a snapshot up to entry 3 from a new leader, and replies that it matches up to %d: its later entries may be from a dead leader", reply.MatchIndex)
-		t.wantSafe(s.commit() <= 3, "Commit rule: a snapshot commits only what it covers", "server 1 gets a snapshot up to entry 3, and commitIndex is %d", s.commit())
-		t.wantBoth(reply.MatchIndex <= 5, reply.MatchIndex == 3, onlyTheRequest, "server 1 gets a snapshot up to entry 3, and replies that it matches up to %d", reply.MatchIndex)
-		s.wantStored("a snapshot that ends in the log")
+			s.lastStep.compare(replyField("MatchIndex", reply.MatchIndex, 3)))
+		t.wantSafe(s.commit() <= 3, "Commit rule: a snapshot commits only what it covers", s.lastStep.compare(s.commitIs(3)))
+		t.wantBoth(reply.MatchIndex <= 5, reply.MatchIndex == 3, onlyTheRequest,
+			s.lastStep.compare(sends[raft.InstallSnapshotReply](d, 2), replyField("MatchIndex", reply.MatchIndex, 3)))
+		s.wantStored(s.lastStep)
 		s.append(2, term, 5, 2, 5)
-		s.hasApplied(5, "the leader has committed entry 5")
+		s.hasApplied(5)
 	}
 
 	for _, index := range []int{3, 5, 7} {
 		s := t.startEmpty(3)
 		s.append(2, 1, 0, 0, 1, 1, 1, 1, 1, 1)
 		s.install(3, 3, snapshotOf(index, 2))
-		why := fmt.Sprintf("server 1 has five entries of term 1 and gets a snapshot up to entry %d of term 2", index)
-		s.wantLog("If the log does not have the last entry of a snapshot, with its term, the follower discards the whole log (SNAP-4)", why, index, 2)
-		s.hasApplied(index, why)
-		s.wantStored("a snapshot that replaces the whole log")
+		s.wantLog("Snapshots: a follower whose log lacks the snapshot's last entry must discard its whole log (SNAP-4)", s.lastStep, index, 2)
+		s.hasApplied(index)
+		s.wantStored(s.lastStep)
 	}
 }
 
@@ -179,25 +202,29 @@ func olderSnapshot(t *T) {
 			}
 			index, covered, commit := sent.index, s.covered(), s.commit()
 			reply, _ := lastSent[raft.InstallSnapshotReply](s.install(2, sent.term, snapshotOf(index, 1)), 2)
-			t.wantSafe(s.covered() >= covered && s.commit() >= commit && s.last() == 7, "An older snapshot does not replace a newer state (SNAP-5)",
-				"server 1 has a snapshot up to entry %d, commitIndex %d and a log up to 7; a late snapshot up to entry %d makes that %d, %d and %d",
-				covered, commit, index, s.covered(), s.commit(), s.last())
-			said := fmt.Sprintf("server 1 has applied entry 6, has entry 7 of term 1, and gets a snapshot up to entry %d in term %d; its reply has MatchIndex %d", index, sent.term, reply.MatchIndex)
-			t.wantSafe(reply.MatchIndex <= 6 || reply.MatchIndex == 7 && sent.term == 1, knownToMatch, "%s", said)
-			t.Want(reply.MatchIndex <= 6, onlyTheRequest, "%s", said)
-			t.Want(index <= int(reply.MatchIndex), "An old snapshot is confirmed, too; otherwise the leader sends it for ever", "%s", said)
-			s.wantStored("an old snapshot")
+			t.wantSafe(s.covered() >= covered && s.commit() >= commit && s.last() == 7,
+				"Snapshots: a delayed snapshot must not replace newer state (SNAP-5)",
+				s.lastStep.compare(
+					onlyIf(s.covered() < covered, equal("its snapshot's index", s.covered(), covered)),
+					onlyIf(s.commit() < commit, s.commitIs(commit)),
+					equal("its last index", s.last(), 7)))
+			confirms := s.lastStep.compare(sends[raft.InstallSnapshotReply](s.latest, 2), replyField("MatchIndex", int(reply.MatchIndex), index))
+			t.wantSafe(reply.MatchIndex <= 6 || reply.MatchIndex == 7 && sent.term == 1, knownToMatch, confirms)
+			t.Want(reply.MatchIndex <= 6, onlyTheRequest, confirms)
+			t.Want(index <= int(reply.MatchIndex), "Replies: even an old snapshot must be acknowledged, or the leader will resend it forever",
+				confirms)
+			s.wantStored(s.lastStep)
 		}
 		s.append(2, 1, 7, 1, 7)
-		s.hasApplied(7, "the leader has committed entry 7")
+		s.hasApplied(7)
 	}
 }
 
 func snapshotReply(t *T) {
 	s := t.compactedLeader()
 	s.accept(2, s.snapshotFor(0))
-	t.wantSafe(s.commit() <= 4, "Commit rule: the reply to a snapshot confirms only the snapshot (LEAD-4)",
-		"server 2 has confirmed a snapshot up to entry 4, no follower has the entries after it, and commitIndex is %d", s.commit())
+	t.wantSafe(s.commit() <= 4, "Commit rule: the reply to a snapshot acknowledges only what the snapshot covers (LEAD-4)",
+		s.lastStep.compare(s.notCommitted(5)))
 	s.nextUsefulRequest(4)
 
 	s = t.compactedLeader()
@@ -208,10 +235,14 @@ func snapshotReply(t *T) {
 	s.accept(2, s.snapshotFor(4))
 	s.heartbeatTimeout()
 	_, again := s.request(2).(raft.InstallSnapshotArgs)
-	t.Want(!again, "Liveness: a follower can confirm a snapshot that covers the leader's whole log", "server 2 has confirmed the snapshot up to entry %d, and is sent it again", s.last())
+	t.Want(!again, "Liveness: a leader must stop sending a snapshot once it is acknowledged",
+		given("server 2 has acknowledged a snapshot that covers the leader's whole log, up to entry %v", s.last()).
+			when("the heartbeat timer fires").
+			got("server 2 is sent the snapshot again").
+			want("an AppendEntries"))
 
 	s.deliver(2, raft.InstallSnapshotReply{Term: first.Term + 1, AskedTerm: first.Term})
-	s.is("follower", "a reply to its snapshot has a newer term (ALL-2)")
+	s.is("follower", s.lastStep)
 	s.accept(2, first) // a late reply must not crash the follower, which has no nextIndex
 
 	s = t.startFromDisk(3, raft.PersistentState{CurrentTerm: first.Term, VotedFor: 1, Snapshot: snapshotOf(4, 2)})
@@ -228,9 +259,12 @@ func oldSnapshotReply(t *T) {
 		s.deliver(2, raft.InstallSnapshotReply{Term: raft.Term(term), AskedTerm: 3, MatchIndex: 4})
 	}
 	s.heartbeatTimeout()
-	t.Want(reflect.DeepEqual(s.request(2), twin.request(2)), "A leader ignores the reply to a snapshot that it sent in an earlier term (divergence D-1)",
-		"server 1 leads term %d and gets a reply with AskedTerm=3; then it sends %s, and without that reply %s",
-		s.term(), rafttest.Describe(s.request(2)), rafttest.Describe(twin.request(2)))
+	t.Want(reflect.DeepEqual(s.request(2), twin.request(2)),
+		"Delayed replies: a leader must ignore the reply to a snapshot that it sent in an earlier term",
+		given("the leader of term %v has received an InstallSnapshotReply with AskedTerm=3 and MatchIndex=4", s.term()).
+			when("it sends that follower its next request").
+			got("%v", t.describeMessage(1, s.request(2))).
+			want("%v, as it does without that reply", t.describeMessage(1, twin.request(2))))
 }
 
 // lateSnapshotReply delivers the reply to a snapshot again, after a reply to later entries.
@@ -242,8 +276,8 @@ func lateSnapshotReply(t *T) {
 	s.ack(2)
 	s.accept(2, snapshot)
 	s.ack(3)
-	t.Want(s.commit() == last, "matchIndex never decreases, not even after a late reply to a snapshot",
-		"server 2 has confirmed entry %d and, in an older reply, the snapshot; server 3 has confirmed entry %d, so three of five have it, and commitIndex is %d", last, last, s.commit())
+	t.Want(s.commit() == last, "Delayed replies: matchIndex must never decrease, even after a delayed reply to a snapshot",
+		s.asLeader().when("server 2 acknowledges entry %d, its delayed reply to a snapshot up to entry 4 arrives, and server 3 acknowledges entry %[1]d", last).compare(s.commitIs(last)))
 }
 
 // sentEntriesStayAfterSnapshot checks that entries in a sent message are not overwritten after a
@@ -252,8 +286,8 @@ func lateSnapshotReply(t *T) {
 func sentEntriesStayAfterSnapshot(t *T) {
 	t.withArgument(raftwire.KeepSent, func() {
 		s := t.startEmpty(3)
-		s.losesSentEntries("MapStorage.Save must copy s.Entries and not keep that slice, and appendAfter must cut the log with slices.Clip", func() {
-			t.explain("log.startAfter overwrites entry 1 in an array that an earlier message of server 1 shares; copy the entries that stay, as newLog does", func() { s.compact(1) })
+		s.losesSentEntries("MapStorage.Save must copy s.Entries, and appendAfter must truncate the log with slices.Clip", func() {
+			t.explain("log.startAfter overwrites entry 1 in an array that an earlier message shares. Copy the remaining entries, as newLog does", func() { s.compact(1) })
 		})
 	})
 }
@@ -298,9 +332,11 @@ func compactedFollower(t *T) {
 	for range 10 {
 		exchange(true)
 	}
-	t.Want(follower.last() == leader.last(), "Liveness: a follower accepts entries that begin in its snapshot, because those are committed (AE-2)",
-		"the follower has a snapshot up to entry %d, and the leader sends from entry 1 on; after ten heartbeats the follower's log ends at %d, and the leader's at %d",
-		follower.covered(), follower.last(), leader.last())
+	t.Want(follower.last() == leader.last(),
+		"Liveness: a follower must catch up even if the leader's requests begin inside its snapshot (AE-2)",
+		given("a follower has a snapshot up to entry %v, but its replies were lost, so the leader sends from entry 1 on", follower.covered()).
+			when("they exchange messages for ten heartbeats").
+			compare(equal("the follower's last index", follower.last(), leader.last())))
 }
 
 func catchesUpBySnapshot(t *T) {

@@ -36,8 +36,11 @@ func (t *T) takeSnapshots(term, n int, entry func(term, index int) raft.LogEntry
 			snapshots = append(snapshots, s.onDisk().Snapshot)
 		}
 	}
-	t.Want(len(snapshots) > 0 && len(snapshots) <= n/4, "Log compaction: the service takes a snapshot after every SnapshotEvery entries",
-		"SnapshotEvery is 5; the service has applied %d entries, and has taken %d snapshots", n, len(snapshots))
+	t.Want(len(snapshots) > 0 && len(snapshots) <= n/4,
+		"Log compaction: the service must take a snapshot after every SnapshotEvery entries",
+		given("SnapshotEvery is 5").
+			when("the service applies %v entries", n).
+			compare(equal("the number of snapshots", len(snapshots), n/5)))
 	return snapshots
 }
 
@@ -46,15 +49,22 @@ func snapshotsAreTaken(t *T) {
 		s := t.startEmpty(3)
 		s.install(2, 1, snapshot)
 		got, want := s.node.Data()["x"], fmt.Sprint(snapshot.Index)
-		t.wantSafe(got == want, "A snapshot has the data as they were right after its last entry",
-			"entry %d sets x to %s; a server that installs the snapshot up to that entry has x=%q", snapshot.Index, want, got)
+		t.wantSafe(got == want, "Snapshots: a snapshot must restore the data as it was right after its last entry",
+			given("your service took a snapshot up to entry %v, which sets x to %q", snapshot.Index, want).
+				when("another server installs that snapshot").
+				got("%v", stored(s.node.Data(), "x")).
+				want("x is %q", want))
 	}
 
 	empty := t.takeSnapshots(1, 8, emptyEntry)[0]
 	s := t.startEmpty(3)
 	s.install(2, 1, empty)
 	s.replicate(2, 1, int(empty.Index), 1, int(empty.Index)+1, putEntry(1, 1))
-	t.wantSafe(s.node.Data()["x"] == "1", "A service continues from the snapshot of an empty store", "x=1 is committed after the snapshot, and the store holds %v", s.node.Data())
+	t.wantSafe(s.node.Data()["x"] == "1", "Snapshots: a service must be able to continue from the snapshot of an empty store",
+		given("a server has installed the snapshot of an empty store").
+			when(`put(x, "1") is committed`).
+			got("%v", stored(s.node.Data(), "x")).
+			want(`x is "1"`))
 }
 
 // compactAll writes until the snapshots of all servers cover what is committed now.
@@ -65,7 +75,11 @@ func (t *T) compactAll(c *rafttest.KV) {
 		return covered < index
 	}
 	for i := 0; slices.ContainsFunc(c.Running(), behind); i++ {
-		t.Want(i < 30, "Log compaction: every server takes snapshots", "30 writes after entry %d, a server has no snapshot that covers it", index)
+		t.Want(i < 30, "Log compaction: every server must take snapshots",
+			given("SnapshotEvery is 5").
+				when("30 writes are committed after entry %v", index).
+				got("some server still has no snapshot that covers entry %v", index).
+				want("every server has one"))
 		writer.Put("filler", fmt.Sprint(i))
 		c.RunFor(2 * rafttest.Heartbeat)
 	}
@@ -86,7 +100,11 @@ func dataSurvive(t *T) {
 	a.Append("y", "3")
 	c.Expect("y", "23")
 	_, found := c.WaitDataEqual()["empty"]
-	t.wantSafe(found, "A snapshot has every key, also one with an empty value", "a key was set to \"\"; the servers restarted from their snapshots, and the key is missing")
+	t.wantSafe(found, "Snapshots: a snapshot must include every key, even one with an empty value",
+		given(`a key was set to ""`).
+			when("the servers restart from their snapshots").
+			got("the key does not exist").
+			want("the key exists"))
 }
 
 func retryAfterSnapshot(t *T) {
@@ -101,8 +119,11 @@ func retryAfterSnapshot(t *T) {
 	c.HearAgain(a)
 	call.Wait()
 	got := c.Read("x")
-	t.wantSafe(got == "foobar", "Exactly once: a snapshot must have lastRequestIDPerClient, too",
-		"x was \"foo\", and a client appended \"bar\" once; its answer was lost, the servers restarted from their snapshots, the client asked again, and x is %q", got)
+	t.wantSafe(got == "foobar", "Exactly once: lastRequestIDPerClient must survive a snapshot",
+		given(`x was "foo", and append(x, "bar") was carried out, but its response was lost`).
+			when("the servers restart from their snapshots, and the client retries").
+			got("x is %q", got).
+			want(`x is "foobar"`))
 	c.Expect("x", "foobar")
 }
 
@@ -121,16 +142,26 @@ func retryAfterInstall(t *T) {
 	s := t.startEmpty(3)
 	s.replicate(2, 1, 0, 0, 1, appendEntry(1, 1))
 	s.install(2, 1, snapshot)
-	t.wantSafe(s.node.Data()["x"] == want, "A snapshot replaces the data of a running server",
-		"server 1 has applied entry 1 and installs a snapshot in which x is %q; now x is %q", want, s.node.Data()["x"])
+	t.wantSafe(s.node.Data()["x"] == want, "Snapshots: a snapshot must replace a running server's data",
+		given("server 1 has applied entry 1").
+			when("it installs a snapshot in which x is %q", want).
+			got("%v", stored(s.node.Data(), "x")).
+			want("x is %q", want))
 	s.replicate(2, 1, last, 1, last+1, appendEntry(1, last))
-	t.wantSafe(s.node.Data()["x"] == want, "Exactly once: a snapshot replaces lastRequestIDPerClient, also on a running server",
-		"server 1 has applied request 1 of a client, and installs a snapshot with its requests 1 to %d; then a retry of request %d is committed, and x is %q on the leader and %q on server 1",
-		last, last, want, s.node.Data()["x"])
+	t.wantSafe(s.node.Data()["x"] == want, "Exactly once: a snapshot must replace a running server's lastRequestIDPerClient",
+		given("server 1 had applied a client's request 1, and then installed a snapshot that covers its requests 1 to %v", last).
+			when("a retry of request %v, an append to x, is committed", last).
+			got("%v", stored(s.node.Data(), "x")).
+			want("x is still %q", want))
 	s.replicate(2, 1, last+1, 1, last+2, appendEntry(1, last+1))
-	t.wantSafe(s.node.Data()["x"] == fmt.Sprint(want, last+1, " "), "Exactly once: a new request is carried out after a snapshot",
-		"request %d is new and is committed after the snapshot, and x is %q", last+1, s.node.Data()["x"])
+	t.wantSafe(s.node.Data()["x"] == fmt.Sprint(want, last+1, " "), "Exactly once: a new request must be carried out after a snapshot",
+		given("server 1 has installed a snapshot that covers a client's requests 1 to %v", last).
+			when("request %v, an append to x, is committed", last+1).
+			got("%v", stored(s.node.Data(), "x")).
+			want("x is %q", fmt.Sprint(want, last+1, " ")))
 }
+
+const snapshotEndsWait = "Waiting: a request must stop waiting when a snapshot covers its entry"
 
 func coveredRequest(t *T) {
 	t.arguments(true)
@@ -141,9 +172,12 @@ func coveredRequest(t *T) {
 	s.install(2, term+1, t.takeSnapshots(term, 8, putEntry)[0])
 	a, ok := answer()
 	first := rafttest.Answer{Result: rafttest.OK, Value: "1", Found: true} // a service can keep the results in its snapshot
-	t.wantBoth(a.Result != rafttest.OK || a == first, ok && (a.Result == rafttest.FailedCommit || confirms(a.Result)), "Waiting: a request stops waiting when a snapshot covers its entry, and its result is unknown",
-		"a request waits for entry 2 of term %d; a snapshot up to entry %d of the same term arrives; answered: %t, %s (wanted: %s)", term, s.covered(), ok, a.Result, rafttest.FailedCommit)
-	t.explain("a snapshot has ended the wait of a request, dropCoveredSubscriptions has not deleted its subscription, and the entry of a newer term closes the same channel again",
+	t.wantBoth(a.Result != rafttest.OK || a == first, ok && (a.Result == rafttest.FailedCommit || confirms(a.Result)), snapshotEndsWait,
+		given("a put is waiting for entry 2 of term %v", term).
+			when("the server installs a snapshot up to entry %v of the same term", s.covered()).
+			got("%v", response(a)).
+			want("the response FailedCommit, because the put's result is unknown"))
+	t.explain("If dropCoveredSubscriptions does not delete a subscription, the next entry from a newer term closes its channel again",
 		func() { s.replicate(2, term+1, s.covered(), term, s.covered()+1, emptyEntry(term+1, 0)) })
 }
 

@@ -2,6 +2,7 @@ package judge
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -24,13 +25,14 @@ type T struct {
 	trace       io.Writer // nil if nothing is traced
 	args        []string  // the program, without what T.arguments adds
 	program     program.Program
-	forgets     bool   // the program saves nothing
-	logless     bool   // the program has no log
-	hasMembers  bool   // the program can change its voters
-	withService bool   // the program runs its key/value service
-	step        string // what a single server is doing
-	cause       string // see explain
-	refused     bool   // the single server has refused entries that the check takes for granted, so its log proves no harm
+	forgets     bool     // the program saves nothing
+	logless     bool     // the program has no log
+	hasMembers  bool     // the program can change its voters
+	withService bool     // the program runs its key/value service
+	step        string   // what a single server is doing, as a line of the trace; "" while a cluster runs
+	lastStep    occasion // the same for a failure
+	cause       string   // see explain
+	refused     bool     // the single server has refused entries that the check takes for granted, so its log proves no harm
 
 	firstMistake *mistake // of the single server; see noteMistake
 
@@ -45,12 +47,12 @@ type T struct {
 	recorded bool       // the run is recorded, see Record
 	scene    *recording // the latest in which something has happened; nil unless the run is recorded
 
-	failed          bool
-	property, event string // what is broken, and the first wrong event
-	eventIsStep     bool   // event only repeats the last step of a cluster
-	harm            bool   // the mistake does harm, see safety.go
-	unfinished      bool   // the program has failed in the middle of a step
-	hole            string // see Result.Hole
+	failed bool
+	mistake
+	inCluster  bool   // a cluster has reported the failure
+	harm       bool   // the mistake does harm, see safety.go
+	unfinished bool   // the program has failed in the middle of a step
+	hole       string // see Result.Hole
 }
 
 func (t *T) Helper()      {}
@@ -99,15 +101,21 @@ func (t *T) showPrints() {
 
 // Broken makes T a [parttest.Judge]. A cluster calls it when a rule is broken.
 func (t *T) Broken(v parttest.Verdict) {
-	t.eventIsStep, t.unfinished = true, v.Unfinished
-	t.fail(v.Problem, v.LastStep, v.Harm)
+	t.inCluster, t.unfinished = true, v.Unfinished
+	a := Account{Given: v.Given, When: v.When, Got: v.Got, Want: v.Want}
+	if p, ok := v.Message.(program.Packet); ok {
+		a.When = fmt.Sprintf("server %d %s", v.Receiver, t.describeDelivery(p))
+	}
+	t.fail(mistake{property: cmp.Or(v.Rule, v.Problem), account: a}, v.Harm)
 }
 
 // Fatalf ends the run for a failure that is not about a cluster's servers.
-func (t *T) Fatalf(format string, args ...any) { t.fail(fmt.Sprintf(format, args...), "", false) }
+func (t *T) Fatalf(format string, args ...any) {
+	t.fail(mistake{property: fmt.Sprintf(format, args...)}, false)
+}
 
-func (t *T) fail(property, event string, harm bool) {
-	t.failed, t.property, t.event, t.harm = true, property, event, harm
+func (t *T) fail(m mistake, harm bool) {
+	t.failed, t.mistake, t.harm = true, m, harm
 	runtime.Goexit()
 }
 
@@ -117,10 +125,10 @@ func (t *T) recover() {
 	if broken == nil {
 		return
 	}
-	t.failed, t.unfinished, t.event = true, true, t.step
+	t.failed, t.unfinished, t.account = true, true, expectation{occasion: t.lastStep}.account()
 	t.property, t.harm = serverFailure(broken)
 	if t.cause != "" && !strings.Contains(t.property, holeMark) {
-		t.event += "; a likely cause: " + t.cause
+		t.account.Tip = t.cause
 	}
 }
 

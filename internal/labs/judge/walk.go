@@ -167,11 +167,15 @@ func (w *walk) electable(log []raft.Term) bool {
 func (w *walk) hear(from, term int, body any) did {
 	d := w.deliver(from, body)
 	now := w.node.Status()
-	w.wantBoth(newerTerms, now.Term >= w.before.Term, now.Term == max(term, w.before.Term) && (term <= w.before.Term || now.State == "follower"), "now it is a %s in term %d", now.State, now.Term)
+	w.wantBoth(newerTerms, now.Term >= w.before.Term, now.Term == max(term, w.before.Term) && (term <= w.before.Term || now.State == "follower"),
+		w.lastStep.compare(w.termIs(max(term, w.before.Term)), w.roleIs("follower")))
 	if term < w.before.Term {
 		safe := keepsVote(now, w.before.Term, w.before.VotedFor) && now.CommitIndex == w.before.CommitIndex && (!w.leads() || w.before.State == "leader")
 		w.wantBoth(oldTerms, safe, now == w.before && d.ElectionTimer == rafttest.LeaveTimer && d.ContactTimer == rafttest.LeaveTimer,
-			"it changes its state or a timer, and is a %s that takes %s for the leader", now.State, who(now.LeaderID))
+			w.lastStep.compare(
+				w.statusIs(w.before),
+				timerAction("election", d.ElectionTimer, rafttest.LeaveTimer),
+				timerAction("contact", d.ContactTimer, rafttest.LeaveTimer)))
 	}
 	return d
 }
@@ -190,7 +194,7 @@ func (w *walk) crash() {
 	w.boot()
 	now := w.node.Status()
 	w.wantBoth(restarts, keepsVote(now, w.before.Term, w.before.VotedFor) && (!w.leads() || w.isAlone()), now.State == "follower" && now.Term == w.before.Term && now.VotedFor == w.before.VotedFor,
-		"it is a %s in term %d, and has voted for %s", now.State, now.Term, who(now.VotedFor))
+		w.lastStep.compare(w.termIs(w.before.Term), w.voteIs(w.before.VotedFor), w.roleIs("follower")))
 	w.before.State, w.preVotes = now.State, nil
 	w.check(did{})
 }

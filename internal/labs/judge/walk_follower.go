@@ -210,15 +210,18 @@ func (w *walk) checkFollows(l *rival, deliver func() did) {
 	d := deliver()
 	if now := w.node.Status(); l.term >= w.before.Term {
 		w.preVotes = nil
-		w.want(follows, now.State == "follower" && now.LeaderID == l.id, "now it is a %s, and takes %s for the leader", now.State, who(now.LeaderID))
-		w.want(leaderRestartsTimer, d.ElectionTimer == rafttest.RestartTimer, "it does not restart its election timer")
-		w.want(contact, !w.t.since("part7") || d.ContactTimer == rafttest.RestartTimer, "it does not restart its contact timer")
+		w.want(follows, now.State == "follower" && now.LeaderID == l.id,
+			w.lastStep.compare(w.roleIs("follower"), w.leaderIs(l.id)))
+		w.want(leaderRestartsTimer, d.ElectionTimer == rafttest.RestartTimer,
+			w.lastStep.compare(timerAction("election", d.ElectionTimer, rafttest.RestartTimer)))
+		w.want(contact, !w.t.since("part7") || d.ContactTimer == rafttest.RestartTimer,
+			w.lastStep.compare(timerAction("contact", d.ContactTimer, rafttest.RestartTimer)))
 	}
 	w.check(d)
 }
 
 func (w *walk) has(index int, term raft.Term) bool {
-	return index < len(w.terms) && w.terms[index] == term
+	return 0 <= index && index < len(w.terms) && w.terms[index] == term
 }
 
 // knownMatch returns how far the server can know that its log is equal to that of its leader: as far as it has
@@ -234,7 +237,7 @@ func (w *walk) knownMatch(l *rival) int {
 // as long as the entries are known to match, and some leader has reported them as committed.
 func (w *walk) checkFollowerCommit(r rule, l *rival, commit int) {
 	safe := w.commit() <= max(commit, min(w.toldCommit, w.knownMatch(l)))
-	w.wantBoth(r, safe, w.commit() == commit, "its commitIndex goes from %d to %d, and not to %d", w.before.CommitIndex, w.commit(), commit)
+	w.wantBoth(r, safe, w.commit() == commit, w.lastStep.compare(w.commitIs(commit)))
 }
 
 func (w *walk) hearEntries(l *rival, prev, last int) did {
@@ -249,39 +252,45 @@ func (w *walk) hearEntries(l *rival, prev, last int) did {
 	w.announce(l.id, args)
 	d := w.hear(l.id, l.term, args)
 	reply, ok := lastSent[raft.AppendEntriesReply](d, l.id)
-	w.want(answers, ok, "it sends no reply")
+	w.want(answers, ok, w.lastStep.compare(sends[raft.AppendEntriesReply](d, l.id)))
 	if w.t.logless {
 		return d
 	}
-	said := lastTo[raft.AppendEntriesReply](d, l.id)
 	if current {
-		w.checkPromises(l, int(min(reply.MatchIndex, raft.Index(last))), reply.Success, reply.Round, said)
+		w.checkPromises(l, int(min(reply.MatchIndex, raft.Index(last))), reply.Success, reply.Round)
 	}
-	w.want(repeatsRequest, reply.AskedTerm == args.Term && (reply.Success || !current || reply.PrevLogIndex == args.PrevLogIndex), "it replies %s", said)
+	w.want(repeatsRequest, reply.AskedTerm == args.Term && (reply.Success || !current || reply.PrevLogIndex == args.PrevLogIndex),
+		w.lastStep.compare(
+			replyField("AskedTerm", reply.AskedTerm, args.Term),
+			replyField("PrevLogIndex", reply.PrevLogIndex, args.PrevLogIndex)))
 	fits, compacted := current && w.has(prev, args.PrevLogTerm), prev < w.covered() // see appendsAcrossSnapshot
-	w.wantBoth(consistency, fits || !reply.Success, reply.Success || !fits || compacted, "its log had the terms %v, and it replies %s", w.terms[1:], said)
+	w.wantBoth(consistency, fits || !reply.Success, reply.Success || !fits || compacted,
+		w.lastStep.compare(replyField("Success", reply.Success, fits)))
 	if current && !fits && prev < len(w.terms) && w.last() == prev-1 {
 		w.terms = w.terms[:prev] // a follower can delete a conflicting entry when it refuses
 	}
-	commit := w.before.CommitIndex
+	commit, endsAtLast := w.before.CommitIndex, w.lastStep.compare(replyField("MatchIndex", int(reply.MatchIndex), last))
 	if w.toldCommit = max(w.toldCommit, leaderCommit); reply.Success {
 		if !w.has(last, l.log[last]) {
 			w.terms = slices.Clone(l.log[:last+1])
 		}
 		commit, l.accepted = max(commit, min(leaderCommit, last)), max(l.accepted, last)
-		w.wantSafe(matchIndex, int(reply.MatchIndex) <= w.knownMatch(l), "it replies %s", said)
-		w.want(matchIndex, last <= int(reply.MatchIndex), "it replies %s", said)
+		w.wantSafe(matchIndex, int(reply.MatchIndex) <= w.knownMatch(l), endsAtLast)
+		w.want(matchIndex, last <= int(reply.MatchIndex), endsAtLast)
 	}
 	w.checkFollowerCommit(followerCommit, l, commit)
-	w.want(confirmsRequest, !reply.Success || int(reply.MatchIndex) <= max(last, commit), "it replies %s", said)
+	w.want(confirmsRequest, !reply.Success || int(reply.MatchIndex) <= max(last, commit), endsAtLast)
 	return d
 }
 
 // checkPromises checks that a reply to the leader confirms only entries that the server has, and only a round
 // that the leader has begun.
-func (w *walk) checkPromises(l *rival, match int, confirms bool, round raft.Round, said described) {
-	w.wantSafe(matchIndex, !confirms || w.holds(match, int(l.log[match])), "it replies %s, but lacks the leader's entry %d of term %d", said, match, l.log[match])
-	w.wantBoth(repeatsRound, round <= l.round, round >= l.round, "it replies %s", said)
+func (w *walk) checkPromises(l *rival, match int, confirms bool, round raft.Round) {
+	w.wantSafe(matchIndex, !confirms || w.holds(match, int(l.log[match])),
+		w.lastStep.
+			got("it acknowledges index %v without having the leader's entry of term %v there", match, l.log[match]).
+			want("it acknowledges only entries that it has stored"))
+	w.wantBoth(repeatsRound, round <= l.round, round >= l.round, w.lastStep.compare(replyField("Round", round, l.round)))
 }
 
 func (w *walk) hearSnapshot(l *rival, index int) did {
@@ -295,18 +304,23 @@ func (w *walk) hearSnapshot(l *rival, index int) did {
 	w.announce(l.id, args)
 	d := w.hear(l.id, l.term, args)
 	reply, ok := lastSent[raft.InstallSnapshotReply](d, l.id)
-	w.want(answers, ok, "it sends no reply")
-	w.wantSafe(oldTerms, current || reply.MatchIndex == 0 || int(reply.AskedTerm) != w.term(), "it confirms the snapshot to the present leader: %s", rafttest.Describe(reply))
+	w.want(answers, ok, w.lastStep.compare(sends[raft.InstallSnapshotReply](d, l.id)))
+	w.wantSafe(oldTerms, current || reply.MatchIndex == 0 || int(reply.AskedTerm) != w.term(),
+		w.lastStep.compare(replyField("MatchIndex", reply.MatchIndex, 0)))
 	if current {
-		w.checkPromises(l, int(min(reply.MatchIndex, raft.Index(index))), true, reply.Round, lastTo[raft.InstallSnapshotReply](d, l.id))
+		w.checkPromises(l, int(min(reply.MatchIndex, raft.Index(index))), true, reply.Round)
 		if !w.has(index, l.log[index]) {
 			w.terms = slices.Clone(l.log[:index+1])
 		}
 		commit := max(index, w.before.CommitIndex)
 		l.accepted, w.toldCommit = max(l.accepted, index), max(w.toldCommit, index)
-		w.wantSafe(matchIndex, int(reply.MatchIndex) <= w.knownMatch(l), "it replies %s", rafttest.Describe(reply))
+		w.wantSafe(matchIndex, int(reply.MatchIndex) <= w.knownMatch(l),
+			w.lastStep.compare(replyField("MatchIndex", int(reply.MatchIndex), index)))
 		w.checkFollowerCommit(installed, l, commit)
-		w.want(installed, int(reply.AskedTerm) == l.term && index <= int(reply.MatchIndex) && int(reply.MatchIndex) <= commit, "it replies %s", rafttest.Describe(reply))
+		w.want(installed, int(reply.AskedTerm) == l.term && index <= int(reply.MatchIndex) && int(reply.MatchIndex) <= commit,
+			w.lastStep.compare(
+				replyField("AskedTerm", int(reply.AskedTerm), l.term),
+				replyField("MatchIndex", int(reply.MatchIndex), index)))
 	}
 	return d
 }
@@ -368,7 +382,7 @@ func (w *walk) hearCandidate(b ballot) {
 	var d did
 	if may {
 		d = w.deliver(b.from, args)
-		w.want(sticky, !must || w.term() == w.before.Term, "now it is in term %d", w.term())
+		w.want(sticky, !must || w.term() == w.before.Term, w.lastStep.compare(w.termIs(w.before.Term)))
 	} else {
 		d = w.hear(b.from, b.term, args)
 	}
@@ -379,19 +393,25 @@ func (w *walk) hearCandidate(b ballot) {
 	}
 	free := b.term == w.term() && (votedFor == 0 || votedFor == b.from)
 	if reply.VoteGranted {
-		w.wantSafe(oneVote, free, "it has voted for %s, and says yes", who(votedFor))
-		w.wantSafe(restriction, w.isUpToDate(b) || votedFor == b.from, "its log has the terms %v, and it says yes", w.terms[1:])
+		w.wantSafe(oneVote, free, w.lastStep.compare(replyField("VoteGranted", true, false)))
+		w.wantSafe(restriction, w.isUpToDate(b) || votedFor == b.from,
+			w.lastStep.compare(replyField("VoteGranted", true, false)))
 		votedFor = b.from
 	} else { // a server can also refuse because the term has its leader
-		w.want(oneVote, may || !free || !w.isUpToDate(b) || w.leaderOf(b.term) != nil, "its vote is free and its log is not ahead, but it replies %s, and votedFor names %s",
-			lastTo[part3.RequestVoteReply](d, b.from), who(w.node.Status().VotedFor))
+		w.want(oneVote, may || !free || !w.isUpToDate(b) || w.leaderOf(b.term) != nil,
+			w.lastStep.compare(sends[part3.RequestVoteReply](d, b.from), replyField("VoteGranted", false, true)))
 	}
-	w.wantBoth(oneVote, keepsVote(w.node.Status(), w.term(), votedFor), w.node.Status().VotedFor == votedFor, "it replies %s, and votedFor names %s", lastTo[part3.RequestVoteReply](d, b.from), who(w.node.Status().VotedFor))
+	w.wantBoth(oneVote, keepsVote(w.node.Status(), w.term(), votedFor), w.node.Status().VotedFor == votedFor,
+		w.lastStep.compare(w.voteIs(votedFor)))
 	restarted := d.ElectionTimer == rafttest.RestartTimer
-	timerRule := voteRestartsTimer
+	timerRule, timer := voteRestartsTimer, rafttest.LeaveTimer
+	if reply.VoteGranted {
+		timer = rafttest.RestartTimer
+	}
 	if !w.isUpToDate(b) { // lab 1 has no such candidate
 		timerRule = oldLogWaits
 	}
-	w.want(timerRule, restarted == reply.VoteGranted || w.before.State == "leader", "vote given: %t, timer restarted: %t", reply.VoteGranted, restarted)
+	w.want(timerRule, restarted == reply.VoteGranted || w.before.State == "leader",
+		w.lastStep.compare(timerAction("election", d.ElectionTimer, timer)))
 	w.check(d)
 }

@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"cmp"
 	"slices"
 
 	part3 "raftkv/part3-persistence"
@@ -40,19 +41,24 @@ func (w *walk) startElection() {
 func (w *walk) checkElection(d did) {
 	now := w.node.Status()
 	stands := now.State == "candidate" || w.leads()
-	w.wantSafe(counts, !w.leads() || w.isAlone(), "now it leads, but no other server has voted for it")
-	w.wantBoth(campaigns, !stands || now.VotedFor == 1 && keepsVote(now, w.before.Term, w.before.VotedFor), stands && now.Term > w.before.Term, "now it is a %s in term %d, and has voted for %s", now.State, now.Term, who(now.VotedFor))
+	w.wantSafe(counts, !w.leads() || w.isAlone(),
+		w.lastStep.got("it becomes the leader with only its own vote").want("it is a candidate"))
+	w.wantBoth(campaigns, !stands || now.VotedFor == 1 && keepsVote(now, w.before.Term, w.before.VotedFor), stands && now.Term > w.before.Term,
+		w.lastStep.compare(onlyIf(!stands, w.roleIs("candidate")), w.voteIs(1), w.termIs(w.before.Term+1)))
 	w.votes, w.stored, w.match, w.heard = map[int]bool{1: true}, map[int]int{}, map[int]int{}, map[int]int{}
 	w.preVotes, w.answeredAt, w.told = nil, map[int]int{}, map[int]int{}
 	w.sureMatch, w.sureHeard, w.refusers = map[int]int{}, map[int]int{}, map[int]bool{}
 	last := len(w.terms) - 1
 	for to := 2; to <= w.size; to++ {
 		if args, asks := lastSent[part3.RequestVoteArgs](d, to); asks || w.isVoter(to) {
-			w.want(campaigns, asks, "it does not ask server %d", to)
-			sent := lastTo[part3.RequestVoteArgs](d, to)
-			w.want(campaigns, args.CandidateID == 1, "it sends server %d %s", to, sent)
+			w.want(campaigns, asks, w.lastStep.compare(sends[part3.RequestVoteArgs](d, to)))
+			w.want(campaigns, args.CandidateID == 1,
+				w.lastStep.compare(field("its RequestVote", "CandidateID", args.CandidateID, 1)))
 			claim := slices.Compare([]int{int(args.LastLogTerm), int(args.LastLogIndex)}, []int{int(w.terms[last]), last})
-			w.wantBoth(restriction, claim <= 0, claim >= 0, "its log has the terms %v, and it sends %s", w.terms[1:], sent)
+			w.wantBoth(restriction, claim <= 0, claim >= 0,
+				w.lastStep.compare(
+					field("its RequestVote", "LastLogIndex", int(args.LastLogIndex), last),
+					field("its RequestVote", "LastLogTerm", raft.Term(args.LastLogTerm), w.terms[last])))
 			yes := w.agrees(to)
 			w.replies = append(w.replies, lateReply{from: to, term: now.Term, askedIn: now.Term, yes: yes, body: part3.RequestVoteReply{Term: args.Term, AskedTerm: args.Term, VoteGranted: yes}})
 		}
@@ -68,7 +74,8 @@ func (w *walk) checkElection(d did) {
 func (w *walk) takeOffice() {
 	w.quorumChecks = []int{w.steps}
 	if !w.t.logless {
-		w.want(emptyKind, !w.leads() || w.last() != len(w.terms)-1, "now it leads, and has appended no entry")
+		w.want(emptyKind, !w.leads() || w.last() != len(w.terms)-1,
+			w.lastStep.got("it becomes the leader without appending an entry").want("it appends an empty entry"))
 		w.appendOwn(raft.LogEntry{Kind: raft.EntryEmpty})
 	}
 }
@@ -80,7 +87,10 @@ func (w *walk) sendHeartbeats() {
 	w.announce(0, raft.HeartbeatTimeout{})
 	d := w.heartbeatTimeout()
 	for _, to := range w.followers() {
-		w.want(heartbeats, d.tells(to, w.term()) || w.isRemoved(), "it sends nothing to server %d", to)
+		w.want(heartbeats, d.tells(to, w.term()) || w.isRemoved(),
+			w.lastStep.
+				got("it sends server %v no request with Term=%v", to, w.term()).
+				want("a request to every follower"))
 	}
 	w.check(d)
 }
@@ -103,7 +113,10 @@ func (w *walk) takeCommand() {
 		index = len(w.terms)
 		w.appendOwn(raft.LogEntry{Command: []byte(command)})
 	}
-	w.wantBoth(submits, d.Index == 0 || d.Index == index && d.Term == w.term(), d.Index == index, "Submit returns index %d and term %d; the index must be %d", d.Index, d.Term, index)
+	w.wantBoth(submits, d.Index == 0 || d.Index == index && d.Term == w.term(), d.Index == index,
+		w.lastStep.compare(
+			equal("the index that Submit returns", d.Index, index),
+			equal("the term that Submit returns", d.Term, w.term())))
 	w.check(d)
 }
 
@@ -119,6 +132,10 @@ func (w *walk) hearReply(r lateReply) {
 	if reply, ok := r.body.(raft.PreVoteReply); ok && r.term == w.before.Term {
 		w.hearPreVote(r.from, reply)
 		return
+	}
+	if reply, ok := r.body.(raft.AppendEntriesReply); ok && !w.t.since("part3") {
+		reply.ConflictIndex = 0 // see refusedIn; the field does not exist yet
+		r.body = reply
 	}
 	w.script.answer(r.request)
 	d := w.hear(r.from, r.term, r.body)
@@ -145,13 +162,12 @@ func (w *walk) hearReply(r lateReply) {
 		w.match[r.from], w.heard[r.from] = max(w.match[r.from], r.match), max(w.heard[r.from], r.askedAt)
 	}
 	now := w.node.Status().State
-	const outcome = "the servers %v have voted for it in its last election, and now it is a %s"
-	w.wantSafe(counts, now != "leader" || state == "leader", outcome, ids(w.votes), now)
-	ownVote := ""
-	if state == "leader" && now == "candidate" && w.t.since("part3") {
-		ownVote = "; it has had the event Saved, at which handleSaved has to count its own vote"
+	e := w.lastStep.compare(w.roleIs(state))
+	if w.before.State == "candidate" && r.term <= w.before.Term {
+		e = w.lastStep.got("server 1 is %v", role(now)).want("it is %v, with votes from %v in %v", role(state), servers(ids(w.votes)), w.electorate())
 	}
-	w.want(changesRole, now == state || w.isRemoved(), outcome+"%s", ids(w.votes), now, ownVote)
+	w.wantSafe(counts, now != "leader" || state == "leader", e)
+	w.want(changesRole, now == state || w.isRemoved(), e)
 	w.check(d)
 }
 
@@ -183,13 +199,18 @@ func (w *walk) answerRequest(m rafttest.Message, request int) {
 	} else if args, ok := bodyAs[raft.InstallSnapshotArgs](m); ok {
 		leader, r.match, told = args.LeaderID, int(args.LastIncludedIndex), int(args.LastIncludedIndex)
 		w.wantBoth(snapshots, w.has(r.match, args.LastIncludedTerm) && string(args.Data) == string(snapshotOf(r.match, 0).Data), r.match > w.sureMatch[m.To] || w.changes,
-			"server %d has confirmed entry %d, and is sent %s", m.To, w.match[m.To], rafttest.Describe(args))
+			w.lastStep.compare(
+				carriesSnapshot(args, snapshotOf(w.node.Snapshot())),
+				unless(false, "it sends its snapshot to a follower that has acknowledged those entries", "an AppendEntries")))
 		w.checkSnapshotVoters(r.match, args.Configuration)
 		r.body, r.yes = raft.InstallSnapshotReply{Term: args.Term, AskedTerm: args.Term, MatchIndex: args.LastIncludedIndex, Round: args.Round}, true
 	} else {
 		return
 	}
-	w.want(heartbeats, w.led() && leader == 1, "as a %s it sends %s", w.node.Status().State, described{m})
+	w.want(heartbeats, w.led() && leader == 1,
+		w.lastStep.compare(
+			unless(w.led(), "it sends a leader's request although it is not the leader", "no such request"),
+			field("its request", "LeaderID", leader, 1)))
 	if !w.away[m.To] {
 		w.stored[m.To], w.told[m.To] = max(w.stored[m.To], r.match), max(w.told[m.To], told)
 		w.replies = append(w.replies, r)
@@ -197,20 +218,30 @@ func (w *walk) answerRequest(m rafttest.Message, request int) {
 }
 
 func (w *walk) checkEntries(m rafttest.Message, args raft.AppendEntriesArgs) {
-	to, prev, sent := m.To, int(args.PrevLogIndex), described{m}
-	fits := w.has(prev, args.PrevLogTerm) && int(args.LeaderCommit) <= w.commit()
+	to, prev := m.To, int(args.PrevLogIndex)
+	wrong := cmp.Or(
+		w.hasEntry("the PrevLogTerm that it sends", prev, args.PrevLogTerm),
+		onlyIf(int(args.LeaderCommit) > w.commit(), field("its AppendEntries", "LeaderCommit", int(args.LeaderCommit), w.commit())))
 	for i, e := range args.Entries {
 		want := w.entries[place{prev + 1 + i, e.Term}]
-		fits = fits && w.has(prev+1+i, e.Term) && hasCommand(want, e.Command) &&
+		misplaced := w.hasEntry("the term of an entry that it sends", prev+1+i, e.Term)
+		unchanged := hasCommand(want, e.Command) &&
 			slices.Equal(e.Configuration.Voters, want.Configuration.Voters) && slices.Equal(e.Configuration.OldVoters, want.Configuration.OldVoters)
+		wrong = cmp.Or(wrong, misplaced, unless(unchanged, "it sends an entry whose content differs from its log's entry at that index", "exactly the entries that follow PrevLogIndex"))
 		if len(e.Command) == 0 && e.Kind != want.Kind {
 			// If the entry is at the wrong place, that is the mistake, and not its kind.
-			w.want(sendsItsLog, w.has(prev+1+i, e.Term), "its log has the terms %v, but it sends an entry of term %d for index %d, in %s", w.terms[1:], e.Term, prev+1+i, sent)
-			w.want(emptyKind, false, "entry %d has no command, but a service would try to decode one", prev+1+i)
+			w.want(sendsItsLog, misplaced == nil, w.lastStep.compare(misplaced))
+			w.want(emptyKind, false,
+				w.lastStep.
+					got("it sends entry %v with neither a command nor the right Kind", prev+1+i).
+					want("an empty entry has the Kind EntryEmpty, and any other entry keeps its Kind"))
 		}
 	}
-	w.wantSafe(sendsItsLog, fits, "its log has the terms %v, its commitIndex is %d, and it sends %s", w.terms[1:], w.commit(), sent)
-	w.want(nextIndex, prev >= w.sureMatch[to] || w.changes, "server %d has confirmed entry %d, and is sent %s", to, w.match[to], sent)
+	w.wantSafe(sendsItsLog, wrong == nil, w.lastStep.compare(wrong))
+	w.want(nextIndex, prev >= w.sureMatch[to] || w.changes,
+		w.lastStep.
+			got("it sends server %v PrevLogIndex=%v", to, prev).
+			want("at least %v, which that server has already acknowledged", w.sureMatch[to]))
 }
 
 // countReplies returns how far the leader can commit in its present configuration, but at least commit.
@@ -233,22 +264,35 @@ func (w *walk) countReplies(commit int) int {
 func (w *walk) checkCommit(commit int) {
 	everywhere := !w.changes && !slices.ContainsFunc(w.followers(), func(id int) bool { return w.match[id] < w.commit() })
 	next := max(w.commit()+1, slices.Index(w.terms, raft.Term(w.term()))) // the next entry that it could commit
+	disputed := max(commit, w.commit())
 	mayLag := w.changes || w.isAlone() || !w.reached(w.sureMatch, next)
-	w.wantBoth(leaderCommit, w.commit() <= commit || everywhere, w.commit() == commit || w.commit() < commit && mayLag, "its log has the terms %v, by the replies of this term matchIndex should be %v, and commitIndex is %d, not %d", w.terms[1:], w.match, w.commit(), commit)
+	w.wantBoth(leaderCommit, w.commit() <= commit || everywhere, w.commit() == commit || w.commit() < commit && mayLag,
+		w.lastStep.
+			got("commitIndex is %v", w.commit()).
+			want("commitIndex is %v: entry %v is known to be on %v, in %v", commit, disputed, w.having(disputed), w.electorate()))
 	if w.commit() >= len(w.committed) {
 		w.committed = slices.Clone(w.terms[:w.commit()+1])
 	}
 }
 
+// having returns the servers that have acknowledged an entry in this term, including the leader.
+func (w *walk) having(index int) servers {
+	return append(servers{1}, slices.DeleteFunc(w.followers(), func(id int) bool { return w.match[id] < index })...)
+}
+
 // checkRead reports whether a read has its answer, and checks that answer.
 func (w *walk) checkRead(r waitingRead) (answered bool) {
 	answer, answered := w.reads[r.number]
-	const noError = "it does not lead, and read %d has no error"
-	w.wantSafe(refusesReads, w.led() || r.confirmed || !w.readAllowed(r.number), noError, r.number)
+	w.wantSafe(refusesReads, w.led() || r.confirmed || !w.readAllowed(r.number),
+		w.lastStep.got("%v", w.readState(r.number)).want("read %v gets an error", r.number))
 	if w.readAllowed(r.number) {
-		w.wantSafe(confirmsReads, r.confirmed, "read %d has its read index too early", r.number)
-		w.wantBoth(readIndex, answer.Index >= r.committed, answer.Index <= w.last(), "entry %d was committed before read %d arrived, and the read index is %d", r.committed, r.number, answer.Index)
+		w.wantSafe(confirmsReads, r.confirmed, w.lastStep.compare(stillWaits(r.number)))
+		w.wantBoth(readIndex, answer.Index >= r.committed, answer.Index <= w.last(),
+			w.lastStep.
+				got("%v", w.readState(r.number)).
+				want("a read index of at least %v, and not beyond the end of the log (%v)", r.committed, w.last()))
 	}
-	w.want(refusesReads, w.leads() || answer.Refused || answered && w.led(), noError, r.number)
+	w.want(refusesReads, w.leads() || answer.Refused || answered && w.led(),
+		w.lastStep.got("%v", w.readState(r.number)).want("read %v gets an error", r.number))
 	return answered
 }

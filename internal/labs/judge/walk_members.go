@@ -30,6 +30,14 @@ func (w *walk) configurationIn(log []raft.Term) (raft.Configuration, int) {
 
 func (w *walk) configuration() (raft.Configuration, int) { return w.configurationIn(w.terms) }
 
+// electorate tells a student among which servers a majority is counted.
+func (w *walk) electorate() phrase {
+	if c, _ := w.configuration(); w.t.hasMembers {
+		return phrasef("a cluster with %s", describeConfiguration(c))
+	}
+	return phrasef("a cluster of %d", w.size)
+}
+
 func hasVoter(c raft.Configuration, id int) bool {
 	return slices.Contains(c.Voters, raft.ServerID(id)) || slices.Contains(c.OldVoters, raft.ServerID(id))
 }
@@ -122,7 +130,12 @@ func (w *walk) askForVoters(next []raft.ServerID) {
 	last := w.last()
 	err := w.change(numbers(next)...)
 	// A leader that accepts the request too early, but lets it wait, has done no harm yet.
-	w.wantBoth(oneChange, finished || err != nil || w.last() == last, ready == (err == nil) || retry && (finished || err != nil), "it uses %s, has committed entry %d, and returns the error %v", describeConfiguration(c), w.before.CommitIndex, err)
+	w.wantBoth(oneChange, finished || err != nil || w.last() == last, ready == (err == nil) || retry && (finished || err != nil),
+		given("%v; entry %v has %v", w.lastStep.situation, at, describeConfiguration(c)).
+			when("%v", w.lastStep.event).
+			compare(
+				unless(err == nil, errorOf(err), errorOf(nil)),
+				unless(err != nil, errorOf(err), "it returns an error")))
 	if err == nil && !retry {
 		if w.asked, w.mustHave = next, w.before.CommitIndex; slices.Equal(next, c.Voters) {
 			w.asked = nil
@@ -143,20 +156,27 @@ func (w *walk) takeConfiguration(committable int) {
 	}
 	next := raft.Configuration{Voters: serverIDs(reported.Voters), OldVoters: serverIDs(reported.OldVoters)}
 	c, at := w.configuration()
-	did := "after " + describeConfiguration(c) + " it appends " + describeConfiguration(next)
+	did := w.lastStep.got("it appends %s", describeConfiguration(next))
 	if len(c.OldVoters) > 0 {
-		w.wantSafe(endsJoint, at <= min(committable, w.commit()) && len(next.OldVoters) == 0 && slices.Equal(next.Voters, c.Voters), "%s", did)
+		w.wantSafe(endsJoint, at <= min(committable, w.commit()) && len(next.OldVoters) == 0 && slices.Equal(next.Voters, c.Voters),
+			did.want("the voters %v, and only once entry %d is committed", c.Voters, at))
 	} else {
-		w.want(beginsJoint, slices.Equal(next.Voters, w.asked), "%s, but the pending request is for %v", did, w.asked)
+		pending := "no new configuration, because no change is pending"
+		if w.asked != nil {
+			pending = "a change to " + describeVoters(w.asked, nil)
+		}
+		w.want(beginsJoint, slices.Equal(next.Voters, w.asked), did.want("%s", pending))
 		differ := 0
 		for id := 1; id <= w.size; id++ {
 			if hasVoter(c, id) != slices.Contains(reported.Voters, id) {
 				differ++
-				w.want(beginsJoint, hasVoter(c, id) || w.match[id] >= w.mustHave, "%s, but server %d has only %d entries", did, id, w.match[id])
+				w.want(beginsJoint, hasVoter(c, id) || w.match[id] >= w.mustHave,
+					did.want("it waits, because server %d has only %d of the %d entries that it needs", id, w.match[id], w.mustHave))
 			}
 		}
 		// A change of one server is safe without a joint configuration (thesis 4.1).
-		w.wantSafe(oldVoters, slices.Equal(next.OldVoters, c.Voters) || len(next.OldVoters) == 0 && differ == 1, "%s", did)
+		w.wantSafe(oldVoters, slices.Equal(next.OldVoters, c.Voters) || len(next.OldVoters) == 0 && differ == 1,
+			did.want("a joint configuration whose old voters are %v", c.Voters))
 	}
 	w.asked = nil
 	w.appendOwn(raft.LogEntry{Kind: raft.EntryConfiguration, Configuration: next})
@@ -166,7 +186,9 @@ func (w *walk) takeConfiguration(committable int) {
 func (w *walk) checkConfiguration() {
 	c, _ := w.configuration()
 	now := w.node.Configuration()
-	w.wantSafe(usesLatest, describeVoters(now.Voters, now.OldVoters) == describeConfiguration(c), "it uses %s, and not %s", describeVoters(now.Voters, now.OldVoters), describeConfiguration(c))
+	got, want := describeVoters(now.Voters, now.OldVoters), describeConfiguration(c)
+	w.wantSafe(usesLatest, got == want,
+		w.lastStep.compare(sameVoters("it uses", got, want)))
 	if covered := w.covered(); covered > 0 && w.latest.Save != nil {
 		w.checkSnapshotVoters(covered, w.onDisk().Snapshot.Configuration)
 	}
@@ -174,5 +196,8 @@ func (w *walk) checkConfiguration() {
 
 func (w *walk) checkSnapshotVoters(index int, got raft.Configuration) {
 	c, _ := w.configurationIn(w.terms[:index+1])
-	w.wantSafe(snapshotVoters, !w.t.hasMembers || describeConfiguration(got) == describeConfiguration(c), "its snapshot up to entry %d has %s, and not %s", index, describeConfiguration(got), describeConfiguration(c))
+	w.wantSafe(snapshotVoters, !w.t.hasMembers || describeConfiguration(got) == describeConfiguration(c),
+		w.lastStep.
+			got("its snapshot up to entry %v has %v", index, describeConfiguration(got)).
+			want("%v", describeConfiguration(c)))
 }

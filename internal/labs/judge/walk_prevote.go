@@ -2,7 +2,6 @@ package judge
 
 import (
 	raft "raftkv/part8-membership"
-	"raftkv/rafttest"
 )
 
 // The events of a walk for pre-vote, stickiness and the quorum check.
@@ -15,13 +14,16 @@ func (w *walk) startPreVote() {
 		w.checkElection(d)
 		return
 	}
-	w.want(asksBefore, w.term() == w.before.Term, "now it is in term %d", w.term())
+	w.want(asksBefore, w.term() == w.before.Term, w.lastStep.compare(w.termIs(w.before.Term)))
 	w.preVotes, w.refusers = map[int]bool{1: true}, map[int]bool{}
 	for to := 2; to <= w.size; to++ {
 		args, asks := lastSent[raft.PreVoteArgs](d, to)
-		w.want(whoStands, may || !asks, "it asks for pre-votes")
+		w.want(whoStands, may || !asks, mustNotCampaign("server 1 is not a voter in its latest configuration"))
 		w.want(asksBefore, asks && int(args.LastLogIndex) == last && args.LastLogTerm == w.terms[last] || !asks && !(may && w.isVoter(to)),
-			"its log has the terms %v, and it sends server %d %s", w.terms[1:], to, rafttest.Describe(args))
+			w.lastStep.compare(
+				sends[raft.PreVoteArgs](d, to),
+				field("its PreVote", "LastLogIndex", int(args.LastLogIndex), last),
+				field("its PreVote", "LastLogTerm", args.LastLogTerm, w.terms[last])))
 		if yes := w.agrees(to); asks {
 			w.replies = append(w.replies, lateReply{from: to, term: w.term(), askedIn: w.term(), yes: yes, body: raft.PreVoteReply{Term: args.Term, AskedTerm: args.Term, Attempt: args.Attempt, VoteGranted: yes}})
 		}
@@ -40,7 +42,12 @@ func (w *walk) hearPreVote(from int, reply raft.PreVoteReply) {
 	}
 	d := w.deliver(from, reply)
 	won, began := w.isQuorum(w.preVotes), w.term() > w.before.Term
-	w.want(countsYes, began == won || !began && (w.before.State != "precandidate" || !w.isSureQuorum(w.preVotes)), "%v have said yes to its present attempt, and now it is in term %d", ids(w.preVotes), w.term())
+	w.want(countsYes, began == won || !began && (w.before.State != "precandidate" || !w.isSureQuorum(w.preVotes)),
+		given("counting this reply, server 1's current attempt has pre-votes from %v, in %v", servers(ids(w.preVotes)), w.electorate()).
+			when("%v", w.lastStep.event).
+			compare(
+				unless(began, "no election", "it starts an election"),
+				unless(won, "it starts an election", "no election yet")))
 	if began {
 		w.checkElection(d)
 	} else {
@@ -70,10 +77,14 @@ func (w *walk) askForPreVote(b ballot) {
 	may, must := w.ignoresCandidates()
 	w.announce(b.from, raft.PreVoteArgs{Term: raft.Term(b.term), LastLogIndex: raft.Index(b.lastIndex), LastLogTerm: raft.Term(b.lastTerm)})
 	reply, d := w.preVoteFor(b.from, b.term, b.lastIndex, b.lastTerm)
-	said, unchanged, qualifies := rafttest.Describe(reply), w.node.Status() == w.before, b.term >= w.before.Term && w.isUpToDate(b)
-	w.want(sticky, !must || !reply.VoteGranted && unchanged, "it replies %s, and is in term %d", said, w.term())
+	unchanged, qualifies := w.node.Status() == w.before, b.term >= w.before.Term && w.isUpToDate(b)
+	w.want(sticky, !must || !reply.VoteGranted && unchanged,
+		w.lastStep.compare(replyField("VoteGranted", reply.VoteGranted, false), w.statusIs(w.before)))
 	w.check(d)
-	w.want(saysYes, (reply.VoteGranted == qualifies || qualifies && (may || b.term > w.before.Term)) && (unchanged || b.term > w.before.Term), "its log has the terms %v, and it replies %s", w.terms[1:], said)
+	w.want(saysYes, (reply.VoteGranted == qualifies || qualifies && (may || b.term > w.before.Term)) && (unchanged || b.term > w.before.Term),
+		w.lastStep.compare(
+			onlyIf(b.term <= w.before.Term, w.statusIs(w.before)),
+			replyField("VoteGranted", reply.VoteGranted, qualifies)))
 }
 
 // fireContactTimer lets the minimum election timeout pass. A leader can take three of them to step down.
@@ -81,15 +92,26 @@ func (w *walk) fireContactTimer() {
 	if !w.t.since("part7") {
 		return
 	}
-	w.want(quorumCheck, w.contactRuns || !w.leads(), "its contact timer does not run")
+	w.want(quorumCheck, w.contactRuns || !w.leads(),
+		w.lastStep.
+			got("it is the leader, but its contact timer is not running").
+			want("the timer is running, for the next quorum check"))
 	if !w.contactRuns {
 		return
 	}
 	w.announce(0, raft.ContactTimeout{})
 	w.contactTimeout()
 	if n := len(w.quorumChecks); w.before.State == "leader" {
-		w.want(quorumCheck, w.leads() || w.isRemoved() || !w.reached(w.sureHeard, w.quorumChecks[n-1]+1), "a majority has answered since the last check, and it steps down")
-		w.want(quorumCheck, !w.leads() || n < 3 || w.reached(w.answeredAt, w.quorumChecks[n-3]), "no majority has answered for three checks, and it still leads")
+		w.want(quorumCheck, w.leads() || w.isRemoved() || !w.reached(w.sureHeard, w.quorumChecks[n-1]+1),
+			given("a majority has replied to the leader since its last quorum check").
+				when("its contact timer fires").
+				got("it steps down").
+				want("it remains the leader"))
+		w.want(quorumCheck, !w.leads() || n < 3 || w.reached(w.answeredAt, w.quorumChecks[n-3]),
+			given("no majority has replied to the leader for three quorum checks").
+				when("its contact timer fires").
+				got("it is still the leader").
+				want("it steps down"))
 		w.quorumChecks = append(w.quorumChecks, w.steps)
 	}
 	w.check(w.latest)

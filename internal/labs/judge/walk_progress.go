@@ -48,7 +48,11 @@ func (w *walk) leadUntilIdle() {
 	w.becomeLeader()
 	next := len(w.replies)
 	for round := 0; w.leads() && w.unfinished() != ""; round++ {
-		w.want(progress, round < 2*len(w.terms)+30, "the followers have answered %d rounds of requests, and %s", round, w.unfinished())
+		w.want(progress, round < 2*len(w.terms)+30,
+			given("server 1 is the leader, and the network works").
+				when("its followers reply to %v rounds of requests", round).
+				got("%v", w.unfinished()).
+				want("everything is replicated and committed, and nothing is left waiting"))
 		if next == len(w.replies) || round%8 == 0 {
 			w.event(w.sendHeartbeats)
 		}
@@ -61,7 +65,7 @@ func (w *walk) unfinished() string {
 	c, at := w.configuration()
 	for _, id := range w.followers() {
 		if !w.away[id] && (w.match[id] < w.last() || w.told[id] < w.commit()) {
-			return fmt.Sprintf("server %d has %d of %d entries, and knows that %d are committed", id, w.match[id], w.last(), w.told[id])
+			return fmt.Sprintf("server %d has %d of its %d entries, and has been told that %d are committed", id, w.match[id], w.last(), w.told[id])
 		}
 	}
 	switch {
@@ -69,7 +73,7 @@ func (w *walk) unfinished() string {
 	case w.commit() < w.last():
 		return fmt.Sprintf("only %d of %d entries are committed", w.commit(), w.last())
 	case len(w.waitingReads) > 0:
-		return fmt.Sprintf("read %d still waits", w.waitingReads[0].number)
+		return fmt.Sprintf("read %d is still waiting", w.waitingReads[0].number)
 	case len(c.OldVoters) > 0, w.isRemoved():
 		return fmt.Sprintf("the change in entry %d is not finished", at)
 	case w.asked != nil && !slices.ContainsFunc(numbers(w.asked), func(id int) bool { return w.away[id] }):

@@ -107,7 +107,10 @@ func (w *serviceWalk) request(cmd kvservice.Command) {
 		return
 	}
 	_, _, ok := s.answer()
-	w.t.Want(ok || cmd.Kind != kvservice.CommandGet, getIsOnTime, "%s; the store has already applied its read index, and the get is not answered", w.t.step)
+	w.t.Want(ok || cmd.Kind != kvservice.CommandGet, getIsOnTime,
+		w.t.lastStep.
+			got("no response").
+			want("an immediate response, because the store has already applied the read index"))
 	if ok {
 		w.wantAnswer(s)
 	}
@@ -121,8 +124,8 @@ func (w *serviceWalk) commitNext() {
 		status, _, ok := s.answer()
 		switch {
 		case s.entry.Term < entry.Term:
-			w.t.wantBoth(!w.confirmsFalsely(s, status) || s.cmd == cmd, ok && status == rafttest.FailedCommit, "Waiting: an entry of a newer term ends the wait of all older requests",
-				"%s; %s has waited for entry %d of term %d; answered: %t, %s", w.t.step, words(s.cmd), s.entry.Index, s.entry.Term, ok, status)
+			w.t.wantBoth(!w.confirmsFalsely(s, status) || s.cmd == cmd, ok && status == rafttest.FailedCommit, newerTermEndsWait,
+				w.whileWaiting(s).got("%v", statusOf(status)).want("%v", statusOf(rafttest.FailedCommit)))
 			s.answered = true
 		case s.cmd == cmd && !w.givenUp(s):
 			w.wantAnswer(s)
@@ -130,6 +133,11 @@ func (w *serviceWalk) commitNext() {
 	}
 	w.log = w.log[1:]
 	w.execute(cmd, entry)
+}
+
+// whileWaiting begins an account of the latest event with a request that waits.
+func (w *serviceWalk) whileWaiting(s *submitted) occasion {
+	return given("%v is waiting for entry %d of term %d", words(s.cmd), s.entry.Index, s.entry.Term).when("%v", w.t.lastStep.event)
 }
 
 // waiting returns the requests that have no answer.
@@ -197,8 +205,12 @@ func (w *serviceWalk) wantAnswer(s *submitted) {
 	isGet, want := s.cmd.Kind == kvservice.CommandGet, w.rightResult(s.cmd, got)
 	needsResult := !repeated || isGet && w.latest[s.cmd.ClientID] == s.cmd
 	dropped := status == rafttest.Duplicate && !repeated && !isGet
-	w.t.wantBoth(!dropped && (status != rafttest.OK || got == want), ok && (status == rafttest.OK || status == rafttest.Duplicate && !needsResult), "Results: a committed request gets the value before its command",
-		"%s; answered: %t, %s with %q, found %t (wanted: %q, found %t)%s", words(s.cmd), ok, status, got.ResultValue, got.ResultFound, want.ResultValue, want.ResultFound, w.repetition(s.cmd))
+	w.t.wantBoth(!dropped && (status != rafttest.OK || got == want), ok && (status == rafttest.OK || status == rafttest.Duplicate && !needsResult), returnsPrevious,
+		given("%v", stored(w.model, s.cmd.Key)).
+			when("the result of %v is due", words(s.cmd)).
+			got("%v", responseOf(s.answer)).
+			want("%v", success(want)).
+			tip(w.repetition(s.cmd)))
 }
 
 // repetition returns what a failure must say about a request that has been executed before, or else "".
@@ -207,9 +219,9 @@ func (w *serviceWalk) repetition(cmd kvservice.Command) string {
 	case !repeated:
 		return ""
 	case w.snapshot.Index == 0:
-		return "; this request was executed before"
+		return "This request is a retry of one that was already carried out"
 	}
-	return "; this request was executed before: does a snapshot keep every ClientID and RequestID, with all digits?"
+	return "This request is a retry. Does a snapshot keep every ClientID and RequestID, with all their digits?"
 }
 
 // changeLeader lets the first entry of a new term replace the entries that are not committed.
@@ -227,14 +239,19 @@ func (w *serviceWalk) beginTerm(kept int) {
 }
 
 func (w *serviceWalk) check() {
-	w.t.wantSafe(maps.Equal(w.data, w.model), "State machine safety: each committed request changes the store, and only once",
-		"%s; the store holds %q, and not %q", w.t.step, w.data, w.model)
+	w.t.wantSafe(maps.Equal(w.data, w.model), "State machine safety: each committed request must change the store exactly once",
+		w.t.lastStep.compare(sameData(w.data, w.model)))
 	w.gets = slices.DeleteFunc(w.gets, w.checkGet)
 	waiting := slices.DeleteFunc(w.waiting(), w.givenUp)
 	for _, s := range waiting {
 		status, _, ok := s.answer()
-		w.t.wantBoth(!w.answersFalsely(s), !ok, "Answers: each request gets only its own answer", "%s; %s is not committed, and is answered %s", w.t.step, words(s.cmd), status)
+		w.t.wantBoth(!w.answersFalsely(s), !ok, ownResponse,
+			w.whileWaiting(s).
+				got("the waiting request gets %v", statusOf(status)).
+				want("it keeps waiting, because it is not committed"))
 	}
-	w.t.Want(w.subscriptions <= len(waiting), "Waiting: a subscription that has its answer is deleted, or commitSubs grows with each request",
-		"%s; %d requests wait, and commitSubs has %d", w.t.step, len(waiting), w.subscriptions)
+	w.t.Want(w.subscriptions <= len(waiting), "Waiting: a subscription must be deleted once it has its result",
+		w.t.lastStep.
+			got("the size of commitSubs is %v", w.subscriptions).
+			want("at most %v, the number of requests that are still waiting", len(waiting)))
 }

@@ -183,23 +183,32 @@ func (w *serviceWalk) refuseRequest() {
 		w.wantAnswer(s)
 		return
 	}
-	w.t.wantBoth(!w.answersFalsely(s), status == rafttest.NotLeader || slices.ContainsFunc(w.waiting(), func(s *submitted) bool { return s.cmd == cmd }) && status == "",
-		"A server that does not lead says so at once", "Submit has refused %s; the answer is %q", words(cmd), status)
+	w.t.wantBoth(!w.answersFalsely(s), status == rafttest.NotLeader || slices.ContainsFunc(w.waiting(), func(s *submitted) bool { return s.cmd == cmd }) && status == "", refusesAtOnce,
+		given("the server is not the leader, so Submit returns an error").
+			when("a client sends %v", words(cmd)).
+			got("%v", statusOf(status)).
+			want("%v", statusOf(rafttest.NotLeader)))
 }
 
 // load gives a service a snapshot, unless it is empty, and then the committed entries after the index from.
 func (w *serviceWalk) load(s *service, snapshot raft.CommitEntry, from raft.Index) {
 	if snapshot.Index > from {
-		w.t.wantSafe(int(snapshot.Index) <= len(w.history), "Log compaction: a snapshot covers only entries that are applied (SNAP-1)", "the service has taken a snapshot up to entry %d", snapshot.Index)
+		w.t.wantSafe(int(snapshot.Index) <= len(w.history), onlyApplied,
+			given("the service has applied the entries up to %v", len(w.history)).
+				when("it takes a snapshot").
+				got("the snapshot's index is %v", snapshot.Index).
+				want("at most %v", len(w.history)))
 		from, snapshot.Term, s.snapshot = snapshot.Index, w.history[snapshot.Index-1].Term, snapshot
-		s.doing(fmt.Sprintf("it gets a snapshot up to entry %d: %s", from, snapshot.Command))
+		s.doing(fmt.Sprintf("the service receives a snapshot up to entry %d, with the data %s", from, quoted(string(snapshot.Command))))
 		s.do(kvwire.Request{Commit: &snapshot})
 	}
 	for _, e := range w.history[from:] {
 		s.commit(e)
 	}
-	w.t.wantSafe(maps.Equal(s.data, w.model), "State machine safety: a snapshot and the entries after it give the same data as the whole log",
-		"after a snapshot up to entry %d and the entries up to %d, the store holds %q, and not %q", snapshot.Index, len(w.history), s.data, w.model)
+	w.t.wantSafe(maps.Equal(s.data, w.model),
+		"State machine safety: a snapshot plus the later entries must give the same data as the whole log",
+		when("a service restores a snapshot up to entry %v, then applies the entries up to %v", snapshot.Index, len(w.history)).
+			compare(sameData(s.data, w.model)))
 }
 
 // replica starts another service from the latest snapshot, and gives it all that is committed.
@@ -238,8 +247,11 @@ func (w *serviceWalk) fallBehind() {
 	for _, s := range waiting {
 		status, _, ok := s.answer()
 		_, executed := w.results[s.cmd]
-		w.t.wantBoth(!w.confirmsFalsely(s, status), ok && (executed || status == rafttest.FailedCommit || status == rafttest.Duplicate), "Waiting: a request stops waiting when a snapshot covers its entry, and its result is unknown",
-			"%s has waited for entry %d of term %d; answered: %t, %s", words(s.cmd), s.entry.Index, s.entry.Term, ok, status)
+		w.t.wantBoth(!w.confirmsFalsely(s, status), ok && (executed || status == rafttest.FailedCommit || status == rafttest.Duplicate), snapshotEndsWait,
+			given("%v is waiting for entry %v of term %v", words(s.cmd), s.entry.Index, s.entry.Term).
+				when("the service catches up from another server's snapshot").
+				got("%v", statusOf(status)).
+				want("%v", statusOf(rafttest.FailedCommit)))
 	}
 	for i, g := range w.gets {
 		_, _, w.gets[i].skipped = g.answer()
@@ -259,7 +271,7 @@ func (w *serviceWalk) idle() {
 	w.replica().process.Stop()
 }
 
-const getIsOnTime = "Reads: a get waits until the store has applied its read index, and no longer (READ-3)"
+const getIsOnTime = "Reads: a get must wait until the store has applied its read index, and no longer (READ-3)"
 
 // waitingGet is a get whose read index the service may not have applied.
 type waitingGet struct {
@@ -270,7 +282,7 @@ type waitingGet struct {
 func (w *serviceWalk) getLater() {
 	cmd := command(kvservice.CommandGet, 999, int64(len(w.history)+1), w.keys[w.random.IntN(len(w.keys))], "")
 	w.readIndex = raft.Index(len(w.history) + w.random.IntN(len(w.log)+1))
-	w.doing(fmt.Sprintf("a client asks: %s; its read index is %d", words(cmd), w.readIndex))
+	w.doing(fmt.Sprintf("a client sends %v, which gets the read index %d", words(cmd), w.readIndex))
 	w.announce(cmd)
 	call, _ := w.call(cmd, raft.CommitEntry{}, false)
 	w.gets = append(w.gets, waitingGet{submitted: &submitted{cmd: cmd, entry: raft.CommitEntry{Index: w.readIndex, Term: w.term}, answer: w.answerTo(call)}})
@@ -284,7 +296,14 @@ func (w *serviceWalk) checkGet(g waitingGet) bool {
 	}
 	status, got, ok := g.answer()
 	due, want := int(g.entry.Index) <= len(w.history), w.result(g.cmd.Key)
+	var wanted response
+	if due {
+		wanted = success(want)
+	}
 	w.t.wantBoth(status != rafttest.OK || due && (got == want || g.skipped), ok == due, getIsOnTime,
-		"%s; %s has the read index %d; answered: %t, %s with %q (the store has %q)", w.t.step, words(g.cmd), g.entry.Index, ok, status, got.ResultValue, want.ResultValue)
+		given("%v has the read index %v", words(g.cmd), g.entry.Index).
+			when("the store has applied the entries up to %v", len(w.history)).
+			got("%v", responseOf(g.answer)).
+			want("%v", wanted))
 	return ok
 }

@@ -26,6 +26,28 @@ const (
 	stepsEnd = "Steps: a server handles every event that a real cluster can give it"
 )
 
+// wanted has, for each rule, what a correct cluster would have done. The rules themselves keep their text, because
+// the judge compares it with what a program built from another release reports.
+var wanted = map[string]string{
+	oneLeader:             "only one server wins each term",
+	oneVote:               "it refuses the second candidate",
+	majorityElects:        "it remains a candidate",
+	logMatching:           "each entry is stored exactly as its leader created it, at the same index",
+	leaderCompleteness:    "an entry is committed only once every possible future leader has it",
+	stateMachineSafety:    "it delivers exactly the next committed entry, or a snapshot of committed entries",
+	hasWhatItConfirms:     "MatchIndex covers only entries that are in both logs",
+	keepsItsPromises:      "it keeps what it has promised, even across a restart",
+	snapshotsAreCommitted: "a snapshot ends at a committed entry and has that entry's term",
+	readsAreFresh:         "a read index that covers that entry",
+	readsAreConfirmed:     "the read waits for a quorum",
+	latestConfiguration:   "it uses the latest configuration in its log",
+	quorumsOverlap:        "every quorum of the old configuration overlaps every quorum of the new one",
+	stepsEnd:              "the step returns normally",
+}
+
+// Wanted says what should have happened instead of f.What.
+func (f *Failure) Wanted() string { return wanted[f.Rule] }
+
 // fail ends the run, because a safety rule is broken. cluster.run recovers the panic.
 func fail(rule, format string, args ...any) {
 	panic(&Failure{Rule: rule, What: fmt.Sprintf(format, args...), Unsafe: true})
@@ -82,13 +104,13 @@ func (c *cluster) checkPromises(s *server, m Message) {
 		return // the log of that term's leader is unknown
 	}
 	if m.Confirms > e.Index {
-		fail(hasWhatItConfirms, "server %d confirms index %d to server %d, but the log of the leader of term %d ends with %v", s.id, m.Confirms, m.To, m.Term, e)
+		fail(hasWhatItConfirms, "server %d acknowledges index %d to server %d, but the log of the leader of term %d ends with %v", s.id, m.Confirms, m.To, m.Term, e)
 	}
 	for e.Index > m.Confirms {
 		e = e.parent
 	}
 	if !s.has(e) {
-		fail(hasWhatItConfirms, "server %d confirms index %d to server %d in term %d, but lacks the leader's %v", s.id, m.Confirms, m.To, m.Term, e)
+		fail(hasWhatItConfirms, "server %d acknowledges index %d to server %d in term %d, but lacks the leader's %v", s.id, m.Confirms, m.To, m.Term, e)
 	}
 	if m.Term == s.promisedIn && (s.confirmed == nil || e.Index > s.confirmed.Index) {
 		s.confirmed = e
@@ -120,13 +142,13 @@ func (c *cluster) checkStep(s *server, before *entry, out *Effects) {
 		}
 	}
 	if now < s.promisedIn {
-		fail(keepsItsPromises, "server %d has voted or confirmed entries in term %d, and is back in term %d", s.id, s.promisedIn, now)
+		fail(keepsItsPromises, "server %d has voted or acknowledged entries in term %d, and is back in term %d", s.id, s.promisedIn, now)
 	}
 	if now == s.promisedIn && s.status.VotedFor == 0 && c.term(now).votes[s.id] != 0 {
 		fail(keepsItsPromises, "server %d has voted for server %d in term %d. It is still in that term, but has forgotten the vote", s.id, c.term(now).votes[s.id], now)
 	}
 	if now == s.promisedIn && s.confirmed != nil && !s.has(s.confirmed) {
-		fail(keepsItsPromises, "server %d has confirmed %v to the leader of term %d. It is still in that term, but has lost the entry", s.id, s.confirmed, now)
+		fail(keepsItsPromises, "server %d has acknowledged %v to the leader of term %d. It is still in that term, but has lost the entry", s.id, s.confirmed, now)
 	}
 	if len(out.Commit) > 0 || s.last() != before {
 		c.checkElectable()
@@ -138,12 +160,12 @@ func (c *cluster) checkWinner(s *server, quorum func(Set) bool) {
 	now := s.status.Term
 	t := c.term(now)
 	if t.leader != 0 {
-		fail(oneLeader, "server %d leads term %d, which server %d has won before", s.id, now, t.leader)
+		fail(oneLeader, "server %d becomes the leader of term %d, which server %d has already won", s.id, now, t.leader)
 	}
 	t.leader = s.id
 	c.vote(s, now, s.id)
 	if voters := c.those(func(o *server) bool { return t.votes[o.id] == s.id }); !quorum(voters) {
-		fail(majorityElects, "server %d leads term %d with the votes of the servers %v, which are no quorum of %v", s.id, now, IDs[int](voters), s.last().inForce)
+		fail(majorityElects, "server %d becomes the leader of term %d with the votes of servers %v, which are not a quorum of %v", s.id, now, IDs[int](voters), s.last().inForce)
 	}
 }
 
@@ -183,7 +205,7 @@ func (c *cluster) checkRead(s *server, r ReadResult, quorum func(Set) bool) {
 		fail(readsAreFresh, "server %d gives read %d the read index %d, but %v was committed before that read arrived", s.id, r.ID, r.Index, c.committed[asked.lastWrite])
 	}
 	if heard := c.those(func(o *server) bool { return o == s || s.heard[o.id] > asked.arrived }); !quorum(heard) {
-		fail(readsAreConfirmed, "server %d allows read %d. Since that read arrived, only the servers %v have accepted it as the leader, which are no quorum of %v",
+		fail(readsAreConfirmed, "server %d allows read %d. Since that read arrived, only servers %v have accepted it as the leader, which are not a quorum of %v",
 			s.id, r.ID, IDs[int](heard), s.last().inForce)
 	}
 }
@@ -194,7 +216,7 @@ func (c *cluster) checkElectable() {
 	committed := c.committed[len(c.committed)-1]
 	for _, s := range c.servers {
 		if !s.has(committed) && c.couldWin(s) {
-			fail(leaderCompleteness, "%v is committed, and the servers %v have it. Server %d lacks it, but could win an election: its log is up to date for the servers %v, a quorum of %v",
+			fail(leaderCompleteness, "%v is committed, and servers %v have it. Server %d lacks it, but could win an election: its log is up to date for servers %v, a quorum of %v",
 				committed, IDs[int](c.those(func(o *server) bool { return o.has(committed) })), s.id, IDs[int](c.couldVoteFor(s)), s.last().inForce)
 		}
 	}

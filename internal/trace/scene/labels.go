@@ -11,12 +11,11 @@ import (
 )
 
 // Label gives each message between the servers of a scripted run a label with the fields that matter.
-// rule is the rule that the run has broken, or "". A field that the rule names always matters.
-func (s *Scene) Label(rule string) {
+// The named fields always matter.
+func (s *Scene) Label(named ...string) {
 	if slices.ContainsFunc(s.lines, isRead) {
-		rule += " Round"
+		named = append(slices.Clip(named), "Round")
 	}
-	named := strings.FieldsFunc(rule, func(r rune) bool { return strings.ContainsRune(" ,.:;()'", r) })
 	var server trace.Step
 	for i, line := range s.lines {
 		switch l := line.(type) {
