@@ -26,6 +26,9 @@ func install(cm *ConsensusModule, index Index, term Term) Effects {
 	return cm.Step(Message{1, 2, InstallSnapshotArgs{Term: 3, LeaderID: 1, LastIncludedIndex: index, LastIncludedTerm: term, Data: []byte("data")}})
 }
 
+// sentBy returns all the messages of a step.
+func sentBy(out Effects) []Message { return slices.Concat(out.Send, out.SendAfter) }
+
 // SNAP-3 and SNAP-4.
 func TestEntriesAfterASnapshotStayOnlyIfTheTermsMatch(t *testing.T) {
 	for _, test := range []struct {
@@ -55,13 +58,13 @@ func TestEntriesAfterASnapshotStayOnlyIfTheTermsMatch(t *testing.T) {
 func TestOlderSnapshotChangesNothing(t *testing.T) {
 	cm := newFollower()
 	install(cm, 5, 2)
-	cm.Step(Message{1, 2, AppendEntriesArgs{Term: 3, PrevLogIndex: 5, PrevLogTerm: 2, Entries: entries(3, 3, 3), LeaderCommit: 7}})
+	cm.Step(Message{1, 2, AppendEntriesArgs{Term: 3, LeaderID: 1, PrevLogIndex: 5, PrevLogTerm: 2, Entries: entries(3, 3, 3), LeaderCommit: 7}})
 	before := cm.Status()
 	for _, index := range []Index{3, 5, 6, 7} {
 		out := install(cm, index, 3)
 		require.Empty(t, out.Commit)
 		// The reply confirms the snapshot, or all committed entries.
-		require.Contains(t, []Index{index, 7}, out.SendAfter[0].Body.(InstallSnapshotReply).MatchIndex)
+		require.Contains(t, []Index{index, 7}, sentBy(out)[0].Body.(InstallSnapshotReply).MatchIndex)
 	}
 	for _, index := range []Index{0, 3, 5, 8} { // its own snapshot is late, or of an entry that it has not applied
 		require.Empty(t, cm.Step(Compact{Index: index}))
@@ -71,37 +74,59 @@ func TestOlderSnapshotChangesNothing(t *testing.T) {
 
 func TestSnapshotOfAnOldLeaderIsRefused(t *testing.T) {
 	cm := newFollower()
-	out := cm.Step(Message{1, 2, InstallSnapshotArgs{Term: 2, LastIncludedIndex: 5, LastIncludedTerm: 2}})
-	require.Equal(t, Effects{SendAfter: []Message{{2, 1, InstallSnapshotReply{Term: 3, AskedTerm: 2}}}}, out)
+	out := cm.Step(Message{1, 2, InstallSnapshotArgs{Term: 2, LeaderID: 1, LastIncludedIndex: 5, LastIncludedTerm: 2}})
+	require.Equal(t, []Message{{2, 1, InstallSnapshotReply{Term: 3, AskedTerm: 2}}}, sentBy(out))
+	require.Empty(t, out.Commit)
+	require.Zero(t, out.Save.Snapshot)
+	require.Zero(t, out.Timers)
 }
 
-// SNAP-2. The leader has compacted its log again while its snapshot was on the way.
+// SNAP-2. The leader compacts its log again while its snapshot is in flight.
 func TestReplyCountsForTheSnapshotThatWasSent(t *testing.T) {
 	cm := newFollower()
-	install(cm, 9, 2)
-	cm.Step(ElectionTimeout{})
-	term := cm.currentTerm
-	cm.Step(Saved{9, term})
-	cm.Step(Message{3, 2, RequestVoteReply{Term: term, VoteGranted: true, AskedTerm: term}})
-	cm.Step(Message{1, 2, InstallSnapshotReply{Term: term, AskedTerm: 3, MatchIndex: 8}}) // to an earlier leadership
-	cm.Step(Message{1, 2, InstallSnapshotReply{Term: term, AskedTerm: term, MatchIndex: 5}})
-	require.Equal(t, Index(5), cm.matchIndex[1])
-
-	// So the follower still gets the newer snapshot. A leader can try entries first.
-	follower, _ := NewConsensusModule(1, []ServerID{2, 3}, PersistentState{CurrentTerm: term, Snapshot: Snapshot{5, 2, []byte("old")}})
-	for range 5 {
-		exchange(cm, follower, HeartbeatTimeout{}, 4)
+	install(cm, 5, 2)
+	cm.Step(Message{1, 2, AppendEntriesArgs{Term: 3, LeaderID: 1, PrevLogIndex: 5, PrevLogTerm: 2, Entries: entries(3, 3, 3, 3), LeaderCommit: 9}})
+	cm.Step(Saved{9, 3})
+	follower, _ := NewConsensusModule(3, []ServerID{1, 2}, PersistentState{})
+	var delayed []Message
+	delaySnapshots := func(m Message) bool {
+		_, isSnapshot := m.Body.(InstallSnapshotArgs)
+		if isSnapshot {
+			delayed = append(delayed, m)
+		}
+		return !isSnapshot
 	}
-	require.Equal(t, Snapshot{9, 2, []byte("data")}, follower.snapshot)
+	exchange(cm, follower, ElectionTimeout{}, 4, delaySnapshots)
+	for range 10 { // a leader can try entries first
+		exchange(cm, follower, HeartbeatTimeout{}, 4, delaySnapshots)
+	}
+	require.NotEmpty(t, delayed, "the leader must send its snapshot to a follower with an empty log")
+
+	all := func(Message) bool { return true }
+	exchange(cm, follower, Compact{Index: 9, Data: []byte("newer")}, 0, all)
+	// The lab's README announces this invented reply, which belongs to an earlier term.
+	cm.Step(Message{3, 2, InstallSnapshotReply{Term: cm.currentTerm, AskedTerm: 2, MatchIndex: 8}})
+	exchange(follower, cm, delayed[len(delayed)-1], 1, all)
+	require.LessOrEqual(t, cm.matchIndex[3], Index(5))
+
+	// The follower therefore still gets the newer snapshot, and then the leader's own entry.
+	for range 10 {
+		exchange(cm, follower, HeartbeatTimeout{}, 4, all)
+	}
+	require.Equal(t, Snapshot{9, 3, []byte("newer")}, follower.snapshot)
+	require.Equal(t, Index(10), cm.matchIndex[3])
 }
 
-// exchange gives cm an event, and delivers the messages between cm and peer that follow from the
-// event. It stops after the given number of hops, so that wrong code cannot keep it running.
-func exchange(cm, peer *ConsensusModule, event Event, hops int) {
+// exchange gives cm an event, and delivers the resulting messages between cm and peer for which arrives
+// is true. It stops after the given number of hops, so that wrong code cannot keep it running.
+func exchange(cm, peer *ConsensusModule, event Event, hops int, arrives func(Message) bool) {
 	out := cm.Step(event)
-	for _, m := range slices.Concat(out.Send, out.SendAfter) {
-		if m.To == peer.id && hops > 0 {
-			exchange(peer, cm, m, hops-1)
+	if out.Save.Needed() {
+		exchange(cm, peer, Saved{cm.log.lastIndex(), cm.currentTerm}, hops, arrives)
+	}
+	for _, m := range sentBy(out) {
+		if m.To == peer.id && hops > 0 && arrives(m) {
+			exchange(peer, cm, m, hops-1, arrives)
 		}
 	}
 }
@@ -113,9 +138,14 @@ func TestEntriesThatTheSnapshotCovers(t *testing.T) {
 		for last := prev; last <= 6; last++ {
 			cm := newFollower()
 			install(cm, 4, 2)
-			out := cm.Step(Message{1, 2, AppendEntriesArgs{Term: 3, PrevLogIndex: prev, PrevLogTerm: terms[prev], Entries: entries(terms[prev+1 : last+1]...)}})
-			// The reply confirms the entries, and can confirm the whole snapshot, too.
-			require.Contains(t, []Index{last, max(last, 4)}, out.SendAfter[0].Body.(AppendEntriesReply).MatchIndex)
+			out := cm.Step(Message{1, 2, AppendEntriesArgs{Term: 3, LeaderID: 1, PrevLogIndex: prev, PrevLogTerm: terms[prev], Entries: entries(terms[prev+1 : last+1]...)}})
+			reply := sentBy(out)[0].Body.(AppendEntriesReply)
+			if prev < 4 && !reply.Success { // a follower can also refuse, and let the leader retry after the snapshot
+				require.Equal(t, Index(4), cm.log.lastIndex())
+				continue
+			}
+			// The reply acknowledges the entries, and can acknowledge the whole snapshot too.
+			require.Contains(t, []Index{last, max(last, 4)}, reply.MatchIndex)
 			require.Equal(t, max(last, 4), cm.log.lastIndex())
 			require.Equal(t, terms[max(last, 4)], cm.log.lastTerm())
 		}
@@ -127,7 +157,7 @@ func TestVoteAfterASnapshot(t *testing.T) {
 	cm, out := NewConsensusModule(2, []ServerID{1, 3}, PersistentState{CurrentTerm: 3, Snapshot: Snapshot{5, 2, []byte("data")}})
 	require.Equal(t, []CommitEntry{{5, 2, EntrySnapshot, []byte("data")}}, out.Commit) // SNAP-6
 	for _, last := range []Index{4, 5} {
-		out = cm.Step(Message{1, 2, RequestVoteArgs{Term: 4, LastLogIndex: last, LastLogTerm: 2}})
-		require.Equal(t, last == 5, out.SendAfter[0].Body.(RequestVoteReply).VoteGranted)
+		out = cm.Step(Message{1, 2, RequestVoteArgs{Term: 4, CandidateID: 1, LastLogIndex: last, LastLogTerm: 2}})
+		require.Equal(t, last == 5, sentBy(out)[0].Body.(RequestVoteReply).VoteGranted)
 	}
 }

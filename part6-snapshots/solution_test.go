@@ -11,7 +11,7 @@ import (
 	"raftkv/rafttest/part6"
 )
 
-// The lab does not give this file, because a student can encode snapshots in another way.
+// The lab does not give this file, because a student can encode snapshots in another way, and make other choices.
 
 // The story of TestRetryAfterSnapshot, but lastRequestIDPerClient is left out of the snapshots.
 // Raft works, all servers agree, and the append is executed twice.
@@ -34,4 +34,14 @@ func TestSnapshotWithoutRequestIDs(t *testing.T) {
 	t.Logf("put x foo, append x bar: x is %q", x)
 	require.Equal(t, "foobarbar", x)
 	require.Error(t, c.Linearizable())
+}
+
+// The lab also lets a follower refuse such a request. Ours accepts it.
+func TestOurFollowerAcceptsEntriesInsideItsSnapshot(t *testing.T) {
+	for prev := range raft.Index(4) {
+		cm, _ := raft.NewConsensusModule(2, []raft.ServerID{1, 3}, raft.PersistentState{CurrentTerm: 3, Snapshot: raft.Snapshot{Index: 4, Term: 1}})
+		args := raft.AppendEntriesArgs{Term: 3, LeaderID: 1, PrevLogIndex: prev, PrevLogTerm: raft.Term(min(prev, 1))}
+		out := cm.Step(raft.Message{From: 1, To: 2, Body: args})
+		require.True(t, out.SendAfter[0].Body.(raft.AppendEntriesReply).Success)
+	}
 }

@@ -21,7 +21,7 @@ import (
 func TestMain(m *testing.M) {
 	parttest.Main(m, "TestNoReadBeforeAnOwnEntryIsCommitted", "TestOlderHeartbeatConfirmsNoRead",
 		"TestReadsFailWithTheLeadership", "TestRestartedServerIgnoresCandidatesAtFirst",
-		"TestLatePreVoteDoesNotCount")
+		"TestLatePreVoteDoesNotCount", "TestOurLeaderForgetsFailedReads")
 }
 
 // Conformance has the tests that every Raft must pass.

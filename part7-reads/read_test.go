@@ -1,87 +1,145 @@
 package raft
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-// step gives cm an event, and reports at once that its Save is durable. It returns the
-// answers to reads.
-func step(cm *ConsensusModule, event Event) []ReadResult {
-	out := cm.Step(event)
-	if out.Save.Needed() {
-		return append(out.Reads, step(cm, Saved{cm.log.lastIndex(), cm.currentTerm})...)
-	}
-	return out.Reads
+// testServer is server 1. The tests play its peers, and reply to the requests that it has really sent.
+type testServer struct {
+	*ConsensusModule
+	lastSentTo map[ServerID]Body
 }
 
-// newLeader returns server 1 of three, which was just elected. Entry 1 is from term 1, and
-// entry 2 is its own. It does not know yet that any entry is committed.
-func newLeader() *ConsensusModule {
-	cm, _ := NewConsensusModule(1, []ServerID{2, 3}, PersistentState{CurrentTerm: 1, Entries: []LogEntry{{Term: 1}}})
+// step gives cm an event, and immediately reports that its Save is durable. It returns the event's
+// effects, with the read results of both steps.
+func step(cm testServer, event Event) Effects {
+	out := cm.Step(event)
+	for _, m := range slices.Concat(out.Send, out.SendAfter) {
+		cm.lastSentTo[m.To] = m.Body
+	}
+	if out.Save.Needed() {
+		out.Reads = append(out.Reads, step(cm, Saved{cm.log.lastIndex(), cm.currentTerm}).Reads...)
+	}
+	return out
+}
+
+// yesFrom returns the reply with which a peer grants or accepts the latest request that cm has sent it.
+func yesFrom(cm testServer, peer ServerID) Message {
+	reply := Message{From: peer, To: 1}
+	switch args := cm.lastSentTo[peer].(type) {
+	case PreVoteArgs:
+		reply.Body = PreVoteReply{Term: args.Term, VoteGranted: true, AskedTerm: args.Term, Attempt: args.Attempt}
+	case RequestVoteArgs:
+		reply.Body = RequestVoteReply{Term: args.Term, VoteGranted: true, AskedTerm: args.Term}
+	case AppendEntriesArgs:
+		reply.Body = AppendEntriesReply{
+			Term: args.Term, Success: true, AskedTerm: args.Term, Round: args.Round,
+			PrevLogIndex: args.PrevLogIndex, MatchIndex: args.PrevLogIndex + Index(len(args.Entries)),
+		}
+	case InstallSnapshotArgs:
+		reply.Body = InstallSnapshotReply{Term: args.Term, AskedTerm: args.Term, MatchIndex: args.LastIncludedIndex, Round: args.Round}
+	default:
+		panic(fmt.Sprintf("server 1 should have sent server %d a request", peer))
+	}
+	return reply
+}
+
+// replicateTo makes these followers accept the leader's requests until they have the entries that are in
+// its log at the moment. It returns the read results.
+func replicateTo(cm testServer, followers ...ServerID) (results []ReadResult) {
+	last := cm.log.lastIndex()
+	for _, id := range followers {
+		for range last + 1 { // a leader can wait for its next heartbeat, and can send one entry at a time
+			results = append(results, step(cm, HeartbeatTimeout{}).Reads...)
+			results = append(results, step(cm, yesFrom(cm, id)).Reads...)
+			if cm.matchIndex[id] >= last || !slices.Contains(cm.peerIDs, id) {
+				break
+			}
+		}
+	}
+	return results
+}
+
+// newPreCandidate returns server 1 of three after an election timeout. It has one entry, from term 1.
+func newPreCandidate() testServer {
+	module, _ := NewConsensusModule(1, []ServerID{2, 3}, PersistentState{CurrentTerm: 1, Entries: []LogEntry{{Term: 1}}})
+	cm := testServer{module, map[ServerID]Body{}}
+	step(cm, ContactTimeout{})
 	step(cm, ElectionTimeout{})
-	step(cm, Message{2, 1, PreVoteReply{Term: 1, VoteGranted: true, AskedTerm: 1, Attempt: 1}})
-	step(cm, Message{2, 1, RequestVoteReply{Term: cm.currentTerm, VoteGranted: true, AskedTerm: cm.currentTerm}})
 	return cm
 }
 
-// answer is the reply of server 2 to a request of a round.
-func answer(cm *ConsensusModule, round Round, match Index) Message {
-	return Message{2, 1, AppendEntriesReply{Term: cm.currentTerm, Success: true, AskedTerm: cm.currentTerm, MatchIndex: match, Round: round}}
+// newLeader returns that server just after its election. Entry 2 is its own. It does not know yet that
+// any entry is committed.
+func newLeader() testServer {
+	cm := newPreCandidate()
+	step(cm, yesFrom(cm, 2)) // the pre-vote
+	step(cm, yesFrom(cm, 2)) // the vote
+	return cm
 }
 
 // stepRead gives cm a read and then a heartbeat timeout, because a leader can begin the read's
-// round at either event. It returns the answers to reads.
-func stepRead(cm *ConsensusModule, read Read) []ReadResult {
-	return append(step(cm, read), step(cm, HeartbeatTimeout{})...)
+// round at either event. It returns the read results.
+func stepRead(cm testServer, read Read) []ReadResult {
+	return append(step(cm, read).Reads, step(cm, HeartbeatTimeout{}).Reads...)
 }
 
-// READ-1. The leader before it may have committed entry 1, and answered a client. The new leader
+// READ-1. The previous leader may have committed entry 1 and responded to a client. The new leader
 // can wait, refuse the read, or give its own entry as the read index. It must not give a lower index.
 func TestNoReadBeforeAnOwnEntryIsCommitted(t *testing.T) {
 	cm := newLeader()
-	before := cm.reads.round
 	results := stepRead(cm, Read{ID: 7})
-	if len(results) == 1 && results[0].Err != nil { // refused, so the client asks again later
-		step(cm, answer(cm, before, 2))
+	if len(results) == 1 && results[0].Err != nil { // refused, so the client retries later
+		replicateTo(cm, 2)
 		results = stepRead(cm, Read{ID: 7})
 	}
 	require.Empty(t, results)
-	results = step(cm, answer(cm, cm.reads.round, 1))
-	stale := slices.DeleteFunc(slices.Clone(results), func(r ReadResult) bool { return r.Index >= 2 })
-	require.Empty(t, stale)
-	results = append(results, step(cm, answer(cm, before, 2))...)
+
+	// Server 3 has an empty log. Its refusal confirms the round, but commits nothing.
+	if args := cm.lastSentTo[3].(AppendEntriesArgs); args.PrevLogIndex > 0 {
+		refusal := AppendEntriesReply{Term: args.Term, AskedTerm: args.Term, PrevLogIndex: args.PrevLogIndex, ConflictIndex: 1, Round: args.Round}
+		results = step(cm, Message{3, 1, refusal}).Reads
+	}
+	results = append(results, replicateTo(cm, 2)...)
 	require.Equal(t, []ReadResult{{ID: 7, Index: 2}}, results)
 }
 
 // READ-2.
 func TestOlderHeartbeatConfirmsNoRead(t *testing.T) {
 	cm := newLeader()
-	term := cm.currentTerm
-	step(cm, answer(cm, cm.reads.round, 2))
-	before := cm.reads.round
+	replicateTo(cm, 2)
+	step(cm, Compact{Index: 2}) // so that server 3 needs a snapshot
+	step(cm, HeartbeatTimeout{})
+	before := yesFrom(cm, 2)
 	require.Empty(t, stepRead(cm, Read{ID: 7}))
-	between := cm.reads.round
+	between := yesFrom(cm, 2)
 	require.Empty(t, stepRead(cm, Read{ID: 8}))
-	require.Empty(t, step(cm, answer(cm, before, 2)))
-	require.Empty(t, step(cm, Message{2, 1, AppendEntriesReply{Term: term, AskedTerm: 1, Round: 9}})) // of an earlier leadership
-	require.Equal(t, []ReadResult{{ID: 7, Index: 2}}, step(cm, answer(cm, between, 2)))
-	require.Empty(t, step(cm, answer(cm, between, 2)))
-	require.Equal(t, []ReadResult{{ID: 8, Index: 2}}, step(cm, Message{3, 1, InstallSnapshotReply{Term: term, AskedTerm: term, Round: cm.reads.round}}))
+	require.Empty(t, step(cm, before).Reads)
+	fromBeforeRestart := AppendEntriesReply{Term: cm.currentTerm, AskedTerm: 1, Round: 9}
+	require.Empty(t, step(cm, Message{2, 1, fromBeforeRestart}).Reads)
+	require.Equal(t, []ReadResult{{ID: 7, Index: 2}}, step(cm, between).Reads)
+	require.Empty(t, step(cm, between).Reads)
+	require.Equal(t, []ReadResult{{ID: 8, Index: 2}}, replicateTo(cm, 3))
 }
 
 // READ-4.
 func TestReadsFailWithTheLeadership(t *testing.T) {
 	cm := newLeader()
-	step(cm, answer(cm, cm.reads.round, 2))
+	replicateTo(cm, 2)
 	step(cm, ContactTimeout{}) // the last quorum check that succeeds
-	require.Empty(t, step(cm, Read{ID: 7}))
-	failed := &NotLeaderError{Term: cm.currentTerm}
-	require.Equal(t, []ReadResult{{ID: 7, Err: failed}}, step(cm, ContactTimeout{}))
-	require.Equal(t, []ReadResult{{ID: 8, Err: failed}}, step(cm, Read{ID: 8}))
-	require.Empty(t, cm.reads.waiting) // or a later leadership would answer them again
+	require.Empty(t, step(cm, Read{ID: 7}).Reads)
+	for i, event := range []Event{ContactTimeout{}, Read{ID: 8}} {
+		results := step(cm, event).Reads
+		require.Len(t, results, 1)
+		require.Equal(t, ReadID(7+i), results[0].ID)
+		var notLeader *NotLeaderError
+		require.ErrorAs(t, results[0].Err, &notLeader)
+		require.Equal(t, None, notLeader.Leader)
+	}
 	require.Equal(t, ServerID(1), cm.votedFor)
 }
 
@@ -89,21 +147,27 @@ func TestReadsFailWithTheLeadership(t *testing.T) {
 func TestRestartedServerIgnoresCandidatesAtFirst(t *testing.T) {
 	cm, out := NewConsensusModule(1, []ServerID{2, 3}, PersistentState{CurrentTerm: 1, Entries: []LogEntry{{Term: 1}}})
 	require.Equal(t, RestartTimer, out.Timers[ContactTimer])
-	require.Empty(t, cm.Step(Message{2, 1, RequestVoteArgs{Term: 2, LastLogIndex: 1, LastLogTerm: 1}}))
+	before := cm.Status()
+	out = cm.Step(Message{2, 1, RequestVoteArgs{Term: 2, CandidateID: 2, LastLogIndex: 1, LastLogTerm: 1}})
+	for _, m := range slices.Concat(out.Send, out.SendAfter) { // a refusal is as good as silence
+		require.False(t, m.Body.(RequestVoteReply).VoteGranted)
+	}
 	cm.Step(ContactTimeout{})
 	for last := range Index(2) { // a pre-vote compares the logs, and changes nothing
 		want := PreVoteReply{Term: 1, VoteGranted: last == 1, AskedTerm: 1, Attempt: 4}
-		out = cm.Step(Message{2, 1, PreVoteArgs{Term: 1, Attempt: 4, LastLogIndex: last, LastLogTerm: 1}})
-		require.Equal(t, Effects{SendAfter: []Message{{1, 2, want}}}, out)
+		out = cm.Step(Message{2, 1, PreVoteArgs{Term: 1, CandidateID: 2, Attempt: 4, LastLogIndex: last, LastLogTerm: Term(last)}})
+		require.Equal(t, []Message{{1, 2, want}}, slices.Concat(out.Send, out.SendAfter))
+		require.Zero(t, out.Timers)
 	}
+	require.Equal(t, before, cm.Status())
 }
 
 func TestLatePreVoteDoesNotCount(t *testing.T) {
-	cm, _ := NewConsensusModule(1, []ServerID{2, 3}, PersistentState{})
-	cm.Step(ElectionTimeout{})
-	cm.Step(ElectionTimeout{})
-	cm.Step(Message{2, 1, PreVoteReply{VoteGranted: true, Attempt: 1}})
+	cm := newPreCandidate()
+	late := yesFrom(cm, 2)
+	step(cm, ElectionTimeout{})
+	step(cm, late)
 	require.Equal(t, PreCandidate, cm.state)
-	cm.Step(Message{2, 1, PreVoteReply{VoteGranted: true, Attempt: 2}})
+	step(cm, yesFrom(cm, 2))
 	require.Equal(t, Candidate, cm.state)
 }

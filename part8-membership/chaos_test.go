@@ -21,7 +21,8 @@ import (
 // which run after the tests that have a picture.
 func TestMain(m *testing.M) {
 	parttest.Main(m, "TestEveryDecisionNeedsBothMajorities", "TestChangesThatAreRefused", "TestWaitingChangeIsGivenUp",
-		"TestSnapshotHasTheConfigurationOfItsIndex", "TestServerNeedsFounders", "TestNewServerStartsNoElection")
+		"TestSnapshotHasTheConfigurationOfItsIndex", "TestServerNeedsFounders", "TestNewServerStartsNoElection",
+		"TestOurLeaderIgnoresARemovedServer")
 }
 
 // Conformance has the tests that every Raft must pass.
