@@ -676,6 +676,10 @@ import "embed"
 //go:embed internal/labs/part6/variants/covered-request-gets-its-result.txt
 //go:embed internal/labs/part6/variants/covered-request-is-a-duplicate.txt
 //go:embed internal/labs/part6/variants/entries-follow-at-once.txt
+//go:embed internal/labs/part6/variants/reads-named-sender.txt
+//go:embed internal/labs/part6/variants/refuses-before-snapshot.txt
+//go:embed internal/labs/part6/variants/reply-must-fit-next-index.txt
+//go:embed internal/labs/part6/variants/snapshot-reply-must-be-current.txt
 //go:embed internal/labs/part6/variants/snapshots-in-gob.txt
 //go:embed internal/labs/part6/wrong/compares-only-snapshots.txt
 //go:embed internal/labs/part6/wrong/confirms-the-newest-snapshot.txt
@@ -723,6 +727,7 @@ import "embed"
 //go:embed internal/labs/part7/variants/new-leader-names-its-entry.txt
 //go:embed internal/labs/part7/variants/new-leader-refuses.txt
 //go:embed internal/labs/part7/variants/reads-share-a-round.txt
+//go:embed internal/labs/part7/variants/reply-must-fit-next-index.txt
 //go:embed internal/labs/part7/wrong/asks-nobody.txt
 //go:embed internal/labs/part7/wrong/empty-value-is-missing.txt
 //go:embed internal/labs/part7/wrong/first-commit-confirms-reads.txt
@@ -760,6 +765,7 @@ import "embed"
 //go:embed internal/labs/part8/variants/carries-an-eager-raft.txt
 //go:embed internal/labs/part8/variants/catches-up-to-the-commit.txt
 //go:embed internal/labs/part8/variants/own-entry-before-the-end.txt
+//go:embed internal/labs/part8/variants/reply-must-fit-next-index.txt
 //go:embed internal/labs/part8/variants/transfer-with-lease.txt
 //go:embed internal/labs/part8/variants/transfer.txt
 //go:embed internal/labs/part8/wrong/cancelled-change-goes-on.txt
@@ -808,6 +814,7 @@ import "embed"
 //go:embed internal/labs/platform/setup.sh
 //go:embed internal/labs/raftwire/[a-zA-Z0-9]*.go
 //go:embed internal/labs/released.txt
+//go:embed internal/labs/screen/[a-zA-Z0-9]*.go
 //go:embed internal/labs/search/[a-zA-Z0-9]*.go
 //go:embed internal/labs/survivors.txt
 //go:embed internal/labs/testdata/carried-ff9f6f1.zip

@@ -51,11 +51,13 @@ func newHint() *cobra.Command {
 				continue
 			}
 			check := lab.Checks[i]
-			fmt.Fprintf(c.OutOrStdout(), "%s, %s: %s\n\n%s\n", name, check.ID, check.Title, wrap(check.Hints[*level-1], 78))
+			s := screenOf(c.OutOrStdout())
+			fmt.Fprintf(c.OutOrStdout(), "%s, %s: %s\n\n", name, check.ID, check.Title)
+			s.Paragraph(check.Hints[*level-1])
 			if changes := lab.ChangesFor(check.ID); len(changes) > 0 {
-				fmt.Fprintln(c.OutOrStdout(), "\nIf you have carried your code from the lab before, also look at:")
+				fmt.Fprintln(c.OutOrStdout(), "\nIf you carried your code over from the previous lab, also look at:")
 				for _, change := range changes {
-					fmt.Fprintf(c.OutOrStdout(), "- %s\n", strings.ReplaceAll(wrap(change.Function+": "+change.Question, 76), "\n", "\n  "))
+					s.Item("- ", change.Function+": "+change.Question)
 				}
 			}
 			if *level < 3 {
@@ -77,39 +79,6 @@ func takeFunction(out io.Writer, part, function string) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "%s now has our version of %s. If you had written the function, your version is above it as a comment.\n", filepath.ToSlash(file), function)
+	screenOf(out).Paragraph(fmt.Sprintf("%s now has our version of %s. If you had written your own, it is kept above ours as a comment.", filepath.ToSlash(file), function))
 	return nil
-}
-
-// printTodos lists the carried functions that still have their TODO comment. Those that a failed
-// check can need come with their question.
-func printTodos(out io.Writer, todos []labs.Todo, v labs.Verdict) {
-	var others []string
-	for _, todo := range todos {
-		i := slices.IndexFunc(v.Checks, func(r labs.Result) bool { return r.Status == labs.Fail && slices.Contains(todo.Checks, r.ID) })
-		if i < 0 {
-			others = append(others, todo.Function)
-			continue
-		}
-		fmt.Fprintf(out, "  TODO  %-14s look at %s, %s\n        %s\n", v.Checks[i].ID, todo.Function, todo.Where, todo.Question)
-	}
-	if len(others) > 0 {
-		fmt.Fprintf(out, "  TODO  comments are left above: %s\n", strings.Join(others, ", "))
-	}
-}
-
-// wrap breaks a text into lines of at most width characters.
-func wrap(text string, width int) string {
-	var out []rune
-	line := 0
-	for _, word := range strings.Fields(text) {
-		if line > 0 && line+1+len([]rune(word)) > width {
-			out, line = append(out, '\n'), 0
-		} else if line > 0 {
-			out, line = append(out, ' '), line+1
-		}
-		out = append(out, []rune(word)...)
-		line += len([]rune(word))
-	}
-	return string(out)
 }

@@ -43,22 +43,15 @@ func TestCarriedCodeIsPointedAt(t *testing.T) {
 	require.NoError(t, err)
 
 	var todos strings.Builder
-	printTodos(&todos, l.Todos(next), labs.Verdict{Checks: []labs.Result{{ID: "restart/1", Status: labs.Fail}, {ID: "save/1", Status: labs.OK}}})
-	require.Regexp(t, `restart/1 +look at NewConsensusModule, raft.go:\d+\n +What does a restarted server remember`, todos.String())
-	require.Regexp(t, `comments are left above: .*Step`, todos.String())
+	f := checkFlags{named: next}
+	v := labs.Verdict{Checks: []labs.Result{{ID: "restart/1", Status: labs.Fail}, {ID: "save/1", Status: labs.Fail}}}
+	require.NoError(t, f.print(&todos, f.report(l, next, v)))
+	require.Regexp(t, `TODO +NewConsensusModule, .*raft.go:\d+\n +What does a restarted server remember`, todos.String())
+	require.Regexp(t, `(?s)save/1.*TODO +Step`, todos.String())
 	out, err = lab(t, "hint", "restart/1", "--part", "part3")
 	require.NoError(t, err)
 	require.Contains(t, out, "- NewConsensusModule: What does a restarted server remember")
 
 	_, err = lab(t, "skeleton", "part3", "--from", old, "--drop", "save", "--out", t.TempDir())
 	require.ErrorContains(t, err, "[from drop]")
-}
-
-func TestCheckSaysThatSafetyIsBroken(t *testing.T) {
-	for _, safety := range []bool{false, true} {
-		var out strings.Builder
-		v := labs.Verdict{Checks: []labs.Result{{ID: "chaos/1", Status: labs.Fail, Safety: safety}}}
-		require.NoError(t, checkFlags{}.print(&out, labs.Lab{}, v))
-		require.Equal(t, safety, strings.Contains(out.String(), "A safety rule is broken: see chaos/1."), "%s", &out)
-	}
 }

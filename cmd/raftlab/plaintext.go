@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+
+	"raftkv/internal/labs/screen"
 )
 
 // plainText is the standard output and the standard error of every command. Much of what raftlab prints comes
@@ -28,4 +30,12 @@ func (p plainText) Write(text []byte) (int, error) {
 		return 0, err
 	}
 	return len(text), nil
+}
+
+// screenOf returns the screen behind a command's output, at its current size.
+func screenOf(out io.Writer) screen.Screen {
+	if plain, ok := out.(plainText); ok {
+		return screen.New(plain, plain.to)
+	}
+	return screen.Pipe(out)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftkv/internal/anyraft"
 	"raftkv/internal/labs"
 )
 
@@ -17,17 +18,17 @@ func newSkeleton() *cobra.Command {
 (the holes), its tests, and the packages that they import. This needs no network.
 
 With --from, the module has your own code from the previous lab. Its README lists the new
-holes, and your functions that must change. The old folder does not change. If your code and
-the new lab conflict, the command does the following, and reports it:
+holes and the functions to update, in the order of work. The old folder does not change. If your
+code conflicts with the new lab, the command resolves the conflict as follows, and tells you:
   - If the new lab uses one of your names or file names, yours is renamed: majority becomes
     majorityMine, and read.go becomes my_read.go.
-  - If both you and the new lab have changed a given function, the changes are merged. If they
+  - If both you and the new lab have changed a provided function, the changes are merged. If they
     touch the same lines, your version stays, with our version above it in a TODO comment.
   - If the new lab removes a function that you wrote, your function stays as a comment.
   - If you have deleted a function that the new lab uses, you get our version.
   - If you have edited a file that the README does not list as yours, such as server.go, you
     get the new lab's file. Your version stays in the old folder.
-  - Tests that you have added to a given file, and the given helpers that your tests use, move
+  - Tests that you have added to a provided file, and the provided helpers that your tests use, move
     to a file such as my_chaos_test.go.
   - If a test file of yours does not compile with the new lab's types, it gets the first line
     "//go:build ignore", so that the other tests still run.
@@ -63,11 +64,12 @@ earlier labs.`,
 		if err != nil {
 			return err
 		}
+		s := screenOf(c.OutOrStdout())
 		for _, note := range notes {
-			fmt.Fprintln(c.OutOrStdout(), note)
+			s.Item("- ", note)
 		}
-		fmt.Fprintf(c.OutOrStdout(), "%s: write the functions listed in README.md, in %s. Then, in that folder:\n  raftlab check\n",
-			*out, filepath.ToSlash(filepath.Join(*out, filepath.FromSlash(lab.Dir))))
+		fmt.Fprintf(c.OutOrStdout(), "Next: write the functions listed in %s. To see the first, run\n  cd %s\n  raftlab check\n",
+			filepath.ToSlash(filepath.Join(*out, "README.md")), anyraft.Quote(*out))
 		return nil
 	}
 	return c

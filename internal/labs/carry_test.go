@@ -124,8 +124,11 @@ func TestCarryOurSolution(t *testing.T) {
 		readme := readFile(t, dir, "README.md")
 		for _, todo := range l.Todos(dir) {
 			asked = append(asked, todo.Function[strings.Index(todo.Function, ".")+1:])
-			require.Contains(t, readme, "`"+todo.Function+"` in "+strings.Split(todo.Where, ":")[0]+": "+todo.Question)
-			require.True(t, strings.HasSuffix(todo.Question, "?"), todo.Question)
+			file, _, _ := strings.Cut(filepath.ToSlash(strings.TrimPrefix(todo.Where, filepath.Join(dir, l.Dir)))[1:], ":")
+			item := regexp.MustCompile("- Update `" + todo.Function + "` in " + file + ".*\n  - " + regexp.QuoteMeta(todo.Text)).FindStringIndex(readme)
+			require.NotNil(t, item, "the README of %s lacks %s, or has it out of order", part, todo.Function)
+			readme = readme[item[1]:]
+			require.True(t, strings.HasSuffix(todo.Text, "?"), todo.Text)
 			for _, id := range todo.Checks {
 				require.True(t, slices.ContainsFunc(l.Checks, func(c Check) bool { return c.ID == id }), "%s has no check %s", part, id)
 			}
@@ -202,7 +205,7 @@ func TestCarryKeepsTheStudentsWork(t *testing.T) {
 			`import "strings"`, "// A note that belongs to nothing.", "type readsMine struct{ round int }", "checkQuorumMine() string",
 			"c.preVoteMine.round++ // my field", `ToUpper("checkQuorum")`, "func (node *ConsensusModule) quorum(",
 		},
-		"part7-reads/election.go": {"node.checkQuorumMine()", "// The end.", "// TODO(part7): Who has answered"},
+		"part7-reads/election.go": {"node.checkQuorumMine()", "// The end.", "// TODO(part7): Who has replied"},
 		"part7-reads/raft.go": {
 			"preVoteMine readsMine // my field", "preVote preVote", "println(node.id)", "if node.ignoresVoteRequest(m) {",
 			`"C", "L"`, `//		return [...]string{"follower", "precandidate"`, "Step(input Event)",

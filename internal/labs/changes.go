@@ -1,8 +1,8 @@
 package labs
 
 import (
-	"fmt"
 	"maps"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -29,29 +29,6 @@ func (l Lab) todo() string { return "TODO(" + l.Part + "): " }
 // ChangesFor returns the changes that the student must make so that the named check passes.
 func (l Lab) ChangesFor(check string) []Change {
 	return slices.DeleteFunc(slices.Clone(l.changes), func(c Change) bool { return !slices.Contains(c.Checks, check) })
-}
-
-// Todo is a declaration that still has the TODO comment that [Lab.Carry] wrote.
-type Todo struct {
-	Change        // only Function is set if the student must merge by hand
-	Where  string // file and line
-}
-
-// Todos returns the TODO comments that are left in the student's folder. It skips files with syntax
-// errors.
-func (l Lab) Todos(dir string) (todos []Todo) {
-	files, _ := l.Read(dir)
-	eachDecl(files, func(file string, line int, d *decl) {
-		if !strings.Contains(d.doc, l.todo()) {
-			return
-		}
-		todo := Todo{Change{Function: d.shortName()}, fmt.Sprint(file, ":", line)}
-		if i := slices.IndexFunc(l.changes, func(c Change) bool { return d.is(c.Function) }); i >= 0 {
-			todo.Change = l.changes[i]
-		}
-		todos = append(todos, todo)
-	})
-	return todos
 }
 
 // eachDecl calls do for each named declaration, with the line on which its code begins.
@@ -82,13 +59,7 @@ func (l Lab) explain(files module, messages []string) (reasons []string) {
 		if m == nil {
 			continue
 		}
-		name, function := strings.TrimPrefix(m[1], l.Dir+"/"), ""
-		at, _ := strconv.Atoi(m[2])
-		eachDecl(module{name: files[name]}, func(_ string, line int, d *decl) {
-			if line <= at {
-				function = d.shortName()
-			}
-		})
+		function := l.declarationAt(files, m[1], m[2])
 		for _, b := range l.breakages {
 			if reason := "New in " + l.Part + ": " + b.why; b.errors.MatchString(function+": "+m[3]) && !slices.Contains(reasons, reason) {
 				reasons = append(reasons, reason)
@@ -96,4 +67,36 @@ func (l Lab) explain(files module, messages []string) (reasons []string) {
 		}
 	}
 	return reasons
+}
+
+// declarationAt returns the name of the student's declaration at a position in a compiler message, or "".
+func (l Lab) declarationAt(files module, file, line string) (name string) {
+	file = strings.TrimPrefix(file, l.Dir+"/")
+	at, _ := strconv.Atoi(line)
+	eachDecl(module{file: files[file]}, func(_ string, begins int, d *decl) {
+		if begins <= at {
+			name = d.shortName()
+		}
+	})
+	return name
+}
+
+// Diagnose takes apart a problem with the code in dir. It returns the error messages, with paths from the current
+// folder; the changes in this lab that explain them; and the first error inside one of the student's declarations.
+func (l Lab) Diagnose(dir string, problem ProblemError) (messages, reasons []string, firstError Place) {
+	files, _ := l.Read(dir) // a missing file is the problem itself
+	lines := strings.Split(string(problem), "\n")
+	reasons = l.explain(files, lines)
+	for _, line := range lines {
+		if m := compilerLine.FindStringSubmatch(line); m != nil {
+			file := filepath.Join(l.folderIn(dir), filepath.FromSlash(strings.TrimPrefix(m[1], l.Dir+"/")))
+			if line = file + line[len(m[1]):]; firstError.Function == "" {
+				firstError = Place{l.declarationAt(files, m[1], m[2]), file + ":" + m[2]}
+			}
+		}
+		if !slices.Contains(reasons, line) {
+			messages = append(messages, line)
+		}
+	}
+	return messages, reasons, firstError
 }

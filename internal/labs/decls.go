@@ -124,6 +124,18 @@ func (p goPackage) find(names ...string) (*decl, string) {
 	return nil, ""
 }
 
+// functions returns the package's functions and methods, in a fixed order.
+func (p goPackage) functions() (all []*decl) {
+	for _, file := range slices.Sorted(maps.Keys(p)) {
+		for _, d := range p[file].decls {
+			if d.isFunc && len(d.names) > 0 {
+				all = append(all, d)
+			}
+		}
+	}
+	return all
+}
+
 // is reports whether d is the function with this name. The name is written as in a lab's description,
 // cut.txt, which can omit a method's receiver type.
 func (d *decl) is(name string) bool {
@@ -137,7 +149,7 @@ func (d *decl) shortName() string { return d.names[0][strings.Index(d.names[0], 
 // skeleton's panic("write me: …").
 func (d *decl) isHole() bool { return d.isFunc && holeCode.MatchString(d.code) }
 
-var holeCode = regexp.MustCompile(`^.*\{\s*panic\("write me: .*"\)\s*\}$`)
+var holeCode = regexp.MustCompile(`^.*\{\s*panic\("write me: (.*)"\)\s*\}$`)
 
 func (f *goFile) String() string {
 	var b strings.Builder
@@ -229,6 +241,11 @@ func parseSnippet(code string) (snippet, error) {
 func (s snippet) offset(p token.Pos) int { return int(p) - 1 - len(snippetHead) }
 
 func (s snippet) text(from, to token.Pos) string { return s.code[s.offset(from):s.offset(to)] }
+
+// insert returns the code with a text inserted at a position.
+func (s snippet) insert(at token.Pos, text string) string {
+	return s.code[:s.offset(at)] + text + s.code[s.offset(at):]
+}
 
 // tokens returns the tokens of Go code, without comments and layout.
 func tokens(code string) (all []string) {

@@ -6,12 +6,18 @@
 //   - [Lab] is one part. [Lab.Skeleton] writes its copy with holes, [Lab.Build] makes a program
 //     of a student's files, and [Lab.Judge] checks the program. [Lab.Carry] writes the copy with
 //     the student's own code from the lab before.
-//   - [Verdict] has the results.
+//   - [Verdict] has the results. [Lab.Next] chooses the student's next step from them, and [Lab.Suspects] finds
+//     the function behind a failure. Package screen prints all this.
 //
 // Each folder partN has all that belongs to one part: cut.txt lists the functions that a
 // student writes, in their order, checks.txt has points and hints, and program is the main function of the
 // student's program. wrong and variants have wrong and right submissions, which test the
 // checks. The checks themselves are in package judge. races has mistakes that the part's race test must show.
+//
+// The "drop" and "change" lines in cut.txt form one order of work, which the README and [Lab.Next] follow. A line
+// "points N CHECK..." is a milestone: the steps above it earn N points, and make these further checks pass.
+//
+// A line "rule TEXT" tells the student in the README about something that a check expects.
 //
 // A line "comment NAME TEXT" in cut.txt replaces the doc comment of a function or type in the skeleton. It is
 // for published comments that answer a question of the chapter, or give away a trap that the chapter sets.
@@ -56,6 +62,9 @@ type Lab struct {
 	// Work says how hard the part is and how many hours it takes.
 	Work string
 
+	// Reading names the part of the book that goes with the lab: "chapter 3".
+	Reading string
+
 	Checks []Check // in the order in which they run
 
 	// Memory is the bytes that the machine has for one submission; 0 means the usual limits.
@@ -65,6 +74,8 @@ type Lab struct {
 	root  string   // of the repository
 	ships []string // patterns of other files of a student's module
 	drops []drop   // the functions that a student writes, in the order of the chapter
+	steps []step   // the drops and the changes, in one order of work
+	rules []string // what the checks expect, beyond the comments in the skeleton
 
 	comments map[string]string // the skeleton's own doc comments, by function or type
 
@@ -78,9 +89,6 @@ type Lab struct {
 type drop struct {
 	name string // "startElection"; "log.matches" if two have one name
 	rule string // what to write
-
-	// points is what this function and those before it earn; 0 if it earns nothing new.
-	points int
 
 	optional string // why a solution can do without the function; "" if it cannot
 }
@@ -115,7 +123,7 @@ func Load(part string) (Lab, error) {
 	if err != nil {
 		return Lab{}, err
 	}
-	l := Lab{Part: part, root: root, comments: map[string]string{}}
+	l := Lab{Part: part, Reading: "the next chapter", root: root, comments: map[string]string{}}
 	folder := filepath.Join(root, "internal", "labs", part)
 	checks, err := os.ReadFile(filepath.Join(folder, "checks.txt"))
 	if err != nil {
@@ -153,6 +161,7 @@ func (l *Lab) parseCut(text string) error {
 			}
 			checks := strings.FieldsFunc(words[1], func(r rune) bool { return r == ',' || r == '-' })
 			l.changes = append(l.changes, Change{words[0], checks, strings.Join(words[2:], " ")})
+			l.addStep(words[0])
 		case "breaks":
 			pattern, why, _ := strings.Cut(strings.TrimSpace(value), " ")
 			errors, err := regexp.Compile(pattern)
@@ -169,22 +178,28 @@ func (l *Lab) parseCut(text string) error {
 			l.Allowed = append(l.Allowed, words...)
 		case "work":
 			l.Work = strings.TrimSpace(value)
+		case "read":
+			l.Reading = strings.TrimSpace(value)
+		case "rule":
+			l.rules = append(l.rules, strings.TrimSpace(value))
 		case "ships":
 			l.ships = append(l.ships, words...)
 		case "drop":
 			name, rule, _ := strings.Cut(strings.TrimSpace(value), " ")
 			l.drops = append(l.drops, drop{name: name, rule: strings.TrimSpace(rule)})
+			l.addStep(name)
 		case "optional":
 			if len(l.drops) == 0 {
 				return fmt.Errorf("line %d: optional needs a drop before it", n+1)
 			}
 			l.drops[len(l.drops)-1].optional = strings.TrimSpace(value)
 		case "points":
-			points, err := strconv.Atoi(strings.TrimSpace(value))
-			if err != nil || len(l.drops) == 0 {
+			number, checks, _ := strings.Cut(strings.TrimSpace(value), " ")
+			points, err := strconv.Atoi(number)
+			if err != nil || len(l.steps) == 0 {
 				return fmt.Errorf("line %d: points needs a number, and a drop before it", n+1)
 			}
-			l.drops[len(l.drops)-1].points = points
+			l.steps[len(l.steps)-1].milestone = milestone{points, strings.Fields(checks)}
 		default:
 			if key[0] != '#' {
 				return fmt.Errorf("line %d: unknown key %q", n+1, key)
@@ -195,6 +210,13 @@ func (l *Lab) parseCut(text string) error {
 		return fmt.Errorf("dir, files and drop must be there")
 	}
 	return nil
+}
+
+// addStep appends a function to the order of work, unless it is already there.
+func (l *Lab) addStep(function string) {
+	if !slices.ContainsFunc(l.steps, func(s step) bool { return s.function == function }) {
+		l.steps = append(l.steps, step{function: function})
+	}
 }
 
 // Points returns the points of all checks.

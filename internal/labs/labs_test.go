@@ -17,7 +17,7 @@ func TestOtherCuts(t *testing.T) {
 	l := load(t, "part2")
 	m, _, err := l.skeleton([]string{"handleAppendEntries", "newLog"})
 	require.NoError(t, err)
-	require.Contains(t, string(m["part2-commands/replication.go"]), `panic("write me: AE-1 to AE-5 (§5.3): the follower's side")`)
+	require.Contains(t, string(m["part2-commands/replication.go"]), `panic("write me: Check the leader's request, store its entries, update commitIndex and reply (AE-1 to AE-5, §5.3).")`)
 	require.Contains(t, string(m["part2-commands/log.go"]), `panic("write me: newLog")`)
 	require.Contains(t, string(m["part2-commands/election.go"]), "cm.currentTerm++")
 	require.Contains(t, string(m["README.md"]), "- `newLog` in log.go\n")

@@ -7,7 +7,6 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -19,8 +18,7 @@ import (
 // runRaceTest runs the command of the lab's advice in a student's folder.
 func runRaceTest(t *testing.T, l Lab, dir string) (printed string, err error) {
 	t.Helper()
-	words := strings.Fields(regexp.MustCompile(`go test .*`).FindString(l.RaceAdvice(dir)))
-	require.NotEmpty(t, words)
+	words := strings.Fields("go " + l.RaceArguments())
 	cmd := exec.CommandContext(t.Context(), words[0], append(words[1:], "-count=1")...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOWORK=off", "GOPROXY=off", "GOTOOLCHAIN=local", "GORACE=halt_on_error=1")
 	out, err := cmd.CombinedOutput()
@@ -82,7 +80,7 @@ func TestRaceTestsPassOnCarriedCode(t *testing.T) {
 func TestRaceTestPassesInAnOlderFolder(t *testing.T) {
 	l, dir := load(t, "part6"), unpack(t, "testdata/carried-ff9f6f1.zip")
 	name := path.Join(l.Dir, raceTest)
-	require.Contains(t, l.RaceAdvice(dir), "copy "+name)
+	require.NoFileExists(t, filepath.Join(dir, name))
 	require.NoError(t, module{name: []byte(readFile(t, l.root, name))}.write(dir))
 	printed, err := runRaceTest(t, l, dir)
 	require.NoError(t, err, printed)

@@ -67,7 +67,7 @@ func (l Lab) verify(work string) error {
 	if err != nil {
 		return fmt.Errorf("the skeleton: %w", err)
 	}
-	if v.Points != 0 || !strings.HasPrefix(v.Checks[0].Property, "To be written: ") {
+	if v.Points != 0 || v.Checks[0].Hole == "" {
 		return fmt.Errorf("the skeleton gets %d points, and %s fails: %s", v.Points, v.Checks[0].ID, v.Checks[0].Property)
 	}
 	if v, err = l.check(l.root); err != nil {
@@ -166,21 +166,17 @@ func TestSkeletonsGiveAwayNoTrap(t *testing.T) {
 	}
 }
 
-func TestRaceAdviceFitsTheFolder(t *testing.T) {
+func TestReadmeHasTheRaceCommand(t *testing.T) {
 	for _, part := range Parts() {
-		l, dir := load(t, part), t.TempDir()
+		l := load(t, part)
 		if part < "part4" || part > "part7" {
-			require.Empty(t, l.RaceAdvice(dir), part)
+			require.Empty(t, l.RaceTest(), part)
 			continue
 		}
-		require.NotContains(t, l.RaceAdvice(dir), "go test", "the folder has no such test")
 		m, _, err := l.skeleton(nil)
 		require.NoError(t, err)
-		name, command := l.Dir+"/"+raceTest, "go test -race -cpu 4 ./"+l.Dir+"/kvservice\n"
-		require.Contains(t, string(m[name]), command)
+		command := "go test -race -cpu 4 ./" + l.Dir + "/kvservice\n"
+		require.Contains(t, string(m[l.RaceTest()]), command)
 		require.Contains(t, string(m["README.md"]), command)
-		require.NoError(t, module{name: m[name]}.write(dir))
-		require.Contains(t, l.RaceAdvice(dir), command)
-		require.Contains(t, l.RaceAdvice(filepath.Join(dir, l.Dir, "kvservice")), command)
 	}
 }

@@ -14,45 +14,78 @@ import (
 	"raftkv/internal/userfile"
 )
 
-// A student who fills the holes in the order of the chapter gets the points that cut.txt names after
-// each step, and gets some points before the last hole. Only the long run compiles and checks each step.
+// A student who follows the order of work gets the points that cut.txt promises at each milestone, with or without
+// carried code, and gets some points before the last step. Only the long run compiles and checks each milestone.
 func TestPointsComeInSteps(t *testing.T) {
-	for _, part := range Parts() {
+	for n, part := range Parts() {
 		l := load(t, part)
-		require.Equal(t, l.Points(), l.drops[len(l.drops)-1].points, part)
+		require.Equal(t, l.Points(), l.steps[len(l.steps)-1].points, part)
 		before := 0
-		for i, d := range l.drops[:len(l.drops)-1] {
-			if d.points == 0 {
+		for i, s := range l.steps[:len(l.steps)-1] {
+			if s.points == 0 {
 				continue
 			}
-			require.Greater(t, d.points, before, "%s, %s", part, d.name)
-			require.Less(t, d.points, l.Points(), "%s, %s", part, d.name)
-			before = d.points
+			require.Greater(t, s.points, before, "%s, %s", part, s.function)
+			require.Less(t, s.points, l.Points(), "%s, %s", part, s.function)
+			before = s.points
 			if all {
-				t.Run(fmt.Sprint(part, "/", d.name), func(t *testing.T) { l.markWithHoles(t, l.drops[i+1:], d.points) })
+				t.Run(fmt.Sprint(part, "/", s.function), func(t *testing.T) { l.testMilestone(t, i) })
+			}
+			if all && n > 0 {
+				t.Run(fmt.Sprint(part, "/carried/", s.function), func(t *testing.T) { l.testCarriedMilestone(t, Parts()[n-1], i) })
 			}
 		}
 		require.Positive(t, before, "%s gives no point before its last hole is filled", part)
 	}
 }
 
-// markWithHoles checks the points that our solution gets if these functions are still holes. A check
-// that fails must name a hole, so that a student does not look for a mistake in correct code.
-func (l Lab) markWithHoles(t *testing.T, holes []drop, points int) {
-	var names []string
-	for _, d := range holes {
-		names = append(names, d.name)
-	}
-	dir := filepath.Join(t.TempDir(), "mine")
-	require.NoError(t, l.Skeleton(dir, names))
-	v, err := l.check(dir)
-	require.NoError(t, err)
-	require.Equal(t, points, v.Points, "%+v", v)
+func passedChecks(v Verdict) (ids []string) {
 	for _, r := range v.Checks {
-		if r.Status == Fail {
-			require.Contains(t, r.Property, "To be written: ", r.ID)
+		if r.Status == OK {
+			ids = append(ids, r.ID)
 		}
 	}
+	return ids
+}
+
+// testMilestone checks our solution with the functions after a step left as holes. A check that fails must
+// lead to a hole, so that a student does not look for a mistake in correct code.
+func (l Lab) testMilestone(t *testing.T, step int) {
+	var holes []string
+	for _, s := range l.steps[step+1:] {
+		if _, ok := l.dropOf(s.function); ok {
+			holes = append(holes, s.function)
+		}
+	}
+	dir := filepath.Join(t.TempDir(), "mine")
+	require.NoError(t, l.Skeleton(dir, holes))
+	v, err := l.check(dir)
+	require.NoError(t, err)
+	due := l.dueBefore(step + 1)
+	require.Equal(t, due.points, v.Points, "%+v", v)
+	require.ElementsMatch(t, due.checks, passedChecks(v))
+	for _, r := range v.Checks {
+		if r.Status == Fail {
+			require.NotNil(t, l.Next(Verdict{Checks: []Result{r}}, l.Tasks(dir), true).Task, "%+v", r)
+		}
+	}
+}
+
+// testCarriedMilestone carries our solution of the previous lab, and does the tasks up to a step.
+func (l Lab) testCarriedMilestone(t *testing.T, previous string, step int) {
+	dir, _ := carry(t, l.Part, solved(t, previous))
+	if l.Part == "part6" { // "First make it compile" touches two functions whose turn comes later
+		edit(t, dir, l.Dir+"/raft.go", "newLog(saved", "newLog(0, 0, saved")
+		edit(t, dir, l.Dir+"/replication.go", "cm.log[prev]", "cm.log.at(prev)")
+		edit(t, dir, l.Dir+"/replication.go", "cm.log[prev+1:]", "cm.log.from(prev+1)")
+	}
+	for _, s := range l.steps[:step+1] {
+		_, err := l.Take(dir, s.function)
+		require.NoError(t, err)
+	}
+	v, err := l.check(dir)
+	require.NoError(t, err)
+	require.Subset(t, passedChecks(v), l.dueBefore(step+1).checks)
 }
 
 // cut.txt lists the holes in the order in which the chapter asks for them.

@@ -58,10 +58,9 @@ func (l Lab) Take(dir, function string) (file string, err error) {
 	if d.code != "" && d.code != wanted.code && !d.isHole() {
 		d.lead += commentOut("Your "+wanted.shortName()+", before you took the published one:", d.code) + "\n"
 	}
-	for _, c := range l.changes {
-		d.doc = strings.Replace(d.doc, comment(l.todo()+c.Question), "", 1)
-	}
 	d.doc = regexp.MustCompile(`// `+regexp.QuoteMeta(l.todo()+mergeByHand)+`\n(//(\t.*)?\n)*`).ReplaceAllString(d.doc, "")
+	// The question's wording depends on the release that wrote the folder. It has full lines up to a question mark.
+	d.doc = regexp.MustCompile(`// `+regexp.QuoteMeta(l.todo())+`(.{70,}\n)*.*\?\n`).ReplaceAllString(d.doc, "")
 	d.code = wanted.code
 	text, err := mine[file].render(file, ours)
 	if err != nil {

@@ -1,0 +1,136 @@
+package screen
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"raftkv/internal/labs"
+	"raftkv/internal/labs/judge"
+)
+
+// belowRow indents the lines that belong to a row of the table.
+const belowRow = "        "
+
+// Result prints a check's row and, if the check has failed, the whole explanation.
+func (s Screen) Result(r judge.Result) { s.result(r, labs.Suspects{}) }
+
+func (s Screen) result(r judge.Result, suspects labs.Suspects) {
+	s.status(r, false)
+	if r.Status != judge.Fail {
+		return
+	}
+	for line := range strings.SplitSeq(r.Property, "\n") {
+		s.print(plain, belowRow+line+"\n")
+	}
+	s.details(r.Details())
+	s.lookAt(suspects)
+	s.commands(r)
+	s.clue(r.Clue, false)
+}
+
+// field prints one labelled line of an explanation. Only a terminal wraps it, so that scripts can search for a phrase.
+func (s Screen) field(label string, words ...string) {
+	label = fmt.Sprintf("%-9s ", label)
+	if s.isTerminal() {
+		s.hang(cyan, "  "+label, 2+length(label), words)
+	} else {
+		s.print(plain, belowRow+label+strings.Join(words, " ")+"\n")
+	}
+}
+
+// text is like field, for a text that can have several lines.
+func (s Screen) text(label, text string) {
+	for line := range strings.SplitSeq(text, "\n") {
+		s.field(label, words(line)...)
+		label = ""
+	}
+}
+
+func (s Screen) details(details []judge.Detail) {
+	for _, d := range details {
+		s.text(d.Label, d.Text)
+	}
+}
+
+// failure prints the broken rule and what happened, apart from the table.
+func (s Screen) failure(r judge.Result) {
+	label := "FAIL " + r.ID + ": "
+	for line := range strings.SplitSeq(r.Property, "\n") {
+		s.hang(red, label, 2, words(line))
+		label = "  "
+	}
+	s.details(r.Details())
+}
+
+func (s Screen) commands(r judge.Result) {
+	for _, c := range []struct{ label, command string }{{"replay", r.Replay}, {"explore", r.Explore}, {"hint", r.Hint}} {
+		if c.command != "" {
+			s.field(c.label, c.command)
+		}
+	}
+}
+
+func (s Screen) clue(c *judge.Clue, brief bool) {
+	if c == nil {
+		return
+	}
+	s.text("clue", "In another run, a single server breaks this rule: "+c.Property)
+	if brief {
+		return
+	}
+	for _, d := range c.Details() {
+		s.text("  "+d.Label, d.Text)
+	}
+	if c.Replay != "" {
+		s.field("  replay", c.Replay)
+	}
+}
+
+// mostHelpers is how many of the student's helpers are listed under "look at".
+const mostHelpers = 3
+
+func (s Screen) lookAt(suspects labs.Suspects) {
+	label, joiner, which := "look at", "and", "these functions"
+	switch {
+	case len(suspects.Functions) == 0:
+		return
+	case len(suspects.Functions) == 1:
+		which = "that function"
+	case suspects.Either:
+		joiner, which = "or", "either function"
+	}
+	for _, f := range suspects.Functions {
+		s.field(label, f.Function+",", f.Where)
+		label = fmt.Sprintf("%7s", joiner)
+	}
+	s.text("", "This run passes with our version of "+which+".")
+	for _, f := range suspects.Helpers[:min(len(suspects.Helpers), mostHelpers)] {
+		s.field("", "Yours", "calls", f.Function+",", f.Where)
+	}
+}
+
+// todos prints the TODO comments that can explain why a check fails.
+func (s Screen) todos(tasks []labs.Task, check string, brief bool) {
+	var names []string
+	for _, t := range tasks {
+		switch {
+		case !slices.Contains(t.Checks, check):
+		case brief:
+			names = append(names, t.Function)
+		default:
+			s.field("TODO", t.Function+",", t.Where)
+			s.text("", t.Text)
+		}
+	}
+	if len(names) > 0 {
+		s.text("TODO", strings.Join(names, ", "))
+	}
+}
+
+// unsafe warns about the checks that have found a safety violation.
+func (s Screen) unsafe(ids []string) {
+	if len(ids) > 0 {
+		s.hang(red, "A safety rule is broken: ", 0, words("see "+strings.Join(ids, ", ")+". This code can lose a write, repeat a write or give a wrong answer."))
+	}
+}

@@ -1,0 +1,187 @@
+package labs
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"raftkv/internal/labs/judge"
+)
+
+// Suspects says where to look for a mistake: the failed run passes with our version of these functions. That is
+// evidence, not proof, because our version of one function can make up for a mistake in another.
+type Suspects struct {
+	Functions []Place
+	Either    bool    // replacing any one of them is enough; otherwise all must be replaced
+	Helpers   []Place // the student's own functions that they call, which our versions bypass
+}
+
+const (
+	mostReruns   = 48
+	mostSuspects = 3 // a longer list would not help
+
+	// suspectTime is a backstop, for code that is slow or that hangs in many combinations with ours.
+	suspectTime = 40 * time.Second
+)
+
+// Suspects reruns a failed check of v with our versions of some of the functions in dir, to find out which ones make
+// the difference. It changes nothing in dir. The result is empty if it finds nothing, for whatever reason.
+func (l Lab) Suspects(ctx context.Context, dir string, v Verdict, failure Result) Suspects {
+	if !canRerun(failure) {
+		return Suspects{}
+	}
+	ctx, cancel := context.WithTimeout(ctx, suspectTime)
+	defer cancel()
+	files, err := l.Read(dir)
+	if err != nil {
+		return Suspects{}
+	}
+	h, err := l.newHybrid(files)
+	if err != nil {
+		return Suspects{}
+	}
+	folder, err := os.MkdirTemp("", "raftlab-")
+	if err != nil {
+		return Suspects{}
+	}
+	defer os.RemoveAll(folder)
+	r := rerunner{lab: l, binary: filepath.Join(folder, "program.exe")}
+	candidates, err := h.build(ctx, l, r.binary)
+	if err != nil {
+		return Suspects{}
+	}
+
+	passes := r.of(ctx, failure)
+	found, either := narrow(candidates, passes)
+	if either {
+		found = r.breakTie(ctx, found, v, failure)
+	}
+	s := h.locate(l, dir, found)
+	s.Either = either
+	return s
+}
+
+// canRerun reports whether reruns can add to a failure. A hole and a hang already name their function, and each
+// rerun of a hang or of the search would take seconds.
+func canRerun(r Result) bool { return r.Status == Fail && r.Hole == "" && !r.Hung && !r.BySearch }
+
+// rerunner runs checks on a [hybrid], at most mostReruns times in all.
+type rerunner struct {
+	lab    Lab
+	binary string
+	reruns int
+}
+
+// of returns a function that reports whether a failed run passes with our version of some functions.
+func (r *rerunner) of(ctx context.Context, failure Result) func(ours []string) bool {
+	check, _ := first(r.lab.Checks, func(c Check) bool { return c.ID == failure.ID })
+	known := map[string]bool{}
+	limit := suspectTime
+	return func(ours []string) bool {
+		argument := selecting(slices.Sorted(slices.Values(ours)))
+		if passed, ok := known[argument]; ok || r.reruns == mostReruns || ctx.Err() != nil {
+			return passed
+		}
+		r.reruns++
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		began := time.Now()
+		known[argument] = judge.Passes(ctx, []string{r.binary, argument}, r.lab.Part, check, failure.Seed)
+		if known[argument] { // a mixture of two solutions can hang, and a pass shows how long is worth waiting
+			limit = time.Second + 5*time.Since(began)
+		}
+		return known[argument]
+	}
+}
+
+// breakTie chooses among functions that each fix the failure. The one with the mistake is likely to fix the other
+// failures too.
+func (r *rerunner) breakTie(ctx context.Context, tied []string, v Verdict, failure Result) []string {
+	for _, other := range v.Checks {
+		if len(tied) == 1 || other.ID == failure.ID || !canRerun(other) {
+			continue
+		}
+		passes := r.of(ctx, other)
+		if better := slices.DeleteFunc(slices.Clone(tied), func(f string) bool { return !passes([]string{f}) }); len(better) > 0 {
+			tied = better
+		}
+	}
+	return tied
+}
+
+// narrow returns a few candidates with which a run passes, or nil. If either is true, each of them is enough alone.
+func narrow(candidates []string, passes func([]string) bool) (found []string, either bool) {
+	if passes(nil) { // the failure depends on chance
+		return nil, false
+	}
+	if found = bisect(candidates, passes); len(found) == 1 {
+		// Our version may only hide the mistake, so see whether there is a second way to pass.
+		if second := bisect(without(candidates, found[0]), passes); len(second) == 1 {
+			return append(found, second...), true
+		}
+		return found, false
+	}
+	if found != nil {
+		return found, false
+	}
+	// Some of our functions do not work with the student's, and have spoilt the larger sets.
+	if single, ok := first(candidates, func(f string) bool { return passes([]string{f}) }); ok {
+		return []string{single}, false
+	}
+	return nil, false
+}
+
+// bisect returns at most mostSuspects candidates that together make a run pass, or nil. Each round finds the shortest
+// prefix of the candidates that still passes. Its last function is needed, and the search continues before it.
+func bisect(candidates []string, passes func([]string) bool) (needed []string) {
+	if !passes(candidates) {
+		return nil
+	}
+	for len(needed) < mostSuspects && len(candidates) > 0 {
+		tooFew, enough := 0, len(candidates)
+		for enough-tooFew > 1 {
+			if middle := (tooFew + enough) / 2; passes(slices.Concat(needed, candidates[:middle])) {
+				enough = middle
+			} else {
+				tooFew = middle
+			}
+		}
+		last := candidates[enough-1]
+		if passes([]string{last}) { // any earlier finds only made our functions work with each other
+			return []string{last}
+		}
+		if needed, candidates = append(needed, last), candidates[:enough-1]; passes(needed) {
+			return needed
+		}
+	}
+	return nil
+}
+
+func without(functions []string, unwanted string) []string {
+	return slices.DeleteFunc(slices.Clone(functions), func(f string) bool { return f == unwanted })
+}
+
+// locate returns the places of some functions in the student's folder, and of the helpers that they call.
+func (h *hybrid) locate(l Lab, dir string, functions []string) (s Suspects) {
+	var all, reached []*decl
+	places := map[*decl]Place{}
+	eachDecl(h.student, func(file string, line int, d *decl) {
+		if d.isFunc {
+			all, places[d] = append(all, d), l.place(dir, file, line, d.shortName())
+		}
+	})
+	for _, name := range functions {
+		d, _ := first(all, func(d *decl) bool { return d.names[0] == name })
+		reached, s.Functions = append(reached, d), append(s.Functions, places[d])
+	}
+	for i := 0; i < len(reached); i++ { // reached grows
+		for _, called := range parseFunction(reached[i]).calls() {
+			if d, ok := first(all, func(d *decl) bool { return d.is(called.Name) }); ok && !h.shared[d.names[0]] && !slices.Contains(reached, d) {
+				reached, s.Helpers = append(reached, d), append(s.Helpers, places[d])
+			}
+		}
+	}
+	return s
+}
