@@ -5,15 +5,19 @@ package main
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"raftkv/internal/labs"
 
+	"github.com/creack/pty"
 	"github.com/stretchr/testify/require"
 )
 
@@ -88,8 +92,8 @@ func TestFirstTenMinutes(t *testing.T) {
 		require.Equal(t, "raftlab", words[0])
 		c := exec.Command(program, words[1:]...)
 		c.Dir = dir
-		c.Env = append(os.Environ(), "RAFTKV="+root)
-		out, err := c.Output()
+		c.Env = append(os.Environ(), "RAFTKV="+root, "NO_COLOR=1")
+		out, err := onTerminal(t, c)
 		if command == "raftlab check" {
 			require.Equal(t, checks == 4, err == nil, "%s", out)
 		}
@@ -106,6 +110,19 @@ func TestFirstTenMinutes(t *testing.T) {
 	require.Equal(t, 4, checks)
 }
 
+// onTerminal runs a command on a terminal of 80 by 24, and returns its output without the progress line.
+func onTerminal(t *testing.T, c *exec.Cmd) ([]byte, error) {
+	t.Helper()
+	terminal, err := pty.StartWithSize(c, &pty.Winsize{Rows: 24, Cols: 80})
+	if errors.Is(err, pty.ErrUnsupported) {
+		t.Skip("this system has no pseudo-terminals")
+	}
+	require.NoError(t, err)
+	defer terminal.Close()
+	out, _ := io.ReadAll(terminal) // Linux reports the end of the output as an error
+	return regexp.MustCompile(`.*\r`).ReplaceAll([]byte(strings.ReplaceAll(string(out), "\r\n", "\n")), nil), c.Wait()
+}
+
 // A failing check prints the command that shows its run.
 func TestCheckReplays(t *testing.T) {
 	mine := t.TempDir()
@@ -120,8 +137,9 @@ func TestCheckReplays(t *testing.T) {
 	require.Contains(t, out, "raftlab "+replay+" --trace")
 	told, ok := raftlab(t, append(strings.Fields(replay), "--trace")...)
 	require.True(t, ok)
-	require.Contains(t, told, "server 1: it receives from server 3 RequestVoteReply Term=1 VoteGranted=true AskedTerm=1")
-	require.Contains(t, told, "the votes that it has received were given in an earlier term")
+	require.Contains(t, told, "RequestVoteReply (Term=1, VoteGranted=true, AskedTerm=1) from server 3")
+	require.Contains(t, told, regexp.MustCompile(`FAIL.*\n +(.+)`).FindStringSubmatch(out)[1], "the trace ends with the same failure")
+	require.Regexp(t, `look at +handleRequestVoteReply`, out)
 }
 
 // --watch checks again whenever a file is saved.
@@ -144,7 +162,7 @@ func TestWatch(t *testing.T) {
 		t.Fatalf("%q does not come", want)
 	}
 	wait("36 / 50")
-	wait("chaos/1") // the last line of a verdict
+	wait("Next: fix votes/2") // the last line of a verdict
 	solve(t, mine, "part1-election", "election.go", counted, "no such thing")
 	wait("does not compile")
 	solve(t, mine, "part1-election", "", "", "")

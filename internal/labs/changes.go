@@ -81,6 +81,14 @@ func (l Lab) declarationAt(files module, file, line string) (name string) {
 	return name
 }
 
+// Relocate rewrites each file:line in a message about the code in dir, so that it is a path from the current folder.
+// The compiler and the stack traces give paths from the module's root.
+func (l Lab) Relocate(dir, message string) string {
+	return regexp.MustCompile(regexp.QuoteMeta(l.Dir)+`/[^:\n]+\.go:\d`).ReplaceAllStringFunc(message, func(place string) string {
+		return filepath.Join(l.folderIn(dir), filepath.FromSlash(strings.TrimPrefix(place, l.Dir)))
+	})
+}
+
 // Diagnose takes apart a problem with the code in dir. It returns the error messages, with paths from the current
 // folder; the changes in this lab that explain them; and the first error inside one of the student's declarations.
 func (l Lab) Diagnose(dir string, problem ProblemError) (messages, reasons []string, firstError Place) {
@@ -88,14 +96,11 @@ func (l Lab) Diagnose(dir string, problem ProblemError) (messages, reasons []str
 	lines := strings.Split(string(problem), "\n")
 	reasons = l.explain(files, lines)
 	for _, line := range lines {
-		if m := compilerLine.FindStringSubmatch(line); m != nil {
-			file := filepath.Join(l.folderIn(dir), filepath.FromSlash(strings.TrimPrefix(m[1], l.Dir+"/")))
-			if line = file + line[len(m[1]):]; firstError.Function == "" {
-				firstError = Place{l.declarationAt(files, m[1], m[2]), file + ":" + m[2]}
-			}
+		if m := compilerLine.FindStringSubmatch(line); m != nil && firstError.Function == "" {
+			firstError = Place{l.declarationAt(files, m[1], m[2]), l.Relocate(dir, m[1]+":"+m[2])}
 		}
 		if !slices.Contains(reasons, line) {
-			messages = append(messages, line)
+			messages = append(messages, l.Relocate(dir, line))
 		}
 	}
 	return messages, reasons, firstError

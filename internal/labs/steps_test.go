@@ -71,7 +71,8 @@ func (l Lab) testMilestone(t *testing.T, step int) {
 	}
 }
 
-// testCarriedMilestone carries our solution of the previous lab, and does the tasks up to a step.
+// testCarriedMilestone carries our solution of the previous lab, and does the tasks up to a step. Carried
+// code can pass other checks early, so only the milestone's checks run.
 func (l Lab) testCarriedMilestone(t *testing.T, previous string, step int) {
 	dir, _ := carry(t, l.Part, solved(t, previous))
 	if l.Part == "part6" { // "First make it compile" touches two functions whose turn comes later
@@ -83,9 +84,11 @@ func (l Lab) testCarriedMilestone(t *testing.T, previous string, step int) {
 		_, err := l.Take(dir, s.function)
 		require.NoError(t, err)
 	}
+	due := l.dueBefore(step + 1)
+	l.Checks = slices.DeleteFunc(slices.Clone(l.Checks), func(c Check) bool { return !slices.Contains(due.checks, c.ID) })
 	v, err := l.check(dir)
 	require.NoError(t, err)
-	require.Subset(t, passedChecks(v), l.dueBefore(step+1).checks)
+	require.Equal(t, due.points, v.Points, "%+v", v)
 }
 
 // cut.txt lists the holes in the order in which the chapter asks for them.

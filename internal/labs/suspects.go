@@ -23,7 +23,7 @@ const (
 	mostSuspects = 3 // a longer list would not help
 
 	// suspectTime is a backstop, for code that is slow or that hangs in many combinations with ours.
-	suspectTime = 40 * time.Second
+	suspectTime = time.Minute
 )
 
 // Suspects reruns a failed check of v with our versions of some of the functions in dir, to find out which ones make

@@ -20,13 +20,21 @@ func (s Screen) result(r judge.Result, suspects labs.Suspects) {
 	if r.Status != judge.Fail {
 		return
 	}
-	for line := range strings.SplitSeq(r.Property, "\n") {
+	for _, line := range s.lines(r.Property) {
 		s.print(plain, belowRow+line+"\n")
 	}
 	s.details(r.Details())
 	s.lookAt(suspects)
 	s.commands(r)
 	s.clue(r.Clue, false)
+}
+
+// lines splits one of the judge's messages into lines, with clickable paths.
+func (s Screen) lines(message string) []string {
+	if s.relocate != nil {
+		message = s.relocate(message)
+	}
+	return strings.Split(message, "\n")
 }
 
 // field prints one labelled line of an explanation. Only a terminal wraps it, so that scripts can search for a phrase.
@@ -41,7 +49,7 @@ func (s Screen) field(label string, words ...string) {
 
 // text is like field, for a text that can have several lines.
 func (s Screen) text(label, text string) {
-	for line := range strings.SplitSeq(text, "\n") {
+	for _, line := range s.lines(text) {
 		s.field(label, words(line)...)
 		label = ""
 	}
@@ -56,7 +64,7 @@ func (s Screen) details(details []judge.Detail) {
 // failure prints the broken rule and what happened, apart from the table.
 func (s Screen) failure(r judge.Result) {
 	label := "FAIL " + r.ID + ": "
-	for line := range strings.SplitSeq(r.Property, "\n") {
+	for _, line := range s.lines(r.Property) {
 		s.hang(red, label, 2, words(line))
 		label = "  "
 	}

@@ -31,6 +31,7 @@ func (r Report) suspects(failure judge.Result) labs.Suspects {
 // Report prints the checks, the failures, the score and the next step.
 func (s Screen) Report(r Report) {
 	next := r.Lab.Next(r.Verdict, r.Tasks, r.Only)
+	s.relocate = func(message string) string { return r.Lab.Relocate(r.Dir, message) }
 	s.header(r.Verdict)
 	s.hang(green, "  ok    ", len(belowRow), words("your code compiles"))
 	if s.isTerminal() {

@@ -26,6 +26,8 @@ type Screen struct {
 	control       io.Writer // gets our control characters; nil unless the screen is a terminal
 	colour        bool
 	width, height int
+
+	relocate func(message string) string // can be nil; see [labs.Lab.Relocate]
 }
 
 // Pipe returns a screen that writes plain text to out.

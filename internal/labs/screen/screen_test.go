@@ -145,3 +145,9 @@ func TestCompileErrorsLeadToTheFirstFunction(t *testing.T) {
 	require.Regexp(t, `(?s)does not compile.*more errors.*New in part3.*Next: make helper compile`, lastScreen(out.String()))
 	require.Contains(t, out.String(), filepath.Join(dir, lab.Dir, "mine.go:2\n"))
 }
+
+func TestAPanicHasAPathFromTheCurrentFolder(t *testing.T) {
+	r := report(t, "part1", judge.Fail)
+	r.Dir, r.Verdict.Checks[0].Property = "mine", "server 1 panics (part1-election/election.go:12)"
+	require.Contains(t, shown(terminal, r), "("+filepath.Join("mine", "election.go")+":12)")
+}
