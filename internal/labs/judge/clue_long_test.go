@@ -99,7 +99,7 @@ func TestNoClueDistractsFromAFailure(t *testing.T) {
 	const restartsTimer = "--- part1-election/replication.go\n func (cm *ConsensusModule) leaderSendAEs() {\n+\tdefer cm.restartTimer(ElectionTimer)\n" +
 		election1 + "-\tcm.assertf(cm.state != Leader, \"the election timer of a leader fired\")\n"
 	for name, c := range map[string]struct{ part, id, change string }{
-		"a script has its own step":             {"part2", "commit/3", replication2 + "-\tcm.commitTo(min(args.LeaderCommit, last))\n@@\n-\t\tMatchIndex:   last,\n"},
+		"a script has its own step":             {"part2", "commit/3", replication2 + "-\tcm.commitTo(min(args.LeaderCommit, last))\n@@\n-\t\tPrevLogTerm:  cm.log[prev].Term,\n"},
 		"heartbeats restart the election timer": {"part1", "extra/1", restartsTimer},
 	} {
 		t.Run(name, func(t *testing.T) {
