@@ -48,9 +48,9 @@ func (c *Cluster) failHarm(v *violation) {
 
 // addCircumstances tells a judge, which prints no trace, in what situation the cluster has failed.
 func (c *Cluster) addCircumstances(v *parttest.Verdict) {
-	v.Given = fmt.Sprintf("a cluster of %d, after %.2f s of virtual time", len(c.servers), c.Now().Seconds())
+	v.Given = fmt.Sprintf("a %d-server cluster, %.2f s into a simulated run", len(c.servers), c.Now().Seconds())
 	if slices.ContainsFunc(c.servers, func(s *Server) bool { return s.life > 1 }) {
-		v.Given += " and at least one restart"
+		v.Given += " with restarts"
 	}
 	if len(c.Cuts()) > 0 {
 		v.Given += "; the network is partitioned"
