@@ -197,7 +197,7 @@ var Lessons = append([]Lesson{{
 	Way:    "part=part4&seed=5&do=14:A+append+x+bar;21:message+lose+35", Wrong: "part=part4&seed=5&do=14:A+append+x+bar;40:A+append+x+bar",
 }, {
 	Number: 7, Title: "A safe retry", Begin: "part=part5&" + firstLeader, WasStore: true,
-	Task:  "These servers remember the requests they have carried out. Append “bar” to x and lose the answer “Done.” In the end, x must hold one bar, and the client must know it.",
+	Task:  "These servers remember the requests they have carried out. Append “bar” to x. Lose the answer “Done.” In the end, x must hold one bar, and the client must know it.",
 	Hint:  "Send the request and press Next until the answer is on its way. Every message in flight has a Lose it button.",
 	Steps: loseTheAnswer,
 	Done:  "The client retried with the same request number, “A 1”. The server recognised it and did not append again.",
