@@ -76,7 +76,7 @@ const stemmed = section => section.stems ??= {
 // termsOf returns the terms of a query. Each term is a list of alternatives: what the reader has typed, and
 // its synonyms. The glossary joins synonyms with "or", in the first cell of a row.
 function termsOf (sections, text, mayGoOn) {
-  const glossary = sections.find(s => s.Address?.endsWith('questions.html#words'))?.Text ?? ''
+  const glossary = sections.find(s => s.Address?.endsWith('questions.html#glossary'))?.Text ?? ''
   const synonyms = [...glossary.matchAll(/^([^·\n]+ or [^·\n]+) · /gm)].map(row => row[1].split(' or ').map(spaced))
   const typed = spaced(text); const words = [...new Set(stemsOf(text))].slice(0, 12)
   const terms = words.map(word => [` ${word} `, ...synonyms.filter(all => all.some(s => s.includes(` ${word} `) && typed.includes(s))).flat()])
