@@ -171,7 +171,7 @@ var Lessons = append([]Lesson{{
 		"At server 3, press ••• and then Cut it off.", pressSend, "Press Next until the page says “is committed”.", pressRepair,
 		"At server 3, press ••• and then Let it ask for votes now.", untilDone,
 	},
-	Done: "A server refuses a candidate whose log is behind its own: an older last term, or the same last term and fewer entries. No server can therefore win without the committed entries.",
+	Done: "A server refuses a candidate whose log is behind its own: an older last term, or the same last term and fewer entries. That is why no server can win without the committed entries.",
 	solved: func(run []page.Frame) bool {
 		return told(run, "has a log that is more up-to-date than that of server 3")
 	},

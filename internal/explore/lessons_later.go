@@ -79,7 +79,7 @@ var laterLessons = []Lesson{{
 	Way:    "bug=read-without-a-round&" + leaderCutOff + ";65:A+append+x+bar+to+3;76:A+get+x+to+1",
 	Wrong:  "bug=read-without-a-round&" + leaderCutOff + ";65:A+append+x+bar+to+3",
 }, {
-	Number: 16, Title: "ReadIndex: the read waits", Begin: leaderCutOff + "&at=53",
+	Number: 16, Title: "ReadIndex makes the read wait", Begin: leaderCutOff + "&at=53",
 	Task:  "This is part 7 without the bug. Server 1 has just been cut off. Write x on the next leader, then read x from server 1 while it still believes it is the leader.",
 	Hint:  "Write to the new leader and, as soon as that completes, read from server 1. Use each server’s ••• menu. Then watch what the read waits for.",
 	Steps: readAtTheOldLeader,
