@@ -2,6 +2,7 @@ package labs
 
 import (
 	"context"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,7 +24,10 @@ const (
 	mostSuspects = 3 // a longer list would not help
 
 	// suspectTime is a backstop, for code that is slow or that hangs in many combinations with ours.
-	suspectTime = time.Minute
+	suspectTime = 3 * time.Minute
+
+	// A probe runs twice as far as the failed run did, plus this many events.
+	spareEvents = 500
 )
 
 // Suspects reruns a failed check of v with our versions of some of the functions in dir, to find out which ones make
@@ -53,8 +57,7 @@ func (l Lab) Suspects(ctx context.Context, dir string, v Verdict, failure Result
 		return Suspects{}
 	}
 
-	passes := r.of(ctx, failure)
-	found, either := narrow(candidates, passes)
+	found, either := r.find(ctx, candidates, failure)
 	if either {
 		found = r.breakTie(ctx, found, v, failure)
 	}
@@ -74,9 +77,30 @@ type rerunner struct {
 	reruns int
 }
 
-// of returns a function that reports whether a failed run passes with our version of some functions.
-func (r *rerunner) of(ctx context.Context, failure Result) func(ours []string) bool {
+// find returns what [narrow] finds for a failure. Passing a long check takes seconds, so it narrows the candidates with
+// short probes, and runs the whole check only to confirm the result.
+func (r *rerunner) find(ctx context.Context, candidates []string, failure Result) (found []string, either bool) {
+	passed, events := r.probe(ctx, failure, selecting(nil), math.MaxInt)
+	if passed { // the failure depends on chance
+		return nil, false
+	}
+	found, either = narrow(candidates, r.of(ctx, failure, 2*events+spareEvents))
+	passes := r.of(ctx, failure, math.MaxInt)
+	if found == nil || either && passes(found[:1]) && passes(found[1:]) || !either && passes(found) {
+		return found, either
+	}
+	return narrow(candidates, passes)
+}
+
+func (r *rerunner) probe(ctx context.Context, failure Result, argument string, limit int) (ok bool, events int) {
 	check, _ := first(r.lab.Checks, func(c Check) bool { return c.ID == failure.ID })
+	r.reruns++
+	return judge.Probe(ctx, []string{r.binary, argument}, r.lab.Part, check, failure.Seed, limit)
+}
+
+// of returns a function that reports whether a failed run passes with our version of some functions. A run
+// counts as passed once it has survived the given number of events.
+func (r *rerunner) of(ctx context.Context, failure Result, events int) func(ours []string) bool {
 	known := map[string]bool{}
 	limit := suspectTime
 	return func(ours []string) bool {
@@ -84,13 +108,12 @@ func (r *rerunner) of(ctx context.Context, failure Result) func(ours []string) b
 		if passed, ok := known[argument]; ok || r.reruns == mostReruns || ctx.Err() != nil {
 			return passed
 		}
-		r.reruns++
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		began := time.Now()
-		known[argument] = judge.Passes(ctx, []string{r.binary, argument}, r.lab.Part, check, failure.Seed)
-		if known[argument] { // a mixture of two solutions can hang, and a pass shows how long is worth waiting
-			limit = time.Second + 5*time.Since(began)
+		known[argument], _ = r.probe(ctx, failure, argument, events)
+		if known[argument] && limit == suspectTime { // a mixture of two solutions can hang, and a pass shows how long is worth waiting
+			limit = 2*time.Second + 5*time.Since(began)
 		}
 		return known[argument]
 	}
@@ -103,7 +126,7 @@ func (r *rerunner) breakTie(ctx context.Context, tied []string, v Verdict, failu
 		if len(tied) == 1 || other.ID == failure.ID || !canRerun(other) {
 			continue
 		}
-		passes := r.of(ctx, other)
+		passes := r.of(ctx, other, math.MaxInt)
 		if better := slices.DeleteFunc(slices.Clone(tied), func(f string) bool { return !passes([]string{f}) }); len(better) > 0 {
 			tied = better
 		}
@@ -113,9 +136,6 @@ func (r *rerunner) breakTie(ctx context.Context, tied []string, v Verdict, failu
 
 // narrow returns a few candidates with which a run passes, or nil. If either is true, each of them is enough alone.
 func narrow(candidates []string, passes func([]string) bool) (found []string, either bool) {
-	if passes(nil) { // the failure depends on chance
-		return nil, false
-	}
 	if found = bisect(candidates, passes); len(found) == 1 {
 		// Our version may only hide the mistake, so see whether there is a second way to pass.
 		if second := bisect(without(candidates, found[0]), passes); len(second) == 1 {

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/labs/judge"
 )
 
 // The student has other names, a helper, a changed signature, and a field with which some of our functions do not compile.
@@ -55,5 +57,18 @@ func TestEveryFunctionCanBeSwapped(t *testing.T) {
 		selectable, err := h.build(t.Context(), l, filepath.Join(t.TempDir(), "program.exe"))
 		require.NoError(t, err)
 		require.ElementsMatch(t, want, selectable, part)
+	}
+}
+
+func TestAProbeStopsAtItsLimit(t *testing.T) {
+	for _, part := range []string{"part1", "part4"} { // a Raft and a service
+		l := load(t, part)
+		chaos, _ := first(l.Checks, func(c Check) bool { return c.ID == "chaos/1" })
+		require.NoError(t, l.WithProgram(t.Context(), l.root, func(binary string) error {
+			ok, events := judge.Probe(t.Context(), []string{binary}, part, chaos, 1, 20)
+			require.True(t, ok)
+			require.Equal(t, 20, events)
+			return nil
+		}))
 	}
 }

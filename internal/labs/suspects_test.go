@@ -21,12 +21,11 @@ func TestNarrow(t *testing.T) {
 		either bool
 		most   int // reruns
 	}{
-		"one mistake":                       {func() bool { return has("41") }, []string{"41"}, false, 10},
-		"two mistakes":                      {func() bool { return has("7") && has("41") }, []string{"7", "41"}, false, 17},
-		"ours hides the mistake":            {func() bool { return has("7") || has("41") }, []string{"7", "41"}, true, 17},
-		"one of ours needs another":         {func() bool { return has("20") && (!has("3") || has("50")) }, []string{"20"}, false, 18},
-		"one of ours never works":           {func() bool { return has("20") && !has("3") }, []string{"20"}, false, 23},
-		"the failure does not happen again": {func() bool { return true }, nil, false, 1},
+		"one mistake":               {func() bool { return has("41") }, []string{"41"}, false, 10},
+		"two mistakes":              {func() bool { return has("7") && has("41") }, []string{"7", "41"}, false, 17},
+		"ours hides the mistake":    {func() bool { return has("7") || has("41") }, []string{"7", "41"}, true, 17},
+		"one of ours needs another": {func() bool { return has("20") && (!has("3") || has("50")) }, []string{"20"}, false, 18},
+		"one of ours never works":   {func() bool { return has("20") && !has("3") }, []string{"20"}, false, 23},
 	} {
 		reruns := 0
 		found, either := narrow(candidates, func(selected []string) bool {
