@@ -61,12 +61,12 @@ func TestAutograder(t *testing.T) {
 }
 
 // The loop of docs/teaching.md makes a folder for each student, and so a row. That includes a student whose
-// repository cannot be cloned, and the last line of a file that Notepad has saved.
+// repository cannot be cloned, a line that ends in CR alone, and the last line of a file that Notepad has saved.
 func TestCollectingSkipsNoStudent(t *testing.T) {
-	loop := regexp.MustCompile(`(?m)^while .*git clone.*students\.txt$`).FindString(textOf(t, "..", "..", "docs", "teaching.md"))
+	loop := regexp.MustCompile(`(?m)^.*<students\.txt.*(\n    .*)*(\ndone)?`).FindString(textOf(t, "..", "..", "docs", "teaching.md"))
 	require.NotEmpty(t, loop)
 	dir := t.TempDir()
-	students := strings.ReplaceAll("ada DIR/work\r\n\r\nbob\tDIR/missing\r\ncy, DIR/work", "DIR", "file://"+dir)
+	students := strings.ReplaceAll("ada DIR/work\r\n\r\nbob\tDIR/missing\rcy, DIR/work", "DIR", "file://"+dir)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "students.txt"), []byte(students), 0o600))
 	bash(t, dir, "git init -q work; set +e; "+loop)
 	require.DirExists(t, filepath.Join(dir, "submissions", "ada", ".git"))
