@@ -11,7 +11,7 @@ import (
 	"raftkv/internal/labs/judge"
 )
 
-// Suspects says where to look for a mistake: the failed run passes with our version of these functions. That is
+// Suspects says where to look for a mistake: the failure goes away with our version of these functions. That is
 // evidence, not proof, because our version of one function can make up for a mistake in another.
 type Suspects struct {
 	Functions []Place
@@ -26,7 +26,7 @@ const (
 	// suspectTime is a backstop, for code that is slow or that hangs in many combinations with ours.
 	suspectTime = 3 * time.Minute
 
-	// A probe runs twice as far as the failed run did, plus this many events.
+	// A short probe runs twice as far as the failed run did, plus this many events.
 	spareEvents = 500
 )
 
@@ -78,14 +78,14 @@ type rerunner struct {
 }
 
 // find returns what [narrow] finds for a failure. Passing a long check takes seconds, so it narrows the candidates with
-// short probes, and runs the whole check only to confirm the result.
+// short probes. A longer one confirms the result, in case our version has only postponed the failure.
 func (r *rerunner) find(ctx context.Context, candidates []string, failure Result) (found []string, either bool) {
 	passed, events := r.probe(ctx, failure, selecting(nil), math.MaxInt)
 	if passed { // the failure depends on chance
 		return nil, false
 	}
 	found, either = narrow(candidates, r.of(ctx, failure, 2*events+spareEvents))
-	passes := r.of(ctx, failure, math.MaxInt)
+	passes := r.of(ctx, failure, 4*(events+spareEvents))
 	if found == nil || either && passes(found[:1]) && passes(found[1:]) || !either && passes(found) {
 		return found, either
 	}

@@ -112,7 +112,7 @@ func (s Screen) lookAt(suspects labs.Suspects) {
 		s.field(label, f.Function+",", f.Where)
 		label = fmt.Sprintf("%7s", joiner)
 	}
-	s.text("", "This run passes with our version of "+which+".")
+	s.text("", "This failure goes away with our version of "+which+".")
 	for _, f := range suspects.Helpers[:min(len(suspects.Helpers), mostHelpers)] {
 		s.field("", "Yours", "calls", f.Function+",", f.Where)
 	}
