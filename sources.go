@@ -579,6 +579,7 @@ import "embed"
 //go:embed internal/labs/part2/variants/copies-its-entries.txt
 //go:embed internal/labs/part2/variants/cuts-when-it-refuses.txt
 //go:embed internal/labs/part2/variants/one-entry-a-message.txt
+//go:embed internal/labs/part2/variants/probes-before-it-sends.txt
 //go:embed internal/labs/part2/variants/remembers-its-requests.txt
 //go:embed internal/labs/part2/variants/reply-must-fit-next-index.txt
 //go:embed internal/labs/part2/variants/sends-everything-twice.txt
@@ -729,6 +730,7 @@ import "embed"
 //go:embed internal/labs/part7/variants/reads-share-a-round.txt
 //go:embed internal/labs/part7/variants/reply-must-fit-next-index.txt
 //go:embed internal/labs/part7/wrong/asks-nobody.txt
+//go:embed internal/labs/part7/wrong/early-read-after-a-success.txt
 //go:embed internal/labs/part7/wrong/empty-value-is-missing.txt
 //go:embed internal/labs/part7/wrong/first-commit-confirms-reads.txt
 //go:embed internal/labs/part7/wrong/get-does-not-wait.txt

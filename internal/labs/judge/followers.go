@@ -124,6 +124,21 @@ func (s *server) ackUpTo(from, match int) {
 	}
 }
 
+// awaitWholeLog makes the leader send a follower a request that reaches the end of its log, and leaves that request
+// unanswered, so that the check can acknowledge it after the log has grown. The follower accepts any shorter
+// requests, because a leader may wait for those replies before it sends more.
+func (s *server) awaitWholeLog(to int) {
+	last := s.last()
+	for tries := 2*last + 2; tries > 0 && s.leads(); tries-- {
+		s.heartbeatTimeout()
+		request, _ := s.requestUpTo(to, last)
+		if request == nil || reach(request) == last {
+			return
+		}
+		s.accept(to, request)
+	}
+}
+
 // ackShortened delivers a shortened reply from each of these followers; see acceptUpTo. A follower first refuses
 // the requests that begin beyond match.
 func (s *server) ackShortened(match int, followers ...int) {

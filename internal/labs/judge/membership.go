@@ -408,7 +408,7 @@ func catchesUpUnderLoad(t *T) {
 					got("server 4 is still not a voter").
 					want("the change has begun"))
 			before := s.last()
-			s.heartbeatTimeout()
+			s.awaitWholeLog(4)
 			s.submit(fmt.Sprint("x=", i))
 			afterCommand(s)
 			s.confirm(before, 4)
@@ -559,7 +559,7 @@ func changesUnderLoad(t *T) {
 				got("it still uses %v", describeVoters(c.Voters, c.OldVoters)).
 				want("it uses the voters [1 2]"))
 		before := s.last()
-		s.heartbeatTimeout()
+		s.awaitWholeLog(2)
 		s.submit(fmt.Sprint("x=", i+1))
 		s.confirm(before, 2)
 	}

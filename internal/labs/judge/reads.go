@@ -231,7 +231,10 @@ func readsAfterOwnEntry(t *T) {
 		read := s.read()
 		for range maxRounds {
 			s.heartbeatTimeout()
-			s.refuse(3, s.request(3), c.compacted)
+			// A leader may count only successful replies towards a round, and a whole one would commit its entry.
+			if request := s.request(3); !s.refuse(3, request, c.compacted) {
+				s.acceptUpTo(3, request, c.compacted)
+			}
 			s.refuse(2, s.request(2), c.compacted)
 		}
 		// The read can wait, or be refused, or get the index of the leader's empty entry.

@@ -211,7 +211,7 @@ func majority(t *T) {
 		s.asLeader().when("servers 2 and 4 acknowledge entry %d", last).compare(s.commitIs(last)))
 
 	s.submit("x=2")
-	s.heartbeatTimeout()
+	s.awaitWholeLog(2)
 	s.submit("x=3")
 	s.ackUpTo(2, last+1)
 	s.ack(4)

@@ -265,11 +265,15 @@ func (w *walk) checkCommit(commit int) {
 	everywhere := !w.changes && !slices.ContainsFunc(w.followers(), func(id int) bool { return w.match[id] < w.commit() })
 	next := max(w.commit()+1, slices.Index(w.terms, raft.Term(w.term()))) // the next entry that it could commit
 	disputed := max(commit, w.commit())
+	reason := phrasef("entry %d is known to be on %v, in %v", disputed, w.having(disputed), w.electorate())
+	if !w.has(disputed, raft.Term(w.term())) {
+		reason = phrasef("entry %d is not from the leader's term", disputed)
+	}
 	mayLag := w.changes || w.isAlone() || !w.reached(w.sureMatch, next)
 	w.wantBoth(leaderCommit, w.commit() <= commit || everywhere, w.commit() == commit || w.commit() < commit && mayLag,
 		w.lastStep.
 			got("commitIndex is %v", w.commit()).
-			want("commitIndex is %v: entry %v is known to be on %v, in %v", commit, disputed, w.having(disputed), w.electorate()))
+			want("commitIndex is %v, because %v", commit, reason))
 	if w.commit() >= len(w.committed) {
 		w.committed = slices.Clone(w.terms[:w.commit()+1])
 	}

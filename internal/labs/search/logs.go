@@ -44,7 +44,7 @@ func (c *cluster) readLog(s *server, led bool) {
 			fail(logMatching, "server %d has %v after %v, but the leader of term %d has put it after %v", s.id, got, s.last(), e.Term, e.parent)
 		}
 		if got.Kind != e.Kind || got.Configuration != e.Configuration || !bytes.Equal(got.Command, e.Command) {
-			fail(logMatching, "server %d has %v with Kind %d, but the leader of term %d has created %v with Kind %d", s.id, got, got.Kind, e.Term, e, e.Kind)
+			fail(logMatching, "server %d has %v, but the leader of term %d created %v%s", s.id, got, e.Term, e, otherKind(got, e.Entry))
 		}
 		s.log = append(s.log, e)
 	}
@@ -81,6 +81,14 @@ func (c *cluster) checkOverlap(s *server, e *entry) {
 }
 
 // String describes an entry for a failure.
+// otherKind returns a remark if two entries differ in their Kind, which String does not show.
+func otherKind(a, b Entry) string {
+	if a.Kind == b.Kind {
+		return ""
+	}
+	return ", with a different Kind"
+}
+
 func (e Entry) String() string {
 	content := "empty"
 	switch {

@@ -194,7 +194,7 @@ func (c *cluster) checkDelivery(s *server, got Entry) {
 	}
 	// The kind of an entry without a command does not matter, because there is nothing to apply.
 	if e := c.committed[got.Index]; got.Term != e.Term || !bytes.Equal(got.Command, e.Command) || len(e.Command) > 0 && got.Kind != e.Kind {
-		fail(stateMachineSafety, "server %d delivers %v with Kind %d, but %v with Kind %d is committed", s.id, got, got.Kind, e, e.Kind)
+		fail(stateMachineSafety, "server %d delivers %v, but %v is committed%s", s.id, got, e, otherKind(got, e.Entry))
 	}
 }
 
