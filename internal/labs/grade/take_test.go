@@ -197,7 +197,7 @@ func TestOnlyTheChangedFiles(t *testing.T) {
 	tk := takerOf(t, "part1")
 	w, err := takeOnly(t, tk, tree{"a/election.go": tk.solution["election.go"]})
 	require.NoError(t, err)
-	require.Equal(t, tk.solution["raft.go"], w.files["raft.go"])
+	require.Equal(t, tk.given["raft.go"], w.files["raft.go"])
 	require.Contains(t, string(w.files["replication.go"]), "write me")
 	require.Contains(t, w.remarks, "replication.go was not handed in, so the skeleton's version was used")
 }
