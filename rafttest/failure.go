@@ -55,6 +55,9 @@ func (c *Cluster) addCircumstances(v *parttest.Verdict) {
 	if len(c.Cuts()) > 0 {
 		v.Given += "; the network is partitioned"
 	}
+	if slices.ContainsFunc(c.servers, func(s *Server) bool { return s.configuration.Index > 0 }) {
+		v.Given += ". Configurations in use: " + c.configurations()
+	}
 	if l := c.trace.step; l != nil && (c.stepping || v.Unfinished) {
 		v.When, v.Receiver, v.Message = fmt.Sprintf("on %v: %s", l.server, l.what), l.server.id, l.body
 	}
@@ -95,6 +98,16 @@ func (c *Cluster) progress() string {
 			text += fmt.Sprint(", applied up to ", len(s.applied))
 		}
 		return text
+	})
+}
+
+// configurations says how far a membership change has come.
+func (c *Cluster) configurations() string {
+	return c.survey(func(s *Server) string {
+		if now := s.configuration; len(now.OldVoters) > 0 {
+			return fmt.Sprintf("old voters %v, new voters %v", now.OldVoters, now.Voters)
+		}
+		return fmt.Sprint("voters ", s.configuration.Voters)
 	})
 }
 

@@ -62,12 +62,7 @@ func (c *Cluster) ChangeConfiguration(voters ...int) {
 		}
 		refusal = s.ChangeConfiguration(voters...)
 	}
-	got := c.survey(func(s *Server) string {
-		if now := s.configuration; len(now.OldVoters) > 0 {
-			return fmt.Sprintf("old voters %v, new voters %v", now.OldVoters, now.Voters)
-		}
-		return fmt.Sprint("voters ", s.configuration.Voters)
-	})
+	got := c.configurations()
 	if refusal != nil {
 		got += fmt.Sprint("; the last refusal: ", refusal)
 	}

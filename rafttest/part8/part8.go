@@ -134,11 +134,11 @@ func (n Node) Configuration() rafttest.Configuration {
 	s := n.cm.Status()
 	for i := s.LastIndex; i > s.SnapshotIndex && i >= s.ConfigurationIndex; i-- {
 		if e, _ := n.cm.Entry(i); e.Kind == raft.EntryConfiguration && i > s.ConfigurationIndex {
-			panic(parttest.Harm(fmt.Sprintf("Configurations: uses %s, but entry %d has a later configuration, which is in force before it is committed (CONF-1)", words(s.Configuration), i)))
+			panic(parttest.Harm(fmt.Sprintf("Configurations: uses %s, but entry %d has a newer configuration. It should switch to that one as soon as the entry is in its log, without waiting for a commit (CONF-1)", words(s.Configuration), i)))
 		}
 	}
 	if e, _ := n.cm.Entry(s.ConfigurationIndex); s.ConfigurationIndex > s.SnapshotIndex && !equal(e.Configuration, s.Configuration) {
-		panic(parttest.Harm(fmt.Sprintf("Configurations: uses %s, but its log has no such entry %d; if the entry is overwritten, the configuration before it is in force again (CONF-1)",
+		panic(parttest.Harm(fmt.Sprintf("Configurations: uses %s, but its log has no such entry %d. Once that entry is overwritten, it should go back to the previous configuration (CONF-1)",
 			words(s.Configuration), s.ConfigurationIndex)))
 	}
 	return rafttest.Configuration{

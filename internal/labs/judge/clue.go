@@ -40,10 +40,10 @@ type clueRun struct {
 	beginsChaos bool // chaos/1 begins with this part, so its trace shows the same run
 }
 
-// clueRuns returns what to try, in order, after the check id has failed. A failure of a single server, a panic and a
-// hang already point to the wrong step, so a clue could only distract from them.
+// clueRuns returns what to try, in order, after the check id has failed. A clue could only distract from a failure
+// that already points to a step: that of a single server, a panic, a hang, or a rule that a cluster checks after each step.
 func (t *T) clueRuns(id string) []clueRun {
-	if t.step != "" || t.unfinished || id == ClueCheck {
+	if t.step != "" || t.unfinished || t.inCluster && t.account.When != "" || id == ClueCheck {
 		return nil
 	}
 	switch t.part {

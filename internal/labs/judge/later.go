@@ -103,7 +103,9 @@ func (s *scriptedServer) observe(d did) {
 		if o.Read != 0 {
 			_, twice := s.reads[int(o.Read)]
 			s.t.Want(!twice, oneResultPerRead,
-				s.lastStep.got("it answers read %v a second time", o.Read).want("no further result for that read"))
+				given("server 1 has already returned a result for the read with ID %d", o.Read).
+					when("%v", s.lastStep.event).
+					got("it returns a second result for that read").want("no further result for that read"))
 			s.reads[int(o.Read)] = o
 			continue
 		}

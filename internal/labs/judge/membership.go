@@ -259,7 +259,7 @@ func whoCampaigns(t *T) {
 		mustCampaign("server 1's latest configuration removes it, but is not committed"))
 	s.answerPreVote(4, s.preVote, true)
 	s.staysInTerm(1, "Majorities: only voters count (CONF-2)",
-		given("the voters are [4 5], and server 1, which is not one of them, has asked for pre-votes").
+		given("server 1 may still campaign while it is being removed, but it needs both of the remaining voters, 4 and 5").
 			when("only server 4 grants its pre-vote"))
 	s.append(4, 2, 2, 1, 2)
 	t.Want(!s.campaigns(), onlyVoters,

@@ -60,7 +60,7 @@ func sends[B any](d did, to int) *mismatch {
 	if slices.ContainsFunc(d.SendAfter, func(m rafttest.Message) bool { return m.To == to && typeOf(m) == name }) {
 		return nil
 	}
-	return &mismatch{got: phrasef("it sends no %s to server %d", name, to), want: phrasef("it sends one")}
+	return &mismatch{got: phrasef("it sends no %s to server %d", name, to), want: phrasef("it sends server %d its %s", to, name)}
 }
 
 // verdictOn compares the field Success of the reply to an AppendEntries.

@@ -51,6 +51,15 @@ func (s *scriptedServer) preVoteFor(from, term, lastIndex, lastTerm int) (raft.P
 	return reply, d
 }
 
+// grantsPreVote explains why a candidate has not got the pre-vote that it deserves.
+func grantsPreVote(d did, candidate int) *mismatch {
+	reply, replied := lastSent[raft.PreVoteReply](d, candidate)
+	if !replied {
+		return unless(false, "it ignores the request", "a PreVoteReply with VoteGranted=true")
+	}
+	return replyField("VoteGranted", reply.VoteGranted, true)
+}
+
 func answersPreVotes(t *T) {
 	for _, votedFor := range []raft.ServerID{raft.None, 3} {
 		s := t.startFromDisk(3, raft.PersistentState{CurrentTerm: 4, VotedFor: votedFor, Entries: commands(1, 2)})
@@ -62,8 +71,10 @@ func answersPreVotes(t *T) {
 		for _, from := range []int{2, 3} {
 			reply, d := s.preVoteFor(from, 4, 2, 2)
 			t.Want(reply.VoteGranted,
-				"Pre-vote: a server that has not heard from a leader must grant it to an up-to-date log, even if it has voted (PV-1)",
-				s.lastStep.compare(sends[raft.PreVoteReply](d, from), replyField("VoteGranted", reply.VoteGranted, true)).
+				"Pre-vote: a server with no recent leader must grant a pre-vote if the candidate's log is up to date (PV-1)",
+				given("%v; the minimum election timeout (the contact timer) has passed without a leader", s.lastStep.situation).
+					when("%v", s.lastStep.event).
+					compare(grantsPreVote(d, from)).
 					tip(cause))
 			t.Want(reply.Term == 4 && reply.AskedTerm == 4 && reply.Attempt == 7,
 				"Pre-vote: a reply must carry the server's term, and repeat the request's Term and Attempt",
@@ -194,7 +205,7 @@ func (s *scriptedServer) votesAgain(why string) {
 	s.t.Want(reply.VoteGranted, property,
 		given("%v, and its contact timer has since fired", why).
 			when("a server with an up-to-date log asks for its pre-vote").
-			compare(sends[raft.PreVoteReply](s.latest, 3), replyField("VoteGranted", reply.VoteGranted, true)))
+			compare(grantsPreVote(s.latest, 3)))
 	s.voteFor(3, s.term()+1, 99, s.term(), true)
 }
 

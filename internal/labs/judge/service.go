@@ -224,16 +224,24 @@ func (s *service) newest() raft.CommitEntry { return s.entries[len(s.entries)-1]
 func (s *service) carryOut(cmd kvservice.Command, statuses ...rafttest.Result) kvservice.Result {
 	cmd = s.t.identify(cmd)
 	newWrite := cmd.Kind != kvservice.CommandGet && cmd.RequestID > s.highest[cmd.ClientID]
+	sent := "a client has sent"
+	if cmd.ClientID != 0 && cmd.RequestID <= s.highest[cmd.ClientID] {
+		sent = "after an earlier attempt was committed, a client has retried"
+	}
 	answer := s.ask(cmd)
 	s.commit(s.newest())
 	status, result, ok := answer()
-	committed := given("a client has sent %v and is waiting", words(cmd)).when("its entry is committed")
+	committed := given("%s %v and is waiting", sent, words(cmd)).when("its entry is committed")
 	s.t.wantSafe(!newWrite || status != rafttest.Duplicate, "Exactly once: a new request must not be treated as a duplicate",
 		committed.
 			got("%v", statusOf(status)).
 			want("the response OK, because this RequestID is the client's highest so far"))
+	wanted := statusOf(statuses[0])
+	if cmd.Kind == kvservice.CommandGet && status == rafttest.Duplicate {
+		wanted += ", with the value: a get changes nothing, so it is safe to repeat"
+	}
 	s.t.Want(ok && slices.Contains(statuses, status), "Responses: a client must get its result once its command is committed",
-		committed.got("%v", statusOf(status)).want("%v", statusOf(statuses[0])))
+		committed.got("%v", statusOf(status)).want("%s", wanted))
 	return result
 }
 

@@ -14,7 +14,7 @@ import (
 // The checks of part 4. Some are also for part 5.
 
 const (
-	returnsPrevious = "Results: every command must return the value that its key had beforehand"
+	returnsPrevious = "Results: a command must return the value that the earlier commands left in its key"
 	onlyCommitted   = "Commands: a command must not take effect or get a response until it is committed"
 	refusesAtOnce   = "Responses: a server that is not the leader must say so immediately"
 	byIndexAndTerm  = "Responses: a request's entry is identified by its index and its term"
@@ -169,7 +169,7 @@ func lostCommands(t *T) {
 	status, _, ok = lost()
 	t.wantBoth(!confirms(status), ok && status == rafttest.FailedCommit, newerTermEndsWait,
 		given("a put is waiting for entry 3 of term 3").
-			when("a new leader's empty entry of term 4 is committed").
+			when("a new leader's empty entry is committed as entry 2 of term 4").
 			got("the put gets %v", statusOf(status)).
 			want("%v", statusOf(rafttest.FailedCommit)))
 }

@@ -47,12 +47,11 @@ func (w *walk) passElectionTimeout() {
 func (w *walk) leadUntilIdle() {
 	w.becomeLeader()
 	next := len(w.replies)
-	for round := 0; w.leads() && w.unfinished() != ""; round++ {
+	for round := 0; w.leads() && w.unfinished() != nil; round++ {
 		w.want(progress, round < 2*len(w.terms)+30,
 			given("server 1 is the leader, and the network works").
 				when("its followers reply to %v rounds of requests", round).
-				got("%v", w.unfinished()).
-				want("everything is replicated and committed, and nothing is left waiting"))
+				compare(w.unfinished()))
 		if next == len(w.replies) || round%8 == 0 {
 			w.event(w.sendHeartbeats)
 		}
@@ -60,24 +59,28 @@ func (w *walk) leadUntilIdle() {
 	}
 }
 
-// unfinished says what the leader has yet to do, or returns "".
-func (w *walk) unfinished() string {
+// unfinished says what the leader has yet to do, or returns nil.
+func (w *walk) unfinished() *mismatch {
 	c, at := w.configuration()
 	for _, id := range w.followers() {
-		if !w.away[id] && (w.match[id] < w.last() || w.told[id] < w.commit()) {
-			return fmt.Sprintf("server %d has %d of its %d entries, and has been told that %d are committed", id, w.match[id], w.last(), w.told[id])
+		switch {
+		case w.away[id]:
+		case w.match[id] < w.last():
+			return equal(fmt.Sprintf("the last entry replicated to server %d", id), w.match[id], w.last())
+		case w.told[id] < w.commit():
+			return equal(fmt.Sprintf("the commit index that server %d has learnt from LeaderCommit", id), w.told[id], w.commit())
 		}
 	}
 	switch {
 	case !isQuorum(c, func(id int) bool { return !w.away[id] }):
 	case w.commit() < w.last():
-		return fmt.Sprintf("only %d of %d entries are committed", w.commit(), w.last())
+		return w.commitIs(w.last())
 	case len(w.waitingReads) > 0:
-		return fmt.Sprintf("read %d is still waiting", w.waitingReads[0].number)
+		return unless(false, fmt.Sprintf("read %d is still waiting", w.waitingReads[0].number), "it gets a read index")
 	case len(c.OldVoters) > 0, w.isRemoved():
-		return fmt.Sprintf("the change in entry %d is not finished", at)
+		return unless(false, fmt.Sprintf("the change in entry %d is not finished", at), "the leader appends the new configuration, and steps down if that removes it")
 	case w.asked != nil && !slices.ContainsFunc(numbers(w.asked), func(id int) bool { return w.away[id] }):
-		return fmt.Sprint("the change to the voters ", w.asked, " has not begun")
+		return unless(false, fmt.Sprint("the change to the voters ", w.asked, " has not begun"), "the leader appends the joint configuration")
 	}
-	return ""
+	return nil
 }

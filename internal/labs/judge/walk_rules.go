@@ -16,7 +16,7 @@ var (
 	oldTerms            = rule{"part1", "terms/1", "Old terms: a message from an earlier term must change nothing (AE-1, RV-1)"}
 	ownTerm             = rule{"part1", "terms/1", "Terms: every message must carry its sender's current term"}
 	follows             = rule{"part1", "terms/1", "Roles: a server must follow the leader of its term (CAN-3)"}
-	knowsLeader         = rule{"part1", "terms/1", "Roles: leaderID must be the current term's leader, or None"}
+	knowsLeader         = rule{"part1", "terms/1", "Roles: leaderID must identify the current term's leader as soon as the server knows it, and be None until then"}
 	answers             = rule{"part1", "terms/1", "Replies: every request from a leader must get a reply"}
 	oneVote             = rule{"part1", "votes/1", "Votes: grant one vote per term, to the first candidate that qualifies (RV-1, RV-2)"}
 	counts              = rule{"part1", "votes/2", "Election safety: a candidate must not become the leader until a majority has voted for it in this term (CAN-2)"}
@@ -31,7 +31,7 @@ var (
 	oldLogWaits     = rule{"part2", "votes/1", "Election timer: refusing a candidate with an outdated log must not restart it, even in a newer term (FOL-2)"}
 	submits         = rule{"part2", "replication/1", "Commands: only a leader appends a command, and it must return the entry's index and term (LEAD-2)"}
 	sendsItsLog     = rule{"part2", "replication/1", "Log matching: AppendEntries must carry a slice of the leader's log and identify the entry before it (LEAD-3)"}
-	keepsLog        = rule{"part2", "replication/3", "Log matching: a log must gain the new entries, and lose entries only from a conflict onwards (AE-3, AE-4)"}
+	keepsLog        = rule{"part2", "replication/3", "Log matching: a server must store each new entry with its term, and truncate its log only at a conflict (AE-3, AE-4)"}
 	matchIndex      = rule{"part2", "replication/4", "Replies: MatchIndex must be the last index that is known to match"}
 	confirmsRequest = rule{"part2", "replication/4", onlyTheRequest}
 	nextIndex       = rule{"part2", "replication/4", "Replication: nextIndex must stay above matchIndex, even after a delayed reply (LEAD-3)"}
@@ -43,7 +43,7 @@ var (
 	emptyKind       = rule{"part2", "commit/4", "Commands: a new leader must begin its term with an entry of the kind EntryEmpty"}
 	oneEmptyEntry   = rule{"part2", "commit/4", "Commands: a leader appends an empty entry only when it wins (§8)"}
 	keepsCommands   = rule{"part2", "replication/1", "State machine safety: an entry must keep its command, in the log and when it is applied (Figure 3)"}
-	progress        = rule{"part2", "replication/2", "Liveness: while its followers reply, a leader must replicate and commit its whole log, and finish pending work (LEAD-3)"}
+	progress        = rule{"part2", "replication/2", "Liveness: while its followers reply, a leader must keep making progress (LEAD-3)"}
 
 	promises = rule{"part3", "save/2", "Durability: only a leader's requests may be sent before the save has finished (§5.1)"}
 	ownCopy  = rule{"part3", "save/3", "Durability: a server's own vote and its own copy of an entry count only once they are on disk (LEAD-4)"}

@@ -83,8 +83,10 @@ func (s Screen) clue(c *judge.Clue, brief bool) {
 	if c == nil {
 		return
 	}
-	s.text("clue", "In another run, a single server breaks this rule: "+c.Property)
+	s.text("clue", "A simpler test also fails, possibly for the same reason. "+c.Property)
 	if brief {
+		s.text("  got", c.Got)
+		s.text("  want", c.Want)
 		return
 	}
 	for _, d := range c.Details() {
@@ -139,6 +141,6 @@ func (s Screen) todos(tasks []labs.Task, check string, brief bool) {
 // unsafe warns about the checks that have found a safety violation.
 func (s Screen) unsafe(ids []string) {
 	if len(ids) > 0 {
-		s.hang(red, "A safety rule is broken: ", 0, words("see "+strings.Join(ids, ", ")+". This code can lose a write, repeat a write or give a wrong answer."))
+		s.hang(red, "A safety rule is broken: ", 0, words(strings.Join(ids, ", ")+" found that this code can lose a write, repeat a write or give a wrong answer."))
 	}
 }

@@ -84,7 +84,7 @@ func TestLongTodosDoNotPushTheFailureOffTheScreen(t *testing.T) {
 }
 
 func TestOnlyUnfinishedWorkOnATerminalHidesTheSafetyWarning(t *testing.T) {
-	const warning = "A safety rule is broken: see replication/5."
+	const warning = "A safety rule is broken: replication/5 found"
 	r := report(t, "part2", judge.Fail)
 	require.NotContains(t, shown(Pipe, r), "safety")
 	r.Verdict.Checks[0].Safety = true
