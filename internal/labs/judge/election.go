@@ -22,7 +22,7 @@ func leaderStays(t *T) {
 		"Liveness: a leader must stay in office while the network works",
 		given("%v is the leader of term %v in a cluster of 5", first, led).
 			when("six seconds pass without any fault").
-			got("%v is %v", first, standing(first.Status())).
+			got("there have been more elections, and %v is now %v", first, standing(first.Status())).
 			want("no further election, because its heartbeats keep restarting the followers' election timers"))
 	for _, s := range c.Servers() {
 		t.Want(s.Status().LeaderID == first.ID() && s.Status().Term == term, "Liveness: every server must know who the leader is",

@@ -259,7 +259,7 @@ func whoCampaigns(t *T) {
 		mustCampaign("server 1's latest configuration removes it, but is not committed"))
 	s.answerPreVote(4, s.preVote, true)
 	s.staysInTerm(1, "Majorities: only voters count (CONF-2)",
-		given("server 1 may still campaign while it is being removed, but it needs both of the remaining voters, 4 and 5").
+		given("server 1 is asking for pre-votes while its removal is uncommitted; the voters are [4 5], so it needs both").
 			when("only server 4 grants its pre-vote"))
 	s.append(4, 2, 2, 1, 2)
 	t.Want(!s.campaigns(), onlyVoters,
@@ -354,7 +354,7 @@ func catchesUpFirst(t *T) {
 	s.confirm(s.last(), 2)
 	s.beginChange(5, 1, 4, 4) // server 4 is named twice, but must get only one vote
 	s.wantStep(voters(1, 2, 3), property,
-		given("servers 4 and 5 have no entries yet").when("the leader is asked to change the voters to [1 4 5]"))
+		given("the voters are [1 2 3], and servers 4 and 5 have not caught up yet").when("the leader is asked to change the voters to [1 4 5]"))
 	s.answerRounds(s.last(), 4)
 	s.ackShortened(1, 5)
 	s.wantStep(voters(1, 2, 3), property,
@@ -374,7 +374,7 @@ func catchesUpFirst(t *T) {
 			compare(s.commitIs(last)))
 	s.answerRounds(last, 4, 5)
 	s.wantStep(jointWith(1, 4, 5), jointAfterCatchUp,
-		given("the leader was asked for the voters [5 1 4 4], unsorted and with a repeated ID").
+		given("the leader was asked to change the voters from [1 2 3] to [5 1 4 4], which means [1 4 5]").
 			when("servers 4 and 5 acknowledge its whole log"))
 
 	s = t.startMember()

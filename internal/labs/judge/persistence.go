@@ -45,7 +45,7 @@ func (s *server) savedLog() []int {
 // would fail only after a later crash, and at another rule.
 type durableNode struct{ *program.Node }
 
-const unsavedAnswer parttest.Harm = "Durability: sends a reply without first saving"
+const unsavedAnswer parttest.Harm = "Durability: sends a message, but the step's effects have no Save for"
 
 func (t *T) startNode(id uint64, peers []uint64, disk *program.Disk) (durableNode, rafttest.Effects) {
 	node, effects := t.program.Start(id, peers, disk)
@@ -59,10 +59,10 @@ func (n durableNode) Receive(body any) rafttest.Effects {
 		return e
 	}
 	if now := n.Status(); now.Term != before.Term || now.VotedFor != before.VotedFor {
-		panic(unsavedAnswer + " its new term or vote")
+		panic(unsavedAnswer + " its changed term or vote")
 	}
 	if !slices.EqualFunc(log, n.Log(), func(a, b rafttest.Entry) bool { return a.Term == b.Term }) {
-		panic(unsavedAnswer + " its new entries")
+		panic(unsavedAnswer + " the entries that it has just appended")
 	}
 	return e
 }

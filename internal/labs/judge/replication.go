@@ -300,7 +300,7 @@ func followersCommit(t *T) {
 	s := t.start(3)
 	s.append(2, 1, 0, 0, 0, 1, 1, 1)
 	s.append(3, 2, 1, 1, 3, 2, 2, 2)
-	t.wantBoth(s.commit() <= 3, s.commit() >= 3, "Commit rule: a follower must advance commitIndex to LeaderCommit (AE-5)",
+	t.wantBoth(s.commit() <= 3, s.commit() >= 3, "Commit rule: a follower must advance commitIndex to LeaderCommit, and no further (AE-5)",
 		s.lastStep.compare(s.commitIs(3)))
 	s.append(3, 2, 1, 1, 2) // late
 	t.wantSafe(s.commit() == 3, "Committed stays committed: commitIndex must never decrease",

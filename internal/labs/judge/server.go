@@ -282,6 +282,9 @@ func (s *server) voteFor(candidate, term, lastIndex, lastTerm int, want bool) di
 	if cast.differsSince != "" {
 		cause = fmt.Sprintf("votedFor was %v instead of %v. It went wrong in an earlier step: %s", who(before.VotedFor), who(cast.in(before.Term)), cast.differsSince)
 	}
+	if term < before.Term {
+		cause = "A request from an earlier term must always be refused (RV-1)"
+	}
 	before.VotedFor = cast.in(before.Term)
 	s.t.wantBoth(want || !granted, granted || !want, property,
 		given("%v", situation{before, s.t.logless}).

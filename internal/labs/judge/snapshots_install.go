@@ -48,9 +48,13 @@ func (s *scriptedServer) nextUsefulRequest(last int) raft.Body {
 			}
 		}
 	}
+	sent := "it sends server 2 nothing"
+	if request := s.latestRequest(2); request != nil {
+		sent = "although server 2 keeps replying, its latest request is still " + s.t.describeMessage(1, request)
+	}
 	s.t.Want(false, "Liveness: a lagging follower must get the snapshot and then the later entries, even if a message is lost (SNAP-2)",
 		s.withFollowerAt(last).when("the leader's heartbeat timer fires 50 times").
-			got("server 2 receives nothing that it can use").
+			got("%s", sent).
 			want("a snapshot or entries that take server 2 beyond index %v", last).
 			tip(cause))
 	return nil
@@ -172,7 +176,7 @@ func keepsOnlyWhatFollows(t *T) {
 		s := t.startEmpty(3)
 		s.append(2, 1, 0, 0, 1, 1, 1, 1, 1, 1)
 		s.install(3, 3, snapshotOf(index, 2))
-		s.wantLog("Snapshots: a follower whose log lacks the snapshot's last entry must discard its whole log (SNAP-4)", s.lastStep, index, 2)
+		s.wantLog("Snapshots: unless a follower has the snapshot's last entry, with the same term, the snapshot must replace its whole log (SNAP-4)", s.lastStep, index, 2)
 		s.hasApplied(index)
 		s.wantStored(s.lastStep)
 	}

@@ -14,7 +14,7 @@ import (
 // The checks of part 4. Some are also for part 5.
 
 const (
-	returnsPrevious = "Results: a command must return the value that the earlier commands left in its key"
+	returnsPrevious = "Results: every command must return its key's previous value, as the earlier commands left it"
 	onlyCommitted   = "Commands: a command must not take effect or get a response until it is committed"
 	refusesAtOnce   = "Responses: a server that is not the leader must say so immediately"
 	byIndexAndTerm  = "Responses: a request's entry is identified by its index and its term"
@@ -27,7 +27,7 @@ func results(t *T) {
 	want := func(kind kvservice.CommandKind, key, value, before string, found bool) {
 		cmd := command(kind, 0, 0, key, value)
 		r := s.carryOut(cmd, rafttest.OK)
-		situation := cmp.Or(strings.Join(writes[key], ", then "), "nothing has been written to "+key)
+		situation := "the writes to " + key + " so far: " + cmp.Or(strings.Join(writes[key], ", then "), "none")
 		if kind != kvservice.CommandGet {
 			writes[key] = append(writes[key], words(cmd).String())
 		}

@@ -87,7 +87,9 @@ func (s Screen) oneFailure(r Report, next labs.Next) {
 	s.Progress("")
 
 	rest := func(s Screen, brief bool) {
-		s.clue(failure.Clue, brief)
+		if !brief || len(suspects.Functions) == 0 { // half a clue would only confuse, once the function is known
+			s.clue(failure.Clue, brief)
+		}
 		if !brief {
 			s.blank()
 		}
