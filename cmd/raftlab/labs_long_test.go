@@ -230,7 +230,7 @@ func TestPython(t *testing.T) {
 	require.Equal(t, 20, strings.Count(out, "  ok "), out)
 	out, ok = raftlab(t, "test", "--", "python3", raft, "--broken")
 	require.False(t, ok)
-	require.Contains(t, out, "Commit rule: commit without a majority")
+	require.Regexp(t, `(?s)Commit rule\n.*got +commit without a majority`, out)
 }
 
 // solve copies the published files of a part to a student's folder. In one file it replaces
