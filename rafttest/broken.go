@@ -19,8 +19,8 @@ func (c *Cluster) failPanic(s *Server, broken any) {
 	switch broken := broken.(type) {
 	case Failure:
 		v.Problem = fmt.Sprintf("%v %s", s, broken)
-	case parttest.Harmful:
-		v.Problem, v.Harm = broken.Of(s.String()), true
+	case parttest.Harm:
+		v = broken.Of(s.String())
 	default:
 		v.Problem = fmt.Sprintf("%v has panicked: %v\nThe panic is at %s.", s, broken, parttest.Line(string(debug.Stack())))
 	}

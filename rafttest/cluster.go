@@ -389,7 +389,7 @@ func (c *Cluster) leaders() []*Server {
 // started, in this order.
 func (c *Cluster) WaitApplied(s *Server, commands ...string) {
 	c.t.Helper()
-	c.runUntil(func() bool { return slices.Equal(s.Applied(), commands) }, func() stall { return notApplied(s, commands...) })
+	c.runUntil(func() bool { return slices.Equal(s.Applied(), commands) }, func() stall { return c.notApplied(s, commands...) })
 }
 
 // WaitAllApplied is WaitApplied for every running server. Like all waits for "every
@@ -406,7 +406,7 @@ func (c *Cluster) WaitAllApplied(commands ...string) {
 func (c *Cluster) WaitAllEqual() []string {
 	c.t.Helper()
 	c.runUntil(c.allEqual, func() stall {
-		return stall{"the servers did not all catch up", c.progress(), "every running server has committed and applied the leader's whole log"}
+		return c.diagnose("the servers did not all catch up", "every running server has committed and applied the leader's whole log")
 	})
 	return c.Leader().Applied()
 }

@@ -139,3 +139,23 @@ func TestChaosWithClients(t *testing.T) {
 		c.WaitDataEqual()
 	}
 }
+
+func TestAStaleReadIsShownWithTheLatestWrites(t *testing.T) {
+	failure := failureOf(1, func(t rafttest.TB) {
+		c := rafttest.NewKV(t, 3, newHasty)
+		a, b := c.Client(), c.Client()
+		for _, value := range []string{"1", "2", "3", "old"} {
+			a.Put("x", value)
+		}
+		c.Isolate(c.WaitForLeader())
+		b.Put("x", "new")
+		b.Put("y", "another key")
+		a.Get("x")
+		c.Heal()
+		b.Put("x", "later")
+		c.WaitDataEqual()
+		c.Expect("x", "later")
+	})
+	require.Contains(t, failure, `client A's get(x) found the value "old"`)
+	require.Contains(t, failure, `The last 4 of 5 sent by then: put(x, "2"), put(x, "3"), put(x, "old"), put(x, "new")`+"\n")
+}

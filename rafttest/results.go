@@ -114,12 +114,28 @@ func (kv *KV) checkLinearizable(calls []*Call) {
 	kv.t.Helper()
 	err := linearizable(calls)
 	if v, ok := errors.AsType[*lincheck.Violation](err); ok {
-		next := Map(v.Next, func(op lincheck.Operation) string {
-			return calls[slices.IndexFunc(calls, func(call *Call) bool { return call.client.id == op.Client && call.began == op.Call })].describe()
+		next := Map(v.Next, func(op lincheck.Operation) *Call {
+			return calls[slices.IndexFunc(calls, func(call *Call) bool { return call.client.id == op.Client && call.began == op.Call })]
 		})
-		kv.failKey(v.Key, broke("Linearizability: not linearizable: key "+v.Key, "%s", strings.Join(next, "; ")).
-			wantBelow("results that fit one order of all %d operations on the key; the best order explains %d, but then none of the above can come next", v.Total, v.Ordered))
+		kv.failKey(v.Key, broke("Linearizability: not linearizable: key "+v.Key, "%s", strings.Join(Map(next, (*Call).describe), "; ")).
+			wantBelow("results that fit the other writes to %s, each taking effect once. %s", v.Key, writesBefore(next, calls)))
 	} else if err != nil { // the search has no result, which shows no harm
 		kv.fail("Linearizability: %v", err)
 	}
+}
+
+// writesBefore lists the latest other writes that could have affected some calls, which all have the same key.
+func writesBefore(some, all []*Call) string {
+	const most = 4
+	var writes []string
+	for _, w := range all {
+		affects := func(call *Call) bool { return w.request.Key == call.request.Key && w.began <= call.ended }
+		if w.request.Op != "get" && !slices.Contains(some, w) && slices.ContainsFunc(some, affects) {
+			writes = append(writes, w.request.describe())
+		}
+	}
+	if len(writes) > most {
+		return fmt.Sprintf("The last %d of %d sent by then: %s", most, len(writes), strings.Join(writes[len(writes)-most:], ", "))
+	}
+	return "Sent by then: " + cmp.Or(strings.Join(writes, ", "), "none")
 }

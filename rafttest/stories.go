@@ -137,7 +137,7 @@ func playConflicts(start func(n int) *Cluster) {
 	c.Heal()
 	for _, s := range c.members() { // in a slow Raft, Commit has submitted a command several times
 		c.runUntil(func() bool { return slices.Equal(slices.Compact(s.Applied()), []string{"y=1", "y=2"}) }, func() stall {
-			return notApplied(s, "y=1", "y=2")
+			return c.notApplied(s, "y=1", "y=2")
 		})
 	}
 	for _, sub := range lost {

@@ -5,23 +5,29 @@ import "strings"
 // A mistake does harm if it can lose a write, repeat a write, or give a client a wrong answer. The labs
 // show that to students and teachers, so a failure says by its type whether it has seen harm.
 
-// Harmful is a value with which a node panics if it has seen harm.
-type Harmful interface {
-	// Of returns the failure as a sentence about a server.
-	Of(server string) string
-}
-
-// Harm is like a rafttest.Failure, but [Harmful]. It has the form "Rule: what the server has done".
+// Harm is the value with which a node panics if it has seen harm. It is a string because it must reach the judge
+// through the panic message of a student's process. Use [NewHarm] to make one.
 type Harm string
 
-// Of makes Harm a [Harmful].
-func (h Harm) Of(server string) string {
-	return strings.Replace(string(h), ": ", ": "+server+" ", 1)
+// harmSeparator separates the parts of a Harm. They quote a student's strings, so they cannot contain it.
+const harmSeparator = "\t"
+
+// NewHarm combines a broken rule, what the server did, and what it should have done. The server is the subject of
+// did, as in "sends a message before it has saved".
+func NewHarm(rule, did, want string) Harm {
+	return Harm(rule + harmSeparator + did + harmSeparator + want)
 }
 
-// Of makes Changed a [Harmful].
-func (c Changed) Of(server string) string {
-	return "Durability: bytes that were handed over stay unchanged: on " + server + ", " + string(c)
+// Of returns the failure of the server that has panicked with h.
+func (h Harm) Of(server string) Verdict {
+	v := Verdict{Harm: true, Unfinished: true}
+	if parts := strings.Split(string(h), harmSeparator); len(parts) == 3 {
+		v.Rule, v.Got, v.Want = parts[0], server+" "+parts[1], parts[2]
+		v.Problem = v.Lines()
+	} else { // a program built from the sources of release 0.12 or older uses the form "rule: did"
+		v.Problem = strings.Replace(string(h), ": ", ": "+server+" ", 1)
+	}
+	return v
 }
 
 // Judge is a rafttest.TB that gets the failure of a cluster as a [Verdict], and not as a text.
@@ -45,3 +51,6 @@ type Verdict struct {
 	Receiver int
 	Message  any
 }
+
+// Lines returns Rule, Got and Want, each on a line of its own.
+func (v Verdict) Lines() string { return v.Rule + "\n\tgot:  " + v.Got + "\n\twant: " + v.Want }

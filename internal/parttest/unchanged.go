@@ -18,18 +18,20 @@ type handed struct {
 const remembered = 16
 
 // Hand remembers b, and checks the bytes of the latest calls. If one of them has changed, it panics with
-// a Changed.
+// a [Harm].
 func (u *Unchanged) Hand(what string, b []byte) {
 	if len(b) == 0 {
 		return
 	}
 	for _, h := range u.latest {
 		if !bytes.Equal(h.bytes, h.copy) {
-			panic(Changed(fmt.Sprintf("%s was %.60q when it was saved, and is %.60q. Use new bytes each time", h.what, h.copy, h.bytes)))
+			panic(Changed(fmt.Sprintf("%s was %.60q when it was saved, and is now %.60q", h.what, h.copy, h.bytes)))
 		}
 	}
 	u.latest = append(u.latest[max(len(u.latest)-remembered, 0):], handed{what, b, bytes.Clone(b)})
 }
 
-// Changed says which bytes have changed.
-type Changed string
+// Changed is the harm of overwriting saved bytes. how says which bytes they are.
+func Changed(how string) Harm {
+	return NewHarm("Durability: bytes that were handed over stay unchanged", "has overwritten them: "+how, "it allocates new bytes each time")
+}

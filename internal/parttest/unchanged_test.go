@@ -12,7 +12,7 @@ func TestBufferThatIsUsedAgainIsNoticed(t *testing.T) {
 	u.Hand("the snapshot", buffer)
 	u.Hand("entry 2", []byte("x=2"))
 	buffer[2] = '3'
-	require.PanicsWithValue(t, Changed(`the snapshot was "x=1" when it was saved, and is "x=3". Use new bytes each time`), func() {
+	require.PanicsWithValue(t, Changed(`the snapshot was "x=1" when it was saved, and is now "x=3"`), func() {
 		u.Hand("entry 3", []byte("x=3"))
 	})
 }

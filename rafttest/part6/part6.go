@@ -48,7 +48,9 @@ func (c counter) due(now raft.Status) raft.Compact {
 
 func (c counter) restore(e raft.CommitEntry) {
 	if want := c.state(e.Index); string(e.Command) != string(want) {
-		panic(parttest.Harm(fmt.Sprintf("State machine safety: delivers a snapshot up to entry %d whose data is %q; the state machine expects the bytes it saved, %q", e.Index, e.Command, want)))
+		panic(parttest.NewHarm("State machine safety: a snapshot must keep the data that the state machine gave it",
+			fmt.Sprintf("delivers a snapshot up to entry %d with the data %.100q", e.Index, e.Command),
+			fmt.Sprintf("the bytes that the test's state machine saved at that entry: %q", want)))
 	}
 }
 

@@ -58,7 +58,9 @@ func (c counter) due(now raft.Status) raft.Compact {
 
 func (c counter) restore(e raft.CommitEntry) {
 	if want := c.state(e.Index); string(e.Command) != string(want) {
-		panic(parttest.Harm(fmt.Sprintf("State machine safety: delivers a snapshot up to entry %d whose data is %q; the state machine expects the bytes it saved, %q", e.Index, e.Command, want)))
+		panic(parttest.NewHarm("State machine safety: a snapshot must keep the data that the state machine gave it",
+			fmt.Sprintf("delivers a snapshot up to entry %d with the data %.100q", e.Index, e.Command),
+			fmt.Sprintf("the bytes that the test's state machine saved at that entry: %q", want)))
 	}
 }
 
@@ -134,12 +136,15 @@ func (n Node) Configuration() rafttest.Configuration {
 	s := n.cm.Status()
 	for i := s.LastIndex; i > s.SnapshotIndex && i >= s.ConfigurationIndex; i-- {
 		if e, _ := n.cm.Entry(i); e.Kind == raft.EntryConfiguration && i > s.ConfigurationIndex {
-			panic(parttest.Harm(fmt.Sprintf("Configurations: uses %s, but entry %d has a newer configuration. It should switch to that one as soon as the entry is in its log, without waiting for a commit (CONF-1)", words(s.Configuration), i)))
+			panic(parttest.NewHarm("Configurations: a server must use the latest configuration in its log, committed or not (CONF-1)",
+				fmt.Sprintf("uses %s, with configurationIndex %d", words(s.Configuration), s.ConfigurationIndex),
+				fmt.Sprintf("it uses %s, from entry %d", words(e.Configuration), i)))
 		}
 	}
 	if e, _ := n.cm.Entry(s.ConfigurationIndex); s.ConfigurationIndex > s.SnapshotIndex && !equal(e.Configuration, s.Configuration) {
-		panic(parttest.Harm(fmt.Sprintf("Configurations: uses %s, but its log has no such entry %d. Once that entry is overwritten, it should go back to the previous configuration (CONF-1)",
-			words(s.Configuration), s.ConfigurationIndex)))
+		panic(parttest.NewHarm("Configurations: the configuration in use must be the one at configurationIndex (CONF-1)",
+			fmt.Sprintf("uses %s, with configurationIndex %d, but its log has no such configuration at that index", words(s.Configuration), s.ConfigurationIndex),
+			"it uses the latest configuration that is still in its log, or else its snapshot's"))
 	}
 	return rafttest.Configuration{
 		Index:     int(s.ConfigurationIndex),
@@ -152,7 +157,7 @@ func words(c raft.Configuration) string {
 	if len(c.OldVoters) == 0 {
 		return fmt.Sprint("the voters ", c.Voters)
 	}
-	return fmt.Sprint("the joint configuration of ", c.OldVoters, " and ", c.Voters)
+	return fmt.Sprint("the joint configuration of old voters ", c.OldVoters, " and new voters ", c.Voters)
 }
 
 func equal(a, b raft.Configuration) bool {

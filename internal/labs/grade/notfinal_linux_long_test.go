@@ -22,7 +22,7 @@ func TestAMarkThatIsNotFinalIsShownButNotCached(t *testing.T) {
 	require.NoError(t, err)
 	submissions := []Submission{handIn(t, lab, t.TempDir(), "ada", edit{change: hoards})}
 	class := mark(t, lab.Part, submissions)
-	require.ErrorContains(t, class.Unmarked, "ada: chaos/1: the mark is not final")
+	require.ErrorContains(t, class.Unmarked, "ada: chaos/1: the score is not final")
 	m := class.Marks[0]
 	require.Regexp(t, `^ada +93 / 100  not final  same as the published solution`, m.Summary())
 

@@ -35,8 +35,8 @@ func TestAClueLeadsToAForgottenLine(t *testing.T) {
 		{"part1", "election/2", keepsTimer, "has not stopped its election timer"},
 		{"part2", "replication/1", noMatchIndex, "MatchIndex=0"},
 		{"part2", "replication/1", replication2 + "-\t\tPrevLogTerm:  cm.log[prev].Term,\n", "the PrevLogTerm that it sends is 0"}, // the walk calls this unsafe
-		{"part2", "replication/1", replication2 + "-\t\tEntries:      cm.log[prev+1:],\n+\t\tEntries:      cm.log[prev:],\n", "an entry that it sends"},
 		{"part3", "replication/1", "--- part3-persistence/commit.go\n-\t\t\tcm.commitTo(n)\n", "got: commitIndex is 0 | want: commitIndex is 1"},
+		{"part3", "crash/1", "--- part3-persistence/replication.go\n-\t\tcm.handleConflict(from, reply)\n", "nextIndex back after a refusal"},
 		{"part3", "alone/1", "--- part3-persistence/raft.go\n-\t\tcm.receiveVote(cm.id)\n", "want: it is the leader, with votes from servers 1"},
 		{"part5", "dedup/2", "--- part5-dedup/kvservice/kvservice.go\n-\t\treturn Result{IsDuplicate: true}\n+\t\treturn Result{}\n", "already carried out"},
 	} {
@@ -100,10 +100,13 @@ func TestNoClueDistractsFromAFailure(t *testing.T) {
 		election1 + "-\tcm.assertf(cm.state != Leader, \"the election timer of a leader fired\")\n"
 	for name, c := range map[string]struct{ part, id, change string }{
 		"a script has its own step":             {"part2", "commit/3", replication2 + "-\tcm.commitTo(min(args.LeaderCommit, last))\n@@\n-\t\tPrevLogTerm:  cm.log[prev].Term,\n"},
+		"a cluster has its own step":            {"part2", "replication/1", replication2 + "-\t\tEntries:      cm.log[prev+1:],\n+\t\tEntries:      cm.log[prev:],\n"},
 		"heartbeats restart the election timer": {"part1", "extra/1", restartsTimer},
 	} {
 		t.Run(name, func(t *testing.T) {
-			require.Nil(t, failureOf(t, []string{buildChanged(t, c.part, c.change)}, c.part, c.id, Options{FindClue: true}).Clue)
+			r := failureOf(t, []string{buildChanged(t, c.part, c.change)}, c.part, c.id, Options{FindClue: true})
+			require.NotEmpty(t, r.When)
+			require.Nil(t, r.Clue)
 		})
 	}
 }
@@ -127,4 +130,16 @@ func TestATraceShowsWhatEachStepDid(t *testing.T) {
 
 	const prints = "--- part4-kvservice/kvservice/kvservice.go\n func (kvs *KVService) apply(entry raft.CommitEntry) {\n+\tprintln(\"in apply\")\n"
 	require.Regexp(t, `entry 1 of term 1 is committed.*\n.*in apply`, show(buildChanged(t, "part4", prints), "part4", "store/1"))
+}
+
+func TestATimeoutSaysWhereTheClusterIsStuck(t *testing.T) {
+	const commit2 = "--- part2-commands/commit.go\n"
+	for _, c := range []struct{ id, change, words string }{
+		{"replication/1", replication2 + "-\t\tEntries:      cm.log[prev+1:],\n", `log ends at index 2, but server \d's matches it only up to index 0`},
+		{"replication/1", noMatchIndex, `a majority has entry 2, but the leader .* commitIndex 0`},
+		{"alone/1", commit2 + "-\t\t\tcm.commitTo(n)\n", `own copy is a majority`},
+		{"replication/1", replication2 + "-\tcm.commitTo(min(args.LeaderCommit, last))\n", `its commitIndex is 0 and the leader's is 2`},
+	} {
+		require.Regexp(t, c.words, failureOf(t, []string{buildChanged(t, "part2", c.change)}, "part2", c.id, Options{}).Event)
+	}
 }

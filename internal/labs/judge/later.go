@@ -55,7 +55,8 @@ type scriptedServer struct {
 	reads    map[int]raftwire.Output // the server's answers to reads, by the number of the read
 	lastRead int
 
-	askInstead int // the leader that the latest refusal of a change has named
+	askInstead int   // the leader that the latest refusal of a change has named
+	requested  []int // the voters of the latest beginChange
 }
 
 // startFromDisk starts server 1 of a cluster of n servers, with the given state on its disk.
@@ -187,8 +188,12 @@ func commands(terms ...raft.Term) []raft.LogEntry {
 
 // request returns the latest request to a follower.
 func (s *scriptedServer) request(to int) raft.Body {
+	why := s.lastStep
+	if s.requested != nil {
+		why.situation = phrasef("server 1 is the leader, and has accepted a request to change the voters to %v", s.requested)
+	}
 	s.t.Want(s.latestRequest(to) != nil, "Heartbeats: a leader must send to every voter, and to every server that is catching up (LEAD-1)",
-		s.lastStep.got("it has sent nothing to server %v", to).want("a request to server %v", to))
+		why.got("it has sent nothing to server %v", to).want("a request to server %v", to))
 	s.script.pick(to)
 	return s.latestRequest(to)
 }

@@ -69,8 +69,7 @@ func indexOfConfiguration(t *T) {
 	t.startMember().replicate(2, 1, 0, 0, 0, joint)
 	defer func() {
 		if broken := recover(); broken != nil {
-			_, reported := serverFailure(broken)
-			t.Want(!reported, "Configurations: configurationIndex must be the index of the configuration entry",
+			t.Want(!serverFailure(broken).Harm, "Configurations: configurationIndex must be the index of the configuration entry",
 				when("server 1 appends a command").
 					got("configurationIndex points to that command").
 					want("it points to the latest configuration").
@@ -258,7 +257,7 @@ func whoCampaigns(t *T) {
 	t.Want(s.campaigns(), leadsUntilRemoved,
 		mustCampaign("server 1's latest configuration removes it, but is not committed"))
 	s.answerPreVote(4, s.preVote, true)
-	s.staysInTerm(1, "Majorities: only voters count (CONF-2)",
+	s.staysInTerm(1, "Majorities: a quorum is more than half of the voters, and only voters count (CONF-2)",
 		given("server 1 is asking for pre-votes while its removal is uncommitted; the voters are [4 5], so it needs both").
 			when("only server 4 grants its pre-vote"))
 	s.append(4, 2, 2, 1, 2)
@@ -330,6 +329,7 @@ func (s *scriptedServer) beginChange(ids ...int) {
 	err := s.change(ids...)
 	s.t.Want(err == nil, "Changes: a leader must accept a change if no other is in progress",
 		s.lastStep.got("%v", errorOf(err)).want("it accepts the request"))
+	s.requested = slices.Compact(slices.Sorted(slices.Values(ids)))
 }
 
 // leaderInJoint returns a leader whose last entry is the uncommitted joint configuration with the new
@@ -492,19 +492,19 @@ func forgetsChange(t *T, otherChange bool, depose func(*scriptedServer)) {
 
 const jointAfterCatchUp = "Changes: once the new servers have caught up, the leader must append the joint configuration and use it (CONF-1, CONF-5)"
 
-const newAfterJoint = "Changes: the leader must append the new configuration once the joint one is committed, and no earlier (CONF-3)"
+const newAfterJoint = "Changes: the leader must append the new configuration once the joint one is committed (CONF-3)"
 
 func twoEntries(t *T) {
 	s := t.leaderInJoint(1, 4, 5)
 	joint := s.last()
 	s.answerRounds(joint, 4)
-	s.wantStep(jointWith(1, 4, 5), newAfterJoint,
-		given("the leader has appended the joint configuration").
+	s.wantStep(jointWith(1, 4, 5), "Changes: the leader must keep the joint configuration until it is committed (CONF-3)",
+		given("the leader has appended the joint configuration; "+jointVoters).
 			when("server 4 acknowledges it, but none of the other old voters does"))
 	s.confirm(joint, 2)
 	s.heartbeatTimeout()
 	s.wantStep(voters(1, 4, 5), newAfterJoint,
-		given("the leader has appended the joint configuration").
+		given("the leader has appended the joint configuration; "+jointVoters).
 			when("majorities of both the old and the new voters acknowledge it"))
 	s.answerRounds(joint+1, 5)
 	t.Want(s.commit() == joint+1, "Commit rule: the new configuration needs only a majority of the new voters (CONF-1)",
@@ -572,7 +572,7 @@ func finishedByNextLeader(t *T) {
 		s.win(3, 4)
 		s.answerRounds(2, 3, 4)
 		s.wantStep(voters(1, 4, 5), "Changes: a new leader must finish a change that an earlier leader began (CONF-3)",
-			given("server 1 has become the leader in a joint configuration").when("both majorities acknowledge its log"))
+			given("server 1 has become the leader in a joint configuration; "+jointVoters).when("both majorities acknowledge its log"))
 	}
 }
 

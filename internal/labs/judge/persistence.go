@@ -45,7 +45,11 @@ func (s *server) savedLog() []int {
 // would fail only after a later crash, and at another rule.
 type durableNode struct{ *program.Node }
 
-const unsavedAnswer parttest.Harm = "Durability: sends a message, but the step's effects have no Save for"
+// unsaved is the harm of sending a message after a change that is not being saved.
+func unsaved(change, state string) parttest.Harm {
+	return parttest.NewHarm("Durability: a server must save its state before it sends a message that relies on it (§5.1)",
+		change+" and sends a message, but saves nothing", "the same step saves "+state)
+}
 
 func (t *T) startNode(id uint64, peers []uint64, disk *program.Disk) (durableNode, rafttest.Effects) {
 	node, effects := t.program.Start(id, peers, disk)
@@ -59,10 +63,10 @@ func (n durableNode) Receive(body any) rafttest.Effects {
 		return e
 	}
 	if now := n.Status(); now.Term != before.Term || now.VotedFor != before.VotedFor {
-		panic(unsavedAnswer + " its changed term or vote")
+		panic(unsaved("changes its term or its vote", "currentTerm and votedFor"))
 	}
 	if !slices.EqualFunc(log, n.Log(), func(a, b rafttest.Entry) bool { return a.Term == b.Term }) {
-		panic(unsavedAnswer + " the entries that it has just appended")
+		panic(unsaved("changes its log", "the new entries"))
 	}
 	return e
 }

@@ -14,7 +14,7 @@ import (
 // The checks of part 4. Some are also for part 5.
 
 const (
-	returnsPrevious = "Results: every command must return its key's previous value, as the earlier commands left it"
+	returnsPrevious = "Results: every command must return the value that the earlier writes left in its key"
 	onlyCommitted   = "Commands: a command must not take effect or get a response until it is committed"
 	refusesAtOnce   = "Responses: a server that is not the leader must say so immediately"
 	byIndexAndTerm  = "Responses: a request's entry is identified by its index and its term"
@@ -96,9 +96,9 @@ func refused(t *T) {
 	s.refuse, s.unheard = false, true
 	s.ask(put(1, 1, "x", "1"))
 	s.commit(s.newest())
-	t.wantSafe(s.data["x"] == "1", "Commands: a committed command must be carried out, even if Submit refused it earlier",
-		given(`Submit has refused put(x, "1")`).
-			when("the client retries, and this time the command is committed").
+	t.wantSafe(s.data["x"] == "1", "Commands: a committed command must be carried out",
+		given(`a client has sent put(x, "1") again, after its first attempt got NotLeader`).
+			when("the put is committed").
 			got("%v", stored(s.data, "x")).
 			want(`x is "1"`))
 }

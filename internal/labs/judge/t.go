@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"raftkv/internal/parttest"
+	raft "raftkv/part3-persistence"
 	"raftkv/rafttest"
 	"raftkv/rafttest/program"
 )
@@ -103,8 +104,11 @@ func (t *T) showPrints() {
 func (t *T) Broken(v parttest.Verdict) {
 	t.inCluster, t.unfinished = true, v.Unfinished
 	a := Account{Given: v.Given, When: v.When, Got: v.Got, Want: v.Want}
-	if p, ok := v.Message.(program.Packet); ok {
-		a.When = fmt.Sprintf("server %d %s", v.Receiver, t.describeDelivery(p))
+	switch m := v.Message.(type) {
+	case program.Packet:
+		a.When = fmt.Sprintf("server %d %s", v.Receiver, t.describeDelivery(m))
+	case raft.Message: // labs 4 and 5 run on our Raft, so the student's code never sees the message
+		a.When = fmt.Sprintf("server %d applies newly committed entries", v.Receiver)
 	}
 	t.fail(mistake{property: cmp.Or(v.Rule, v.Problem), account: a}, v.Harm)
 }
@@ -126,19 +130,21 @@ func (t *T) recover() {
 		return
 	}
 	t.failed, t.unfinished, t.account = true, true, expectation{occasion: t.lastStep}.account()
-	t.property, t.harm = serverFailure(broken)
+	v := serverFailure(broken)
+	t.property, t.harm = cmp.Or(v.Rule, v.Problem), v.Harm
+	t.account.Got, t.account.Want = v.Got, v.Want
 	if t.cause != "" && !strings.Contains(t.property, holeMark) {
 		t.account.Tip = t.cause
 	}
 }
 
 // serverFailure describes the value with which a call of a single server has panicked.
-func serverFailure(broken any) (problem string, harm bool) {
+func serverFailure(broken any) parttest.Verdict {
 	switch broken := broken.(type) {
 	case rafttest.Failure:
-		return "server 1 " + string(broken), false
-	case parttest.Harmful:
-		return broken.Of("server 1"), true
+		return parttest.Verdict{Problem: "server 1 " + string(broken)}
+	case parttest.Harm:
+		return broken.Of("server 1")
 	}
 	panic(broken)
 }

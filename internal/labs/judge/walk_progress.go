@@ -3,6 +3,8 @@ package judge
 import (
 	"fmt"
 	"slices"
+
+	raft "raftkv/part8-membership"
 )
 
 // The actions of a walk in which the network works, so that the server must make progress.
@@ -66,9 +68,12 @@ func (w *walk) unfinished() *mismatch {
 		switch {
 		case w.away[id]:
 		case w.match[id] < w.last():
-			return equal(fmt.Sprintf("the last entry replicated to server %d", id), w.match[id], w.last())
+			return w.stuckFollower(id)
 		case w.told[id] < w.commit():
-			return equal(fmt.Sprintf("the commit index that server %d has learnt from LeaderCommit", id), w.told[id], w.commit())
+			return &mismatch{
+				got:  phrasef("its requests let server %d commit only up to index %d", id, w.told[id]),
+				want: phrasef("a request with LeaderCommit=%d that reaches that entry", w.commit()),
+			}
 		}
 	}
 	switch {
@@ -83,4 +88,24 @@ func (w *walk) unfinished() *mismatch {
 		return unless(false, fmt.Sprint("the change to the voters ", w.asked, " has not begun"), "the leader appends the joint configuration")
 	}
 	return nil
+}
+
+// stuckFollower says why a follower still lacks some of the leader's entries.
+func (w *walk) stuckFollower(id int) *mismatch {
+	for _, r := range slices.Backward(w.replies) {
+		if r.from != id {
+			continue
+		}
+		if reply, ok := r.body.(raft.AppendEntriesReply); ok && !reply.Success && r.askedIn == w.term() {
+			return &mismatch{
+				got:  phrasef("it is still sending PrevLogIndex=%d to a follower that refuses, because their logs match only up to index %d", reply.PrevLogIndex, w.stored[id]),
+				want: phrasef("it moves that follower's nextIndex back after a refusal"),
+			}
+		}
+		break
+	}
+	return &mismatch{
+		got:  phrasef("it has replicated nothing after index %d to server %d", w.match[id], id),
+		want: phrasef("it sends the rest of its log, up to index %d", w.last()),
+	}
 }

@@ -20,7 +20,7 @@ var (
 	answers             = rule{"part1", "terms/1", "Replies: every request from a leader must get a reply"}
 	oneVote             = rule{"part1", "votes/1", "Votes: grant one vote per term, to the first candidate that qualifies (RV-1, RV-2)"}
 	counts              = rule{"part1", "votes/2", "Election safety: a candidate must not become the leader until a majority has voted for it in this term (CAN-2)"}
-	changesRole         = rule{"part1", "votes/2", "Roles: a reply must change the role if, and only if, it completes a majority or has a newer term (CAN-2, ALL-2)"}
+	changesRole         = rule{"part1", "votes/2", "Roles: a majority of votes makes a leader, a newer term makes a follower, and no other reply changes the role (CAN-2, ALL-2)"}
 	campaigns           = rule{"part1", "election/1", "Elections: a candidate must increment its term, vote for itself and ask all the others (CAN-1)"}
 	heartbeats          = rule{"part1", "election/2", "Heartbeats: only a leader sends them, to all the others and with its own ID (LEAD-1)"}
 	timerRuns           = rule{"part1", "timers/1", "Timers: a leader must keep its heartbeat timer running, and any other server its election timer"}

@@ -137,7 +137,8 @@ func (l *Log) keep(data []byte) { l.kept = append(l.kept, keptBytes{data, string
 func (l *Log) checkKept() {
 	for _, k := range l.kept {
 		if string(k.data) != k.was {
-			panic(parttest.Harm("State machine safety: has changed bytes that it gave to Submit or Compact, although the log, the disk and messages still hold them"))
+			panic(parttest.NewHarm("State machine safety: bytes passed to Submit or Compact must not change afterwards",
+				"has overwritten such bytes, which the log, the disk and messages still share", "it allocates new bytes for each command and snapshot"))
 		}
 	}
 }

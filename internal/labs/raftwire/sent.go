@@ -31,7 +31,9 @@ func GuardSent[D any](f program.Format[D]) program.Format[D] {
 		for i, same := range unchanged {
 			// In a long run, a message is compared only when its age is a power of two.
 			if age := len(unchanged) - i; (len(unchanged) < 32 || age&(age-1) == 0) && !same() {
-				panic(parttest.Harm("Sent messages do not change: has modified a message after sending it"))
+				panic(parttest.NewHarm("Sent messages do not change: they may still be waiting in a queue",
+					"overwrites memory that an earlier message still shares, such as its Entries",
+					"it copies that memory, either when it sends the message or before it overwrites it"))
 			}
 		}
 	}

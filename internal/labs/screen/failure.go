@@ -83,7 +83,7 @@ func (s Screen) clue(c *judge.Clue, brief bool) {
 	if c == nil {
 		return
 	}
-	s.text("clue", "A separate run also fails, possibly for the same reason. "+c.Property)
+	s.text("clue", "Testing one server alone finds a mistake that may be the cause. "+c.Property)
 	if brief {
 		s.text("  got", c.Got)
 		s.text("  want", c.Want)
