@@ -97,7 +97,7 @@ func (k *checker) vote(s *Server) *violation {
 	first, voted := k.voteOf[key]
 	if voted && first != s.status.VotedFor {
 		return broke("One vote a term", "double vote: in term %d %v has voted for server %d and for server %d", s.status.Term, s, first, s.status.VotedFor).
-			want("a server keeps its first vote for the whole term, even across a restart")
+			want("a server keeps its first vote until its term increases")
 	}
 	k.voteOf[key] = s.status.VotedFor
 	return nil

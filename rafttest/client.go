@@ -152,11 +152,11 @@ func (call *Call) Wait() string {
 	kv := call.client.kv
 	kv.t.Helper()
 	kv.runUntil(call.Done, func() stall {
-		got := "the request is not committed; " + kv.progress()
+		const goal = "the client receives its result"
 		if call.Committed() {
-			got = "the request is committed, but the client is still waiting or retrying"
+			return stall{call.describe(), "the request is committed, but the client is still waiting or retrying", goal}
 		}
-		return stall{call.describe(), got, "the client receives its result"}
+		return stall{call.describe(), "the request is not committed; " + kv.diagnose(call.describe(), goal).got, goal}
 	})
 	return call.Value()
 }

@@ -48,9 +48,9 @@ func (c counter) due(now raft.Status) raft.Compact {
 
 func (c counter) restore(e raft.CommitEntry) {
 	if want := c.state(e.Index); string(e.Command) != string(want) {
-		panic(parttest.NewHarm("State machine safety: a snapshot must keep the data that the state machine gave it",
+		panic(parttest.NewHarm("State machine safety: a snapshot must be delivered with the index and the data that it was taken with",
 			fmt.Sprintf("delivers a snapshot up to entry %d with the data %.100q", e.Index, e.Command),
-			fmt.Sprintf("the bytes that the test's state machine saved at that entry: %q", want)))
+			`its latest snapshot, unchanged; in this test, a snapshot up to entry N has the data "N entries"`))
 	}
 }
 

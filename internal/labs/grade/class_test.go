@@ -93,12 +93,15 @@ func TestWrongSubmissions(t *testing.T) {
 	}
 }
 
-// assertExplained checks that every failure, other than a hole, says what the check got and what it wanted.
+// serverFailure matches the failure of a server that could not finish its step, such as a panic.
+var serverFailure = regexp.MustCompile(`^server \d|^To be written`)
+
+// assertExplained checks that every other failure says what the check got and what it wanted.
 func assertExplained(t *testing.T, m Mark) {
 	for _, r := range m.Checks {
 		if r.Status == labs.Fail {
 			t.Logf("%s %s: %s | %s", m.Login, r.ID, r.Property, r.Event)
-			assert.True(t, r.Got != "" && r.Want != "" && r.Got != r.Want || r.Hole != "", "%s: %+v", m.Login, r)
+			assert.True(t, r.Got != "" && r.Want != "" && r.Got != r.Want || serverFailure.MatchString(r.Property), "%s: %+v", m.Login, r)
 			assert.NotRegexp(t, `%!|map\[|[^=]\b(true|false)\b`, r.Event, m.Login)
 		}
 	}

@@ -41,9 +41,10 @@ type clueRun struct {
 }
 
 // clueRuns returns what to try, in order, after the check id has failed. A clue could only distract from a failure
-// that already points to a step: that of a single server, a panic, a hang, or a rule that a cluster checks after each step.
+// that already points to the wrong step: that of a single server, a hole or a hang. A cluster's last step does not
+// count, because it shows only where the damage came to light, often on another server.
 func (t *T) clueRuns(id string) []clueRun {
-	if t.step != "" || t.unfinished || t.inCluster && t.account.When != "" || id == ClueCheck {
+	if t.step != "" || t.hole != "" || t.program.TimedOut() || id == ClueCheck {
 		return nil
 	}
 	switch t.part {
@@ -54,8 +55,12 @@ func (t *T) clueRuns(id string) []clueRun {
 		return []clueRun{{play: randomEvents, beginsChaos: true}, {play: winsAndStays}, {play: swarmEvents}}
 	case "part5":
 		return []clueRun{{play: randomRequests}}
+	case "part8":
+		if id == "change/1" { // it begins with a cluster
+			return []clueRun{{play: catchesUpFirst}, {play: twoEntries}}
+		}
 	}
-	return nil // the other labs begin with scripts, whose failures name the step
+	return nil // the other checks begin with scripts, whose failures name the step
 }
 
 // findClue returns a clue for t, a failed run of the check id. It returns nil if it finds none within the limit,

@@ -36,9 +36,13 @@ func TestAClueLeadsToAForgottenLine(t *testing.T) {
 		{"part2", "replication/1", noMatchIndex, "MatchIndex=0"},
 		{"part2", "replication/1", replication2 + "-\t\tPrevLogTerm:  cm.log[prev].Term,\n", "the PrevLogTerm that it sends is 0"}, // the walk calls this unsafe
 		{"part3", "replication/1", "--- part3-persistence/commit.go\n-\t\t\tcm.commitTo(n)\n", "got: commitIndex is 0 | want: commitIndex is 1"},
+		{"part2", "replication/1", replication2 + "-\t\tEntries:      cm.log[prev+1:],\n+\t\tEntries:      cm.log[prev:],\n", "an entry that it sends"},
+		{"part3", "replication/1", "--- part3-persistence/storage.go\n-\tif s.FirstIndex != 0 {\n+\tif s.FirstIndex > 1 {\n", "the saved log has"}, // the cluster only panics
 		{"part3", "crash/1", "--- part3-persistence/replication.go\n-\t\tcm.handleConflict(from, reply)\n", "nextIndex back after a refusal"},
 		{"part3", "alone/1", "--- part3-persistence/raft.go\n-\t\tcm.receiveVote(cm.id)\n", "want: it is the leader, with votes from servers 1"},
-		{"part5", "dedup/2", "--- part5-dedup/kvservice/kvservice.go\n-\t\treturn Result{IsDuplicate: true}\n+\t\treturn Result{}\n", "already carried out"},
+		{"part8", "change/1", "--- part8-membership/membership.go\n" +
+			"-\tjoint := Configuration{Voters: cm.change.voters, OldVoters: cm.configuration.Voters}\n+\tjoint := Configuration{Voters: cm.change.voters, OldVoters: nil}\n", "joint configuration of old voters"},
+		{"part5", "dedup/2", "--- part5-dedup/kvservice/kvservice.go\n-\t\treturn Result{IsDuplicate: true}\n+\t\treturn Result{}\n", "already been carried out"},
 	} {
 		t.Run(c.clue, func(t *testing.T) {
 			args := []string{buildChanged(t, c.part, c.change)}
@@ -100,7 +104,6 @@ func TestNoClueDistractsFromAFailure(t *testing.T) {
 		election1 + "-\tcm.assertf(cm.state != Leader, \"the election timer of a leader fired\")\n"
 	for name, c := range map[string]struct{ part, id, change string }{
 		"a script has its own step":             {"part2", "commit/3", replication2 + "-\tcm.commitTo(min(args.LeaderCommit, last))\n@@\n-\t\tPrevLogTerm:  cm.log[prev].Term,\n"},
-		"a cluster has its own step":            {"part2", "replication/1", replication2 + "-\t\tEntries:      cm.log[prev+1:],\n+\t\tEntries:      cm.log[prev:],\n"},
 		"heartbeats restart the election timer": {"part1", "extra/1", restartsTimer},
 	} {
 		t.Run(name, func(t *testing.T) {

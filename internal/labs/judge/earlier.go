@@ -1,7 +1,6 @@
 package judge
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 )
@@ -87,8 +86,6 @@ func (t *T) nameOrigin() {
 		t.hole = hole
 	case t.unfinished && !t.harm:
 		t.origin = origin{}
-		t.account.Got = cmp.Or(t.account.Got, "the run stops at this event, for the reason above")
-		t.account.Want = cmp.Or(t.account.Want, "the server handles the event and keeps running")
 	case t.failed && t.origin.part != "" && t.origin.part != t.part:
 		t.property += " (from lab " + strings.TrimPrefix(t.origin.part, "part") + ")"
 	}

@@ -122,10 +122,12 @@ func (s *scriptedServer) observe(d did) {
 		s.applied = o.Index
 	}
 	for _, e := range d.Commit {
+		next := phrasef("entry %v comes next, because the state machine has everything up to index %v", s.applied+1, s.applied)
+		if s.applied < s.covered() {
+			next = phrasef("it first delivers its snapshot up to entry %v, with the Kind EntrySnapshot", s.covered())
+		}
 		s.t.wantSafe(e.Index == s.applied+1, "State machine safety: each entry must be applied once, in order, even around a snapshot (ALL-1)",
-			s.lastStep.
-				got("it delivers entry %v to the state machine", e.Index).
-				want("entry %v comes next, because the state machine has everything up to index %v", s.applied+1, s.applied))
+			s.lastStep.got("it delivers entry %v to the state machine as an ordinary entry", e.Index).want("%v", next))
 		s.applied++
 	}
 }

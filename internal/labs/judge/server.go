@@ -97,6 +97,9 @@ func (s *server) boot() {
 func (s *server) do(what string, event func() rafttest.Effects) (all did) {
 	was := s.currentState()
 	s.lastStep = given("%v", situation{was, s.t.logless}).when("%s", what)
+	if s.node == nil {
+		s.lastStep.situation = phrasef("server 1 has %v", savedState(s.disk.Saved))
+	}
 	s.t.step, s.t.lastStep = "server 1: "+what, s.lastStep
 	s.t.Logf("%s", s.t.step)
 	all = s.carryOut(what, event)
@@ -280,7 +283,7 @@ func (s *server) voteFor(candidate, term, lastIndex, lastTerm int, want bool) di
 	}
 	cause := ""
 	if cast.differsSince != "" {
-		cause = fmt.Sprintf("votedFor was %v instead of %v. It went wrong in an earlier step: %s", who(before.VotedFor), who(cast.in(before.Term)), cast.differsSince)
+		cause = fmt.Sprintf("The mistake came earlier: votedFor was %v instead of %v after this previous step: %s", who(before.VotedFor), who(cast.in(before.Term)), cast.differsSince)
 	}
 	if term < before.Term {
 		cause = "A request from an earlier term must always be refused (RV-1)"

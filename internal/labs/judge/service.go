@@ -191,6 +191,9 @@ func (t *T) identify(cmd kvservice.Command) kvservice.Command {
 func (s *service) doing(what string) {
 	s.t.showPrints() // they belong to the previous step
 	s.t.step, s.t.lastStep = "server 1: "+what, when("%s", what)
+	if s.refuse {
+		s.t.lastStep.situation = phrasef("the server is not the leader, so Submit returns an error, and the client must get NotLeader")
+	}
 	s.t.Logf("%s", s.t.step)
 }
 

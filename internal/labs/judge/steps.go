@@ -1,8 +1,10 @@
 package judge
 
 import (
+	"encoding/json"
 	"fmt"
 
+	raft "raftkv/part8-membership"
 	"raftkv/rafttest"
 )
 
@@ -24,6 +26,21 @@ func (s *server) currentState() (now serverState) {
 	return now
 }
 
+// savedState is the content of a disk. It is decoded only if a failure shows it.
+type savedState json.RawMessage
+
+func (disk savedState) String() string {
+	var p raft.PersistentState
+	if json.Unmarshal(disk, &p) != nil {
+		return "nothing on its disk"
+	}
+	log := logOf(rafttest.Map(p.Entries, func(e raft.LogEntry) raft.Term { return e.Term }))
+	if p.Snapshot.Index > 0 {
+		log = phrasef("%v, followed by %v", snapshotEnd{int(p.Snapshot.Index), int(p.Snapshot.Term)}, log)
+	}
+	return fmt.Sprintf("saved term %d and %v", p.CurrentTerm, log)
+}
+
 // situation describes a server's state before a step, as far as its lab has that state.
 type situation struct {
 	serverState
@@ -31,9 +48,6 @@ type situation struct {
 }
 
 func (s situation) String() string {
-	if s.State == "" {
-		return "server 1 is not running yet"
-	}
 	text := fmt.Sprint("server 1 is ", standing(s.Status))
 	if s.State == "follower" && s.VotedFor != 0 {
 		text += fmt.Sprint(" and has voted for ", who(s.VotedFor))

@@ -14,11 +14,12 @@ import (
 // The checks of part 4. Some are also for part 5.
 
 const (
-	returnsPrevious = "Results: every command must return the value that the earlier writes left in its key"
-	onlyCommitted   = "Commands: a command must not take effect or get a response until it is committed"
-	refusesAtOnce   = "Responses: a server that is not the leader must say so immediately"
-	byIndexAndTerm  = "Responses: a request's entry is identified by its index and its term"
-	ownResponse     = "Responses: a request must get only the result of its own command"
+	returnsPrevious     = "Results: every command must report whether its key existed before the command ran, and with what value"
+	onlyCommitted       = "Commands: a command must not take effect or get a response until it is committed"
+	refusesAtOnce       = "Responses: a server that is not the leader must say so immediately"
+	byIndexAndTerm      = "Responses: a request's entry is identified by its index and its term"
+	duplicateOrOriginal = "Responses: a duplicate must get DuplicateRequest or its original result"
+	ownResponse         = "Responses: a request must get only the result of its own command"
 )
 
 func results(t *T) {
@@ -27,12 +28,17 @@ func results(t *T) {
 	want := func(kind kvservice.CommandKind, key, value, before string, found bool) {
 		cmd := command(kind, 0, 0, key, value)
 		r := s.carryOut(cmd, rafttest.OK)
-		situation := "the writes to " + key + " so far: " + cmp.Or(strings.Join(writes[key], ", then "), "none")
+		situation := key + " has never been written"
+		if len(writes[key]) > 0 {
+			situation = "the service has applied " + strings.Join(writes[key], ", then ")
+		}
 		if kind != kvservice.CommandGet {
 			writes[key] = append(writes[key], words(cmd).String())
 		}
 		t.wantSafe(r.ResultValue == before && r.ResultFound == found, returnsPrevious,
-			given("%v", situation).when("%v is applied", words(cmd)).got("%v", success(r)).want("%v", response{rafttest.OK, before, found}))
+			given("%v", situation).when("%v is applied", words(cmd)).compare(
+				field("its Result", "ResultFound", r.ResultFound, found),
+				field("its Result", "ResultValue", quoted(r.ResultValue), quoted(before))))
 	}
 	want("get", "x", "", "", false)
 	want("put", "x", "", "", false)

@@ -32,6 +32,7 @@ type T struct {
 	withService bool     // the program runs its key/value service
 	step        string   // what a single server is doing, as a line of the trace; "" while a cluster runs
 	lastStep    occasion // the same for a failure
+	history     string   // what the check has done to its cluster, if that explains a failure better than the cluster can
 	cause       string   // see explain
 	refused     bool     // the single server has refused entries that the check takes for granted, so its log proves no harm
 
@@ -103,7 +104,7 @@ func (t *T) showPrints() {
 // Broken makes T a [parttest.Judge]. A cluster calls it when a rule is broken.
 func (t *T) Broken(v parttest.Verdict) {
 	t.inCluster, t.unfinished = true, v.Unfinished
-	a := Account{Given: v.Given, When: v.When, Got: v.Got, Want: v.Want}
+	a := Account{Given: cmp.Or(t.history, v.Given), When: v.When, Got: v.Got, Want: v.Want}
 	switch m := v.Message.(type) {
 	case program.Packet:
 		a.When = fmt.Sprintf("server %d %s", v.Receiver, t.describeDelivery(m))

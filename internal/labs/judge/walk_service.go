@@ -205,23 +205,19 @@ func (w *serviceWalk) wantAnswer(s *submitted) {
 	isGet, want := s.cmd.Kind == kvservice.CommandGet, w.rightResult(s.cmd, got)
 	needsResult := !repeated || isGet && w.latest[s.cmd.ClientID] == s.cmd
 	dropped := status == rafttest.Duplicate && !repeated && !isGet
-	w.t.wantBoth(!dropped && (status != rafttest.OK || got == want), ok && (status == rafttest.OK || status == rafttest.Duplicate && !needsResult), returnsPrevious,
-		given("%v", stored(w.model, s.cmd.Key)).
-			when("the result of %v is due", words(s.cmd)).
-			got("%v", responseOf(s.answer)).
-			want("%v", success(want)).
-			tip(w.repetition(s.cmd)))
-}
-
-// repetition returns what a failure must say about a request that has been executed before, or else "".
-func (w *serviceWalk) repetition(cmd kvservice.Command) string {
-	switch _, repeated := w.results[cmd]; {
-	case !repeated:
-		return ""
-	case w.snapshot.Index == 0:
-		return "This request is a retry of one that was already carried out"
+	property, situation, wanted := returnsPrevious, given("%v", stored(w.model, s.cmd.Key)), phrasef("%v", success(want))
+	if repeated && !isGet {
+		property, situation = duplicateOrOriginal, given("this request has already been carried out once")
+		wanted = phrasef("DuplicateRequest, or the same as the first time: %v", success(want))
 	}
-	return "This request is a retry. Does a snapshot keep every ClientID and RequestID, with all their digits?"
+	cause := ""
+	if repeated && w.snapshot.Index > 0 {
+		cause = "This request is a retry. Does a snapshot keep every ClientID and RequestID, with all their digits?"
+	} else if repeated && isGet {
+		cause = "This get is a retry, but its client still needs the value"
+	}
+	w.t.wantBoth(!dropped && (status != rafttest.OK || got == want), ok && (status == rafttest.OK || status == rafttest.Duplicate && !needsResult), property,
+		situation.when("the service must respond to %v", words(s.cmd)).got("%v", responseOf(s.answer)).want("%v", wanted).tip(cause))
 }
 
 // changeLeader lets the first entry of a new term replace the entries that are not committed.

@@ -26,7 +26,7 @@ func (s Screen) result(r judge.Result, suspects labs.Suspects) {
 	s.details(r.Details())
 	s.lookAt(suspects)
 	s.commands(r)
-	s.clue(r.Clue, false)
+	s.clue(r.Clue)
 }
 
 // lines splits one of the judge's messages into lines, with clickable paths.
@@ -69,6 +69,7 @@ func (s Screen) failure(r judge.Result) {
 		label = "  "
 	}
 	s.details(r.Details())
+	s.clue(r.Clue)
 }
 
 func (s Screen) commands(r judge.Result) {
@@ -79,20 +80,15 @@ func (s Screen) commands(r judge.Result) {
 	}
 }
 
-func (s Screen) clue(c *judge.Clue, brief bool) {
+func (s Screen) clue(c *judge.Clue) {
 	if c == nil {
 		return
 	}
 	s.text("clue", "Testing one server alone finds a mistake that may be the cause. "+c.Property)
-	if brief {
-		s.text("  got", c.Got)
-		s.text("  want", c.Want)
-		return
-	}
 	for _, d := range c.Details() {
 		s.text("  "+d.Label, d.Text)
 	}
-	if c.Replay != "" {
+	if c.Replay != "" && !s.isTerminal() { // the last screen offers only one run to replay
 		s.field("  replay", c.Replay)
 	}
 }

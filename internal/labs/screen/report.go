@@ -81,15 +81,8 @@ func (s Screen) oneFailure(r Report, next labs.Next) {
 		return
 	}
 	failure := *next.Failure
-	s.failure(failure)
-	s.Progress("looking for the function to fix")
-	suspects := r.suspects(failure)
-	s.Progress("")
-
+	suspects := labs.Suspects{Functions: make([]labs.Place, 2)} // reserves their rows until they are known
 	rest := func(s Screen, brief bool) {
-		if !brief || len(suspects.Functions) == 0 { // half a clue would only confuse, once the function is known
-			s.clue(failure.Clue, brief)
-		}
 		if !brief {
 			s.blank()
 		}
@@ -100,11 +93,20 @@ func (s Screen) oneFailure(r Report, next labs.Next) {
 		s.unsafe(judge.Unsafe(r.Verdict.Checks))
 		s.next(r, next)
 	}
-	hasRoom := s.fits(func(trial Screen) {
-		trial.failure(failure)
-		rest(trial, false)
-	})
-	rest(s, !hasRoom)
+	hasRoom := func(brief bool) bool {
+		return s.fits(func(trial Screen) {
+			trial.failure(failure)
+			rest(trial, brief)
+		})
+	}
+	if failure.Clue != nil && !hasRoom(true) { // the clue shows a wrong step, which says more than the cluster's details
+		failure.Account, failure.Event = judge.Account{Got: failure.Got}, ""
+	}
+	s.failure(failure)
+	s.Progress("looking for the function to fix")
+	suspects = r.suspects(failure)
+	s.Progress("")
+	rest(s, !hasRoom(false))
 }
 
 // extras lists the optional exercises.

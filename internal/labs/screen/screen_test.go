@@ -151,3 +151,14 @@ func TestAPanicHasAPathFromTheCurrentFolder(t *testing.T) {
 	r.Dir, r.Verdict.Checks[0].Property = "mine", "server 1 panics (part1-election/election.go:12)"
 	require.Contains(t, shown(terminal, r), "("+filepath.Join("mine", "election.go")+":12)")
 }
+
+func TestAClueGetsTheRoomThatItNeeds(t *testing.T) {
+	r := report(t, "part2", judge.Fail)
+	failure := &r.Verdict.Checks[0]
+	failure.Account = judge.Account{Given: "a cluster", Got: "no leader"}
+	failure.Clue = &judge.Clue{Account: judge.Account{When: "the wrong step"}}
+	require.Regexp(t, `(?s)FAIL replication/5: .*a cluster.*the wrong step`, lastScreen(shown(terminal, r)))
+	failure.Given = strings.Repeat("a cluster ", 120)
+	require.Regexp(t, `(?s)FAIL replication/5: .*no leader.*the wrong step`, lastScreen(shown(terminal, r)))
+	require.Contains(t, shown(Pipe, r), "a cluster a cluster")
+}
