@@ -105,7 +105,7 @@ func TestNoReadBeforeAnOwnEntryIsCommitted(t *testing.T) {
 		results = step(cm, Message{3, 1, refusal}).Reads
 	}
 	results = append(results, replicateTo(cm, 2)...)
-	require.Equal(t, []ReadResult{{ID: 7, Index: 2}}, results)
+	require.Equal(t, []ReadResult{{ID: 7, Index: 2}}, results, "the read index must cover the leader's own entry")
 }
 
 // READ-2.

@@ -160,7 +160,7 @@ func TestBrokenPartExplainsItself(t *testing.T) {
 		{"part1", restart, "_ = cm.peerIDs[99]", `The panic is at \w+\.go:\d+, in handleAppendEntries`},
 		{"part1", "term > cm.currentTerm {", "term >= cm.currentTerm {", `AppendEntriesArgs.*without its vote for \d`},
 		{"part2", "cm.log[prev+1:]", "cm.log[prev:]", `The run had no faults`},
-		{"part2", "e := cm.log[cm.lastApplied]", "e := cm.log[cm.lastApplied-1]", `applies - \(term 0\) as entry 1, but its own log has`},
+		{"part2", "e := cm.log[cm.lastApplied]", "e := cm.log[cm.lastApplied-1]", `applies no command \(term 0\) as entry 1, but its own log has`},
 		{"part3", "cm.savedIndex >= n", "cm.savedIndex <= n", `A majority is enough`},
 		{"part5", remember, "", twice},
 		{"part5", "cmd.RequestID <= kvs.last", "cmd.RequestID < kvs.last", twice},
