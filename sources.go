@@ -589,6 +589,7 @@ import "embed"
 //go:embed internal/labs/part2/wrong/batch-skips-what-does-not-fit.txt
 //go:embed internal/labs/part2/wrong/batches-share-prev.txt
 //go:embed internal/labs/part2/wrong/commits-at-once.txt
+//go:embed internal/labs/part2/wrong/commits-old-terms-in-batches.txt
 //go:embed internal/labs/part2/wrong/commits-old-terms.txt
 //go:embed internal/labs/part2/wrong/commits-only-the-last-entry.txt
 //go:embed internal/labs/part2/wrong/commits-to-its-end.txt

@@ -45,7 +45,7 @@ var functions = map[string]map[string]func(*T){
 		"replication/5": gapsRefused,
 		"votes/1":       upToDate,
 		"commit/1":      all(majority, duplicatedReply, refusalCommitsNothing),
-		"commit/2":      figure8,
+		"commit/2":      all(figure8, withHigherLimits(func(t *T) { t.aside(func() { figure8WithBacklog(t) }) })),
 		"commit/3":      followersCommit,
 		"commit/4":      inherited,
 		"commit/5":      shortMessage,

@@ -7,6 +7,7 @@ import (
 	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part3-persistence"
 	part8 "raftkv/part8-membership"
+	"raftkv/rafttest"
 )
 
 // The checks of part 2. Part 3 uses them, too.
@@ -270,6 +271,37 @@ func figure8(t *T) {
 	s.ack(3)
 	t.Want(s.commit() == s.last(), "Commit rule: committing an entry of the leader's term commits all earlier entries (§5.4.2)",
 		s.asLeader().when("servers 2 and 3 acknowledge entry %d, which is from the leader's term", s.last()).compare(s.commitIs(s.last())))
+}
+
+// figure8WithBacklog is for a leader that ignores figure8's shortened replies. If it limits the size of its requests,
+// a follower that is far behind really does acknowledge old entries without the leader's own.
+func figure8WithBacklog(t *T) {
+	const backlog, follower = 260, 3
+	s := t.start(3)
+	s.append(2, 1, 0, 0, 0, slices.Repeat([]raft.Term{1}, backlog)...)
+	s.elect(1)
+	for range 3 * backlog { // enough for a leader that goes back by one entry with each heartbeat
+		i := slices.IndexFunc(s.latest.SendAfter, func(m rafttest.Message) bool { return m.To == follower && leaderRequest(m) != nil })
+		if i < 0 {
+			s.heartbeatTimeout()
+			continue
+		}
+		request := leaderRequest(s.latest.SendAfter[i])
+		if s.refuse(follower, request, 0) {
+			continue
+		}
+		if reach(request) > backlog { // it includes the leader's own entry
+			return
+		}
+		s.accept(follower, request)
+		t.wantSafe(s.commit() == 0, ownTermOnly,
+			given("server 1 is the leader of term %v in a cluster of 3, and its first %d entries are from term 1", s.term(), backlog).
+				when("server %d, whose log was empty, accepts a request that ends at entry %d", follower, reach(request)).
+				compare(s.commitIs(0)))
+		if reach(request) > 0 {
+			return
+		}
+	}
 }
 
 // inherited checks that a new leader commits the entries of a dead one, without a command
