@@ -156,6 +156,9 @@ func (call *Call) Wait() string {
 		if call.Committed() {
 			return stall{call.describe(), "the request is committed, but the client is still waiting or retrying", goal}
 		}
+		if l := kv.Leader(); l != nil && l.status.CommitIndex == len(l.log) { // replication is not what holds it up
+			return stall{call.describe(), "the leader has committed its whole log, but the client is still waiting or retrying", goal}
+		}
 		return stall{call.describe(), "the request is not committed; " + kv.diagnose(call.describe(), goal).got, goal}
 	})
 	return call.Value()

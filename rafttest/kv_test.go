@@ -96,6 +96,11 @@ func TestWhatKVFailuresSay(t *testing.T) {
 			a.StartPut("x", "1")
 			a.StartPut("x", "2")
 		},
+		"is partitioned from the leader": func(c *rafttest.KV) {
+			c.Isolate(c.Others(c.WaitForLeader())[0])
+			c.Client().Put("x", "1")
+			c.WaitAllEqual()
+		},
 		`client A's put(x, "1") got no response within 20s of virtual time`: func(c *rafttest.KV) {
 			c.Lose(1)
 			c.Client().Put("x", "1")

@@ -117,6 +117,8 @@ func (s *Server) lagBehind(l *Server) (got, want string) {
 	switch {
 	case l == nil || s.node == nil:
 		return "", ""
+	case s != l && len(s.applied) < len(l.log) && (!s.c.Connected(l, s) || !s.c.Connected(s, l)):
+		return fmt.Sprintf("%v is partitioned from the leader (%v)", s, l), "it catches up once the partition has healed"
 	case s.sharedWith(l) < len(l.log):
 		return fmt.Sprintf("the leader's log ends at index %d, but %v's matches it only up to index %d", len(l.log), s, s.sharedWith(l)),
 			fmt.Sprintf("the leader sends the missing entries, and %v stores them", s)

@@ -36,3 +36,9 @@ func TestReportsShowTheClueAndTheLastStep(t *testing.T) {
 	}
 	require.Contains(t, string(page), "&lt;b&gt;")
 }
+
+func TestASummarySaysHowAClusterBrokeItsRule(t *testing.T) {
+	var m Mark
+	m.Checks = []judge.Result{{ID: "election/1", Status: judge.Fail, Property: "Commit rule", LastStep: true, Account: judge.Account{Got: "no majority"}}}
+	require.Contains(t, m.Summary(), "election/1: Commit rule: no majority")
+}

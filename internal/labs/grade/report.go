@@ -144,8 +144,8 @@ func (m Mark) Summary() string {
 	if m.Late {
 		line += "  late"
 	}
-	if f, ok := m.FirstFailure(); ok {
-		line += "  " + f.ID + ": " + f.Property
+	if failure := m.FirstFailureText(); failure != "" {
+		line += "  " + failure
 		if unsafe := m.Unsafe(); unsafe != "" {
 			line += "; safety broken in " + unsafe
 		}
@@ -162,8 +162,12 @@ func (m Mark) Summary() string {
 
 // FirstFailureText returns the first failure in words, or "" if there is none.
 func (m Mark) FirstFailureText() string {
-	if f, ok := m.FirstFailure(); ok {
-		return f.ID + ": " + f.Property
+	f, ok := m.FirstFailure()
+	switch {
+	case !ok:
+		return ""
+	case f.LastStep && f.Got != "": // a cluster's rule may be just a name, such as "Commit rule"
+		return f.ID + ": " + f.Property + ": " + f.Got
 	}
-	return ""
+	return f.ID + ": " + f.Property
 }

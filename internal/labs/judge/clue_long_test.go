@@ -39,7 +39,7 @@ func TestAClueLeadsToAForgottenLine(t *testing.T) {
 		{"part2", "replication/1", replication2 + "-\t\tEntries:      cm.log[prev+1:],\n+\t\tEntries:      cm.log[prev:],\n", "an entry that it sends"},
 		{"part3", "replication/1", "--- part3-persistence/storage.go\n-\tif s.FirstIndex != 0 {\n+\tif s.FirstIndex > 1 {\n", "the saved log has"}, // the cluster only panics
 		{"part3", "crash/1", "--- part3-persistence/replication.go\n-\t\tcm.handleConflict(from, reply)\n", "nextIndex back after a refusal"},
-		{"part3", "alone/1", "--- part3-persistence/raft.go\n-\t\tcm.receiveVote(cm.id)\n", "want: it is the leader, with votes from servers 1"},
+		{"part3", "alone/1", "--- part3-persistence/raft.go\n-\t\tcm.receiveVote(cm.id)\n", "it has votes from servers 1"},
 		{"part8", "change/1", "--- part8-membership/membership.go\n" +
 			"-\tjoint := Configuration{Voters: cm.change.voters, OldVoters: cm.configuration.Voters}\n+\tjoint := Configuration{Voters: cm.change.voters, OldVoters: nil}\n", "joint configuration of old voters"},
 		{"part5", "dedup/2", "--- part5-dedup/kvservice/kvservice.go\n-\t\treturn Result{IsDuplicate: true}\n+\t\treturn Result{}\n", "already been carried out"},
@@ -83,7 +83,7 @@ func TestAScriptNamesWhatWentWrongFirst(t *testing.T) {
 		part, ids, change, words string
 		unsafe                   bool
 	}{
-		{"part1", "votes/1", election1 + " \tcm.state = Follower\n+\tcm.votedFor = None\n", `has voted for server 2.*votedFor was None instead of server 2.*AppendEntries`, true},
+		{"part1", "votes/1", election1 + " \tcm.state = Follower\n+\tcm.votedFor = None\n", `has voted for server 2.*AppendEntries.*votedFor was None instead of server 2`, true},
 		{"part1", "terms/1", election1 + "-\tcm.leaderID = leader\n+\tcm.leaderID = max(cm.leaderID, leader)\n", `^Roles: leaderID`, false},
 		{"part2", "replication/5 commit/3 votes/1", refuses, `must store the new entries.*got: its reply has Success=false`, false},
 		{"part2", "votes/1", storesNothing, `must store the new entries.*got: its log has no entries`, true},

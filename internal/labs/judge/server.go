@@ -210,7 +210,7 @@ func (s *server) append(from, term, prev, prevTerm, commit int, terms ...raft.Te
 		s.t.noteMistake(appendsEntries,
 			s.lastStep.compare(
 				verdictOn(d, from, true),
-				unless(false, fmt.Sprint("its log has ", logOf(s.log())), fmt.Sprint("it stores the new entries after index ", prev))))
+				unless(false, fmt.Sprint("its log has ", logOf(s.log())), fmt.Sprintf("after index %d, its log has %v", prev, logOf(terms)))))
 	}
 	return d
 }
@@ -283,7 +283,7 @@ func (s *server) voteFor(candidate, term, lastIndex, lastTerm int, want bool) di
 	}
 	cause := ""
 	if cast.differsSince != "" {
-		cause = fmt.Sprintf("The mistake came earlier: votedFor was %v instead of %v after this previous step: %s", who(before.VotedFor), who(cast.in(before.Term)), cast.differsSince)
+		cause = fmt.Sprintf("The mistake is in an earlier step, in which %s. Afterwards, votedFor was %v instead of %v", cast.differsSince, who(before.VotedFor), who(cast.in(before.Term)))
 	}
 	if term < before.Term {
 		cause = "A request from an earlier term must always be refused (RV-1)"
@@ -346,7 +346,11 @@ var roleRules = map[string]string{
 
 func (s *server) is(state string, why occasion) {
 	now := s.node.Status().State
-	s.t.Want(now == state, roleRules[state], why.compare(s.roleIs(state)))
+	cause := ""
+	if now == "candidate" && state == "leader" && s.t.part == "part3" {
+		cause = "In this lab, a candidate counts its own vote only once it is saved. Is the vote saved, and then counted?"
+	}
+	s.t.Want(now == state, roleRules[state], why.compare(s.roleIs(state)).tip(cause))
 }
 
 func (s *server) isNotLeader(why occasion) {

@@ -339,7 +339,7 @@ func compactedFollower(t *T) {
 	t.Want(follower.last() == leader.last(),
 		"Liveness: a follower must catch up even if the leader's requests begin inside its snapshot (AE-2)",
 		given("a follower has a snapshot up to entry %v, but its replies were lost, so the leader sends from entry 1 on", follower.covered()).
-			when("they exchange messages for ten heartbeats").
+			when("the leader appends entry %d, and the two exchange messages for ten heartbeats", leader.last()).
 			compare(equal("the follower's last index", follower.last(), leader.last())))
 }
 

@@ -164,7 +164,7 @@ func (w *walk) hearReply(r lateReply) {
 	now := w.node.Status().State
 	e := w.lastStep.compare(w.roleIs(state))
 	if w.before.State == "candidate" && r.term <= w.before.Term {
-		e = w.lastStep.got("server 1 is %v", role(now)).want("it is %v, with votes from %v in %v", role(state), servers(ids(w.votes)), w.electorate())
+		e = w.lastStep.got("server 1 is %v", role(now)).want("it is %v, because in %v it has votes from %v", role(state), w.electorate(), servers(ids(w.votes)))
 	}
 	w.wantSafe(counts, now != "leader" || state == "leader", e)
 	w.want(changesRole, now == state || w.isRemoved(), e)

@@ -56,7 +56,7 @@ func standing(s rafttest.Status) phrase { return phrasef("%v in term %d", role(s
 const mostTerms = 12
 
 // logOf describes entries by their terms.
-func logOf[N int | raft.Term](terms []N) phrase {
+func logOf[N int | ~uint64](terms []N) phrase {
 	switch n := len(terms); {
 	case n == 0:
 		return phrasef("no entries")
