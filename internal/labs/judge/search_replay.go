@@ -4,9 +4,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"raftkv/internal/labs/raftwire"
 	"raftkv/internal/labs/search"
+	"raftkv/internal/parttest"
 	"raftkv/internal/trace"
 	"raftkv/internal/trace/scene"
 	part3 "raftkv/part3-persistence"
@@ -157,7 +159,8 @@ func (r *replay) describe(in raftwire.ReplayInput) string {
 		}
 		return "restarts from its disk"
 	case search.Receive:
-		return r.t.describeDelivery(program.Packet{From: in.Origin.From, Body: r.read(in.Message)})
+		body := r.read(in.Message)
+		return r.t.describeDelivery(program.Packet{From: in.Origin.From, Body: body}) + listCommands(body)
 	case search.Submit:
 		return fmt.Sprintf("gets the command %s", shortCommand(in.Data))
 	case search.Compact:
@@ -168,6 +171,22 @@ func (r *replay) describe(in raftwire.ReplayInput) string {
 		return fmt.Sprint("is asked to change the voters to ", search.IDs[int](in.Voters))
 	}
 	return "has " + [...]string{"an election", "a heartbeat", "a contact"}[in.Kind] + " timeout"
+}
+
+// listCommands names the commands in an AppendEntries, because the entries' terms do not show which one was skipped.
+func listCommands(body any) string {
+	var names []string
+	switch args := body.(type) {
+	case part3.AppendEntriesArgs:
+		names = rafttest.Map(args.Entries, func(e part3.LogEntry) string { return string(e.Command) })
+	case part8.AppendEntriesArgs:
+		names = rafttest.Map(args.Entries, func(e part8.LogEntry) string { return string(e.Command) })
+	}
+	names = slices.DeleteFunc(names, func(name string) bool { return name == "" })
+	if len(names) == 0 {
+		return ""
+	}
+	return ", carrying " + parttest.Printable(strings.Join(names, ", "), longestMessage/2)
 }
 
 // read decodes a message for the trace or the picture, with short forms of its commands.
