@@ -45,7 +45,7 @@ var functions = map[string]map[string]func(*T){
 		"replication/5": gapsRefused,
 		"votes/1":       upToDate,
 		"commit/1":      all(majority, duplicatedReply, refusalCommitsNothing),
-		"commit/2":      all(figure8, withHigherLimits(func(t *T) { t.aside(func() { figure8WithBacklog(t) }) })),
+		"commit/2":      figure8,
 		"commit/3":      followersCommit,
 		"commit/4":      inherited,
 		"commit/5":      shortMessage,
@@ -152,7 +152,12 @@ var functions = map[string]map[string]func(*T){
 // swarms returns the end of the last check of a Raft: the walks that draw their shape, the named stories, and
 // the walks that go through the table of situations. They are costly, so they run only with the first seed.
 func swarms(stories ...string) func(*T) {
-	return firstSeed(withHigherLimits(all(swarmEvents, all(rafttest.Map(stories, story)...), visitEverySituation)))
+	backlog := func(t *T) { // not part of commit/2, which must pass before the student writes handleConflict
+		if !t.logless {
+			t.aside(func() { figure8WithBacklog(t) })
+		}
+	}
+	return firstSeed(withHigherLimits(all(swarmEvents, all(rafttest.Map(stories, story)...), backlog, visitEverySituation)))
 }
 
 // serviceSwarms is the same for a service.
