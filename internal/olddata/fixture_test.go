@@ -91,6 +91,7 @@ var contents = map[string]content{
 	"data-fac8617.tar.gz": {keys: 55, repeats: 102, settings: true},
 	"data-cf30fb7.tar.gz": {keys: 55, repeats: 102, settings: true},
 	"data-04478af.tar.gz": {keys: 55, repeats: 102, settings: true},
+	"data-1f050f5.tar.gz": {keys: 55, repeats: 102, settings: true},
 }
 
 type content struct {
