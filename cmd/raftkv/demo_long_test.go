@@ -3,6 +3,7 @@
 package main
 
 import (
+	"fmt"
 	"net"
 	"os"
 	"os/exec"
@@ -13,6 +14,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"raftkv/raft"
+	"raftkv/raft/storage"
 )
 
 // The demo starts again in a new folder, with the same session file.
@@ -30,7 +34,7 @@ func TestSystemDemoStartedAgain(t *testing.T) {
 	require.Equal(t, 2, d.run("get", "k").code, "a new folder")
 	got := d.run("put", "k", "w")
 	require.Equal(t, 0, got.code, got.stderr)
-	require.Len(t, d.sections(), 1, "the same cluster id")
+	require.Len(t, d.sections(), 2, "each new demo has its own cluster ID")
 	again.say("quit")
 	require.NoError(t, again.ended())
 }
@@ -53,6 +57,48 @@ func TestSystemDemoKeepsItsFolder(t *testing.T) {
 	require.Equal(t, uint64(2), d.section().LastRequestID)
 	require.NoError(t, again.cmd.Process.Signal(syscall.SIGTERM))
 	require.NoError(t, again.ended())
+}
+
+// Up to release 0.13, a demo's cluster had the default name. Its folder must open with the ID that it has.
+func TestSystemDemoKeepsTheIDOfAnOlderFolder(t *testing.T) {
+	t.Parallel()
+	dir, basePort := t.TempDir(), freePorts(t, 3)
+	var members []storage.Member
+	for n := range 3 {
+		members = append(members, storage.Member{ID: raft.ServerID(n + 1), Addr: local(basePort + 1000 + n)})
+	}
+	older := storage.NewIdentity(defaultClusterName, 2, members) // server 1's files are missing
+	disk, err := storage.Open(filepath.Join(dir, "node-2"), storage.Options{Identity: older})
+	require.NoError(t, err)
+	require.NoError(t, disk.Close())
+
+	d := newDemo(t, basePort, "--dir", dir)
+	d.start()
+	d.await("^ready")
+	require.Equal(t, 0, d.run("put", "k", "v").code)
+	require.Contains(t, d.sections(), fmt.Sprintf("%016x", uint64(older.Cluster)))
+	d.say("quit")
+	require.NoError(t, d.ended())
+}
+
+// A script can start a server on a demo's folder without knowing the cluster's name.
+func TestSystemServeOpensADemosFolder(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	d := startDemo(t, "--dir", dir, "--nodes", "1")
+	require.Equal(t, 0, d.run("put", "k", "v").code)
+	d.say("quit")
+	require.NoError(t, d.ended())
+
+	address := local(d.basePort + 1000)
+	server := d.command("serve", "--id", "1", "--data", filepath.Join(dir, "node-1"),
+		"--http", local(d.basePort), "--raft", address, "--cluster", "1="+address)
+	server.Stderr = t.Output()
+	require.NoError(t, server.Start())
+	got := d.run("get", "k", "--timeout", "30s")
+	require.NoError(t, server.Process.Signal(syscall.SIGTERM))
+	require.NoError(t, server.Wait())
+	require.Equal(t, "v\n", got.stdout)
 }
 
 // The demo ends after SIGINT, but not at the end of its input.

@@ -191,15 +191,17 @@ func (d *demo) addChildren(nodes, basePort int, folder string) {
 	for n := range nodes {
 		members = append(members, fmt.Sprintf("%d=%s", n+1, local(basePort+raftPortStep+n)))
 	}
+	name := clusterName(folder)
 	for n := range nodes {
 		d.children = append(d.children, &child{
 			id: n + 1,
 			args: []string{"serve", "--control",
 				"--id", strconv.Itoa(n + 1),
-				"--data", filepath.Join(folder, fmt.Sprintf("node-%d", n+1)),
+				"--data", dataDir(folder, n+1),
 				"--http", local(basePort + n),
 				"--raft", local(basePort + raftPortStep + n),
 				"--cluster", strings.Join(members, ","),
+				"--cluster-name", name,
 			},
 			log: filepath.Join(folder, fmt.Sprintf("node-%d.log", n+1)),
 		})
