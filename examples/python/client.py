@@ -2,8 +2,10 @@
 
     python3 examples/python/client.py [HOST:PORT,HOST:PORT,...]
 """
+import hashlib
 import http.client
 import json
+import re
 import sys
 import time
 import uuid
@@ -11,6 +13,22 @@ import uuid
 
 class Refused(Exception):
     """The request is wrong, or the store needs an upgrade. This call did nothing."""
+
+
+# What the Idempotency-Key header accepts: 1 to 255 printable ASCII characters. A space, a comma, a quote or a backslash
+# must be inside quotes, and the last two need a backslash before them.
+BARE_KEY = r'(?:(?![ ,"\\])[ -~]){1,255}'
+QUOTED_KEY = r'"(?:(?!["\\])[ -~]|\\["\\]){1,255}"'
+
+
+def idempotency_key(order):
+    """Returns the order's name if the header accepts it, and otherwise a hash of the name.
+
+    Never change the key that a name gets. If an order were retried with a different key, it would be paid twice.
+    """
+    if not order or not isinstance(order, str) or re.fullmatch(f"{BARE_KEY}|{QUOTED_KEY}", order.strip(" \t")):
+        return order
+    return hashlib.sha256(f"transfer/{order}".encode(errors="surrogatepass")).hexdigest()
 
 
 class Store:
@@ -64,7 +82,7 @@ class Store:
             raise ValueError("a transfer needs two accounts and a positive amount")
         debit = {"Add": {"Key": source, "Amount": -amount, "Min": 0}}
         credit = {"Add": {"Key": target, "Amount": amount}}
-        return self.write("/txn", {"Operations": [debit, credit]}, key=order)
+        return self.write("/txn", {"Operations": [debit, credit]}, key=idempotency_key(order))
 
     def lock(self, name, ttl_millis=10_000):
         """Waits for the lock, and returns its fencing token. Renew the lock after each third of the TTL."""

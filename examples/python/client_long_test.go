@@ -36,6 +36,16 @@ func TestProgramPrintsWhatThePageShows(t *testing.T) {
 	require.Contains(t, string(page), "client.py\n    "+strings.ReplaceAll(strings.TrimSpace(string(out)), "\n", "\n    ")+"\n\n")
 }
 
+// The script testdata/names.py pays each order twice, and prints how many orders it has.
+func TestAnOrderOfAnyNameIsPaidOnce(t *testing.T) {
+	cluster := kvtest.Start(t)
+	orders, err := python(t, "testdata/names.py", cluster).Output()
+	require.NoError(t, err)
+	paid, err := cluster.Client().Get(t.Context(), "bob")
+	require.NoError(t, err)
+	require.Equal(t, strings.TrimSpace(string(orders)), paid.Value)
+}
+
 // This test counts the transfers. The script testdata/workload.py has its own assertions for the lock
 // and the watch.
 func TestPythonUnderLeaderKills(t *testing.T) {
