@@ -1,6 +1,7 @@
 package program_test
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -180,4 +181,14 @@ func recurses(line []byte) any {
 		return nil
 	}
 	return []any{recurses(line)}
+}
+
+func TestACancelledContextIsNoTimeout(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	p := &program.Program{Args: []string{os.Args[0], "loops"}, Context: ctx}
+	defer p.Close()
+	process := p.Run()
+	cancel()
+	require.PanicsWithValue(t, rafttest.Failure("was stopped: context canceled"), func() { process.Ask(1, new(int)) })
+	require.False(t, p.TimedOut())
 }
