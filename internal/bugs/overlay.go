@@ -53,7 +53,7 @@ func (f Files) GoWith(ctx context.Context, run func(*exec.Cmd) error, root, comm
 		var out strings.Builder
 		cmd := toolchain.Command(ctx, root, slices.Concat([]string{command}, flags, args)...)
 		cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &out, time.Second
-		err := run(cmd)
+		err := toolchain.Run(cmd, run)
 		return out.String(), err
 	}
 	out, err = goCommand(command, args...)

@@ -33,6 +33,7 @@ type Toolchain struct {
 
 	flags        string // the user's GOFLAGS, from the environment or from go env -w
 	goos, goarch string // of this machine
+	tmpdir       string // the user's GOTMPDIR; usually ""
 }
 
 // language finds the version in a GOVERSION such as "go1.26.8", "go1.27rc1" or "devel go1.28-0a1b2c3d".
@@ -50,7 +51,7 @@ func Find(ctx context.Context) (Toolchain, error) {
 		return Toolchain{}, err
 	}
 	var stderr strings.Builder
-	cmd := exec.CommandContext(ctx, "go", "env", "GOVERSION", "GOROOT", "GOHOSTOS", "GOHOSTARCH", "GOFLAGS")
+	cmd := exec.CommandContext(ctx, "go", "env", "GOVERSION", "GOROOT", "GOHOSTOS", "GOHOSTARCH", "GOFLAGS", "GOTMPDIR")
 	cmd.Dir, cmd.Stderr = dir, &stderr
 	cmd.Env = append(cmd.Environ(), "GOWORK=off", "GO111MODULE=on")
 	out, err := cmd.Output()
@@ -60,7 +61,7 @@ func Find(ctx context.Context) (Toolchain, error) {
 		return string(bytes.TrimSpace(line))
 	}
 	name := nextLine()
-	t := Toolchain{Language: language.FindString(name), Root: nextLine(), goos: nextLine(), goarch: nextLine(), flags: nextLine()}
+	t := Toolchain{Language: language.FindString(name), Root: nextLine(), goos: nextLine(), goarch: nextLine(), flags: nextLine(), tmpdir: nextLine()}
 	switch {
 	case ctx.Err() != nil:
 		return Toolchain{}, ctx.Err()
@@ -95,6 +96,18 @@ func (t Toolchain) Command(ctx context.Context, dir string, args ...string) *exe
 	}
 	cmd.Env = append(cmd.Env, "GOFLAGS="+flags)
 	return cmd
+}
+
+// Run calls run, such as [exec.Cmd.Run], with a command from [Toolchain.Command]. It then removes the command's
+// work folder, which the go command leaves behind if it is killed.
+func (t Toolchain) Run(cmd *exec.Cmd, run func(*exec.Cmd) error) error {
+	dir, err := os.MkdirTemp(t.tmpdir, "go")
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrSetup, err)
+	}
+	defer os.RemoveAll(dir)
+	cmd.Env = append(cmd.Env, "GOTMPDIR="+dir)
+	return run(cmd)
 }
 
 // ExplainStart adds advice to the error with which the system has refused to start a program that raftlab has

@@ -2,6 +2,7 @@ package gotool
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -52,6 +53,21 @@ func TestACommandBuildsForThisMachine(t *testing.T) {
 	require.NoError(t, err)
 	values := strings.Fields(string(out))
 	require.Equal(t, values[2:], values[:2])
+}
+
+func TestRunRemovesTheWorkFolder(t *testing.T) {
+	tmp := t.TempDir()
+	t.Setenv("GOTMPDIR", tmp)
+	toolchain, err := Find(t.Context())
+	require.NoError(t, err)
+	var out strings.Builder
+	cmd := toolchain.Command(t.Context(), ".", "build", "-work", "unsafe") // with -work it leaves the folder, as if killed
+	cmd.Stderr = &out
+	require.NoError(t, toolchain.Run(cmd, (*exec.Cmd).Run))
+	require.Contains(t, out.String(), "WORK="+tmp)
+	left, err := os.ReadDir(tmp)
+	require.NoError(t, err)
+	require.Empty(t, left)
 }
 
 func TestAProgramThatMayNotRunNamesTheTemporaryFolder(t *testing.T) {
