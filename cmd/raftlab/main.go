@@ -22,6 +22,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -44,6 +45,9 @@ func main() {
 	grade.UnpackIfAsked()
 	bugs.Unpack = sync.OnceValues(unpackSources)
 	if err := newCommand().Execute(); err != nil {
+		if errors.Is(err, context.Canceled) { // by Ctrl-C
+			err = errors.New("interrupted")
+		}
 		if !errors.Is(err, errFound) && !errors.Is(err, errNotAll) {
 			fmt.Fprintln(plainText{os.Stderr}, "raftlab:", err)
 		}

@@ -33,8 +33,10 @@ func TestOnlyTextOnATerminalHasProgressAndColour(t *testing.T) {
 	require.Regexp(t, `^\rcheck 1 +\r\r +\r\x1b\[31m  FAIL`, shown("text", pty.Open))
 	require.Regexp(t, `^  FAIL`, shown("text", os.Pipe))
 	require.Regexp(t, `^  FAIL`, shown("json", pty.Open))
-	t.Setenv("TERM", "dumb")
-	require.NotContains(t, shown("text", pty.Open), "\x1b")
+	for _, kind := range []string{"dumb", ""} {
+		t.Setenv("TERM", kind)
+		require.NotContains(t, shown("text", pty.Open), "\x1b")
+	}
 	t.Setenv("TERM", "xterm")
 	t.Setenv("NO_COLOR", "1")
 	require.NotContains(t, shown("text", pty.Open), "\x1b")

@@ -41,12 +41,18 @@ func New(out, device io.Writer) Screen {
 		return Pipe(out)
 	}
 	width, height, _ := term.GetSize(int(file.Fd())) // 0 if unknown
-	// Outside Windows Terminal, a Windows console may print colour codes literally.
-	capable := os.Getenv("TERM") != "dumb" && (runtime.GOOS != "windows" || os.Getenv("WT_SESSION") != "")
 	return Screen{
-		out: out, control: file, colour: capable && os.Getenv("NO_COLOR") == "",
+		out: out, control: file, colour: supportsColour() && os.Getenv("NO_COLOR") == "",
 		width: cmp.Or(width, defaultWidth), height: cmp.Or(height, defaultHeight),
 	}
+}
+
+func supportsColour() bool {
+	kind := os.Getenv("TERM")
+	if runtime.GOOS == "windows" { // it does not set TERM, and outside Windows Terminal it may print colour codes literally
+		return kind != "dumb" && os.Getenv("WT_SESSION") != ""
+	}
+	return kind != "dumb" && kind != ""
 }
 
 func (s Screen) isTerminal() bool { return s.control != nil }
