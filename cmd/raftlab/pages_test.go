@@ -144,7 +144,7 @@ func (k knownNames) link(link string) error {
 		link = fields.Encode()
 	}
 	if err == nil && !fields.Has("replay") {
-		_, err = viewer.Viewer{Root: k.root}.Follow(k.t.Context(), link)
+		_, err = firstPage(k.t.Context(), viewer.Viewer{Root: k.root, Book: true}, link)
 	}
 	return err
 }

@@ -5,6 +5,7 @@
 // [Options] are the inputs that do not come from the repository's files.
 //
 //	book.go      which files the site has, and where
+//	chapter.go   the address of a chapter
 //	front.go     the front page
 //	markdown.go  Markdown as HTML, with its links, pictures and quoted code
 //	source.go    syntax highlighting, and the line of a declaration
