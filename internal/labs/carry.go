@@ -84,9 +84,7 @@ func (c *carrier) notef(format string, args ...any) {
 // isStudents reports whether students write this declaration, that is, whether it is a hole in the new lab
 // or in an earlier lab. A hole is a function whose body the skeleton leaves out.
 func (c *carrier) isStudents(d *decl) bool {
-	return slices.ContainsFunc(append(slices.Clone(c.earlier), c.lab), func(l Lab) bool {
-		return slices.ContainsFunc(l.drops, func(hole drop) bool { return d.is(hole.name) })
-	})
+	return isHoleIn(append(slices.Clone(c.earlier), c.lab), d)
 }
 
 // moduleRoot checks that fromDir holds the previous lab and that outDir is outside it. It returns the
@@ -335,7 +333,11 @@ func (c *carrier) carryPackage(base, mine, next module) error {
 
 	fixed := maps.Clone(next)
 	maps.DeleteFunc(base, func(name string, _ []byte) bool { return mine[name] == nil })
-	maps.DeleteFunc(mine, func(name string, _ []byte) bool { return strings.HasSuffix(name, "_test.go") })
+	compiled := mine.compiled()
+	maps.DeleteFunc(mine, func(name string, _ []byte) bool {
+		isBackup := compiled[name] == nil && next[name] == nil
+		return isBackup || strings.HasSuffix(name, "_test.go")
+	})
 	maps.DeleteFunc(next, func(name string, _ []byte) bool {
 		return !slices.Contains(c.lab.Files, strings.TrimPrefix(name, c.lab.Dir+"/"))
 	})

@@ -31,9 +31,9 @@ func (l Lab) ChangesFor(check string) []Change {
 	return slices.DeleteFunc(slices.Clone(l.changes), func(c Change) bool { return !slices.Contains(c.Checks, check) })
 }
 
-// eachDecl calls do for each named declaration, with the line on which its code begins.
+// eachDecl calls do for each named declaration in the compiled files, with the line on which its code begins.
 func eachDecl(files module, do func(file string, line int, d *decl)) {
-	for _, name := range slices.Sorted(maps.Keys(files)) {
+	for _, name := range slices.Sorted(maps.Keys(files.compiled())) {
 		f, err := parseGoFile(name, string(files[name]))
 		if err != nil {
 			continue

@@ -75,7 +75,7 @@ func (l Lab) newHybrid(student module) (*hybrid, error) {
 	maps.Copy(h.student, student) // as in Build, our file stands in for a carried file that is missing
 	for _, folder := range l.Folders() {
 		ours, errOurs := parsePackage(module(solution).goFilesIn(folder))
-		mine, errMine := parsePackage(h.student.goFilesIn(folder))
+		mine, errMine := parsePackage(h.student.goFilesIn(folder).compiled())
 		if err := errors.Join(errOurs, errMine); err != nil {
 			return nil, err
 		}
@@ -159,7 +159,7 @@ func (h *hybrid) build(ctx context.Context, l Lab, binary string) (selectable []
 		err = l.Build(ctx, files, binary)
 		problem, _ := errors.AsType[ProblemError](err)
 		before := len(h.swaps)
-		h.swaps = slices.DeleteFunc(h.swaps, func(s swap) bool { return strings.Contains(string(problem), s.file+":") })
+		h.swaps = slices.DeleteFunc(h.swaps, func(s swap) bool { return problem.isIn(path.Join(l.Dir, s.file)) })
 		if len(h.swaps) == before {
 			break
 		}

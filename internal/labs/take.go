@@ -39,7 +39,7 @@ func (l Lab) Take(dir, function string) (file string, err error) {
 	for name, text := range files {
 		files[name] = unixLines(text)
 	}
-	mine, err := parsePackage(module(files).goFilesIn(path.Dir(home)))
+	mine, err := parsePackage(module(files).goFilesIn(path.Dir(home)).compiled())
 	if err != nil {
 		return "", fmt.Errorf("correct this syntax error first: %w", err)
 	}
@@ -58,16 +58,25 @@ func (l Lab) Take(dir, function string) (file string, err error) {
 	if d.code != "" && d.code != wanted.code && !d.isHole() {
 		d.lead += commentOut("Your "+wanted.shortName()+", before you took the published one:", d.code) + "\n"
 	}
-	d.doc = regexp.MustCompile(`// `+regexp.QuoteMeta(l.todo()+mergeByHand)+`\n(//(\t.*)?\n)*`).ReplaceAllString(d.doc, "")
-	// The question's wording depends on the release that wrote the folder. It has full lines up to a question mark.
-	d.doc = regexp.MustCompile(`// `+regexp.QuoteMeta(l.todo())+`(.{70,}\n)*.*\?\n`).ReplaceAllString(d.doc, "")
-	d.code = wanted.code
+	d.doc, d.code = l.withoutTodo(d), wanted.code
 	text, err := mine[file].render(file, ours)
 	if err != nil {
 		return "", err
 	}
 	file = filepath.Join(l.folderIn(dir), filepath.FromSlash(file))
 	return file, replaceFile(file, text)
+}
+
+// withoutTodo returns d's doc comment without the TODO that [Lab.Carry] wrote. A question that the student has edited,
+// or that another release wrote, loses only its marker, because nothing shows where it ends and the student's notes begin.
+func (l Lab) withoutTodo(d *decl) string {
+	doc := d.doc
+	if change, ok := first(l.changes, func(c Change) bool { return d.is(c.Function) }); ok {
+		doc = strings.Replace(doc, comment(l.todo()+change.Question), "", 1)
+	} else { // the TODO of a failed merge has one line, followed by our version as an indented block
+		doc = regexp.MustCompile(`// `+regexp.QuoteMeta(l.todo())+`.*\n(//(\t.*)?\n)+`).ReplaceAllString(doc, "")
+	}
+	return strings.ReplaceAll(doc, l.todo(), "")
 }
 
 // replaceFile replaces the contents of a file. If the write fails, the old file is unchanged.

@@ -2,6 +2,7 @@ package labs
 
 import (
 	"fmt"
+	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -38,41 +39,77 @@ type Task struct {
 	Text   string   // what to write, or the TODO's question
 	Checks []string // the checks that can fail until the TODO is done
 
-	placeholder string // the text with which a hole panics, as the skeleton's release worded it
-	optional    bool   // the student needs this hole only if a check reaches it
-	step        int    // the index in Lab.steps, or -1
+	// Skipped is true if the student has left a required task open and done a later one.
+	Skipped bool
+
+	position string // where a hole panics, as Result.Hole gives it
+	optional bool   // the student needs this hole only if a check reaches it
+	step     int    // the index in Lab.steps, or -1
 }
 
 // Tasks returns the open tasks in the student's folder, in the order of work. It skips files with syntax errors.
 func (l Lab) Tasks(dir string) (tasks []Task) {
-	files, _ := l.Read(dir) // Build reports a missing file
+	files, _ := l.Read(dir)   // Build reports a missing file
+	earlier, _ := l.Earlier() // without them, a few more functions count as new
+	lastWritten, lastUpdated := -1, -1
 	eachDecl(files, func(file string, line int, d *decl) {
-		if !d.isHole() && !strings.Contains(d.doc, l.todo()) {
-			return
-		}
-		t := Task{Place: l.place(dir, file, line, d.shortName()), Hole: d.isHole()}
-		if t.step = slices.IndexFunc(l.steps, func(s step) bool { return d.is(s.function) }); t.step >= 0 {
-			t.Function = l.steps[t.step].function
-		}
-		if t.Hole {
-			t.placeholder, _ = strconv.Unquote(`"` + holeCode.FindStringSubmatch(d.code)[1] + `"`)
-		}
-		hole, isNew := l.dropOf(t.Function)
-		change, mustChange := l.changeOf(t.Function)
+		step, function := l.stepOf(d)
+		_, mustChange := l.changeOf(function)
 		switch {
-		case t.Hole && isNew:
-			t.Text, t.optional = hole.rule, hole.optional != ""
-		case t.Hole: // left over from an earlier lab, or chosen with --drop
-			t.Text, t.optional = t.placeholder, true
+		case d.isHole() || strings.Contains(d.doc, l.todo()):
+			tasks = append(tasks, l.task(dir, file, line, d))
 		case mustChange:
-			t.Text, t.Checks = change.Question, change.Checks
-		default:
-			t.Text = "This lab changes the same lines as you did. Its version is in the comment."
+			lastUpdated = max(lastUpdated, step)
+		case !isHoleIn(earlier, d):
+			lastWritten = max(lastWritten, step)
 		}
-		tasks = append(tasks, t)
 	})
+	for i, t := range tasks {
+		// A skeleton without carried code has no TODOs, so a missing TODO says nothing about a hole before it.
+		tasks[i].Skipped = !t.optional && (t.step < lastWritten || !t.Hole && t.step < lastUpdated)
+	}
 	slices.SortStableFunc(tasks, func(a, b Task) int { return a.step - b.step })
 	return tasks
+}
+
+// task describes the open task in a declaration that begins at a line of a file.
+func (l Lab) task(dir, file string, line int, d *decl) Task {
+	step, function := l.stepOf(d)
+	t := Task{Place: l.place(dir, file, line, function), Hole: d.isHole(), step: step}
+	if t.Hole {
+		at := holeCode.FindStringSubmatchIndex(d.code)
+		t.Text, _ = strconv.Unquote(`"` + d.code[at[2]:at[3]] + `"`)
+		folder := path.Base(path.Dir(path.Join(l.Dir, file)))
+		t.position = fmt.Sprintf("%s/%s:%d", folder, path.Base(file), line+strings.Count(d.code[:at[2]], "\n"))
+	}
+	hole, isNew := l.dropOf(function)
+	change, mustChange := l.changeOf(function)
+	switch {
+	case t.Hole && isNew:
+		t.Text, t.optional = hole.rule, hole.optional != ""
+	case t.Hole: // left over from an earlier lab, or chosen with --drop
+		t.optional = true
+	case mustChange:
+		t.Text, t.Checks = change.Question, change.Checks
+	default:
+		t.Text = "This lab changes the same lines as you did. Its version is in the comment."
+	}
+	return t
+}
+
+// stepOf returns a declaration's index in the order of work, or -1, and the name by which the lab calls it.
+func (l Lab) stepOf(d *decl) (index int, function string) {
+	if index = slices.IndexFunc(l.steps, func(s step) bool { return d.is(s.function) }); index < 0 {
+		return index, d.shortName()
+	}
+	return index, l.steps[index].function
+}
+
+// isHoleIn reports whether the skeleton of one of these labs leaves out a function's body.
+func isHoleIn(labs []Lab, d *decl) bool {
+	return slices.ContainsFunc(labs, func(l Lab) bool {
+		return slices.ContainsFunc(l.drops, func(hole drop) bool { return d.is(hole.name) })
+	})
 }
 
 // Todos returns the tasks that are not holes.
@@ -94,44 +131,4 @@ func first[E any](list []E, matches func(E) bool) (found E, ok bool) {
 		return list[i], true
 	}
 	return found, false
-}
-
-// Next is the one thing that a student should do next. If no check has failed, both fields are nil; otherwise
-// exactly one is set.
-type Next struct {
-	Task    *Task   // unfinished work
-	Failure *Result // a mistake in finished work
-}
-
-// Next chooses the next step from a verdict and the open tasks.
-//
-// While a required hole remains, checks are expected to fail, so the next step is the first open task. There are
-// two exceptions: the student has asked for a particular check (only is true), or has finished all the tasks of a
-// milestone without earning its points. A TODO alone never hides a failure, because it is easy to forget one.
-func (l Lab) Next(v Verdict, tasks []Task, only bool) Next {
-	failure, failed := first(v.Checks, func(r Result) bool { return r.Status == Fail })
-	if !failed {
-		return Next{}
-	}
-	required := slices.DeleteFunc(slices.Clone(tasks), func(t Task) bool { return t.optional })
-	if !only && slices.ContainsFunc(required, func(t Task) bool { return t.Hole }) {
-		due := l.dueBefore(required[0].step)
-		if missed, ok := first(v.Checks, func(r Result) bool { return r.Status == Fail && slices.Contains(due.checks, r.ID) }); ok {
-			failure = missed
-		} else if v.Points >= due.points {
-			return Next{Task: &required[0]}
-		}
-	}
-	if hole, ok := first(tasks, func(t Task) bool { return t.Hole && strings.HasPrefix(failure.Hole, t.placeholder+" (") }); ok {
-		return Next{Task: &hole}
-	}
-	return Next{Failure: &failure}
-}
-
-// dueBefore returns the points and all the checks of the milestones before a step.
-func (l Lab) dueBefore(step int) (due milestone) {
-	for _, s := range l.steps[:max(step, 0)] {
-		due = milestone{max(due.points, s.points), append(due.checks, s.checks...)}
-	}
-	return due
 }

@@ -2,6 +2,7 @@ package labs
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -15,34 +16,104 @@ func TestNext(t *testing.T) {
 		return tasks[slices.IndexFunc(tasks, func(t Task) bool { return t.Function == function }):]
 	}
 	election, commit := Result{ID: "election/1", Status: Fail}, Result{ID: "commit/3", Status: Fail}
-	atHole := Result{ID: "commit/3", Status: Fail, Hole: from("handleMatch")[0].placeholder + " (replication.go:9)"}
-	optional := from("handleMatch")[0]
-	optional.optional = true
+	cluster := Result{ID: "replication/2", Status: Fail, LastStep: true}
+	atHole := Result{ID: "commit/3", Status: Fail, Hole: "any words (" + from("handleMatch")[0].position + ")"}
+	optional, skipped := from("handleMatch")[0], from("handleMatch")[0]
+	optional.optional, skipped.Skipped = true, true
 	for name, c := range map[string]struct {
-		points int
 		failed []Result
 		tasks  []Task
 		only   bool
-		want   string
+		want   string // the task, the failure and the symptom
 	}{
-		"a fresh lab":                     {0, []Result{commit}, tasks, false, "handleSubmit"},
-		"a TODO before a hole":            {0, []Result{commit}, from("leaderSendAEs"), false, "leaderSendAEs"},
-		"a milestone reached":             {14, []Result{election}, from("handleMatch"), false, "handleMatch"},
-		"a milestone missed":              {7, []Result{election, commit}, from("handleMatch"), false, "commit/3"},
-		"forgotten TODOs":                 {0, []Result{election}, l.Todos(dir), false, "election/1"},
-		"one check":                       {0, []Result{commit}, tasks, true, "commit/3"},
-		"an optional hole":                {66, []Result{commit}, []Task{optional}, false, "commit/3"},
-		"an optional hole that is called": {66, []Result{atHole}, []Task{optional}, false, "handleMatch"},
-		"full points":                     {100, nil, tasks, false, ""},
+		"a fresh lab":                     {[]Result{commit}, tasks, false, "handleSubmit"},
+		"a TODO before a hole":            {[]Result{commit}, from("leaderSendAEs"), false, "leaderSendAEs"},
+		"a milestone reached":             {[]Result{election}, from("handleMatch"), false, "handleMatch"},
+		"a milestone missed":              {[]Result{election, commit}, from("handleMatch"), false, "commit/3"},
+		"forgotten TODOs":                 {[]Result{election}, l.Todos(dir), false, "election/1"},
+		"one check":                       {[]Result{commit}, tasks, true, "commit/3"},
+		"an optional hole":                {[]Result{commit}, []Task{optional}, false, "commit/3"},
+		"an optional hole that is called": {[]Result{atHole}, []Task{optional}, false, "handleMatch"},
+		"a skipped hole":                  {[]Result{election}, []Task{skipped}, false, "election/1"},
+		"a skipped hole that is called":   {[]Result{atHole}, []Task{skipped}, false, "handleMatch"},
+		"a last hole that is not called":  {[]Result{cluster}, from("handleConflict"), false, "handleConflict replication/2"},
+		"a cluster, then one server":      {[]Result{cluster, commit}, nil, false, "commit/3 replication/2"},
+		"a cluster, then a hole":          {[]Result{cluster, atHole}, []Task{optional}, false, "replication/2"},
+		"one server, then a cluster":      {[]Result{commit, cluster}, nil, false, "commit/3"},
+		"full points":                     {nil, tasks, false, ""},
 	} {
-		got := ""
-		if next := l.Next(Verdict{Points: c.points, Checks: c.failed}, c.tasks, c.only); next.Task != nil {
-			got = next.Task.Function
-		} else if next.Failure != nil {
-			got = next.Failure.ID
+		var got []string
+		next := l.Next(Verdict{Checks: c.failed}, c.tasks, c.only)
+		if next.Task != nil {
+			got = append(got, next.Task.Function)
 		}
-		require.Equal(t, c.want, got, name)
+		for _, r := range []*Result{next.Failure, next.Symptom} {
+			if r != nil {
+				got = append(got, r.ID)
+			}
+		}
+		require.Equal(t, c.want, strings.Join(got, " "), name)
 	}
+}
+
+func skippedTasks(l Lab, dir string) (functions []string) {
+	for _, t := range filter(l.Tasks(dir), func(t Task) bool { return t.Skipped }) {
+		functions = append(functions, t.Function)
+	}
+	return functions
+}
+
+func TestAFreshLabHasNoSkippedTask(t *testing.T) {
+	for n, part := range Parts()[1:] {
+		l, dir := load(t, part), t.TempDir()
+		require.NoError(t, l.Skeleton(dir, nil))
+		require.Empty(t, skippedTasks(l, dir), part)
+		dir, _ = carry(t, part, solved(t, Parts()[n]))
+		require.Empty(t, skippedTasks(l, dir), part)
+	}
+}
+
+func TestALaterTaskSkipsTheEarlierOnes(t *testing.T) {
+	l := load(t, "part2")
+	dir, _ := carry(t, "part2", solved(t, "part1"))
+	take := func(function string) []string {
+		_, err := l.Take(dir, function)
+		require.NoError(t, err)
+		return skippedTasks(l, dir)
+	}
+	require.Empty(t, take("handleSubmit"))
+	require.Equal(t, []string{"leaderSendAEs"}, take("handleAppendEntries"))
+	require.Equal(t, []string{"sendEntries", "leaderSendAEs"}, take("log.matches"))
+}
+
+func TestABackupThatIsNotCompiledIsLeftAlone(t *testing.T) {
+	one, dir := load(t, "part1"), t.TempDir()
+	require.NoError(t, one.Skeleton(dir, nil))
+	backup := readFile(t, dir, one.Dir+"/election.go")
+	require.NoError(t, module{one.Dir + "/backup.go": []byte("//go:build ignore\n\n" + backup), one.Dir + "/backup_plan9.go": []byte(backup)}.write(dir))
+	finish(t, one, dir, "")
+	require.Empty(t, one.Tasks(dir))
+
+	two := load(t, "part2")
+	dir, _ = carry(t, "part2", dir)
+	require.Len(t, two.Todos(dir), len(two.changes))
+	require.Equal(t, backup, readFile(t, dir, two.Dir+"/backup_plan9.go"))
+}
+
+func TestTakeKeepsANoteBelowATodo(t *testing.T) {
+	l := load(t, "part3")
+	dir, _ := carry(t, "part3", solved(t, "part2"))
+	edit(t, dir, l.Dir+"/commit.go", "copy of the entry?\n", "copy of the entry?\n// Is my own copy special?\n")
+	file, err := l.Take(dir, "advanceCommitIndex")
+	require.NoError(t, err)
+	require.Contains(t, readFile(t, file, ""), "// Is my own copy special?\nfunc ")
+	require.NotContains(t, readFile(t, file, ""), "If the power fails")
+}
+
+func TestTakeRemovesOurVersionAfterAFailedMerge(t *testing.T) {
+	l := load(t, "part3")
+	d := &decl{names: []string{"f"}, isFunc: true, doc: commentOut(l.todo()+mergeByHand, "func f() {\n\n}") + "// My note.\n"}
+	require.Equal(t, "// My note.\n", l.withoutTodo(d))
 }
 
 func TestTakeRemovesATodoInAnotherReleasesWords(t *testing.T) {

@@ -24,7 +24,7 @@ type upgrade struct {
 }
 
 // mergeByHand is the title of the comment that holds our version of a declaration that could not be
-// merged. It must fit on one line, because Take searches for it.
+// merged. It must fit on one line; see [Lab.withoutTodo].
 const mergeByHand = "This lab changes the same lines as you. Merge its version into yours:"
 
 // run applies the upgrade to u.mine. The argument fixed holds our files of the package that students

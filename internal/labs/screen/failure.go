@@ -9,8 +9,10 @@ import (
 	"raftkv/internal/labs/judge"
 )
 
-// belowRow indents the lines that belong to a row of the table.
-const belowRow = "        "
+const (
+	belowRow   = "        " // indents the lines that belong to a row of the table
+	labelWidth = 12         // of a field on a terminal, with its indent
+)
 
 // Result prints a check's row and, if the check has failed, the whole explanation.
 func (s Screen) Result(r judge.Result) { s.result(r, labs.Suspects{}) }
@@ -118,20 +120,51 @@ func (s Screen) lookAt(suspects labs.Suspects) {
 
 // todos prints the TODO comments that can explain why a check fails.
 func (s Screen) todos(tasks []labs.Task, check string, brief bool) {
-	var names []string
+	explains := func(t labs.Task) bool { return slices.Contains(t.Checks, check) }
+	if names := namesOf(tasks, explains); brief && names != "" {
+		s.text("TODO", names)
+	}
 	for _, t := range tasks {
-		switch {
-		case !slices.Contains(t.Checks, check):
-		case brief:
-			names = append(names, t.Function)
-		default:
+		if explains(t) && !brief {
 			s.field("TODO", t.Function+",", t.Where)
 			s.text("", t.Text)
 		}
 	}
-	if len(names) > 0 {
-		s.text("TODO", strings.Join(names, ", "))
+}
+
+// skippedHoles reminds the student of the holes that no check has reached, because a missing call can cause a failure.
+func (s Screen) skippedHoles(tasks []labs.Task) {
+	if names := namesOf(tasks, func(t labs.Task) bool { return t.Hole && t.Skipped }); names != "" {
+		s.text("unwritten", names)
 	}
+}
+
+// namesOf lists the functions of the tasks that match.
+func namesOf(tasks []labs.Task, matches func(labs.Task) bool) string {
+	var names []string
+	for _, t := range tasks {
+		if matches(t) {
+			names = append(names, t.Function)
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+// symptom gives one row to a cluster's failure, which can be nil.
+func (s Screen) symptom(r *judge.Result) {
+	if r != nil {
+		s.field("also", s.summary(r.ID+" fails in a cluster: "+r.Property, labelWidth))
+	}
+}
+
+// summary returns as much of a message's first line as fits behind a label.
+func (s Screen) summary(message string, label int) string {
+	room := s.width - label
+	line := s.lines(message)[0]
+	if length(line) <= room {
+		return line
+	}
+	return wrap(words(line), room-2, room)[0] + " …"
 }
 
 // unsafe warns about the checks that have found a safety violation.

@@ -15,11 +15,14 @@ import (
 // next prints the last lines of a report: the score and the next step.
 func (s Screen) next(r Report, next labs.Next) {
 	switch v, task := r.Verdict, next.Task; {
-	case next.Failure != nil:
-		s.nextLine(v, "fix "+next.Failure.ID+".")
 	case task != nil && task.Hole:
 		s.nextLine(v, "write "+task.Function+",", task.Where)
 		s.Item("  ", task.Text)
+		if next.Failure != nil {
+			s.Item("  ", "No check has reached it. If you do its job elsewhere, fix "+next.Failure.ID+" instead.")
+		}
+	case next.Failure != nil:
+		s.nextLine(v, "fix "+next.Failure.ID+".")
 	case task != nil:
 		s.nextLine(v, "update "+task.Function+",", task.Where)
 		s.Item("  ", task.Text)
@@ -30,6 +33,7 @@ func (s Screen) next(r Report, next labs.Next) {
 		s.nextLine(v, "run all the checks:")
 		s.command(r.Command)
 	default:
+		s.leftovers(r.Tasks)
 		s.raceAdvice(r)
 		s.nextLab(r)
 	}
@@ -38,6 +42,24 @@ func (s Screen) next(r Report, next labs.Next) {
 // nextLine prints the score and a step. A place at the end is never broken, so that it stays clickable.
 func (s Screen) nextLine(v judge.Verdict, step string, place ...string) {
 	s.hang(bold, title(v)+": "+score(v)+". ", 2, append(words("Next: "+step), place...))
+}
+
+// leftovers mentions the tasks that are still open although all the checks pass.
+func (s Screen) leftovers(tasks []labs.Task) {
+	if len(tasks) == 0 {
+		return
+	}
+	s.Paragraph("All the checks pass, but you have left some work open:")
+	for _, t := range tasks {
+		if t.Hole {
+			s.field("unwritten", t.Function+",", t.Where)
+			s.text("", t.Text)
+		}
+	}
+	if names := namesOf(tasks, func(t labs.Task) bool { return !t.Hole }); names != "" {
+		s.text("TODO", names)
+	}
+	s.blank()
 }
 
 // raceAdvice says how to look for data races, if the lab has a test for them.

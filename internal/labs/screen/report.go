@@ -66,7 +66,7 @@ func (s Screen) everyFailure(r Report, next labs.Next) {
 // oneFailure is the report for a terminal.
 func (s Screen) oneFailure(r Report, next labs.Next) {
 	for _, c := range r.Verdict.Checks {
-		s.status(c, c.Hole != "" || next.Task != nil && !r.Only)
+		s.status(c, c.Hole != "" || next.Failure == nil && !r.Only)
 	}
 	if next == (labs.Next{}) {
 		s.extras(r)
@@ -88,7 +88,9 @@ func (s Screen) oneFailure(r Report, next labs.Next) {
 		}
 		s.lookAt(suspects)
 		s.todos(r.Tasks, failure.ID, brief)
+		s.skippedHoles(r.Tasks)
 		s.commands(failure)
+		s.symptom(next.Symptom)
 		s.blank()
 		s.unsafe(judge.Unsafe(r.Verdict.Checks))
 		s.next(r, next)

@@ -89,10 +89,37 @@ func TestOnlyUnfinishedWorkOnATerminalHidesTheSafetyWarning(t *testing.T) {
 	require.NotContains(t, shown(Pipe, r), "safety")
 	r.Verdict.Checks[0].Safety = true
 	require.Contains(t, shown(terminal, r), warning)
+	r.Verdict.Checks[1].Hole = "LEAD-2 (part2-commands/replication.go:24)"
 	r.Tasks = []labs.Task{{Place: labs.Place{Function: "handleSubmit", Where: "replication.go:23"}, Hole: true}}
 	require.NotRegexp(t, "FAIL|safety", shown(terminal, r))
 	require.Contains(t, shown(terminal, r), "Next: write handleSubmit, replication.go:23\n")
 	require.Contains(t, shown(Pipe, r), warning)
+}
+
+func TestAHoleThatNoCheckReachesHidesNoFailure(t *testing.T) {
+	r := report(t, "part1", judge.Fail)
+	r.Verdict.Checks[0].Safety = true
+	r.Tasks = []labs.Task{{Place: labs.Place{Function: "quorum"}, Hole: true}}
+	require.Regexp(t, `(?s)FAIL alone/1: .*safety rule.*Next: write quorum.*fix alone/1 instead`, shown(terminal, r))
+	r.Tasks[0].Skipped = true
+	require.Regexp(t, `(?s)FAIL alone/1: .*unwritten quorum.*safety rule.*Next: fix alone/1`, shown(terminal, r))
+}
+
+func TestFullPointsMentionOpenWork(t *testing.T) {
+	r := report(t, "part3", judge.OK)
+	require.NotContains(t, shown(terminal, r), "open")
+	r.Tasks = []labs.Task{{Place: labs.Place{Function: "log.firstOfTerm"}, Hole: true}, {Place: labs.Place{Function: "handleConflict"}}}
+	require.Regexp(t, `(?s)unwritten log.firstOfTerm.*TODO +handleConflict.*Next: read`, lastScreen(shown(terminal, r)))
+}
+
+func TestASingleServerIsExplainedBeforeACluster(t *testing.T) {
+	r := report(t, "part1", judge.Fail)
+	cluster := &r.Verdict.Checks[0]
+	cluster.LastStep, cluster.Property, cluster.Given = true, strings.Repeat("no leader ", 20), "three servers"
+	text := shown(terminal, r)
+	require.Regexp(t, `(?s)FAIL election/1: .*alone/1 fails in a cluster: no leader[a-z ]+…\n.*Next: fix election/1`, text)
+	require.NotRegexp(t, `three servers|.{81}`, text)
+	require.Regexp(t, `(?s)FAIL  alone/1.*three servers.*FAIL  election/1.*Next: fix election/1`, shown(Pipe, r))
 }
 
 func TestASearchWithoutAResultIsNeverOK(t *testing.T) {
