@@ -10,7 +10,7 @@
 //	sentences.go  what has happened in a frame
 //	snapshots.go reads.go members.go   what parts 6, 7 and 8 add
 //	lessons.go    the lessons; lessons_later.go has those on parts 6 to 8
-//	checks.go     what lessons ask about a run
+//	checks.go     what lessons ask about the state of a run; events.go has the same for its steps
 //	inside.go     the fields and the prints of a student's servers
 //	play.go       the same game in a terminal
 //
@@ -32,12 +32,13 @@ import (
 // Run is what the page gets for a link.
 type Run struct {
 	Frames   []page.Frame
-	Rows     []figure.Row // the picture, as the figures of the chapters have it
-	Solved   int          `json:",omitzero"` // the frame at which the link's lesson is solved
-	Remarks  []Remark     `json:",omitzero"` // about wrong ways before that
-	FromZero bool         `json:",omitzero"` // the reader counts servers from 0, so server 1 is shown as S0
-	About    string       `json:",omitzero"` // what a recorded run is
-	Error    string       `json:",omitzero"` // why there are no frames
+	Rows     []figure.Row  // the picture, as the figures of the chapters have it
+	Solved   int           `json:",omitzero"` // the frame at which the link's lesson is solved
+	Remarks  []Remark      `json:",omitzero"` // about wrong ways before that
+	Awaited  map[int][]int `json:",omitzero"` // for each of the lesson's Steps that waits: the frames with its event
+	FromZero bool          `json:",omitzero"` // the reader counts servers from 0, so server 1 is shown as S0
+	About    string        `json:",omitzero"` // what a recorded run is
+	Error    string        `json:",omitzero"` // why there are no frames
 
 	Insides map[int][]Inside `json:",omitzero"` // by frame, for the steps of a student's server
 }
@@ -57,6 +58,7 @@ func follow(text string, in *inspector) (run Run) {
 	run.Rows = figure.Rows(run.Frames, false)
 	if l.lesson != nil {
 		run.Solved, run.Remarks = l.lesson.judge(run.Frames)
+		run.Awaited = l.lesson.awaited(run.Frames)
 	}
 	return run
 }

@@ -28,6 +28,8 @@ type explorer struct {
 	messages map[int]page.Message // on their way
 	memories map[int]memory       // by server
 	stale    bool                 // a stale read has been told
+
+	duplicating bool // the current order duplicates a message
 }
 
 // run returns the frames of a link: the first one is the start, and each event and each order adds
@@ -76,7 +78,7 @@ func (l link) run() ([]page.Frame, error) {
 	last := &e.frames[len(e.frames)-1].World
 	for _, w := range e.c.Waiting() { // these are still on their way
 		if m, ok := e.messages[w.Number]; ok {
-			m.Arrived = millis(w.At)
+			m.Arrived = max(millis(w.At), last.Now+0.001)
 			last.Messages = append(last.Messages, m)
 		}
 	}
@@ -155,9 +157,6 @@ func (e *explorer) look() {
 	for i, s := range e.c.Servers() {
 		e.world.Servers = append(e.world.Servers, e.server(s, before[i]))
 	}
-	for i, p := range e.clients {
-		e.world.Clients = append(e.world.Clients, page.Client{ID: string(rune('A' + i)), Calls: p.calls(e.world.Now)})
-	}
 	still := map[int]bool{}
 	for _, w := range e.c.Waiting() {
 		if w.Kind == "timer" && strings.Contains(w.Text, "election") && votes(e.world.Servers[w.From-1], w.From) {
@@ -170,8 +169,12 @@ func (e *explorer) look() {
 		if _, known := e.messages[w.Number]; !known {
 			m := e.message(w)
 			m.Sent = e.world.Now
-			if w.Kind == "message" {
+			switch {
+			case e.duplicating: // the network has made this copy, and nobody has sent it
+			case w.Kind == "message":
 				e.story.Sent(m)
+			case w.Kind == "request":
+				e.clients[w.From-1].attempts++
 			}
 			e.messages[w.Number] = m
 		}
@@ -181,6 +184,9 @@ func (e *explorer) look() {
 			delete(e.messages, number)
 			e.world.Messages = append(e.world.Messages, m)
 		}
+	}
+	for i, p := range e.clients {
+		e.world.Clients = append(e.world.Clients, page.Client{ID: string(rune('A' + i)), Calls: p.calls(e.world.Now)})
 	}
 }
 
@@ -223,7 +229,7 @@ func (p *player) calls(now float64) []page.Call {
 		return nil
 	}
 	p.began = cmp.Or(p.began, now)
-	call := page.Call{Text: p.call.String(), Began: p.began}
+	call := page.Call{Text: p.call.String(), Began: p.began, Attempts: p.attempts}
 	if p.call.Done() {
 		p.ended = cmp.Or(p.ended, now)
 		_, answer, _ := strings.Cut(p.answer(), ": ")

@@ -105,6 +105,7 @@ type player struct {
 	call *rafttest.Call // the latest; nil if there is none
 
 	began, ended float64 // of call, as explore shows them; 0 until it has seen that
+	attempts     int     // how often the client has sent the request of call, as far as explore has seen
 }
 
 // referee stands in for a test: the cluster reports a broken rule to it.
@@ -369,7 +370,7 @@ func (g *game) client(words []string) error {
 	}
 	p, err := g.player(letter)
 	if err == nil && (p.call == nil || p.call.Done()) {
-		p.began, p.ended = 0, 0
+		p.began, p.ended, p.attempts = 0, 0, 0
 		if first != nil {
 			p.AskFirst(first)
 		}

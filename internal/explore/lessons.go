@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"fmt"
 	"slices"
 
 	"raftkv/cmd/raftkv/page"
@@ -10,10 +11,10 @@ import (
 type Lesson struct {
 	Number      int // its address, as in lesson=7. Links exist, so it never changes.
 	Title, Task string
-	Hint        string   // the idea
-	Steps       []string // what to press. TestBrowserLessons reads them on the page, and does as they say.
-	Done        string   // what the visitor has seen, when the task is done
-	Begin       string   // the link with which it begins
+	Hint        string // the idea
+	Steps       []Step // what to press. TestBrowserLessons reads them on the page, and does as they say.
+	Done        string // what the visitor has seen, when the task is done
+	Begin       string // the link with which it begins
 
 	// WasStore is true if release 0.6 ran the lesson on the store. The links of that release name no part, so
 	// the page runs the store for a link to such a lesson that has do or at, but no part.
@@ -25,6 +26,39 @@ type Lesson struct {
 	missed func(run []page.Frame) string
 
 	Way, Wrong string // two links: one solves the task, and one seems to
+}
+
+// Step is one instruction of a lesson's solution. Each step that does not wait gives the next order of the lesson's Way.
+type Step struct {
+	Text  string
+	Waits bool
+
+	until func(run []page.Frame) bool // whether the awaited event is the run's last step; nil if the lesson ends with it
+}
+
+// press returns the step of pressing one of a server's own buttons, and choose that of choosing from its menu.
+func press(server int, button string) Step {
+	return Step{Text: fmt.Sprintf("At server %d, press %s.", server, button)}
+}
+
+func choose(server int, item string) Step { return press(server, "••• and then "+item) }
+
+// await returns the step of waiting for an event. The reader recognises the event by the quoted words.
+func await(words string, until func(run []page.Frame) bool) Step {
+	return Step{Text: "Press Next until the page says “" + words + "”.", Waits: true, until: until}
+}
+
+// awaited returns the value of [Run.Awaited].
+func (l Lesson) awaited(run []page.Frame) map[int][]int {
+	frames := map[int][]int{}
+	for number, step := range l.Steps {
+		for i := range run {
+			if step.until != nil && step.until(run[:i+1]) {
+				frames[number] = append(frames[number], i)
+			}
+		}
+	}
+	return frames
 }
 
 // LessonNumbered returns the lesson with a number; nil if there is none.
@@ -77,22 +111,26 @@ const (
 )
 
 // Steps that many lessons have.
-const (
-	pressSend   = "Press Send."
-	pressRepair = "Press Repair all connections."
-	untilDone   = "Press Next until the task is done."
-)
+var (
+	pressSend   = Step{Text: "Press Send."}
+	pressRepair = Step{Text: "Press Repair all connections."}
+	untilLeader = await("leads now", elected.justNow)
+	untilDone   = Step{Text: "Press Next until the task is done.", Waits: true}
 
-var loseTheAnswer = []string{pressSend, "Press Next until the page says “is on its way”.", "Beside “Done.”, press Lose it.", untilDone}
+	loseTheAnswer = []Step{pressSend, await("is on its way", responseLeaves), {Text: "Beside “Done.”, press Lose it."}, untilDone}
+)
 
 // Lessons are all lessons, in the order in which the page offers them: a problem comes before its repair.
 var Lessons = append([]Lesson{{
 	Number: 1, Title: "Elect a new leader", Begin: "part=part1&" + firstLeader, WasStore: true,
-	Task:   "Server 1 is the leader. Make another server the leader without crashing anything or cutting any connections.",
-	Hint:   "A server asks for votes when its election timeout expires. You can end the wait early from its ••• menu.",
-	Steps:  []string{"At server 3, press ••• and then Let it ask for votes now.", untilDone},
-	Done:   "All it takes is a newer term. The old leader steps down as soon as it sees that term in a message.",
-	solved: func(run []page.Frame) bool { return len(leaders(run)) > 1 && !harmed(run) },
+	Task:  "Server 1 is the leader. Make another server the leader without crashing anything or cutting any connections.",
+	Hint:  "A server asks for votes when its election timeout expires. You can end the wait early from its ••• menu.",
+	Steps: []Step{choose(3, "Let it ask for votes now"), untilDone},
+	Done:  "All it takes is a newer term. The old leader steps down as soon as it sees that term in a message.",
+	solved: func(run []page.Frame) bool {
+		now := leaders(run[len(run)-1:])
+		return len(now) == 1 && !now[1] && !harmed(run)
+	},
 	missed: func(run []page.Frame) string {
 		return when(harmed(run), "You have crashed a server or cut a connection. That can produce a new leader, but the task rules it out. Press Start again.")
 	},
@@ -101,42 +139,49 @@ var Lessons = append([]Lesson{{
 	Number: 2, Title: "A split vote", Begin: "part=part1&" + firstCandidate, WasStore: true,
 	Task:  "Server 1 has just asked for votes. Arrange for each server to get exactly one vote, so that nobody wins.",
 	Hint:  "Each server has one vote per term, and a candidate always votes for itself.",
-	Steps: []string{"At server 2, press ••• and then Let it ask for votes now.", "At server 3, press ••• and then Let it ask for votes now."},
-	Done:  "This is a split vote. Election timeouts are random, so it is unlikely to keep happening.",
+	Steps: []Step{choose(2, "Let it ask for votes now"), choose(3, "Let it ask for votes now"), untilDone},
+	Done:  "This is a split vote: each server has voted for itself, so it refuses the others. Election timeouts are random, so it is unlikely to keep happening.",
 	solved: func(run []page.Frame) bool {
 		now := latest(run).Servers
-		return !slices.ContainsFunc(now, func(s page.Server) bool { return s.State != "candidate" || s.Term != now[0].Term })
+		return askedForVote(alreadyVoted).justNow(run) &&
+			!slices.ContainsFunc(now, func(s page.Server) bool { return s.State != "candidate" || s.Term != now[0].Term })
 	},
 	missed: func(run []page.Frame) string {
-		return when(told(run, "gives its one vote"), "One server has voted for another, giving it two votes out of three. All three must ask before any request arrives. Press Start again.")
+		return when(askedForVote(granted).in(run), "One server has voted for another, so the vote is not split. All three must ask before any request arrives. Press Start again.")
 	},
 	Way: "part=part1&seed=5&do=1:timeout+2;2:timeout+3", Wrong: "part=part1&seed=5&do=1:timeout+2",
 }, {
 	Number: 3, Title: "Two out of three", Begin: "part=part2&" + firstLeader, WasStore: true,
 	Task:  "Crash a server, then send a command and get it committed.",
 	Hint:  "Two out of three is a majority. If you crash the leader, wait for a new one before sending the command.",
-	Steps: []string{"At server 3, press Crash.", pressSend, untilDone},
+	Steps: []Step{press(3, "Crash"), pressSend, untilDone},
 	Done:  "The entry is in two of the three logs. That is a majority, so the leader does not need the third server.",
 	solved: func(run []page.Frame) bool {
-		crash := slices.IndexFunc(run, func(f page.Frame) bool { return down(f.World) > 0 })
-		return down(latest(run)) == 1 && lastCommitted(latest(run)) > longestLog(run[crash].World)
+		now := latest(run)
+		return down(now) == 1 && atServer(func(was, s page.Server) bool {
+			if s.State != "leader" || s.Commit <= was.Commit || !isCommand(s.Log[s.Commit-1]) {
+				return false
+			}
+			ids := holders(now, s.Commit, s.Log[s.Commit-1].Term)
+			return len(ids) == 2 && now.Servers[ids[0]-1].State != "down" && now.Servers[ids[1]-1].State != "down"
+		}).justNow(run)
 	},
 	missed: func(run []page.Frame) string {
 		if down(latest(run)) > 1 {
 			return "Too many servers are down: there is no majority left, so nothing can be committed. Restart one."
 		}
-		return when(lastCommitted(latest(run)) > 0, "A command is committed, but it was sent while all servers were running. Send one while a server is down.")
+		return when(lastCommitted(latest(run)) > 0, "A command is committed, but the task needs one that is sent and committed while a server is down.")
 	},
 	Way: "part=part2&seed=5&do=18:crash+3;19:submit+x=bar", Wrong: "part=part2&seed=5&do=18:submit+x=bar;40:crash+3",
 }, {
 	Number: 4, Title: "One out of three", Begin: "part=part4&" + firstLeader, WasStore: true,
 	Task:  "Crash two servers, then have a client send a request. What does the client hear within a second?",
 	Hint:  "Send the request after both crashes, then let time pass.",
-	Steps: []string{"At server 2, press Crash.", "At server 3, press Crash.", pressSend, untilDone},
+	Steps: []Step{press(2, "Crash"), press(3, "Crash"), pressSend, untilDone},
 	Done:  "It gets no result. A lone server cannot know what the other two have decided without it.",
 	solved: func(run []page.Frame) bool {
 		now := latest(run)
-		return down(now) == 2 && slices.ContainsFunc(calls(now), func(c page.Call) bool { return c.Ended == 0 && now.Now-c.Began > 1000 })
+		return slices.ContainsFunc(calls(now), func(c page.Call) bool { return c.Ended == 0 && now.Now-c.Began > 1000 && twoDownSince(run, c.Began) })
 	},
 	missed: func(run []page.Frame) string {
 		return when(allAnswered(latest(run)), "The client got its answer, because a majority was still running. Send a request while two servers are down.")
@@ -146,18 +191,23 @@ var Lessons = append([]Lesson{{
 	Number: 5, Title: "Written but not committed", Begin: "part=part2&" + firstLeader, WasStore: true,
 	Task: "Make an entry disappear from a log.",
 	Hint: "A leader that is cut off still appends the commands it receives, but cannot commit them.",
-	Steps: []string{
-		"At server 1, press ••• and then Cut it off.", pressSend, "Press Next until the page says “leads now”.", pressRepair, untilDone,
+	Steps: []Step{
+		choose(1, "Cut it off"), pressSend, untilLeader, pressRepair, untilDone,
 	},
 	Done: "The entry was never committed, so no client had been promised anything. The client must resend the command.",
 	solved: func(run []page.Frame) bool {
-		return ever(run, func(f page.Frame) bool { return f.Line != nil && f.Line.Turn == "overwritten" })
+		return atServer(func(was, now page.Server) bool {
+			first := firstRemoved(was, now)
+			wasCommitted := func(s page.Server) bool { return s.Commit >= first && hasEntry(s, first, was.Log[first-1].Term) }
+			return first > 0 && slices.ContainsFunc(was.Log[first-1:], isCommand) &&
+				!ever(run, func(f page.Frame) bool { return slices.ContainsFunc(f.World.Servers, wasCommitted) })
+		}).justNow(run)
 	},
 	missed: func(run []page.Frame) string {
 		switch now := latest(run); {
 		case lastCommitted(now) > 0 && !conflict(now):
 			return "This entry is committed, so every later leader will have it. Cut off the leader before it gets a command."
-		case told(run, "All connections work again") && !told(run, " wants: ") && !told(run, "gets a command"):
+		case healed.in(run) && len(requests(run)) == 0 && !slices.ContainsFunc(now.Servers, func(s page.Server) bool { return slices.ContainsFunc(s.Log, isCommand) }):
 			return "The leader got no command while it was cut off, so it has no entry to lose. Press Start again."
 		}
 		return ""
@@ -167,21 +217,22 @@ var Lessons = append([]Lesson{{
 	Number: 6, Title: "The election restriction", Begin: "part=part2&" + firstLeader, WasStore: true,
 	Task: "Make server 3 ask for votes while it is missing a committed entry. Who refuses, and why?",
 	Hint: "Cut off server 3 so that it misses a write. Once reconnected, it must ask before the leader sends it the entry.",
-	Steps: []string{
-		"At server 3, press ••• and then Cut it off.", pressSend, "Press Next until the page says “is committed”.", pressRepair,
-		"At server 3, press ••• and then Let it ask for votes now.", untilDone,
+	Steps: []Step{
+		choose(3, "Cut it off"), pressSend, await("is committed", committed.justNow), pressRepair,
+		choose(3, "Let it ask for votes now"), untilDone,
 	},
 	Done: "A server refuses a candidate whose log is behind its own: an older last term, or the same last term and fewer entries. That is why no server can win without the committed entries.",
 	solved: func(run []page.Frame) bool {
-		return told(run, "has a log that is more up-to-date than that of server 3")
+		return lacksCommitted(latest(run), 3) &&
+			askedForVote(func(candidate int, voter page.Server) bool { return candidate == 3 && voter.VotedFor == 0 }).justNow(run)
 	},
 	missed: func(run []page.Frame) string {
-		if told(run, "vote of this term to server 3") {
+		if askedForVote(func(candidate int, voter page.Server) bool { return candidate == 3 && granted(3, voter) }).in(run) {
 			return "Server 3 received a vote because its log was not behind the voter's log. Press Start again."
 		}
 		now := latest(run)
-		return when(lastCommitted(now) > 0 && len(now.Servers[2].Log) >= len(now.Servers[0].Log),
-			"Server 3 has received the entry, so its log is up to date. It must miss a write and ask for votes before it catches up.")
+		return when(lastCommitted(now) > 0 && !lacksCommitted(now, 3),
+			"Server 3 has every committed entry. It must miss a write and ask for votes before it catches up.")
 	},
 	Way: "part=part2&seed=5&do=18:isolate+3;19:submit+x=bar;26:heal;27:timeout+3", Wrong: "part=part2&seed=5&do=18:isolate+3;19:heal;20:timeout+3",
 }, {
@@ -191,7 +242,7 @@ var Lessons = append([]Lesson{{
 	Steps: loseTheAnswer,
 	Done:  "The client got no answer, so it retried, and part 4 appended a second time. The next lesson shows the fix.",
 	solved: func(run []page.Frame) bool {
-		return count(run, " wants: append") == 1 && told(run, " wants: append x bar.") && holds(latest(run), "barbar")
+		return holds(latest(run), "barbar") && retriedOneAppend(run)
 	},
 	missed: missedTheAnswer,
 	Way:    "part=part4&seed=5&do=14:A+append+x+bar;21:message+lose+35", Wrong: "part=part4&seed=5&do=14:A+append+x+bar;40:A+append+x+bar",
@@ -203,17 +254,23 @@ var Lessons = append([]Lesson{{
 	Done:  "The client retried with the same request number, “A 1”. The server recognised it and did not append again.",
 	solved: func(run []page.Frame) bool {
 		now := latest(run)
-		return holds(now, "bar") && slices.ContainsFunc(calls(now), func(c page.Call) bool { return c.Duplicate })
+		return holds(now, "bar") && slices.ContainsFunc(calls(now), func(c page.Call) bool { return c.Duplicate }) && retriedOneAppend(run)
 	},
 	missed: missedTheAnswer,
 	Way:    "part=part5&seed=5&do=18:A+append+x+bar;26:message+lose+42", Wrong: "part=part5&seed=5&do=18:A+append+x+bar;19:message+lose+33",
 }, {
 	Number: 9, Title: "Two leaders", Begin: "part=part1&" + firstLeader, WasStore: true,
-	Task:   "Make two servers believe that they are the leader at the same time. Is that a bug?",
-	Hint:   "In this part, a leader steps down only when it hears of a newer term. Make sure that it hears nothing.",
-	Steps:  []string{"At server 1, press ••• and then Cut it off.", untilDone},
-	Done:   "It is not a bug. Their terms differ, and the old leader cannot reach a majority, so it cannot decide anything.",
-	solved: func(run []page.Frame) bool { return len(leaders(run[len(run)-1:])) == 2 },
+	Task:  "Make two servers believe that they are the leader at the same time. Is that a bug?",
+	Hint:  "In this part, a leader steps down only when it hears of a newer term. Make sure that it hears nothing.",
+	Steps: []Step{choose(1, "Cut it off"), untilDone},
+	Done:  "It is not a bug. Their terms differ, and a majority has moved on to the newer term, so the old leader cannot decide anything.",
+	solved: func(run []page.Frame) bool {
+		servers := latest(run).Servers
+		return len(leaders(run[len(run)-1:])) == 2 && slices.ContainsFunc(servers, func(old page.Server) bool {
+			ahead := slices.DeleteFunc(slices.Clone(servers), func(s page.Server) bool { return s.Term <= old.Term })
+			return old.State == "leader" && 2*len(ahead) > len(servers)
+		})
+	},
 	missed: func(run []page.Frame) string {
 		return when(len(leaders(run)) > 1, "There is a new leader, but the old one has crashed or has heard of the new term. It must keep running but hear nothing.")
 	},
@@ -222,11 +279,10 @@ var Lessons = append([]Lesson{{
 	Number: 10, Title: "Five servers, two failures", Begin: "part=part4&seed=1&servers=5&at=60", WasStore: true,
 	Task:  "Crash the leader and one more of the five servers. Then show that a client can still get an answer.",
 	Hint:  "The three remaining servers must elect a leader before the client can get its answer.",
-	Steps: []string{"At server 4, press Crash.", "At server 2, press Crash.", "Press Next until the page says “leads now”.", pressSend, untilDone},
+	Steps: []Step{press(4, "Crash"), press(2, "Crash"), untilLeader, pressSend, untilDone},
 	Done:  "Three out of five is a majority. Six servers would still tolerate only two failures.",
 	solved: func(run []page.Frame) bool {
-		now := latest(run)
-		return down(now) == 2 && len(leaders(run)) > 1 && slices.ContainsFunc(calls(now), func(c page.Call) bool { return c.Ended > 0 && c.Began >= firstCrash(run) })
+		return callEnds(func(c page.Call) bool { return twoDownSince(run, c.Began) }).justNow(run) && leaderCrashed.in(run)
 	},
 	missed: func(run []page.Frame) string {
 		if down(latest(run)) > 2 {
@@ -239,11 +295,11 @@ var Lessons = append([]Lesson{{
 	Number: 12, Title: "A server that votes twice", Begin: "bug=double-vote&part=part1&" + firstCandidate, WasStore: true,
 	Task:   "This code has a bug: a server does not check whether it has already voted. Use it to break one of Raft’s rules.",
 	Hint:   "Nothing goes wrong with a single candidate. Server 1 has just asked for votes, so add a second candidate right away.",
-	Steps:  []string{"At server 3, press ••• and then Let it ask for votes now.", untilDone},
-	Done:   "If one server votes twice, two candidates can win the same term. Most elections never expose this bug.",
-	solved: func(run []page.Frame) bool { return told(run, "A rule of Raft is broken") },
+	Steps:  []Step{choose(3, "Let it ask for votes now"), untilDone},
+	Done:   "One server has voted for two candidates in the same term. If both count that vote, each can reach two out of three, and the term has two leaders. The safety checker stops the run before that.",
+	solved: atServer(votesTwice).justNow,
 	missed: func(run []page.Frame) string {
-		return when(told(run, "leads now") && count(run, "begins term 1.") == 1,
+		return when(wonUnopposed(run),
 			"There was one candidate, so no server was asked twice, and the bug did no harm. Press Start again.")
 	},
 	Way: "bug=double-vote&part=part1&seed=5&do=1:timeout+3", Wrong: "bug=double-vote&part=part1&seed=5&do=1:timeout+1",
@@ -251,19 +307,23 @@ var Lessons = append([]Lesson{{
 	Number: 11, Title: "A vote survives a crash", Begin: "part=part3&" + firstCandidate, WasStore: true,
 	Task: "Server 2 votes, crashes and restarts. What does it say when another server asks for its vote in the same term?",
 	Hint: "You need a second candidate in term 1. Crash server 2 after the first request reaches it but before the second does.",
-	Steps: []string{
-		"At server 3, press ••• and then Let it ask for votes now.", "Press Next until the page says “Yes: server 2”.",
-		"At server 2, press Crash.", "At server 2, press Restart.", untilDone,
+	Steps: []Step{
+		choose(3, "Let it ask for votes now"), await("Yes: server 2", server2Votes.justNow),
+		press(2, "Crash"), press(2, "Restart"), untilDone,
 	},
 	Done: "The server saved its vote to disk before sending it. If it could vote twice, there could be two leaders in one term.",
 	solved: func(run []page.Frame) bool {
-		return told(since(since(run, "Yes: server 2"), "Server 2 starts again"), "server 2 has voted for server")
+		voter := latest(run).Servers[1]
+		return server2Refuses.justNow(run) && ever(run, func(f page.Frame) bool {
+			s := f.World.Servers[1]
+			return s.State == "down" && s.Term == voter.Term && s.VotedFor == voter.VotedFor
+		})
 	},
 	missed: func(run []page.Frame) string {
 		switch {
-		case told(run, "server 2 has voted for server"):
+		case server2Refuses.in(run):
 			return "Server 2 has refused, but it has not crashed since its vote. Press Back to the vote, then crash and restart it."
-		case told(run, "leads now") && !told(run, "Server 3 must not wait"):
+		case wonUnopposed(run):
 			return "The election is over, and there was only one candidate to ask server 2. Press Start again, and make a second one."
 		}
 		return ""
@@ -271,14 +331,47 @@ var Lessons = append([]Lesson{{
 	Way: "part=part3&seed=5&do=1:timeout+3;3:crash+2;4:restart+2", Wrong: "part=part3&seed=5&do=1:timeout+3;2:crash+2;3:restart+2",
 }}, laterLessons...)
 
+var (
+	server2Votes   = askedForVote(func(candidate int, voter page.Server) bool { return voter.ID == 2 && granted(candidate, voter) })
+	server2Refuses = askedForVote(func(candidate int, voter page.Server) bool {
+		return voter.ID == 2 && voter.VotedFor != 2 && alreadyVoted(candidate, voter)
+	})
+)
+
+// wonUnopposed reports whether there has been a leader, and no candidate other than server 1.
+func wonUnopposed(run []page.Frame) bool {
+	return elected.in(run) && !atServer(func(_, now page.Server) bool { return now.ID != 1 && now.State == "candidate" }).in(run)
+}
+
+// theAppend is the request of the lessons in which an answer must get lost.
+const theAppend = "append x bar"
+
+// retriedOneAppend reports whether the only request of a run is client A's append, an answer was lost, and
+// the client itself has sent the request again. A copy that the network has made is no retry.
+func retriedOneAppend(run []page.Frame) bool {
+	all, copies := requests(run), 0
+	for _, f := range run {
+		if arrived(f.World).Kind == "request" || slices.ContainsFunc(f.World.Messages, func(m page.Message) bool { return m.Kind == "request" && m.Arrived == 0 }) {
+			copies++
+		}
+	}
+	if len(all) != 1 || all[0].Text != theAppend || !lost("answer").in(run) {
+		return false
+	}
+	byA := latest(run).Clients[0].Calls
+	return len(byA) == 1 && byA[0].Began == all[0].Began && copies > 1 && copies <= byA[0].Attempts
+}
+
 // missedTheAnswer is the remark of the lessons in which an answer must get lost.
 func missedTheAnswer(run []page.Frame) string {
-	switch {
-	case count(run, " wants: ") > 1:
+	switch all := requests(run); {
+	case len(all) == 0:
+		return ""
+	case len(all) > 1:
 		return "That is a second request, with its own number. The task needs a single request that the client retries by itself. Press Start again."
-	case told(run, " wants: ") && !told(run, " wants: append x bar."):
+	case all[0].Text != theAppend:
 		return "The task needs the request “append x bar”. Press Start again."
-	case (told(run, "“append x bar” is lost") || told(run, "“append x bar (A, request 1)” is lost")) && !told(run, "is on its way"):
+	case lost("request").in(run) && longestLog(latest(run)) == longestLog(lost("request").since(run)[0].World) && !lost("answer").in(run):
 		return "You have lost the request, so the store has done nothing yet. When the client retries, lose the answer."
 	}
 	return when(answered(latest(run)), "The answer has arrived, so the client has no reason to retry. Press Back until “Done.” is on its way, and lose it.")

@@ -20,13 +20,13 @@ const (
 )
 
 var (
-	readAtTheOldLeader = []string{
-		"Press Next until the page says “leads now”.", "At server 3, press ••• and then Send the request here.",
-		"Press Next until the page says “Client A hears”.", "At server 1, press ••• and then Read the key here.", untilDone,
+	readAtTheOldLeader = []Step{
+		untilLeader, choose(3, "Send the request here"),
+		await("Client A hears", callEnds(isWrite).justNow), choose(1, "Read the key here"), untilDone,
 	}
-	growBehindACut = []string{
-		"At server 1, press ••• and then Cut its connection to S2.", "At server 1, press ••• and then Cut its connection to S3.",
-		"Press Change the voters.", untilDone,
+	growBehindACut = []Step{
+		choose(1, "Cut its connection to S2"), choose(1, "Cut its connection to S3"),
+		{Text: "Press Change the voters."}, untilDone,
 	}
 )
 
@@ -35,11 +35,13 @@ var laterLessons = []Lesson{{
 	Number: 13, Title: "A follower that needs a snapshot", Begin: beforeSnapshot + "&at=64",
 	Task: "After one more entry, each server will replace its log with a snapshot. Make the leader send its snapshot to a follower.",
 	Hint: "The follower must miss an entry and return only after the leader has discarded that entry from its log.",
-	Steps: []string{
-		"At server 3, press Crash.", pressSend, "Press Next until the page says “Server 1 saves its data”.", "At server 3, press Restart.", untilDone,
+	Steps: []Step{
+		press(3, "Crash"), pressSend, await("Server 1 saves its data", snapshotTaken(1).justNow), press(3, "Restart"), untilDone,
 	},
-	Done:   "The leader no longer had the entry, so it sent the result of all the entries with InstallSnapshot. The follower has the same data without ever seeing that entry.",
-	solved: func(run []page.Frame) bool { return told(run, "replaces its data with the snapshot") },
+	Done: "The leader no longer had the entry, so it sent the result of all the entries with InstallSnapshot. The follower has caught up without ever seeing that entry.",
+	solved: atServer(func(was, now page.Server) bool {
+		return now.Snapshot > was.Snapshot && !hasEntry(was, now.Snapshot, now.Log[now.Snapshot-1].Term)
+	}).justNow,
 	missed: func(run []page.Frame) string {
 		return when(!slices.ContainsFunc(latest(run).Servers, func(s page.Server) bool { return s.Snapshot == 0 }),
 			"Each server has received all entries and taken its own snapshot. A follower must stay away until the leader has its snapshot. Press Start again.")
@@ -49,22 +51,23 @@ var laterLessons = []Lesson{{
 	Number: 14, Title: "A snapshot that forgets clients", Begin: "bug=snapshot-without-sessions&" + beforeSnapshot + "&at=64",
 	Task: "This code has a bug: a snapshot contains the data but not each client’s last request. Append “bar” to x just once, and make a server end up with “barbar”.",
 	Hint: "Lose the answer so that the client retries. Before it does, a server must take a snapshot, crash and restart from it.",
-	Steps: slices.Concat(loseTheAnswer[:3], []string{
-		"Press Next until the page says “Server 2 saves its data”.", "At server 2, press Crash.", "At server 2, press Restart.", untilDone,
+	Steps: slices.Concat(loseTheAnswer[:3], []Step{
+		await("Server 2 saves its data", snapshotTaken(2).justNow), press(2, "Crash"), press(2, "Restart"), untilDone,
 	}),
-	Done: "The other servers recognise request “A 4” and skip it, so the data diverges for good. That is why part 6 includes lastRequestIDPerClient in the snapshot.",
+	Done: "A server that still remembers request “A 4” skips the retry, so the data diverges for good. That is why part 6 includes lastRequestIDPerClient in the snapshot.",
 	solved: func(run []page.Frame) bool {
-		return count(run, " wants: append") == 1 && told(run, "a second time") && holds(latest(run), "barbar")
+		now := latest(run)
+		return len(run) > snapshotIsDue && holds(now, "barbar") && slices.ContainsFunc(now.Servers, skippedDuplicate) && retriedOneAppend(run[snapshotIsDue:])
 	},
 	missed: func(run []page.Frame) string {
-		if told(run, answerDuplicate) && !told(run, "It loads its snapshot") {
+		duplicate := callEnds(func(c page.Call) bool { return c.Duplicate }).in(run)
+		if duplicate && !loadedSnapshot.in(run) {
 			return "The client retried, but every server remembered the request. A server forgets it only if it starts from its snapshot. Press Start again."
 		}
-		if told(run, answerDuplicate) || len(run) <= snapshotIsDue+1 {
+		if duplicate || len(run) <= snapshotIsDue {
 			return ""
 		}
-		own := run[snapshotIsDue+1:] // without the three requests with which the lesson begins
-		return when(told(own, " wants: "), missedTheAnswer(own))
+		return missedTheAnswer(run[snapshotIsDue:]) // without the three requests with which the lesson begins
 	},
 	Way:   "bug=snapshot-without-sessions&" + beforeSnapshot + ";64:A+append+x+bar;73:message+lose+111;83:crash+2;84:restart+2",
 	Wrong: "bug=snapshot-without-sessions&" + beforeSnapshot + ";64:A+append+x+bar;73:message+lose+111",
@@ -73,8 +76,8 @@ var laterLessons = []Lesson{{
 	Task:   "This code has a bug: a leader answers reads immediately from its own data. Server 1 has just been cut off. Make a client read an outdated value of x.",
 	Hint:   "There are briefly two leaders. Write to the new one and, as soon as that completes, read from the old one. Use each server’s ••• menu.",
 	Steps:  readAtTheOldLeader,
-	Done:   "This is a stale read: the client got the value from before its own write. Server 1 will step down at its next quorum check, but that is too late.",
-	solved: func(run []page.Frame) bool { return told(run, "is not linearizable") },
+	Done:   "This is a stale read: the client got the value from before a write that had already completed. The old leader’s next quorum check comes too late to prevent it.",
+	solved: func(run []page.Frame) bool { return turns(run, "stale") },
 	missed: missedTheOldLeader,
 	Way:    "bug=read-without-a-round&" + leaderCutOff + ";65:A+append+x+bar+to+3;76:A+get+x+to+1",
 	Wrong:  "bug=read-without-a-round&" + leaderCutOff + ";65:A+append+x+bar+to+3",
@@ -83,20 +86,23 @@ var laterLessons = []Lesson{{
 	Task:  "This is part 7 without the bug. Server 1 has just been cut off. Write x on the next leader, then read x from server 1 while it still believes it is the leader.",
 	Hint:  "Write to the new leader and, as soon as that completes, read from server 1. Use each server’s ••• menu. Then watch what the read waits for.",
 	Steps: readAtTheOldLeader,
-	Done:  "A leader answers a read only once a majority has replied to a heartbeat sent after the read arrived. Server 1 got no replies, so the client tried elsewhere.",
+	Done:  "A leader answers a read only once a majority has replied to a heartbeat sent after the read arrived. Server 1 never got that confirmation, so the client had to retry.",
 	solved: func(run []page.Frame) bool {
-		refused := since(since(since(since(run, "Server 1 is cut off"), "“"+answerDone+"”"), "The read waits. Server 1"), "It refuses the read")
-		return told(refused, "The value is") && allAnswered(latest(run))
+		refused := readRefused.since(readWaits.since(writtenElsewhere.since(partitioned.since(run))))
+		return refused != nil && callEnds(func(c page.Call) bool { return isRead(c) && c.Began < refused[0].World.Now && c.Attempts > 1 }).justNow(refused)
 	},
 	missed: missedTheOldLeader,
 	Way:    leaderCutOff + ";65:A+append+x+bar+to+3;76:A+get+x+to+1", Wrong: leaderCutOff + ";65:A+append+x+bar+to+3",
 }, {
 	Number: 17, Title: "Two majorities", Begin: "bug=no-joint-configuration&" + threeOfFive + "&at=30",
-	Task:   "This code has a bug: the leader switches straight from the old voters to the new. The voters are 1, 2 and 3. Add servers 4 and 5 so that two groups each believe they are a majority.",
-	Hint:   "Servers 1, 4 and 5 are three out of five. Servers 2 and 3 are two out of three, as long as they do not hear of the change.",
-	Steps:  growBehindACut,
-	Done:   "Servers 1, 4 and 5 (three out of five) committed entry 2. Servers 2 and 3 (two out of three) elected a leader that lacks it.",
-	solved: func(run []page.Frame) bool { return told(run, "A rule of Raft is broken") },
+	Task:  "This code has a bug: the leader switches straight from the old voters to the new. The voters are 1, 2 and 3. Add servers 4 and 5 so that two groups each believe they are a majority.",
+	Hint:  "Servers 1, 4 and 5 are three out of five. Servers 2 and 3 are two out of three, as long as they do not hear of the change.",
+	Steps: growBehindACut,
+	Done:  "Servers 1, 4 and 5 (three out of five) committed entry 2. Servers 2 and 3 (two out of three) elected a leader that lacks it.",
+	solved: func(run []page.Frame) bool {
+		now := latest(run)
+		return now.Servers[0].Commit >= 2 && grewWithout2And3(now) && slices.ContainsFunc(now.Servers[1:3], func(s page.Server) bool { return s.State == "leader" })
+	},
 	missed: missedTheCut,
 	Way:    "bug=no-joint-configuration&" + threeOfFive + "&do=30:cut+1-2;31:cut+1-3;32:voters+1,2,3,4,5",
 	Wrong:  "bug=no-joint-configuration&" + threeOfFive + "&do=30:voters+1,2,3,4,5",
@@ -107,27 +113,49 @@ var laterLessons = []Lesson{{
 	Steps: growBehindACut,
 	Done:  "Under joint consensus, servers 1, 4 and 5 also need two of the old voters, so they commit nothing. Only servers 2 and 3 can make progress.",
 	solved: func(run []page.Frame) bool {
-		servers := latest(run).Servers
-		return slices.ContainsFunc(servers, func(s page.Server) bool { return len(s.OldVoters) > 0 && s.Commit == 1 }) &&
-			slices.ContainsFunc(servers, func(s page.Server) bool {
-				return s.State == "leader" && len(s.OldVoters) == 0 && s.Term > 1 && s.Commit > 1
-			})
+		now := latest(run)
+		return now.Servers[0].Commit == 1 && grewWithout2And3(now) &&
+			slices.ContainsFunc(now.Servers[1:3], func(s page.Server) bool { return s.State == "leader" && s.Commit > 1 })
 	},
 	missed: missedTheCut,
 	Way:    threeOfFive + "&do=30:cut+1-2;31:cut+1-3;32:voters+1,2,3,4,5", Wrong: threeOfFive + "&do=30:voters+1,2,3,4,5",
 }}
 
+var (
+	loadedSnapshot event = func(was, now page.World) bool {
+		return slices.ContainsFunc(now.Servers, func(s page.Server) bool {
+			return was.Servers[s.ID-1].State == "down" && s.State != "down" && s.Snapshot > 0
+		})
+	}
+	writtenElsewhere event = func(was, now page.World) bool { return callEnds(isWrite)(was, now) && arrived(now).From != 1 }
+
+	// These happen at server 1, the old leader.
+	readWaits   = atServer(func(was, now page.Server) bool { return now.ID == 1 && now.Reads > was.Reads })
+	readRefused = atServer(func(was, now page.Server) bool { return now.ID == 1 && was.Reads > 0 && now.State != "leader" })
+	steppedDown = atServer(func(was, now page.Server) bool { return now.ID == 1 && was.State == "leader" && now.State != "leader" })
+)
+
+// skippedDuplicate reports whether a server has recognised a retry of the append, and so still holds one bar.
+func skippedDuplicate(s page.Server) bool {
+	return s.Data["x"] == "bar" && slices.ContainsFunc(s.Log, func(e page.Entry) bool { return e.Repeated })
+}
+
+// grewWithout2And3 reports whether server 1's entry 2, which makes all five servers voters, has reached only servers 4 and 5.
+func grewWithout2And3(w page.World) bool {
+	return len(w.Servers[0].Voters) == 5 && slices.Equal(holders(w, 2, 1), []int{1, 4, 5})
+}
+
 // missedTheOldLeader tells the visitor what went wrong, in the lessons in which server 1 must get a read
 // after another leader's write. It returns "" if the run can still solve the lesson.
 func missedTheOldLeader(run []page.Frame) string {
-	run = since(run, "Server 1 is cut off")
-	written := since(run, "hears from server 3: “"+answerDone)
+	run = partitioned.since(run)
+	written := writtenElsewhere.since(run)
 	switch {
-	case told(written, "The read waits. Server 1"):
+	case readWaits.in(written):
 		return ""
-	case told(run, "Server 1 no longer leads"):
-		return "Server 1 has stepped down at its quorum check. Before that happens, a write must complete at the new leader, and the read must reach server 1. Press Start again."
-	case told(run, " wants: get") && !told(written, " wants: get"):
+	case steppedDown.in(run):
+		return "Server 1 has stepped down. Before that happens, a write must complete at the new leader, and the read must reach server 1. Press Start again."
+	case callBegins(isRead).in(run) && !callBegins(isRead).in(written):
 		return "This read began before a write completed on the new leader, so the old value is a correct answer. Write first, and wait for “Done.”"
 	}
 	return ""

@@ -2,7 +2,6 @@ package explore
 
 import (
 	"fmt"
-	"strings"
 
 	"raftkv/cmd/raftkv/page"
 	"raftkv/rafttest"
@@ -38,7 +37,7 @@ func (e *explorer) tellStale() string {
 		return ""
 	}
 	for _, c := range e.world.Clients {
-		if len(c.Calls) > 0 && c.Calls[0].Ended == e.world.Now && strings.HasPrefix(c.Calls[0].Text, "get ") && e.kv.Linearizable() != nil {
+		if len(c.Calls) > 0 && c.Calls[0].Ended == e.world.Now && isRead(c.Calls[0]) && e.kv.Linearizable() != nil {
 			e.stale = true // after one stale read the history is never linearizable, so later reads cannot be checked
 			return "No order of the calls explains this answer. The store is not linearizable."
 		}

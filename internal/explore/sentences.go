@@ -127,7 +127,9 @@ func (e *explorer) obey(words string) error {
 	if err := e.try(strings.Fields(words)); err != nil {
 		return fmt.Errorf("%s: %w", words, err)
 	}
+	e.duplicating = strings.HasPrefix(words, "message double")
 	e.look()
+	e.duplicating = false
 	text := fmt.Sprintf("You: %s.", words)
 	switch verb {
 	case "A", "B", "C":

@@ -66,8 +66,8 @@ func TestBrowserTheTasksActionIsPrimary(t *testing.T) {
 	for _, l := range explore.Lessons {
 		p.run(`follow('lesson=%d')`, l.Number)
 		for _, step := range l.Steps {
-			require.Equal(t, stepUntil.MatchString(step), p.run(primary) == "Next ▶", "%s: the primary button before %q", l.Title, step)
-			p.obey(step)
+			require.Equal(t, step.Waits, p.run(primary) == "Next ▶", "%s: the primary button before %q", l.Title, step.Text)
+			p.obey(step.Text)
 		}
 	}
 	p.run(`follow('lesson=10')`)

@@ -175,7 +175,7 @@ func TestBrowserLaterParts(t *testing.T) {
 		p.picture(fmt.Sprint("lesson-", number, "-begins"))
 		steps := explore.LessonNumbered(number).Steps
 		for _, step := range steps[:len(steps)-1] {
-			p.obey(step)
+			p.obey(step.Text)
 		}
 		p.obey("Press Next until the page says “" + until + "”.")
 		p.picture(fmt.Sprint("lesson-", number, "-midway"))

@@ -11,7 +11,7 @@ const parts = {
 const opening = 'part=store&seed=5&do=18:A+append+x+bar&at=25'
 let contents = null // { Lessons, Bugs, Static, Sizes, Book }
 let fields = null // of the link, without its orders and its moment
-let futures = [] // each { orders: [[after, words]], frames, rows, solved, remarks, about, fromZero, insides, seen }
+let futures = [] // each { orders: [[after, words]], frames, rows, solved, remarks, awaited, about, fromZero, insides, seen }
 let mine = null // the future that is shown
 let watched = 0 // the server whose inside is shown; 0 for the one that has taken the latest step
 let now = 0 // in milliseconds of the run
@@ -73,9 +73,9 @@ function drawFrame (n) {
 // drawSuggestion offers the next action. Which server to harm is the puzzle of most lessons, so until a hint
 // the action is offered at every server.
 function drawSuggestion (n) {
-  let step = lesson() && dueStep(lesson(), mine, n, !help.level)
-  if (opening.startsWith(link(fields, mine.orders) + '&at=')) step = 'Beside “Done.”, press Lose it.'
-  suggest(step, n >= mine.solved, !help.level)
+  let due = lesson() && dueOrder(lesson(), mine, n, !help.level)
+  if (opening.startsWith(link(fields, mine.orders) + '&at=')) due = 'message lose'
+  suggest(due, n >= mine.solved, !help.level)
 }
 
 // drawVerdict says that the lesson is solved, or what has gone another way, or that the run is over.
@@ -91,7 +91,7 @@ function drawVerdict (n) {
 function help (level) {
   help.level = level
   $('hint').textContent = level === 1 ? lesson().Hint : ''
-  $('steps').innerHTML = level === 2 ? lesson().Steps.map(step => `<li>${safe(step)}</li>`).join(' ') : ''
+  $('steps').innerHTML = level === 2 ? lesson().Steps.map(step => `<li>${safe(step.Text)}</li>`).join(' ') : ''
   $('help-me').textContent = ['Hint', 'Show the steps', 'Hide the steps'][level]
 }
 
@@ -117,7 +117,7 @@ const harms = (id, about) => [['lose', 'Lose it'], ['delay', 'Delay'], ['double'
 function drawTalk () {
   const name = id => id < 0 ? 'ABC'[-id - 1] : 'S' + id
   const rank = m => m.From < 0 || m.To < 0 ? 0 : m.Kind === 'beat' || m.Kind === 'ack' ? 2 : 1 // the list shows only its first rows
-  const rows = flying().sort((a, b) => rank(a) - rank(b)).map(m => `<span><b>${name(m.From)} → ${name(m.To)}</b> “${safe(m.Text)}”</span> ${harms(m.ID, `${name(m.From)} to ${name(m.To)}, ${m.Text}`)}`)
+  const rows = flying().sort((a, b) => rank(a) - rank(b)).map(m => `<span data-kind="${m.Kind}"><b>${name(m.From)} → ${name(m.To)}</b> “${safe(m.Text)}”</span> ${harms(m.ID, `${name(m.From)} to ${name(m.To)}, ${m.Text}`)}`)
   list('talk', 'Messages on their way', rows)
 }
 
@@ -219,7 +219,7 @@ async function load (fields, orders) {
   $('progress').hidden = true
   loading = draw.shown = null
   if (run instanceof Error) return say(run.message, true)
-  return { orders, frames: run.Frames, rows: run.Rows ?? [], solved: run.Solved, remarks: run.Remarks ?? [], about: run.About, fromZero: run.FromZero, insides: run.Insides, seen: 0 }
+  return { orders, frames: run.Frames, rows: run.Rows ?? [], solved: run.Solved, remarks: run.Remarks ?? [], awaited: run.Awaited ?? {}, about: run.About, fromZero: run.FromZero, insides: run.Insides, seen: 0 }
 }
 
 // order does something now. If time had gone on from here, that future stays, and another one begins.

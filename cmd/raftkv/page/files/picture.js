@@ -42,7 +42,7 @@ function drawNames (list, world, orders) {
       key: JSON.stringify([serverName(s.ID), alone, outside, s.State, s.Term, s.VotedFor, first, more]), kind: 'server ' + s.State,
       html: `<b><span>${serverName(s.ID)}</span> ${hasTerm(s) ? `<span class="term ${color(s.Term)}">term ${s.Term}</span>` : ''}</b><span>${outside ? 'not a voter' : stateName(s.State)}${alone ? ', cut off' : ''}</span>` +
         (!first && s.VotedFor ? `<small>voted for ${serverName(s.VotedFor).replace('Server ', 'S')}</small>` : '') +
-        (first ? `<div role="group" aria-label="Server ${s.ID}">${button(first)}${more.length ? `<details><summary aria-label="More for server ${s.ID}">•••</summary><div>${more.map(button).join('')}</div></details>` : ''}</div>` : '')
+        (first ? `<div role="group" aria-label="Server ${s.ID}" data-server="${s.ID}">${button(first)}${more.length ? `<details><summary aria-label="More for server ${s.ID}">•••</summary><div>${more.map(button).join('')}</div></details>` : ''}</div>` : '')
     })
   }
   while (list.children.length < rows.length) list.append(document.createElement('li'))

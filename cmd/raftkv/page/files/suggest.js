@@ -3,42 +3,50 @@
 
 const ordersIn = fields => [...(fields.get('do') ?? '').matchAll(/(\d+):([^;]*)/g)].map(m => [+m[1], m[2]])
 
-// dueStep returns the step of a lesson that is due in frame n. It returns nothing if time must pass first,
-// or if the reader has left the lesson's way. With anyServer, the same action at another server stays on the way.
-function dueStep ({ Begin: begin, Way: way, Steps: steps }, { orders, frames }, n, anyServer) {
+// dueOrder returns the order of a lesson's way that is due in frame n. It returns nothing if time must pass first,
+// or if the reader has left the way. With anyServer, the same action at another server stays on the way.
+function dueOrder ({ Begin: begin, Way: way, Steps: steps }, { orders, awaited }, n, anyServer) {
   const action = words => words?.match(/^(crash|restart|isolate|timeout) \d|^message \w+|^(heal|cut|voters)/)?.[0] ?? 'request'
   const gist = words => anyServer ? action(words).replace(/ \d$/, '') : action(words)
   const done = orders.filter(([after]) => after < n); const planned = ordersIn(fieldsOf(way))
   if (done.some(([, words], i) => gist(words) !== gist(planned[i]?.[1]))) return
-  const actions = [...steps.keys()].filter(i => !steps[i].startsWith('Press Next until'))
-  const i = actions[done.length - ordersIn(fieldsOf(begin)).length]
-  const awaited = steps[i - 1]?.match(/the page says “(.+)”/)?.[1]
-  if (!awaited || frames.slice((done.at(-1)?.[0] ?? -1) + 1, n + 1).some(f => f.Line?.Text.includes(awaited))) return steps[i]
+  const i = [...steps.keys()].filter(i => !steps[i].Waits)[done.length - ordersIn(fieldsOf(begin)).length]
+  if (i === undefined) return
+  if (!steps[i - 1]?.Waits || awaited[i - 1]?.some(frame => frame > (done.at(-1)?.[0] ?? -1) && frame <= n)) return planned[done.length][1]
 }
 
-// buttonFor returns the button that a step names, if the page has it, and a label that is clear without the
-// button's surroundings.
-function buttonFor (step) {
-  const [, server, message, words] = step?.match(/^(?:At server (\d), p|Beside (“.+”), p|P)ress (?:••• and then )?(.+)\.$/) ?? []
-  let place = $('orders'); let label = words
-  if (server) [place, label] = [document.querySelector(`[aria-label="Server ${server}"]`), `S${server}: ${words}`]
-  if (message) [place, label] = [[...$('talk').querySelectorAll('li')].find(li => li.textContent.includes(message)), words.replace(/( it)?$/, ' ' + message)]
-  return [[...place?.querySelectorAll('button') ?? []].find(b => !b.hidden && b.textContent === words), label]
+// buttonFor returns the button that gives an order, if the page has it. The only message that a lesson
+// drops is the response to a client.
+function buttonFor (words) {
+  const to = words.match(/^[ABC] (\w+) .*( to \d)$/)
+  if (to) words = (to[1] === 'get' ? 'read' : 'send') + to[2]
+  if (words.startsWith('message ')) return $('talk').querySelector('[data-kind=answer] ~ [data-order^="message lose"]')
+  if (words.startsWith('voters ')) return $('members').querySelector('button')
+  return /^([ABC]|submit) /.test(words) ? $('ask').querySelector('button') : document.querySelector(`[data-order="${words}"]:not([hidden])`)
 }
 
-// atEveryServer returns the servers' buttons that do the action of a step, and the menus that contain them.
-function atEveryServer (step) {
-  const buttons = [...$('names').querySelectorAll('button')].filter(b => step?.startsWith('At server') && step.endsWith(` ${b.textContent}.`))
+// labelOf returns a label for a button that is clear without the button's surroundings.
+function labelOf (button) {
+  const server = button.closest('[data-server]')?.dataset.server
+  return server ? `S${server}: ${button.textContent}` : `${button.textContent} the response`
+}
+
+// atEveryServer returns the servers' buttons that give an order or the same order at another server, and the
+// menus that contain them.
+function atEveryServer (words) {
+  const own = buttonFor(words)?.dataset.order ?? words
+  const action = order => order.replace(/^cut \d/, 'cut').replace(/ \d$/, '')
+  const buttons = [...$('names').querySelectorAll('[data-order]')].filter(b => action(b.dataset.order) === action(own))
   return [...buttons, ...buttons.flatMap(b => b.closest('details')?.firstChild ?? [])]
 }
 
-// suggest makes one button the primary one: that of the step, or else Next, or in a solved lesson Next lesson.
-// With anyServer, the reader chooses the server, so the step's action is primary at each of them.
-function suggest (step, solved, anyServer) {
-  const choices = anyServer && !solved ? atEveryServer(step) : []
-  const [button, label] = solved || choices.length ? [] : buttonFor(step)
+// suggest makes one button the primary one: that of the order, or else Next, or in a solved lesson Next lesson.
+// With anyServer, the reader chooses the server, so the order's action is primary at each of them.
+function suggest (words, solved, anyServer) {
+  const choices = words && anyServer && !solved ? atEveryServer(words) : []
+  const button = !words || solved || choices.length ? null : buttonFor(words)
   const isFar = !!button && !$('orders').contains(button)
-  Object.assign($('suggested'), { hidden: !isFar, textContent: label ?? '', onclick: () => button.click() })
+  Object.assign($('suggested'), { hidden: !isFar, textContent: isFar ? labelOf(button) : '', onclick: () => button.click() })
   const single = isFar ? $('suggested') : button ?? $(solved ? 'onward' : 'next')
   const primary = choices.length ? choices : [single]
   for (const control of [...document.querySelectorAll('main .main'), ...primary]) control.classList.toggle('main', primary.includes(control))
