@@ -39,8 +39,14 @@ func (d *director) sendLongBacklog(*cluster) {
 
 	clear(d.cut[:])
 	d.fire(leader, HeartbeatTimeout)
-	slices.Reverse(d.onTheWay) // if the leader splits the backlog, the last part arrives first
-	d.deliver(enoughDeliveries)
+	// If the leader splits the backlog, the last part arrives first. Some leaders send the parts only after a reply
+	// to their heartbeat, so every round of messages is reversed.
+	for left := enoughDeliveries; left > 0 && len(d.onTheWay) > 0; {
+		round := min(left, len(d.onTheWay))
+		slices.Reverse(d.onTheWay)
+		d.deliver(round)
+		left -= round
+	}
 	if d.script.Lab >= firstLab[Start] {
 		d.give(Event{Server: follower, Kind: Start})
 	}
