@@ -575,11 +575,16 @@ import "embed"
 //go:embed internal/labs/part2/checks.txt
 //go:embed internal/labs/part2/cut.txt
 //go:embed internal/labs/part2/program/[a-zA-Z0-9]*.go
+//go:embed internal/labs/part2/variants/adds-to-next-index.txt
+//go:embed internal/labs/part2/variants/bare-heartbeat.txt
 //go:embed internal/labs/part2/variants/begins-at-the-beginning.txt
 //go:embed internal/labs/part2/variants/commit-by-sorting.txt
 //go:embed internal/labs/part2/variants/copies-its-entries.txt
 //go:embed internal/labs/part2/variants/cuts-when-it-refuses.txt
+//go:embed internal/labs/part2/variants/heartbeat-at-the-end.txt
+//go:embed internal/labs/part2/variants/next-index-after-the-empty-entry.txt
 //go:embed internal/labs/part2/variants/one-entry-a-message.txt
+//go:embed internal/labs/part2/variants/one-request-in-flight.txt
 //go:embed internal/labs/part2/variants/probes-before-it-sends.txt
 //go:embed internal/labs/part2/variants/remembers-its-requests.txt
 //go:embed internal/labs/part2/variants/reply-must-fit-next-index.txt
@@ -591,6 +596,8 @@ import "embed"
 //go:embed internal/labs/part2/wrong/batches-share-prev.txt
 //go:embed internal/labs/part2/wrong/commits-at-once.txt
 //go:embed internal/labs/part2/wrong/commits-old-terms-in-batches.txt
+//go:embed internal/labs/part2/wrong/commits-old-terms-of-a-long-request.txt
+//go:embed internal/labs/part2/wrong/commits-old-terms-one-by-one.txt
 //go:embed internal/labs/part2/wrong/commits-old-terms.txt
 //go:embed internal/labs/part2/wrong/commits-only-the-last-entry.txt
 //go:embed internal/labs/part2/wrong/commits-to-its-end.txt
@@ -601,6 +608,7 @@ import "embed"
 //go:embed internal/labs/part2/wrong/match-by-adding.txt
 //go:embed internal/labs/part2/wrong/never-looks-before.txt
 //go:embed internal/labs/part2/wrong/overwrites-sent-entries.txt
+//go:embed internal/labs/part2/wrong/posts-compare-the-replys-terms.txt
 //go:embed internal/labs/part2/wrong/posts-late-refusal.txt
 //go:embed internal/labs/part2/wrong/posts-late-success.txt
 //go:embed internal/labs/part2/wrong/posts-no-empty-entry.txt
@@ -612,6 +620,7 @@ import "embed"
 //go:embed internal/labs/part2/wrong/safe-remembers-the-highest-commit.txt
 //go:embed internal/labs/part2/wrong/safe-vote-reply-lacks-its-term.txt
 //go:embed internal/labs/part2/wrong/split-backlog-keeps-the-first-term.txt
+//go:embed internal/labs/part2/wrong/stale-reply-fits-next-index.txt
 //go:embed internal/labs/part2/wrong/truncates-always.txt
 //go:embed internal/labs/part3/checks.txt
 //go:embed internal/labs/part3/cut.txt
@@ -664,6 +673,7 @@ import "embed"
 //go:embed internal/labs/part5/wrong/notes-of-the-leader.txt
 //go:embed internal/labs/part5/wrong/one-note-for-all.txt
 //go:embed internal/labs/part5/wrong/record-only-changes.txt
+//go:embed internal/labs/part5/wrong/records-nothing.txt
 //go:embed internal/labs/part5/wrong/safe-retry-is-answered-early.txt
 //go:embed internal/labs/part5/wrong/table-keeps-64-clients.txt
 //go:embed internal/labs/part6/checks.txt
@@ -764,6 +774,7 @@ import "embed"
 //go:embed internal/labs/part8/checks.txt
 //go:embed internal/labs/part8/cut.txt
 //go:embed internal/labs/part8/program/[a-zA-Z0-9]*.go
+//go:embed internal/labs/part8/variants/carries-a-bare-heartbeat.txt
 //go:embed internal/labs/part8/variants/carries-a-pipeline.txt
 //go:embed internal/labs/part8/variants/carries-a-slow-raft.txt
 //go:embed internal/labs/part8/variants/carries-an-eager-raft.txt
@@ -786,6 +797,7 @@ import "embed"
 //go:embed internal/labs/part8/wrong/index-that-was-asked-for.txt
 //go:embed internal/labs/part8/wrong/leader-stays.txt
 //go:embed internal/labs/part8/wrong/leaves-without-becomefollower.txt
+//go:embed internal/labs/part8/wrong/misses-a-configuration-before-a-command.txt
 //go:embed internal/labs/part8/wrong/obvious-switch.txt
 //go:embed internal/labs/part8/wrong/older-data-replace-newer.txt
 //go:embed internal/labs/part8/wrong/one-majority-commits.txt

@@ -9,6 +9,10 @@ import "strings"
 // through the panic message of a student's process. Use [NewHarm] to make one.
 type Harm string
 
+// ConfigurationAtItsIndex is a rule that part 8's adapter enforces. It has a name because the judge must tell it from
+// the adapter's other rules.
+const ConfigurationAtItsIndex = "Configurations: the configuration in use must be the one at configurationIndex (CONF-1)"
+
 // harmSeparator separates the parts of a Harm. They quote a student's strings, so they cannot contain it.
 const harmSeparator = "\t"
 

@@ -142,7 +142,7 @@ func (n Node) Configuration() rafttest.Configuration {
 		}
 	}
 	if e, _ := n.cm.Entry(s.ConfigurationIndex); s.ConfigurationIndex > s.SnapshotIndex && !equal(e.Configuration, s.Configuration) {
-		panic(parttest.NewHarm("Configurations: the configuration in use must be the one at configurationIndex (CONF-1)",
+		panic(parttest.NewHarm(parttest.ConfigurationAtItsIndex,
 			fmt.Sprintf("uses %s, with configurationIndex %d, but its log has no such configuration at that index", words(s.Configuration), s.ConfigurationIndex),
 			"it uses the latest configuration that is still in its log, or else its snapshot's"))
 	}

@@ -30,6 +30,10 @@ func (t *T) noteMistake(property string, e expectation) {
 	}
 }
 
+// forgetServers clears what the check has noted about its servers so far. It runs between the parts of a check, so
+// that an old note changes neither the words nor the verdict of a failure on other servers.
+func (t *T) forgetServers() { t.firstMistake, t.refused, t.history = nil, false, "" }
+
 // castVote is a server's latest vote as the other servers know it, whatever its votedFor says.
 type castVote struct {
 	term, candidate int

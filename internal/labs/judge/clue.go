@@ -69,13 +69,14 @@ func (t *T) findClue(id string, limit time.Duration) *Clue {
 	ctx, cancel := context.WithTimeout(t.program.Context, limit)
 	defer cancel()
 	for _, run := range t.clueRuns(id) {
-		clue := t.try(ctx, run.play)
-		if clue == nil {
+		other := t.apart(ctx, run.play)
+		if !other.failed {
 			continue
 		}
-		if clue.Property == t.property {
+		if other.property == t.property {
 			return nil
 		}
+		clue := &Clue{Property: other.property, Event: other.account.join(" | "), Account: other.account}
 		if run.beginsChaos {
 			clue.Replay = replayCommand(ClueCheck, ClueSeed)
 		}
@@ -84,20 +85,16 @@ func (t *T) findClue(id string, limit time.Duration) *Clue {
 	return nil
 }
 
-// try runs a part of a check on servers of its own, without any effect on t. It returns the rule that the code
-// breaks there, or nil if the part passes or does not reach its end.
-func (t *T) try(ctx context.Context, part func(*T)) *Clue {
-	other := newT(ctx, t.args, t.part, ClueSeed, t.program.Limits.Memory).play(withHigherLimits(func(other *T) {
+// apart runs a part of a check on servers of its own, without any effect on t, and returns that run. The run has
+// failed only if the code has broken a rule.
+func (t *T) apart(ctx context.Context, part func(*T)) *T {
+	return newT(ctx, t.args, t.part, ClueSeed, t.program.Limits.Memory).play(withHigherLimits(func(other *T) {
 		// A server's failure arrives as a panic, and breaks no rule. The model of a walk could panic, too, because
 		// it assumes code that has passed the scripts. Neither must end the marking.
 		defer func() { _ = recover() }()
 		other.arguments(false)
 		part(other)
 	}))
-	if !other.failed {
-		return nil
-	}
-	return &Clue{Property: other.property, Event: other.account.join(" | "), Account: other.account}
 }
 
 // winsAlone looks at the one step in which a server without peers must become the leader.

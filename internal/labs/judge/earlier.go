@@ -49,6 +49,7 @@ func repeat(checks []origin) func(*T) {
 		for _, c := range checks {
 			t.origin = c
 			t.aside(func() { functions[c.part][c.id](t) })
+			t.forgetServers()
 			t.Logf("check %s of %s passes", c.id, c.part)
 		}
 		t.origin = origin{}

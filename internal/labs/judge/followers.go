@@ -30,11 +30,30 @@ func reach(request raft.Body) int {
 	return int(request.(raft.InstallSnapshotArgs).LastIncludedIndex)
 }
 
+// requestsTo returns the requests to a follower among the messages of one step. A leader may send a bare heartbeat,
+// with no entries and PrevLogIndex 0, beside its other requests. Such a heartbeat is left out, as if it were lost,
+// because a follower that answered nothing else would never catch up.
+func requestsTo(to int, step []rafttest.Message) (requests []raft.Body) {
+	for _, m := range step {
+		if m.To != to {
+			continue
+		}
+		if request := leaderRequest(m); request != nil {
+			requests = append(requests, request)
+		}
+	}
+	isBare := func(request raft.Body) bool { return reach(request) == 0 }
+	if others := slices.DeleteFunc(slices.Clone(requests), isBare); len(others) > 0 {
+		return others
+	}
+	return requests
+}
+
 // latestRequest returns the latest AppendEntries or InstallSnapshot to a follower, or nil if there is none.
 func (s *server) latestRequest(to int) raft.Body {
-	for _, m := range slices.Backward(s.sent) {
-		if m.To == to && leaderRequest(m) != nil {
-			return leaderRequest(m)
+	for _, step := range slices.Backward(s.sentByStep) {
+		if requests := requestsTo(to, step); len(requests) > 0 {
+			return requests[len(requests)-1]
 		}
 	}
 	return nil

@@ -210,6 +210,7 @@ func all(parts ...func(*T)) func(*T) {
 	return func(t *T) {
 		for _, part := range parts {
 			part(t)
+			t.forgetServers()
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"raftkv/internal/parttest"
 	raft "raftkv/part8-membership"
 	"raftkv/rafttest"
 )
@@ -60,19 +61,22 @@ func (s *scriptedServer) wantStep(want raft.Configuration, property string, why 
 
 const latestInLog = "Configurations: a server must use the latest configuration in its log, committed or not (CONF-1)"
 
-// indexOfConfiguration sends a configuration entry alone, and then one between two commands. The
-// adapter that runs the student's code (package rafttest/part8) reports harm if the entry at
-// configurationIndex does not have the server's voters. If only a command leads to that report, the voters
-// are right and their index is wrong, which does no harm.
+const indexOfEntry = "Configurations: configurationIndex must be the index of the configuration entry"
+
+// indexOfConfiguration sends a configuration entry alone, and then one between two commands. The adapter that runs
+// the student's code (package rafttest/part8) reports harm if the entry at configurationIndex does not have the
+// server's voters. If it takes a command to cause that report, the report shows only that the index is wrong, which
+// does no harm. Every other failure, such as a missed configuration, stays as it is.
 func indexOfConfiguration(t *T) {
 	joint := configurationEntry(1, jointWith(1, 4, 5))
 	t.startMember().replicate(2, 1, 0, 0, 0, joint)
 	defer func() {
 		if broken := recover(); broken != nil {
-			t.Want(!serverFailure(broken).Harm, "Configurations: configurationIndex must be the index of the configuration entry",
-				when("server 1 appends a command").
-					got("configurationIndex points to that command").
-					want("it points to the latest configuration").
+			v := serverFailure(broken)
+			t.Want(v.Rule != parttest.ConfigurationAtItsIndex, indexOfEntry,
+				t.lastStep.
+					got("%s", v.Got).
+					want("configurationIndex points to the latest configuration").
 					tip("configurationAt must return the index at which it found the configuration, or else the snapshot's index"))
 			panic(broken)
 		}
@@ -94,7 +98,7 @@ func latestConfiguration(t *T) {
 		given("server 1's log has a joint configuration").
 			when("it accepts the new configuration, followed by a command"))
 	index := s.node.Configuration().Index
-	t.Want(index == 3, "Configurations: configurationIndex must be the index of the configuration entry",
+	t.Want(index == 3, indexOfEntry,
 		when("server 1 appends a configuration as entry 3 and a command as entry 4").
 			compare(equal("configurationIndex", index, 3)))
 	s = t.startFromDisk(5, s.onDisk())

@@ -7,7 +7,6 @@ import (
 	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part3-persistence"
 	part8 "raftkv/part8-membership"
-	"raftkv/rafttest"
 )
 
 // The checks of part 2. Part 3 uses them, too.
@@ -68,7 +67,7 @@ func staleMessages(t *T) {
 	s.ack(2)
 	s.ackUpTo(2, last-1) // a delayed reply
 	s.ack(3)
-	if s.commit() != last && t.try(t.program.Context, commitsWithoutLateReply) != nil {
+	if s.commit() != last && t.apart(t.program.Context, commitsWithoutLateReply).failed {
 		t.noteMistake(majorityIsEnough,
 			s.asLeader().when("servers 2 and 3 acknowledge entry %d", last).compare(s.commitIs(last)))
 	}
@@ -112,7 +111,7 @@ func (s *server) losesSentEntries(cause string, between func()) {
 	s.ackUpTo(3, 1)
 	between()
 	s.heartbeatTimeout()
-	s.t.explain("Overwriting entry 2 also changed an earlier message, which may still be waiting to be sent. "+cause, func() {
+	s.t.explainHarm("Overwriting entry 2 also changed an earlier message, which may still be waiting to be sent. "+cause, func() {
 		s.append(2, term+1, 1, term, 1, raft.Term(term+1))
 		s.heartbeat(2, term+1)
 	})
@@ -158,17 +157,19 @@ func upToDate(t *T) {
 
 	s := t.start(3)
 	s.append(2, 2, 0, 0, 0, 1, 2)
+	const property = "Votes: RequestVote must carry the index and term of the candidate's last entry (§5.4.1)"
+	starts, asks := given("server 1's log has entries of terms [1 2]").when("it starts an election"), false
 	for _, m := range s.electionTimeout().SendAfter {
 		if args, ok := bodyOf(m).(raft.RequestVoteArgs); ok {
+			asks = true
 			claim := slices.Compare([]int{int(args.LastLogTerm), int(args.LastLogIndex)}, []int{2, 2})
-			t.wantBoth(claim <= 0, claim >= 0, "Votes: RequestVote must carry the index and term of the candidate's last entry (§5.4.1)",
-				given("server 1's log has entries of terms [1 2]").
-					when("it starts an election").
-					compare(
-						field("its RequestVote", "LastLogIndex", args.LastLogIndex, 2),
-						field("its RequestVote", "LastLogTerm", args.LastLogTerm, 2)))
+			t.wantBoth(claim <= 0, claim >= 0, property,
+				starts.compare(
+					field("its RequestVote", "LastLogIndex", args.LastLogIndex, 2),
+					field("its RequestVote", "LastLogTerm", args.LastLogTerm, 2)))
 		}
 	}
+	t.Want(asks, campaigns.property, starts.got("it sends no RequestVote").want("a RequestVote to every other server"))
 }
 
 const (
@@ -189,10 +190,10 @@ func (s *server) asLeader() setting {
 func majority(t *T) {
 	s := t.start(5)
 	s.electionTimeout()
-	earlier := raft.Term(s.term())
+	earlier := s.term()
 	s.elect(2)
 	s.submit("x=1")
-	last, term := s.last(), raft.Term(s.term())
+	last, term := s.last(), s.term()
 	t.wantSafe(s.commit() < last, needsMajority,
 		given("server 1 is the leader of a cluster of 5").
 			when("it appends entry %v, which no follower has acknowledged", last).
@@ -201,12 +202,22 @@ func majority(t *T) {
 	s.ackUpTo(2, last) // a duplicated reply
 	t.wantSafe(s.commit() < last, needsMajority,
 		s.asLeader().when("only server 2 acknowledges entry %d, and its reply arrives twice", last).compare(s.notCommitted(last)))
-	// No follower sends this Term with this AskedTerm. The check does, to see which of the two the leader compares.
-	s.receive(3, raft.AppendEntriesReply{Term: term, Success: true, AskedTerm: earlier, MatchIndex: raft.Index(last)})
-	t.wantSafe(s.commit() < last, "Commit rule: a reply to a request from an earlier term must not count",
-		given("server 1 is the leader of term %v, and 2 of 5 servers have entry %v", term, last).
-			when("server 3 acknowledges that index in a reply with AskedTerm=%v", earlier).
-			compare(s.notCommitted(last)))
+	// Apart from their terms, the next two replies fit a request that is still unanswered, so the leader has no other
+	// reason to ignore them. The first looks like a delayed reply. No follower sends the second, but it shows which
+	// of the two terms the leader compares with its own.
+	s.awaitWholeLog(3)
+	request, _ := s.requestUpTo(3, last)
+	args, _ := request.(part8.AppendEntriesArgs)
+	for _, replyTerm := range []int{earlier, term} {
+		s.deliver(3, part8.AppendEntriesReply{
+			Term: part8.Term(replyTerm), Success: true, AskedTerm: part8.Term(earlier),
+			PrevLogIndex: args.PrevLogIndex, MatchIndex: part8.Index(last), Round: args.Round,
+		})
+		t.wantSafe(s.commit() < last, "Commit rule: a reply to a request from an earlier term must not count",
+			given("server 1 is the leader of term %v, and 2 of 5 servers have entry %v", term, last).
+				when("server 3 acknowledges that index in a reply with Term=%v and AskedTerm=%v", replyTerm, earlier).
+				compare(s.notCommitted(last)))
+	}
 	s.ack(4)
 	t.Want(s.commit() == last, majorityIsEnough,
 		s.asLeader().when("servers 2 and 4 acknowledge entry %d", last).compare(s.commitIs(last)))
@@ -274,34 +285,32 @@ func figure8(t *T) {
 }
 
 // figure8WithBacklog is for a leader that ignores figure8's shortened replies. If it limits the size of its requests,
-// a follower that is far behind really does acknowledge old entries without the leader's own.
+// a follower that is far behind really does acknowledge old entries without the leader's own. If it sends the whole
+// backlog at once, the reply is shortened, but still covers hundreds of entries and does not look like a heartbeat's.
 func figure8WithBacklog(t *T) {
 	const backlog, follower = 260, 3
+	t.origin = origin{"part2", "commit/2"}
 	s := t.start(3)
 	s.append(2, 1, 0, 0, 0, slices.Repeat([]raft.Term{1}, backlog)...)
 	s.elect(1)
-	for range 3 * backlog { // enough for a leader that goes back by one entry with each heartbeat
-		i := slices.IndexFunc(s.latest.SendAfter, func(m rafttest.Message) bool { return m.To == follower && leaderRequest(m) != nil })
-		if i < 0 {
+	// The limit is enough for a leader that goes back by one entry with each heartbeat.
+	for tries, match := 0, 0; tries < 3*backlog && match == 0; tries++ {
+		requests := requestsTo(follower, s.latest.SendAfter)
+		if len(requests) == 0 {
 			s.heartbeatTimeout()
 			continue
 		}
-		request := leaderRequest(s.latest.SendAfter[i])
-		if s.refuse(follower, request, 0) {
+		if s.refuse(follower, requests[0], 0) {
 			continue
 		}
-		if reach(request) > backlog { // it includes the leader's own entry
-			return
-		}
-		s.accept(follower, request)
+		match = min(reach(requests[0]), backlog)
+		s.acceptUpTo(follower, requests[0], match)
 		t.wantSafe(s.commit() == 0, ownTermOnly,
 			given("server 1 is the leader of term %v in a cluster of 3, and its first %d entries are from term 1", s.term(), backlog).
-				when("server %d, whose log was empty, accepts a request that ends at entry %d", follower, reach(request)).
+				when("server %d, whose log was empty, acknowledges the entries up to index %d", follower, match).
 				compare(s.commitIs(0)))
-		if reach(request) > 0 {
-			return
-		}
 	}
+	t.origin = origin{}
 }
 
 // inherited checks that a new leader commits the entries of a dead one, without a command

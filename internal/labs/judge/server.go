@@ -40,8 +40,9 @@ type server struct {
 	lastStep occasion // its latest event and its state before that event, which can begin an Account
 	cast     castVote
 
-	sent            []rafttest.Message // everything that it has sent
-	sentBeforeReply map[int]int        // by server: how long sent was when that server's latest message arrived
+	sent            []rafttest.Message   // everything that it has sent
+	sentByStep      [][]rafttest.Message // the same, with a list for each step
+	sentBeforeReply map[int]int          // by server: how long sent was when that server's latest message arrived
 
 	after func(did) // can be nil; gets what the server did after each event
 
@@ -71,8 +72,8 @@ func (t *T) restart(n int, saved raft.PersistentState) *server {
 
 // begin starts the server as one of n, with its disk.
 func (s *server) begin(n int) {
-	s.size, s.script, s.t.refused = n, s.t.newScript(n, s.state), false
-	s.t.firstMistake, s.sentBeforeReply = nil, map[int]int{}
+	s.size, s.script, s.sentBeforeReply = n, s.t.newScript(n, s.state), map[int]int{}
+	s.t.forgetServers()
 	s.boot()
 }
 
@@ -105,7 +106,7 @@ func (s *server) do(what string, event func() rafttest.Effects) (all did) {
 	all = s.carryOut(what, event)
 	s.t.showPrints()
 	s.traceStep(was, all)
-	s.latest, s.sent = all, append(s.sent, all.SendAfter...)
+	s.latest, s.sent, s.sentByStep = all, append(s.sent, all.SendAfter...), append(s.sentByStep, all.SendAfter)
 	s.noteTimers(all)
 	s.noteVote(what, all)
 	if s.after != nil {

@@ -291,7 +291,7 @@ func sentEntriesStayAfterSnapshot(t *T) {
 	t.withArgument(raftwire.KeepSent, func() {
 		s := t.startEmpty(3)
 		s.losesSentEntries("MapStorage.Save must copy s.Entries, and appendAfter must truncate the log with slices.Clip", func() {
-			t.explain("log.startAfter overwrites entry 1 in an array that an earlier message shares. Copy the remaining entries, as newLog does", func() { s.compact(1) })
+			t.explainHarm("log.startAfter overwrites entry 1 in an array that an earlier message shares. Copy the remaining entries, as newLog does", func() { s.compact(1) })
 		})
 	})
 }

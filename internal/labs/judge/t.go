@@ -33,8 +33,8 @@ type T struct {
 	step        string   // what a single server is doing, as a line of the trace; "" while a cluster runs
 	lastStep    occasion // the same for a failure
 	history     string   // what the check has done to its cluster, if that explains a failure better than the cluster can
-	cause       string   // see explain
-	refused     bool     // the single server has refused entries that the check takes for granted, so its log proves no harm
+	cause       likelyCause
+	refused     bool // the single server has refused entries that the check takes for granted, so its log proves no harm
 
 	firstMistake *mistake // of the single server; see noteMistake
 
@@ -134,8 +134,8 @@ func (t *T) recover() {
 	v := serverFailure(broken)
 	t.property, t.harm = cmp.Or(v.Rule, v.Problem), v.Harm
 	t.account.Got, t.account.Want = v.Got, v.Want
-	if t.cause != "" && !strings.Contains(t.property, holeMark) {
-		t.account.Tip = t.cause
+	if t.cause.ofHarm == v.Harm && !strings.Contains(t.property, holeMark) {
+		t.account.Tip = t.cause.text
 	}
 }
 
@@ -150,12 +150,25 @@ func serverFailure(broken any) parttest.Verdict {
 	panic(broken)
 }
 
-// explain runs a part of a check with a single server. If the student's program fails in that part, the
+// likelyCause explains one of the two ways in which a program can fail in the middle of a step.
+type likelyCause struct {
+	text   string
+	ofHarm bool // it explains a [parttest.Harm]; otherwise a panic or a hang
+}
+
+// explain runs a part of a check with a single server. If the student's program panics or hangs in that part, the
 // failure also names the given cause.
 func (t *T) explain(cause string, part func()) {
-	t.cause = cause
+	t.cause = likelyCause{text: cause}
 	part()
-	t.cause = ""
+	t.cause = likelyCause{}
+}
+
+// explainHarm is like explain, for a part in which the program's adapter can report harm.
+func (t *T) explainHarm(cause string, part func()) {
+	t.cause = likelyCause{text: cause, ofHarm: true}
+	part()
+	t.cause = likelyCause{}
 }
 
 // holeMark precedes the name of a hole in the value with which the hole panics, in the skeletons of all releases.

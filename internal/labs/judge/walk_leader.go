@@ -230,7 +230,7 @@ func (w *walk) checkEntries(m rafttest.Message, args raft.AppendEntriesArgs) {
 		wrong = cmp.Or(wrong, misplaced, unless(unchanged, "it sends an entry whose content differs from its log's entry at that index", "exactly the entries that follow PrevLogIndex"))
 		if len(e.Command) == 0 && e.Kind != want.Kind {
 			// If the entry is at the wrong place, that is the mistake, and not its kind.
-			w.want(sendsItsLog, misplaced == nil, w.lastStep.compare(misplaced))
+			w.wantSafe(sendsItsLog, misplaced == nil, w.lastStep.compare(misplaced))
 			w.want(emptyKind, false,
 				w.lastStep.
 					got("it sends entry %v with neither a command nor the right Kind", prev+1+i).
@@ -238,7 +238,8 @@ func (w *walk) checkEntries(m rafttest.Message, args raft.AppendEntriesArgs) {
 		}
 	}
 	w.wantSafe(sendsItsLog, wrong == nil, w.lastStep.compare(wrong))
-	w.want(nextIndex, prev >= w.sureMatch[to] || w.changes,
+	// A request without entries says nothing about nextIndex, because a heartbeat may name any entry of the log.
+	w.want(nextIndex, prev >= w.sureMatch[to] || len(args.Entries) == 0 || w.changes,
 		w.lastStep.
 			got("it sends server %v PrevLogIndex=%v", to, prev).
 			want("at least %v, which that server has already acknowledged", w.sureMatch[to]))
@@ -260,23 +261,31 @@ func (w *walk) countReplies(commit int) int {
 
 // checkCommit checks that a leader has committed exactly what the replies allow. If the voters change, it
 // can commit less, because it can forget the replies of a server that it has removed. Other checks demand
-// the commits of a server that is alone. To commit an older term's entry is safe if every server has it (§5.4.2).
+// the commits of a server that is alone.
 func (w *walk) checkCommit(commit int) {
-	everywhere := !w.changes && !slices.ContainsFunc(w.followers(), func(id int) bool { return w.match[id] < w.commit() })
-	next := max(w.commit()+1, slices.Index(w.terms, raft.Term(w.term()))) // the next entry that it could commit
 	disputed := max(commit, w.commit())
-	reason := phrasef("entry %d is known to be on %v, in %v", disputed, w.having(disputed), w.electorate())
+	tooMuch, reason := countsReplicas, phrasef("entry %d is known to be on %v, in %v", disputed, w.having(disputed), w.electorate())
 	if !w.has(disputed, raft.Term(w.term())) {
-		reason = phrasef("entry %d is not from the leader's term", disputed)
+		tooMuch, reason = commitsOwnTerm, phrasef("entry %d is not from the leader's term", disputed)
 	}
+	e := w.lastStep.got("commitIndex is %v", w.commit()).want("commitIndex is %v, because %v", commit, reason)
+	if w.commit() > commit {
+		w.wantBoth(tooMuch, w.commitIsHarmless(), false, e)
+	}
+	next := max(w.commit()+1, slices.Index(w.terms, raft.Term(w.term()))) // the next entry that it could commit
 	mayLag := w.changes || w.isAlone() || !w.reached(w.sureMatch, next)
-	w.wantBoth(leaderCommit, w.commit() <= commit || everywhere, w.commit() == commit || w.commit() < commit && mayLag,
-		w.lastStep.
-			got("commitIndex is %v", w.commit()).
-			want("commitIndex is %v, because %v", commit, reason))
+	w.want(leaderCommit, w.commit() == commit || mayLag, e)
 	if w.commit() >= len(w.committed) {
 		w.committed = slices.Clone(w.terms[:w.commit()+1])
 	}
+}
+
+// commitIsHarmless judges a leader that has committed more than LEAD-4 allows. Committing an earlier term's entry is
+// safe if every server has it (§5.4.2). But a leader that settles for a majority does that too, and the walk ends
+// at its first failure, so a script has to tell the two apart.
+func (w *walk) commitIsHarmless() bool {
+	everywhere := !w.changes && !slices.ContainsFunc(w.followers(), func(id int) bool { return w.match[id] < w.commit() })
+	return everywhere && !w.t.apart(w.t.program.Context, figure8WithBacklog).harm
 }
 
 // having returns the servers that have acknowledged an entry in this term, including the leader.

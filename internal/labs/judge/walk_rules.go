@@ -38,6 +38,8 @@ var (
 	repeatsRequest  = rule{"part2", "replication/2", "Replies: a reply must repeat its request's Term as AskedTerm, and a refusal also its PrevLogIndex"}
 	consistency     = rule{"part2", "replication/5", "Log matching: a follower must accept its leader's request if, and only if, the entry at PrevLogIndex matches (AE-1, AE-2)"}
 	leaderCommit    = rule{"part2", "commit/1", "Commit rule: a leader must commit the entries of its term that a majority has acknowledged in this term (LEAD-4)"}
+	countsReplicas  = rule{"part2", "commit/1", "Commit rule: a leader must not commit an entry until a majority has acknowledged it in this term (LEAD-4)"}
+	commitsOwnTerm  = rule{"part2", "commit/2", ownTermOnly}
 	followerCommit  = rule{"part2", "commit/3", "Commit rule: a follower must commit up to LeaderCommit, but only as far as an accepted request reaches (AE-5)"}
 	applies         = rule{"part2", "commit/3", "Committed stays committed, and must be applied (ALL-1)"}
 	emptyKind       = rule{"part2", "commit/4", "Commands: a new leader must begin its term with an entry of the kind EntryEmpty"}
