@@ -36,7 +36,8 @@ export of a learning platform. docs/teaching.md explains the results and the lim
 A run updates its outputs, and keeps the marks of the students whom it does not mark. To start
 over, delete the outputs. With --json or --html, a run marks only what is new or has changed, so
 you can interrupt it and run it again. An output folder keeps the marks of the whole class in
-its file .raftlab-marks.
+its file .raftlab-marks. After updating raftlab, run grade without --only, because the new
+checks can give the same work different points.
 
 You can edit the table in a spreadsheet, and later runs keep the columns that you add. A
 spreadsheet can change a login, such as 007 to 7, so grade restores it from the column "exact

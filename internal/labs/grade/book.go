@@ -187,7 +187,8 @@ func latestMarks(lists ...[]Mark) []Mark {
 }
 
 // Write adds the marks of a run to all outputs. If an output holds something other than this part's
-// marks, Write renames that file to NAME.old and reports this to log.
+// marks, Write renames that file to NAME.old and reports this to log. If the run has marked only a part
+// of the class, Write also reports how many earlier marks it has kept.
 func (b *Book) Write(run Class, log io.Writer) error {
 	for _, path := range b.toRename {
 		old := path + ".old"
@@ -220,11 +221,29 @@ func (b *Book) Write(run Class, log io.Writer) error {
 			err = errors.Join(err, replaceFile(filepath.Join(b.o.JSON, m.Login+".json"), m.WriteGradescope))
 		}
 	}
+	if err == nil && b.o.Some {
+		b.reportKept(run, log)
+	}
 	if err != nil || b.progress == nil {
 		return err
 	}
 	b.Close() // Windows does not remove an open file
 	return os.Remove(b.progress.Name())
+}
+
+// reportKept says how many students the outputs have besides those of this run. Their marks may come from another
+// release, whose checks can give the same work different points. The table must have been updated already.
+func (b *Book) reportKept(run Class, log io.Writer) {
+	stored := without(loginsOf(latestMarks(b.Known())), loginsOf(run.Marks))
+	kept := max(len(stored), b.table.students(b.o.Part)-len(run.Marks))
+	if kept == 0 {
+		return
+	}
+	grades := fmt.Sprint(kept, " earlier grades")
+	if kept == 1 {
+		grades = "1 earlier grade"
+	}
+	fmt.Fprintf(log, "kept %s; after updating raftlab, regrade everyone by running grade without --only\n", grades)
 }
 
 // rename updates the logins of marks that release 0.3 has stored. That release used the file name of an

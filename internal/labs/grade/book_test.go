@@ -14,7 +14,7 @@ import (
 	"raftkv/internal/labs"
 )
 
-func record(t *testing.T, o Outputs, points int, logins ...string) {
+func record(t *testing.T, o Outputs, points int, logins ...string) (log string) {
 	t.Helper()
 	b, err := OpenBook(o)
 	require.NoError(t, err)
@@ -23,7 +23,9 @@ func record(t *testing.T, o Outputs, points int, logins ...string) {
 	for _, login := range logins {
 		class.Marks = append(class.Marks, Mark{Login: login, Status: Graded, Points: points, Max: 50})
 	}
-	require.NoError(t, b.Write(class, io.Discard))
+	var written strings.Builder
+	require.NoError(t, b.Write(class, &written))
+	return written.String()
 }
 
 func contents(t *testing.T, path ...string) string {
@@ -47,13 +49,22 @@ func TestMarkingOneKeepsTheOthers(t *testing.T) {
 		"scope/" + marksFile: {Outputs{JSON: "scope", Gradescope: true}, `(?s)ada.*: 11.*bob.*: 22.*cy.*: 11`},
 	} {
 		c.o.Part = "part1"
-		record(t, c.o, 11, "ada", "bob", "cy")
+		require.Empty(t, record(t, c.o, 11, "ada", "bob", "cy"))
 		c.o.Some = true
-		record(t, c.o, 22, "bob")
+		require.Regexp(t, `^kept 2 earlier grades; after updating raftlab, regrade everyone`, record(t, c.o, 22, "bob"), file)
 		require.Regexp(t, c.want, contents(t, file))
 	}
 	require.Contains(t, contents(t, "scope", "ada.json"), `"score": 11`)
 	require.Contains(t, contents(t, "scope", "bob.json"), `"score": 22`)
+}
+
+func TestOnlyOtherStudentsCountAsKept(t *testing.T) {
+	t.Chdir(t.TempDir())
+	o := Outputs{Part: "part1", CSV: "m.csv", JSON: "m.json", HTML: "pages", Some: true}
+	require.NoError(t, os.WriteFile(o.CSV, []byte("login,part,points\naverage,,11\n"), 0o644))
+	require.Empty(t, record(t, o, 11, "ada"))
+	require.Empty(t, record(t, o, 22, "ada"))
+	require.Contains(t, record(t, o, 22, "bob"), "kept 1 earlier grade;")
 }
 
 func TestTableThatASpreadsheetHasSaved(t *testing.T) {
@@ -97,7 +108,7 @@ func TestEachOutputShowsALateUpload(t *testing.T) {
 	}
 	require.Regexp(t, `,remarks,exact login,late upload,safety broken\n007,.*,id:007,,\nada,.*,late,\n$`, contents(t, "m.csv"))
 	require.Equal(t, 1, strings.Count(contents(t, "m.json"), `"late": true`))
-	require.Regexp(t, `<th>same as<th>late upload<th>safety broken\n.*007.*<td><td>\n.*ada.*<td>late<td>\n`, contents(t, "pages", "index.html"))
+	require.Regexp(t, `<th>same as<th>late upload\n.*007.*<td><td>\n.*ada.*<td>late\n`, contents(t, "pages", "index.html"))
 	require.Contains(t, contents(t, "pages", "ada.html"), "The upload is late.")
 	require.Contains(t, contents(t, "scope", "ada.json"), "the upload is late")
 	require.Contains(t, late.Summary(), "late")
@@ -148,7 +159,13 @@ func TestEachOutputShowsABrokenSafetyRule(t *testing.T) {
 	require.NoError(t, class.WriteHTML(dir))
 	page, err := os.ReadFile(filepath.Join(dir, "index.html"))
 	require.NoError(t, err)
-	require.Contains(t, string(page), "<td>chaos/1\n")
+	require.Contains(t, string(page), "<th>points<th>safety broken<th", "a narrow window must show it")
+	require.Contains(t, string(page), `<td class="n">0<td class="fail">chaos/1<td`)
+	rows := regexp.MustCompile(`<tr>.*`).FindAllString(string(page), -1)
+	require.Len(t, rows, 3)
+	for _, row := range rows {
+		require.Len(t, regexp.MustCompile(`<t[hd]`).FindAllString(row, -1), 7, row)
+	}
 }
 
 // A spreadsheet on Windows reads UTF-8 only after a byte order mark.

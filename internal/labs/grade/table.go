@@ -163,6 +163,16 @@ func (t *Table) adopt(class []string) {
 // Has reports whether a student has a row.
 func (t *Table) Has(login string) bool { return t.find(login) >= 0 }
 
+// students returns how many rows have a mark for this part. It leaves out the rows that a teacher has added.
+func (t *Table) students(part string) (n int) {
+	for _, row := range t.rows {
+		if column(row["part"]) == part {
+			n++
+		}
+	}
+	return n
+}
+
 // Set writes a mark into the student's row. Cells that a teacher has added stay.
 func (t *Table) Set(part string, m Mark) {
 	i := t.find(m.Login)
