@@ -110,6 +110,7 @@ import "embed"
 //go:embed docs/figures/old-answer.svg
 //go:embed docs/figures/one-vote.svg
 //go:embed docs/figures/own-entry.svg
+//go:embed docs/figures/paused-holder.svg
 //go:embed docs/figures/prevote.svg
 //go:embed docs/figures/put.svg
 //go:embed docs/figures/read.svg

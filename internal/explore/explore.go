@@ -50,12 +50,11 @@ func follow(text string, in *inspector) (run Run) {
 	l, err := parseLink(text)
 	if err == nil {
 		l.inspector = in
-		run.Frames, err = l.run()
+		run, err = l.run()
 	}
 	if err != nil {
 		return Run{Error: err.Error()}
 	}
-	run.Rows = figure.Rows(run.Frames, false)
 	if l.lesson != nil {
 		run.Solved, run.Remarks = l.lesson.judge(run.Frames)
 		run.Awaited = l.lesson.awaited(run.Frames)

@@ -14,9 +14,9 @@ func runLink(t *testing.T, text string) []page.Frame {
 	t.Helper()
 	l, err := parseLink(text)
 	require.NoError(t, err, text)
-	frames, err := l.run()
+	run, err := l.run()
 	require.NoError(t, err, text)
-	return frames
+	return run.Frames
 }
 
 // story returns all sentences of a run.
@@ -36,8 +36,8 @@ func TestExploreAllParts(t *testing.T) {
 		text := "seed=2&do=40:crash+1;60:restart+1&part=" + p.name
 		frames := runLink(t, text)
 		require.Equal(t, frames, runLink(t, text), p.name)
-		require.Contains(t, story(frames), "leads now.", p.name)
-		require.Contains(t, story(frames), "Server 1 starts again", p.name)
+		require.Contains(t, story(frames), "is now the leader", p.name)
+		require.Contains(t, story(frames), "Server 1 restarts", p.name)
 		for i := range frames[1:] {
 			require.Greater(t, frames[i+1].World.Now, frames[i].World.Now, p.name)
 		}
@@ -57,7 +57,7 @@ func TestExploreFutures(t *testing.T) {
 	}
 	require.NotZero(t, vote)
 	for order, want := range map[string]string{
-		"lose": "is lost", "delay": "will be late", "double": "will arrive twice",
+		"lose": "drops", "delay": "delays", "double": "duplicates",
 	} {
 		second := runLink(t, "part=part3&seed=1&do=3:message+"+order+"+"+strconv.Itoa(vote))
 		require.Equal(t, first[:4], second[:4], order)
@@ -65,7 +65,7 @@ func TestExploreFutures(t *testing.T) {
 		arrivals := 0
 		for _, f := range second {
 			for _, m := range f.World.Messages {
-				if m.Kind == "yes" && m.Text == "You have my vote in term 1." && m.Arrived != 0 {
+				if m.Kind == "yes" && m.Term == 1 && m.Arrived != 0 {
 					arrivals++
 				}
 			}
@@ -156,7 +156,7 @@ func TestNextStopsWhileAnAnswerIsOnItsWay(t *testing.T) {
 		answers := 0
 		for i, f := range frames {
 			for _, m := range f.World.Messages {
-				if m.Text == answerDone {
+				if m.Kind == "answer" && m.Text == "OK" {
 					answers++
 					require.True(t, ever(frames[:i], func(f page.Frame) bool { return f.Line != nil && f.World.Now >= m.Sent }), name)
 				}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"raftkv/cmd/raftkv/page"
+	"raftkv/internal/figure"
 	"raftkv/raft"
 	"raftkv/rafttest"
 )
@@ -25,37 +26,46 @@ type explorer struct {
 	story    page.Story
 	world    page.World
 	frames   []page.Frame
-	messages map[int]page.Message // on their way
-	memories map[int]memory       // by server
-	stale    bool                 // a stale read has been told
+	boxes    []figure.Row   // that the frames alone do not show
+	messages map[int]flight // on their way
+	memories map[int]memory // by server
+	stale    bool           // a stale read has been told
 
 	duplicating bool // the current order duplicates a message
+	timedOut    int  // the server whose election timer the current order fires, or 0
+}
+
+// flight is a message on its way.
+type flight struct {
+	page.Message
+	body   raft.Body       // of a message between servers
+	result rafttest.Result // of an answer to a client
 }
 
 // run returns the frames of a link: the first one is the start, and each event and each order adds
 // one.
-func (l link) run() ([]page.Frame, error) {
+func (l link) run() (Run, error) {
 	g := &game{part: l.part, seed: l.seed, servers: l.servers, referee: referee{}}
 	if l.inspector != nil {
 		g.referee = l.inspector
 	}
 	g.restart()
-	e := &explorer{game: g, story: page.NewStory(l.servers), messages: map[int]page.Message{}, memories: map[int]memory{}}
+	e := &explorer{game: g, story: page.NewStory(l.servers), messages: map[int]flight{}, memories: map[int]memory{}}
 	if e.broken != "" {
-		return nil, errors.New(e.broken)
+		return Run{}, errors.New(e.broken)
 	}
 	e.c.OnLost = func(w rafttest.Waiting) {
-		m := e.message(w)
+		m := e.message(w).Message
 		e.story.Sent(m)
 		e.world.Messages = append(e.world.Messages, m)
 	}
 	if e.kv != nil && (l.lesson == nil || !l.part.hasMembers) { // these lessons need no client, but room for five servers
 		if _, err := e.player("A"); err != nil {
-			return nil, err
+			return Run{}, err
 		}
 	}
 	e.look()
-	e.frame(&page.Line{Text: "These servers must keep the same data. First they need a leader. Each waits for a random time, and then asks the others for votes."})
+	e.frame(&page.Line{Text: "These servers must keep the same data. First they need a leader. Each starts a random election timer, and asks the others for votes when it fires."})
 	orders := l.orders
 	for end := runsOn; len(orders) > 0 || e.c.Now() < end; {
 		if len(e.frames) > maxFrames || e.broken != "" {
@@ -63,7 +73,7 @@ func (l link) run() ([]page.Frame, error) {
 		}
 		if len(orders) > 0 && orders[0].after == len(e.frames)-1 {
 			if err := e.obey(orders[0].words); err != nil {
-				return nil, err
+				return Run{}, err
 			}
 			orders, end = orders[1:], e.c.Now()+runsOn
 			continue
@@ -73,16 +83,16 @@ func (l link) run() ([]page.Frame, error) {
 		}
 	}
 	if len(orders) > 0 && e.broken == "" {
-		return nil, errors.New("the run ends before " + orders[0].words)
+		return Run{}, errors.New("the run ends before " + orders[0].words)
 	}
 	last := &e.frames[len(e.frames)-1].World
 	for _, w := range e.c.Waiting() { // these are still on their way
 		if m, ok := e.messages[w.Number]; ok {
 			m.Arrived = max(millis(w.At), last.Now+0.001)
-			last.Messages = append(last.Messages, m)
+			last.Messages = append(last.Messages, m.Message)
 		}
 	}
-	return e.frames, nil
+	return Run{Frames: e.frames, Rows: figure.Rows(e.frames, false, e.boxes...)}, nil
 }
 
 // event runs the next event. If there is none, it returns false.
@@ -97,35 +107,27 @@ func (e *explorer) event() bool {
 		return false // it has no argument that could be wrong
 	}
 	now := e.nextTime()
-	var line *page.Line
-	switch next.Kind {
-	case "request", "answer":
-		m := e.messages[next.Number]
+	m, isMessage := e.messages[next.Number]
+	if isMessage {
 		delete(e.messages, next.Number)
-		who, _, _ := strings.Cut(next.Text, ": ")
-		line = &page.Line{Text: fmt.Sprintf("%s: “%s”", sentence(who), m.Text), Since: m.Sent, Turn: "call", Server: m.To}
-		if m.To > 0 && before.Servers[m.To-1].State == "down" {
-			line.Text = sentence(who) + ", which is down."
-		} else {
+		if m.To < 0 || before.Servers[m.To-1].State != "down" && (m.From < 0 || e.c.Connected(e.c.Server(m.From), e.c.Server(m.To))) {
 			m.Arrived = now
 		}
-		e.world.Messages = append(e.world.Messages, m)
-	case "message":
-		m := e.messages[next.Number]
-		delete(e.messages, next.Number)
-		if before.Servers[next.To-1].State != "down" && e.c.Connected(e.c.Server(next.From), e.c.Server(next.To)) {
-			m.Arrived = now
-			e.story.Arrived(m)
-			line = e.hears(before.Servers[next.To-1], m)
+		if next.Kind == "message" && m.Arrived != 0 {
+			e.story.Arrived(m.Message)
 		}
-		e.world.Messages = append(e.world.Messages, m)
-	case "client":
-		if strings.Contains(next.Text, "has not answered") { // the rest is a part of the next request
-			client := int(next.Text[len("client ")]-'A') + 1
-			line = &page.Line{Text: sentence(next.Text) + ". Was the request lost, or the answer? It cannot know.", Since: now, Turn: "call", Server: -client}
-		}
+		e.world.Messages = append(e.world.Messages, m.Message)
 	}
 	e.look()
+	var line *page.Line
+	switch {
+	case next.Kind == "request" || next.Kind == "answer":
+		line = e.tellCall(before, m)
+	case next.Kind == "message" && m.Arrived != 0:
+		line = e.hears(before.Servers[m.To-1], m)
+	case next.Kind == "client" && strings.Contains(next.Text, "has not answered"): // the rest is a part of the next request
+		line = e.tellRetry(int(next.Text[len("client ")]-'A') + 1)
+	}
 	if line == nil {
 		line = e.answerLeaves()
 	}
@@ -159,7 +161,7 @@ func (e *explorer) look() {
 	}
 	still := map[int]bool{}
 	for _, w := range e.c.Waiting() {
-		if w.Kind == "timer" && strings.Contains(w.Text, "election") && votes(e.world.Servers[w.From-1], w.From) {
+		if w.Kind == "timer" && strings.Contains(w.Text, "election") && figure.IsVoter(e.world.Servers[w.From-1], w.From) {
 			e.world.Servers[w.From-1].Timeout = millis(w.At)
 		}
 		if w.Kind != "message" && w.Kind != "request" && w.Kind != "answer" {
@@ -172,7 +174,7 @@ func (e *explorer) look() {
 			switch {
 			case e.duplicating: // the network has made this copy, and nobody has sent it
 			case w.Kind == "message":
-				e.story.Sent(m)
+				e.story.Sent(m.Message)
 			case w.Kind == "request":
 				e.clients[w.From-1].attempts++
 			}
@@ -182,7 +184,7 @@ func (e *explorer) look() {
 	for number, m := range e.messages {
 		if !still[number] { // an order has lost it
 			delete(e.messages, number)
-			e.world.Messages = append(e.world.Messages, m)
+			e.world.Messages = append(e.world.Messages, m.Message)
 		}
 	}
 	for i, p := range e.clients {
@@ -240,7 +242,7 @@ func (p *player) calls(now float64) []page.Call {
 
 // message returns a message of any part. All parts have the messages of the paper, as types of
 // their own with the same names.
-func (e *explorer) message(w rafttest.Waiting) page.Message {
+func (e *explorer) message(w rafttest.Waiting) flight {
 	now := millis(e.c.Now())
 	_, said, _ := strings.Cut(w.Text, ": ")
 	switch w.Kind {
@@ -248,21 +250,19 @@ func (e *explorer) message(w rafttest.Waiting) page.Message {
 		if r, ok := w.Body.(rafttest.Request); ok && e.part.hasIdentities && r.Op != "get" {
 			said += fmt.Sprintf(" (%c, request %d)", 'A'+rune(r.ClientID-1), r.RequestID)
 		}
-		return page.Message{ID: w.Number, From: -w.From, To: w.To, Kind: w.Kind, Sent: now, Text: said}
+		return flight{Message: page.Message{ID: w.Number, From: -w.From, To: w.To, Kind: w.Kind, Sent: now, Text: said}}
 	case "answer":
-		result, _, _ := strings.Cut(said, ",")
-		if value, found := strings.CutPrefix(said, "OK, found "); found && e.part.hasReads && strings.HasPrefix(e.clients[w.To-1].call.String(), "get ") {
-			result, said = "", fmt.Sprintf("The value is %s.", strings.Trim(value, `"`))
+		first, _, _ := strings.Cut(said, ",")
+		result := rafttest.Result(first)
+		if result != rafttest.OK || !strings.HasPrefix(e.clients[w.To-1].call.String(), "get ") { // a read's answer shows its value
+			said = cmp.Or(answers[result], said)
 		}
-		said = cmp.Or(map[rafttest.Result]string{
-			rafttest.OK: answerDone, rafttest.Duplicate: answerDuplicate, rafttest.NotLeader: answerNotLeader,
-			rafttest.FailedCommit: "I do not know what became of it.",
-		}[rafttest.Result(result)], said)
-		return page.Message{ID: w.Number, From: w.From, To: -w.To, Kind: w.Kind, Sent: now, Text: said}
+		return flight{Message: page.Message{ID: w.Number, From: w.From, To: -w.To, Kind: w.Kind, Sent: now, Text: said}, result: result}
 	}
-	m := page.Say(raft.Message{From: raft.ServerID(w.From), To: raft.ServerID(w.To), Body: PaperBody(w.Body)})
+	body := PaperBody(w.Body)
+	m := page.Say(raft.Message{From: raft.ServerID(w.From), To: raft.ServerID(w.To), Body: body})
 	m.ID, m.Sent, m.Fields = w.Number, now, rafttest.Describe(w.Body)
-	return m
+	return flight{Message: m, body: body}
 }
 
 // PaperBody copies the fields of a part's message into the type of package raft with the same name.
@@ -289,8 +289,11 @@ func PaperBody(message any) raft.Body {
 		field, source := to.Field(i), from.FieldByName(to.Type().Field(i).Name)
 		switch {
 		case !source.IsValid():
-		case source.Kind() == reflect.Slice: // of entries: only their number is told
+		case source.Kind() == reflect.Slice: // of entries: only their terms are told
 			field.Set(reflect.MakeSlice(field.Type(), source.Len(), source.Len()))
+			for j := range source.Len() {
+				field.Index(j).FieldByName("Term").SetUint(source.Index(j).FieldByName("Term").Uint())
+			}
 		case source.CanConvert(field.Type()):
 			field.Set(source.Convert(field.Type()))
 		}

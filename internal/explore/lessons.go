@@ -113,20 +113,20 @@ const (
 // Steps that many lessons have.
 var (
 	pressSend   = Step{Text: "Press Send."}
-	pressRepair = Step{Text: "Press Repair all connections."}
-	untilLeader = await("leads now", elected.justNow)
+	pressRepair = Step{Text: "Press Heal the network."}
+	untilLeader = await("is now the leader", elected.justNow)
 	untilDone   = Step{Text: "Press Next until the task is done.", Waits: true}
 
-	loseTheAnswer = []Step{pressSend, await("is on its way", responseLeaves), {Text: "Beside “Done.”, press Lose it."}, untilDone}
+	loseTheAnswer = []Step{pressSend, await("is in flight", responseLeaves), {Text: "Beside “OK”, press Drop."}, untilDone}
 )
 
 // Lessons are all lessons, in the order in which the page offers them: a problem comes before its repair.
 var Lessons = append([]Lesson{{
 	Number: 1, Title: "Elect a new leader", Begin: "part=part1&" + firstLeader, WasStore: true,
 	Task:  "Server 1 is the leader. Make another server the leader without crashing anything or cutting any connections.",
-	Hint:  "A server asks for votes when its election timeout expires. You can end the wait early from its ••• menu.",
-	Steps: []Step{choose(3, "Let it ask for votes now"), untilDone},
-	Done:  "All it takes is a newer term. The old leader steps down as soon as it sees that term in a message.",
+	Hint:  "A server asks for votes when its election timeout expires. You can make it time out early from its ••• menu.",
+	Steps: []Step{choose(3, "Time out"), untilDone},
+	Done:  "All it takes is a newer term. Server 1 stepped down as soon as it saw that term in a message.",
 	solved: func(run []page.Frame) bool {
 		now := leaders(run[len(run)-1:])
 		return len(now) == 1 && !now[1] && !harmed(run)
@@ -139,7 +139,7 @@ var Lessons = append([]Lesson{{
 	Number: 2, Title: "A split vote", Begin: "part=part1&" + firstCandidate, WasStore: true,
 	Task:  "Server 1 has just asked for votes. Arrange for each server to get exactly one vote, so that nobody wins.",
 	Hint:  "Each server has one vote per term, and a candidate always votes for itself.",
-	Steps: []Step{choose(2, "Let it ask for votes now"), choose(3, "Let it ask for votes now"), untilDone},
+	Steps: []Step{choose(2, "Time out"), choose(3, "Time out"), untilDone},
 	Done:  "This is a split vote: each server has voted for itself, so it refuses the others. Election timeouts are random, so it is unlikely to keep happening.",
 	solved: func(run []page.Frame) bool {
 		now := latest(run).Servers
@@ -184,15 +184,15 @@ var Lessons = append([]Lesson{{
 		return slices.ContainsFunc(calls(now), func(c page.Call) bool { return c.Ended == 0 && now.Now-c.Began > 1000 && twoDownSince(run, c.Began) })
 	},
 	missed: func(run []page.Frame) string {
-		return when(allAnswered(latest(run)), "The client got its answer, because a majority was still running. Send a request while two servers are down.")
+		return when(allAnswered(latest(run)), "The client got its response, because a majority was still running. Send a request while two servers are down.")
 	},
 	Way: "part=part4&seed=5&do=18:crash+2;19:crash+3;20:A+put+x+1", Wrong: "part=part4&seed=5&do=18:crash+2;19:A+put+x+1",
 }, {
 	Number: 5, Title: "Written but not committed", Begin: "part=part2&" + firstLeader, WasStore: true,
 	Task: "Make an entry disappear from a log.",
-	Hint: "A leader that is cut off still appends the commands it receives, but cannot commit them.",
+	Hint: "An isolated leader still appends the commands it receives, but cannot commit them.",
 	Steps: []Step{
-		choose(1, "Cut it off"), pressSend, untilLeader, pressRepair, untilDone,
+		choose(1, "Isolate"), pressSend, untilLeader, pressRepair, untilDone,
 	},
 	Done: "The entry was never committed, so no client had been promised anything. The client must resend the command.",
 	solved: func(run []page.Frame) bool {
@@ -206,9 +206,9 @@ var Lessons = append([]Lesson{{
 	missed: func(run []page.Frame) string {
 		switch now := latest(run); {
 		case lastCommitted(now) > 0 && !conflict(now):
-			return "This entry is committed, so every later leader will have it. Cut off the leader before it gets a command."
+			return "This entry is committed, so every later leader will have it. Isolate the leader before it gets a command."
 		case healed.in(run) && len(requests(run)) == 0 && !slices.ContainsFunc(now.Servers, func(s page.Server) bool { return slices.ContainsFunc(s.Log, isCommand) }):
-			return "The leader got no command while it was cut off, so it has no entry to lose. Press Start again."
+			return "The leader got no command while it was isolated, so it has no entry to lose. Press Start again."
 		}
 		return ""
 	},
@@ -216,10 +216,10 @@ var Lessons = append([]Lesson{{
 }, {
 	Number: 6, Title: "The election restriction", Begin: "part=part2&" + firstLeader, WasStore: true,
 	Task: "Make server 3 ask for votes while it is missing a committed entry. Who refuses, and why?",
-	Hint: "Cut off server 3 so that it misses a write. Once reconnected, it must ask before the leader sends it the entry.",
+	Hint: "Isolate server 3 so that it misses a write. Once reconnected, it must ask before the leader sends it the entry.",
 	Steps: []Step{
-		choose(3, "Cut it off"), pressSend, await("is committed", committed.justNow), pressRepair,
-		choose(3, "Let it ask for votes now"), untilDone,
+		choose(3, "Isolate"), pressSend, await("commits it", committed.justNow), pressRepair,
+		choose(3, "Time out"), untilDone,
 	},
 	Done: "A server refuses a candidate whose log is behind its own: an older last term, or the same last term and fewer entries. That is why no server can win without the committed entries.",
 	solved: func(run []page.Frame) bool {
@@ -237,10 +237,10 @@ var Lessons = append([]Lesson{{
 	Way: "part=part2&seed=5&do=18:isolate+3;19:submit+x=bar;26:heal;27:timeout+3", Wrong: "part=part2&seed=5&do=18:isolate+3;19:heal;20:timeout+3",
 }, {
 	Number: 8, Title: "A retry appends twice", Begin: "part=part4&seed=5&at=14",
-	Task:  "Part 4 does not remember which requests it has seen. Have a client append “bar” to x just once, and lose the answer so that x becomes “barbar”.",
-	Hint:  "Send the request and press Next until the answer “Done.” is on its way. Then lose that answer.",
+	Task:  "Part 4 does not remember which requests it has seen. Have a client append “bar” to x just once, and drop the response so that x becomes “barbar”.",
+	Hint:  "Send the request and press Next until the response “OK” is in flight. Then drop that response.",
 	Steps: loseTheAnswer,
-	Done:  "The client got no answer, so it retried, and part 4 appended a second time. The next lesson shows the fix.",
+	Done:  "The client got no response, so it retried, and part 4 appended a second time. The next lesson shows the fix.",
 	solved: func(run []page.Frame) bool {
 		return holds(latest(run), "barbar") && retriedOneAppend(run)
 	},
@@ -248,8 +248,8 @@ var Lessons = append([]Lesson{{
 	Way:    "part=part4&seed=5&do=14:A+append+x+bar;21:message+lose+35", Wrong: "part=part4&seed=5&do=14:A+append+x+bar;40:A+append+x+bar",
 }, {
 	Number: 7, Title: "A safe retry", Begin: "part=part5&" + firstLeader, WasStore: true,
-	Task:  "These servers remember the requests they have carried out. Append “bar” to x. Lose the answer “Done.” In the end, x must hold one bar, and the client must know it.",
-	Hint:  "Send the request and press Next until the answer is on its way. Every message in flight has a Lose it button.",
+	Task:  "These servers remember the requests they have carried out. Append “bar” to x. Drop the response “OK”. In the end, x must hold one bar, and the client must know it.",
+	Hint:  "Send the request and press Next until the response is in flight. Every message in flight has a Drop button.",
 	Steps: loseTheAnswer,
 	Done:  "The client retried with the same request number, “A 1”. The server recognised it and did not append again.",
 	solved: func(run []page.Frame) bool {
@@ -262,7 +262,7 @@ var Lessons = append([]Lesson{{
 	Number: 9, Title: "Two leaders", Begin: "part=part1&" + firstLeader, WasStore: true,
 	Task:  "Make two servers believe that they are the leader at the same time. Is that a bug?",
 	Hint:  "In this part, a leader steps down only when it hears of a newer term. Make sure that it hears nothing.",
-	Steps: []Step{choose(1, "Cut it off"), untilDone},
+	Steps: []Step{choose(1, "Isolate"), untilDone},
 	Done:  "It is not a bug. Their terms differ, and a majority has moved on to the newer term, so the old leader cannot decide anything.",
 	solved: func(run []page.Frame) bool {
 		servers := latest(run).Servers
@@ -277,8 +277,8 @@ var Lessons = append([]Lesson{{
 	Way: "part=part1&seed=5&do=18:isolate+1", Wrong: "part=part1&seed=5&do=18:crash+1",
 }, {
 	Number: 10, Title: "Five servers, two failures", Begin: "part=part4&seed=1&servers=5&at=60", WasStore: true,
-	Task:  "Crash the leader and one more of the five servers. Then show that a client can still get an answer.",
-	Hint:  "The three remaining servers must elect a leader before the client can get its answer.",
+	Task:  "Crash the leader and one more of the five servers. Then show that a client can still get a response.",
+	Hint:  "The three remaining servers must elect a leader before the client can get its response.",
 	Steps: []Step{press(4, "Crash"), press(2, "Crash"), untilLeader, pressSend, untilDone},
 	Done:  "Three out of five is a majority. Six servers would still tolerate only two failures.",
 	solved: func(run []page.Frame) bool {
@@ -288,14 +288,14 @@ var Lessons = append([]Lesson{{
 		if down(latest(run)) > 2 {
 			return "Too many servers are down: a majority of five is three. Restart one."
 		}
-		return when(allAnswered(latest(run)), "The client got its answer before the leader and one more server were down. Crash both, then send again.")
+		return when(allAnswered(latest(run)), "The client got its response before the leader and one more server were down. Crash both, then send again.")
 	},
 	Way: "part=part4&seed=1&servers=5&do=60:crash+4;61:crash+2;62:A+append+x+bar", Wrong: "part=part4&seed=1&servers=5&do=60:crash+4;61:crash+5;62:crash+1;63:A+append+x+bar",
 }, {
 	Number: 12, Title: "A server that votes twice", Begin: "bug=double-vote&part=part1&" + firstCandidate, WasStore: true,
 	Task:   "This code has a bug: a server does not check whether it has already voted. Use it to break one of Raft’s rules.",
 	Hint:   "Nothing goes wrong with a single candidate. Server 1 has just asked for votes, so add a second candidate right away.",
-	Steps:  []Step{choose(3, "Let it ask for votes now"), untilDone},
+	Steps:  []Step{choose(3, "Time out"), untilDone},
 	Done:   "One server has voted for two candidates in the same term. If both count that vote, each can reach two out of three, and the term has two leaders. The safety checker stops the run before that.",
 	solved: atServer(votesTwice).justNow,
 	missed: func(run []page.Frame) string {
@@ -308,7 +308,7 @@ var Lessons = append([]Lesson{{
 	Task: "Server 2 votes, crashes and restarts. What does it say when another server asks for its vote in the same term?",
 	Hint: "You need a second candidate in term 1. Crash server 2 after the first request reaches it but before the second does.",
 	Steps: []Step{
-		choose(3, "Let it ask for votes now"), await("Yes: server 2", server2Votes.justNow),
+		choose(3, "Time out"), await("Server 2 votes", server2Votes.justNow),
 		press(2, "Crash"), press(2, "Restart"), untilDone,
 	},
 	Done: "The server saved its vote to disk before sending it. If it could vote twice, there could be two leaders in one term.",
@@ -372,7 +372,7 @@ func missedTheAnswer(run []page.Frame) string {
 	case all[0].Text != theAppend:
 		return "The task needs the request “append x bar”. Press Start again."
 	case lost("request").in(run) && longestLog(latest(run)) == longestLog(lost("request").since(run)[0].World) && !lost("answer").in(run):
-		return "You have lost the request, so the store has done nothing yet. When the client retries, lose the answer."
+		return "You have dropped the request, so the store has done nothing yet. When the client retries, drop the response."
 	}
-	return when(answered(latest(run)), "The answer has arrived, so the client has no reason to retry. Press Back until “Done.” is on its way, and lose it.")
+	return when(answered(latest(run)), "The response has arrived, so the client has no reason to retry. Press Back until “OK” is in flight, and drop it.")
 }

@@ -22,10 +22,10 @@ const (
 var (
 	readAtTheOldLeader = []Step{
 		untilLeader, choose(3, "Send the request here"),
-		await("Client A hears", callEnds(isWrite).justNow), choose(1, "Read the key here"), untilDone,
+		await("Server 3 to client A", callEnds(isWrite).justNow), choose(1, "Read the key here"), untilDone,
 	}
 	growBehindACut = []Step{
-		choose(1, "Cut its connection to S2"), choose(1, "Cut its connection to S3"),
+		choose(1, "Disconnect from S2"), choose(1, "Disconnect from S3"),
 		{Text: "Press Change the voters."}, untilDone,
 	}
 )
@@ -36,7 +36,7 @@ var laterLessons = []Lesson{{
 	Task: "After one more entry, each server will replace its log with a snapshot. Make the leader send its snapshot to a follower.",
 	Hint: "The follower must miss an entry and return only after the leader has discarded that entry from its log.",
 	Steps: []Step{
-		press(3, "Crash"), pressSend, await("Server 1 saves its data", snapshotTaken(1).justNow), press(3, "Restart"), untilDone,
+		press(3, "Crash"), pressSend, await("Server 1 takes a snapshot", snapshotTaken(1).justNow), press(3, "Restart"), untilDone,
 	},
 	Done: "The leader no longer had the entry, so it sent the result of all the entries with InstallSnapshot. The follower has caught up without ever seeing that entry.",
 	solved: atServer(func(was, now page.Server) bool {
@@ -50,9 +50,9 @@ var laterLessons = []Lesson{{
 }, {
 	Number: 14, Title: "A snapshot that forgets clients", Begin: "bug=snapshot-without-sessions&" + beforeSnapshot + "&at=64",
 	Task: "This code has a bug: a snapshot contains the data but not each client’s last request. Append “bar” to x just once, and make a server end up with “barbar”.",
-	Hint: "Lose the answer so that the client retries. Before it does, a server must take a snapshot, crash and restart from it.",
+	Hint: "Drop the response so that the client retries. Before it does, a server must take a snapshot, crash and restart from it.",
 	Steps: slices.Concat(loseTheAnswer[:3], []Step{
-		await("Server 2 saves its data", snapshotTaken(2).justNow), press(2, "Crash"), press(2, "Restart"), untilDone,
+		await("Server 2 takes a snapshot", snapshotTaken(2).justNow), press(2, "Crash"), press(2, "Restart"), untilDone,
 	}),
 	Done: "A server that still remembers request “A 4” skips the retry, so the data diverges for good. That is why part 6 includes lastRequestIDPerClient in the snapshot.",
 	solved: func(run []page.Frame) bool {
@@ -73,7 +73,7 @@ var laterLessons = []Lesson{{
 	Wrong: "bug=snapshot-without-sessions&" + beforeSnapshot + ";64:A+append+x+bar;73:message+lose+111",
 }, {
 	Number: 15, Title: "A stale read", Begin: "bug=read-without-a-round&" + leaderCutOff + "&at=53",
-	Task:   "This code has a bug: a leader answers reads immediately from its own data. Server 1 has just been cut off. Make a client read an outdated value of x.",
+	Task:   "This code has a bug: a leader answers reads immediately from its own data. Server 1 has just been isolated. Make a client read an outdated value of x.",
 	Hint:   "There are briefly two leaders. Write to the new one and, as soon as that completes, read from the old one. Use each server’s ••• menu.",
 	Steps:  readAtTheOldLeader,
 	Done:   "This is a stale read: the client got the value from before a write that had already completed. The old leader’s next quorum check comes too late to prevent it.",
@@ -83,7 +83,7 @@ var laterLessons = []Lesson{{
 	Wrong:  "bug=read-without-a-round&" + leaderCutOff + ";65:A+append+x+bar+to+3",
 }, {
 	Number: 16, Title: "ReadIndex makes the read wait", Begin: leaderCutOff + "&at=53",
-	Task:  "This is part 7 without the bug. Server 1 has just been cut off. Write x on the next leader, then read x from server 1 while it still believes it is the leader.",
+	Task:  "This is part 7 without the bug. Server 1 has just been isolated. Write x on the next leader, then read x from server 1 while it still believes it is the leader.",
 	Hint:  "Write to the new leader and, as soon as that completes, read from server 1. Use each server’s ••• menu. Then watch what the read waits for.",
 	Steps: readAtTheOldLeader,
 	Done:  "A leader answers a read only once a majority has replied to a heartbeat sent after the read arrived. Server 1 never got that confirmation, so the client had to retry.",
@@ -109,7 +109,7 @@ var laterLessons = []Lesson{{
 }, {
 	Number: 18, Title: "Joint consensus", Begin: threeOfFive + "&at=30",
 	Task:  "This is part 8 without the bug. Add servers 4 and 5 while servers 2 and 3 cannot hear from the leader. Which group can commit an entry?",
-	Hint:  "Cut server 1’s connections to servers 2 and 3, and immediately change the voters. Then watch the voters below each log.",
+	Hint:  "Disconnect server 1 from servers 2 and 3, and immediately change the voters. Then watch the voters below each log.",
 	Steps: growBehindACut,
 	Done:  "Under joint consensus, servers 1, 4 and 5 also need two of the old voters, so they commit nothing. Only servers 2 and 3 can make progress.",
 	solved: func(run []page.Frame) bool {
@@ -156,7 +156,7 @@ func missedTheOldLeader(run []page.Frame) string {
 	case steppedDown.in(run):
 		return "Server 1 has stepped down. Before that happens, a write must complete at the new leader, and the read must reach server 1. Press Start again."
 	case callBegins(isRead).in(run) && !callBegins(isRead).in(written):
-		return "This read began before a write completed on the new leader, so the old value is a correct answer. Write first, and wait for “Done.”"
+		return "This read began before a write completed on the new leader, so the old value is a correct answer. Write first, and wait for “OK”."
 	}
 	return ""
 }
@@ -168,7 +168,7 @@ func missedTheCut(run []page.Frame) string {
 	changed := func(s page.Server) bool { return !slices.Equal(s.Voters, []int{1, 2, 3}) }
 	switch {
 	case changed(servers[1]) || changed(servers[2]):
-		return "Server 2 or 3 has heard of the change, so there is only one majority. Press Start again, and first cut both off from server 1."
+		return "Server 2 or 3 has heard of the change, so there is only one majority. Press Start again, and first disconnect both from server 1."
 	case len(leaders(run)) > 1 && !changed(servers[0]):
 		return "There is a new leader, and server 1 has not changed the voters. It must still reach servers 4 and 5, and be asked right after the cuts. Press Start again."
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"raftkv/cmd/raftkv/page"
+	"raftkv/internal/figure"
 	membership "raftkv/part8-membership"
 	"raftkv/rafttest"
 	"raftkv/rafttest/part8"
@@ -74,19 +75,14 @@ func ConfigurationText(oldVoters, voters []int) string {
 	return list(oldVoters) + " & " + list(voters)
 }
 
-// votes reports whether server id is a voter in the configuration of s. Before part 8, all servers are voters.
-func votes(s page.Server, id int) bool {
-	return s.Voters == nil || slices.Contains(s.Voters, id) || slices.Contains(s.OldVoters, id)
-}
-
 // voters returns the servers that are voters in the configuration of s.
 func voters(all []page.Server, s page.Server) []page.Server {
-	return slices.DeleteFunc(slices.Clone(all), func(o page.Server) bool { return !votes(s, o.ID) })
+	return slices.DeleteFunc(slices.Clone(all), func(o page.Server) bool { return !figure.IsVoter(s, o.ID) })
 }
 
 // removedItself reports whether a leader has stepped down because the configuration without it is committed.
 func removedItself(was, now page.Server) bool {
-	return was.State == "leader" && now.State != "leader" && now.Term == was.Term && now.Commit > was.Commit && !votes(now, now.ID)
+	return was.State == "leader" && now.State != "leader" && now.Term == was.Term && now.Commit > was.Commit && !figure.IsVoter(now, now.ID)
 }
 
 // tellMembers returns a sentence on how a step has changed the configuration of a server, or "" if
@@ -96,7 +92,7 @@ func tellMembers(was, now page.Server) string {
 	case slices.Equal(was.Voters, now.Voters) && slices.Equal(was.OldVoters, now.OldVoters):
 		return ""
 	case len(now.OldVoters) > 0:
-		return fmt.Sprintf("Server %d has the joint configuration: it needs a majority of %s and also one of %s.", now.ID, list(now.OldVoters), list(now.Voters))
+		return fmt.Sprintf("Server %d has the joint configuration, which needs majorities of both %s and %s.", now.ID, list(now.OldVoters), list(now.Voters))
 	}
-	return fmt.Sprintf("For server %d the voters are %s now.", now.ID, list(now.Voters))
+	return fmt.Sprintf("Server %d’s voters are now %s.", now.ID, list(now.Voters))
 }

@@ -22,13 +22,13 @@ func waitingReads(s *rafttest.Server) int {
 func tellReads(was, now page.Server) string {
 	switch {
 	case now.Reads > was.Reads:
-		return fmt.Sprintf("The read waits. Server %d first sends heartbeats, to learn whether a majority still follows it.", now.ID)
+		return fmt.Sprintf("The read waits until a majority confirms that server %d is still the leader.", now.ID)
 	case now.Reads == was.Reads:
 		return ""
 	case now.State != "leader":
-		return "It refuses the read that has waited."
+		return "It rejects the pending read."
 	}
-	return fmt.Sprintf("A majority has answered a heartbeat that is newer than the read. So server %d can answer the read.", now.ID)
+	return fmt.Sprintf("A majority has confirmed server %d’s leadership since the read arrived, so it can answer.", now.ID)
 }
 
 // tellStale returns a sentence if a client has just read a stale or wrong value, and otherwise "".
@@ -39,7 +39,7 @@ func (e *explorer) tellStale() string {
 	for _, c := range e.world.Clients {
 		if len(c.Calls) > 0 && c.Calls[0].Ended == e.world.Now && isRead(c.Calls[0]) && e.kv.Linearizable() != nil {
 			e.stale = true // after one stale read the history is never linearizable, so later reads cannot be checked
-			return "No order of the calls explains this answer. The store is not linearizable."
+			return "No order of the calls explains this result, so the store is not linearizable."
 		}
 	}
 	return ""

@@ -73,7 +73,7 @@ func (e *explorer) tellSnapshot(was, now page.Server) string {
 	case now.Snapshot <= was.Snapshot:
 		return ""
 	case now.Snapshot > was.Commit:
-		return fmt.Sprintf("Server %d replaces its data with the snapshot, and goes on after entry %d.", now.ID, now.Snapshot)
+		return fmt.Sprintf("Server %d installs the snapshot, which covers entries 1 to %d.", now.ID, now.Snapshot)
 	}
-	return fmt.Sprintf("Server %d saves its data as a snapshot, and drops entries 1 to %d from its log.", now.ID, now.Snapshot)
+	return fmt.Sprintf("Server %d takes a snapshot and discards entries 1 to %d.", now.ID, now.Snapshot)
 }

@@ -4,13 +4,14 @@
 //
 // A run is a list of frames, and a frame is the state of the cluster after one step. A selection
 // says which frames and servers the picture shows. A [Row] is one thing that happens in those
-// frames: a message arrives, or a server changes. [Draw] puts the rows below each other, with a
-// column for each client and server. The player gets the rows from [Rows].
+// frames: a message arrives, or a server changes. [Rows] finds them, and both the player and [Draw]
+// put them below each other, with a column for each client and server.
 //
-//	figure.go  the selection, and the fields of a link that set it
-//	rows.go    what happens in a frame
-//	rails.go   where the line of a message runs
-//	svg.go     the drawing
+//	figure.go    the selection, and the fields of a link that set it
+//	rows.go      what happens in a frame
+//	decision.go  what a server refuses or ignores, and why
+//	rails.go     where the line of a message runs
+//	svg.go       the drawing
 package figure
 
 import (
@@ -28,20 +29,23 @@ import (
 // Draw returns a picture of a run as SVG. The url.Values are the parameters of the run's link;
 // docs/explore.md lists the parameters that select what the picture shows. Set recorded to true if
 // the frames come from a trace, where each frame has only the server that has changed.
-func Draw(frames []page.Frame, recorded bool, fields url.Values) ([]byte, error) {
+func Draw(frames []page.Frame, all []Row, recorded bool, fields url.Values) ([]byte, error) {
 	s := selectAll(frames, recorded)
 	if err := s.narrow(fields); err != nil {
 		return nil, err
 	}
-	rows := s.printedRows(s.rows())
+	rows := s.printedRows(all)
 	if len(rows) == 0 {
 		return nil, errors.New("nothing happens in the picture; check its fields from, at and lines")
 	}
 	return s.svg(rows), nil
 }
 
-// Rows returns all that happens in a run, in the order of the frames.
-func Rows(frames []page.Frame, recorded bool) []Row { return selectAll(frames, recorded).rows() }
+// Rows returns all that happens in a run, in the order of the frames. The rows of more, which the frames
+// alone do not show, follow the boxes of their frames.
+func Rows(frames []page.Frame, recorded bool, more ...Row) []Row {
+	return selectAll(frames, recorded).rows(more)
+}
 
 // selection is the part of a run that a picture shows.
 type selection struct {

@@ -14,6 +14,7 @@ import (
 // The sizes are in pixels. The picture is narrow, so that its text is readable on a phone.
 const (
 	narrow     = 480
+	wide       = 560 // for four columns or more
 	columnMin  = 112
 	letter     = 7 // the width of a letter, on average
 	lineHeight = 16
@@ -24,9 +25,9 @@ const (
 // style is the style sheet of a picture. The classes t1 to t6 are the colours of the terms, which
 // repeat after six terms.
 const style = `<style>
-svg{--paper:#fff;--ink:#1c1b22;--soft:#625f6b;--line:#e3e0d6;--bad:#b3261e;font:13px system-ui,"Segoe UI",Roboto,Helvetica,Arial,sans-serif}
+svg{--paper:#fff;--ink:#1c1b22;--soft:#625f6b;--line:#e3e0d6;--bad:#b3261e;--lit:#ffe58a;font:13px system-ui,"Segoe UI",Roboto,Helvetica,Arial,sans-serif}
 .t0{--c:var(--ink)}.t1{--c:#2563c9}.t2{--c:#b45309}.t3{--c:#0f766e}.t4{--c:#a8328f}.t5{--c:#66660f}.t6{--c:#5b46c9}
-@media(prefers-color-scheme:dark){svg{--paper:#1d1d24;--ink:#edecf2;--soft:#a9a6b4;--line:#34333e;--bad:#ff9187}
+@media(prefers-color-scheme:dark){svg{--paper:#1d1d24;--ink:#edecf2;--soft:#a9a6b4;--line:#34333e;--bad:#ff9187;--lit:#6b560a}
 .t1{--c:#82b1ff}.t2{--c:#ffb264}.t3{--c:#5ed3c4}.t4{--c:#f09adb}.t5{--c:#cfcd63}.t6{--c:#b5a8ff}}
 text{fill:var(--ink);text-anchor:middle}path{fill:none;stroke:var(--c);stroke-width:1.5}
 .sheet{fill:var(--paper);stroke:var(--line)}.name{font-weight:700;font-size:14px}.soft{fill:var(--soft);font-size:12px}.left{text-anchor:start}
@@ -34,6 +35,7 @@ text{fill:var(--ink);text-anchor:middle}path{fill:none;stroke:var(--c);stroke-wi
 .down,.starting{stroke:var(--soft);stroke-dasharray:2 5}.rule{stroke:var(--line)}.lost{stroke:var(--bad);stroke-width:2.5}
 .tip,.sent{fill:var(--c);stroke:none}.says{paint-order:stroke;stroke:var(--paper);stroke-width:6px;stroke-linejoin:round}
 .box{fill:var(--paper);stroke:var(--c);stroke-width:1.5}.in{fill:var(--c);font-weight:600}
+.box.over{fill-opacity:.8}.box.decision{fill:var(--lit);stroke-width:2}.decision .says{stroke:var(--lit)}
 .sure .box{fill:var(--c)}.sure text{fill:var(--paper)}.small{font-size:10.5px;font-weight:400}.gone .box{stroke-dasharray:2 3}.again{text-decoration:line-through}
 </style>
 `
@@ -42,7 +44,7 @@ text{fill:var(--ink);text-anchor:middle}path{fill:none;stroke:var(--c);stroke-wi
 type drawing struct {
 	strings.Builder
 	lines    strings.Builder // the arrows of the messages, which are drawn behind the text
-	boxes    strings.Builder // of the notes, which are drawn behind the arrows
+	boxes    strings.Builder // of the notes, which cover the arrows that pass them
 	rails    rails
 	width, y int
 	columns  []int // from left to right: a server's ID, or a negative number for a client
@@ -75,19 +77,38 @@ func colour(term int) string {
 var number = regexp.MustCompile(` (\d)`)
 
 // wrap breaks texts into lines that fit a width, and also returns the width of the longest line.
+// If that takes no extra line, it breaks a text after its colon or before its parenthesis.
 func wrap(width int, texts ...string) (lines []string, widest int) {
-	size := func(text string) int { return letter * utf8.RuneCountInString(text) }
 	for _, text := range texts {
-		for i, word := range strings.Split(number.ReplaceAllString(text, "\u00a0$1"), " ") {
-			if n := len(lines) - 1; i > 0 && size(lines[n]+" "+word) <= width {
-				lines[n] += " " + word
-			} else {
-				lines = append(lines, word)
+		best := fill(width, text)
+		if cut := clause.FindStringIndex(text); cut != nil && len(best) > 1 {
+			space := cut[0] + strings.Index(text[cut[0]:], " ")
+			if two := append(fill(width, text[:space]), fill(width, text[space+1:])...); len(two) <= len(best) {
+				best = two
 			}
-			widest = max(widest, size(lines[len(lines)-1]))
 		}
+		lines = append(lines, best...)
+	}
+	for _, line := range lines {
+		widest = max(widest, size(line))
 	}
 	return lines, widest
+}
+
+var clause = regexp.MustCompile(`: | \(`)
+
+func size(text string) int { return letter * utf8.RuneCountInString(text) }
+
+// fill puts as many words on each line as fit.
+func fill(width int, text string) (lines []string) {
+	for i, word := range strings.Split(number.ReplaceAllString(text, "\u00a0$1"), " ") {
+		if n := len(lines) - 1; i > 0 && size(lines[n]+" "+word) <= width {
+			lines[n] += " " + word
+		} else {
+			lines = append(lines, word)
+		}
+	}
+	return lines
 }
 
 func (s *selection) svg(rows []Row) []byte {
@@ -101,14 +122,17 @@ func (s *selection) svg(rows []Row) []byte {
 	for _, server := range after {
 		d.columns = append(d.columns, server.ID)
 	}
-	d.width = max(narrow, columnMin*len(d.columns))
+	d.width = narrow
+	if len(d.columns) > 3 {
+		d.width = max(wide, columnMin*len(d.columns))
+	}
 	withLogs := !slices.Contains(s.hidden, "logs") && slices.ContainsFunc(after, hasCommands)
 	if _, width := entryWidths(slices.Concat(before, after)); withLogs {
 		d.width = max(d.width, width)
 	}
 	differ := slices.ContainsFunc(before, func(o page.Server) bool { return !slices.Equal(o.Log, before[0].Log) })
 	if withLogs && differ && !slices.Contains(s.hidden, "before") {
-		d.logs("The logs before", before)
+		d.logs("Initial logs", before)
 		d.add(`<path class="rule" d="M0 %dH%d"/>`, d.y, d.width)
 	}
 	d.names(before)
@@ -130,13 +154,34 @@ func (s *selection) svg(rows []Row) []byte {
 	}
 	d.y = above.y + 10
 	s.lanes(d, heights, top)
-	d.WriteString(above.boxes.String() + above.lines.String() + above.String())
+	d.WriteString(above.lines.String() + above.boxes.String() + above.String())
+	if hidden := s.hiddenServers(); hidden != "" {
+		d.text(d.width/2, d.y+10, "soft", hidden)
+		d.y += 20
+	}
 	if withLogs {
 		d.add(`<path class="rule" d="M0 %dH%d"/>`, d.y, d.width)
-		d.logs("The logs in the end", after)
+		d.logs("Final logs", after)
 	}
 	return fmt.Appendf(nil, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d">`+
 		"\n%s"+`<rect class="sheet" x=".5" y=".5" width="%d" height="%d" rx="10"/>`+"\n%s</svg>\n", d.width, d.y, style, d.width-1, d.y-1, d.String())
+}
+
+// hiddenServers returns a sentence that names the servers without a column, or "". A majority can include them.
+func (s *selection) hiddenServers() string {
+	var ids []string
+	for _, server := range s.frames[s.last].World.Servers {
+		if !s.shows(server.ID) && IsVoter(server, server.ID) {
+			ids = append(ids, fmt.Sprint(server.ID))
+		}
+	}
+	switch n := len(ids) - 1; {
+	case n < 0:
+		return ""
+	case n > 0:
+		return fmt.Sprintf("Servers %s and %s are not shown.", strings.Join(ids[:n], ", "), ids[n])
+	}
+	return fmt.Sprintf("Server %s is not shown.", ids[0])
 }
 
 func hasCommands(s page.Server) bool {
@@ -190,7 +235,7 @@ func (d *drawing) arrow(row int, m page.Message, left int, earlier bool) {
 	from, to, way, offset := d.x(m.From), d.x(m.To), d.rails[row].way, d.rails[row].offset
 	near, room := d.labelRoom(row, m.From, m.To)
 	lines, width := wrap(max(room, 120), m.Text)
-	if len(lines) > 2 {
+	if len(lines) > 3 {
 		lines, width = wrap(max(room, 160), m.Text)
 	}
 	middle := d.clampX(from+way*(near+max(room, width)/2), width)
@@ -200,10 +245,10 @@ func (d *drawing) arrow(row int, m page.Message, left int, earlier bool) {
 		d.text(middle, d.y, "says", line)
 	}
 	end, y := to-way*6, d.y+7
-	d.y = y + 6
-	if m.Arrived == 0 {
-		end = to - way*30
+	if m.Arrived == 0 { // the cross needs more room than a tip
+		end, y = to-way*30, y+4
 	}
+	d.y = y + 6
 	start := fmt.Sprintf(`<circle class="sent" cx="%d" cy="%d" r="3.5"/><path d="M%[1]d %[2]dh%dq%d 0 %[4]d 8`, from, left+4, way*(offset-8), way*8)
 	if earlier {
 		start = fmt.Sprintf(`<path d="M%d %d`, from+way*offset, left)
@@ -221,15 +266,23 @@ func (d *drawing) note(row int, r Row, server page.Server) {
 	maxWidth, look := 170, "t0"
 	if r.Column == 0 {
 		maxWidth = d.width - 60
+	} else if r.Decision {
+		maxWidth, look = 190, "t0 decision"
 	} else if r.Column > 0 && server.State != "down" {
 		look = colour(server.Term)
 	}
 	lines, width := wrap(maxWidth, r.Notes...)
-	width += width/12 + 16                                                                      // the letters are bold
 	aside := min(d.rails.width(row, r.Column, -1), 1) - min(d.rails.width(row, r.Column, 1), 1) // away from the rails
-	if room := min(d.x(r.Column), d.width-d.x(r.Column)); aside*(d.x(r.Column)-d.width/2) > 0 && width > room && room >= narrow/6 {
-		lines, width = wrap((room-16)*12/13, r.Notes...)
-		width += width/12 + 16
+	if room := min(d.x(r.Column), d.width-d.x(r.Column)); aside*(d.x(r.Column)-d.width/2) > 0 && boxWidth(width) > room {
+		if narrower, w := wrap((room-16)*8/9, r.Notes...); len(narrower) <= len(lines)+1 && boxWidth(w) <= room && !r.Decision {
+			lines, width = narrower, w
+		} else { // the box covers the rails
+			aside = 0
+		}
+	}
+	width = boxWidth(width)
+	if aside == 0 && d.rails.width(row, r.Column, -1)+d.rails.width(row, r.Column, 1) > 0 { // the rails shine through, so that no arrow seems to begin at the box
+		look += " over"
 	}
 	x, top, height := d.clampX(d.x(r.Column)+aside*(width/2-6), width), d.y+10, len(lines)*lineHeight+8
 	fmt.Fprintf(&d.boxes, `<rect class="box %s" x="%d" y="%d" width="%d" height="%d" rx="7"/>`+"\n", look, x-width/2, top, width, height)
@@ -241,10 +294,13 @@ func (d *drawing) note(row int, r Row, server page.Server) {
 	d.y = top + height
 }
 
+// boxWidth returns the width of a box for a text. The letters in a box are bold.
+func boxWidth(text int) int { return text + text/8 + 16 }
+
 // logs draws a row for each server and a column for each index.
 func (d *drawing) logs(title string, servers []page.Server) {
 	widths, _ := entryWidths(servers)
-	d.text(12, d.y+21, "soft left", title+". A filled entry is committed, as far as the server knows.")
+	d.text(12, d.y+21, "soft left", title+". A filled entry is one that the server knows to be committed.")
 	x := margin
 	for i, width := range widths {
 		d.text(x+width/2, d.y+40, "soft", fmt.Sprint(i+1))

@@ -46,7 +46,7 @@ func TestBrowserFailedChecks(t *testing.T) {
 	b := open(t, "about:blank")
 	p := newPerson(b, 1366, 768)
 	for _, c := range []struct{ name, part, mistake, check, says, names, lanes, logs string }{
-		{"cluster", "part1", "counts-refusals", "election/2", "two leaders", `leader.*leader`, `Vote for me.*leads term`, ``},
+		{"cluster", "part1", "counts-refusals", "election/2", "two leaders", `leader.*leader`, `RequestVote.*leader in term`, ``},
 		{"scripted", "part8", "one-majority-commits", "joint/4", "Joint consensus", `leader.*played by the check`, `AppendEntriesReply.*commits`, `voters 1,2,3 & 1,4,5`},
 		{"service", "part6", "no-request-ids", "service/2", "Exactly once", `Client A.*Server 3`, `get x → OK, found\s*"foobarbar"`, `snapshot.*x = foobarbar`},
 		{"service-alone", "part5", "no-notes", "dedup/1", "a duplicate must get", `Client A.*only the service`, `committed.*x is “aa”.*→ OK`, `A 1.*A 1.*x = aa`},

@@ -73,7 +73,7 @@ func TestBrowserDemoOpenedLate(t *testing.T) {
 		take({ World })
 		$('said').textContent
 	}`)
-	require.Regexp(t, `^Server \d leads term`, said)
+	require.Regexp(t, `^Server \d is the leader of term`, said)
 }
 
 // All tabs get the same frames, so a tab must not call the write of another tab its own.
@@ -85,8 +85,8 @@ func TestBrowserDemoInASecondTab(t *testing.T) {
 	b.visit(address)
 	b.sendOnDemo()
 	b.click("#again")
-	b.await(`document.querySelector('#logs s') && $('story').textContent.includes('has seen')`)
-	require.Contains(t, b.text("#story"), "has seen request 1 of tab 2 before")
+	b.await(`document.querySelector('#logs s') && $('story').textContent.includes('already seen')`)
+	require.Contains(t, b.text("#story"), "has already seen request 1 of tab 2")
 	require.Contains(t, b.text("#logs .entry:has(s)"), "request 1 of tab 2")
 	require.NotContains(t, b.text("#logs"), "your")
 	require.Empty(t, b.run(overlaps))

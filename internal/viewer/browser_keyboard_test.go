@@ -88,15 +88,15 @@ func TestBrowserDiagramByKeyboard(t *testing.T) {
 	b.tabTo(`$('sheet')`)
 	b.press("ArrowUp", "ArrowUp")
 	label := b.run(`document.activeElement.getAttribute('aria-label')`)
-	require.Equal(t, "Server 2 to Server 1: “Vote for me in term 1.” It is on its way.", label)
+	require.Equal(t, "Server 2 to Server 1: “RequestVote, term 1”, in flight", label)
 	b.press("Enter")
 	require.Contains(t, b.text("#menu"), "Term=1")
 	b.press("Escape")
 	require.Equal(t, label, b.run(`document.activeElement.getAttribute('aria-label')`))
 	b.press("Enter", "Enter")
 	b.await(`mine.orders.length`)
-	b.says("is lost")
-	b.hasFocus("after Lose it")
+	b.says("The network drops")
+	b.hasFocus("after Drop")
 
 	b.window(620, 860)
 	b.run(`follow('part=part6&seed=5&do=14:A+put+y+1;30:A+put+y+2;50:A+put+y+3&at=64')`)
@@ -127,7 +127,7 @@ func TestBrowserRunAsText(t *testing.T) {
 	for _, node := range b.accessibilityTree() {
 		names = append(names, node.Name.Value)
 	}
-	require.Subset(t, names, []string{"leader", "term 1", "x+=bar: entry 2 of term 1, A 1, committed", "Server 1 to Client A: “Done.”"})
+	require.Subset(t, names, []string{"leader", "term 1", "x+=bar: entry 2 of term 1, A 1, committed", "Server 1 to Client A: “OK”"})
 }
 
 // One setting turns off the shortcuts of a single character, in the player and in the book (WCAG 2.1.4).

@@ -155,15 +155,15 @@ func TestBrowserWrongWays(t *testing.T) {
 	}
 	p.run(`follow('lesson=7')`)
 	p.obey("Press Send.")
-	p.obey("Press Next until the page says “Client A hears”.")
+	p.obey("Press Next until the page says “Server 1 to client A”.")
 	require.Contains(t, p.text("#verdict"), "Press Back")
 	p.picture("wrong-way")
 	p.push("main", "", "◀ Back")
-	p.obey("Beside “Done.”, press Lose it.")
+	p.obey("Beside “OK”, press Drop.")
 	p.obey("Press Next until the task is done.")
 
 	p.run(`follow('lesson=9')`)
-	p.obey("At server 1, press ••• and then Cut it off.")
+	p.obey("At server 1, press ••• and then Isolate.")
 	require.Equal(t, 2.0, p.run(`$('lanes').querySelectorAll('.cut').length`))
 }
 
@@ -180,10 +180,10 @@ func TestBrowserLaterParts(t *testing.T) {
 		p.obey("Press Next until the page says “" + until + "”.")
 		p.picture(fmt.Sprint("lesson-", number, "-midway"))
 	}
-	open(13, "Take my snapshot")
+	open(13, "InstallSnapshot")
 	require.Contains(t, p.text("#logs"), "in place of entries 1 to 5")
 	open(16, "The read waits")
-	require.Equal(t, "a read waits", p.text("#logs mark"))
+	require.Equal(t, "1 pending read", p.text("#logs mark"))
 	open(18, "Server 5 has the joint configuration")
 	require.Equal(t, 3, strings.Count(p.text("#logs"), "voters: 1,2,3 & 1,2,3,4,5"))
 	p.obey("Press Next until the task is done.")

@@ -99,10 +99,10 @@ func (b *browser) pressOnDemo(words string, server int) {
 	onePen := `[...document.querySelectorAll('#logs .holds')].filter(e => / = pen;$/.test(e.innerText.trim())).length === 3`
 	row := fmt.Sprintf(`[aria-label="Server %d"] > button`, server)
 	step, known := map[string]struct{ button, promised string }{
-		"Send":                          {"#ask .main", onePen + ` && !$('again').disabled`},
-		"Same again, to another server": {"#again", onePen + ` && $('wire').innerText.includes('Duplicate') && document.querySelectorAll('#logs s').length === 3`},
-		"Crash":                         {row, hasRole(server, "down") + ` && document.querySelector('#names .leader')`},
-		"Restart":                       {row, hasRole(server, "follower") + ` && ` + onePen + ` && new Set([...document.querySelectorAll('#names .term')].map(e => e.innerText)).size === 1`},
+		"Send":    {"#ask .main", onePen + ` && !$('again').disabled`},
+		"Retry":   {"#again", onePen + ` && $('wire').innerText.includes('Duplicate') && document.querySelectorAll('#logs s').length === 3`},
+		"Crash":   {row, hasRole(server, "down") + ` && document.querySelector('#names .leader')`},
+		"Restart": {row, hasRole(server, "follower") + ` && ` + onePen + ` && new Set([...document.querySelectorAll('#names .term')].map(e => e.innerText)).size === 1`},
 	}[words]
 	require.True(b.t, known, "this test does not know what %q promises", words)
 	require.Equal(b.t, words, b.text(step.button))

@@ -168,14 +168,14 @@ func TestBrowserProgressOfTheDownload(t *testing.T) {
 	b := open(t, address+"#lesson=1")
 	b.window(390, 664)
 	b.await(`$('progress').checkVisibility() && $('progress').value === 0.25`)
-	b.says("The program downloads")
+	b.says("Downloading the program")
 	b.picture("screen-download")
 	require.Equal(t, "Menu", b.run(`String([...document.querySelectorAll('button')].filter(e => e.checkVisibility()).map(e => e.innerText))`))
 	b.run(`$('next').click(); $('play').click(); $('back').click()`) // an exception in the page fails the test
 	b.press("ArrowRight", " ")
 	close(breaks)
 	b.await(`$('progress').hidden`)
-	b.says("The download has broken off")
+	b.says("The download was interrupted")
 }
 
 // If the player cannot work, it says why.

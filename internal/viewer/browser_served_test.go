@@ -34,7 +34,7 @@ func TestBrowserServedBook(t *testing.T) {
 
 	b.visit(address + PlayerPath)
 	b.awaitPicture()
-	require.Equal(t, "Lose “Done.”", b.text("main .main"))
+	require.Equal(t, "Drop the response", b.text("main .main"))
 	b.click("#suggested")
 	b.await(`mine.orders.length === 2`)
 	require.Equal(t, "Next ▶", b.text("main .main"))

@@ -16,23 +16,23 @@ func (r *recording) takeCall(line trace.Line) {
 	switch l := line.(type) {
 	case trace.Call:
 		r.names[l.Client] = l.Name
-		r.call(l.At, l.Client, l.Call, page.Call{Text: l.Text, Began: millis(l.At)}, "wants: "+l.Text)
+		r.call(l.At, l.Client, l.Call, page.Call{Text: l.Text, Began: millis(l.At)}, "calls “"+l.Text+"”.")
 		if l.Name != "" {
 			r.causes = append(r.causes, r.box(-l.Client, l.Text))
 		}
 	case trace.Attempt:
 		if c, open := r.calls[l.Client][l.Call]; open {
 			c.Server, c.Attempts = int(l.Server), c.Attempts+1
-			r.call(l.At, l.Client, l.Call, c, fmt.Sprintf("asks server %d: %s", r.label(c.Server), c.Text))
+			r.call(l.At, l.Client, l.Call, c, fmt.Sprintf("sends “%s” to server %d.", c.Text, r.label(c.Server)))
 			r.Frames[len(r.Frames)-1].Line.Dull = r.names[l.Client] != "" // for a client with a column, the request's arrow already shows this
 		}
 	case trace.Effect:
-		text := fmt.Sprintf("A call of %s takes effect at entry %d.", r.name(-l.Client), l.Index)
+		text := fmt.Sprintf("%s’s call takes effect at entry %d.", capital(r.name(-l.Client)), l.Index)
 		r.frame(l.At, page.Line{Text: text, Detail: r.calls[l.Client][l.Call].Text})
 	case trace.Answer:
 		c := r.calls[l.Client][l.Call]
 		c.Ended, c.Answer = millis(l.At), l.Outcome
-		r.call(l.At, l.Client, l.Call, c, fmt.Sprintf("is told “%s”: %s", l.Outcome, cmp.Or(l.Text, c.Text)))
+		r.call(l.At, l.Client, l.Call, c, fmt.Sprintf("gets the result “%s”: %s", l.Outcome, cmp.Or(l.Text, c.Text)))
 		if r.names[l.Client] != "" {
 			r.effects = append(r.effects, r.box(-l.Client, c.Text+" → "+l.Outcome))
 		}

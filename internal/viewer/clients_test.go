@@ -34,7 +34,7 @@ func TestClientWithNameHasColumn(t *testing.T) {
 		}
 	}
 	require.Equal(t, []string{
-		"1 [leads term 1]", "-1 [put x 1]", "-1 to 1: put x 1, arrives at 2", "1 [entry 1: x=1]", "1 to -1: OK, arrives at 0",
+		"1 [leader in term 1]", "-1 [put x 1]", "-1 to 1: put x 1, arrives at 2", "1 [appends entry 1: x=1]", "1 to -1: OK, arrives at 0",
 		"-1 [no answer from server 1]", "0 [The network is healed.]", "1 to -1: OK, arrives at 7", "-1 [put x 1 → OK]",
 	}, picture)
 	for _, f := range run.Frames {

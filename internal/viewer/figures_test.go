@@ -24,7 +24,7 @@ func draw(t *testing.T, link string) ([]byte, error) {
 	require.NoError(t, err, link)
 	fields, err := explore.Fields(link)
 	require.NoError(t, err, link)
-	return figure.Draw(run.Frames, run.About != "", fields)
+	return figure.Draw(run.Frames, run.Rows, run.About != "", fields)
 }
 
 // Each picture shows what the code does today.
@@ -48,11 +48,11 @@ func TestFigures(t *testing.T) {
 func TestFigureSelects(t *testing.T) {
 	const lost = "part=part4&do=0:timeout+1;14:A+append+x+bar;20:message+lose+35&from=14&at=83"
 	for selection, want := range map[string]map[string]bool{
-		"":            {"Client A": true, `class="lost"`: true, "“barbar”": true, "I do not lead.": true, "Vote for me": false},
-		"&show=1":     {"Server 1": true, "Server 2": false, "I do not lead.": false},
-		"&hide=lost":  {`class="lost"`: false, "The logs": true},
-		"&hide=logs":  {"The logs": false},
-		"&skip=60-70": {"I do not lead.": false, "“barbar”": true},
+		"":            {"Client A": true, `class="lost"`: true, "“barbar”": true, "not the leader": true, "RequestVote": false},
+		"&show=1":     {"Server 1": true, ">Server 2<": false, "not the leader": false},
+		"&hide=lost":  {`class="lost"`: false, "Final logs": true},
+		"&hide=logs":  {"Final logs": false},
+		"&skip=60-70": {"not the leader": false, "“barbar”": true},
 	} {
 		svg, err := draw(t, lost+selection)
 		require.NoError(t, err)
@@ -91,8 +91,8 @@ func TestFigureShowsTheIdentity(t *testing.T) {
 func TestFigureHasTheCauseFirst(t *testing.T) {
 	svg, err := draw(t, "part=part4&seed=5&do=14:cut+1-3;15:A+put+x+1&from=15&at=20")
 	require.NoError(t, err)
-	require.Regexp(t, `(?s)>put x.1<.*>Write this as entry`, string(svg))
-	require.NotRegexp(t, `(?s)>Write this as entry.*>put x.1<`, string(svg))
+	require.Regexp(t, `(?s)>put x.1<.*>AppendEntries`, string(svg))
+	require.NotRegexp(t, `(?s)>AppendEntries.*>put x.1<`, string(svg))
 	require.Contains(t, string(svg), `class="lost"`)
 }
 
@@ -101,14 +101,47 @@ func TestFigureHasTheCauseFirst(t *testing.T) {
 func TestFigureCommitsTheJointEntryFirst(t *testing.T) {
 	svg, err := draw(t, "part=part8&seed=5&do=30:voters+1,2,3,4&from=30&at=53&show=14")
 	require.NoError(t, err)
-	require.Regexp(t, `(?s)>commits entry.2<.*>entry.3: voters`, string(svg))
+	require.Regexp(t, `(?s)>commits entry.2<.*>appends entry.3:`, string(svg))
 }
 
 // Leaving out a lost heartbeat must not hide the reply from a server that did receive one.
 func TestFigureShowsTheReplyThatConfirmsARead(t *testing.T) {
 	svg, err := draw(t, "story=read-before-own-entry&lines=14-24&show=23&from=51")
 	require.NoError(t, err)
-	require.Regexp(t, `(?s)Round.3.*Round.3.*>the read sees`, string(svg))
+	require.Regexp(t, `(?s)round.3.*round.3.*>answers the read`, string(svg))
+}
+
+// Each of these figures teaches something that does not happen, so it must draw the decision.
+func TestFiguresHighlightTheirPoint(t *testing.T) {
+	links, err := repository.figures()
+	require.NoError(t, err)
+	box := regexp.MustCompile(`(?s)<g class="t0 decision[^>]*>(.*?)</g>`)
+	for name, want := range map[string]string{
+		"vote-on-disk": "refuses: it has already voted for server 1", "short-message": "keeps entry 3", "prevote": "ignores the request",
+		"late-timeout-now": "already seen round 2", "the-other-four": "entry 4 lists the old server 4", "leader-leaves": "is no longer a voter",
+		"learner": "is a learner", "lease-ends": "gives up its lease", "old-answer": "sent before the read", "own-entry": "from its own term",
+		"two-disks": "waits for its own disk", "late-votes": "it is from term 1", "two-leaders": "cannot commit entry 3",
+	} {
+		svg, err := draw(t, links["docs/figures/"+name+".svg"])
+		require.NoError(t, err)
+		highlighted := regexp.MustCompile(`<[^>]*>`).ReplaceAllString(strings.Join(box.FindAllString(string(svg), -1), ""), " ")
+		require.Contains(t, strings.Join(strings.Fields(highlighted), " "), want, name)
+		require.NotRegexp(t, `\{\d`, string(svg), "%s: a configuration in the notation of the stories", name)
+	}
+}
+
+// The rows of a picture do not depend on the words of the narration.
+func TestRowsIgnoreTheNarration(t *testing.T) {
+	for _, link := range []string{"story=read", "story=snapshot-in-parts", "part=part5&seed=5&do=18:A+append+x+bar;26:message+lose+42"} {
+		frames, recorded := follow(t, link), strings.HasPrefix(link, "story")
+		want := figure.Rows(frames, recorded)
+		for _, f := range frames {
+			if f.Line != nil {
+				f.Line.Text, f.Line.Detail = "", ""
+			}
+		}
+		require.Equal(t, want, figure.Rows(frames, recorded), link)
+	}
 }
 
 // No two messages run down the same line at the same height, in any figure.

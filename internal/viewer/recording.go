@@ -37,6 +37,13 @@ type recording struct {
 	arrivals  map[uint64]float64 // the time of the frame in which a message has reached a scripted server
 	disk      []trace.Field      // of server 1 in a scripted run
 
+	story    storyState
+	exchange *exchange            // nil unless the latest step has handled a message
+	bodies   map[uint64]raft.Body // of messages
+	logs     map[int][]page.Entry // by server
+	handled  map[int]page.Message // by server: the latest that has reached it
+	rounds   map[int]raft.Round   // by server: the latest that it has seen in its term
+
 	// Boxes for the picture that package figure cannot derive from the frames. In a frame, the causes
 	// stand before its rows and the effects after them.
 	causes, effects []figure.Row
@@ -46,11 +53,14 @@ func newRecording() *recording {
 	return &recording{
 		steps: map[raft.ServerID]trace.Step{}, messages: map[uint64]page.Message{}, inFlight: map[uint64]page.Message{},
 		calls: map[int]map[int]page.Call{}, names: map[int]string{}, faults: map[int]string{}, arrivals: map[uint64]float64{},
+		bodies: map[uint64]raft.Body{}, logs: map[int][]page.Entry{}, handled: map[int]page.Message{}, rounds: map[int]raft.Round{},
+		story: storyState{reads: map[string]read{}, isolated: map[int]bool{}, replaced: map[int]bool{}},
 	}
 }
 
 // finish returns the run, after its last line.
 func (r *recording) finish() explore.Run {
+	r.endExchange()
 	r.Rows = slices.Concat(r.causes, figure.Rows(r.Frames, true), r.effects)
 	slices.SortStableFunc(r.Rows, func(a, b figure.Row) int { return a.Frame - b.Frame })
 	for i, row := range r.Rows {
@@ -60,6 +70,11 @@ func (r *recording) finish() explore.Run {
 }
 
 func (r *recording) take(line trace.Line) {
+	switch line.(type) {
+	case trace.Log, trace.Send: // these belong to the step before them
+	default:
+		r.endExchange()
+	}
 	switch l := line.(type) {
 	case trace.Run:
 		r.About, r.FromZero = cmp.Or(l.Title, "A recorded run"), l.FromZero
@@ -71,16 +86,18 @@ func (r *recording) take(line trace.Line) {
 		}
 		r.frame(0, page.Line{Text: "The run begins.", Detail: l.Plan})
 	case trace.Statement:
-		r.statement = l.Line
-		r.frame(l.At, tellStatement(l.Text))
+		r.takeStatement(l)
 	case trace.Step:
 		r.step(l)
 	case trace.Log: // it belongs to the step before it
 		s := &r.Frames[len(r.Frames)-1].World.Servers[0]
 		s.Kept = int(l.From) - 1
+		log := r.logs[s.ID][:min(s.Kept, len(r.logs[s.ID]))]
 		for _, e := range l.Entries {
-			s.Log = append(s.Log, page.Entry{Term: int(e.Term), Text: cmp.Or(e.Text, page.EmptyEntry), By: e.By})
+			log = append(log, page.Entry{Term: int(e.Term), Text: e.Text})
+			s.Log = append(s.Log, page.Entry{Term: int(e.Term), Text: cmp.Or(inBookNotation(e.Text), page.EmptyEntry), By: e.By})
 		}
+		r.logs[s.ID] = log
 	case trace.Send:
 		r.send(l)
 	case trace.Arrive:
@@ -131,9 +148,8 @@ func (r *recording) label(id int) int {
 
 func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
-func (r *recording) step(l trace.Step) {
-	before := r.steps[l.Server]
-	r.steps[l.Server] = l
+// serverAfter returns the state of a server after a step, without its log.
+func serverAfter(l trace.Step) page.Server {
 	s := page.Server{
 		ID: int(l.Server), State: l.State, Term: int(l.Term), VotedFor: int(l.VotedFor), Commit: int(l.Commit),
 		Kept: int(l.Last), Snapshot: max(int(l.First)-1, 0), Unsaved: int(l.Last) - int(l.Saved),
@@ -142,15 +158,19 @@ func (r *recording) step(l trace.Step) {
 	if l.Down {
 		s.State = "down"
 	}
+	return s
+}
+
+func (r *recording) step(l trace.Step) {
+	r.beginExchange(l)
+	before, s := r.steps[l.Server], serverAfter(l)
+	r.steps[l.Server] = l
 	r.next.Servers = []page.Server{s}
 
 	line := page.Line{Server: s.ID, Detail: l.Summary()}
 	if m, ok := r.messages[l.Message]; ok {
 		line.Text = r.tell(m)
 		line.Dull = r.statement == 0 && (m.Kind == "beat" || m.Kind == "ack")
-		if m.Kind == "vote" && m.Term != 0 && (s.VotedFor != m.From || s.Term != m.Term) {
-			line.Text += fmt.Sprintf(" Server %d refuses.", s.ID)
-		}
 	} else if l.Drawn {
 		line.Text = fmt.Sprintf("Server %d: %s.", r.label(s.ID), l.What)
 	}
@@ -176,7 +196,7 @@ func (r *recording) step(l trace.Step) {
 func (r *recording) otherChanges(before, now trace.Step) (texts []string) {
 	voters := explore.ConfigurationText(now.OldVoters, now.Voters)
 	if before.Voters != nil && voters != explore.ConfigurationText(before.OldVoters, before.Voters) {
-		texts = append(texts, "uses the voters "+voters)
+		texts = append(texts, "voters are now "+voters)
 	}
 	if r.statement != 0 || now.Down { // a story says by itself what matters
 		return texts
@@ -207,7 +227,7 @@ func (r *recording) termAndVote(before, now trace.Step) (texts []string) {
 		return nil
 	}
 	if newTerm && !stepsDown {
-		texts = append(texts, fmt.Sprint("in term ", now.Term))
+		texts = append(texts, fmt.Sprint("moves to term ", now.Term))
 	}
 	if now.VotedFor != 0 && (newTerm || now.VotedFor != before.VotedFor) {
 		texts = append(texts, fmt.Sprint("votes for server ", r.label(int(now.VotedFor))))
@@ -223,19 +243,19 @@ func tellChange(before, now trace.Step) (turn, text string) {
 	case now.Down && !before.Down:
 		return "fault", fmt.Sprintf("Server %d crashes.", now.Server)
 	case !now.Down && before.Down:
-		return "fault", fmt.Sprintf("Server %d starts again with what it has saved, if anything.", now.Server)
+		return "fault", fmt.Sprintf("Server %d restarts with whatever it has saved.", now.Server)
 	case now.State == "precandidate" && before.State != now.State:
-		return "candidate", fmt.Sprintf("Server %d asks whether it could win an election.", now.Server)
+		return "candidate", fmt.Sprintf("Server %d starts a pre-vote.", now.Server)
 	case now.State == "candidate" && now.Term != before.Term:
-		return "candidate", fmt.Sprintf("Server %d begins term %d and asks for votes.", now.Server, now.Term)
+		return "candidate", fmt.Sprintf("Server %d starts term %d and asks for votes.", now.Server, now.Term)
 	case now.State == "leader" && before.State != now.State:
-		return "leader", fmt.Sprintf("Server %d leads now.", now.Server)
+		return "leader", fmt.Sprintf("Server %d is now the leader of term %d.", now.Server, now.Term)
 	case now.State != "leader" && before.State == "leader":
-		return "follower", fmt.Sprintf("Server %d no longer leads.", now.Server)
+		return "follower", fmt.Sprintf("Server %d steps down.", now.Server)
 	case now.State == "leader" && now.Commit > before.Commit:
-		return "commit", fmt.Sprintf("Entry %d is committed.", now.Commit)
+		return "commit", fmt.Sprintf("Server %d commits entry %d.", now.Server, now.Commit)
 	case now.Snapshot > before.Snapshot:
-		return "snapshot", fmt.Sprintf("Server %d has a snapshot up to entry %d now.", now.Server, now.Snapshot)
+		return "snapshot", fmt.Sprintf("Server %d now has a snapshot up to entry %d.", now.Server, now.Snapshot)
 	}
 	return "", ""
 }
@@ -244,8 +264,16 @@ func (r *recording) send(l trace.Send) {
 	var m page.Message
 	if body, ok := l.Body.(raft.Body); ok {
 		m = page.Say(raft.Message{From: l.From, To: l.To, Body: body})
-		if round := reflect.ValueOf(body).FieldByName("Round"); r.tellRounds && round.IsValid() {
-			m.Text += fmt.Sprintf(" Round %d.", round.Uint())
+		r.bodies[l.Message] = body
+		if reason := r.noteReply(l, body); reason != "" {
+			m.Text += ": " + reason
+		}
+		isPreVote := m.Kind == "prevote" || m.Kind == "would" || m.Kind == "no" // their Round counts something else
+		if round := reflect.ValueOf(body).FieldByName("Round"); r.tellRounds && round.IsValid() && !isPreVote {
+			m.Text += fmt.Sprintf(", round %d", round.Uint())
+		}
+		if m.Kind == "handover" {
+			r.explainHandover(m.From)
 		}
 	} else {
 		m = messageOfFile(l)
@@ -278,6 +306,10 @@ func (r *recording) arrive(l trace.Arrive) {
 	}
 	if !l.Down {
 		m.Arrived = millis(l.At)
+		r.handled[m.To] = m
+	}
+	if r.story.released > 0 && m.Sent <= r.story.released {
+		m.Text += " (delayed)"
 	}
 	r.next.Messages = append(r.next.Messages, m)
 	if m.To < 0 || r.scripted && m.To != 1 { // no step follows
@@ -294,7 +326,7 @@ func (r *recording) lose(at time.Duration, m page.Message, why, detail string) {
 
 // tell returns the sentence for a message that has arrived.
 func (r *recording) tell(m page.Message) string {
-	return fmt.Sprintf("%s to %s: “%s”", capital(r.name(m.From)), r.name(m.To), m.Text)
+	return fmt.Sprintf("%s to %s: “%s”.", capital(r.name(m.From)), r.name(m.To), m.Text)
 }
 
 // name returns the name of a column, which is numbered as in page.Message.
@@ -346,31 +378,4 @@ func inOrder[K cmp.Ordered, T any](m map[K]T) []T {
 		values = append(values, m[key])
 	}
 	return values
-}
-
-// statements has sentences for those lines of a story that no step tells of.
-var statements = [][2]string{
-	{`(\d) times out`, "Server $1 hears no leader."},
-	{`(\d) submits (.*)`, "A client asks server $1: $2."},
-	{`(\d) reads \S+( by lease)?`, "A client wants to read at server $1$2."},
-	{`(\d) changes to (\S+).*`, "Server $1 is asked to change the members to $2."},
-	{`(\d) transfers to (\d)`, "Server $1 is asked to hand over to server $2."},
-	{`(\d) ends transfer`, "Server $1 gives up the transfer."},
-	{`(\d) saves`, "The slow disk of server $1 ends its write."},
-	{`disk (\d) lost`, "Server $1 loses its disk."},
-	{`cut (\d)<->\*`, "Server $1 is cut off."},
-	{`\? (\d) is (follower|candidate) in term (\d+)`, "Server $1 is a $2 in term $3."},
-	{`\? (\d) lease none`, "Server $1 has no lease."},
-	{`\? read ()\S+ (.*)`, "The read $2."},
-}
-
-func tellStatement(text string) page.Line {
-	for _, s := range statements {
-		pattern := regexp.MustCompile("^" + s[0] + "$")
-		if m := pattern.FindStringSubmatch(text); m != nil {
-			server, _ := strconv.Atoi(m[1]) // 0 if the line names none
-			return page.Line{Text: pattern.ReplaceAllString(text, s[1]), Detail: text, Server: server}
-		}
-	}
-	return page.Line{Text: "The story says: " + text, Dull: true}
 }

@@ -56,7 +56,7 @@ func testFirstPage(t *testing.T, b *browser, address string) {
 	b.run(`scrollTo(0, 0)`)
 	b.picture("first-laptop")
 	b.click("#Pause")
-	b.await(`document.querySelector('.down') && document.querySelector('.leader') && $('Sentence').innerText.includes('leads now')`)
+	b.await(`document.querySelector('.down') && document.querySelector('.leader') && $('Sentence').innerText.includes('is now the leader')`)
 	b.prefer("prefers-color-scheme", "dark")
 	b.run(`scrollTo(0, 0)`)
 	b.picture("first-laptop-dark")
@@ -67,7 +67,7 @@ func testFirstPage(t *testing.T, b *browser, address string) {
 	b.visit(address + "?again")
 	b.await(`!$('Pause').hidden`)
 	require.Equal(t, "Play", b.text("#Pause"))
-	require.Contains(t, b.text("#Sentence .now"), "leads now")
+	require.Contains(t, b.text("#Sentence .now"), "is now the leader")
 	require.False(t, b.electionMoves())
 	for _, width := range []int{320, 390} {
 		b.window(width, 800)

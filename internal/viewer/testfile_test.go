@@ -46,7 +46,7 @@ func TestFailedTestShowsTheDoubledAppend(t *testing.T) {
 		}
 		return r.Notes
 	})...)
-	require.Regexp(t, `entry 2: x\+=bar.*Write this as entry 2.*crashes.*entry 4: x\+=bar.*x is “barbar”`, strings.Join(told, "; "))
+	require.Regexp(t, `entry 2: x\+=bar.*AppendEntries: entry 2.*crashes.*entry 4: x\+=bar.*x is “barbar”`, strings.Join(told, "; "))
 	require.Equal(t, "broken", run.Frames[len(run.Frames)-1].Line.Turn)
 }
 
@@ -58,9 +58,9 @@ func TestPictureHasEveryChangeOfTermVoteAndCommitIndex(t *testing.T) {
 	run, err := followFile(t, text)
 	require.NoError(t, err)
 	require.Equal(t,
-		[]string{"get x", "in term 1", "votes for server 2", "forgets its vote for server 2", "commits up to entry 1", "its commit index falls to 0"},
+		[]string{"get x", "moves to term 1", "votes for server 2", "forgets its vote for server 2", "commits up to entry 1", "its commit index falls to 0"},
 		slices.Concat(rafttest.Map(run.Rows, func(r figure.Row) []string { return r.Notes })...))
-	require.Equal(t, "Client 27 wants: get x", run.Frames[1].Line.Text, "the name that rafttest prints")
+	require.Equal(t, "Client 27 calls “get x”.", run.Frames[1].Line.Text, "the name that rafttest prints")
 }
 
 func TestDamagedFilesOfTests(t *testing.T) {

@@ -58,8 +58,8 @@ const traceFromZero = `{"Kind":"run","Format":1,"Title":"mine","FromZero":true}
 func TestTraceFileCountsFromZero(t *testing.T) {
 	run, err := followFile(t, "\ufeff"+strings.ReplaceAll(traceFromZero, "\n", "\r\n\r\n"))
 	require.NoError(t, err)
-	require.Equal(t, "Server 0 begins term 1 and asks for votes.", run.Frames[1].Line.Text)
-	require.Equal(t, "Server 0 to server 1: “RequestVote” Server 1 leads now.", run.Frames[2].Line.Text)
+	require.Equal(t, "Server 0 starts term 1 and asks for votes.", run.Frames[1].Line.Text)
+	require.Equal(t, "Server 0 to server 1: “RequestVote”. Server 1 is now the leader of term 1.", run.Frames[2].Line.Text)
 }
 
 func TestWrongTraceFiles(t *testing.T) {

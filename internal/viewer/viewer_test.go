@@ -79,9 +79,9 @@ func TestStoryInSentences(t *testing.T) {
 		lost += len(slices.DeleteFunc(f.World.Messages, func(m page.Message) bool { return m.Arrived != 0 }))
 	}
 	require.Equal(t, []string{
-		"Server 3 to server 1: “You have my vote in term 1.” Server 1 leads now.",
-		"Server 2 to server 3: “Vote for me in term 1.” Server 3 refuses.",
-		"Server 3 to server 2: “No.”",
+		"Server 3 to server 1: “vote granted”. Server 1 is now the leader of term 1.",
+		"Server 2 to server 3: “RequestVote, term 1”. Server 3 refuses: it has already voted for server 1.",
+		"Server 3 to server 2: “vote refused: already voted”.",
 		"Server 2 is a candidate in term 1.",
 	}, told)
 	require.Equal(t, 1, lost, "the story drops the first vote")

@@ -19,29 +19,29 @@ func TestAnElectionIsToldWithItsOwnReason(t *testing.T) {
 		happens func(*Story)
 		want    string
 	}{
-		"a timeout":                       {func(s *Story) { asks(s, "prevote", 900) }, "heard nothing from server 2 for 800 ms"},
-		"the request is not reported yet": {func(*Story) {}, "heard nothing from server 2 for too long"},
+		"a timeout":                       {func(s *Story) { asks(s, "prevote", 900) }, "received no heartbeat from server 2 for 800 ms"},
+		"the request is not reported yet": {func(*Story) {}, "not heard from server 2 in time"},
 		"a crash": {func(s *Story) {
 			asks(s, "prevote", 400)
 			require.Nil(t, becomes(s, "down"))
 			asks(s, "prevote", 900)
-		}, "heard of no leader"},
+		}, "not heard from a leader"},
 		"a leadership": {func(s *Story) {
 			asks(s, "vote", 400)
 			require.NotNil(t, becomes(s, "leader"))
 			require.Nil(t, becomes(s, "leader"), "after a pause it has not won again")
 			asks(s, "prevote", 900)
-		}, "heard of no leader"},
+		}, "not heard from a leader"},
 		"a failed handover": {func(s *Story) {
-			s.Arrived(Message{From: 2, To: 1, Kind: "handover", Arrived: 110})
+			s.Arrived(Message{From: 2, To: 1, Kind: "handover", Term: 1, Arrived: 110})
 			asks(s, "vote", 110)
 			asks(s, "vote", 110)
 			require.Contains(t, becomes(s, "candidate").Text, "been asked by server 2 to take over")
 			asks(s, "prevote", 900)
-		}, "heard nothing from server 2 for 800 ms"},
+		}, "received no heartbeat from server 2 for 800 ms"},
 	} {
 		s := NewStory(len(all))
-		s.Arrived(Message{From: 2, To: 1, Kind: "beat", Arrived: 100})
+		s.Arrived(Message{From: 2, To: 1, Kind: "beat", Term: 1, Arrived: 100})
 		c.happens(&s)
 		line := becomes(&s, "precandidate")
 		require.Contains(t, line.Text, c.want, name)

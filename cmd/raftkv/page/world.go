@@ -72,7 +72,7 @@ type Message struct {
 	Arrived  float64 `json:",omitzero"` // 0 if it got lost
 	Kind     string  // prevote, would, vote, yes, no, beat, append, ack, refuse, snapshot, handover
 	Term     int
-	Text     string // what it says, in the sender's words
+	Text     string // the label of its arrow
 	Fields   string `json:",omitzero"` // all its fields, which a click shows
 }
 

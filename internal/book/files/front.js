@@ -15,7 +15,7 @@ addEventListener('hashchange', forwardOldLink)
 // while only heartbeats travel, and while the servers wait. And how long the run stops for a sentence.
 const slowdown = { voting: 260, beating: 70, waiting: 18 }
 const readingTime = 2200
-const labels = { vote: 'vote?', yes: 'yes', no: 'no' }
+const labels = { vote: 'RequestVote', yes: 'granted', no: 'refused' }
 
 // script prepares frames for playing. Each step begins at a time of the reader, and stops for a while if it has news.
 function script (frames) {
@@ -28,7 +28,7 @@ function script (frames) {
     const flying = messages.filter(m => m.Sent <= world.Now && m.Arrived > world.Now)
     const pace = flying.some(m => labels[m.Kind]) ? slowdown.voting : flying.length ? slowdown.beating : slowdown.waiting
     const isNews = i > 0 && !!line?.Turn
-    if (isNews) sentence = line.Text.replace(/^.*” /, '') // the picture shows the message that it quotes
+    if (isNews) sentence = line.Text.replace(/^.*”\. /, '') // the picture shows the message that it quotes
     const stop = isNews || i === frames.length - 1 ? readingTime : 0
     const timerSince = world.Servers.map((s, n) => s.Timeout === steps.at(-1)?.world.Servers[n].Timeout ? steps.at(-1)?.timerSince[n] : world.Now)
     steps.push({ world, flying, sentence, timerSince, until, pace, begins: time, moves: time + stop, turn: line?.Turn })
@@ -49,7 +49,8 @@ function picture ({ world, flying, timerSince }, now) {
     const [from, to] = [place(m.From), place(m.To)]
     const rim = 42 / Math.hypot(to[0] - from[0], to[1] - from[1]) // it travels from the rim of a server to that of another
     const part = rim + (1 - 2 * rim) * (now - m.Sent) / (m.Arrived - m.Sent)
-    const shape = labels[m.Kind] ? `<rect x="-21" y="-10" width="42" height="20" rx="10"/><text y="4">${labels[m.Kind]}</text>` : '<circle r="5"/>'
+    const wide = 14 + 7 * labels[m.Kind]?.length
+    const shape = labels[m.Kind] ? `<rect x="${-wide / 2}" y="-10" width="${wide}" height="20" rx="10"/><text y="4">${labels[m.Kind]}</text>` : '<circle r="5"/>'
     return `<g class="message ${m.Kind} ${colour(m.Term)}" transform="translate(${from.map((v, i) => v + (to[i] - v) * part)})">${shape}</g>`
   })
   const servers = world.Servers.map((s, n) => {

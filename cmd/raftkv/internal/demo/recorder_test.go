@@ -81,15 +81,15 @@ func TestRecorderTellsAnElection(t *testing.T) {
 	world, texts, messages := r.told(1000)
 
 	require.Equal(t, []string{
-		"Server 2 has heard nothing from server 1 for 500 ms. It asks for votes, and begins term 2.",
-		"Server 2 leads now. It had heard nothing from server 1 for 500 ms, so it asked for votes. It got 2 of 3, a majority.",
+		"Server 2 has received no heartbeat from server 1 for 500 ms, so it times out. It starts term 2, votes for itself and asks for votes.",
+		"Server 2 is now the leader of term 2, with 2 of 3 votes, including its own. It called the election because it had received no heartbeat from server 1 for 500 ms.",
 	}, texts)
 	require.Equal(t, "leader", world.Servers[1].State)
 	require.Equal(t, []page.Message{
-		{From: 2, To: 3, Sent: 512, Arrived: 514, Kind: "vote", Term: 2, Text: "Vote for me in term 2."},
-		{From: 3, To: 2, Sent: 516, Arrived: 518, Kind: "yes", Term: 2, Text: "You have my vote in term 2."},
-		{From: 2, To: 3, Sent: 519, Arrived: 521, Kind: "beat", Term: 2, Text: "I lead term 2."},
-		{From: 2, To: 1, Sent: 512, Kind: "vote", Term: 2, Text: "Vote for me in term 2."}, // lost
+		{From: 2, To: 3, Sent: 512, Arrived: 514, Kind: "vote", Term: 2, Text: "RequestVote, term 2"},
+		{From: 3, To: 2, Sent: 516, Arrived: 518, Kind: "yes", Term: 2, Text: "vote granted"},
+		{From: 2, To: 3, Sent: 519, Arrived: 521, Kind: "beat", Term: 2, Text: "heartbeat, term 2"},
+		{From: 2, To: 1, Sent: 512, Kind: "vote", Term: 2, Text: "RequestVote, term 2"}, // lost
 	}, messages)
 }
 

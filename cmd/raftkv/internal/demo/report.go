@@ -45,6 +45,6 @@ func Reporter(out io.Writer) func(raft.Status, raft.Message, bool) {
 
 func newReport(now raft.Status, m page.Message, arrived bool) report {
 	return report{At: time.Now(), Saved: now.SavedIndex, Message: m, Arrived: arrived, Server: page.Server{
-		ID: int(now.ID), State: now.State.String(), Term: int(now.Term), Leader: int(now.LeaderID), Commit: int(now.CommitIndex),
+		ID: int(now.ID), State: now.State.String(), Term: int(now.Term), VotedFor: int(now.VotedFor), Leader: int(now.LeaderID), Commit: int(now.CommitIndex),
 	}}
 }

@@ -81,7 +81,7 @@ function drawSuggestion (n) {
 // drawVerdict says that the lesson is solved, or what has gone another way, or that the run is over.
 function drawVerdict (n) {
   const solved = n >= mine.solved
-  const over = n === mine.frames.length - 1 && !mine.about ? 'The run ends here. If you do something, it goes on.' : ''
+  const over = n === mine.frames.length - 1 && !mine.about ? 'The run ends here, but it continues if you do something.' : ''
   const text = solved ? '✓ ' + lesson().Done : mine.remarks.findLast(r => r.At <= n)?.Text || over
   if ($('verdict').textContent !== text) $('verdict').textContent = text
   $('verdict').classList.toggle('solved', solved)
@@ -107,18 +107,18 @@ function list (id, title, items) {
 function drawPast (n) {
   const items = []
   for (let i = n - 1; i >= 0 && items.length < 100; i--) if (told(mine.frames[i])) items.push(`<small>${i}</small> <span>${safe(mine.frames[i].Line.Text)}</span>`)
-  list('past', 'Earlier steps, the latest first', items)
+  list('past', 'Earlier steps, latest first', items)
 }
 
 const flying = () => messagesIn(mine.frames, now, now + 0.0005).filter(m => m.ID && m.Arrived > now)
-const harms = (id, about) => [['lose', 'Lose it'], ['delay', 'Delay'], ['double', 'Double']]
+const harms = (id, about) => [['lose', 'Drop'], ['delay', 'Delay'], ['double', 'Duplicate']]
   .map(([verb, text]) => `<button data-order="message ${verb} ${id}" aria-label="${text}: ${safe(about)}">${text}</button>`).join(' ')
 
 function drawTalk () {
   const name = id => id < 0 ? 'ABC'[-id - 1] : 'S' + id
   const rank = m => m.From < 0 || m.To < 0 ? 0 : m.Kind === 'beat' || m.Kind === 'ack' ? 2 : 1 // the list shows only its first rows
   const rows = flying().sort((a, b) => rank(a) - rank(b)).map(m => `<span data-kind="${m.Kind}"><b>${name(m.From)} → ${name(m.To)}</b> “${safe(m.Text)}”</span> ${harms(m.ID, `${name(m.From)} to ${name(m.To)}, ${m.Text}`)}`)
-  list('talk', 'Messages on their way', rows)
+  list('talk', 'Messages in flight', rows)
 }
 
 function drawFutures () {
@@ -127,7 +127,7 @@ function drawFutures () {
     const leader = last.World.Servers.filter(s => s.State === 'leader').sort((a, b) => b.Term - a.Term)[0]
     const data = Object.entries(leader?.Data ?? {}).map(([key, value]) => `, ${key} = ${value}`).join('')
     const done = f.orders.map(([after]) => f.frames[after + 1]?.Line.Text.split('. ')[0].replace(/\.$/, '')).join(' · ') || 'You do nothing'
-    const end = turn(last) === 'broken' ? 'a rule is broken' : leader ? `S${leader.ID} leads term ${leader.Term}${data}` : 'no leader'
+    const end = turn(last) === 'broken' ? 'a rule is broken' : leader ? `S${leader.ID} is the leader of term ${leader.Term}${data}` : 'no leader'
     return `<button data-future="${i}" ${f === mine ? 'aria-current="true"' : ''}><small>${i + 1}</small><span>${safe(done)} → <b>${safe(end)}</b></span></button>`
   }))
 }
@@ -138,7 +138,7 @@ function drawEvents (n) {
   list('story', 'Every step', mine.frames.slice(first, first + 11).map(({ Line: line }, i) =>
     `<button data-frame="${first + i}" ${first + i === n ? 'aria-current="true"' : ''}><small>${first + i}</small><span>${safe(line.Text)}<pre>${safe(line.Detail ?? '')}</pre></span></button>`))
   const { Faults: faults, Callers: clients } = mine.frames[n].World
-  const calls = clients.flatMap(c => (c.Calls ?? []).map(call => `Client ${c.ID}: ${call.Text} → ${call.Answer ?? `waits since ${call.Began.toFixed(0)} ms`}`))
+  const calls = clients.flatMap(c => (c.Calls ?? []).map(call => `Client ${c.ID}: ${call.Text} → ${call.Answer ?? `waiting since ${call.Began.toFixed(0)} ms`}`))
   list('talk', 'Faults and calls', [...faults ?? [], ...calls].map(text => `<span>${safe(text)}</span>`))
   $('talk').hidden = fields.has('story') || (fields.has('trace') && !clients.length && !faults)
 }
@@ -194,7 +194,7 @@ function search (backwards) {
   const prints = new Map(Object.entries(mine.insides ?? {}).map(([i, steps]) => [mine.frames[i], steps.map(s => s.Prints)]))
   const has = f => `${f.Line.Text} ${f.Line.Detail ?? ''} ${prints.get(f) ?? ''}`.toLowerCase().includes(text)
   const found = backwards ? findLast(has) ?? mine.frames.findLast(has) : findNext(has) ?? mine.frames.find(has)
-  if (found) jump(found); else say(`No step has the text “${text}”.`)
+  if (found) jump(found); else say(`No step contains “${text}”.`)
 }
 
 function showFuture (i) {
@@ -209,10 +209,10 @@ function showFuture (i) {
 let loading = null // the latest wish for a run, until the run is there
 async function load (fields, orders) {
   const wish = loading = {}
-  if (fields.has('bug') || fields.has('replay')) say(contents.Static ? 'The code runs …' : 'The code is compiled, and then it runs. The first time, that can take a minute …')
+  if (fields.has('bug') || fields.has('replay')) say(contents.Static ? 'Running the code …' : 'Compiling the code. The first time, this can take a minute …')
   const run = await fetchRun(link(fields, orders), contents, part => {
     if (wish !== loading) return
-    say('The program downloads. It then runs in this page.')
+    say('Downloading the program, which will run in this page.')
     Object.assign($('progress'), { hidden: false, value: part })
   }).catch(e => e)
   if (wish !== loading) return null
@@ -261,7 +261,7 @@ async function follow (hash) {
   document.title = `${lesson()?.Title ?? fields.get('story') ?? (mine.about ? 'A recorded run' : parts[part()])} · See every step · raftkv`
   serverName = id => 'Server ' + (mine.fromZero ? id - 1 : id)
   $('about').textContent = mine.about ?? (opens
-    ? 'The real code runs here. Server 1 has won an election and committed a write. Lose its answer and see what the client does, or press Next.'
+    ? 'The real code runs here. Server 1 has won an election and committed a write. Drop its response and see what the client does, or press Next.'
     : `${parts[part()]}${fields.has('bug') ? ', with the bug ' + fields.get('bug') : ''}. The real code runs here.`)
   $('about').hidden = !!lesson()
   $('orders').hidden = !!mine.about
@@ -286,9 +286,9 @@ async function follow (hash) {
 function ordersFor (s, world) {
   if (s.State === 'down') return [['restart ' + s.ID, 'Restart']]
   const isCut = o => (world.Cut ?? []).some(c => c.includes(s.ID) && c.includes(o.ID))
-  return [['crash ' + s.ID, 'Crash'], ...(s.State === 'leader' || !s.Timeout ? [] : [['timeout ' + s.ID, 'Let it ask for votes now']]), ['isolate ' + s.ID, 'Cut it off'],
+  return [['crash ' + s.ID, 'Crash'], ...(s.State === 'leader' || !s.Timeout ? [] : [['timeout ' + s.ID, 'Time out']]), ['isolate ' + s.ID, 'Isolate'],
     ...(skipsLog() ? [['send to ' + s.ID, 'Send the request here'], ['read to ' + s.ID, 'Read the key here']] : []),
-    ...world.Servers.filter(o => o !== s && !isCut(o)).map(o => [`cut ${s.ID}-${o.ID}`, `Cut its connection to S${o.ID}`])]
+    ...world.Servers.filter(o => o !== s && !isCut(o)).map(o => [`cut ${s.ID}-${o.ID}`, `Disconnect from S${o.ID}`])]
 }
 
 // ask lets a client send what the form says. to names the server that it asks first; it can be empty.
@@ -373,7 +373,7 @@ addEventListener('keydown', e => {
 })
 addEventListener('resize', () => { if (mine) { showMessage(null); draw() } })
 
-say('The servers start …')
+say('Starting the servers …')
 download('data/contents.json').then(answer => answer.json()).then(offered => {
   contents = offered
   for (const [id, name] of Object.entries(parts)) $('part').add(new Option(name, id))

@@ -83,9 +83,9 @@ function tell () {
   const cuts = frames.at(-1)?.World.Cut ?? []
   fill($('acts'), [
     ...moment
-      ? ['<button data-do="before">◀ Before</button>', '<button data-do="after">After ▶</button>', '<button data-do="play">Again</button>', '<button data-do="now" class="main">Back to now</button>']
+      ? ['<button data-do="before">◀ Before</button>', '<button data-do="after">After ▶</button>', '<button data-do="play">Replay</button>', '<button data-do="now" class="main">Back to now</button>']
       : lines.length ? ['<button data-do="before">▶ Show it in slow motion</button>'] : [],
-    ...cuts.length ? [`<span>Cut: ${cuts.map(([a, b]) => `S${a} – S${b}`).join(', ')}</span>`, '<button data-order="heal">Repair all connections</button>'] : []
+    ...cuts.length ? [`<span>Disconnected: ${cuts.map(([a, b]) => `S${a} – S${b}`).join(', ')}</span>`, '<button data-order="heal">Heal the network</button>'] : []
   ])
   fill($('story').querySelector('ol'), lines.slice(-12).reverse().map(f =>
     `<li><button data-at="${f.World.Now}" ${f === moment ? 'aria-current="true"' : ''}><small>${((f.World.Now - start) / 1000).toFixed(1)} s</small><span>${safe(f.Line.Text)}</span></button></li>`))
@@ -101,7 +101,7 @@ function tell () {
   $('prevote').hidden = !messagesIn(frames, t0, t1).some(m => m.Kind === 'prevote')
   const name = id => id < 0 ? 'You' : 'S' + id
   $('talk').querySelector('ol').innerHTML = said(t0, t1).map(m =>
-    `<li><small>${(m.Sent - moment.Line.Since).toFixed(1)} ms</small> <b>${name(m.From)} → ${name(m.To)}</b> ${safe(m.Text)}${m.Arrived ? '' : ' <em>It did not arrive.</em>'}</li>`).join('') || '<li>Nothing.</li>'
+    `<li><small>${(m.Sent - moment.Line.Since).toFixed(1)} ms</small> <b>${name(m.From)} → ${name(m.To)}</b> ${safe(m.Text)}${m.Arrived ? '' : ' <em>(lost)</em>'}</li>`).join('') || '<li>Nothing.</li>'
 }
 
 function go (to) {
@@ -121,7 +121,7 @@ function step (by) {
 // pause stops all that moves by itself, or lets it go on. The servers keep running.
 function pause (stops) {
   paused = stops
-  $('pause').textContent = stops ? 'Let the picture run' : 'Pause the picture'
+  $('pause').textContent = stops ? 'Resume the picture' : 'Pause the picture'
   tell()
 }
 
@@ -140,7 +140,7 @@ async function receive () {
     const events = await fetch('live/frames?after=' + seen).then(answer => answer.ok ? answer.text() : '').catch(() => '')
     const made = +events.match(/id: (\d+)\s*$/)?.[1] || 0
     if (made < seen || !events) {
-      say('The demo has ended. Start it again, and this page goes on.')
+      say('The demo has ended. If you restart it, this page will reconnect.')
       seen = 0
       await new Promise(resolve => setTimeout(resolve, 1000))
       continue
@@ -157,8 +157,8 @@ function orders (s, world) {
   if (s.State === 'down') return [['restart ' + s.ID, 'Restart']]
   if (s.State === 'paused') return [['resume ' + s.ID, 'Resume']]
   const isCut = o => (world.Cut ?? []).some(c => c.includes(s.ID) && c.includes(o.ID))
-  return [['crash ' + s.ID, 'Crash'], ['pause ' + s.ID, 'Pause it'],
-    ...world.Servers.filter(o => o !== s && !isCut(o)).map(o => [`cut ${s.ID} ${o.ID}`, `Cut its connection to S${o.ID}`])]
+  return [['crash ' + s.ID, 'Crash'], ['pause ' + s.ID, 'Pause'],
+    ...world.Servers.filter(o => o !== s && !isCut(o)).map(o => [`cut ${s.ID} ${o.ID}`, `Disconnect from S${o.ID}`])]
 }
 
 let tab = String(Math.random()) // for the store, each tab is a client of its own
@@ -191,7 +191,7 @@ let watching = null // ends the watch
 async function watch (key) {
   unwatch()
   const { signal } = watching = new AbortController()
-  const report = html => { $('watching').firstChild.innerHTML = `You watch <b>${safe(key)}</b>. ${html}` }
+  const report = html => { $('watching').firstChild.innerHTML = `You are watching <b>${safe(key)}</b>. ${html}` }
   $('watching').hidden = false
   report('')
   for (let tag = ''; !signal.aborted;) {

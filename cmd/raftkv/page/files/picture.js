@@ -5,7 +5,7 @@
 const $ = id => document.getElementById(id)
 const safe = s => String(s).replace(/[&<>"]/g, c => ({ '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' }[c]))
 const color = term => term ? 't' + ((term - 1) % 6 + 1) : 't0'
-const stateName = state => ({ down: 'not running', scripted: 'played by the check', service: 'only the service' }[state] ?? state)
+const stateName = state => ({ down: 'down', scripted: 'played by the check', service: 'only the service' }[state] ?? state)
 const hasTerm = s => s.State !== 'scripted' && s.State !== 'service'
 const clientName = c => c.ID === 'you' ? 'You' : 'Client ' + safe(c.ID)
 let serverName = id => 'S' + id
@@ -40,8 +40,8 @@ function drawNames (list, world, orders) {
     const outside = s.State === 'follower' && s.Voters && ![...s.Voters, ...s.OldVoters ?? []].includes(s.ID)
     rows.push({
       key: JSON.stringify([serverName(s.ID), alone, outside, s.State, s.Term, s.VotedFor, first, more]), kind: 'server ' + s.State,
-      html: `<b><span>${serverName(s.ID)}</span> ${hasTerm(s) ? `<span class="term ${color(s.Term)}">term ${s.Term}</span>` : ''}</b><span>${outside ? 'not a voter' : stateName(s.State)}${alone ? ', cut off' : ''}</span>` +
-        (!first && s.VotedFor ? `<small>voted for ${serverName(s.VotedFor).replace('Server ', 'S')}</small>` : '') +
+      html: `<b><span>${serverName(s.ID)}</span> ${hasTerm(s) ? `<span class="term ${color(s.Term)}">term ${s.Term}</span>` : ''}</b><span>${outside ? 'not a voter' : stateName(s.State)}${alone ? ', isolated' : ''}</span>` +
+        (hasTerm(s) ? `<small>${s.VotedFor ? 'voted for ' + (s.VotedFor === s.ID ? 'itself' : serverName(s.VotedFor).replace('Server ', 'S')) : 'no vote yet'}</small>` : '') +
         (first ? `<div role="group" aria-label="Server ${s.ID}" data-server="${s.ID}">${button(first)}${more.length ? `<details><summary aria-label="More for server ${s.ID}">•••</summary><div>${more.map(button).join('')}</div></details>` : ''}</div>` : '')
     })
   }
@@ -57,6 +57,11 @@ function drawNames (list, world, orders) {
 }
 
 const shownEntries = 12
+
+// The entries that no client has asked for, and what each is for. The demo draws them small and grey.
+const housekeeping = new Map([
+  ['empty', 'a new leader’s first entry'], ['settings', 'gives all servers the same limits'], ['tick', 'carries the leader’s time, so that keys can expire']
+])
 
 // lastEntries returns the last entries of a server's log, by their indexes. In the demo, one of them
 // can stand for many ticks.
@@ -75,12 +80,12 @@ function drawLogs (box, world) {
   for (const log of logs.values()) for (const [i, e] of log) ends.set(i, Math.max(ends.get(i) ?? 0, i + (e.More ?? 0)))
   const indexes = [...ends.keys()].sort((a, b) => a - b)
   const heads = indexes.map(i => `<th scope="col">${i}${ends.get(i) > i ? '–' + ends.get(i) : ''}</th>`)
-  const rows = ['<caption><span>Each server’s log<span class="more">: what it must do, in order</span></span></caption>', `<thead><tr><td class="who"></td>${heads.join('')}<td class="rest"></td></tr></thead>`]
+  const rows = ['<caption><span>Each server’s log<span class="more">: the commands to apply, in order</span></span></caption>', `<thead><tr><td class="who"></td>${heads.join('')}<td class="rest"></td></tr></thead>`]
   for (const c of world.Clients ?? []) {
     const call = c.Calls?.at(-1)
     const text = !call
       ? 'no request yet'
-      : `${safe(call.Text)} → ` + (call.Ended ? `<b>${safe(call.Answer)}</b>${call.Duplicate ? ' <mark>Duplicate</mark>' : ''}` : call.Server ? `waits for S${call.Server}, attempt ${call.Attempts}` : 'waits')
+      : `${safe(call.Text)} → ` + (call.Ended ? `<b>${safe(call.Answer)}</b>${call.Duplicate ? ' <mark>Duplicate</mark>' : ''}` : call.Server ? `waiting for S${call.Server}, attempt ${call.Attempts}` : 'waiting')
     rows.push(`<tbody class="client"><tr><td colspan="${indexes.length + 2}"><span><b class="who">${clientName(c)}</b>${text}</span></td></tr></tbody>`)
   }
   for (const s of world.Servers.filter(s => s.State !== 'scripted')) {
@@ -90,15 +95,15 @@ function drawLogs (box, world) {
       if (!e) return '<td></td>'
       const last = i + (e.More ?? 0); const sure = last <= s.Commit
       const text = e.More ? `${e.More + 1} ${safe(e.Text)}s` : safe(e.Text)
-      const about = `${text}: ${e.More ? `entries ${i} to ${last}` : 'entry ' + i} of term ${e.Term}, ${e.By ? safe(e.By) + ', ' : ''}${sure ? 'committed' : 'only written'}${e.Repeated ? '; it repeats an earlier request and was not done again' : ''}`
-      return `<td><div role="img" aria-label="${about}" class="entry ${color(e.Term)}${sure ? ' sure' : ''}${e.Text.startsWith('voters ') ? ' whole' : e.Text.length <= 20 ? ' short' : ''}" title="${about}"><small>${e.By ? safe(e.By) + ' · ' : ''}term ${e.Term}</small><span>${e.Repeated ? `<s>${text}</s><em>again</em>` : text}</span></div></td>`
+      const about = `${text}: ${e.More ? `entries ${i} to ${last}` : 'entry ' + i} of term ${e.Term}, ${e.By ? safe(e.By) + ', ' : ''}${sure ? 'committed' : 'not known to be committed'}${e.Repeated ? '; it is a duplicate and was skipped' : ''}${housekeeping.has(e.Text) ? '; ' + housekeeping.get(e.Text) : ''}`
+      return `<td><div role="img" aria-label="${about}" class="entry ${color(e.Term)}${sure ? ' sure' : ''}${housekeeping.has(e.Text) ? ' own' : ''}${e.Text.startsWith('voters ') ? ' whole' : e.Text.length <= 20 ? ' short' : ''}" title="${about}"><small>${e.By ? safe(e.By) + ' · ' : ''}term ${e.Term}</small><span>${e.Repeated ? `<s>${text}</s><em>duplicate</em>` : text}</span></div></td>`
     })
     const data = Object.entries(s.Data ?? {}).map(([key, value]) => `<b>${safe(key)} = ${safe(value)}</b>`).join(' ')
-    const holds = s.Unsaved > 0 ? `the last ${s.Unsaved} not on its disk` : s.State === 'down' ? (s.Log?.length ? 'on its disk' : '') : data && 'data: ' + data
+    const holds = s.Unsaved > 0 ? `the last ${s.Unsaved} not yet on disk` : s.State === 'down' ? (s.Log?.length ? 'on disk' : '') : data && 'data: ' + data
     const notes = [
-      s.Reads && `<mark>${s.Reads === 1 ? 'a read waits' : s.Reads + ' reads wait'}</mark>`,
+      s.Reads && `<mark>${s.Reads === 1 ? '1 pending read' : s.Reads + ' pending reads'}</mark>`,
       s.Voters && `voters: <b>${s.OldVoters ? s.OldVoters + ' &amp; ' : ''}${s.Voters}</b>`,
-      holds, s.Remembers && `last request done: <b>${safe(s.Remembers.join(', ') || 'none')}</b>`
+      holds, s.Remembers && `last request applied: <b>${safe(s.Remembers.join(', ') || 'none')}</b>`
     ]
     rows.push(`<tbody class="${s.State}"><tr><th class="who" scope="row" rowspan="2">${serverName(s.ID)}</th>${cells.join('')}<td class="rest"></td></tr><tr><td class="holds" colspan="${indexes.length + 1}"><span>${notes.filter(Boolean).join(' ')}</span></td></tr></tbody>`)
   }
@@ -111,6 +116,6 @@ function drawLogs (box, world) {
 
 // calm tells of a moment at which the last sentence is old.
 function calm (world) {
-  const leaders = world.Servers.filter(s => s.State === 'leader').map(s => `Server ${s.ID} leads term ${s.Term}, and sends heartbeats.`)
-  return leaders.join(' ') || 'No server leads.'
+  const leaders = world.Servers.filter(s => s.State === 'leader').map(s => `Server ${s.ID} is the leader of term ${s.Term} and is sending heartbeats.`)
+  return leaders.join(' ') || 'There is no leader.'
 }

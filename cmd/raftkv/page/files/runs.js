@@ -6,7 +6,7 @@ const fieldsOf = link => new URLSearchParams(link.replace(/^#/, '').replaceAll('
 async function download (address, options) {
   if (location.protocol === 'file:') throw new Error('A browser does not load runs from a folder. Serve the folder with a web server, or use raftlab explore.')
   const answer = await fetch(address, options).catch(() => null)
-  if (!answer) throw new Error('The server of this page does not answer. Start it again, and reload the page.')
+  if (!answer) throw new Error('This page’s server is not responding. Restart it and reload the page.')
   if (!answer.ok) throw new Error(`This site has no ${address}. Open the link with raftlab explore.`)
   return answer
 }
@@ -34,7 +34,7 @@ async function runHere (name, link, sizes, progress) {
     const [code] = await Promise.all([download(`data/${encodeURIComponent(name)}.wasm`), import('./data/wasm_exec.js')])
     let arrived = 0 // Content-Length cannot serve as the total, because it counts compressed bytes
     const counter = new TransformStream({ transform (chunk, out) { progress((arrived += chunk.length) / sizes[name]); out.enqueue(chunk) } })
-    const bytes = await new Response(code.body.pipeThrough(counter)).arrayBuffer().catch(() => { throw new Error('The download has broken off. Reload the page.') })
+    const bytes = await new Response(code.body.pipeThrough(counter)).arrayBuffer().catch(() => { throw new Error('The download was interrupted. Reload the page.') })
     programs.set(name, await WebAssembly.compile(bytes))
   }
   const program = new Go()

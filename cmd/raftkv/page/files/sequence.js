@@ -5,14 +5,23 @@
 
 const pastRows = 45; const comingRows = 6; const boxNotes = 6; const letter = 7; const lineHeight = 16
 
-// wrap breaks texts into lines, and returns them with the width of the longest.
-function wrap (width, texts) {
+// fillLines puts as many words on each line as fit.
+function fillLines (width, text) {
   const lines = []
-  for (const text of texts) {
-    text.replace(/ (\d)/g, '\u00a0$1').split(' ').forEach((word, i) => {
-      if (i && letter * (lines.at(-1).length + 1 + word.length) <= width) lines[lines.length - 1] += ' ' + word; else lines.push(word)
-    })
-  }
+  text.replace(/ (\d)/g, '\u00a0$1').split(' ').forEach((word, i) => {
+    if (i && letter * (lines.at(-1).length + 1 + word.length) <= width) lines[lines.length - 1] += ' ' + word; else lines.push(word)
+  })
+  return lines
+}
+
+// wrap breaks texts into lines, and returns them with the width of the longest. If that takes no extra line,
+// it breaks a text after its colon or before its parenthesis.
+function wrap (width, texts) {
+  const lines = texts.flatMap(text => {
+    const best = fillLines(width, text)
+    const two = best.length > 1 && text.match(/^(.*?(?::| (?=\())) ?(.+)$/)?.slice(1).flatMap(part => fillLines(width, part.trim()))
+    return two && two.length <= best.length ? two : best
+  })
   return [lines, letter * Math.max(...lines.map(line => line.length))]
 }
 
@@ -29,7 +38,7 @@ function rowsAround (frames, rows, n, moves) {
   const sendsBetween = (a, b) => [...past, ...coming].some(r => r.Message && a.Frame <= r.SentIn && r.SentIn < b.Frame)
   for (let i = end - 1; i >= 0 && past.length < pastRows; i--) {
     const row = rows[i]; const next = past[0]
-    if (row.Notes && next?.Notes && row.Column === next.Column && !(row.Column < 0) && line(row) === line(next) && next.Notes.length < boxNotes && !sendsBetween(row, next)) past[0] = { ...next, Notes: [...row.Notes, ...next.Notes] }
+    if (row.Notes && next?.Notes && row.Column === next.Column && row.Decision === next.Decision && !(row.Column < 0) && line(row) === line(next) && next.Notes.length < boxNotes && !sendsBetween(row, next)) past[0] = { ...next, Notes: [...row.Notes, ...next.Notes] }
     else if (!row.Quiet || (row.Frame === n && !moves)) past.unshift(row)
   }
   return [past, coming]
@@ -91,13 +100,13 @@ function drawSequence (svg, frames, rows, now, moves) {
     const from = x(m.From); const to = x(m.To); const far = way * (to - from)
     const [near, room] = labelRoom(row, m, way)
     let [lines, wide] = wrap(Math.max(room, 120), [m.Text])
-    if (lines.length > 2) [lines, wide] = wrap(Math.max(room, 160), [m.Text])
+    if (lines.length > 3) [lines, wide] = wrap(Math.max(room, 160), [m.Text])
     const middle = inside(from + way * (near + Math.max(room, wide) / 2), wide)
     const left = (heights[Math.min(after, past.length - 1)]?.[1] ?? 0) + 4
-    const top = y + 2; const level = top + lines.length * lineHeight + 7
+    const lost = part === null && !m.Arrived
+    const top = y + 2; const level = top + lines.length * lineHeight + (lost ? 11 : 7)
     y = level + 6
     gaps += `M${middle - wide / 2 + 4} ${top + 5}h${wide - 8}V${level - 6}h${8 - wide}z`
-    const lost = part === null && !m.Arrived
     const end = part === null ? to - way * (lost ? 30 : 6) : from + way * (offset + 18 + Math.max(0, far - offset - 34) * part)
     const tip = lost ? `<path class="lost" d="M${end - 6} ${level - 6}l12 12m0-12l-12 12"/>` : `<path class="tip" d="M${end} ${level}l${-way * 9} -4.5v9z"/>`
     const ahead = part === null ? '' : `<path class="ahead" d="M${end} ${level}H${to}"/>`
@@ -106,18 +115,18 @@ function drawSequence (svg, frames, rows, now, moves) {
       : `<circle class="sent" cx="${from}" cy="${left}" r="3.5"/><path class="message" d="M${from} ${left}h${way * (offset - 8)}q${way * 8} 0 ${way * 8} 8`
     arrows.push(`<g class="${color(m.Term)}">${start}V${level - 8}q0 8 ${way * 8} 8H${end - way * 2}"/>${tip}${ahead}</g>`)
     const takesOrders = part !== null && m.ID && m.Arrived
-    const about = `${name(m.From)} to ${name(m.To)}: “${safe(m.Text)}”${lost ? ' It is lost.' : part === null ? '' : ' It is on its way.'}`
+    const about = `${name(m.From)} to ${name(m.To)}: “${safe(m.Text)}”${lost ? ', lost' : part === null ? '' : ', in flight'}`
     const role = takesOrders || m.Fields ? 'role="button" tabindex="-1"' : 'role="img"'
     words.push(`<g class="${part === null ? 'arrived' : 'coming'}" ${role} aria-label="${about}" ${takesOrders ? `data-message="${m.ID}"` : ''} ${m.Fields ? `data-fields="${safe(m.Fields)}"` : ''}>${lines.map((line, i) => text(middle, top + (i + 1) * lineHeight, 'says', line)).join('')}</g>`)
   }
 
-  function note (row, { Frame: frame, Column: column, Notes: notes }) {
+  function note (row, { Frame: frame, Column: column, Notes: notes, Decision: decision }) {
     const server = serverIn(frame, column)
-    const [lines, longest] = wrap(column ? 170 : width - 60, notes)
-    const wide = longest + longest / 12 + 16 // the letters are bold
+    const [lines, longest] = wrap(!column ? width - 60 : decision ? 190 : 170, notes)
+    const wide = longest + longest / 8 + 16 // the letters are bold
     const aside = Math.sign(railsWidth(row, column, -1)) - Math.sign(railsWidth(row, column, 1)) // away from the rails
     const middle = inside(x(column) + aside * (wide / 2 - 6), wide); const top = y + 10
-    const look = color(server?.State === 'down' ? 0 : server?.Term)
+    const look = decision ? 't0 decision' : color(server?.State === 'down' ? 0 : server?.Term)
     y = top + lines.length * lineHeight + 8
     boxes.push(`<rect class="box ${look}" x="${middle - wide / 2}" y="${top}" width="${wide}" height="${y - top}" rx="7"/>`)
     words.push(`<g class="note ${look}" role="img" aria-label="${column ? name(column) + ': ' : ''}${safe(notes.join('; '))}">${lines.map((line, i) => text(middle, top + (i + 1) * lineHeight, 'in says', line)).join('')}</g>`)
@@ -151,6 +160,6 @@ function drawSequence (svg, frames, rows, now, moves) {
     return `<g role="img" aria-label="${name(s.ID)}: election timer ${left}">${text(x(s.ID), height - 22, 'says soft', title)}${text(x(s.ID), height - 8, 'says soft', left)}</g>`
   })
   svg.setAttribute('height', height)
-  svg.innerHTML = [...lanes, `<path class="now" d="M0 ${nowAt}H${width}"/>`, ...boxes, ...arrows, `<path class="gaps" d="${gaps}"/>`, text(6, nowAt - 4, 'says soft left', 'now'), ...words, ...timers].join('')
+  svg.innerHTML = [...lanes, `<path class="now" d="M0 ${nowAt}H${width}"/>`, ...arrows, `<path class="gaps" d="${gaps}"/>`, ...boxes, text(6, nowAt - 4, 'says soft left', 'now'), ...words, ...timers].join('')
   svg.parentNode.scrollTop = nowAt - Math.min(110, svg.parentNode.clientHeight / 2) // as far down as it goes, while the latest event stays in view
 }

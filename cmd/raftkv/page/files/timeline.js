@@ -63,7 +63,7 @@ function drawLanes (svg, frames, t0, now) {
     for (const s of spans) {
       const x0 = x(s.from); const x1 = Math.max(x(s.to), x0 + 1.5)
       out.push(`<path class="lane ${s.state} ${color(s.term)}" d="M${x0} ${y(id)}H${x1}"/>`)
-      const text = s.state === 'follower' ? '' : s.state === 'leader' ? 'leads term ' + s.term : stateName(s.state)
+      const text = s.state === 'follower' ? '' : s.state === 'leader' ? 'leader, term ' + s.term : stateName(s.state)
       const last = s === spans.at(-1); const fits = x0 < width - 115
       if (!text || (!last && x1 - x0 < text.length * 8)) continue
       above.push(`<text class="role ${['down', 'paused', 'starting'].includes(s.state) ? 't0' : color(s.term)}" x="${fits ? Math.max(3, x0 + 2) : width - 16}" ${fits ? '' : 'text-anchor="end"'} y="${y(id) - 13}">${text}</text>`)
@@ -76,7 +76,7 @@ function drawLanes (svg, frames, t0, now) {
       if (x1 < 0 || call.Began > now) continue
       const way = call.Server && `<path class="call" d="M${x0} ${y(c.ID)}V${y(call.Server)}M${x1} ${y(call.Server)}V${y(c.ID)}"/><circle class="call" cx="${x1}" cy="${y(call.Server)}" r="3.5"/>`
       above.push(`<path class="wait" d="M${x0} ${y(c.ID)}H${Math.max(x1, x0 + 3)}"><title>${safe(call.Text)}: ${(end - call.Began).toFixed(0)} ms</title></path>${way || ''}`)
-      if (call.Attempts > 1 && x1 - x0 > 4) above.push(`<text class="role t0" text-anchor="end" x="${x0 - 5}" y="${y(c.ID) + 4}">${call.Ended ? 'waited' : 'waits'} ${(end - call.Began).toFixed(0)} ms</text>`)
+      if (call.Attempts > 1 && x1 - x0 > 4) above.push(`<text class="role t0" text-anchor="end" x="${x0 - 5}" y="${y(c.ID) + 4}">${call.Ended ? 'waited' : 'waiting'} ${(end - call.Began).toFixed(0)} ms</text>`)
     }
   }
   // A cut joins the two rows that cannot reach each other.
