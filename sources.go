@@ -11,6 +11,7 @@ import "embed"
 // embedded folder stops the build. It has one pattern a line, so that git can merge two branches that
 // each add a file. `.ci/sources write` updates the list.
 //
+//go:embed .ci/boot
 //go:embed .ci/container
 //go:embed .ci/first-hour
 //go:embed .ci/install
@@ -83,11 +84,15 @@ import "embed"
 //go:embed docs/clients.md
 //go:embed docs/demo.png
 //go:embed docs/deploy/README.md
+//go:embed docs/deploy/common.sh
 //go:embed docs/deploy/containers.md
 //go:embed docs/deploy/grafana-dashboard.json
 //go:embed docs/deploy/install
+//go:embed docs/deploy/move
 //go:embed docs/deploy/prometheus-alerts.yml
 //go:embed docs/deploy/raftkv.service
+//go:embed docs/deploy/replace
+//go:embed docs/deploy/restore
 //go:embed docs/deploy/restored.yaml
 //go:embed docs/deploy/retire
 //go:embed docs/divergences.md
