@@ -347,11 +347,15 @@ func (sub *Submission) WaitCommitted() {
 		c.fail("%v refused %s: it is a %s", sub.Server, sub.Command, sub.Server.status.State)
 	}
 	c.runUntil(func() bool { return sub.Committed() || sub.Lost() }, func() stall {
-		return c.notCommitted(fmt.Sprintf("%s (entry %d, term %d)", sub.Command, sub.Index, sub.Term))
+		return sub.stalled(fmt.Sprintf("%s (entry %d, term %d)", sub.Command, sub.Index, sub.Term))
 	})
 	if sub.Lost() {
+		if v := sub.misplaced(); v != nil {
+			c.failHarm(v)
+		}
 		c.failHarm(broke("Committed stays committed", "%s is lost: %v took it as entry %d of term %d, but the entry of term %d was committed there",
 			sub.Command, sub.Server, sub.Index, sub.Term, c.check.committed[sub.Index].Term).
+			stating("while nothing fails, a command that the leader has accepted must not be overwritten").
 			want("the command is committed"))
 	}
 }
@@ -364,18 +368,19 @@ func (c *Cluster) Commit(commands ...string) {
 	c.t.Helper()
 	for _, command := range commands {
 		begin := c.Now()
+		var sub *Submission
 		for done := false; !done; {
 			if c.Now() > begin+time.Minute {
-				c.failLiveness(c.notCommitted(command), "within a minute of virtual time, despite many retries")
+				c.failLiveness(sub.stalled(command), "within a minute of virtual time, despite many retries")
 			}
 			c.runUntil(func() bool { return len(c.leaders()) > 0 }, c.noLeader)
 			leaders := c.leaders()
-			sub := leaders[c.rng.IntN(len(leaders))].Submit(command)
+			sub = leaders[c.rng.IntN(len(leaders))].Submit(command)
 			again := c.Now() + max(2*ElectionTimeout, (c.Now()-begin)/20) // a slow Raft needs longer for each commit
 			c.runUntil(func() bool {
 				done = sub.Committed()
 				return done || sub.Lost() || c.Now() > again
-			}, func() stall { return c.notCommitted(command) })
+			}, func() stall { return sub.stalled(command) })
 		}
 	}
 }

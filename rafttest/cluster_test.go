@@ -47,6 +47,18 @@ func TestWhatFailuresSay(t *testing.T) {
 			lost.WaitCommitted()
 		}, "x=1 is lost: server",
 	}, {
+		"Submit returns a wrong term", func(c *rafttest.Cluster) {
+			sub := c.Submit("x=1")
+			sub.Term = 0
+			sub.WaitCommitted()
+		}, "returned index 2 and term 0 for x=1, but that command was committed as entry 2",
+	}, {
+		"Submit returns a wrong index", func(c *rafttest.Cluster) {
+			sub := c.Submit("x=1")
+			sub.Index++
+			sub.WaitCommitted()
+		}, "for x=1, but that command was committed as entry 2",
+	}, {
 		"other commands", func(c *rafttest.Cluster) {
 			c.Commit("x=1")
 			c.WaitApplied(c.Server(2), "x=2")

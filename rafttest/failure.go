@@ -13,15 +13,45 @@ import (
 type violation parttest.Verdict
 
 // finding is a broken rule and the evidence for it. It becomes a violation once it also says what was wanted.
-type finding struct{ rule, got string }
+type finding struct {
+	rule, got string
+	statement string // what the rule demands; "" if its name says so
+}
+
+// statements has the rules whose names mean little to a newcomer. A judge shows the rule as a heading, apart from
+// the evidence, so the heading must make sense by itself.
+var statements = map[string]string{
+	"Terms never fall":          "a server must never return to an earlier term",
+	"One vote a term":           "a server must not change its vote within a term",
+	"Election safety":           "a term must have at most one leader",
+	"Log matching":              "a server's log must agree with the leader from which it got its entries",
+	"Leader completeness":       "a leader must have every entry that was committed in an earlier term",
+	"Commit rule":               "a server may commit only entries that it and a majority have",
+	"Committed stays committed": "a committed entry must never be lost, replaced or rolled back",
+	"State machine safety":      "all servers must apply the same entries, in order and with the same effect",
+	"Durability":                "a committed write must survive every fault",
+	"Termination":               "the work that one event causes must come to an end",
+	"Results":                   "a key must have the value that the earlier writes have given it",
+	"Exactly once":              "a request must not be executed again when it is retried",
+}
 
 func broke(rule, format string, args ...any) finding {
-	return finding{rule, fmt.Sprintf(format, args...)}
+	return finding{rule, fmt.Sprintf(format, args...), statements[rule]}
+}
+
+// stating replaces the statement of a finding's rule with one that fits the evidence better.
+func (f finding) stating(statement string) finding {
+	f.statement = statement
+	return f
 }
 
 // want completes a finding. go test prints the rule and the evidence on one line, which users' tests match.
 func (f finding) want(format string, args ...any) *violation {
-	return &violation{Problem: f.rule + ": " + f.got, Rule: f.rule, Got: f.got, Want: fmt.Sprintf(format, args...)}
+	v := &violation{Problem: f.rule + ": " + f.got, Rule: f.rule, Got: f.got, Want: fmt.Sprintf(format, args...)}
+	if f.statement != "" {
+		v.Rule += ": " + f.statement
+	}
+	return v
 }
 
 // wantBelow is like want, but go test prints each part on a line of its own.
@@ -42,6 +72,33 @@ func (c *Cluster) failHarm(v *violation) {
 	c.t.Helper()
 	v.Harm = true
 	c.failRule(v)
+}
+
+const submitTellsPlace = "Submit must return the index and term of the command's entry (LEAD-2)"
+
+// misplaced returns a violation if a command is committed, but no log has ever had the index and term that Submit
+// returned for it. Otherwise it returns nil.
+func (sub *Submission) misplaced() *violation {
+	k := sub.Server.c.check
+	if _, exists := k.places[place{sub.Index, sub.Term}]; exists || sub.Refused() {
+		return nil
+	}
+	for i := len(k.committed); i > 0; i-- {
+		if e := k.committed[i]; e.text() == sub.Command {
+			return broke(submitTellsPlace, "%v returned index %d and term %d for %s, but that command was committed as entry %d of term %d",
+				sub.Server, sub.Index, sub.Term, sub.Command, i, e.Term).
+				want("index %d and term %d, by which the client recognises its command", i, e.Term)
+		}
+	}
+	return nil
+}
+
+// stalled explains why a command is not committed, or only seems not to be.
+func (sub *Submission) stalled(what string) stall {
+	if v := sub.misplaced(); v != nil {
+		return stall{"no entry was committed at the index and term that Submit returned", v.Got, v.Want}
+	}
+	return sub.Server.c.notCommitted(what)
 }
 
 // addCircumstances tells a judge, which prints no trace, in what situation the cluster has failed.

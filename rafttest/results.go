@@ -105,8 +105,24 @@ func (kv *KV) failKey(key string, v *violation) {
 		}
 	}
 	cause := cmp.Or(never, twice)
-	v.Problem, v.Rule = cause+v.Problem, cause+v.Rule
+	v.Problem, v.Rule, v.When = cause+v.Problem, cause+v.Rule, kv.writesTo(key)
 	kv.failHarm(v)
+}
+
+// writesTo tells a judge how a key has got its value, and names the first write that a retry has put into the log again.
+func (kv *KV) writesTo(key string) string {
+	writes := slices.DeleteFunc(slices.Clone(kv.calls), func(call *Call) bool { return call.request.Key != key || call.request.Op == "get" })
+	if len(writes) == 0 {
+		return "no client has written " + key
+	}
+	text := "a client has sent " + writes[0].request.describe()
+	if n := len(writes); n > 1 {
+		text = fmt.Sprintf("clients have sent %d writes to %s, ending with %s", n, key, writes[n-1].request.describe())
+	}
+	if i := slices.IndexFunc(writes, func(call *Call) bool { return len(call.places) > 1 }); i >= 0 {
+		text += fmt.Sprintf("; %s was retried, so it was submitted %d times", writes[i].request.describe(), len(writes[i].places))
+	}
+	return text
 }
 
 // checkLinearizable fails the test if no order explains these calls.
@@ -117,8 +133,10 @@ func (kv *KV) checkLinearizable(calls []*Call) {
 		next := Map(v.Next, func(op lincheck.Operation) *Call {
 			return calls[slices.IndexFunc(calls, func(call *Call) bool { return call.client.id == op.Client && call.began == op.Call })]
 		})
-		kv.failKey(v.Key, broke("Linearizability: not linearizable: key "+v.Key, "%s", strings.Join(Map(next, (*Call).describe), "; ")).
-			wantBelow("results that fit the other writes to %s, each taking effect once. %s", v.Key, writesBefore(next, calls)))
+		wrong := broke("Linearizability: not linearizable: key "+v.Key, "%s", strings.Join(Map(next, (*Call).describe), "; ")).
+			wantBelow("results that fit the other writes to %s, each taking effect once. %s", v.Key, writesBefore(next, calls))
+		wrong.Rule = "Linearizability: the responses must be those of a single store that executes each request once, between its call and its response"
+		kv.failKey(v.Key, wrong)
 	} else if err != nil { // the search has no result, which shows no harm
 		kv.fail("Linearizability: %v", err)
 	}

@@ -141,10 +141,10 @@ func playConflicts(start func(n int) *Cluster) {
 		})
 	}
 	for _, sub := range lost {
-		if sub.Committed() {
-			c.failHarm(broke("Log matching", "entries that only a cut-off leader had are overwritten: %s is still at index %d",
-				sub.Command, sub.Index).
-				want("the new leader's entries replace it"))
+		if sub.Committed() { // no server has applied the command, so that entry is another one
+			c.failHarm(broke(submitTellsPlace, "%v returned index %d and term %d for %s, but that entry does not hold the command",
+				sub.Server, sub.Index, sub.Term, sub.Command).
+				want("the index and term of the entry that it has just appended"))
 		}
 	}
 }

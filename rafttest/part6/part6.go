@@ -48,6 +48,11 @@ func (c counter) due(now raft.Status) raft.Compact {
 
 func (c counter) restore(e raft.CommitEntry) {
 	if want := c.state(e.Index); string(e.Command) != string(want) {
+		if e.Index == 0 {
+			panic(parttest.NewHarm("State machine safety: an empty snapshot must not be delivered",
+				"delivers a snapshot with Index 0, which covers no entries",
+				"it delivers a snapshot only if it has one, which is not the case with an empty disk"))
+		}
 		panic(parttest.NewHarm("State machine safety: a snapshot must be delivered with the index and the data that it was taken with",
 			fmt.Sprintf("delivers a snapshot up to entry %d with the data %.100q", e.Index, e.Command),
 			`its latest snapshot, unchanged; in this test, a snapshot up to entry N has the data "N entries"`))
