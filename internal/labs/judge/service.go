@@ -17,6 +17,7 @@ import (
 // remote is a student's key/value service. It is a process without a log: the judge has the
 // log, and says where it puts a command.
 type remote struct {
+	id       raft.ServerID
 	process  *program.Process
 	calls    int
 	answers  map[int]answer
@@ -40,10 +41,13 @@ type answer struct {
 	result kvservice.Result
 }
 
-func (t *T) remote() *remote { return &remote{process: t.program.Run(), answers: map[int]answer{}} }
+func (t *T) remote(id raft.ServerID) *remote {
+	return &remote{id: id, process: t.program.Run(), answers: map[int]answer{}}
+}
 
 func (r *remote) do(q kvwire.Request) kvwire.Response {
 	var w kvwire.Response
+	q.Server = r.id
 	defer r.script.exchange(q, &w)
 	r.process.Ask(q, &w)
 	r.data, r.requests, r.fields, r.subscriptions = w.Data, w.Requests, w.Fields, w.Subscriptions
@@ -87,7 +91,7 @@ func (t *T) kv() *rafttest.KV {
 			disk.process.Stop() // the server has crashed
 		}
 		node, effects := part3.NewNode(id, peers, &disk.MapStorage)
-		s := kvServer{node, t.remote()}
+		s := kvServer{node, t.remote(id)}
 		disk.process = s.process
 		return s, effects
 	})
@@ -130,7 +134,7 @@ type service struct {
 
 func (t *T) service() *service {
 	s := &service{t: t, term: 1, highest: map[int64]int64{}}
-	t.withArgument(kvwire.Alone, func() { s.remote = t.remote() })
+	t.withArgument(kvwire.Alone, func() { s.remote = t.remote(1) })
 	s.script = t.newServiceScript()
 	return s
 }

@@ -23,6 +23,8 @@ const Alone = "service-alone"
 // Request is an event for a key/value service. Either a client calls, or an entry is
 // committed.
 type Request struct {
+	Server raft.ServerID // the ID of the service's server
+
 	Call    int              `json:",omitempty"` // a number for the answer
 	Command json.RawMessage  `json:",omitempty"`
 	Place   raft.CommitEntry // where Submit puts the command; with index 0, Submit refuses it
@@ -63,15 +65,20 @@ type service[C, S, R any] interface {
 	Data() map[string]string
 }
 
-// Serve runs the service that start returns. The service submits its commands to log.
-func Serve[C any, S ~string, R any, V service[C, S, R]](start func(log *Log) V) {
-	log := &Log{}
-	kvs := start(log)
-	log.apply = kvs.Apply
+// Serve runs the service that start returns. The service submits its commands to log. It starts with the first request,
+// which tells it its ID.
+func Serve[C any, S ~string, R any, V service[C, S, R]](start func(id raft.ServerID, log *Log) V) {
+	var log *Log
+	var kvs V
 	open := map[int]func() (S, R, bool){}
 	program.Loop(func(line []byte) any {
 		var r Request
 		must(json.Unmarshal(line, &r))
+		if log == nil {
+			log = &Log{}
+			kvs = start(r.Server, log)
+			log.apply = kvs.Apply
+		}
 		log.request, log.submitted, log.snapshot, log.applied = r, nil, nil, func() {}
 		if r.Commit != nil {
 			kvs.Apply(*r.Commit)

@@ -3,9 +3,10 @@ package main
 
 import (
 	"raftkv/internal/labs/kvwire"
+	raft "raftkv/part3-persistence"
 	"raftkv/part4-kvservice/kvservice"
 )
 
 func main() {
-	kvwire.Serve(func(log *kvwire.Log) kvservice.Virtual { return kvservice.NewVirtual(1, log) })
+	kvwire.Serve(func(id raft.ServerID, log *kvwire.Log) kvservice.Virtual { return kvservice.NewVirtual(id, log) })
 }

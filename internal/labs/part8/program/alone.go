@@ -16,7 +16,9 @@ func serveAlone() bool {
 	if !slices.Contains(os.Args[1:], kvwire.Alone) {
 		return false
 	}
-	kvwire.Serve(func(log *kvwire.Log) alone { return alone{kvservice.NewVirtual(1, checkLog{log}, 5)} })
+	kvwire.Serve(func(id part3.ServerID, log *kvwire.Log) alone {
+		return alone{kvservice.NewVirtual(raft.ServerID(id), checkLog{log}, 5)}
+	})
 	return true
 }
 
