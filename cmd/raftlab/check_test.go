@@ -12,11 +12,11 @@ import (
 )
 
 func TestCommandsRepeatARunFromThisFolder(t *testing.T) {
-	clue := &judge.Clue{Replay: "raftlab check"}
+	clue := &judge.Clue{Run: "clue/events"}
 	v := labs.Verdict{Checks: []labs.Result{{ID: "election/1", Status: labs.Fail, Seed: 2, Clue: clue}}}
 	checkFlags{named: "mine", part: "part3"}.addCommands(v)
 	require.Equal(t, "raftlab check mine --part part3 --only election/1 --seed 2 --explore", v.Checks[0].Explore)
-	require.Equal(t, "raftlab check mine --part part3 --only chaos/1 --seed 1 --trace", clue.Replay)
+	require.Equal(t, "raftlab check mine --part part3 --only clue/events --seed 1 --trace", clue.Replay)
 }
 
 func TestASaveCancelsTheSearchForSuspects(t *testing.T) {

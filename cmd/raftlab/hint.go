@@ -1,9 +1,12 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,9 +18,12 @@ import (
 
 func newHint() *cobra.Command {
 	c := &cobra.Command{
-		Use:   "hint CHECK | --take FUNCTION",
+		Use:   "hint [CHECK | --take FUNCTION]",
 		Short: "Print a hint for a check, or take our version of one function",
-		Example: `  raftlab hint replication/3
+		Long: `Print one of a check's three hints, or take our version of one function. Without a check or
+a function, it checks the lab in the current folder and prints the hint for your next step.`,
+		Example: `  raftlab hint
+  raftlab hint replication/3
   raftlab hint replication/3 --level 2
   raftlab hint --take sendEntries`,
 		Args: cobra.MaximumNArgs(1),
@@ -26,48 +32,84 @@ func newHint() *cobra.Command {
 	part := c.Flags().String("part", "", "part1 to part8 (default: the part in the current folder, or the first that has the check)")
 	take := c.Flags().String("take", "", "put our version of this function into the lab in the current folder; yours stays as a comment")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if (*take == "") == (len(args) == 0) {
+		switch {
+		case *take != "" && len(args) > 0:
 			return errors.New("name either a check or a function: raftlab hint alone/1, or raftlab hint --take startElection")
-		}
-		if *take != "" {
+		case *take != "":
 			return takeFunction(c.OutOrStdout(), *part, *take)
-		}
-		if *level < 1 || *level > 3 {
+		case *level < 1 || *level > 3:
 			return fmt.Errorf("unknown level %d; use 1, 2 or 3", *level)
+		case len(args) > 0:
+			return printHint(c.OutOrStdout(), *part, args[0], *level)
 		}
-		parts := labs.Parts()
-		if *part != "" {
-			parts = []string{*part}
-		} else if lab, err := labOf(".", ""); err == nil {
-			parts = []string{lab.Part}
-		}
-		for _, name := range parts {
-			lab, err := labs.Load(name)
-			if err != nil {
-				return err
-			}
-			i := slices.IndexFunc(lab.Checks, func(check labs.Check) bool { return check.ID == args[0] })
-			if i < 0 {
-				continue
-			}
-			check := lab.Checks[i]
-			s := screenOf(c.OutOrStdout())
-			fmt.Fprintf(c.OutOrStdout(), "%s, %s: %s\n\n", name, check.ID, check.Title)
-			s.Paragraph(check.Hints[*level-1])
-			if changes := lab.ChangesFor(check.ID); len(changes) > 0 {
-				fmt.Fprintln(c.OutOrStdout(), "\nIf you carried your code over from the previous lab, also look at:")
-				for _, change := range changes {
-					s.Item("- ", change.Function+": "+change.Question)
-				}
-			}
-			if *level < 3 {
-				fmt.Fprintf(c.OutOrStdout(), "\nMore: raftlab hint %s --part %s --level %d\n", check.ID, name, *level+1)
-			}
-			return nil
-		}
-		return fmt.Errorf("there is no check %q in %s; raftlab check lists the checks of a lab", args[0], strings.Join(parts, ", "))
+		ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt)
+		defer stop()
+		return printNextHint(ctx, c.OutOrStdout(), *part, *level)
 	}
 	return c
+}
+
+// printHint prints a hint for the check id. part can be empty.
+func printHint(out io.Writer, part, id string, level int) error {
+	parts := labs.Parts()
+	if part != "" {
+		parts = []string{part}
+	} else if lab, err := labOf(".", ""); err == nil {
+		parts = []string{lab.Part}
+	}
+	for _, name := range parts {
+		lab, err := labs.Load(name)
+		if err != nil {
+			return err
+		}
+		i := slices.IndexFunc(lab.Checks, func(check labs.Check) bool { return check.ID == id })
+		if i < 0 {
+			continue
+		}
+		check := lab.Checks[i]
+		s := screenOf(out)
+		fmt.Fprintf(out, "%s, %s: %s\n\n", name, check.ID, check.Title)
+		s.Paragraph(check.Hints[level-1])
+		if changes := lab.ChangesFor(check.ID); len(changes) > 0 {
+			fmt.Fprintln(out, "\nIf you carried your code over from the previous lab, also look at:")
+			for _, change := range changes {
+				s.Item("- ", change.Function+": "+change.Question)
+			}
+		}
+		if level < 3 {
+			fmt.Fprintf(out, "\nMore: raftlab hint %s --part %s --level %d\n", check.ID, name, level+1)
+		}
+		return nil
+	}
+	return fmt.Errorf("there is no check %q in %s; raftlab check lists the checks of a lab", id, strings.Join(parts, ", "))
+}
+
+// printNextHint checks the lab in the current folder, and prints its next step with the hint that belongs to it.
+func printNextHint(ctx context.Context, out io.Writer, part string, level int) error {
+	lab, err := labOf(".", part)
+	if err != nil {
+		return fmt.Errorf("%w, or name a check: raftlab hint alone/1", err)
+	}
+	f, dir, s := checkFlags{named: ".", part: part}, lab.Locate("."), screenOf(out)
+	v, err := f.verdict(ctx, lab, dir, s)
+	if err != nil {
+		return err
+	}
+	report := f.report(lab, dir, v)
+	next := lab.Next(v, report.Tasks, false)
+	s.Next(report, next)
+	switch {
+	case next.Task != nil:
+		fmt.Fprint(out, "\nThis step leads to the following check.\n")
+		return printHint(out, lab.Part, lab.CheckFor(*next.Task, v), level)
+	case next.Failure != nil:
+		hintsPart, id := next.Failure.Clearest().HintsIn()
+		if fmt.Fprintln(out); hintsPart != lab.Part || id != next.Failure.ID {
+			fmt.Fprintln(out, "Your code breaks a rule that belongs to the following check.")
+		}
+		return printHint(out, hintsPart, id, level)
+	}
+	return nil
 }
 
 func takeFunction(out io.Writer, part, function string) error {

@@ -88,6 +88,14 @@ func clearest(failures []Result) Next {
 	return Next{Failure: &failures[0]}
 }
 
+// CheckFor returns the check whose hints say most about a task: a failed one that has reached the hole or needs the update,
+// or else the first that the student can pass by working on. v must have a failure.
+func (l Lab) CheckFor(t Task, v Verdict) string {
+	failures := filter(v.Checks, func(r Result) bool { return r.Status == Fail })
+	direct := filter(failures, func(r Result) bool { return t.stopped(r) || slices.Contains(t.Checks, r.ID) })
+	return slices.Concat(direct, failures)[0].ID
+}
+
 // filter returns the elements that match.
 func filter[E any](list []E, matches func(E) bool) []E {
 	return slices.DeleteFunc(slices.Clone(list), func(e E) bool { return !matches(e) })

@@ -13,8 +13,8 @@ import (
 // must write) to the name of its file.
 func (l Lab) readme(files map[string]string) []byte {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# Your %s: %s\n\nThis lab goes with %s of the book. Write these functions in `%s/`.\n"+
-		"The comment and the placeholder in each one say what it must do.\n\n", l.Part, l.Work, l.Reading, l.Dir)
+	fmt.Fprintf(&b, "# Your %s: %s\n\nThis lab goes with %s of the book (`%s`). Write these functions in `%s/`.\n"+
+		"The comment and the placeholder in each one say what it must do.\n\n", l.Part, l.Work, l.Reading, l.OpenChapter(), l.Dir)
 	usual := len(files) == len(l.drops) && !slices.ContainsFunc(l.drops, func(d drop) bool { return files[d.name] == "" })
 	if usual {
 		b.WriteString(l.orderOfWork(func(function string) (item, question string) {
@@ -65,8 +65,8 @@ func (d drop) item(file string) string {
 func (c *carrier) readme() []byte {
 	l := c.lab
 	var b strings.Builder
-	fmt.Fprintf(&b, "# Your %s: %s\n\nThis lab goes with %s of the book. It starts from your own %s code, and you work in `%s/`.\n",
-		l.Part, l.Work, l.Reading, c.previous().Part, l.Dir)
+	fmt.Fprintf(&b, "# Your %s: %s\n\nThis lab goes with %s of the book (`%s`). It starts from your own %s code, and you work in `%s/`.\n",
+		l.Part, l.Work, l.Reading, l.OpenChapter(), c.previous().Part, l.Dir)
 	for _, m := range c.moves {
 		if m.to != l.Dir {
 			fmt.Fprintf(&b, "\nYour Raft is in `%s/`. The tests and the program use it, and `raftlab check --part %s` checks it.\n"+

@@ -17,6 +17,7 @@ type Suspects struct {
 	Functions []Place
 	Either    bool    // replacing any one of them is enough; otherwise all must be replaced
 	Helpers   []Place // the student's own functions that they call, which our versions bypass
+	Later     []Place // the run needs our version of these too, but only for another failure
 }
 
 const (
@@ -57,12 +58,19 @@ func (l Lab) Suspects(ctx context.Context, dir string, v Verdict, failure Result
 		return Suspects{}
 	}
 
-	found, either := r.find(ctx, candidates, failure)
+	shown := r.probe(ctx, failure, nil, math.MaxInt)
+	if shown.Passed { // the failure depends on chance
+		return Suspects{}
+	}
+	var later []string
+	found, either := r.find(ctx, candidates, failure, shown.Events)
 	if either {
 		found = r.breakTie(ctx, found, v, failure)
+	} else if len(found) > 1 {
+		found, later = split(found, shown, func(ours []string) judge.Probed { return r.probe(ctx, failure, ours, shown.Events+spareEvents) })
 	}
 	s := h.locate(l, dir, found)
-	s.Either = either
+	s.Either, s.Later = either, h.locate(l, dir, later).Functions
 	return s
 }
 
@@ -77,13 +85,9 @@ type rerunner struct {
 	reruns int
 }
 
-// find returns what [narrow] finds for a failure. Passing a long check takes seconds, so it narrows the candidates with
-// short probes. A longer one confirms the result, in case our version has only postponed the failure.
-func (r *rerunner) find(ctx context.Context, candidates []string, failure Result) (found []string, either bool) {
-	passed, events := r.probe(ctx, failure, selecting(nil), math.MaxInt)
-	if passed { // the failure depends on chance
-		return nil, false
-	}
+// find returns what [narrow] finds for a run that fails after some events. Passing a long check takes seconds, so it
+// narrows the candidates with short probes. A longer one confirms the result, in case our version has only postponed the failure.
+func (r *rerunner) find(ctx context.Context, candidates []string, failure Result, events int) (found []string, either bool) {
 	found, either = narrow(candidates, r.of(ctx, failure, 2*events+spareEvents))
 	passes := r.of(ctx, failure, 4*(events+spareEvents))
 	if found == nil || either && passes(found[:1]) && passes(found[1:]) || !either && passes(found) {
@@ -92,10 +96,9 @@ func (r *rerunner) find(ctx context.Context, candidates []string, failure Result
 	return narrow(candidates, passes)
 }
 
-func (r *rerunner) probe(ctx context.Context, failure Result, argument string, limit int) (ok bool, events int) {
-	check, _ := first(r.lab.Checks, func(c Check) bool { return c.ID == failure.ID })
+func (r *rerunner) probe(ctx context.Context, failure Result, ours []string, limit int) judge.Probed {
 	r.reruns++
-	return judge.Probe(ctx, []string{r.binary, argument}, r.lab.Part, check, failure.Seed, limit)
+	return judge.Probe(ctx, []string{r.binary, selecting(ours)}, r.lab.Part, failure.ID, failure.Seed, limit)
 }
 
 // of returns a function that reports whether a failed run passes with our version of some functions. A run
@@ -111,7 +114,7 @@ func (r *rerunner) of(ctx context.Context, failure Result, events int) func(ours
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		began := time.Now()
-		known[argument], _ = r.probe(ctx, failure, argument, events)
+		known[argument] = r.probe(ctx, failure, ours, events).Passed
 		if known[argument] && limit == suspectTime { // a mixture of two solutions can hang, and a pass shows how long is worth waiting
 			limit = 2*time.Second + 5*time.Since(began)
 		}
@@ -132,6 +135,25 @@ func (r *rerunner) breakTie(ctx context.Context, tied []string, v Verdict, failu
 		}
 	}
 	return tied
+}
+
+// split divides the functions that a run needs into those behind the failure shown, and the others. A function is behind
+// the failure if that failure stays while all the other functions are ours.
+func split(needed []string, shown judge.Probed, probe func(ours []string) judge.Probed) (behind, later []string) {
+	keeping := map[string]judge.Probed{}
+	for _, f := range needed {
+		keeping[f] = probe(without(needed, f))
+	}
+	for _, stays := range []func(f string) bool{
+		func(f string) bool { return keeping[f] == shown },
+		func(f string) bool { return keeping[f].Property == shown.Property }, // our functions can change the course of a run
+	} {
+		if behind = filter(needed, stays); len(behind) > 0 {
+			return behind, filter(needed, func(f string) bool { return !stays(f) })
+		}
+	}
+	// The failure takes several mistakes together. Begin with the one that shows first.
+	return slices.SortedStableFunc(slices.Values(needed), func(a, b string) int { return keeping[a].Events - keeping[b].Events }), nil
 }
 
 // narrow returns a few candidates with which a run passes, or nil. If either is true, each of them is enough alone.

@@ -36,6 +36,20 @@ func TestSuspectsInCodeUnlikeOurs(t *testing.T) {
 	require.Equal(t, before, snapshotOf(t, dir))
 }
 
+// The run needs two of our functions, but only one of them is behind the failure that the student sees.
+func TestSuspectsBeginWithTheFailureShown(t *testing.T) {
+	l, dir := load(t, "part2"), solved(t, "part2")
+	edit(t, dir, l.Dir+"/replication.go", "if match <= cm.matchIndex[from] {", "if false {")
+	edit(t, dir, l.Dir+"/log.go", "entries []LogEntry) Index {\n", "entries []LogEntry) Index {\n*l = (*l)[: prev+1 : prev+1]\n")
+	l.Checks = []Check{{ID: "replication/4", Seeds: 1}}
+	v, err := l.check(dir)
+	require.NoError(t, err)
+	s := l.Suspects(t.Context(), dir, v, v.Checks[0])
+	require.Len(t, s.Functions, 1)
+	require.Len(t, s.Later, 1)
+	require.Equal(t, []string{"appendAfter", "handleMatch"}, []string{s.Functions[0].Function, s.Later[0].Function})
+}
+
 // The hybrid silently leaves out a function that does not compile, so this test makes sure that all of ours do.
 func TestEveryFunctionCanBeSwapped(t *testing.T) {
 	for _, part := range Parts() {
@@ -63,11 +77,8 @@ func TestEveryFunctionCanBeSwapped(t *testing.T) {
 func TestAProbeStopsAtItsLimit(t *testing.T) {
 	for _, part := range []string{"part1", "part4"} { // a Raft and a service
 		l := load(t, part)
-		chaos, _ := first(l.Checks, func(c Check) bool { return c.ID == "chaos/1" })
 		require.NoError(t, l.WithProgram(t.Context(), l.root, func(binary string) error {
-			ok, events := judge.Probe(t.Context(), []string{binary}, part, chaos, 1, 20)
-			require.True(t, ok)
-			require.Equal(t, 20, events)
+			require.Equal(t, judge.Probed{Passed: true, Events: 20}, judge.Probe(t.Context(), []string{binary}, part, "chaos/1", 1, 20))
 			return nil
 		}))
 	}

@@ -1,11 +1,14 @@
 package labs
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/labs/judge"
 )
 
 func TestNarrow(t *testing.T) {
@@ -35,5 +38,24 @@ func TestNarrow(t *testing.T) {
 		require.ElementsMatch(t, c.want, found, name)
 		require.Equal(t, c.either, either, name)
 		require.LessOrEqual(t, reruns, c.most, name)
+	}
+}
+
+func TestSplit(t *testing.T) {
+	shown := judge.Probed{Property: "the rule", Events: 5}
+	sameRule, early, late := judge.Probed{Property: "the rule", Events: 7}, judge.Probed{Events: 6}, judge.Probed{Events: 9}
+	for name, c := range map[string]struct {
+		keepingA, keepingB judge.Probed
+		want               string
+	}{
+		"the same failure":  {sameRule, shown, "[b] [a]"},
+		"the same rule":     {late, sameRule, "[b] [a]"},
+		"each is a cause":   {shown, shown, "[a b] []"},
+		"only both explain": {late, early, "[b a] []"},
+	} {
+		behind, later := split([]string{"a", "b"}, shown, func(ours []string) judge.Probed {
+			return map[string]judge.Probed{"b": c.keepingA, "a": c.keepingB}[ours[0]]
+		})
+		require.Equal(t, c.want, fmt.Sprint(behind, later), name)
 	}
 }

@@ -1,9 +1,13 @@
 package judge
 
 import (
+	"cmp"
 	"context"
+	"slices"
+	"strings"
 	"time"
 
+	"raftkv/internal/parttest"
 	raft "raftkv/part3-persistence"
 	"raftkv/rafttest"
 )
@@ -17,70 +21,105 @@ import (
 type Clue struct {
 	Property string `json:"property"`
 	Event    string `json:"event"`
-	Replay   string `json:"replay,omitempty"` // the command that shows the run, if there is one
+
+	// The commands, as in a [Result].
+	Replay  string `json:"replay,omitempty"`
+	Explore string `json:"explore,omitempty"`
+	Hint    string `json:"hint,omitempty"`
 
 	Account // Event has the same text on one line
+
+	Run   string `json:"-"` // see [SideRun]
+	hints origin
 }
 
 // Details returns the lines that a report shows below c.Property.
 func (c Clue) Details() []Detail { return detailsOf(c.Account, Detail{"event", c.Event}) }
 
-// The check and the seed whose trace shows the run of a clue.
-const (
-	ClueCheck = "chaos/1"
-	ClueSeed  = 1
-)
+// Clearest returns r's clue as the result of its own run, or r itself if it has no clue.
+func (r Result) Clearest() Result {
+	c := r.Clue
+	if c == nil {
+		return r
+	}
+	return Result{
+		ID: c.Run, Status: Fail, Seed: ClueSeed, Property: c.Property, Event: c.Event, Account: c.Account,
+		Replay: c.Replay, Explore: c.Explore, Hint: c.Hint, hints: c.hints,
+	}
+}
+
+// ClueSeed is the seed of every clue's run.
+const ClueSeed = 1
 
 // clueTime is the real time after which the judge gives up on a clue.
 const clueTime = 10 * time.Second
 
 // clueRun is a part of a check that can give a clue.
 type clueRun struct {
-	play        func(*T)
-	beginsChaos bool // chaos/1 begins with this part, so its trace shows the same run
+	name  string // see [SideRun]
+	labs  string // the numbers of the labs in which it runs
+	after string // if not "", it runs only after this check has failed
+	play  func(*T)
 }
 
-// clueRuns returns what to try, in order, after the check id has failed. A clue could only distract from a failure
-// that already points to the wrong step: that of a single server, a hole or a hang. A cluster's last step does not
-// count, because it shows only where the damage came to light, often on another server.
-func (t *T) clueRuns(id string) []clueRun {
-	if t.step != "" || t.hole != "" || t.program.TimedOut() || id == ClueCheck {
+// clueRuns are tried in this order. A run must not ask for code that the student writes after the failed check. That is
+// why lab 7, whose cluster/1 is due before its reads, has no walks here.
+var clueRuns = []clueRun{
+	{"clue/alone", "1", "alone/1", winsAlone},
+	{"clue/events", "123", "", randomEvents},
+	{"clue/election", "123", "", winsAndStays},
+	{"clue/change", "8", "change/1", all(catchesUpFirst, twoEntries)},
+	{"clue/earlier", "678", "", func(t *T) { repeat(repeats[origin{t.part, "chaos/1"}])(t) }},
+	{"clue/swarm", "12368", "", swarmEvents},
+	{"clue/requests", "4568", "", randomRequests},
+}
+
+func (c clueRun) isIn(part string) bool {
+	return strings.Contains(c.labs, strings.TrimPrefix(part, "part"))
+}
+
+// asCheck plays the run as if it were a check of its own.
+func (c clueRun) asCheck(t *T) {
+	defer func() {
+		switch broken := recover().(type) {
+		case nil:
+		case rafttest.Failure, parttest.Harm:
+			panic(broken)
+		default: // the model of a walk assumes code that has passed the scripts
+			t.Fatalf("the run cannot continue, because the code is too far from a correct Raft; fix the checks that fail first")
+		}
+	}()
+	t.arguments(false)
+	withHigherLimits(c.play)(t)
+}
+
+// cluesFor returns what to try after the check id has failed. A clue could only distract from a failure that already
+// points to the wrong step: that of a single server, a hole or a hang. A cluster's last step does not count, because it
+// shows only where the damage came to light, often on another server.
+func (t *T) cluesFor(id string) []clueRun {
+	if t.step != "" || t.hole != "" || t.program.TimedOut() || t.part == Any {
 		return nil
 	}
-	switch t.part {
-	case "part1", "part2", "part3":
-		if t.logless && id == "alone/1" { // a walk would ask for code that the student writes after this check
-			return []clueRun{{play: winsAlone}}
-		}
-		return []clueRun{{play: randomEvents, beginsChaos: true}, {play: winsAndStays}, {play: swarmEvents}}
-	case "part5":
-		return []clueRun{{play: randomRequests}}
-	case "part8":
-		if id == "change/1" { // it begins with a cluster
-			return []clueRun{{play: catchesUpFirst}, {play: twoEntries}}
-		}
+	if t.logless && id == "alone/1" { // the other runs ask for code that the student writes after this check
+		return clueRuns[:1]
 	}
-	return nil // the other checks begin with scripts, whose failures name the step
+	return slices.DeleteFunc(slices.Clone(clueRuns), func(c clueRun) bool { return !c.isIn(t.part) || c.after != "" && c.after != id })
 }
 
-// findClue returns a clue for t, a failed run of the check id. It returns nil if it finds none within the limit,
-// or only the rule that t has broken.
+// findClue returns a clue for t, a failed run of the check id. It returns nil if it finds none within the limit.
 func (t *T) findClue(id string, limit time.Duration) *Clue {
 	ctx, cancel := context.WithTimeout(t.program.Context, limit)
 	defer cancel()
-	for _, run := range t.clueRuns(id) {
+	for _, run := range t.cluesFor(id) {
 		other := t.apart(ctx, run.play)
-		if !other.failed {
+		if !other.failed || other.inCluster {
 			continue
 		}
-		if other.property == t.property {
-			return nil
+		hints := cmp.Or(other.origin, origin{t.part, id})
+		return &Clue{
+			Property: other.property, Event: other.account.join(" | "), Account: other.account,
+			Replay: replayCommand(run.name, ClueSeed), Hint: hints.command(), Run: run.name, hints: hints,
 		}
-		clue := &Clue{Property: other.property, Event: other.account.join(" | "), Account: other.account}
-		if run.beginsChaos {
-			clue.Replay = replayCommand(ClueCheck, ClueSeed)
-		}
-		return clue
 	}
 	return nil
 }

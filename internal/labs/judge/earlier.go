@@ -12,6 +12,8 @@ import (
 // origin names the check whose hints explain a rule.
 type origin struct{ part, id string }
 
+func (o origin) command() string { return "raftlab hint " + o.id + " --part " + o.part }
+
 func checksOf(part, ids string) (list []origin) {
 	for id := range strings.FieldsSeq(ids) {
 		list = append(list, origin{part, id})

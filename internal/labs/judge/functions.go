@@ -193,6 +193,9 @@ func functionOf(part, id string) func(*T) {
 	if part == Any {
 		return story(id)
 	}
+	if _, ok := SideRun(part, id); ok {
+		return sideFunction(id)
+	}
 	return func(t *T) {
 		t.earlier = firstSeed(repeat(repeats[origin{part, id}]))
 		functions[part][id](t)

@@ -6,10 +6,21 @@ import (
 	"runtime"
 )
 
-// Probe runs a check with one seed and without the search. It stops once single servers have been sent limit events.
-// It reports whether the run got that far without a failure, and how many events it sent. A long check often fails
-// near its beginning, so a probe can tell cheaply whether changed code gets past that point.
-func Probe(ctx context.Context, args []string, part string, c Check, seed uint64, limit int) (ok bool, events int) {
+// Probed is the outcome of a [Probe].
+type Probed struct {
+	Passed bool // the run got as far as the limit, or to its end, without a failure
+	Events int  // how many events it sent to single servers
+
+	// The failure, if there is one.
+	Property string
+	Account  Account
+}
+
+// Probe runs a check or a [SideRun] with one seed and without the search. It stops once single servers have been sent
+// limit events. A long check often fails near its beginning, so a probe can tell cheaply whether changed code gets past
+// that point.
+func Probe(ctx context.Context, args []string, part, id string, seed uint64, limit int) Probed {
+	events := 0
 	count := func() {
 		if events++; events == limit {
 			runtime.Goexit() // as a failure does
@@ -18,6 +29,6 @@ func Probe(ctx context.Context, args []string, part string, c Check, seed uint64
 	t := newT(ctx, args, part, seed, 0)
 	t.watchMessage = func(*server, int, json.RawMessage) { count() }
 	t.watchService = func(*serviceWalk, any) { count() }
-	ok = !t.run(part, c.ID).failed && ctx.Err() == nil
-	return ok, events
+	t.run(part, id)
+	return Probed{!t.failed && ctx.Err() == nil, events, t.property, t.account}
 }

@@ -23,7 +23,7 @@ var (
 	changesRole         = rule{"part1", "votes/2", "Roles: a majority of votes makes a leader, a newer term makes a follower, and no other reply changes the role (CAN-2, ALL-2)"}
 	campaigns           = rule{"part1", "election/1", "Elections: a candidate must increment its term, vote for itself and ask all the others (CAN-1)"}
 	heartbeats          = rule{"part1", "election/2", "Heartbeats: only a leader sends them, to all the others and with its own ID (LEAD-1)"}
-	timerRuns           = rule{"part1", "timers/1", "Timers: a leader must keep its heartbeat timer running, and any other server its election timer"}
+	timerRuns           = rule{"part1", "election/2", "Timers: a leader must keep its heartbeat timer running, and any other server its election timer"}
 	leaderRestartsTimer = rule{"part1", "timers/1", "Election timer: every request from the leader must restart it, even a refused one (FOL-2)"}
 	voteRestartsTimer   = rule{"part1", "timers/1", "Election timer: granting a vote must restart it, and refusing one must not (FOL-2)"}
 

@@ -63,15 +63,22 @@ func (s Screen) details(details []judge.Detail) {
 	}
 }
 
-// failure prints the broken rule and what happened, apart from the table.
+// failure prints the broken rule and what happened, apart from the table. If the failure has a clue, the cluster gets
+// one row, and the clue gets the rest.
 func (s Screen) failure(r judge.Result) {
 	label := "FAIL " + r.ID + ": "
+	if c := r.Clue; c != nil {
+		s.hang(red, label, 2, []string{s.summary(r.Property, length(label))})
+		s.Paragraph("That is a cluster's symptom. A test of one server finds a possible cause:")
+		s.text("rule", c.Property)
+		s.details(c.Details())
+		return
+	}
 	for _, line := range s.lines(r.Property) {
 		s.hang(red, label, 2, words(line))
 		label = "  "
 	}
 	s.details(r.Details())
-	s.clue(r.Clue)
 }
 
 func (s Screen) commands(r judge.Result) {
@@ -82,16 +89,16 @@ func (s Screen) commands(r judge.Result) {
 	}
 }
 
+// clue prints a clue, which can be nil, below the whole failure of its cluster.
 func (s Screen) clue(c *judge.Clue) {
 	if c == nil {
 		return
 	}
 	s.text("clue", "Testing one server alone finds a mistake that may be the cause. "+c.Property)
-	for _, d := range c.Details() {
-		s.text("  "+d.Label, d.Text)
-	}
-	if c.Replay != "" && !s.isTerminal() { // the last screen offers only one run to replay
-		s.field("  replay", c.Replay)
+	for _, d := range append(c.Details(), judge.Detail{Label: "replay", Text: c.Replay}, judge.Detail{Label: "hint", Text: c.Hint}) {
+		if d.Text != "" {
+			s.text("  "+d.Label, d.Text)
+		}
 	}
 }
 
@@ -115,6 +122,9 @@ func (s Screen) lookAt(suspects labs.Suspects) {
 	s.text("", "This failure goes away with our version of "+which+".")
 	for _, f := range suspects.Helpers[:min(len(suspects.Helpers), mostHelpers)] {
 		s.field("", "Yours", "calls", f.Function+",", f.Where)
+	}
+	for _, f := range suspects.Later {
+		s.field("later", append([]string{f.Function + ",", f.Where}, words("(for another failure)")...)...)
 	}
 }
 
@@ -167,9 +177,22 @@ func (s Screen) summary(message string, label int) string {
 	return wrap(words(line), room-2, room)[0] + " …"
 }
 
-// unsafe warns about the checks that have found a safety violation.
-func (s Screen) unsafe(ids []string) {
-	if len(ids) > 0 {
-		s.hang(red, "A safety rule is broken: ", 0, words(strings.Join(ids, ", ")+" found that this code can lose a write, repeat a write or give a wrong answer."))
+// unsafe warns about the checks that have found a safety violation. If only one failure is explained, shown is that
+// failure, and the warning says whether it is about that one.
+func (s Screen) unsafe(v judge.Verdict, shown *judge.Result) {
+	ids := judge.Unsafe(v.Checks)
+	if len(ids) == 0 {
+		return
 	}
+	label, checks := "A safety rule is broken: ", strings.Join(ids, ", ")
+	if shown != nil && shown.Safety {
+		checks = shown.ID
+	} else if shown != nil {
+		label, checks = "A safety rule is broken elsewhere: ", checks+" (not explained here)"
+	}
+	harm := "lose a write, repeat a write or give a wrong answer"
+	if v.Part == "part1" { // it has no writes yet
+		harm = "elect two leaders in one term"
+	}
+	s.hang(red, label, 0, words(checks+" found that this code can "+harm+"."))
 }

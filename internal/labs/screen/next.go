@@ -12,8 +12,8 @@ import (
 	"raftkv/internal/labs/judge"
 )
 
-// next prints the last lines of a report: the score and the next step.
-func (s Screen) next(r Report, next labs.Next) {
+// Next prints the last lines of a report: the score and the next step.
+func (s Screen) Next(r Report, next labs.Next) {
 	switch v, task := r.Verdict, next.Task; {
 	case task != nil && task.Hole:
 		s.nextLine(v, "write "+task.Function+",", task.Where)
@@ -91,6 +91,7 @@ func (s Screen) nextLab(r Report) {
 	}
 	if len(later) == 0 {
 		s.nextLine(r.Verdict, "read chapter 11. You have finished the last lab.")
+		s.command("raftlab explore chapter=11")
 		return
 	}
 	// The folders of labs 4 and 5 also hold the student's lab 3.
@@ -104,8 +105,9 @@ func (s Screen) nextLab(r Report) {
 	if exists(r.Dir, r.Lab.Dir) { // loose files cannot be carried
 		command += " --from " + anyraft.Quote(r.Dir)
 	}
-	s.nextLine(r.Verdict, "read "+lab.Reading+", then run")
+	s.nextLine(r.Verdict, "read "+lab.Reading+". Set up the lab and open the book:")
 	s.command(command + " --out " + anyraft.Quote(unused(filepath.Join(r.Dir, "..", "mine"+strings.TrimPrefix(lab.Part, "part")))))
+	s.command(lab.OpenChapter()) // last, because it runs until Ctrl-C
 }
 
 // unused returns a folder's name, with a suffix if the folder already exists.

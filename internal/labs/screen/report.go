@@ -59,8 +59,8 @@ func (s Screen) everyFailure(r Report, next labs.Next) {
 	s.extras(r)
 	s.notes(r.Verdict)
 	s.blank()
-	s.unsafe(judge.Unsafe(r.Verdict.Checks))
-	s.next(r, next)
+	s.unsafe(r.Verdict, nil)
+	s.Next(r, next)
 }
 
 // oneFailure is the report for a terminal.
@@ -75,13 +75,16 @@ func (s Screen) oneFailure(r Report, next labs.Next) {
 	s.blank()
 	if next.Failure == nil {
 		if r.Only {
-			s.unsafe(judge.Unsafe(r.Verdict.Checks))
+			s.unsafe(r.Verdict, nil)
 		}
-		s.next(r, next)
+		s.Next(r, next)
 		return
 	}
 	failure := *next.Failure
-	suspects := labs.Suspects{Functions: make([]labs.Place, 2)} // reserves their rows until they are known
+	s.failure(failure)
+	s.Progress("looking for the function to fix")
+	suspects := r.suspects(failure.Clearest())
+	s.Progress("")
 	rest := func(s Screen, brief bool) {
 		if !brief {
 			s.blank()
@@ -89,26 +92,18 @@ func (s Screen) oneFailure(r Report, next labs.Next) {
 		s.lookAt(suspects)
 		s.todos(r.Tasks, failure.ID, brief)
 		s.skippedHoles(r.Tasks)
-		s.commands(failure)
+		s.commands(failure.Clearest())
 		s.symptom(next.Symptom)
-		s.blank()
-		s.unsafe(judge.Unsafe(r.Verdict.Checks))
-		s.next(r, next)
+		if !brief {
+			s.blank()
+		}
+		s.unsafe(r.Verdict, &failure)
+		s.Next(r, next)
 	}
-	hasRoom := func(brief bool) bool {
-		return s.fits(func(trial Screen) {
-			trial.failure(failure)
-			rest(trial, brief)
-		})
-	}
-	if failure.Clue != nil && !hasRoom(true) { // the clue shows a wrong step, which says more than the cluster's details
-		failure.Account, failure.Event = judge.Account{Got: failure.Got}, ""
-	}
-	s.failure(failure)
-	s.Progress("looking for the function to fix")
-	suspects = r.suspects(failure)
-	s.Progress("")
-	rest(s, !hasRoom(false))
+	rest(s, !s.fits(func(trial Screen) {
+		trial.failure(failure)
+		rest(trial, false)
+	}))
 }
 
 // extras lists the optional exercises.

@@ -107,7 +107,7 @@ func TestAHoleThatNoCheckReachesHidesNoFailure(t *testing.T) {
 
 func TestFullPointsMentionOpenWork(t *testing.T) {
 	r := report(t, "part3", judge.OK)
-	require.NotContains(t, shown(terminal, r), "open")
+	require.NotContains(t, shown(terminal, r), "work open")
 	r.Tasks = []labs.Task{{Place: labs.Place{Function: "log.firstOfTerm"}, Hole: true}, {Place: labs.Place{Function: "handleConflict"}}}
 	require.Regexp(t, `(?s)unwritten log.firstOfTerm.*TODO +handleConflict.*Next: read`, lastScreen(shown(terminal, r)))
 }
@@ -138,7 +138,7 @@ func TestAFinishedLabLeadsToTheRaceTestAndTheNextLab(t *testing.T) {
 	r.Dir = filepath.Join(t.TempDir(), "mine4")
 	require.Contains(t, shown(Pipe, r), r.Lab.RaceTest(), "the folder lacks the test")
 	require.NoError(t, r.Lab.Skeleton(r.Dir, nil))
-	require.Regexp(t, `go -C .*mine4.? test -race(?s:.*)read chapters 6 and 7, then run\n  raftlab skeleton part5 --from .*mine4.? --out .*mine5.?\n$`, shown(Pipe, r))
+	require.Regexp(t, `go -C .*mine4.? test -race(?s:.*)read chapters 6 and 7(?s:.*)\n  raftlab skeleton part5 --from .*mine4.? --out .*mine5.?\n  raftlab explore chapter=6\n$`, shown(Pipe, r))
 	require.NoError(t, os.Mkdir(filepath.Join(r.Dir, "..", "mine5"), 0o700))
 	require.Contains(t, shown(Pipe, r), "mine5-2")
 	r.Verdict.Checks[0].Status = judge.Fail
@@ -179,13 +179,39 @@ func TestAPanicHasAPathFromTheCurrentFolder(t *testing.T) {
 	require.Contains(t, shown(terminal, r), "("+filepath.Join("mine", "election.go")+":12)")
 }
 
-func TestAClueGetsTheRoomThatItNeeds(t *testing.T) {
+func TestAClueIsExplainedInsteadOfItsCluster(t *testing.T) {
 	r := report(t, "part2", judge.Fail)
 	failure := &r.Verdict.Checks[0]
 	failure.Account = judge.Account{Given: "a cluster", Got: "no leader"}
-	failure.Clue = &judge.Clue{Account: judge.Account{When: "the wrong step"}}
-	require.Regexp(t, `(?s)FAIL replication/5: .*a cluster.*the wrong step`, lastScreen(shown(terminal, r)))
-	failure.Given = strings.Repeat("a cluster ", 120)
-	require.Regexp(t, `(?s)FAIL replication/5: .*no leader.*the wrong step`, lastScreen(shown(terminal, r)))
-	require.Contains(t, shown(Pipe, r), "a cluster a cluster")
+	long := strings.Repeat("one server ", 120)
+	failure.Clue = &judge.Clue{Account: judge.Account{Given: long, Want: "the right step"}, Run: "clue/events", Replay: "its replay", Hint: "its hint"}
+	r.Suspects = func(failure judge.Result) labs.Suspects {
+		return labs.Suspects{Functions: []labs.Place{{Function: "behind " + failure.ID}}, Later: []labs.Place{{Function: "another"}}}
+	}
+	text := shown(terminal, r)
+	require.Regexp(t, `(?s)FAIL replication/5: .*given +one server.*want +the right step.*look at +behind clue/events.*later +another.*its replay.*its hint`, text)
+	require.NotRegexp(t, "a cluster|no leader|replay it", text)
+	require.Regexp(t, `(?s)a cluster.*no leader.*replay it.*the right step.*its replay.*its hint`, shown(Pipe, r))
+}
+
+func TestTheSafetyWarningFitsTheLabAndTheFailureShown(t *testing.T) {
+	r := report(t, "part1", judge.Fail)
+	warning := func() string { return strings.Join(strings.Fields(shown(terminal, r)), " ") }
+	r.Verdict.Checks[3].Safety = true
+	require.Contains(t, warning(), "broken elsewhere: votes/1 (not explained here) found that this code can elect two leaders")
+	r.Verdict.Checks[0].Safety = true
+	require.Contains(t, warning(), "broken: alone/1 found")
+	require.Contains(t, shown(Pipe, r), "broken: alone/1, votes/1 found")
+}
+
+func TestATraceWrapsAtWordsOnlyOnATerminal(t *testing.T) {
+	var narrow, piped strings.Builder
+	for _, w := range []io.Writer{Screen{out: &narrow, control: io.Discard, width: 24}.Trace(), Pipe(&piped).Trace()} {
+		for _, part := range []string{"\n  it sends Request", "Vote to server 2\n"} {
+			_, err := io.WriteString(w, part)
+			require.NoError(t, err)
+		}
+	}
+	require.Equal(t, "\n  it sends RequestVote\n        to server 2\n", narrow.String())
+	require.Equal(t, "\n  it sends RequestVote to server 2\n", piped.String())
 }
