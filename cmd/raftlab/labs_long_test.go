@@ -142,6 +142,23 @@ func TestCheckReplays(t *testing.T) {
 	require.Regexp(t, `look at +handleRequestVoteReply`, out)
 }
 
+// The hint without arguments follows Next: first to a hole, then to a failure.
+func TestHintForTheNextStep(t *testing.T) {
+	root, err := filepath.Abs(filepath.Join("..", ".."))
+	require.NoError(t, err)
+	fresh, wrong := t.TempDir(), t.TempDir()
+	_, err = lab(t, "skeleton", "part1", "--out", fresh)
+	require.NoError(t, err)
+	solve(t, wrong, "part1-election", "election.go", counted, late)
+	t.Setenv("RAFTKV", root)
+	for dir, want := range map[string]string{fresh: `(?s)Next: write startElection.*part1, alone/1: `, wrong: `(?s)Next: fix votes/2.*part1, votes/2: `} {
+		t.Chdir(dir)
+		out, err := lab(t, "hint")
+		require.NoError(t, err)
+		require.Regexp(t, want, out)
+	}
+}
+
 // --watch checks again whenever a file is saved.
 func TestWatch(t *testing.T) {
 	mine := t.TempDir()
@@ -230,7 +247,7 @@ func TestPython(t *testing.T) {
 	require.Equal(t, 20, strings.Count(out, "  ok "), out)
 	out, ok = raftlab(t, "test", "--", "python3", raft, "--broken")
 	require.False(t, ok)
-	require.Regexp(t, `(?s)Commit rule\n.*got +commit without a majority`, out)
+	require.Regexp(t, `(?s)Commit rule: a server may commit only.*got +commit without a majority`, out)
 }
 
 // solve copies the published files of a part to a student's folder. In one file it replaces

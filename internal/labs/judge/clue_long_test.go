@@ -42,6 +42,8 @@ func TestAClueLeadsToAForgottenLine(t *testing.T) {
 		{"part3", "alone/1", "--- part3-persistence/raft.go\n-\t\tcm.receiveVote(cm.id)\n", "it has votes from servers 1"},
 		{"part8", "change/1", "--- part8-membership/membership.go\n" +
 			"-\tjoint := Configuration{Voters: cm.change.voters, OldVoters: cm.configuration.Voters}\n+\tjoint := Configuration{Voters: cm.change.voters, OldVoters: nil}\n", "joint configuration of old voters"},
+		{"part4", "replicas/1", "--- part4-kvservice/kvservice/kvservice.go\n-\t\tif sub.term < term {\n+\t\tif sub.term <= term {\n", "FailedCommit"},
+		{"part7", "cluster/1", "--- part7-reads/replication.go\n-\tcm.restartTimer(HeartbeatTimer)\n", "heartbeat"},
 		{"part5", "dedup/2", "--- part5-dedup/kvservice/kvservice.go\n-\t\treturn Result{IsDuplicate: true}\n+\t\treturn Result{}\n", "already been carried out"},
 	} {
 		t.Run(c.clue, func(t *testing.T) {
@@ -49,9 +51,12 @@ func TestAClueLeadsToAForgottenLine(t *testing.T) {
 			r := failureOf(t, args, c.part, c.id, Options{FindClue: true})
 			require.NotNil(t, r.Clue)
 			require.Contains(t, r.Clue.Event, c.clue)
-			if r.Clue.Replay != "" {
-				require.Equal(t, r.Clue.Account, newT(t.Context(), args, c.part, ClueSeed, 0).run(c.part, ClueCheck).account)
-			}
+			run, ok := SideRun(c.part, r.Clue.Run)
+			require.True(t, ok)
+			var replay strings.Builder
+			require.NoError(t, Show(t.Context(), args, c.part, run, ClueSeed, &replay))
+			require.True(t, strings.HasSuffix(replay.String(), r.Clue.Property+"\n  "+r.Clue.join("\n  ")+"\n"), "the replay must end with the clue")
+			require.NotEmpty(t, r.Clue.Hint)
 			r.Clue = nil
 			require.Equal(t, failureOf(t, args, c.part, c.id, Options{}), r, "a clue must change nothing else")
 		})
@@ -133,6 +138,40 @@ func TestATraceShowsWhatEachStepDid(t *testing.T) {
 
 	const prints = "--- part4-kvservice/kvservice/kvservice.go\n func (kvs *KVService) apply(entry raft.CommitEntry) {\n+\tprintln(\"in apply\")\n"
 	require.Regexp(t, `entry 1 of term 1 is committed.*\n.*in apply`, show(buildChanged(t, "part4", prints), "part4", "store/1"))
+}
+
+// The search finds another failure in this code, but the student has asked for the one that cost the points.
+func TestAReplayEndsWithTheFailureOfItsRun(t *testing.T) {
+	args := []string{buildChanged(t, "part2", replication2+"-\tcm.commitTo(min(args.LeaderCommit, last))\n+\tcm.commitTo(last)\n")}
+	for _, o := range []Options{{}, {FindUnsafe: true}} {
+		r := Result{ID: "chaos/1", Status: Wait}
+		check, _ := SideRun("part2", searchAlone)
+		if o.FindUnsafe {
+			require.NoError(t, r.addSearch(t.Context(), args, "part2", nil, o))
+		} else {
+			r, check = failureOf(t, args, "part2", "chaos/1", o), Check{ID: "chaos/1"}
+		}
+		require.Equal(t, replayCommand(check.ID, r.Seed), r.Replay)
+		var replay strings.Builder
+		require.NoError(t, Show(t.Context(), args, "part2", check, r.Seed, &replay))
+		require.True(t, strings.HasSuffix(replay.String(), r.join("\n  ")+"\n"), check.ID)
+	}
+}
+
+func TestEachServiceKnowsItsServer(t *testing.T) {
+	const prints = "--- part4-kvservice/kvservice/kvservice.go\n func (kvs *KVService) apply(entry raft.CommitEntry) {\n+\tprintln(\"I am\", kvs.id)\n"
+	var trace strings.Builder
+	require.NoError(t, Show(t.Context(), []string{buildChanged(t, "part4", prints)}, "part4", Check{ID: "replicas/1"}, 1, &trace))
+	for _, id := range []string{"1", "2", "3"} {
+		require.Contains(t, trace.String(), "I am "+id)
+	}
+}
+
+func TestAnEmptyDiskHasNoSnapshotToDeliver(t *testing.T) {
+	const delivers = "--- part6-snapshots/raft.go\n+\tcm.deliverSnapshot()\n \treturn cm, cm.takeEffects()\n"
+	r := failureOf(t, []string{buildChanged(t, "part6", delivers)}, "part6", "compact/1", Options{})
+	require.Contains(t, r.Want, "only if it has one")
+	require.True(t, r.Safety)
 }
 
 func TestATimeoutSaysWhereTheClusterIsStuck(t *testing.T) {
