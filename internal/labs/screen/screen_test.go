@@ -182,7 +182,7 @@ func TestAPanicHasAPathFromTheCurrentFolder(t *testing.T) {
 func TestAClueIsExplainedInsteadOfItsCluster(t *testing.T) {
 	r := report(t, "part2", judge.Fail)
 	failure := &r.Verdict.Checks[0]
-	failure.Account = judge.Account{Given: "a cluster", Got: "no leader"}
+	failure.Account = judge.Account{Given: "three servers", Got: "no leader"}
 	long := strings.Repeat("one server ", 120)
 	failure.Clue = &judge.Clue{Account: judge.Account{Given: long, Want: "the right step"}, Run: "clue/events", Replay: "its replay", Hint: "its hint"}
 	r.Suspects = func(failure judge.Result) labs.Suspects {
@@ -190,8 +190,8 @@ func TestAClueIsExplainedInsteadOfItsCluster(t *testing.T) {
 	}
 	text := shown(terminal, r)
 	require.Regexp(t, `(?s)FAIL replication/5: .*given +one server.*want +the right step.*look at +behind clue/events.*later +another.*its replay.*its hint`, text)
-	require.NotRegexp(t, "a cluster|no leader|replay it", text)
-	require.Regexp(t, `(?s)a cluster.*no leader.*replay it.*the right step.*its replay.*its hint`, shown(Pipe, r))
+	require.NotRegexp(t, "three servers|no leader|replay it", text)
+	require.Regexp(t, `(?s)three servers.*no leader.*replay it.*the right step.*its replay.*its hint`, shown(Pipe, r))
 }
 
 func TestTheSafetyWarningFitsTheLabAndTheFailureShown(t *testing.T) {
