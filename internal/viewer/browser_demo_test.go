@@ -33,7 +33,7 @@ func TestBrowserDemoCoordination(t *testing.T) {
 	b.await(`$('watching').textContent.includes('absent')`)
 	b.await(`/basket.* expired/.test($('story').textContent)`)
 	b.await(`!$('logs').textContent.includes('door =')`)
-	send("guarded", "your lock has ended")
+	send("guarded", "no longer hold the lock")
 	require.Contains(t, b.text("#logs"), "ann = 0 bob = 10 room = mine")
 	require.Regexp(t, `request \d+ · term \d+\s+if door has version \d+: put room mine`, b.text("#logs"))
 	b.fits("demo-coordination")

@@ -108,6 +108,8 @@ func TestBrowserDemo(t *testing.T) {
 	b.await(`document.querySelector('#wire mark')`)
 	require.Less(t, b.await(`document.querySelectorAll('#logs s').length === 3`), 5000.0, "the repeated entry on three disks")
 	b.picture("demo-twice")
+	require.Equal(t, true, b.run(`[...$('logs').querySelectorAll('.own')].filter(e => e.offsetHeight < $('logs').querySelector('.entry:not(.own)').offsetHeight * 0.7).length >= 6`),
+		"the housekeeping entries are small")
 
 	b.await(leader)
 	b.click("#names .leader button")

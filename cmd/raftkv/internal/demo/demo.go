@@ -302,6 +302,7 @@ func (d *demo) childEnded(e ending) error {
 	if e.child.process != e.process {
 		return nil // an earlier process of this child
 	}
+	d.recorder.fault(e.child.id, "down")
 	d.down(e.child)
 	if !d.ready {
 		return fmt.Errorf("server %d has ended: %s", e.child.id, cmp.Or(e.child.stderr.lastLine(), e.process.ProcessState.String()))
@@ -316,7 +317,6 @@ func (d *demo) down(c *child) {
 	c.control.Close()
 	d.answering[c.id-1] = false
 	d.known[c.id-1] = api.StatusResponse{}
-	d.recorder.fault(c.id, "down")
 }
 
 // see prints what is new in a server's answer.
@@ -385,7 +385,7 @@ func (d *demo) suggest() {
 }
 
 const demoHelp = `status      show the state of each server
-crash 2     kill server 2, like a power cut (SIGKILL)
+crash 2     kill server 2's process (SIGKILL)
 restart 2   start server 2 again, with its files
 pause 2     stop server 2 for a while (SIGSTOP)
 resume 2    let server 2 continue (SIGCONT)
@@ -430,8 +430,8 @@ func (d *demo) do(ctx context.Context, words []string) (quit bool) {
 		if err := servers[0].signal(command == "pause"); err != nil {
 			d.say("%v", err)
 		} else {
-			d.say("server %d has been %sd", servers[0].id, command)
 			d.recorder.fault(servers[0].id, command+"d")
+			d.say("server %d has been %sd", servers[0].id, command)
 		}
 	case "cut":
 		d.cut(servers[0], servers[1])
@@ -469,6 +469,7 @@ func (d *demo) crash(c *child) {
 		d.say("server %d is down already", c.id)
 		return
 	}
+	d.recorder.fault(c.id, "down") // first, because on a busy machine the others can elect a leader before kill returns
 	c.kill()
 	d.down(c)
 	d.say("server %d has crashed; restart %[1]d brings it back", c.id)

@@ -81,9 +81,9 @@ func TestRecorderTellsAnExpiry(t *testing.T) {
 		return texts
 	}
 	require.Empty(t, commits(1, 5))
-	require.Equal(t, []string{"The key basket has expired: its TTL is over. Each server deletes it when it applies entry 6, which carries the leader’s time."}, commits(1, 6))
+	require.Equal(t, []string{"The key basket has expired. Each server deletes it when it applies entry 6, which carries the leader’s time."}, commits(1, 6))
 	require.Empty(t, commits(2, 6))
-	require.Equal(t, []string{"The keys a and b have expired: their TTLs are over. A server that has applied entry 7 has deleted them."}, commits(3, 7))
+	require.Equal(t, []string{"The keys a and b have expired. A server that has applied entry 7 has deleted them."}, commits(3, 7))
 
 	r.recorder = newRecorder(folder, 3)
 	require.Empty(t, commits(1, 7), "that happened in an earlier demo with the same folder")

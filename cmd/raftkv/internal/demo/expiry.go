@@ -39,11 +39,11 @@ func (r *recorder) tellExpiries() {
 
 func expiryText(keys []string, index raft.Index) string {
 	if len(keys) == 1 {
-		return fmt.Sprintf("The key %s has expired: its TTL is over. Each server deletes it when it applies entry %d, which carries the leader’s time.", keys[0], index)
+		return fmt.Sprintf("The key %s has expired. Each server deletes it when it applies entry %d, which carries the leader’s time.", keys[0], index)
 	}
 	named, last := keys[:len(keys)-1], keys[len(keys)-1]
 	if len(keys) > namedKeys {
 		named, last = keys[:namedKeys], fmt.Sprint(len(keys)-namedKeys, " more")
 	}
-	return fmt.Sprintf("The keys %s and %s have expired: their TTLs are over. A server that has applied entry %d has deleted them.", strings.Join(named, ", "), last, index)
+	return fmt.Sprintf("The keys %s and %s have expired. A server that has applied entry %d has deleted them.", strings.Join(named, ", "), last, index)
 }

@@ -45,14 +45,20 @@ type recorder struct {
 
 	// Only run uses the rest.
 	world  page.World
-	away   []bool         // by server: it is down or paused
-	flying []page.Message // sent, and neither arrived nor lost
-	missed time.Time      // when reports were last dropped
+	away   []bool    // by server: it is down or paused
+	flying []flight  // sent, and neither arrived nor lost
+	missed time.Time // when reports were last dropped
 	disks  []disk
 	story  page.Story
 	behind map[int]restart // by server: it has restarted, and has not caught up yet
 
 	toldUpTo raft.Index // the expiries up to this entry have been told, or belong to an earlier demo
+}
+
+// flight is a message, with the reason that only its sender's report has.
+type flight struct {
+	page.Message
+	reason string
 }
 
 type restart struct {
@@ -168,10 +174,28 @@ func (r *recorder) report(line []byte) bool {
 // status takes what a server has answered to the demo.
 func (r *recorder) status(s *api.StatusResponse) {
 	r.add(time.Now(), func(at float64) {
-		r.takeReport(at, report{Saved: raft.Index(s.LastIndex), Server: page.Server{
-			ID: int(s.ID), State: s.Role, Term: int(s.Term), Leader: int(s.Leader), Commit: int(s.Commit),
-		}})
+		known := r.world.Servers[s.ID-1]
+		now := page.Server{ID: int(s.ID), State: s.Role, Term: int(s.Term), Leader: int(s.Leader), Commit: int(s.Commit)}
+		if now.Term == known.Term {
+			now.VotedFor = known.VotedFor // the answer does not have it
+		}
+		if !isOutdated(now, known) {
+			r.takeReport(at, report{Saved: raft.Index(s.LastIndex), Server: now})
+		}
 	})
+}
+
+// isOutdated reports whether a server's answer to the demo can be older than its latest report. Unlike a
+// report, an answer has no time. Within a term, it is certainly newer only if the server has won or stepped down.
+func isOutdated(answer, known page.Server) bool {
+	switch {
+	case known.State == "starting" || known.State == "paused":
+		return false
+	case answer.Term != known.Term:
+		return answer.Term < known.Term
+	}
+	next := map[string]string{"candidate": "leader", "leader": "follower"}
+	return answer.State != known.State && answer.State != next[known.State]
 }
 
 func (r *recorder) takeReport(at float64, next report) {
@@ -186,6 +210,7 @@ func (r *recorder) takeReport(at float64, next report) {
 	r.disks[s.ID-1].saved = next.Saved
 	before := *s
 	s.State, s.Term, s.Leader, s.Commit = next.Server.State, next.Server.Term, next.Server.Leader, next.Server.Commit
+	s.VotedFor = next.Server.VotedFor
 	if before.State != s.State || before.Term != s.Term {
 		s.Notes = page.RoleNotes(before, *s)
 		r.frame(r.story.Role(r.world.Servers, before, *s, at))
@@ -193,7 +218,7 @@ func (r *recorder) takeReport(at float64, next report) {
 	if restarted, ok := r.behind[s.ID]; ok && s.Leader != 0 && s.Commit >= restarted.commit {
 		delete(r.behind, s.ID)
 		if s.State == "follower" {
-			text := fmt.Sprintf("Server %d has caught up after its restart, and follows server %d.", s.ID, s.Leader)
+			text := fmt.Sprintf("Server %d has caught up after its restart and is following server %d.", s.ID, s.Leader)
 			r.frame(&page.Line{Text: text, Turn: "follower", Since: restarted.at})
 		}
 	}
@@ -209,16 +234,16 @@ func (r *recorder) takeMessage(at float64, next report) {
 	if !next.Arrived {
 		m.Sent = at
 		r.story.Sent(m)
-		r.flying = append(r.flying, m)
+		r.flying = append(r.flying, flight{m, next.Reason})
 		return
 	}
 	for i, sent := range slices.Backward(r.flying) { // the newest: an earlier one may be lost
 		m.Sent = sent.Sent
-		if m == sent {
+		if m == sent.Message {
 			r.flying = slices.Delete(r.flying, i, i+1)
 			m.Arrived = at
 			r.story.Arrived(m)
-			r.show(m)
+			r.show(flight{m, sent.reason})
 			return
 		}
 	}
@@ -226,7 +251,7 @@ func (r *recorder) takeMessage(at float64, next report) {
 
 // loseMessages gives up messages that have not arrived. If reports are missing, nobody knows.
 func (r *recorder) loseMessages() {
-	r.flying = slices.DeleteFunc(r.flying, func(m page.Message) bool {
+	r.flying = slices.DeleteFunc(r.flying, func(m flight) bool {
 		lost := r.world.Now-m.Sent > float64(lostAfter.Milliseconds())
 		if lost && m.Sent > r.millis(r.missed)+float64(time.Second.Milliseconds()) {
 			r.show(m)
@@ -235,10 +260,13 @@ func (r *recorder) loseMessages() {
 	})
 }
 
-func (r *recorder) show(m page.Message) {
+func (r *recorder) show(m flight) {
+	if m.reason != "" {
+		m.Text += ": " + m.reason
+	}
 	usual := m.Kind == "beat" || m.Kind == "append" || m.Kind == "ack"
 	if !usual || len(r.world.Messages) < maxMessages {
-		r.world.Messages = append(r.world.Messages, m)
+		r.world.Messages = append(r.world.Messages, m.Message)
 	}
 }
 

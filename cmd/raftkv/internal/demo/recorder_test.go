@@ -1,12 +1,17 @@
 package demo
 
 import (
+	"bufio"
 	"encoding/json"
+	"io"
+	"os"
+	"os/exec"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/api"
 	"raftkv/cmd/raftkv/page"
 	"raftkv/raft"
 )
@@ -142,6 +147,62 @@ func TestRecorderTellsOnceThatAServerHasCaughtUp(t *testing.T) {
 		return texts
 	}
 	require.Empty(t, toldAtCommit(5))
-	require.Equal(t, []string{"Server 3 has caught up after its restart, and follows server 1."}, toldAtCommit(6))
+	require.Equal(t, []string{"Server 3 has caught up after its restart and is following server 1."}, toldAtCommit(6))
 	require.Empty(t, toldAtCommit(7))
+}
+
+// On a busy machine, a server's answer to the demo can arrive after newer reports of that server.
+func TestRecorderIgnoresAnOutdatedStatus(t *testing.T) {
+	r := newRecording(t)
+	r.state[1] = page.Server{ID: 1, State: "leader", Term: 2, VotedFor: 1}
+	r.message(1, 0, 2, 0, raft.AppendEntriesArgs{Term: 2})
+	r.told(0)
+	for _, old := range []api.StatusResponse{{ID: 1, Role: "follower", Term: 1}, {ID: 1, Role: "candidate", Term: 2}, {ID: 1, Role: "leader", Term: 2}} {
+		r.status(&old)
+	}
+	world, texts, _ := r.told(int(time.Since(r.began).Milliseconds()) + 1)
+	require.Empty(t, texts)
+	require.Equal(t, 1, world.Servers[0].VotedFor)
+}
+
+func TestRefusedVoteHasItsReason(t *testing.T) {
+	for votedFor, want := range map[raft.ServerID]string{1: "vote refused: already voted", raft.None: "vote refused: log is behind"} {
+		r, m := newRecording(t), raft.Message{From: 1, To: 2, Body: raft.RequestVoteReply{Term: 2, AskedTerm: 2}}
+		reports, out := io.Pipe()
+		Reporter(out)(raft.Status{ID: 1, Term: 2, VotedFor: votedFor}, m, false)
+		line, err := bufio.NewReader(reports).ReadBytes('\n')
+		require.NoError(t, err)
+		require.True(t, r.report(line))
+		now := int(time.Since(r.began).Milliseconds()) + 1
+		r.reportOf(2, now, m, true)
+		world, _, messages := r.told(now)
+		require.Equal(t, want, messages[0].Text)
+		require.Equal(t, int(votedFor), world.Servers[0].VotedFor)
+	}
+}
+
+// A killed process can take longer to end than the others need for an election.
+func TestCrashIsRecordedBeforeTheProcessHasEnded(t *testing.T) {
+	if os.Getenv("DEMO_TEST_CHILD") != "" {
+		_, _ = io.Copy(io.Discard, os.Stdin) // until it is killed
+		return
+	}
+	process := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+	process.Env = append(os.Environ(), "DEMO_TEST_CHILD=1")
+	control, err := process.StdinPipe()
+	require.NoError(t, err)
+	require.NoError(t, process.Start())
+	r, c := newRecording(t), &child{id: 1, process: process, control: control, exited: make(chan struct{})}
+	d := &demo{out: io.Discard, recorder: r.recorder, answering: make([]bool, 3), known: make([]api.StatusResponse, 3)}
+	var recorded int
+	go func() {
+		_ = process.Wait() // it reports the kill
+		r.mu.Lock()
+		recorded = len(r.events)
+		r.mu.Unlock()
+		close(c.exited)
+	}()
+	d.crash(c)
+	require.Equal(t, 1, recorded)
+	require.Len(t, r.events, 1)
 }

@@ -17,6 +17,7 @@ type report struct {
 	Server  page.Server // without its log and data
 	Saved   raft.Index  // the end of the log on its disk
 	Message page.Message
+	Reason  string // why the server has refused a vote, if Message does not say
 	Arrived bool   // the message has arrived; otherwise it was sent
 	Missed  uint64 // reports that were dropped before this one, because there were too many
 }
@@ -35,12 +36,27 @@ func Reporter(out io.Writer) func(raft.Status, raft.Message, bool) {
 		}
 	}()
 	return func(now raft.Status, m raft.Message, arrived bool) {
+		r := newReport(now, page.Say(m), arrived)
+		if !arrived {
+			r.Reason = refusalReason(now, m)
+		}
 		select {
-		case reports <- newReport(now, page.Say(m), arrived):
+		case reports <- r:
 		default:
 			missed.Add(1)
 		}
 	}
+}
+
+// refusalReason returns why a server has refused a vote in its own term. For any other message, it returns "".
+func refusalReason(voter raft.Status, m raft.Message) string {
+	switch reply, ok := m.Body.(raft.RequestVoteReply); {
+	case !ok || reply.VoteGranted || reply.AskedTerm != voter.Term:
+		return ""
+	case voter.VotedFor != raft.None && voter.VotedFor != m.To:
+		return "already voted"
+	}
+	return "log is behind"
 }
 
 func newReport(now raft.Status, m page.Message, arrived bool) report {

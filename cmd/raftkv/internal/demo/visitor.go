@@ -175,7 +175,7 @@ func (a *attempt) send(ctx context.Context, timeout time.Duration) (got answer, 
 	res, err := http.DefaultClient.Do(req)
 	if err != nil {
 		failed, ok := errors.AsType[*net.OpError](err)
-		a.Error, a.unsent = "no answer", ok && failed.Op == "dial"
+		a.Error, a.unsent = "no response", ok && failed.Op == "dial"
 		return got, false
 	}
 	defer res.Body.Close()
@@ -184,7 +184,7 @@ func (a *attempt) send(ctx context.Context, timeout time.Duration) (got answer, 
 		err = json.Unmarshal(body, &got)
 	}
 	if err != nil {
-		a.Error = "the answer broke off"
+		a.Error = "the response was cut short"
 		return got, false
 	}
 	a.Answer = string(bytes.TrimSpace(body))
@@ -216,15 +216,15 @@ func (v *visitor) end(call page.Call, t *tab, got answer) {
 		now.Ended, now.Duplicate = at, got.Duplicate
 		switch verb := strings.TrimPrefix(r.path, "/"); {
 		case got.RespStatus == "":
-			now.Answer = "no answer"
-			text = "No server could answer. Your request may still be executed later. Send the same request again to get its result."
+			now.Answer = "no response"
+			text = "No server responded. Your request may still be executed later. Press Retry to get its result."
 		case got.Duplicate || got.RespStatus == api.StatusDuplicateRequest:
-			text = fmt.Sprintf("The store has seen %s before. It did not do it again, and repeated the first answer.", showRequest(t.id, r.number))
+			text = fmt.Sprintf("The store has already seen %s, so it did not execute it again.", showRequest(t.id, r.number))
 		case text != "":
 		case v.recorder.world.Servers[call.Server-1].State == "follower":
-			text = fmt.Sprintf("Done. Server %d passed your %s on to the leader, and a majority of the servers has it on disk.", call.Server, verb)
+			text = fmt.Sprintf("Done. Server %d forwarded your %s to the leader, and a majority of the servers have it on disk.", call.Server, verb)
 		default:
-			text = fmt.Sprintf("Done. Your %s is on the disks of a majority of the servers, so it will not get lost.", verb)
+			text = fmt.Sprintf("Done. A majority of the servers have your %s on disk, so it is committed.", verb)
 		}
 		if call.Attempts > 1 && got.RespStatus != "" {
 			text += fmt.Sprintf(" It took %d attempts and %.0f ms.", call.Attempts, now.Ended-now.Began)

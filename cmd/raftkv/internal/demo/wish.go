@@ -49,7 +49,7 @@ func (t *tab) request(w wish) (request, error) {
 		return r, fmt.Errorf("%q is not a whole number", w.Value)
 	}
 	if t.token == 0 && (w.Path == wishGuarded || w.Path == wishUnlock) {
-		return r, errors.New("take the lock first")
+		return r, errors.New("acquire the lock first")
 	}
 	put := api.PutRequest{Key: w.Key, Value: w.Value, ClientID: t.id, RequestID: r.number}
 	var body api.Request = &put
@@ -97,9 +97,9 @@ func (r request) outcome(server int, got answer) (short, sentence string) {
 	case failed && r.Path == wishTransfer:
 		return short, fmt.Sprintf("Refused, because %s would fall below 0. Neither key has changed. Add something to %[1]s first.", r.Key)
 	case failed && r.Path == wishLock:
-		return short, "The lock is taken. It is free when its holder unlocks it, or when its TTL is over."
+		return short, "The lock is taken. It becomes free when its holder unlocks it or its TTL expires."
 	case failed:
-		return short, "Refused, because your lock has ended. Your token is old, so you cannot disturb the next holder."
+		return short, "Refused, because you no longer hold the lock. Your fencing token is stale, so you cannot disturb the next holder."
 	case got.RespStatus != api.StatusOK:
 		return short, fmt.Sprintf("Server %d refuses your request: %s.", server, strings.TrimSuffix(short+": "+got.Error, ": "))
 	}
@@ -111,14 +111,14 @@ func (r request) outcome(server int, got answer) (short, sentence string) {
 	case r.Path == api.PathCAS && !got.Swapped:
 		return "not swapped", fmt.Sprintf("Server %d changed nothing, because %s does not hold %q.", server, r.Key, r.Expect)
 	case r.Path == wishTransfer:
-		return short, fmt.Sprintf("Done. One entry of the log has changed both %s and %s, so no crash can leave half a transfer.", r.Key, r.To)
+		return short, fmt.Sprintf("Done. A single log entry changed both %s and %s, so no crash can leave half a transfer.", r.Key, r.To)
 	case r.Path == wishExpire:
-		return short, fmt.Sprintf("Done. The key %s has a TTL of %s. The leader now writes ticks with its time, so all servers delete the key at the same entry.", r.Key, ttlShown)
+		return short, fmt.Sprintf("Done. The key %s has a TTL of %s. The leader appends ticks that carry its time, so all servers delete the key at the same entry.", r.Key, ttlShown)
 	case r.Path == wishLock:
-		return fmt.Sprint("token ", got.Version), fmt.Sprintf("You hold the lock, with a TTL of %s and token %d. Put under the lock now, and again when it has expired.",
+		return fmt.Sprint("token ", got.Version), fmt.Sprintf("You hold the lock, with a TTL of %s and token %d. Try “put under lock” now, and again once the lock has expired.",
 			ttlShown, got.Version)
 	case r.Path == wishGuarded:
-		return short, "Done. One transaction has checked your token and written the key."
+		return short, "Done. A single transaction checked your token and wrote the key."
 	}
 	return short, ""
 }
