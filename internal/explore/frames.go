@@ -42,9 +42,8 @@ type flight struct {
 	result rafttest.Result // of an answer to a client
 }
 
-// run returns the frames of a link: the first one is the start, and each event and each order adds
-// one.
-func (l link) run() (Run, error) {
+// start returns an explorer that has the first frame of a link.
+func (l link) start() (*explorer, error) {
 	g := &game{part: l.part, seed: l.seed, servers: l.servers, referee: referee{}}
 	if l.inspector != nil {
 		g.referee = l.inspector
@@ -52,7 +51,7 @@ func (l link) run() (Run, error) {
 	g.restart()
 	e := &explorer{game: g, story: page.NewStory(l.servers), messages: map[int]flight{}, memories: map[int]memory{}}
 	if e.broken != "" {
-		return Run{}, errors.New(e.broken)
+		return nil, errors.New(e.broken)
 	}
 	e.c.OnLost = func(w rafttest.Waiting) {
 		m := e.message(w).Message
@@ -61,11 +60,21 @@ func (l link) run() (Run, error) {
 	}
 	if e.kv != nil && (l.lesson == nil || !l.part.hasMembers) { // these lessons need no client, but room for five servers
 		if _, err := e.player("A"); err != nil {
-			return Run{}, err
+			return nil, err
 		}
 	}
 	e.look()
 	e.frame(&page.Line{Text: "These servers must keep the same data. First they need a leader. Each starts a random election timer, and asks the others for votes when it fires."})
+	return e, nil
+}
+
+// run returns the frames of a link: the first one is the start, and each event and each order adds
+// one.
+func (l link) run() (Run, error) {
+	e, err := l.start()
+	if err != nil {
+		return Run{}, err
+	}
 	orders := l.orders
 	for end := runsOn; len(orders) > 0 || e.c.Now() < end; {
 		if len(e.frames) > maxFrames || e.broken != "" {
@@ -120,18 +129,23 @@ func (e *explorer) event() bool {
 	}
 	e.look()
 	var line *page.Line
+	var decision string
 	switch {
 	case next.Kind == "request" || next.Kind == "answer":
 		line = e.tellCall(before, m)
 	case next.Kind == "message" && m.Arrived != 0:
-		line = e.hears(before.Servers[m.To-1], m)
+		line, decision = e.hears(before.Servers[m.To-1], m)
 	case next.Kind == "client" && strings.Contains(next.Text, "has not answered"): // the rest is a part of the next request
 		line = e.tellRetry(int(next.Text[len("client ")]-'A') + 1)
 	}
 	if line == nil {
 		line = e.answerLeaves()
 	}
-	e.frame(e.consequence(before, line))
+	line = e.consequence(before, line)
+	if decision != "" && e.broken == "" { // a server first adopts a newer term, and then decides
+		line.Text += " " + decision
+	}
+	e.frame(line)
 	return true
 }
 
@@ -204,7 +218,7 @@ func (e *explorer) server(s *rafttest.Server, was page.Server) page.Server {
 		} else if c := e.configurationIn(s, logged); c != "" {
 			entry.Text = "voters " + c
 		}
-		entry.Repeated = entry.By != "" && done[entry.By] && i < now.CommitIndex
+		entry.Repeated = entry.By != "" && done[entry.By] && i < now.CommitIndex && !strings.HasPrefix(entry.Text, "read ") // a server repeats a read
 		done[entry.By] = true
 		shown.Log = append(shown.Log, entry)
 	}
@@ -236,6 +250,9 @@ func (p *player) calls(now float64) []page.Call {
 		p.ended = cmp.Or(p.ended, now)
 		_, answer, _ := strings.Cut(p.answer(), ": ")
 		call.Ended, call.Answer, call.Duplicate = p.ended, answer, p.call.Duplicate()
+		if call.Duplicate {
+			call.Answer = "already applied"
+		}
 	}
 	return []page.Call{call}
 }
@@ -257,6 +274,7 @@ func (e *explorer) message(w rafttest.Waiting) flight {
 		if result != rafttest.OK || !strings.HasPrefix(e.clients[w.To-1].call.String(), "get ") { // a read's answer shows its value
 			said = cmp.Or(answers[result], said)
 		}
+		said = strings.ReplaceAll(said, `"`, "") // the narration quotes the whole label
 		return flight{Message: page.Message{ID: w.Number, From: w.From, To: -w.To, Kind: w.Kind, Sent: now, Text: said}, result: result}
 	}
 	body := PaperBody(w.Body)

@@ -296,7 +296,7 @@ var Lessons = append([]Lesson{{
 	Task:   "This code has a bug: a server does not check whether it has already voted. Use it to break one of Raft’s rules.",
 	Hint:   "Nothing goes wrong with a single candidate. Server 1 has just asked for votes, so add a second candidate right away.",
 	Steps:  []Step{choose(3, "Time out"), untilDone},
-	Done:   "One server has voted for two candidates in the same term. If both count that vote, each can reach two out of three, and the term has two leaders. The safety checker stops the run before that.",
+	Done:   "One server has voted for two candidates in the same term. When a vote can be given twice, both candidates can collect a majority, and the term has two leaders. The safety checker stops the run before that.",
 	solved: atServer(votesTwice).justNow,
 	missed: func(run []page.Frame) string {
 		return when(wonUnopposed(run),

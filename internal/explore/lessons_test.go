@@ -104,3 +104,14 @@ func TestLessonsEndOnTheirPoint(t *testing.T) {
 	require.Equal(t, "follower", end(1).Servers[0].State, "the old leader has stepped down")
 	require.Equal(t, "vote", arrived(end(2)).Kind, "a candidate refuses another one")
 }
+
+// A client that finds no leader goes round the servers dozens of times a second. Next must not stop at each attempt.
+func TestLoneServerNeedsFewPresses(t *testing.T) {
+	for _, crashes := range []string{"1;19:crash+2", "1;19:crash+3", "2;19:crash+3"} {
+		run := Follow("lesson=4&part=part4&seed=5&do=18:crash+" + crashes + ";20:A+append+x+bar")
+		require.NotZero(t, run.Solved, crashes)
+		stops := slices.DeleteFunc(run.Frames[19:run.Solved], func(f page.Frame) bool { return f.Line == nil || f.Line.Dull })
+		t.Logf("crash %s: %d presses", crashes, len(stops)+1)
+		require.Less(t, len(stops), 20, crashes) // the last press goes to the solved frame
+	}
+}

@@ -66,11 +66,12 @@ func (e *explorer) tellRetry(client int) *page.Line {
 	return &page.Line{Text: text, Since: e.world.Now, Turn: "call", Server: -client, Dull: e.goesRound(client)}
 }
 
-// hears tells of a message that a server got; nil if that is dull. If the server refuses or ignores the
-// message, hears also adds a box to the picture, and the reason to the reply's label.
-func (e *explorer) hears(before page.Server, m flight) *page.Line {
+// hears tells of a message that a server got; nil if that is dull. If the server votes, or refuses or ignores
+// the message, hears also returns a sentence on that, adds a box to the picture, and adds a refusal's reason to
+// the reply's label.
+func (e *explorer) hears(before page.Server, m flight) (line *page.Line, decision string) {
 	if m.Kind == "beat" || m.Kind == "ack" {
-		return nil
+		return nil, ""
 	}
 	x := figure.Exchange{Was: before, Now: e.world.Servers[m.To-1], From: m.From, Message: m.body}
 	var reply flight
@@ -89,13 +90,12 @@ func (e *explorer) hears(before page.Server, m flight) *page.Line {
 	if note == "" && m.Kind == "vote" && reply.Kind == "yes" {
 		note = fmt.Sprint("votes for server ", m.From)
 	}
-	line := &page.Line{Text: quote(m.Message), Since: m.Sent}
 	if note != "" {
-		line.Text += fmt.Sprintf(" Server %d %s.", m.To, note)
+		decision = fmt.Sprintf("Server %d %s.", m.To, note)
 		box.Notes = []string{note}
 		e.boxes = append(e.boxes, box)
 	}
-	return line
+	return &page.Line{Text: quote(m.Message), Since: m.Sent}, decision
 }
 
 // consequence adds to a line what has changed: who leads, what is committed, what was overwritten.
@@ -165,9 +165,10 @@ func (e *explorer) tellBroken(before page.World) string {
 	for i, now := range e.world.Servers {
 		was := before.Servers[i]
 		if votesTwice(was, now) {
-			how = fmt.Sprintf("server %d has voted for both server %d and server %d in term %d", now.ID, was.VotedFor, now.VotedFor, now.Term)
+			first := cmp.Or(when(was.VotedFor == was.ID, "itself"), name(was.VotedFor))
+			how = fmt.Sprintf("server %d has voted for both %s and server %d in term %d", now.ID, first, now.VotedFor, now.Term)
 		}
-		for _, other := range e.world.Servers {
+		for _, other := range slices.Backward(e.world.Servers) {
 			if n := other.Commit; now.State == "leader" && was.State != "leader" && n > 0 && other.Term < now.Term && !hasEntry(now, n, other.Log[n-1].Term) {
 				entry := other.Log[n-1]
 				how = fmt.Sprintf("server %d has won term %d without entry %d (term %d, %s), which server %d has committed", now.ID, now.Term, n, entry.Term, entry.Text, other.ID)
@@ -200,10 +201,12 @@ func (e *explorer) obey(words string) error {
 		if request, ok := strings.CutSuffix(args, fmt.Sprint(" to ", id)); ok && strings.Contains(request, " ") {
 			text = fmt.Sprintf("Client %s sends “%s” to server %d.", verb, request, id)
 		}
-	case "submit", "voters":
-		text = sentence(cmp.Or(e.said, "a client submits "+args)) + "."
+	case "voters":
+		text = sentence(e.said) + "."
+	case "submit":
+		text = fmt.Sprintf("Server %d refuses the command: it is not the leader.", id)
 		for i, s := range e.world.Servers {
-			if n := len(s.Log); verb == "submit" && n > len(before.Servers[i].Log) {
+			if n := len(s.Log); n > len(before.Servers[i].Log) {
 				text = fmt.Sprintf("A client sends %s to server %d, which appends it as entry %d.", s.Log[n-1].Text, s.ID, n)
 			}
 		}

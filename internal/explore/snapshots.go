@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"raftkv/cmd/raftkv/page"
+	"raftkv/internal/figure"
 	"raftkv/rafttest"
 )
 
@@ -62,10 +63,13 @@ func (e *explorer) showSnapshot(s *rafttest.Server, was page.Server, shown *page
 	}
 }
 
-// tellSnapshot returns a sentence on what a snapshot has changed in a step of a server, or "".
+// tellSnapshot returns a sentence on what a snapshot has changed in a step of a server, or "". If the
+// server executes a duplicate, tellSnapshot also adds a box to the picture.
 func (e *explorer) tellSnapshot(was, now page.Server) string {
 	for i := was.Commit; i < now.Commit; i++ {
 		if e.memories[now.ID].twice[i+1] {
+			note := fmt.Sprintf("has forgotten request %s and executes it again", now.Log[i].By)
+			e.boxes = append(e.boxes, figure.Row{Frame: len(e.frames), Column: now.ID, Notes: []string{note}, Decision: true})
 			return fmt.Sprintf("Server %d does not remember request %s, so it executes the request a second time.", now.ID, now.Log[i].By)
 		}
 	}

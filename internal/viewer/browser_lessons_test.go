@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"raftkv/internal/explore"
@@ -118,6 +119,26 @@ func (p person) solve() {
 	require.Equal(p.t, true, p.run(`{ const box = $('verdict').getBoundingClientRect(); %t || box.top > 0 && box.bottom < innerHeight }`, p.scrolls))
 }
 
+// spoiledLabels is a script that returns the texts of the diagram that overlap another one or leave the diagram at a side.
+const spoiledLabels = `{
+	const sheet = $('lanes').getBoundingClientRect(); const texts = [...$('lanes').querySelectorAll('text')].map(e => [e.textContent, e.getBoundingClientRect()])
+	const overlap = (a, b) => Math.min(a.right, b.right) - Math.max(a.left, b.left) > 1 && Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 4
+	texts.filter(([, a], i) => a.left < sheet.left || a.right > sheet.right || texts.slice(0, i).some(([, b]) => overlap(a, b))).map(([text]) => text)
+}`
+
+// hiddenFields is a script that opens each visible label of the diagram, and returns those whose fields need scrolling.
+const hiddenFields = `{
+	const sheet = $('sheet').getBoundingClientRect()
+	const hidden = [...$('lanes').querySelectorAll('[data-fields]')].filter(label => {
+		if (label.getBoundingClientRect().top < sheet.top || label.getBoundingClientRect().bottom > sheet.bottom) return false
+		showMessage(label)
+		const fields = $('menu').querySelector('pre')
+		return scrollY > 0 || fields.getBoundingClientRect().bottom > innerHeight || fields.scrollHeight > fields.clientHeight
+	})
+	showMessage(null)
+	hidden.map(label => label.textContent)
+}`
+
 // A person goes through all lessons by their hints, on a small laptop and on a phone.
 func TestBrowserLessons(t *testing.T) {
 	b := openExplore(t)
@@ -135,6 +156,11 @@ func TestBrowserLessons(t *testing.T) {
 			}
 			p.solve()
 			b.picture(fmt.Sprint("lesson-", l.Number, "-", size[0]))
+			assert.Empty(t, b.run(spoiledLabels), "%s at %d pixels", l.Title, size[0])
+			if !p.scrolls {
+				assert.LessOrEqual(t, b.run(`document.querySelector('.legend').getBoundingClientRect().bottom + scrollY`), float64(size[1]), "the legend of %s", l.Title)
+				assert.Empty(t, b.run(hiddenFields), l.Title)
+			}
 			require.LessOrEqual(t, b.run(`document.documentElement.scrollWidth`), float64(size[0]))
 			b.run(`scrollTo(0, 0)`)
 			p.push("header", "", "Next lesson")

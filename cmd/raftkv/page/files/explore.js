@@ -41,7 +41,8 @@ function draw () {
   if (draw.shown !== mine.frames[n]) drawFrame(n)
   const room = innerHeight - 8 - ($('sheet').getBoundingClientRect().top + scrollY) // so that now is on the screen
   const forMessages = mine.about ? 0 : parseFloat(getComputedStyle($('talk')).minHeight) || 0 // if their list is below the diagram
-  $('sheet').style.height = Math.min(680, Math.max(160, Math.min(room, 320), room - forMessages)) + 'px'
+  const forLegend = innerWidth > 900 ? document.querySelector('.legend').offsetHeight + 6 : 0 // a wide window has it right below the diagram
+  $('sheet').style.height = Math.min(680, Math.max(160, Math.min(room, 320), room - forMessages - forLegend)) + 'px'
   drawSequence($('lanes'), mine.frames, mine.rows, now, !!way)
   keepFocus($('next'))
 }
@@ -335,7 +336,8 @@ function showMessage (label) {
   if (way) jump()
   $('menu').innerHTML = (message ? harms(message, about) : '') + (all ? `<pre tabindex="0">${safe(all).replace(/ (?=[A-Z]\w+=)/g, '\n  ')}</pre>` : '')
   $('menu').style.left = 0 // so that it gets its whole width
-  Object.assign($('menu').style, { left: Math.max(0, Math.min(box.left, innerWidth - $('menu').offsetWidth - 20)) + 'px', top: box.bottom + scrollY + 'px' })
+  const height = $('menu').offsetHeight; const top = box.bottom + height <= innerHeight ? box.bottom : Math.max(0, box.top - height)
+  Object.assign($('menu').style, { left: Math.max(0, Math.min(box.left, innerWidth - $('menu').offsetWidth - 20)) + 'px', top: top + scrollY + 'px' })
   $('menu').firstChild.focus()
 }
 

@@ -41,7 +41,7 @@ function drawNames (list, world, orders) {
     rows.push({
       key: JSON.stringify([serverName(s.ID), alone, outside, s.State, s.Term, s.VotedFor, first, more]), kind: 'server ' + s.State,
       html: `<b><span>${serverName(s.ID)}</span> ${hasTerm(s) ? `<span class="term ${color(s.Term)}">term ${s.Term}</span>` : ''}</b><span>${outside ? 'not a voter' : stateName(s.State)}${alone ? ', isolated' : ''}</span>` +
-        (hasTerm(s) ? `<small>${s.VotedFor ? 'voted for ' + (s.VotedFor === s.ID ? 'itself' : serverName(s.VotedFor).replace('Server ', 'S')) : 'no vote yet'}</small>` : '') +
+        (hasTerm(s) ? `<small>votedFor: ${s.VotedFor ? serverName(s.VotedFor).replace('Server ', 'S') : 'none'}</small>` : '') +
         (first ? `<div role="group" aria-label="Server ${s.ID}" data-server="${s.ID}">${button(first)}${more.length ? `<details><summary aria-label="More for server ${s.ID}">•••</summary><div>${more.map(button).join('')}</div></details>` : ''}</div>` : '')
     })
   }
@@ -117,5 +117,7 @@ function drawLogs (box, world) {
 // calm tells of a moment at which the last sentence is old.
 function calm (world) {
   const leaders = world.Servers.filter(s => s.State === 'leader').map(s => `Server ${s.ID} is the leader of term ${s.Term} and is sending heartbeats.`)
-  return leaders.join(' ') || 'There is no leader.'
+  const waiting = (world.Clients ?? []).filter(c => c.Calls?.length && !c.Calls.at(-1).Ended)
+    .map(c => ` ${c.ID === 'you' ? 'You have' : `Client ${c.ID} has`} been waiting for ${(world.Now - c.Calls.at(-1).Began).toFixed(0)} ms.`)
+  return (leaders.join(' ') || 'There is no leader.') + waiting.join('')
 }
