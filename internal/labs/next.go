@@ -81,8 +81,8 @@ func (t Task) stopped(r Result) bool { return t.Hole && strings.HasSuffix(r.Hole
 // clearest returns the first failure, unless that is a cluster's and a single server has failed too. A cluster shows only
 // where the damage came to light, whereas a single server fails in the step that is wrong.
 func clearest(failures []Result) Next {
-	single, ok := first(failures, func(r Result) bool { return !r.LastStep && !r.BySearch && r.Hole == "" })
-	if ok && failures[0].LastStep {
+	single, ok := first(failures, func(r Result) bool { return r.OneServer && r.Hole == "" })
+	if ok && !failures[0].OneServer {
 		return Next{Failure: &single, Symptom: &failures[0]}
 	}
 	return Next{Failure: &failures[0]}

@@ -15,9 +15,9 @@ func TestNext(t *testing.T) {
 	from := func(function string) []Task {
 		return tasks[slices.IndexFunc(tasks, func(t Task) bool { return t.Function == function }):]
 	}
-	election, commit := Result{ID: "election/1", Status: Fail}, Result{ID: "commit/3", Status: Fail}
-	cluster := Result{ID: "replication/2", Status: Fail, LastStep: true}
-	atHole := Result{ID: "commit/3", Status: Fail, Hole: "any words (" + from("handleMatch")[0].position + ")"}
+	election, commit := Result{ID: "election/1", Status: Fail}, Result{ID: "commit/3", Status: Fail, OneServer: true}
+	cluster := Result{ID: "replication/2", Status: Fail}
+	atHole := Result{ID: "commit/3", Status: Fail, OneServer: true, Hole: "any words (" + from("handleMatch")[0].position + ")"}
 	optional, skipped := from("handleMatch")[0], from("handleMatch")[0]
 	optional.optional, skipped.Skipped = true, true
 	for name, c := range map[string]struct {

@@ -50,6 +50,7 @@ func TestAClueLeadsToAForgottenLine(t *testing.T) {
 			args := []string{buildChanged(t, c.part, c.change)}
 			r := failureOf(t, args, c.part, c.id, Options{FindClue: true})
 			require.NotNil(t, r.Clue)
+			require.False(t, r.OneServer)
 			require.Contains(t, r.Clue.Event, c.clue)
 			run, ok := SideRun(c.part, r.Clue.Run)
 			require.True(t, ok)
@@ -100,6 +101,7 @@ func TestAScriptNamesWhatWentWrongFirst(t *testing.T) {
 			r := failureOf(t, args, c.part, id, Options{})
 			require.Regexp(t, c.words, r.Property+": "+r.Event, id)
 			require.Equal(t, c.unsafe, r.Safety, id)
+			require.True(t, r.OneServer, id)
 		}
 	}
 }

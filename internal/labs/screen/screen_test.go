@@ -115,7 +115,7 @@ func TestFullPointsMentionOpenWork(t *testing.T) {
 func TestASingleServerIsExplainedBeforeACluster(t *testing.T) {
 	r := report(t, "part1", judge.Fail)
 	cluster := &r.Verdict.Checks[0]
-	cluster.LastStep, cluster.Property, cluster.Given = true, strings.Repeat("no leader ", 20), "three servers"
+	r.Verdict.Checks[1].OneServer, cluster.Property, cluster.Given = true, strings.Repeat("no leader ", 20), "three servers"
 	text := shown(terminal, r)
 	require.Regexp(t, `(?s)FAIL election/1: .*alone/1 fails in a cluster: no leader[a-z ]+…\n.*Next: fix election/1`, text)
 	require.NotRegexp(t, `three servers|.{81}`, text)
