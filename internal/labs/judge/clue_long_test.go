@@ -94,6 +94,7 @@ func TestAScriptNamesWhatWentWrongFirst(t *testing.T) {
 		{"part2", "replication/5 commit/3 votes/1", refuses, `must store the new entries.*got: its reply has Success=false`, false},
 		{"part2", "votes/1", storesNothing, `must store the new entries.*got: its log has no entries`, true},
 		{"part2", "replication/4", "--- part2-commands/commit.go\n-\t\tif cm.quorum(copies) {\n+\t\tif cm.quorum(copies - 1) {\n", `^Commit rule: a majority is enough`, false},
+		{"part6", "reply/1", "--- part6-snapshots/commit.go\n-\t\tif cm.quorum(copies) {\n+\t\tif cm.quorum(copies - 1) {\n", `^Commit rule: a majority is enough`, false},
 		{"part2", "replication/4", replication2 + "-\tif match <= cm.matchIndex[from] {\n+\tif false {\n", `^Delayed replies: matchIndex must never decrease`, false},
 	} {
 		args := []string{buildChanged(t, c.part, c.change)}

@@ -206,8 +206,7 @@ func changeAfterCompaction(t *T) {
 	s.heartbeatTimeout()
 	first := s.request(4)
 	s.submit("x=1")
-	s.confirm(s.last(), 2)
-	s.compact(s.last())
+	s.commitAndCompact(2)
 	s.accept(4, first)
 	s.answerRounds(2, 4)
 	s.wantStep(jointWith(1, 4), jointAfterCatchUp,

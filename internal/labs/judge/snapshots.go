@@ -22,6 +22,17 @@ func (s *scriptedServer) compact(index int) did {
 		raft.Compact{Index: raft.Index(index), Data: snapshotOf(index, 0).Data})
 }
 
+// commitAndCompact lets a follower acknowledge the leader's whole log, which makes a majority, and then compacts that log.
+// A leader that has not committed the entries is right to keep them, so a later failure must name the missing commit.
+func (s *scriptedServer) commitAndCompact(follower int) {
+	last := s.last()
+	s.confirm(last, follower)
+	if s.commit() < last {
+		s.t.noteMistake(majorityIsEnough, s.asLeader().when("server %d acknowledges entry %d", follower, last).compare(s.commitIs(last)))
+	}
+	s.compact(last)
+}
+
 // install sends the server a leader's snapshot.
 func (s *scriptedServer) install(from, term int, snapshot raft.Snapshot) did {
 	return s.deliver(from, s.snapshotArgs(from, term, snapshot))

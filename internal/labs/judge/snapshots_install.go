@@ -233,8 +233,7 @@ func snapshotReply(t *T) {
 
 	s = t.compactedLeader()
 	first := s.snapshotFor(0)
-	s.confirm(s.last(), 3)
-	s.compact(s.last())
+	s.commitAndCompact(3)
 	s.accept(2, first) // this reply confirms only the first snapshot, not the new snapshot
 	s.accept(2, s.snapshotFor(4))
 	s.heartbeatTimeout()
