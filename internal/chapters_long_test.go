@@ -3,12 +3,14 @@
 package internal
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -35,6 +37,15 @@ var (
 
 	// failingGroup matches the claim that no check of a group passes.
 	failingGroup = regexp.MustCompile("`([a-z]+/)` checks\\s+still fail")
+
+	// promisedScore matches what a place to stop says about the reader's points.
+	promisedScore = regexp.MustCompile(`at\s+least\s+(\d+)\s+points`)
+
+	// setUp matches the commands with which a chapter leads from the previous lab's folder to its own.
+	setUp = regexp.MustCompile(`(?m)^    raftlab (skeleton .*)\n    cd (.*)`)
+
+	// inLabFolder matches the other commands for the lab's folder: a check in running text, and a part's program.
+	inLabFolder = regexp.MustCompile("`raftlab (check --only \\S+)`|(?m)^    go run (\\S+/serve) 1$")
 )
 
 // A reader carries the code of the previous lab, and writes only what each task asks for. What the chapter
@@ -52,13 +63,13 @@ func TestChaptersAreTrueForTheReadersCode(t *testing.T) {
 	for i, chapter := range []string{
 		"02-elections", "03-commands", "04-persistence", "05-a-key-value-service", "07-exactly-once", "08-snapshots", "09-reads", "10-membership",
 	} {
-		r.begin(t, labs.Parts()[i])
 		text := read(t, filepath.Join("../docs/chapters", chapter+".md"))
+		r.begin(t, labs.Parts()[i], text)
 		between := task.Split(text, -1)
 		require.NotRegexp(t, namedCheck, between[0])
 		for n, box := range task.FindAllString(text, -1) {
 			r.write(t, box, between[n+1])
-			if step := box + between[n+1]; namedCheck.MatchString(step) || checkOutput.MatchString(step) {
+			if step := box + between[n+1]; namedCheck.MatchString(step) || checkOutput.MatchString(step) || promisedScore.MatchString(step) {
 				t.Run(fmt.Sprint(chapter, "/task", n+1), func(t *testing.T) { r.testClaims(t, step) })
 			}
 		}
@@ -66,8 +77,10 @@ func TestChaptersAreTrueForTheReadersCode(t *testing.T) {
 			require.Empty(t, r.lab.Todos(r.dir), "no task asks for these changes")
 			printed, err := r.run("check")
 			require.NoError(t, err, printed)
+			r.testCommands(t, text)
 		})
 	}
+	r.testCommands(t, read(t, "../docs/chapters/11-leadership-transfer.md"))
 }
 
 // reader is the folder of a reader who follows the chapters.
@@ -76,18 +89,42 @@ type reader struct {
 	lab          labs.Lab
 }
 
-// begin carries the reader's code into the next lab.
-func (r *reader) begin(t *testing.T, part string) {
+// begin carries the reader's code into the next lab, with the commands that its chapter prints.
+func (r *reader) begin(t *testing.T, part, chapter string) {
 	lab, err := labs.Load(part)
 	require.NoError(t, err)
-	dir := t.TempDir()
-	if r.dir == "" {
-		err = lab.Skeleton(dir, nil)
-	} else {
-		_, err = lab.Carry(r.dir, dir)
+	if r.lab = lab; r.dir == "" {
+		r.dir = filepath.Join(t.TempDir(), "mine")
+		require.NoError(t, lab.Skeleton(r.dir, nil))
+		return
 	}
-	require.NoError(t, err)
-	r.lab, r.dir = lab, dir
+	commands := setUp.FindStringSubmatch(chapter)
+	require.NotNil(t, commands, "the chapter does not set up %s", part)
+	printed, err := r.run(commands[1])
+	require.NoError(t, err, printed)
+	r.dir = filepath.Join(r.dir, commands[2])
+	if part == "part6" { // the reader makes sendEntries compile long before the task that changes it
+		file := filepath.Join(r.dir, lab.Dir, "replication.go")
+		indexing := strings.NewReplacer("cm.log[prev]", "cm.log.at(prev)", "cm.log[prev+1:]", "cm.log.from(prev+1)")
+		require.NoError(t, os.WriteFile(file, []byte(indexing.Replace(read(t, file))), 0o600))
+	}
+}
+
+// testCommands runs a chapter's remaining commands for the lab's folder, once the reader has finished the lab.
+func (r *reader) testCommands(t *testing.T, chapter string) {
+	commands := inLabFolder.FindAllStringSubmatch(chapter, -1)
+	require.NotEmpty(t, commands)
+	for _, m := range commands {
+		if m[1] != "" {
+			printed, _ := r.run(m[1]) // the reader has not done the optional exercise
+			require.Regexp(t, "FAIL +"+strings.Fields(m[1])[2], printed)
+			continue
+		}
+		serve := exec.Command("go", "run", m[2], "-h") // a real server would listen on a fixed port
+		serve.Dir = r.dir
+		printed, _ := serve.CombinedOutput()
+		require.Contains(t, string(printed), "-ports")
+	}
 }
 
 // write takes our version of the functions that a task names. A task can also ask which carried functions
@@ -123,6 +160,14 @@ func (r *reader) testClaims(t *testing.T, text string) {
 		}
 		printed, err := r.run("check --only " + m[1])
 		require.NoError(t, err, printed)
+	}
+	if m := promisedScore.FindStringSubmatch(text); m != nil {
+		var v labs.Verdict
+		printed, _ := r.run("check -w json")
+		require.NoError(t, json.Unmarshal([]byte(printed), &v), printed)
+		promised, _ := strconv.Atoi(m[1])
+		require.GreaterOrEqual(t, v.Points, promised)
+		t.Log(v.Points, "points")
 	}
 	for _, m := range failingGroup.FindAllStringSubmatch(text, -1) {
 		printed, _ := r.run("check")

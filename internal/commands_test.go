@@ -69,6 +69,23 @@ func TestPagesSayHowToGetRaftlab(t *testing.T) {
 	}
 }
 
+// A student opens a chapter from a lab's folder, where most go commands fail or find no test. So a chapter
+// must send the reader to the clone before its first such command.
+func TestChaptersSayWhereTheirCommandsRun(t *testing.T) {
+	all, err := pages.Commands(pages.Project(t, ".."))
+	require.NoError(t, err)
+	seen := map[string]bool{}
+	for _, c := range all {
+		if c.Bare && c.Program != "go" || len(c.Args) == 0 || !strings.HasPrefix(c.Page, "docs/chapters/") || seen[c.Page] {
+			continue
+		}
+		seen[c.Page] = true
+		before := strings.Split(read(t, "../"+c.Page), "\n")[:c.Line]
+		require.Contains(t, strings.Join(before, " "), "[clone of the repository]", "%s", c)
+	}
+	require.Greater(t, len(seen), 12)
+}
+
 // allOccurIn returns an error unless, for each of the names, the file matches the pattern with that
 // name filled in.
 func allOccurIn(t *testing.T, file, pattern string, names []string) error {
