@@ -61,14 +61,16 @@ func (s *KVService) checkSelf() {
 //
 // A server that is being added replays older configurations, which do not contain it, so it looks like
 // a removed server. The difference is that the leader keeps sending to a new server, but not to a
-// removed server. So the result removed is true only if this server also knows no leader.
+// removed server. So the result removed is true only if this server also knows no leader. A new server can
+// lose its leader too, but it has then heard of committed entries that it still lacks.
 func (s *KVService) membershipError(now raft.Status) (problem string, removed bool) {
 	c, index := s.raft.Configuration()
 	if _, ok := s.raft.(ownRaft); !ok || c.Has(s.config.ID) {
 		return "", false
 	}
+	committed, _ := s.raft.CaughtUp(0, 0)
 	switch {
-	case now.LeaderID != raft.None:
+	case now.LeaderID != raft.None, committed > now.LastIndex:
 		return fmt.Sprintf("not a member: server %d is joining or leaving the cluster", s.config.ID), false
 	case len(c.Voters) == 0:
 		return fmt.Sprintf("not a member: server %d waits to be added with `raftkv member add`", s.config.ID), false

@@ -53,18 +53,21 @@ func TestServerSaysThatItIsNotAMember(t *testing.T) {
 	for name, c := range map[string]struct {
 		configuration raft.Configuration
 		leader        raft.ServerID
+		committed     raft.Index // as far as the server has heard; its own log ends at 1
 		says          string
 		lines         int
 	}{
-		"removed":            {raft.NewConfiguration(2, 3), raft.None, "removed: server 1 ", 1},
-		"not added yet":      {raft.Configuration{}, raft.None, "waits to be added", 0},
-		"it replays the log": {raft.NewConfiguration(2, 3), 2, "joining or leaving", 0},
-		"a learner":          {raft.Configuration{Voters: []raft.ServerID{2}, Learners: []raft.ServerID{1}}, raft.None, "no leader", 0},
+		"removed":            {raft.NewConfiguration(2, 3), raft.None, 1, "removed: server 1 ", 1},
+		"not added yet":      {raft.Configuration{}, raft.None, 0, "waits to be added", 0},
+		"it replays the log": {raft.NewConfiguration(2, 3), 2, 1, "joining or leaving", 0},
+		"it loses its leader while it replays the log": {raft.NewConfiguration(2, 3), raft.None, 9, "joining or leaving", 0},
+		"a learner": {raft.Configuration{Voters: []raft.ServerID{2}, Learners: []raft.ServerID{1}}, raft.None, 1, "no leader", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := &troubled{}
 				r.configuration, r.status.LeaderID = c.configuration, c.leader
+				r.status.LastIndex, r.readIndex = 1, c.committed
 				s, log := runTroubled(t, r)
 				time.Sleep(5 * selfCheckInterval)
 				code, line := probe(s, http.MethodGet, pathReady)

@@ -83,8 +83,9 @@ func TestThePrintedMemberAddNamesAMember(t *testing.T) {
 		require.Equal(t, "joining: cluster 0000000000000001; add this server with: raftkv member add 4=kv4:9080 --endpoints kv1:8080"+end,
 			f.joinHint(joined{cluster: 1}))
 	}
-	require.Contains(t, whyUnavailable([]nodeView{withoutALeader(withVoters(refusing(4), 0))}), "--endpoints")
-	require.Equal(t, "no server knows a leader", whyUnavailable([]nodeView{withoutALeader(refusing(1))}))
+	require.Contains(t, whyUnavailable([]nodeView{withoutALeader(withVoters(refusing(4), 0))}, 1), "--endpoints")
+	require.Contains(t, whyUnavailable([]nodeView{withoutALeader(withVoters(refusing(4), 0))}, 2), "no member answers")
+	require.Equal(t, "no server knows a leader", whyUnavailable([]nodeView{withoutALeader(refusing(1))}, 1))
 }
 
 func TestSnapshotTakeFindsTheOtherMembers(t *testing.T) {

@@ -50,6 +50,8 @@ var allowedWarnings = []string{
 	"another server has a new data directory: either it was replaced",
 	// The machine that runs the test is busy.
 	"handing over the leadership: the disk of this server is slower",
+	"waiting: no server answers", // in a cluster of one, it takes only one stalled process
+	"waiting: no member answers",
 	// A command waits for an election.
 	"waiting: no server knows a leader",
 }
