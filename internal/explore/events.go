@@ -126,3 +126,9 @@ func responseLeaves(run []page.Frame) bool {
 	f := run[len(run)-1]
 	return f.Line != nil && f.Line.Turn == "call" && f.Line.Server > 0 && !lost("request").justNow(run) && arrived(f.World).Kind == ""
 }
+
+// clientTimesOut reports whether a client gives up waiting for a server in a frame. That is the only step of
+// a call that happens at a client without a message arriving.
+func clientTimesOut(f page.Frame) bool {
+	return f.Line != nil && f.Line.Server < 0 && arrived(f.World).Kind == ""
+}

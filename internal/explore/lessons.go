@@ -346,16 +346,16 @@ func wonUnopposed(run []page.Frame) bool {
 // theAppend is the request of the lessons in which an answer must get lost.
 const theAppend = "append x bar"
 
-// retriedOneAppend reports whether the only request of a run is client A's append, an answer was lost, and
-// the client itself has sent the request again. A copy that the network has made is no retry.
+// retriedOneAppend reports whether the only request of a run is client A's append, and the client
+// has sent it again for lack of a response. A copy that the network has made is no retry.
 func retriedOneAppend(run []page.Frame) bool {
 	all, copies := requests(run), 0
 	for _, f := range run {
-		if arrived(f.World).Kind == "request" || slices.ContainsFunc(f.World.Messages, func(m page.Message) bool { return m.Kind == "request" && m.Arrived == 0 }) {
+		if slices.ContainsFunc(f.World.Messages, func(m page.Message) bool { return m.Kind == "request" && m.Arrived <= f.World.Now }) {
 			copies++
 		}
 	}
-	if len(all) != 1 || all[0].Text != theAppend || !lost("answer").in(run) {
+	if len(all) != 1 || all[0].Text != theAppend || !ever(run, clientTimesOut) {
 		return false
 	}
 	byA := latest(run).Clients[0].Calls

@@ -144,7 +144,7 @@ func (s *Story) Role(all []Server, before, now Server, at float64) *Line {
 		if b.handover {
 			line.Text += fmt.Sprintf(" Server %d had asked it to take over.", b.leader)
 		} else if b.leader != 0 {
-			line.Text += fmt.Sprintf(" It called the election because it had %s.", b.silence(b.asked))
+			line.Text += fmt.Sprintf(" It had %s.", b.silence(b.asked))
 		}
 		s.ballots[now.ID] = ballot{won: now.Term, term: now.Term} // its next election has another reason
 	case before.State == "leader" && now.Term == before.Term:

@@ -87,7 +87,7 @@ func TestRecorderTellsAnElection(t *testing.T) {
 
 	require.Equal(t, []string{
 		"Server 2 has received no heartbeat from server 1 for 500 ms, so it times out. It starts term 2, votes for itself and asks for votes.",
-		"Server 2 is now the leader of term 2, with 2 of 3 votes, including its own. It called the election because it had received no heartbeat from server 1 for 500 ms.",
+		"Server 2 is now the leader of term 2, with 2 of 3 votes, including its own. It had received no heartbeat from server 1 for 500 ms.",
 	}, texts)
 	require.Equal(t, "leader", world.Servers[1].State)
 	require.Equal(t, []page.Message{

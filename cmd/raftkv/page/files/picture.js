@@ -80,7 +80,7 @@ function drawLogs (box, world) {
   for (const log of logs.values()) for (const [i, e] of log) ends.set(i, Math.max(ends.get(i) ?? 0, i + (e.More ?? 0)))
   const indexes = [...ends.keys()].sort((a, b) => a - b)
   const heads = indexes.map(i => `<th scope="col">${i}${ends.get(i) > i ? '–' + ends.get(i) : ''}</th>`)
-  const rows = ['<caption><span>Each server’s log<span class="more">: the commands to apply, in order</span></span></caption>', `<thead><tr><td class="who"></td>${heads.join('')}<td class="rest"></td></tr></thead>`]
+  const rows = ['<caption><span>Each server’s log<span class="more">: its commands, in order</span></span></caption>', `<thead><tr><td class="who"></td>${heads.join('')}<td class="rest"></td></tr></thead>`]
   for (const c of world.Clients ?? []) {
     const call = c.Calls?.at(-1)
     const text = !call

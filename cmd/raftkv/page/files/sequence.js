@@ -106,7 +106,7 @@ function drawSequence (svg, frames, rows, now, moves) {
     const lost = part === null && !m.Arrived
     const top = y + 2; const level = top + lines.length * lineHeight + (lost ? 11 : 7)
     y = level + 6
-    gaps += `M${middle - wide / 2 + 4} ${top + 5}h${wide - 8}V${level - 6}h${8 - wide}z`
+    gaps += `M${middle - wide / 2 + 4} ${top + 5}h${wide - 8}V${level - (lost ? 8 : 6)}h${8 - wide}z`
     const end = part === null ? to - way * (lost ? 30 : 6) : from + way * (offset + 18 + Math.max(0, far - offset - 34) * part)
     const tip = lost ? `<path class="lost" d="M${end - 6} ${level - 6}l12 12m0-12l-12 12"/>` : `<path class="tip" d="M${end} ${level}l${-way * 9} -4.5v9z"/>`
     const ahead = part === null ? '' : `<path class="ahead" d="M${end} ${level}H${to}"/>`
