@@ -24,7 +24,7 @@ func TestLaterPartsUnderRandomOrders(t *testing.T) {
 		}
 		told := story(runLink(t, text))
 		require.Greater(t, after, 150, text)
-		for _, bad := range []string{"is broken", "not linearizable", "a second time"} {
+		for _, bad := range []string{"is broken", "The run stops", "not linearizable", "a second time"} {
 			require.NotContains(t, told, bad, text)
 		}
 	}

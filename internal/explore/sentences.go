@@ -158,10 +158,8 @@ func tellRemoved(was, now page.Server, index int) string {
 // tellBroken tells which rule the latest step has broken. It has its own words for the two cases that
 // lessons show, and otherwise quotes the safety checker.
 func (e *explorer) tellBroken(before page.World) string {
-	rule, how, named := strings.Cut(strings.ReplaceAll(e.broken, "(-, term", "(term"), ": ")
-	if !named {
-		return "The run stops: " + rule + "."
-	}
+	rule, _, _ := strings.Cut(e.broken, ": ")
+	how := ""
 	for i, now := range e.world.Servers {
 		was := before.Servers[i]
 		if votesTwice(was, now) {
@@ -174,6 +172,9 @@ func (e *explorer) tellBroken(before page.World) string {
 				how = fmt.Sprintf("server %d has won term %d without entry %d (term %d, %s), which server %d has committed", now.ID, now.Term, n, entry.Term, entry.Text, other.ID)
 			}
 		}
+	}
+	if how == "" { // the problem can also be a panic in a student's code
+		return "The run stops. " + sentence(strings.ReplaceAll(e.broken, "(-, term", "(term")) + "."
 	}
 	return fmt.Sprintf("The rule “%s” is broken: %s.", rule, how)
 }

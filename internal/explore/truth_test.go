@@ -144,6 +144,11 @@ func (m moment) restarts(id int) bool {
 	return m.was(id).State == "down" && m.now(id).State != "down"
 }
 
+// hasForgotten reports whether a server has restarted. Only a server without a disk can break a rule, and only that way.
+func (m moment) hasForgotten() bool {
+	return slices.ContainsFunc(m.world().Servers, func(s page.Server) bool { return len(m.sinceRestart(s.ID)) < len(m.run) })
+}
+
 func ordered(prefix string) func(moment) bool {
 	return func(m moment) bool { return strings.HasPrefix(m.order(), prefix) }
 }
@@ -309,9 +314,8 @@ var claims = []struct {
 	{"Servers # and # can no longer reach each other.", func(m moment) bool { return slices.Contains(m.world().Cut, [2]int{m.n(1), m.n(2)}) }},
 	{"All connections work again.", func(m moment) bool { return len(m.world().Cut) == 0 }},
 	{"The network * “*” from * to *. The sender is not told.", ordered("message")},
-	{"The rule “*” is broken: $", func(m moment) bool { // only a server without a disk can break a rule
-		return slices.ContainsFunc(m.world().Servers, func(s page.Server) bool { return len(m.sinceRestart(s.ID)) < len(m.run) })
-	}},
+	{"The rule “*” is broken: $", moment.hasForgotten},
+	{"The run stops. $", moment.hasForgotten},
 }
 
 var patterns = func() (all []*regexp.Regexp) {

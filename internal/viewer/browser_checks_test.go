@@ -49,7 +49,7 @@ func TestBrowserFailedChecks(t *testing.T) {
 		{"cluster", "part1", "counts-refusals", "election/2", "two leaders", `leader.*leader`, `RequestVote.*leader in term`, ``},
 		{"scripted", "part8", "one-majority-commits", "joint/4", "Joint consensus", `leader.*played by the check`, `AppendEntriesReply.*commits`, `voters 1,2,3 & 1,4,5`},
 		{"service", "part6", "no-request-ids", "service/2", "Exactly once", `Client A.*Server 3`, `get x → OK, found\s*"foobarbar"`, `snapshot.*x = foobarbar`},
-		{"service-alone", "part5", "no-notes", "dedup/1", "a duplicate must get", `Client A.*only the service`, `committed.*x is “aa”.*→ OK`, `A 1.*A 1.*x = aa`},
+		{"service-alone", "part5", "no-notes", "dedup/1", "a duplicate must get", `Client A.*only the service`, `committed.*x is “aa”.*→\s*OK`, `A 1.*A 1.*x = aa`},
 		{"read", "part7", "asks-nobody", "read/1", "wait for a majority to reply", `Client A.*leader`, `read \d → read index`, `read \d → read index`},
 	} {
 		t.Run(c.name, func(t *testing.T) {

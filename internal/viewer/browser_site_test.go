@@ -90,7 +90,7 @@ func TestBrowserSite(t *testing.T) {
 		b.visit(address + exactlyOnce + "?again")
 		b.picture("site-chapter-7")
 		b.click(play)
-		b.await(`frames[0]?.document.getElementById('task')?.textContent.includes('Lose the answer')`)
+		b.await(`frames[0]?.document.getElementById('task')?.textContent.includes('Drop the response')`)
 		require.Equal(t, true, b.run(`{ const box = document.querySelector(%q).getBoundingClientRect(); box.top > 0 && box.top < innerHeight && box.right < innerWidth / 2 }`, play))
 		b.picture("site-player")
 		require.Equal(t, "IFRAME", b.run(`document.activeElement.tagName`))
