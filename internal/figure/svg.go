@@ -271,10 +271,13 @@ func (d *drawing) note(row int, r Row, server page.Server) {
 	} else if r.Column > 0 && server.State != "down" {
 		look = colour(server.Term)
 	}
+	if r.Column != 0 {
+		maxWidth = min(maxWidth, textWidth(d.room(r.Column, -1)+d.room(r.Column, 1)))
+	}
 	lines, width := wrap(maxWidth, r.Notes...)
 	aside := min(d.rails.width(row, r.Column, -1), 1) - min(d.rails.width(row, r.Column, 1), 1) // away from the rails
-	if room := min(d.x(r.Column), d.width-d.x(r.Column)); aside*(d.x(r.Column)-d.width/2) > 0 && boxWidth(width) > room {
-		if narrower, w := wrap((room-16)*8/9, r.Notes...); len(narrower) <= len(lines)+1 && boxWidth(w) <= room && !r.Decision {
+	if room := d.room(r.Column, aside) + 6; aside != 0 && boxWidth(width) > room {
+		if narrower, w := wrap(textWidth(room), r.Notes...); len(narrower) <= len(lines)+1 && boxWidth(w) <= room && !r.Decision {
 			lines, width = narrower, w
 		} else { // the box covers the rails
 			aside = 0
@@ -296,6 +299,19 @@ func (d *drawing) note(row int, r Row, server page.Server) {
 
 // boxWidth returns the width of a box for a text. The letters in a box are bold.
 func boxWidth(text int) int { return text + text/8 + 16 }
+
+// textWidth is the inverse of boxWidth.
+func textWidth(box int) int { return (box - 16) * 8 / 9 }
+
+// room returns how far a box can reach from a column's lane to one side. A box that touched the next lane
+// would seem to belong to that server too.
+func (d *drawing) room(column, way int) int {
+	gap := d.width / len(d.columns)
+	if next := slices.Index(d.columns, column) + way; next < 0 || next >= len(d.columns) {
+		return gap/2 - 6
+	}
+	return gap - 16
+}
 
 // logs draws a row for each server and a column for each index.
 func (d *drawing) logs(title string, servers []page.Server) {

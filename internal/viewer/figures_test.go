@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"raftkv/internal/explore"
@@ -118,7 +119,7 @@ func TestFiguresHighlightTheirPoint(t *testing.T) {
 	box := regexp.MustCompile(`(?s)<g class="t0 decision[^>]*>(.*?)</g>`)
 	for name, want := range map[string]string{
 		"vote-on-disk": "refuses: it has already voted for server 1", "short-message": "keeps entry 3", "prevote": "ignores the request",
-		"late-timeout-now": "already seen round 2", "the-other-four": "entry 4 lists the old server 4", "leader-leaves": "is no longer a voter",
+		"late-timeout-now": "already seen round 2", "the-other-four": "lists the old server 4", "leader-leaves": "is no longer a voter",
 		"learner": "is a learner", "lease-ends": "gives up its lease", "old-answer": "sent before the read", "own-entry": "from its own term",
 		"two-disks": "waits for its own disk", "late-votes": "it is from term 1", "two-leaders": "cannot commit entry 3",
 	} {
@@ -141,6 +142,29 @@ func TestRowsIgnoreTheNarration(t *testing.T) {
 			}
 		}
 		require.Equal(t, want, figure.Rows(frames, recorded), link)
+	}
+}
+
+// A server's box touches only that server's lane, so that the reader can tell whose it is. Only a box for the
+// whole cluster, which is centred and has no term's colour, can cover several.
+func TestFigureBoxesTouchOneLane(t *testing.T) {
+	links, err := repository.figures()
+	require.NoError(t, err)
+	lane := regexp.MustCompile(`class="lane [^"]*" d="M(\d+) `)
+	box := regexp.MustCompile(`<rect class="box (t[1-6]|t0 decision)[^"]*" x="(\d+)" y="\d+" width="(\d+)"`)
+	number := func(text string) int { n, _ := strconv.Atoi(text); return n }
+	for name := range links {
+		svg, err := os.ReadFile(filepath.Join(repository.Root, name))
+		require.NoError(t, err)
+		for _, b := range box.FindAllStringSubmatch(string(svg), -1) {
+			touched := map[int]bool{}
+			for _, l := range lane.FindAllStringSubmatch(string(svg), -1) {
+				if x := number(l[1]) - number(b[2]); -4 <= x && x <= number(b[3])+4 {
+					touched[x] = true
+				}
+			}
+			assert.Len(t, touched, 1, "%s: %s", name, b[0])
+		}
 	}
 }
 

@@ -134,7 +134,7 @@ func (r *recording) tellAssertion(line string) telling {
 	switch onDisk := strings.HasPrefix(line, "? disk"); {
 	case subject == "is" && s.State == "follower" && r.story.previous == fmt.Sprint(id, " times out"):
 		if index, voter := latestConfiguration(s); voter && r.story.replaced[id] {
-			return decides(id, "starts no election: entry %d lists the old server %d as a voter, not this one", index, id)
+			return decides(id, "starts no election: entry %d is from before the loss, and lists the old server %d as a voter", index, id)
 		}
 		return decides(id, "starts no election")
 	case subject == "is" && s.State == "precandidate":

@@ -124,7 +124,8 @@ function drawSequence (svg, frames, rows, now, moves) {
     const server = serverIn(frame, column)
     const [lines, longest] = wrap(!column ? width - 60 : decision ? 190 : 170, notes)
     const wide = longest + longest / 8 + 16 // the letters are bold
-    const aside = Math.sign(railsWidth(row, column, -1)) - Math.sign(railsWidth(row, column, 1)) // away from the rails
+    const fitsBeside = wide <= width / columns.length - 10 // a box that touched the next lane would seem to belong there too
+    const aside = fitsBeside ? Math.sign(railsWidth(row, column, -1)) - Math.sign(railsWidth(row, column, 1)) : 0 // away from the rails
     const middle = inside(x(column) + aside * (wide / 2 - 6), wide); const top = y + 10
     const look = decision ? 't0 decision' : color(server?.State === 'down' ? 0 : server?.Term)
     y = top + lines.length * lineHeight + 8
