@@ -32,7 +32,7 @@ func (s *server) durable(after occasion) {
 		after.compare(
 			equal("the saved term", int(disk.CurrentTerm), now.Term),
 			equal("the saved vote", who(disk.VotedFor), who(now.VotedFor))))
-	s.t.wantSafe(slices.Equal(s.savedLog(), s.log()), "Durability: the log must be saved whenever it changes (Figure 2)",
+	s.t.wantSafe(slices.Equal(s.savedLog(), s.log()), "Durability: after every change, the saved log must equal the log in memory (Figure 2)",
 		after.compare(sameLog("the saved log", 0, s.savedLog(), s.log())))
 }
 

@@ -14,7 +14,7 @@ import (
 // The checks of part 4. Some are also for part 5.
 
 const (
-	returnsPrevious     = "Results: every command must report whether its key existed before the command ran, and with what value"
+	returnsPrevious     = "Results: every command must report what the earlier commands have left in its key: whether it exists, and its value"
 	onlyCommitted       = "Commands: a command must not take effect or get a response until it is committed"
 	refusesAtOnce       = "Responses: a server that is not the leader must say so immediately"
 	byIndexAndTerm      = "Responses: a request's entry is identified by its index and its term"

@@ -244,7 +244,7 @@ func (w *serviceWalk) check() {
 		w.t.wantBoth(!w.answersFalsely(s), !ok, ownResponse,
 			w.whileWaiting(s).
 				got("the waiting request gets %v", statusOf(status)).
-				want("it keeps waiting, because it is not committed"))
+				want("it keeps waiting, because its own entry is not committed"))
 	}
 	w.t.Want(w.subscriptions <= len(waiting), "Waiting: a subscription must be deleted once it has its result",
 		w.t.lastStep.
