@@ -57,6 +57,7 @@ function drawNames (list, world, orders) {
 }
 
 const shownEntries = 12
+const whileDown = document.body.classList.contains('live') ? 'on disk' : 'as of the crash' // part 2 has no disk
 
 // The entries that no client has asked for, and what each is for. The demo draws them small and grey.
 const housekeeping = new Map([
@@ -99,7 +100,7 @@ function drawLogs (box, world) {
       return `<td><div role="img" aria-label="${about}" class="entry ${color(e.Term)}${sure ? ' sure' : ''}${housekeeping.has(e.Text) ? ' own' : ''}${e.Text.startsWith('voters ') ? ' whole' : e.Text.length <= 20 ? ' short' : ''}" title="${about}"><small>${e.By ? safe(e.By) + ' · ' : ''}term ${e.Term}</small><span>${e.Repeated ? `<s>${text}</s><em>duplicate</em>` : text}</span></div></td>`
     })
     const data = Object.entries(s.Data ?? {}).map(([key, value]) => `<b>${safe(key)} = ${safe(value)}</b>`).join(' ')
-    const holds = s.Unsaved > 0 ? `the last ${s.Unsaved} not yet on disk` : s.State === 'down' ? (s.Log?.length ? 'on disk' : '') : data && 'data: ' + data
+    const holds = s.Unsaved > 0 ? `the last ${s.Unsaved} not yet on disk` : s.State === 'down' ? (s.Log?.length ? whileDown : '') : data && 'data: ' + data
     const notes = [
       s.Reads && `<mark>${s.Reads === 1 ? '1 pending read' : s.Reads + ' pending reads'}</mark>`,
       s.Voters && `voters: <b>${s.OldVoters ? s.OldVoters + ' &amp; ' : ''}${s.Voters}</b>`,
