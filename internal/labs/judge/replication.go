@@ -202,20 +202,21 @@ func majority(t *T) {
 	s.ackUpTo(2, last) // a duplicated reply
 	t.wantSafe(s.commit() < last, needsMajority,
 		s.asLeader().when("only server 2 acknowledges entry %d, and its reply arrives twice", last).compare(s.notCommitted(last)))
-	// Apart from their terms, the next two replies fit a request that is still unanswered, so the leader has no other
-	// reason to ignore them. The first looks like a delayed reply. No follower sends the second, but it shows which
-	// of the two terms the leader compares with its own.
+	// The first of the next two replies looks like a delayed one. Apart from its terms, it fits a request that is still
+	// unanswered, so the leader has no other reason to ignore it. No follower sends the second, which shows which of
+	// the two terms the leader compares with its own. A leader may also ignore that one because it fits no request.
 	s.awaitWholeLog(3)
 	request, _ := s.requestUpTo(3, last)
 	args, _ := request.(part8.AppendEntriesArgs)
-	for _, replyTerm := range []int{earlier, term} {
-		s.deliver(3, part8.AppendEntriesReply{
-			Term: part8.Term(replyTerm), Success: true, AskedTerm: part8.Term(earlier),
-			PrevLogIndex: args.PrevLogIndex, MatchIndex: part8.Index(last), Round: args.Round,
-		})
+	for _, reply := range []part8.AppendEntriesReply{
+		{Term: part8.Term(earlier), PrevLogIndex: args.PrevLogIndex, Round: args.Round},
+		{Term: part8.Term(term)},
+	} {
+		reply.Success, reply.AskedTerm, reply.MatchIndex = true, part8.Term(earlier), part8.Index(last)
+		s.deliver(3, reply)
 		t.wantSafe(s.commit() < last, "Commit rule: a reply to a request from an earlier term must not count",
 			given("server 1 is the leader of term %v, and 2 of 5 servers have entry %v", term, last).
-				when("server 3 acknowledges that index in a reply with Term=%v and AskedTerm=%v", replyTerm, earlier).
+				when("server 3 acknowledges that index in a reply with Term=%v and AskedTerm=%v", reply.Term, earlier).
 				compare(s.notCommitted(last)))
 	}
 	s.ack(4)
