@@ -91,14 +91,15 @@ func TestSystemServeOpensADemosFolder(t *testing.T) {
 	require.NoError(t, d.ended())
 
 	address := local(d.basePort + 1000)
-	server := d.command("serve", "--id", "1", "--data", filepath.Join(dir, "node-1"),
-		"--http", local(d.basePort), "--raft", address, "--cluster", "1="+address)
-	server.Stderr = t.Output()
-	require.NoError(t, server.Start())
-	got := d.run("get", "k", "--timeout", "30s")
-	require.NoError(t, server.Process.Signal(syscall.SIGTERM))
-	require.NoError(t, server.Wait())
-	require.Equal(t, "v\n", got.stdout)
+	for _, flag := range []string{"--cluster=1=" + address, "--cluster-name=" + defaultClusterName} {
+		server := d.command("serve", "--id", "1", "--data", filepath.Join(dir, "node-1"), "--http", local(d.basePort), "--raft", address, flag)
+		server.Stderr = t.Output()
+		require.NoError(t, server.Start())
+		got := d.run("get", "k", "--timeout", "30s")
+		require.NoError(t, server.Process.Signal(syscall.SIGTERM))
+		require.NoError(t, server.Wait(), flag)
+		require.Equal(t, "v\n", got.stdout, flag)
+	}
 }
 
 // The demo ends after SIGINT, but not at the end of its input.

@@ -173,7 +173,7 @@ func (f *serveFlags) checkCluster(address string, status *api.StatusResponse) (j
 		return joined{}, refused("--join: the server at %s reports the invalid cluster id %q; use the HTTP address of a raftkv server",
 			address, status.Cluster)
 	}
-	if f.nameGiven && f.clusterName != status.ClusterName {
+	if f.namesOtherCluster(status.ClusterName) {
 		return joined{}, refused("--join: the cluster at %s is called %q, not %q; correct --join or --cluster-name",
 			address, status.ClusterName, f.clusterName)
 	}
