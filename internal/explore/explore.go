@@ -35,7 +35,7 @@ type Run struct {
 	Rows     []figure.Row  // the picture, as the figures of the chapters have it
 	Solved   int           `json:",omitzero"` // the frame at which the link's lesson is solved
 	Remarks  []Remark      `json:",omitzero"` // about wrong ways before that
-	Awaited  map[int][]int `json:",omitzero"` // for each of the lesson's Steps that waits: the frames with its event
+	Awaited  map[int][]int `json:",omitzero"` // for each of the lesson's Steps that waits: the frames with its event, if any
 	FromZero bool          `json:",omitzero"` // the reader counts servers from 0, so server 1 is shown as S0
 	About    string        `json:",omitzero"` // what a recorded run is
 	Error    string        `json:",omitzero"` // why there are no frames

@@ -36,6 +36,9 @@ type Step struct {
 	until func(run []page.Frame) bool // whether the awaited event is the run's last step; nil if the lesson ends with it
 }
 
+// MarshalText gives the page only the step's text. The page learns from [Run.Awaited] which steps wait.
+func (s Step) MarshalText() ([]byte, error) { return []byte(s.Text), nil }
+
 // press returns the step of pressing one of a server's own buttons, and choose that of choosing from its menu.
 func press(server int, button string) Step {
 	return Step{Text: fmt.Sprintf("At server %d, press %s.", server, button)}
@@ -52,6 +55,9 @@ func await(words string, until func(run []page.Frame) bool) Step {
 func (l Lesson) awaited(run []page.Frame) map[int][]int {
 	frames := map[int][]int{}
 	for number, step := range l.Steps {
+		if step.Waits {
+			frames[number] = []int{}
+		}
 		for i := range run {
 			if step.until != nil && step.until(run[:i+1]) {
 				frames[number] = append(frames[number], i)
@@ -159,11 +165,13 @@ var Lessons = append([]Lesson{{
 	solved: func(run []page.Frame) bool {
 		now := latest(run)
 		return down(now) == 1 && atServer(func(was, s page.Server) bool {
-			if s.State != "leader" || s.Commit <= was.Commit || !isCommand(s.Log[s.Commit-1]) {
-				return false
+			for index := was.Commit + 1; s.State == "leader" && index <= s.Commit; index++ { // a new leader commits several
+				ids := holders(now, index, s.Log[index-1].Term)
+				if isCommand(s.Log[index-1]) && len(ids) == 2 && now.Servers[ids[0]-1].State != "down" && now.Servers[ids[1]-1].State != "down" {
+					return true
+				}
 			}
-			ids := holders(now, s.Commit, s.Log[s.Commit-1].Term)
-			return len(ids) == 2 && now.Servers[ids[0]-1].State != "down" && now.Servers[ids[1]-1].State != "down"
+			return false
 		}).justNow(run)
 	},
 	missed: func(run []page.Frame) string {

@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"encoding/json"
 	"flag"
 	"fmt"
 	"slices"
@@ -114,4 +115,17 @@ func TestLoneServerNeedsFewPresses(t *testing.T) {
 		t.Logf("crash %s: %d presses", crashes, len(stops)+1)
 		require.Less(t, len(stops), 20, crashes) // the last press goes to the solved frame
 	}
+}
+
+// A new leader commits the command together with its own empty entry.
+func TestTwoOutOfThreeAcceptsALaterLeader(t *testing.T) {
+	solved, _ := LessonNumbered(3).judge(runLink(t, "part=part2&seed=5&do=18:crash+3;19:submit+x=bar;21:timeout+2;26:timeout+1"))
+	require.Equal(t, 37, solved)
+}
+
+// Programs that read the page's data expect a lesson's steps to be strings.
+func TestStepsAreStringsInJSON(t *testing.T) {
+	data, err := json.Marshal(LessonNumbered(3).Steps)
+	require.NoError(t, err)
+	require.JSONEq(t, `["At server 3, press Crash.", "Press Send.", "Press Next until the task is done."]`, string(data))
 }

@@ -92,7 +92,7 @@ function drawVerdict (n) {
 function help (level) {
   help.level = level
   $('hint').textContent = level === 1 ? lesson().Hint : ''
-  $('steps').innerHTML = level === 2 ? lesson().Steps.map(step => `<li>${safe(step.Text)}</li>`).join(' ') : ''
+  $('steps').innerHTML = level === 2 ? lesson().Steps.map(step => `<li>${safe(step)}</li>`).join(' ') : ''
   $('help-me').textContent = ['Hint', 'Show the steps', 'Hide the steps'][level]
 }
 

@@ -10,9 +10,9 @@ function dueOrder ({ Begin: begin, Way: way, Steps: steps }, { orders, awaited }
   const gist = words => anyServer ? action(words).replace(/ \d$/, '') : action(words)
   const done = orders.filter(([after]) => after < n); const planned = ordersIn(fieldsOf(way))
   if (done.some(([, words], i) => gist(words) !== gist(planned[i]?.[1]))) return
-  const i = [...steps.keys()].filter(i => !steps[i].Waits)[done.length - ordersIn(fieldsOf(begin)).length]
+  const i = [...steps.keys()].filter(i => !awaited[i])[done.length - ordersIn(fieldsOf(begin)).length]
   if (i === undefined) return
-  if (!steps[i - 1]?.Waits || awaited[i - 1]?.some(frame => frame > (done.at(-1)?.[0] ?? -1) && frame <= n)) return planned[done.length][1]
+  if (!awaited[i - 1] || awaited[i - 1].some(frame => frame > (done.at(-1)?.[0] ?? -1) && frame <= n)) return planned[done.length][1]
 }
 
 // buttonFor returns the button that gives an order, if the page has it. The only message that a lesson
