@@ -64,11 +64,15 @@ func (s Screen) details(details []judge.Detail) {
 }
 
 // failure prints the broken rule and what happened, apart from the table. If the failure has a clue, the cluster gets
-// one row, and the clue gets the rest.
+// one row, or as many as a panic needs, and the clue gets the rest.
 func (s Screen) failure(r judge.Result) {
 	label := "FAIL " + r.ID + ": "
 	if c := r.Clue; c != nil {
-		s.hang(red, label, 2, []string{s.summary(r.Property, length(label))})
+		symptom := []string{s.summary(r.Property, length(label))}
+		if r.Got == "" { // a panic has only its message, which ends with the file and line
+			symptom = words(s.lines(r.Property)[0])
+		}
+		s.hang(red, label, 2, symptom)
 		s.Paragraph("That is a cluster's symptom. A test of one server finds a possible cause:")
 		s.text("rule", c.Property)
 		s.details(c.Details())

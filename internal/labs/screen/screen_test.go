@@ -194,6 +194,17 @@ func TestAClueIsExplainedInsteadOfItsCluster(t *testing.T) {
 	require.Regexp(t, `(?s)three servers.*no leader.*replay it.*the right step.*its replay.*its hint`, shown(Pipe, r))
 }
 
+func TestAPanicKeepsItsPlaceAboveAClue(t *testing.T) {
+	r := report(t, "part2", judge.Fail)
+	failure := &r.Verdict.Checks[0]
+	failure.Property = "server 2 has panicked: runtime error: index out of range [3] with length 3 (part2-commands/log.go:31)"
+	failure.Account, failure.Clue = judge.Account{Given: "three servers"}, &judge.Clue{Property: "another rule"}
+	require.Regexp(t, `(?s)log.go:31\).*another rule`, shown(terminal, r))
+
+	failure.Property, failure.Got = "Liveness: "+strings.Repeat("a long rule ", 10), "no leader"
+	require.Regexp(t, `FAIL replication/5: Liveness: .* …\n`, shown(terminal, r), "a broken rule gets one row")
+}
+
 func TestTheSafetyWarningFitsTheLabAndTheFailureShown(t *testing.T) {
 	r := report(t, "part1", judge.Fail)
 	warning := func() string { return strings.Join(strings.Fields(shown(terminal, r)), " ") }
