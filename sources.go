@@ -600,6 +600,7 @@ import "embed"
 //go:embed internal/labs/part2/variants/terms-skip-numbers.txt
 //go:embed internal/labs/part2/wrong/batch-skips-what-does-not-fit.txt
 //go:embed internal/labs/part2/wrong/batches-share-prev.txt
+//go:embed internal/labs/part2/wrong/command-is-marked-empty.txt
 //go:embed internal/labs/part2/wrong/commits-at-once.txt
 //go:embed internal/labs/part2/wrong/commits-old-terms-in-batches.txt
 //go:embed internal/labs/part2/wrong/commits-old-terms-of-a-long-request.txt
@@ -610,6 +611,7 @@ import "embed"
 //go:embed internal/labs/part2/wrong/confirms-its-last-index.txt
 //go:embed internal/labs/part2/wrong/early-request-is-kept-across-terms.txt
 //go:embed internal/labs/part2/wrong/large-message-loses-its-first-entries.txt
+//go:embed internal/labs/part2/wrong/long-command-is-cut-short.txt
 //go:embed internal/labs/part2/wrong/longer-log-wins.txt
 //go:embed internal/labs/part2/wrong/match-by-adding.txt
 //go:embed internal/labs/part2/wrong/never-looks-before.txt

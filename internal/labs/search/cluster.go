@@ -151,6 +151,9 @@ func (c *cluster) step(s *server, in Input) {
 		out := s.Step(in)
 		s.status = out.Status
 		c.readLog(s, led)
+		if in.Kind == Submit {
+			s.checkSubmitted(before, in.Data)
+		}
 		c.send(s, out.Send)
 		if out.Save && saves == in.CrashInSave {
 			c.start(s)

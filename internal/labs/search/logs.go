@@ -67,6 +67,22 @@ func (c *cluster) create(s *server, got Entry, led bool) *entry {
 	return e
 }
 
+// checkSubmitted checks the entry that s has appended for a client's command, if it has appended one. before was its
+// last entry before the step. The other rules only compare the servers with each other, so they would accept a wrong
+// entry that every server has.
+func (s *server) checkSubmitted(before *entry, command []byte) {
+	e := s.last()
+	if e.Index <= before.Index || len(e.Command) == 0 {
+		return
+	}
+	if !bytes.Equal(e.Command, command) {
+		fail(storesTheCommand, "server %d appends %v, which differs from the client's command of %d bytes", s.id, e, len(command))
+	}
+	if e.NotACommand {
+		fail(storesTheCommand, "server %d appends %v with a Kind other than EntryCommand, so no state machine will carry it out", s.id, e)
+	}
+}
+
 // checkOverlap checks a new configuration against those that other servers can still use: the last
 // committed one, and all after it.
 func (c *cluster) checkOverlap(s *server, e *entry) {
@@ -80,7 +96,6 @@ func (c *cluster) checkOverlap(s *server, e *entry) {
 	}
 }
 
-// String describes an entry for a failure.
 // otherKind returns a remark if two entries differ in their Kind, which String does not show.
 func otherKind(a, b Entry) string {
 	if a.Kind == b.Kind {
@@ -89,6 +104,7 @@ func otherKind(a, b Entry) string {
 	return ", with a different Kind"
 }
 
+// String describes an entry for a failure.
 func (e Entry) String() string {
 	content := "empty"
 	switch {

@@ -15,6 +15,7 @@ const (
 	logMatching           = "Log matching: logs that have an entry with the same index and term are equal up to that entry (Figure 3)"
 	leaderCompleteness    = "Leader completeness: no server that lacks a committed entry can be elected (Figure 3)"
 	stateMachineSafety    = "State machine safety: all servers apply the same entries, each once and in order (Figure 3)"
+	storesTheCommand      = "Commands: a leader stores a client's command unchanged, as an EntryCommand (LEAD-2)"
 	hasWhatItConfirms     = "Replication: a follower confirms only entries that it shares with the leader"
 	keepsItsPromises      = "Promises: a server keeps its term, its vote in that term, and the entries that it has confirmed in that term"
 	snapshotsAreCommitted = "Snapshots: a snapshot stands for committed entries (SNAP-1)"
@@ -35,6 +36,7 @@ var wanted = map[string]string{
 	logMatching:           "each entry is stored exactly as its leader created it, at the same index",
 	leaderCompleteness:    "an entry is committed only once every possible future leader has it",
 	stateMachineSafety:    "it delivers exactly the next committed entry, or a snapshot of committed entries",
+	storesTheCommand:      "handleSubmit appends an entry of the kind EntryCommand that holds the whole command",
 	hasWhatItConfirms:     "MatchIndex covers only entries that are in both logs",
 	keepsItsPromises:      "it keeps what it has promised, even across a restart",
 	snapshotsAreCommitted: "a snapshot ends at a committed entry and has that entry's term",

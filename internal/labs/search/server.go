@@ -93,6 +93,7 @@ type Entry struct {
 	Index, Term   int
 	Command       []byte
 	Kind          uint8
+	NotACommand   bool          // in a log: Kind is not the part's EntryCommand
 	Configuration Configuration // zero unless it is a configuration in a log
 	Snapshot      bool          // a delivered snapshot, with its data in Command
 }

@@ -56,7 +56,7 @@ func (a *adapter) event(in search.Input) raft.Event {
 
 func (a *adapter) Entry(index int) search.Entry {
 	e, _ := a.cm.Entry(raft.Index(index))
-	return search.Entry{Index: index, Term: int(e.Term), Kind: uint8(e.Kind), Command: e.Command}
+	return search.Entry{Index: index, Term: int(e.Term), Kind: uint8(e.Kind), NotACommand: e.Kind != raft.EntryCommand, Command: e.Command}
 }
 
 func committed(e raft.CommitEntry) search.Entry {

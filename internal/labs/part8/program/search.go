@@ -65,7 +65,10 @@ func (a *adapter) event(in search.Input) raft.Event {
 
 func (a *adapter) Entry(index int) search.Entry {
 	e, _ := a.cm.Entry(raft.Index(index))
-	return search.Entry{Index: index, Term: int(e.Term), Kind: uint8(e.Kind), Command: e.Command, Configuration: configuration(e.Configuration)}
+	return search.Entry{
+		Index: index, Term: int(e.Term), Kind: uint8(e.Kind), NotACommand: e.Kind != raft.EntryCommand,
+		Command: e.Command, Configuration: configuration(e.Configuration),
+	}
 }
 
 func committed(e raft.CommitEntry) search.Entry {
