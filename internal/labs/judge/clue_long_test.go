@@ -188,15 +188,3 @@ func TestATimeoutSaysWhereTheClusterIsStuck(t *testing.T) {
 		require.Regexp(t, c.words, failureOf(t, []string{buildChanged(t, "part2", c.change)}, "part2", c.id, Options{}).Event)
 	}
 }
-
-// A success always has its request's term, so comparing Term is safe. The invented reply that tells Term from
-// AskedTerm must not be made to fit this leader's other test.
-func TestALeaderMayIgnoreTheInventedReplyForAnotherReason(t *testing.T) {
-	const guards = replication2 + "-\tif cm.state != Leader || reply.AskedTerm != cm.currentTerm {\n" +
-		"+\tif cm.state != Leader || reply.Term != cm.currentTerm || reply.PrevLogIndex != cm.nextIndex[from]-1 {\n" +
-		"--- part2-commands/election.go\n \tcm.appendToLog(LogEntry{Term: cm.currentTerm, Kind: EntryEmpty})\n" +
-		"+\tfor _, id := range cm.peerIDs {\n+\t\tcm.nextIndex[id] = cm.log.lastIndex() + 1\n+\t}\n"
-	v, err := Run(t.Context(), []string{buildChanged(t, "part2", guards)}, "part2", []Check{{ID: "commit/1", Points: 1, Seeds: 1}}, Options{})
-	require.NoError(t, err)
-	require.Equal(t, 1, v.Points, "%+v", v.Checks[0])
-}

@@ -202,16 +202,7 @@ func majority(t *T) {
 	s.ackUpTo(2, last) // a duplicated reply
 	t.wantSafe(s.commit() < last, needsMajority,
 		s.asLeader().when("only server 2 acknowledges entry %d, and its reply arrives twice", last).compare(s.notCommitted(last)))
-	// The first of the next two replies looks like a delayed one. Apart from its terms, it fits a request that is still
-	// unanswered, so the leader has no other reason to ignore it. No follower sends the second, which shows which of
-	// the two terms the leader compares with its own. A leader may also ignore that one because it fits no request.
-	s.awaitWholeLog(3)
-	request, _ := s.requestUpTo(3, last)
-	args, _ := request.(part8.AppendEntriesArgs)
-	for _, reply := range []part8.AppendEntriesReply{
-		{Term: part8.Term(earlier), PrevLogIndex: args.PrevLogIndex, Round: args.Round},
-		{Term: part8.Term(term)},
-	} {
+	mustIgnore := func(reply part8.AppendEntriesReply) {
 		reply.Success, reply.AskedTerm, reply.MatchIndex = true, part8.Term(earlier), part8.Index(last)
 		s.deliver(3, reply)
 		t.wantSafe(s.commit() < last, "Commit rule: a reply to a request from an earlier term must not count",
@@ -219,6 +210,15 @@ func majority(t *T) {
 				when("server 3 acknowledges that index in a reply with Term=%v and AskedTerm=%v", reply.Term, earlier).
 				compare(s.notCommitted(last)))
 	}
+	// No follower sends this reply. It shows which of the two terms the leader compares with its own. Comparing either
+	// is safe, so the reply is not made to fit a request, and a leader may also ignore it for that reason.
+	mustIgnore(part8.AppendEntriesReply{Term: part8.Term(term)})
+	// This one looks like a delayed reply. Apart from its terms, it fits a request that is still unanswered, so the
+	// leader has no other reason to ignore it.
+	s.awaitWholeLog(3)
+	request, _ := s.requestUpTo(3, last)
+	args, _ := request.(part8.AppendEntriesArgs)
+	mustIgnore(part8.AppendEntriesReply{Term: part8.Term(earlier), PrevLogIndex: args.PrevLogIndex, Round: args.Round})
 	s.ack(4)
 	t.Want(s.commit() == last, majorityIsEnough,
 		s.asLeader().when("servers 2 and 4 acknowledge entry %d", last).compare(s.commitIs(last)))
@@ -306,7 +306,9 @@ func figure8WithBacklog(t *T) {
 		}
 		match = min(reach(requests[0]), backlog)
 		s.acceptUpTo(follower, requests[0], match)
-		t.wantSafe(s.commit() == 0, ownTermOnly,
+		// A real follower would have stored the whole request, so committing the leader's own entry in it does no harm.
+		commitsOwnEntry := backlog < s.commit() && s.commit() <= reach(requests[0])
+		t.wantSafe(s.commit() == 0 || commitsOwnEntry, ownTermOnly,
 			given("server 1 is the leader of term %v in a cluster of 3, and its first %d entries are from term 1", s.term(), backlog).
 				when("server %d, whose log was empty, acknowledges the entries up to index %d", follower, match).
 				compare(s.commitIs(0)))
