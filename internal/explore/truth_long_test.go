@@ -63,8 +63,11 @@ var conclusions = map[int]func(m moment) bool{
 	3: func(m moment) bool {
 		leader := m.now(m.message().To)
 		n := leader.Commit
-		return m.running() == 2 && leader.Log[n-1].Text != page.EmptyEntry &&
-			m.count(func(s page.Server) bool { return hasEntry(s, n, leader.Term) == (s.State != "down") }) == 3
+		for n > 0 && leader.Log[n-1].Text == page.EmptyEntry { // a later leader commits the command with its empty entry
+			n--
+		}
+		return m.running() == 2 && isLeader(leader) && n > m.was(leader.ID).Commit &&
+			m.count(func(s page.Server) bool { return hasEntry(s, n, leader.Log[n-1].Term) == (s.State != "down") }) == 3
 	},
 	4: func(m moment) bool {
 		second := slices.DeleteFunc(slices.Clone(m.run), func(f page.Frame) bool { return f.World.Now < m.world().Now-1000 })
