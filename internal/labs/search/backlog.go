@@ -2,7 +2,7 @@ package search
 
 import "slices"
 
-// This file has two runs that are the same for all seeds. In both, the followers miss more than 1 MB of commands, so
+// This file has the runs that are the same for all seeds. In each, the followers miss more than 1 MB of commands, so
 // the leader reaches any limit of up to 1 MB that it has for the size of a message. Random runs would need many such
 // backlogs until one of them arrives, and code that prints its messages would be too slow.
 //
@@ -11,9 +11,18 @@ import "slices"
 
 const longCommands, enoughDeliveries = 1 << 20 / longestCommand, 200
 
+// backlogRuns returns the runs with which the first batches of a search begin.
+func (d *director) backlogRuns() []func(*cluster) {
+	return []func(*cluster){
+		func(*cluster) { d.sendLongBacklog(d.heartbeatThenInOrder) },
+		d.repairWithLongBacklog,
+		func(*cluster) { d.sendLongBacklog(d.heartbeatInReverse) },
+	}
+}
+
 // sendLongBacklog plays the run in which the second leader has the backlog. Its first guess at where the first
-// leader's log matches its own is right.
-func (d *director) sendLongBacklog(*cluster) {
+// leader's log matches its own is right. heartbeat decides the order in which the backlog arrives.
+func (d *director) sendLongBacklog(heartbeat func(leader int)) {
 	const oldLeader, leader, follower = 1, 2, 3
 	d.fire(oldLeader, ElectionTimeout)
 	d.deliver(enoughDeliveries)
@@ -28,7 +37,7 @@ func (d *director) sendLongBacklog(*cluster) {
 	d.deliver(enoughDeliveries)
 
 	d.buildBacklog(leader)
-	d.heartbeatInReverse(leader)
+	heartbeat(leader)
 	if d.script.Lab >= firstLab[Start] {
 		d.give(Event{Server: follower, Kind: Start})
 	}
@@ -81,8 +90,16 @@ func (d *director) buildBacklog(leader int) {
 	clear(d.cut[:])
 }
 
-// heartbeatInReverse fires a leader's heartbeat timer. If the leader splits its backlog, the last part arrives first.
-// Some leaders send the parts only after a reply, so every round of messages is reversed.
+// heartbeatThenInOrder fires a leader's heartbeat timer. If the leader splits its backlog, the last part arrives first.
+// All later messages arrive in order, because a follower refuses a faulty part unless it has the part before it.
+func (d *director) heartbeatThenInOrder(leader int) {
+	d.fire(leader, HeartbeatTimeout)
+	slices.Reverse(d.onTheWay)
+	d.deliver(enoughDeliveries)
+}
+
+// heartbeatInReverse is like heartbeatThenInOrder, but reverses every round of messages, because some leaders send
+// the parts only after a reply.
 func (d *director) heartbeatInReverse(leader int) {
 	d.fire(leader, HeartbeatTimeout)
 	for left := enoughDeliveries; left > 0 && len(d.onTheWay) > 0; {
