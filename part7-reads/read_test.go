@@ -18,8 +18,13 @@ type testServer struct {
 // effects, with the read results of both steps.
 func step(cm testServer, event Event) Effects {
 	out := cm.Step(event)
+	sentTo := map[ServerID]bool{}
 	for _, m := range slices.Concat(out.Send, out.SendAfter) {
-		cm.lastSentTo[m.To] = m.Body
+		// A leader may send a bare heartbeat after its entries. A peer that answered only that would never catch up.
+		if args, ok := m.Body.(AppendEntriesArgs); ok && sentTo[m.To] && args.PrevLogIndex == 0 && len(args.Entries) == 0 {
+			continue
+		}
+		cm.lastSentTo[m.To], sentTo[m.To] = m.Body, true
 	}
 	if out.Save.Needed() {
 		out.Reads = append(out.Reads, step(cm, Saved{cm.log.lastIndex(), cm.currentTerm}).Reads...)
