@@ -629,6 +629,7 @@ import "embed"
 //go:embed internal/labs/part2/wrong/safe-vote-reply-lacks-its-term.txt
 //go:embed internal/labs/part2/wrong/split-backlog-drops-an-entry.txt
 //go:embed internal/labs/part2/wrong/split-backlog-keeps-the-first-term.txt
+//go:embed internal/labs/part2/wrong/split-heartbeat-drops-an-entry.txt
 //go:embed internal/labs/part2/wrong/stale-reply-fits-next-index.txt
 //go:embed internal/labs/part2/wrong/truncates-always.txt
 //go:embed internal/labs/part3/checks.txt

@@ -17,6 +17,7 @@ func (d *director) backlogRuns() []func(*cluster) {
 		func(*cluster) { d.sendLongBacklog(d.heartbeatThenInOrder) },
 		d.repairWithLongBacklog,
 		func(*cluster) { d.sendLongBacklog(d.heartbeatInReverse) },
+		func(*cluster) { d.sendLongBacklog(d.heartbeatInOrder) },
 	}
 }
 
@@ -90,8 +91,15 @@ func (d *director) buildBacklog(leader int) {
 	clear(d.cut[:])
 }
 
-// heartbeatThenInOrder fires a leader's heartbeat timer. If the leader splits its backlog, the last part arrives first.
-// All later messages arrive in order, because a follower refuses a faulty part unless it has the part before it.
+// heartbeatInOrder fires a leader's heartbeat timer, and delivers all messages in order. If the leader splits its
+// backlog, a follower may refuse a faulty part unless it has the part before it.
+func (d *director) heartbeatInOrder(leader int) {
+	d.fire(leader, HeartbeatTimeout)
+	d.deliver(enoughDeliveries)
+}
+
+// heartbeatThenInOrder reverses the heartbeat's own messages, so the last part of a split backlog arrives first.
+// All later messages arrive in order.
 func (d *director) heartbeatThenInOrder(leader int) {
 	d.fire(leader, HeartbeatTimeout)
 	slices.Reverse(d.onTheWay)
