@@ -741,6 +741,7 @@ import "embed"
 //go:embed internal/labs/part7/program/[a-zA-Z0-9]*.go
 //go:embed internal/labs/part7/races/get-takes-only-a-read-lock.txt
 //go:embed internal/labs/part7/races/gets-are-answered-after-the-unlock.txt
+//go:embed internal/labs/part7/variants/bare-heartbeat-begins-the-round.txt
 //go:embed internal/labs/part7/variants/carries-a-bare-heartbeat.txt
 //go:embed internal/labs/part7/variants/carries-a-pipeline.txt
 //go:embed internal/labs/part7/variants/carries-a-slow-raft.txt
@@ -786,6 +787,7 @@ import "embed"
 //go:embed internal/labs/part8/cut.txt
 //go:embed internal/labs/part8/program/[a-zA-Z0-9]*.go
 //go:embed internal/labs/part8/variants/carries-a-bare-heartbeat.txt
+//go:embed internal/labs/part8/variants/carries-a-heartbeat-at-match-index.txt
 //go:embed internal/labs/part8/variants/carries-a-pipeline.txt
 //go:embed internal/labs/part8/variants/carries-a-slow-raft.txt
 //go:embed internal/labs/part8/variants/carries-an-eager-raft.txt

@@ -18,13 +18,8 @@ type testServer struct {
 // effects, with the read results of both steps.
 func step(cm testServer, event Event) Effects {
 	out := cm.Step(event)
-	sentTo := map[ServerID]bool{}
 	for _, m := range slices.Concat(out.Send, out.SendAfter) {
-		// A leader may send a bare heartbeat after its entries. A peer that answered only that would never catch up.
-		if args, ok := m.Body.(AppendEntriesArgs); ok && sentTo[m.To] && args.PrevLogIndex == 0 && len(args.Entries) == 0 {
-			continue
-		}
-		cm.lastSentTo[m.To], sentTo[m.To] = m.Body, true
+		cm.lastSentTo[m.To] = m.Body
 	}
 	if out.Save.Needed() {
 		out.Reads = append(out.Reads, step(cm, Saved{cm.log.lastIndex(), cm.currentTerm}).Reads...)
@@ -32,10 +27,35 @@ func step(cm testServer, event Event) Effects {
 	return out
 }
 
+// stepReplies gives cm these replies in order. It returns the read results.
+func stepReplies(cm testServer, replies []Message) (results []ReadResult) {
+	for _, reply := range replies {
+		results = append(results, step(cm, reply).Reads...)
+	}
+	return results
+}
+
 // yesFrom returns the reply with which a peer grants or accepts the latest request that cm has sent it.
-func yesFrom(cm testServer, peer ServerID) Message {
+func yesFrom(cm testServer, peer ServerID) Message { return yesTo(cm.lastSentTo[peer], peer) }
+
+// yesToAll returns a peer's replies to all its requests in out, because a leader may send a separate
+// heartbeat beside its entries. If out has none, the peer answers its latest request.
+func yesToAll(cm testServer, out Effects, peer ServerID) (replies []Message) {
+	for _, m := range slices.Concat(out.Send, out.SendAfter) {
+		if m.To == peer {
+			replies = append(replies, yesTo(m.Body, peer))
+		}
+	}
+	if len(replies) == 0 {
+		return []Message{yesFrom(cm, peer)}
+	}
+	return replies
+}
+
+// yesTo returns the reply with which a peer grants or accepts a request.
+func yesTo(request Body, peer ServerID) Message {
 	reply := Message{From: peer, To: 1}
-	switch args := cm.lastSentTo[peer].(type) {
+	switch args := request.(type) {
 	case PreVoteArgs:
 		reply.Body = PreVoteReply{Term: args.Term, VoteGranted: true, AskedTerm: args.Term, Attempt: args.Attempt}
 	case RequestVoteArgs:
@@ -59,8 +79,8 @@ func replicateTo(cm testServer, followers ...ServerID) (results []ReadResult) {
 	last := cm.log.lastIndex()
 	for _, id := range followers {
 		for range last + 1 { // a leader can wait for its next heartbeat, and can send one entry at a time
-			results = append(results, step(cm, HeartbeatTimeout{}).Reads...)
-			results = append(results, step(cm, yesFrom(cm, id)).Reads...)
+			out := step(cm, HeartbeatTimeout{})
+			results = slices.Concat(results, out.Reads, stepReplies(cm, yesToAll(cm, out, id)))
 			if cm.matchIndex[id] >= last || !slices.Contains(cm.peerIDs, id) {
 				break
 			}
@@ -118,16 +138,17 @@ func TestOlderHeartbeatConfirmsNoRead(t *testing.T) {
 	cm := newLeader()
 	replicateTo(cm, 2)
 	step(cm, Compact{Index: 2}) // so that server 3 needs a snapshot
-	step(cm, HeartbeatTimeout{})
-	before := yesFrom(cm, 2)
-	require.Empty(t, stepRead(cm, Read{ID: 7}))
-	between := yesFrom(cm, 2)
+	before := yesToAll(cm, step(cm, HeartbeatTimeout{}), 2)
+	require.Empty(t, step(cm, Read{ID: 7}).Reads)
+	heartbeat := step(cm, HeartbeatTimeout{})
+	require.Empty(t, heartbeat.Reads)
+	between := yesToAll(cm, heartbeat, 2)
 	require.Empty(t, stepRead(cm, Read{ID: 8}))
-	require.Empty(t, step(cm, before).Reads)
+	require.Empty(t, stepReplies(cm, before))
 	fromBeforeRestart := AppendEntriesReply{Term: cm.currentTerm, AskedTerm: 1, Round: 9}
 	require.Empty(t, step(cm, Message{2, 1, fromBeforeRestart}).Reads)
-	require.Equal(t, []ReadResult{{ID: 7, Index: 2}}, step(cm, between).Reads)
-	require.Empty(t, step(cm, between).Reads)
+	require.Equal(t, []ReadResult{{ID: 7, Index: 2}}, stepReplies(cm, between))
+	require.Empty(t, stepReplies(cm, between))
 	require.Equal(t, []ReadResult{{ID: 8, Index: 2}}, replicateTo(cm, 3))
 }
 

@@ -18,13 +18,8 @@ type testServer struct {
 // effects, with the read results of both steps.
 func step(cm testServer, event Event) Effects {
 	out := cm.Step(event)
-	sentTo := map[ServerID]bool{}
 	for _, m := range slices.Concat(out.Send, out.SendAfter) {
-		// A leader may send a bare heartbeat after its entries. A peer that answered only that would never catch up.
-		if args, ok := m.Body.(AppendEntriesArgs); ok && sentTo[m.To] && args.PrevLogIndex == 0 && len(args.Entries) == 0 {
-			continue
-		}
-		cm.lastSentTo[m.To], sentTo[m.To] = m.Body, true
+		cm.lastSentTo[m.To] = m.Body
 	}
 	if out.Save.Needed() {
 		out.Reads = append(out.Reads, step(cm, Saved{cm.log.lastIndex(), cm.currentTerm}).Reads...)
@@ -32,10 +27,35 @@ func step(cm testServer, event Event) Effects {
 	return out
 }
 
+// stepReplies gives cm these replies in order. It returns the read results.
+func stepReplies(cm testServer, replies []Message) (results []ReadResult) {
+	for _, reply := range replies {
+		results = append(results, step(cm, reply).Reads...)
+	}
+	return results
+}
+
 // yesFrom returns the reply with which a peer grants or accepts the latest request that cm has sent it.
-func yesFrom(cm testServer, peer ServerID) Message {
+func yesFrom(cm testServer, peer ServerID) Message { return yesTo(cm.lastSentTo[peer], peer) }
+
+// yesToAll returns a peer's replies to all its requests in out, because a leader may send a separate
+// heartbeat beside its entries. If out has none, the peer answers its latest request.
+func yesToAll(cm testServer, out Effects, peer ServerID) (replies []Message) {
+	for _, m := range slices.Concat(out.Send, out.SendAfter) {
+		if m.To == peer {
+			replies = append(replies, yesTo(m.Body, peer))
+		}
+	}
+	if len(replies) == 0 {
+		return []Message{yesFrom(cm, peer)}
+	}
+	return replies
+}
+
+// yesTo returns the reply with which a peer grants or accepts a request.
+func yesTo(request Body, peer ServerID) Message {
 	reply := Message{From: peer, To: 1}
-	switch args := cm.lastSentTo[peer].(type) {
+	switch args := request.(type) {
 	case PreVoteArgs:
 		reply.Body = PreVoteReply{Term: args.Term, VoteGranted: true, AskedTerm: args.Term, Attempt: args.Attempt}
 	case RequestVoteArgs:
@@ -59,8 +79,8 @@ func replicateTo(cm testServer, followers ...ServerID) (results []ReadResult) {
 	last := cm.log.lastIndex()
 	for _, id := range followers {
 		for range last + 1 { // a leader can wait for its next heartbeat, and can send one entry at a time
-			results = append(results, step(cm, HeartbeatTimeout{}).Reads...)
-			results = append(results, step(cm, yesFrom(cm, id)).Reads...)
+			out := step(cm, HeartbeatTimeout{})
+			results = slices.Concat(results, out.Reads, stepReplies(cm, yesToAll(cm, out, id)))
 			if cm.matchIndex[id] >= last || !slices.Contains(cm.peerIDs, id) {
 				break
 			}

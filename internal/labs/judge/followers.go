@@ -30,23 +30,23 @@ func reach(request raft.Body) int {
 	return int(request.(raft.InstallSnapshotArgs).LastIncludedIndex)
 }
 
-// requestsTo returns the requests to a follower among the messages of one step. A leader may send a bare heartbeat,
-// with no entries and PrevLogIndex 0, beside its other requests. Such a heartbeat is left out, as if it were lost,
-// because a follower that answered nothing else would never catch up.
+// requestsTo returns the requests to a follower among the messages of one step. Beside its other requests, a leader may
+// send a heartbeat that cannot be refused, with PrevLogIndex 0 or the follower's matchIndex. A follower that answered
+// nothing else would never catch up. So a heartbeat is left out, as if it were lost, if another request reaches further.
 func requestsTo(to int, step []rafttest.Message) (requests []raft.Body) {
+	furthest := 0
 	for _, m := range step {
 		if m.To != to {
 			continue
 		}
 		if request := leaderRequest(m); request != nil {
-			requests = append(requests, request)
+			requests, furthest = append(requests, request), max(furthest, reach(request))
 		}
 	}
-	isBare := func(request raft.Body) bool { return reach(request) == 0 }
-	if others := slices.DeleteFunc(slices.Clone(requests), isBare); len(others) > 0 {
-		return others
-	}
-	return requests
+	return slices.DeleteFunc(requests, func(request raft.Body) bool {
+		args, ok := request.(raft.AppendEntriesArgs)
+		return ok && len(args.Entries) == 0 && reach(args) < furthest
+	})
 }
 
 // latestRequest returns the latest AppendEntries or InstallSnapshot to a follower, or nil if there is none.
