@@ -92,6 +92,7 @@ var contents = map[string]content{
 	"data-cf30fb7.tar.gz": {keys: 55, repeats: 102, settings: true},
 	"data-04478af.tar.gz": {keys: 55, repeats: 102, settings: true},
 	"data-1f050f5.tar.gz": {keys: 55, repeats: 102, settings: true},
+	"data-6afd216.tar.gz": {keys: 55, repeats: 102, settings: true},
 }
 
 type content struct {
