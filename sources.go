@@ -690,6 +690,7 @@ import "embed"
 //go:embed internal/labs/part6/cut.txt
 //go:embed internal/labs/part6/program/[a-zA-Z0-9]*.go
 //go:embed internal/labs/part6/races/snapshot-is-restored-before-the-lock.txt
+//go:embed internal/labs/part6/variants/acknowledges-only-what-is-committed.txt
 //go:embed internal/labs/part6/variants/applies-its-own-entries.txt
 //go:embed internal/labs/part6/variants/carries-a-pipeline.txt
 //go:embed internal/labs/part6/variants/carries-a-slow-raft.txt
@@ -730,6 +731,8 @@ import "embed"
 //go:embed internal/labs/part6/wrong/reuse-bytes.txt
 //go:embed internal/labs/part6/wrong/safe-snapshot-confirms-its-whole-log.txt
 //go:embed internal/labs/part6/wrong/silent-about-old-snapshots.txt
+//go:embed internal/labs/part6/wrong/skipped-request-confirms-the-whole-log.txt
+//go:embed internal/labs/part6/wrong/skipped-request-is-acknowledged.txt
 //go:embed internal/labs/part6/wrong/snapshot-buffer-reused.txt
 //go:embed internal/labs/part6/wrong/snapshot-confirms-its-last-index.txt
 //go:embed internal/labs/part6/wrong/snapshot-loses-the-vote.txt

@@ -144,6 +144,9 @@ func TestEntriesThatTheSnapshotCovers(t *testing.T) {
 				require.Equal(t, Index(4), cm.log.lastIndex())
 				continue
 			}
+			if prev < 4 && reply.MatchIndex == 4 && cm.log.lastIndex() == 4 {
+				continue // or it can store nothing and acknowledge only its snapshot, which has the same effect
+			}
 			// The reply acknowledges the entries, and can acknowledge the whole snapshot too.
 			require.Contains(t, []Index{last, max(last, 4)}, reply.MatchIndex)
 			require.Equal(t, max(last, 4), cm.log.lastIndex())

@@ -145,6 +145,13 @@ func compactsOnlyForward(t *T) {
 	}
 }
 
+// redirects reports whether the server has responded to a request that begins inside its snapshot by storing nothing and
+// acknowledging only committed entries. That is safe, and it makes the leader continue after the snapshot.
+func (s *scriptedServer) redirects(prev int, reply raft.AppendEntriesReply) bool {
+	match := int(reply.MatchIndex)
+	return reply.Success && !s.logChanged && prev < s.covered() && s.covered() <= match && match <= s.commit()
+}
+
 func appendsAcrossSnapshot(t *T) {
 	s := t.startEmpty(3)
 	s.append(2, 2, 0, 0, 4, 1, 1, 1, 2, 2, 2)
@@ -152,7 +159,7 @@ func appendsAcrossSnapshot(t *T) {
 	s.append(2, 2, 1, 1, 1, 1, 1) // a delayed message, which the leader sent before the previous message
 	s.wantLog("Committed stays committed: a delayed request must not truncate the log (AE-3)", s.lastStep, 4, 2, 2, 2)
 	// A correct follower can refuse this request, provided that its leader then sends later entries.
-	if reply, _ := lastSent[raft.AppendEntriesReply](s.append(2, 2, 2, 1, 4, 1, 2, 2, 2, 2), 2); reply.Success {
+	if reply, _ := lastSent[raft.AppendEntriesReply](s.append(2, 2, 2, 1, 4, 1, 2, 2, 2, 2), 2); reply.Success && !s.redirects(2, reply) {
 		s.wantLog("Log matching: a follower must skip the entries that its snapshot covers and append the rest (AE-4)", s.lastStep, 4, 2, 2, 2, 2)
 	}
 	for _, m := range []struct {
@@ -175,7 +182,7 @@ func lateEntries(t *T) {
 		s.compact(4)
 		for last := prev; last < len(terms); last++ {
 			reply, _ := lastSent[raft.AppendEntriesReply](s.replicate(2, 3, prev, int(terms[prev]), 4, commands(terms[prev+1:last+1]...)...), 2)
-			if !reply.Success {
+			if !reply.Success || s.redirects(prev, reply) {
 				continue // compactedFollower checks that the leader then sends later entries
 			}
 			s.wantLog("Log matching: a follower must skip the entries that its snapshot covers and append the rest (AE-4)", s.lastStep, 4, 2, []int{3, 3}[:max(last-4, 0)]...)

@@ -270,7 +270,8 @@ func (w *walk) hearEntries(l *rival, prev, last int) did {
 		w.terms = w.terms[:prev] // a follower can delete a conflicting entry when it refuses
 	}
 	commit, endsAtLast := w.before.CommitIndex, w.lastStep.compare(replyField("MatchIndex", int(reply.MatchIndex), last))
-	if w.toldCommit = max(w.toldCommit, leaderCommit); reply.Success {
+	redirected := w.redirects(prev, reply) && int(reply.MatchIndex) < last && w.commit() == commit
+	if w.toldCommit = max(w.toldCommit, leaderCommit); reply.Success && !redirected {
 		if !w.has(last, l.log[last]) {
 			w.terms = slices.Clone(l.log[:last+1])
 		}
