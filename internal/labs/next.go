@@ -44,7 +44,7 @@ func (l Lab) Next(v Verdict, tasks []Task, only bool) Next {
 // remainingWork returns the tasks that are still ahead of the student, or nil if no hole is among them. A TODO alone
 // never hides a failure, because it is easy to forget to delete one. A skipped task counts only if a check needs it.
 func remainingWork(tasks []Task, failures []Result) []Task {
-	work := filter(tasks, func(t Task) bool { return !t.optional && (!t.Skipped || slices.ContainsFunc(failures, t.stopped)) })
+	work := filter(tasks, func(t Task) bool { return !t.optional && (!t.Skipped || slices.ContainsFunc(failures, t.neededBy)) })
 	if !slices.ContainsFunc(work, func(t Task) bool { return t.Hole }) {
 		return nil
 	}
@@ -77,6 +77,12 @@ func continueWith(work []Task, failures []Result) (next Next) {
 
 // stopped reports whether a run has failed because it reached this hole.
 func (t Task) stopped(r Result) bool { return t.Hole && strings.HasSuffix(r.Hole, "("+t.position+")") }
+
+// neededBy reports whether a failure calls for a skipped task. A TODO may be just a leftover comment, so it counts only
+// until a second later task is done.
+func (t Task) neededBy(r Result) bool {
+	return t.stopped(r) || t.doneAfter == 1 && r.Hole == "" && slices.Contains(t.Checks, r.ID)
+}
 
 // clearest returns the first failure, unless that is a cluster's and a single server has failed too. A cluster shows only
 // where the damage came to light, whereas a single server fails in the step that is wrong.

@@ -39,19 +39,20 @@ type Task struct {
 	Text   string   // what to write, or the TODO's question
 	Checks []string // the checks that can fail until the TODO is done
 
-	// Skipped is true if the student has left a required task open and done a later one.
+	// Skipped is true if the student has left a required task open and moved on; see movedOn.
 	Skipped bool
 
-	position string // where a hole panics, as Result.Hole gives it
-	optional bool   // the student needs this hole only if a check reaches it
-	step     int    // the index in Lab.steps, or -1
+	doneAfter int    // how many of the later tasks are done
+	position  string // where a hole panics, as Result.Hole gives it
+	optional  bool   // the student needs this hole only if a check reaches it
+	step      int    // the index in Lab.steps, or -1
 }
 
 // Tasks returns the open tasks in the student's folder, in the order of work. It skips files with syntax errors.
 func (l Lab) Tasks(dir string) (tasks []Task) {
-	files, _ := l.Read(dir)   // Build reports a missing file
-	earlier, _ := l.Earlier() // without them, a few more functions count as new
-	lastWritten, lastUpdated := -1, -1
+	files, _ := l.Read(dir)    // Build reports a missing file
+	earlier, _ := l.Earlier()  // without them, a few more functions count as new
+	var written, updated []int // the steps that are done
 	eachDecl(files, func(file string, line int, d *decl) {
 		step, function := l.stepOf(d)
 		_, mustChange := l.changeOf(function)
@@ -59,17 +60,33 @@ func (l Lab) Tasks(dir string) (tasks []Task) {
 		case d.isHole() || strings.Contains(d.doc, l.todo()):
 			tasks = append(tasks, l.task(dir, file, line, d))
 		case mustChange:
-			lastUpdated = max(lastUpdated, step)
+			updated = append(updated, step)
 		case !isHoleIn(earlier, d):
-			lastWritten = max(lastWritten, step)
+			written = append(written, step)
 		}
 	})
 	for i, t := range tasks {
-		// A skeleton without carried code has no TODOs, so a missing TODO says nothing about a hole before it.
-		tasks[i].Skipped = !t.optional && (t.step < lastWritten || !t.Hole && t.step < lastUpdated)
+		done := written
+		if !t.Hole { // a skeleton without carried code has no TODOs, so a missing TODO says nothing about a hole before it
+			done = slices.Concat(written, updated)
+		}
+		done = filter(done, func(step int) bool { return step > t.step })
+		tasks[i].Skipped, tasks[i].doneAfter = !t.optional && movedOn(t, tasks, done), len(done)
 	}
 	slices.SortStableFunc(tasks, func(a, b Task) int { return a.step - b.step })
 	return tasks
+}
+
+// movedOn reports whether the student has moved on from the task t, given the later steps that are done. Up to one of
+// those steps, they must outnumber the holes left after t. Otherwise the student has merely written a function early.
+func movedOn(t Task, open []Task, done []int) bool {
+	for i, step := range slices.Sorted(slices.Values(done)) {
+		holes := filter(open, func(h Task) bool { return h.Hole && !h.optional && t.step < h.step && h.step < step })
+		if i+1 > len(holes) {
+			return true
+		}
+	}
+	return false
 }
 
 // task describes the open task in a declaration that begins at a line of a file.

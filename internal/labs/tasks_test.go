@@ -82,8 +82,30 @@ func TestALaterTaskSkipsTheEarlierOnes(t *testing.T) {
 		return skippedTasks(l, dir)
 	}
 	require.Empty(t, take("handleSubmit"))
-	require.Equal(t, []string{"leaderSendAEs"}, take("handleAppendEntries"))
+	require.Empty(t, take("handleAppendEntries"), "this one is merely early")
 	require.Equal(t, []string{"sendEntries", "leaderSendAEs"}, take("log.matches"))
+}
+
+func TestOneFunctionWrittenEarlyKeepsTheOrderOfWork(t *testing.T) {
+	l := load(t, "part2")
+	dir, _ := carry(t, "part2", solved(t, "part1"))
+	take := func(functions ...string) Next {
+		for _, function := range functions {
+			_, err := l.Take(dir, function)
+			require.NoError(t, err)
+		}
+		return l.Next(Verdict{Checks: []Result{{ID: "replication/5", Status: Fail}}}, l.Tasks(dir), false)
+	}
+	take("handleSubmit", "sendEntries", "leaderSendAEs", "log.matches", "log.appendAfter")
+	before, err := l.Read(dir)
+	require.NoError(t, err)
+	for _, early := range []string{"log.upToDate", "handleConflict", "startElection", "handleAppendEntriesReply"} {
+		require.NoError(t, module(before).write(l.folderIn(dir)))
+		next := take(early)
+		require.Nil(t, next.Failure, early)
+		require.Equal(t, "handleAppendEntries", next.Task.Function, early)
+	}
+	require.NotNil(t, take("handleMatch").Failure, "after two later tasks, the TODO must not hide a mistake")
 }
 
 func TestABackupThatIsNotCompiledIsLeftAlone(t *testing.T) {
