@@ -9,10 +9,8 @@ import (
 	"raftkv/internal/labs/judge"
 )
 
-const (
-	belowRow   = "        " // indents the lines that belong to a row of the table
-	labelWidth = 12         // of a field on a terminal, with its indent
-)
+// belowRow indents the lines that belong to a row of the table.
+const belowRow = "        "
 
 // Result prints a check's row and, if the check has failed, the whole explanation.
 func (s Screen) Result(r judge.Result) { s.result(r, labs.Suspects{}) }
@@ -64,15 +62,11 @@ func (s Screen) details(details []judge.Detail) {
 }
 
 // failure prints the broken rule and what happened, apart from the table. If the failure has a clue, the cluster gets
-// one row, or as many as a panic needs, and the clue gets the rest.
+// only its first line, and the clue gets the rest.
 func (s Screen) failure(r judge.Result) {
 	label := "FAIL " + r.ID + ": "
 	if c := r.Clue; c != nil {
-		symptom := []string{s.summary(r.Property, length(label))}
-		if r.Got == "" { // a panic has only its message, which ends with the file and line
-			symptom = words(s.lines(r.Property)[0])
-		}
-		s.hang(red, label, 2, symptom)
+		s.hang(red, label, 2, words(s.lines(r.Property)[0]))
 		s.Paragraph("That is a cluster's symptom. A test of one server finds a possible cause:")
 		s.text("rule", c.Property)
 		s.details(c.Details())
@@ -132,9 +126,12 @@ func (s Screen) lookAt(suspects labs.Suspects) {
 	}
 }
 
-// todos prints the TODO comments that can explain why a check fails.
-func (s Screen) todos(tasks []labs.Task, check string, brief bool) {
-	explains := func(t labs.Task) bool { return slices.Contains(t.Checks, check) }
+// todos prints the TODO comments that can explain why a check fails. If there are suspects, it prints only theirs.
+func (s Screen) todos(tasks []labs.Task, check string, suspects labs.Suspects, brief bool) {
+	explains := func(t labs.Task) bool {
+		suspected := slices.ContainsFunc(suspects.Functions, func(f labs.Place) bool { return f.Where == t.Where })
+		return slices.Contains(t.Checks, check) && (suspected || len(suspects.Functions) == 0)
+	}
 	if names := namesOf(tasks, explains); brief && names != "" {
 		s.text("TODO", names)
 	}
@@ -164,21 +161,11 @@ func namesOf(tasks []labs.Task, matches func(labs.Task) bool) string {
 	return strings.Join(names, ", ")
 }
 
-// symptom gives one row to a cluster's failure, which can be nil.
+// symptom prints the first line of a cluster's failure, which can be nil.
 func (s Screen) symptom(r *judge.Result) {
 	if r != nil {
-		s.field("also", s.summary(r.ID+" fails in a cluster: "+r.Property, labelWidth))
+		s.field("also", words(r.ID+" fails in a cluster: "+s.lines(r.Property)[0])...)
 	}
-}
-
-// summary returns as much of a message's first line as fits behind a label.
-func (s Screen) summary(message string, label int) string {
-	room := s.width - label
-	line := s.lines(message)[0]
-	if length(line) <= room {
-		return line
-	}
-	return wrap(words(line), room-2, room)[0] + " …"
 }
 
 // unsafe warns about the checks that have found a safety violation. If only one failure is explained, shown is that

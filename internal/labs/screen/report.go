@@ -47,13 +47,13 @@ func (s Screen) everyFailure(r Report, next labs.Next) {
 		return c.Status == judge.Fail && (next.Failure == nil || c.ID == next.Failure.ID)
 	})
 	for i, c := range r.Verdict.Checks {
+		var suspects labs.Suspects
 		if i == first {
-			s.result(c, r.suspects(c))
-		} else {
-			s.Result(c)
+			suspects = r.suspects(c)
 		}
+		s.result(c, suspects)
 		if c.Status == judge.Fail {
-			s.todos(r.Tasks, c.ID, i != first)
+			s.todos(r.Tasks, c.ID, suspects, i != first)
 		}
 	}
 	s.extras(r)
@@ -90,7 +90,7 @@ func (s Screen) oneFailure(r Report, next labs.Next) {
 			s.blank()
 		}
 		s.lookAt(suspects)
-		s.todos(r.Tasks, failure.ID, brief)
+		s.todos(r.Tasks, failure.ID, suspects, brief)
 		s.skippedHoles(r.Tasks)
 		s.commands(failure.Clearest())
 		s.symptom(next.Symptom)

@@ -117,7 +117,7 @@ func TestASingleServerIsExplainedBeforeACluster(t *testing.T) {
 	cluster := &r.Verdict.Checks[0]
 	r.Verdict.Checks[1].OneServer, cluster.Property, cluster.Given = true, strings.Repeat("no leader ", 20), "three servers"
 	text := shown(terminal, r)
-	require.Regexp(t, `(?s)FAIL election/1: .*alone/1 fails in a cluster: no leader[a-z ]+…\n.*Next: fix election/1`, text)
+	require.Regexp(t, `(?s)FAIL election/1: .*alone/1 fails in a cluster: (no\s+leader\s+){20}.*Next: fix election/1`, text)
 	require.NotRegexp(t, `three servers|.{81}`, text)
 	require.Regexp(t, `(?s)FAIL  alone/1.*three servers.*FAIL  election/1.*Next: fix election/1`, shown(Pipe, r))
 }
@@ -202,7 +202,7 @@ func TestAPanicKeepsItsPlaceAboveAClue(t *testing.T) {
 	require.Regexp(t, `(?s)log.go:31\).*another rule`, shown(terminal, r))
 
 	failure.Property, failure.Got = "Liveness: "+strings.Repeat("a long rule ", 10), "no leader"
-	require.Regexp(t, `FAIL replication/5: Liveness: .* …\n`, shown(terminal, r), "a broken rule gets one row")
+	require.Regexp(t, `FAIL replication/5: Liveness: (a\s+long\s+rule\s+){10}`, shown(terminal, r), "a symptom is never cut off")
 }
 
 func TestTheSafetyWarningFitsTheLabAndTheFailureShown(t *testing.T) {
@@ -225,4 +225,20 @@ func TestATraceWrapsAtWordsOnlyOnATerminal(t *testing.T) {
 	}
 	require.Equal(t, "\n  it sends RequestVote\n        to server 2\n", narrow.String())
 	require.Equal(t, "\n  it sends RequestVote to server 2\n", piped.String())
+}
+
+func TestOnlyASuspectsTodoIsShown(t *testing.T) {
+	r := report(t, "part2", judge.Fail)
+	r.Tasks = []labs.Task{
+		{Place: labs.Place{Function: "innocent", Where: "log.go:1"}, Checks: []string{"replication/5"}},
+		{Place: labs.Place{Function: "log.guilty", Where: "log.go:9"}, Checks: []string{"replication/5"}},
+	}
+	require.Contains(t, shown(terminal, r), "innocent", "without suspects, any TODO can be the cause")
+	r.Suspects = func(judge.Result) labs.Suspects {
+		return labs.Suspects{Functions: []labs.Place{{Function: "guilty", Where: "log.go:9"}}}
+	}
+	for _, text := range []string{shown(terminal, r), shown(Pipe, r)} {
+		require.Regexp(t, "TODO +log.guilty", text)
+		require.NotContains(t, text, "innocent")
+	}
 }
