@@ -22,7 +22,7 @@ func (c *Cluster) failPanic(s *Server, broken any) {
 	case parttest.Harm:
 		v = broken.Of(s.String())
 	default:
-		v.Problem = fmt.Sprintf("%v has panicked: %v\nThe panic is at %s.", s, broken, parttest.Line(string(debug.Stack())))
+		v.Problem = fmt.Sprintf("%v has panicked: %v\nThe panic is at %s.", s, parttest.Signed(fmt.Sprint(broken)), parttest.Line(string(debug.Stack())))
 	}
 	c.end(v)
 }

@@ -28,6 +28,8 @@ func (c *Cluster) checkPartMessages(s *Server, was Status, body any, e Effects) 
 		problem = "An old leader learns the newer term from the reply (AE-1): %v is in term %d, and does not answer %s"
 	case m.term > was.Term && now.Term == m.term && now.State != "follower":
 		problem = "A newer term makes a follower (ALL-2): %v was in term %d, and is no follower after %s"
+	case m.name == "RequestVoteArgs" && now.VotedFor != m.sender && was.State != leader && restarts && granted:
+		problem = "A server must record its vote (RV-2): %v was in term %d, and has not set votedFor although it grants %s"
 	case m.name == "RequestVoteArgs" && now.VotedFor != m.sender && was.State != leader && restarts:
 		problem = "A refusal leaves the election timer alone (FOL-2): %v was in term %d, and has restarted its timer although it refuses %s"
 	case m.name == "RequestVoteArgs" && m.term == was.Term && was.VotedFor == m.sender && was.LeaderID == 0 && !granted:

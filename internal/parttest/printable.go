@@ -39,3 +39,18 @@ func PrintableLines(text string, limit int) string {
 	}
 	return strings.Join(lines, "\n")
 }
+
+// wrappedAround matches the numbers just below 2^64.
+var wrappedAround = Pattern(`\b1844674407\d{10}\b`)
+
+// Signed rewrites each unsigned number in a text that has wrapped around below zero. Indexes and terms are unsigned, so
+// Go prints 0-1 as 18446744073709551615, which few readers recognise as -1.
+func Signed(text string) string {
+	return wrappedAround().ReplaceAllStringFunc(text, func(digits string) string {
+		n, err := strconv.ParseUint(digits, 10, 64)
+		if err != nil {
+			return digits
+		}
+		return strconv.FormatInt(int64(n), 10)
+	})
+}

@@ -22,3 +22,10 @@ func TestPrintable(t *testing.T) {
 		t.Errorf("got %d line breaks, want 20", got)
 	}
 }
+
+func TestSigned(t *testing.T) {
+	const others = " 9223372036854775807 18446744073709551616 118446744073709551615"
+	if got, want := Signed("[18446744073709551615:18446744073709551614]"+others), "[-1:-2]"+others; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -46,7 +46,7 @@ func (a Account) join(separator string) string {
 // printable escapes and shortens the texts, which can contain a student's strings.
 func (a Account) printable() Account {
 	for _, text := range []*string{&a.Given, &a.When, &a.Got, &a.Want, &a.Tip} {
-		*text = parttest.Printable(*text, longestMessage)
+		*text = parttest.Printable(parttest.Signed(*text), longestMessage)
 	}
 	return a
 }
@@ -78,6 +78,7 @@ type (
 		occasion occasion
 		mismatch mismatch
 		cause    string
+		hints    origin
 	}
 )
 
@@ -113,6 +114,12 @@ func (o occasion) compare(first *mismatch, others ...*mismatch) expectation {
 // tip adds a likely cause.
 func (e expectation) tip(cause string) expectation {
 	e.cause = cause
+	return e
+}
+
+// explainedIn names the check whose hints explain a failure, for a rule that the running check's hints do not cover.
+func (e expectation) explainedIn(part, id string) expectation {
+	e.hints = origin{part, id}
 	return e
 }
 

@@ -13,10 +13,11 @@ type mistake struct {
 	property string
 	account  Account
 	field    string // see mismatch
+	hints    origin // see expectation.explainedIn
 }
 
 func newMistake(property string, e expectation) *mistake {
-	return &mistake{property, e.account(), e.mismatch.field}
+	return &mistake{property, e.account(), e.mismatch.field, e.hints}
 }
 
 // text returns the mistake as the last lines of a trace.

@@ -115,7 +115,7 @@ func (t *T) findClue(id string, limit time.Duration) *Clue {
 		if !other.failed || other.inCluster {
 			continue
 		}
-		hints := cmp.Or(other.origin, origin{t.part, id})
+		hints := cmp.Or(other.hints, other.origin, origin{t.part, id})
 		return &Clue{
 			Property: other.property, Event: other.account.join(" | "), Account: other.account,
 			Replay: replayCommand(run.name, ClueSeed), Hint: hints.command(), Run: run.name, hints: hints,
@@ -158,7 +158,8 @@ func winsAndStays(t *T) {
 			compare(
 				field("the vote", "AskedTerm", int(vote.AskedTerm), term),
 				field("the vote", "Term", int(vote.Term), term),
-				s.roleIs("leader")))
+				s.roleIs("leader")).
+			explainedIn("part1", "election/1"))
 	// A leader may keep this timer running, either to step down or because each heartbeat restarts it.
 	if s.electionRuns && s.heartbeatTimeout().ElectionTimer == rafttest.LeaveTimer {
 		s.timeOut()
@@ -166,6 +167,7 @@ func winsAndStays(t *T) {
 			given("server 1 has won term %v but has not stopped its election timer", term).
 				when("that timer fires").
 				got("it starts an election for term %v", s.term()).
-				want("it stays in term %v", term))
+				want("it stays in term %v", term).
+				explainedIn("part1", "election/2"))
 	}
 }

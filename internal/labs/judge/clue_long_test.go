@@ -188,3 +188,20 @@ func TestATimeoutSaysWhereTheClusterIsStuck(t *testing.T) {
 		require.Regexp(t, c.words, failureOf(t, []string{buildChanged(t, "part2", c.change)}, "part2", c.id, Options{}).Event)
 	}
 }
+
+func TestTheHintIsAboutTheFailureShown(t *testing.T) {
+	const service5 = "--- part5-dedup/kvservice/kvservice.go\n"
+	for _, c := range []struct {
+		part, id, change string
+		want             origin
+	}{
+		{"part1", "timers/1", "--- part1-election/replication.go\n-\tcm.restartTimer(HeartbeatTimer)\n", origin{"part1", "election/2"}},
+		{"part2", "votes/1", "--- part2-commands/log.go\n-\treturn i <= l.lastIndex() && l[i].Term == t\n+\treturn false\n", origin{"part2", "replication/5"}},
+		{"part5", "clue/requests", service5 + "-\t\tif sub.identity == cmd.Identity {\n+\t\tif sub.identity.RequestID == cmd.RequestID {\n", origin{"part5", "waiters/1"}},
+		{"part5", "dedup/2", service5 + "-\t\treturn Result{IsDuplicate: true}\n+\t\treturn Result{}\n", origin{"part5", "dedup/1"}},
+		{"part4", "replicas/1", "--- part4-kvservice/kvservice/kvservice.go\n-\t\tif sub.term < term {\n+\t\tif sub.term <= term {\n", origin{"part4", "waiters/2"}},
+	} {
+		r := failureOf(t, []string{buildChanged(t, c.part, c.change)}, c.part, c.id, Options{FindClue: true})
+		require.Equal(t, c.want.command(), r.Clearest().Hint, "%+v", r.Clearest())
+	}
+}

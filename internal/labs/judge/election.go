@@ -157,7 +157,8 @@ func timers(t *T) {
 	t.Want(d.ElectionTimer == restart, "Election timer: a candidate must restart it, so that it can retry after a split vote (CAN-4)",
 		given("server 1 is a follower").
 			when("it starts an election").
-			compare(timerAction("election", d.ElectionTimer, restart)))
+			compare(timerAction("election", d.ElectionTimer, restart)).
+			explainedIn("part1", "election/1"))
 
 	d = s.granted(2, s.term())
 	s.is("leader",
@@ -173,7 +174,8 @@ func timers(t *T) {
 			compare(
 				sends[raft.AppendEntriesArgs](d, 2),
 				sends[raft.AppendEntriesArgs](d, 3),
-				timerAction("heartbeat", d.HeartbeatTimer, restart)))
+				timerAction("heartbeat", d.HeartbeatTimer, restart)).
+			explainedIn("part1", "election/2"))
 	d = s.receive(2, raft.AppendEntriesReply{Term: 9, AskedTerm: raft.Term(s.term())})
 	t.Want(d.ElectionTimer == restart && d.HeartbeatTimer == rafttest.StopTimer,
 		"Timers: a deposed leader must restart its election timer and stop its heartbeat timer",

@@ -139,7 +139,8 @@ func (s *server) ackUpTo(from, match int) {
 			given("server 1 is the leader, and its log ends at entry %v", match).
 				when("server %v accepts every request for several heartbeats", from).
 				got("no request to server %v ends at entry %v", from, match).
-				want("server %v is sent the whole log", from))
+				want("server %v is sent the whole log", from).
+				explainedIn(sendsItsLog.part, sendsItsLog.id))
 	}
 }
 

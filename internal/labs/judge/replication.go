@@ -69,7 +69,8 @@ func staleMessages(t *T) {
 	s.ack(3)
 	if s.commit() != last && t.apart(t.program.Context, commitsWithoutLateReply).failed {
 		t.noteMistake(majorityIsEnough,
-			s.asLeader().when("servers 2 and 3 acknowledge entry %d", last).compare(s.commitIs(last)))
+			s.asLeader().when("servers 2 and 3 acknowledge entry %d", last).compare(s.commitIs(last)).
+				explainedIn(leaderCommit.part, leaderCommit.id))
 	}
 	t.Want(s.commit() == last, "Delayed replies: matchIndex must never decrease (LEAD-3)",
 		s.asLeader().when("server 2 acknowledges entry %d, its delayed reply for entry %d arrives, and server 3 acknowledges entry %[1]d", last, last-1).compare(s.commitIs(last)))

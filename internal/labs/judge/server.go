@@ -157,7 +157,7 @@ func (s *server) electionTimeout() did {
 	before := s.term()
 	d := s.timeOut()
 	if now := s.node.Status(); !s.t.since("part7") && (now.State == "follower" || now.Term == before) {
-		s.t.noteMistake(campaigns.property, s.lastStep.compare(s.roleIs("candidate"), s.termIs(before+1)))
+		s.t.noteMistake(campaigns.property, s.lastStep.compare(s.roleIs("candidate"), s.termIs(before+1)).explainedIn(campaigns.part, campaigns.id))
 	}
 	args, asks := lastSent[part8.PreVoteArgs](d, 2)
 	for from := 2; asks && from <= s.size && s.term() == int(args.Term); from++ {
@@ -204,14 +204,21 @@ func (s *server) append(from, term, prev, prevTerm, commit int, terms ...raft.Te
 		Entries: entries(terms...), LeaderCommit: raft.Index(commit),
 	})
 	if s.term() < term {
-		s.t.noteMistake(newerTerms.property, s.lastStep.compare(s.termIs(term)))
+		s.t.noteMistake(newerTerms.property, s.lastStep.compare(s.termIs(term)).explainedIn(newerTerms.part, newerTerms.id))
 	}
 	// If a server accepts entries for a log that has some already, the scripts have better words for a wrong result.
 	if n := len(terms); fits && n > 0 && (s.t.refused || len(had) == 0) && !s.holds(prev+n, int(terms[n-1])) {
+		part, id := keepsLog.part, keepsLog.id
+		if s.t.since("part6") { // that lab rewrites the log's functions
+			part, id = "part6", "append/1"
+		} else if s.t.refused {
+			part, id = consistency.part, consistency.id
+		}
 		s.t.noteMistake(appendsEntries,
 			s.lastStep.compare(
 				verdictOn(d, from, true),
-				unless(false, fmt.Sprint("its log has ", logOf(s.log())), fmt.Sprintf("after index %d, its log has %v", prev, logOf(terms)))))
+				unless(false, fmt.Sprint("its log has ", logOf(s.log())), fmt.Sprintf("after index %d, its log has %v", prev, logOf(terms)))).
+				explainedIn(part, id))
 	}
 	return d
 }

@@ -28,7 +28,8 @@ func (s *scriptedServer) commitAndCompact(follower int) {
 	last := s.last()
 	s.confirm(last, follower)
 	if s.commit() < last {
-		s.t.noteMistake(majorityIsEnough, s.asLeader().when("server %d acknowledges entry %d", follower, last).compare(s.commitIs(last)))
+		s.t.noteMistake(majorityIsEnough, s.asLeader().when("server %d acknowledges entry %d", follower, last).compare(s.commitIs(last)).
+			explainedIn(leaderCommit.part, leaderCommit.id))
 	}
 	s.compact(last)
 }

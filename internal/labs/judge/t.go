@@ -67,7 +67,7 @@ func (t *T) Logf(format string, args ...any) {
 		t.scene.remark(fmt.Sprintf(format, args...))
 	}
 	if t.trace != nil {
-		fmt.Fprintf(t.trace, format+"\n", args...)
+		fmt.Fprintln(t.trace, parttest.Signed(fmt.Sprintf(format, args...)))
 		t.showPrints()
 	}
 }

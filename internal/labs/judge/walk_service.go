@@ -40,6 +40,9 @@ func (t *T) newServiceWalk(i uint64) *serviceWalk {
 	}
 }
 
+// waitersLab returns the latest lab so far whose hints say how a request waits for its result.
+func (w *serviceWalk) waitersLab() string { return min(w.t.part, "part5") }
+
 // announce gives T.watchService the next event: a client's command, the *submitted that is committed, or a snapshot.
 func (w *serviceWalk) announce(event any) {
 	if w.t.watchService != nil {
@@ -110,7 +113,8 @@ func (w *serviceWalk) request(cmd kvservice.Command) {
 	w.t.Want(ok || cmd.Kind != kvservice.CommandGet, getIsOnTime,
 		w.t.lastStep.
 			got("no response").
-			want("an immediate response, because the store has already applied the read index"))
+			want("an immediate response, because the store has already applied the read index").
+			explainedIn("part7", "service/1"))
 	if ok {
 		w.wantAnswer(s)
 	}
@@ -125,7 +129,8 @@ func (w *serviceWalk) commitNext() {
 		switch {
 		case s.entry.Term < entry.Term:
 			w.t.wantBoth(!w.confirmsFalsely(s, status) || s.cmd == cmd, ok && status == rafttest.FailedCommit, newerTermEndsWait,
-				w.whileWaiting(s).got("%v", statusOf(status)).want("%v", statusOf(rafttest.FailedCommit)))
+				w.whileWaiting(s).got("%v", statusOf(status)).want("%v", statusOf(rafttest.FailedCommit)).
+					explainedIn(w.waitersLab(), "waiters/2"))
 			s.answered = true
 		case s.cmd == cmd && !w.givenUp(s):
 			w.wantAnswer(s)
@@ -217,7 +222,28 @@ func (w *serviceWalk) wantAnswer(s *submitted) {
 		cause = "This get is a retry, but its client still needs the value"
 	}
 	w.t.wantBoth(!dropped && (status != rafttest.OK || got == want), ok && (status == rafttest.OK || status == rafttest.Duplicate && !needsResult), property,
-		situation.when("the service must respond to %v", words(s.cmd)).got("%v", responseOf(s.answer)).want("%v", wanted).tip(cause))
+		situation.when("the service must respond to %v", words(s.cmd)).got("%v", responseOf(s.answer)).want("%v", wanted).tip(cause).
+			explainedIn(w.hintsOnResponse(s.cmd, status)))
+}
+
+// hintsOnResponse returns the check whose hints explain a wrong or missing response to a committed command.
+func (w *serviceWalk) hintsOnResponse(cmd kvservice.Command, status rafttest.Result) (part, id string) {
+	_, repeated := w.results[cmd]
+	switch {
+	case status == "":
+		return w.waitersLab(), "waiters/1"
+	case status == rafttest.FailedCommit:
+		return w.waitersLab(), "waiters/2"
+	case repeated && w.snapshot.Index > 0:
+		return "part6", "service/2"
+	case repeated && cmd.Kind == kvservice.CommandGet:
+		return "part5", "dedup/5"
+	case repeated:
+		return "part5", "dedup/1"
+	case status == rafttest.Duplicate:
+		return "part5", "store/1"
+	}
+	return "part4", "store/1"
 }
 
 // changeLeader lets the first entry of a new term replace the entries that are not committed.
@@ -241,13 +267,19 @@ func (w *serviceWalk) check() {
 	waiting := slices.DeleteFunc(w.waiting(), w.givenUp)
 	for _, s := range waiting {
 		status, _, ok := s.answer()
+		hints := "waiters/1"
+		if status == rafttest.FailedCommit {
+			hints = "waiters/2"
+		}
 		w.t.wantBoth(!w.answersFalsely(s), !ok, ownResponse,
 			w.whileWaiting(s).
 				got("the waiting request gets %v", statusOf(status)).
-				want("it keeps waiting, because its own entry is not committed"))
+				want("it keeps waiting, because its own entry is not committed").
+				explainedIn(w.waitersLab(), hints))
 	}
 	w.t.Want(w.subscriptions <= len(waiting), "Waiting: a subscription must be deleted once it has its result",
 		w.t.lastStep.
 			got("the size of commitSubs is %v", w.subscriptions).
-			want("at most %v, the number of requests that are still waiting", len(waiting)))
+			want("at most %v, the number of requests that are still waiting", len(waiting)).
+			explainedIn(w.waitersLab(), "waiters/1"))
 }

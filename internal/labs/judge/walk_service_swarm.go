@@ -187,7 +187,8 @@ func (w *serviceWalk) refuseRequest() {
 		given("the server is not the leader, so Submit returns an error").
 			when("a client sends %v", words(cmd)).
 			got("%v", statusOf(status)).
-			want("%v", statusOf(rafttest.NotLeader)))
+			want("%v", statusOf(rafttest.NotLeader)).
+			explainedIn(w.waitersLab(), "refuse/1"))
 }
 
 // load gives a service a snapshot, unless it is empty, and then the committed entries after the index from.
@@ -197,7 +198,8 @@ func (w *serviceWalk) load(s *service, snapshot raft.CommitEntry, from raft.Inde
 			given("the service has applied the entries up to %v", len(w.history)).
 				when("it takes a snapshot").
 				got("the snapshot's index is %v", snapshot.Index).
-				want("at most %v", len(w.history)))
+				want("at most %v", len(w.history)).
+				explainedIn("part6", "service/1"))
 		from, snapshot.Term, s.snapshot = snapshot.Index, w.history[snapshot.Index-1].Term, snapshot
 		s.doing(fmt.Sprintf("the service receives a snapshot up to entry %d, with the data %s", from, quoted(string(snapshot.Command))))
 		s.do(kvwire.Request{Commit: &snapshot})
@@ -251,7 +253,8 @@ func (w *serviceWalk) fallBehind() {
 			given("%v is waiting for entry %v of term %v", words(s.cmd), s.entry.Index, s.entry.Term).
 				when("the service catches up from another server's snapshot").
 				got("%v", statusOf(status)).
-				want("%v", statusOf(rafttest.FailedCommit)))
+				want("%v", statusOf(rafttest.FailedCommit)).
+				explainedIn("part6", "service/3"))
 	}
 	for i, g := range w.gets {
 		_, _, w.gets[i].skipped = g.answer()
@@ -304,6 +307,7 @@ func (w *serviceWalk) checkGet(g waitingGet) bool {
 		given("%v has the read index %v", words(g.cmd), g.entry.Index).
 			when("the store has applied the entries up to %v", len(w.history)).
 			got("%v", responseOf(g.answer)).
-			want("%v", wanted))
+			want("%v", wanted).
+			explainedIn("part7", "service/1"))
 	return ok
 }
