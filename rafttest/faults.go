@@ -68,6 +68,7 @@ func (c *Cluster) Restart(s *Server) {
 	c.check.restarted(s)
 	c.step(s, "starts", nil, func() (effects Effects) {
 		s.node, effects = c.start(s)
+		c.trace.follow(s.node)
 		if node, ok := s.node.(ClockNode); ok {
 			node.UseClock(c.Now)
 		}

@@ -24,7 +24,8 @@ type trace struct {
 	lines   []*line
 	total   int
 	printed int
-	step    *line // the latest step of a server
+	step    *line    // the latest step of a server
+	logged  []string // what a service has logged since the last print
 }
 
 // line is one event of the trace.
@@ -86,6 +87,20 @@ func (t *trace) print(tb TB) {
 		tb.Helper()
 		tb.Logf("%v", t.lines[t.printed%len(t.lines)])
 	}
+	for _, text := range t.logged {
+		tb.Helper()
+		tb.Logf("             %s", parttest.Printable(text, mostBytes))
+	}
+	t.logged = nil
+}
+
+// follow adds the lines that a node's service logs to the printed trace, each below its step.
+func (t *trace) follow(node Node) {
+	var write func(string)
+	if *traceFlag {
+		write = func(text string) { t.logged = append(t.logged, text) }
+	}
+	parttest.FollowLog(node, write)
 }
 
 // Trace returns the latest n events as lines of text. There are at most 40.
@@ -198,6 +213,9 @@ func (c *Cluster) fail(format string, args ...any) {
 
 func (c *Cluster) end(v parttest.Verdict) {
 	c.t.Helper()
+	if len(c.trace.logged) > 0 { // the failing step has not been printed yet
+		c.trace.print(c.t)
+	}
 	v.Problem = parttest.PrintableLines(v.Problem, mostBytes)
 	c.failure = v.Problem
 	if judge, ok := c.t.(parttest.Judge); ok {

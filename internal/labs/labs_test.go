@@ -49,6 +49,7 @@ func TestImports(t *testing.T) {
 		"import _ \"unsafe\"\n//go:linkname exit os.Exit": "unsafe",
 		"import \"C\"":                          "C here",
 		"//line other.go:1\nimport \"os/exec\"": "part4/f.go:3:8: you cannot use os/exec",
+		"import \"log\"":                        "you cannot use log here; use fmt.Printf instead",
 		"func f( {}":                            "part4/f.go:2",
 	} {
 		err := l.checkImports("f.go", []byte("package raft\n"+text+"\n"))

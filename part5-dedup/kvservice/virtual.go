@@ -13,7 +13,14 @@ import (
 type Virtual struct{ kvs *KVService }
 
 // NewVirtual returns the service of server id, which submits its commands to rs.
-func NewVirtual(id raft.ServerID, rs Raft) Virtual { return Virtual{New(id, rs, nil)} }
+// If rs has a Logf method, the service logs to it.
+func NewVirtual(id raft.ServerID, rs Raft) Virtual {
+	kvs := New(id, rs, nil)
+	if logger, ok := rs.(interface{ Logf(string, ...any) }); ok && kvs.Log == nil {
+		kvs.Log = logger.Logf
+	}
+	return Virtual{kvs}
+}
 
 // Start submits a command. answer returns the answer for the client. Before there is one,
 // ok is false.

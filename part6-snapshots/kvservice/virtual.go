@@ -14,9 +14,13 @@ type Virtual struct{ kvs *KVService }
 
 // NewVirtual returns the service of server id, which submits its commands to rs.
 // snapshotEvery is its KVService.SnapshotEvery.
+// If rs has a Logf method, the service logs to it.
 func NewVirtual(id raft.ServerID, rs Raft, snapshotEvery raft.Index) Virtual {
 	kvs := New(id, rs, nil)
 	kvs.SnapshotEvery = snapshotEvery
+	if logger, ok := rs.(interface{ Logf(string, ...any) }); ok && kvs.Log == nil {
+		kvs.Log = logger.Logf
+	}
 	return Virtual{kvs}
 }
 

@@ -2,6 +2,7 @@
 package part4
 
 import (
+	"raftkv/internal/parttest"
 	raft "raftkv/part3-persistence"
 	"raftkv/part4-kvservice/kvservice"
 	"raftkv/rafttest"
@@ -11,15 +12,24 @@ import (
 // Service is one server: part 4's service and part 3's algorithm under it.
 type Service struct {
 	part3.Node
-	log *part3.Submitter
-	kvs kvservice.Virtual
+	logSource
+	link *link
+	kvs  kvservice.Virtual
+}
+
+type logSource = parttest.LogSource
+
+// link is the service's Raft, and also receives the lines that it logs.
+type link struct {
+	part3.Submitter
+	parttest.ServiceLog
 }
 
 // NewService starts a server: rafttest.NewKV(t, 3, part4.NewService).
 func NewService(id raft.ServerID, peerIDs []raft.ServerID, disk *raft.MapStorage) (Service, rafttest.Effects) {
 	node, effects := part3.NewNode(id, peerIDs, disk)
-	log := &part3.Submitter{Node: node}
-	return Service{node, log, kvservice.NewVirtual(id, log)}, effects
+	l := &link{Submitter: part3.Submitter{Node: node}}
+	return Service{node, l.Source(), l, kvservice.NewVirtual(id, l)}, effects
 }
 
 func (s Service) Call(r rafttest.Request) (func() (rafttest.Answer, bool), rafttest.Effects) {
@@ -27,7 +37,7 @@ func (s Service) Call(r rafttest.Request) (func() (rafttest.Answer, bool), raftt
 	return func() (rafttest.Answer, bool) {
 		status, result, ok := answer()
 		return rafttest.Answer{Result: rafttest.Result(status), Value: result.ResultValue, Found: result.ResultFound}, ok
-	}, s.log.Take()
+	}, s.link.Take()
 }
 
 func (s Service) Apply(e rafttest.Entry)  { s.kvs.Apply(part3.CommitEntry(e)) }

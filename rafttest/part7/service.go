@@ -1,6 +1,7 @@
 package part7
 
 import (
+	"raftkv/internal/parttest"
 	"raftkv/part5-dedup/api"
 	raft "raftkv/part7-reads"
 	"raftkv/part7-reads/kvservice"
@@ -10,13 +11,17 @@ import (
 // Service is one server: the service and the algorithm under it.
 type Service struct {
 	Node
+	logSource
 	link *link
 }
+
+type logSource = parttest.LogSource
 
 // link connects a key/value service to its Node. The service uses link as its Raft, and the Node
 // uses link as its state machine. The service calls its Raft in the middle of a request, so link
 // keeps the effects of that call until Service.Call can return them.
 type link struct {
+	parttest.ServiceLog
 	node     Node
 	kvs      kvservice.Virtual
 	out      rafttest.Effects // the effects of the service's latest request
@@ -30,7 +35,7 @@ func NewService(id raft.ServerID, peerIDs []raft.ServerID, disk *raft.MapStorage
 	l.kvs = kvservice.NewVirtual(id, l, snapshotEvery)
 	node, effects := start(id, peerIDs, disk, l)
 	l.node = node
-	return Service{node, l}, effects
+	return Service{node, l.Source(), l}, effects
 }
 
 func (l *link) Submit(command []byte) (raft.Index, raft.Term, error) {

@@ -205,3 +205,14 @@ func TestTheHintIsAboutTheFailureShown(t *testing.T) {
 		require.Equal(t, c.want.command(), r.Clearest().Hint, "%+v", r.Clearest())
 	}
 }
+
+func TestATraceShowsWhatTheServiceLogs(t *testing.T) {
+	for _, c := range []struct{ part, dir, id string }{
+		{"part5", "part5-dedup", "dedup/1"}, {"part5", "part5-dedup", "dedup/2"}, {"part6", "part6-snapshots", "service/1"},
+	} {
+		logs := "--- " + c.dir + "/kvservice/kvservice.go\n func (kvs *KVService) apply(entry raft.CommitEntry) {\n+\tkvs.kvlog(\"at %d\", entry.Index)\n"
+		var trace strings.Builder
+		require.NoError(t, Show(t.Context(), []string{buildChanged(t, c.part, logs)}, c.part, Check{ID: c.id}, 1, &trace))
+		require.Contains(t, trace.String(), "prints | [kv 1] at 2\n", c.id)
+	}
+}

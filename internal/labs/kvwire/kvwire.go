@@ -12,6 +12,7 @@ import (
 	"runtime"
 
 	"raftkv/internal/labs/fields"
+	"raftkv/internal/labs/raftwire"
 	"raftkv/internal/parttest"
 	raft "raftkv/part3-persistence"
 	"raftkv/rafttest/program"
@@ -76,6 +77,7 @@ func Serve[C any, S ~string, R any, V service[C, S, R]](start func(id raft.Serve
 		must(json.Unmarshal(line, &r))
 		if log == nil {
 			log = &Log{}
+			raftwire.FollowLog(log.Source())
 			kvs = start(r.Server, log)
 			log.apply = kvs.Apply
 		}
@@ -125,6 +127,7 @@ func must(err error) {
 
 // Log is the raft.Server of the service. The request says where it puts a command.
 type Log struct {
+	parttest.ServiceLog
 	request   Request
 	submitted []byte
 	snapshot  *raft.CommitEntry

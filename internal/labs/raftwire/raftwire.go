@@ -8,11 +8,13 @@ package raftwire
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"slices"
 	"strconv"
 
 	"raftkv/internal/labs/fields"
+	"raftkv/internal/parttest"
 	"raftkv/rafttest"
 	"raftkv/rafttest/program"
 )
@@ -25,6 +27,18 @@ const Service = "service"
 // The program answers each line of input with true if a get can run while the service applies an entry,
 // which is a bug.
 const Overlap = "overlap"
+
+// PrintLog is the argument that makes the program print what its service logs with kvlog.
+const PrintLog = "print-log"
+
+// FollowLog is [parttest.FollowLog] for a lab's program, which prints the lines only if it has the argument [PrintLog].
+func FollowLog(node any) {
+	var write func(string)
+	if slices.Contains(os.Args[1:], PrintLog) {
+		write = func(line string) { fmt.Fprintln(os.Stderr, line) }
+	}
+	parttest.FollowLog(node, write)
+}
 
 // Output is a snapshot that the server has delivered, its answer to a read, or its refusal of a change.
 type Output struct {
@@ -84,11 +98,12 @@ func (p Part[ID, D, E]) Serve() {
 	}, p.Format)
 }
 
-// Serve is [program.Serve] for a lab: it also obeys the arguments [KeepSent], [SlowDisk] and [fields.Argument].
+// Serve is [program.Serve] for a lab: it also obeys the arguments [KeepSent], [SlowDisk], [PrintLog] and [fields.Argument].
 func Serve[ID ~uint64, D any, N rafttest.Node](start rafttest.Start[ID, D, N], f program.Format[D]) {
 	f.Fields = fields.Report
 	program.Serve(func(id ID, peers []ID, disk *D) (node rafttest.Node, effects rafttest.Effects) {
 		node, effects = start(id, peers, disk)
+		FollowLog(node)
 		if slices.Contains(os.Args[1:], SlowDisk) {
 			node = slowDisk{node.(rafttest.LogNode)}
 		}
