@@ -15,7 +15,7 @@ const (
 // after the other until it has an answer. All attempts of a call have the same
 // ClientID and RequestID.
 type Client struct {
-	kv            *KV
+	kv            func() *KV // a function for the same reason as in serverBulk
 	id            int
 	assumedLeader int
 	requests      int
@@ -25,7 +25,7 @@ type Client struct {
 
 // Client returns a new client. The trace calls the first client A, the second B.
 func (kv *KV) Client() *Client {
-	a := &Client{kv: kv, id: len(kv.clients) + 1, assumedLeader: 1}
+	a := &Client{kv: func() *KV { return kv }, id: len(kv.clients) + 1, assumedLeader: 1}
 	kv.clients = append(kv.clients, a)
 	return a
 }
@@ -67,25 +67,25 @@ type attempt struct {
 // Put sets key to value. Like all calls, it waits for the answer and returns the value
 // that the key had before; "" if there was none.
 func (a *Client) Put(key, value string) string {
-	a.kv.t.Helper()
+	a.kv().t.Helper()
 	return a.StartPut(key, value).Wait()
 }
 
 // Append appends value to the value of key.
 func (a *Client) Append(key, value string) string {
-	a.kv.t.Helper()
+	a.kv().t.Helper()
 	return a.StartAppend(key, value).Wait()
 }
 
 // CAS sets key to value if its value is compare.
 func (a *Client) CAS(key, compare, value string) string {
-	a.kv.t.Helper()
+	a.kv().t.Helper()
 	return a.Start(Request{Op: "cas", Key: key, Compare: compare, Value: value}).Wait()
 }
 
 // Get returns the value of key.
 func (a *Client) Get(key string) string {
-	a.kv.t.Helper()
+	a.kv().t.Helper()
 	return a.StartGet(key).Wait()
 }
 
@@ -105,15 +105,15 @@ func (a *Client) StartGet(key string) *Call { return a.Start(Request{Op: "get", 
 // Start sends any request, and returns at once. It fills in the request's ClientID and
 // RequestID.
 func (a *Client) Start(r Request) *Call {
-	a.kv.t.Helper()
+	a.kv().t.Helper()
 	if a.call != nil && !a.call.Done() {
-		a.kv.fail("%v still waits for %v: make another client", a, a.call.request)
+		a.kv().fail("%v still waits for %v: make another client", a, a.call.request)
 	}
 	a.requests++
 	r.ClientID, r.RequestID = a.id, a.requests
-	a.call = &Call{client: a, request: r, began: a.kv.moment()}
-	a.kv.calls = append(a.kv.calls, a.call)
-	a.kv.emit(Event{Kind: "call", Client: a.id, Text: r.String()})
+	a.call = &Call{client: a, request: r, began: a.kv().moment()}
+	a.kv().calls = append(a.kv().calls, a.call)
+	a.kv().emit(Event{Kind: "call", Client: a.id, Text: r.String()})
 	a.try(a.call)
 	return a.call
 }
@@ -140,7 +140,7 @@ func (call *Call) Duplicate() bool { return call.answer.Result == Duplicate }
 // moment later, so a test can crash the server in between.
 func (call *Call) Committed() bool {
 	for _, p := range call.places {
-		if e := call.client.kv.check.committed[p.index]; e.by != nil && e.Term == p.term {
+		if e := call.client.kv().check.committed[p.index]; e.by != nil && e.Term == p.term {
 			return true
 		}
 	}
@@ -149,14 +149,14 @@ func (call *Call) Committed() bool {
 
 // Wait waits until the client has its answer, and returns Value.
 func (call *Call) Wait() string {
-	kv := call.client.kv
+	kv := call.client.kv()
 	kv.t.Helper()
 	kv.runUntil(call.Done, func() stall {
 		const goal = "the client receives its result"
 		if call.Committed() {
 			return stall{call.describe(), "the request is committed, but the client is still waiting or retrying", goal}
 		}
-		if l := kv.Leader(); l != nil && l.status.CommitIndex == len(l.log) { // replication is not what holds it up
+		if l := kv.Leader(); l != nil && l.status.CommitIndex == len(l.Log()) { // replication is not what holds it up
 			return stall{call.describe(), "the leader has committed its whole log, but the client is still waiting or retrying", goal}
 		}
 		return stall{call.describe(), "the request is not committed; " + kv.diagnose(call.describe(), goal).got, goal}
@@ -179,7 +179,7 @@ func (kv *KV) HearAgain(a *Client) {
 // try sends a call's request to the assumed leader. If there is no answer, the client
 // asks the next server.
 func (a *Client) try(call *Call) {
-	kv, s := a.kv, a.kv.Server(a.assumedLeader)
+	kv, s := a.kv(), a.kv().Server(a.assumedLeader)
 	at := &attempt{call: call, server: s}
 	at.giveUpAfter(answerTimeout)
 	request := Waiting{Kind: "request", From: a.id, To: s.id, Body: call.request, Text: fmt.Sprintf("%v asks %v: %v", a, s, call.request)}
@@ -198,17 +198,17 @@ func (a *Client) try(call *Call) {
 func (at *attempt) giveUpAfter(wait time.Duration) {
 	call, a, s := at.call, at.call.client, at.server
 	text := fmt.Sprintf("%v asks the next server if %v has not answered", a, s)
-	a.kv.client(wait, text, func() bool { return !at.over && !call.Done() }, func() {
+	a.kv().client(wait, text, func() bool { return !at.over && !call.Done() }, func() {
 		at.over = true
-		a.kv.note("%v has no answer from %v", a, s)
-		a.kv.emit(Event{Kind: "timeout", Client: a.id, Server: s})
+		a.kv().note("%v has no answer from %v", a, s)
+		a.kv().emit(Event{Kind: "timeout", Client: a.id, Server: s})
 		a.askNext(call)
 	})
 }
 
 // askNext sends the request of a call to the next server.
 func (a *Client) askNext(call *Call) {
-	a.assumedLeader = a.assumedLeader%len(a.kv.servers) + 1
+	a.assumedLeader = a.assumedLeader%len(a.kv().servers) + 1
 	a.try(call)
 }
 
@@ -216,9 +216,9 @@ func (a *Client) askNext(call *Call) {
 func (at *attempt) arrive() {
 	call, s := at.call, at.server
 	a := call.client
-	kv := a.kv
+	kv := a.kv()
 	kv.t.Helper()
-	if s.node == nil {
+	if s.Node() == nil {
 		kv.note("%v asks %v, which is down", a, s)
 		kv.emitArrival(lostByCrash)
 		at.giveUpAfter(refusedPause)
@@ -229,7 +229,7 @@ func (at *attempt) arrive() {
 	kv.emitArrival("")
 	kv.step(s, fmt.Sprintf("%v asks: %v", a, call.request), nil, func() Effects {
 		var effects Effects
-		at.answer, effects = s.node.(Service).Call(call.request)
+		at.answer, effects = s.Node().(Service).Call(call.request)
 		if effects.Index != 0 {
 			at.place = place{effects.Index, effects.Term}
 			call.places = append(call.places, at.place)
@@ -262,7 +262,7 @@ func (kv *KV) sendAnswers(s *Server) {
 // send sends the answer of the server to the client.
 func (at *attempt) send(answer Answer) {
 	a, s := at.call.client, at.server
-	kv := a.kv
+	kv := a.kv()
 	message := Waiting{Kind: "answer", From: s.id, To: a.id, Text: fmt.Sprintf("%v hears from %v: %v", a, s, answer)}
 	if a.deaf || kv.rng.Float64() < kv.loss {
 		kv.note("%v answers %v: %v; lost on the way", s, a, answer)
@@ -275,19 +275,19 @@ func (at *attempt) send(answer Answer) {
 // receive gives the answer to the client.
 func (at *attempt) receive(answer Answer) {
 	call, a := at.call, at.call.client
-	a.kv.emitArrival("")
+	a.kv().emitArrival("")
 	if at.over || call.Done() {
 		return // the client no longer waits for this server
 	}
 	at.over = true
-	a.kv.note("%v hears from %v: %v", a, at.server, answer)
+	a.kv().note("%v hears from %v: %v", a, at.server, answer)
 	if answer.Result == NotLeader || answer.Result == FailedCommit {
 		text := fmt.Sprintf("%v asks the next server", a)
-		a.kv.client(refusedPause, text, func() bool { return !call.Done() }, func() { a.askNext(call) })
+		a.kv().client(refusedPause, text, func() bool { return !call.Done() }, func() { a.askNext(call) })
 		return
 	}
-	call.answer, call.ended = answer, a.kv.moment()
-	a.kv.emit(Event{Kind: "return", Client: a.id, Text: answer.String()})
+	call.answer, call.ended = answer, a.kv().moment()
+	a.kv().emit(Event{Kind: "return", Client: a.id, Text: answer.String()})
 }
 
 // client schedules an event of a client.

@@ -75,17 +75,14 @@ func (o *once) first() bool {
 
 // Server is one of the servers of a Cluster.
 type Server struct {
-	c      *Cluster
 	id     int
-	node   Node // nil while it is down
-	life   int  // counts starts and crashes
+	bulk   func() *serverBulk
+	life   int // counts starts and crashes
 	timers [3]int
 
 	// The state after the latest step. It stays while the server is down.
 	status   Status
-	log      []Entry // from index 1 on, also the entries that the snapshot covers
-	snapshot int     // the last of these
-	applied  []Entry // since the latest start, or covered by the snapshot that it has loaded
+	snapshot int // the last entry that the snapshot covers
 
 	configuration Configuration // all servers, unless the node is a MemberNode
 	compacting    bool          // a call of CompactNode.Compact is scheduled
@@ -96,6 +93,18 @@ type Server struct {
 	patient        bool // see letTimeOut
 	received       int  // counts its messages
 }
+
+// serverBulk has the large fields of a Server. A failed assertion of a library such as testify prints everything that it
+// can reach through pointers, which would be the whole cluster. It cannot look into a function, so a Server keeps these
+// fields behind one.
+type serverBulk struct {
+	cluster *Cluster
+	node    Node    // nil while the server is down
+	log     []Entry // from index 1 on, including the entries that the snapshot covers
+	applied []Entry // since the latest start, or covered by the snapshot that it has loaded
+}
+
+func (s *Server) cluster() *Cluster { return s.bulk().cluster }
 
 // New starts n servers. start starts the algorithm of each server. If a server
 // breaks a rule of Raft, the test fails.
@@ -139,7 +148,8 @@ func newCluster[ID ~uint64, D any, N Node](t TB, seed uint64, n int, start Start
 		all.Voters = append(all.Voters, id)
 	}
 	for _, id := range all.Voters {
-		c.servers = append(c.servers, &Server{c: c, id: id, dropAfter: -1, configuration: all})
+		bulk := &serverBulk{cluster: c}
+		c.servers = append(c.servers, &Server{id: id, bulk: func() *serverBulk { return bulk }, dropAfter: -1, configuration: all})
 	}
 	if o, ok := t.(Observer); ok {
 		c.observer = o.Observe(c)
@@ -199,7 +209,7 @@ func (c *Cluster) Others(s *Server) []*Server {
 
 // Running returns the servers that are not down.
 func (c *Cluster) Running() []*Server {
-	return slices.DeleteFunc(slices.Clone(c.servers), func(s *Server) bool { return s.node == nil })
+	return slices.DeleteFunc(slices.Clone(c.servers), func(s *Server) bool { return s.Node() == nil })
 }
 
 // ID returns the server's id, from 1 on.
@@ -208,22 +218,22 @@ func (s *Server) ID() int { return s.id }
 func (s *Server) String() string { return "server " + strconv.Itoa(s.id) }
 
 // Running reports whether the server is not down.
-func (s *Server) Running() bool { return s.node != nil }
+func (s *Server) Running() bool { return s.Node() != nil }
 
 // Status returns the server's state. While the server is down, it returns the last
 // state.
 func (s *Server) Status() Status { return s.status }
 
 // Node returns the server's algorithm, nil while it is down.
-func (s *Server) Node() Node { return s.node }
+func (s *Server) Node() Node { return s.bulk().node }
 
 // Log returns the server's log. While the server is down, it returns the last log.
-func (s *Server) Log() []Entry { return s.log }
+func (s *Server) Log() []Entry { return s.bulk().log }
 
 // Applied returns the commands that the server has applied since it started.
 func (s *Server) Applied() []string {
 	commands := []string{}
-	for _, e := range s.applied {
+	for _, e := range s.bulk().applied {
 		if e.Command != nil {
 			commands = append(commands, string(e.Command))
 		}
@@ -234,11 +244,11 @@ func (s *Server) Applied() []string {
 // leads reports whether a server leads a majority: with itself, more than half of
 // the voters are in its term and connected to it.
 func (c *Cluster) leads(s *Server) bool {
-	if s.node == nil || s.status.State != leader {
+	if s.Node() == nil || s.status.State != leader {
 		return false
 	}
 	return c.quorum(s.configuration, func(other *Server) bool {
-		return other.node != nil && other.status.Term == s.status.Term && c.Connected(s, other) && c.Connected(other, s)
+		return other.Node() != nil && other.status.Term == s.status.Term && c.Connected(s, other) && c.Connected(other, s)
 	})
 }
 
@@ -308,14 +318,14 @@ func (c *Cluster) Submit(command string) *Submission {
 // Submit gives a command to this server, whether or not it leads, and returns
 // at once.
 func (s *Server) Submit(command string) *Submission {
-	s.c.t.Helper()
-	node, ok := s.node.(LogNode)
+	s.cluster().t.Helper()
+	node, ok := s.Node().(LogNode)
 	if !ok {
-		s.c.fail("%v takes no commands: it is down or has no log", s)
+		s.cluster().fail("%v takes no commands: it is down or has no log", s)
 	}
 	sub := &Submission{Command: command, Server: s}
-	s.c.inputs++
-	s.c.step(s, "a client submits "+command, nil, func() Effects {
+	s.cluster().inputs++
+	s.cluster().step(s, "a client submits "+command, nil, func() Effects {
 		effects := node.Submit([]byte(command))
 		sub.Index, sub.Term = effects.Index, effects.Term
 		return effects
@@ -328,20 +338,20 @@ func (sub *Submission) Refused() bool { return sub.Index == 0 }
 
 // Committed reports whether the command is committed.
 func (sub *Submission) Committed() bool {
-	e, ok := sub.Server.c.check.committed[sub.Index]
+	e, ok := sub.Server.cluster().check.committed[sub.Index]
 	return ok && e.Term == sub.Term
 }
 
 // Lost reports whether another entry was committed in the command's place.
 func (sub *Submission) Lost() bool {
-	e, ok := sub.Server.c.check.committed[sub.Index]
+	e, ok := sub.Server.cluster().check.committed[sub.Index]
 	return ok && e.Term != sub.Term
 }
 
 // WaitCommitted waits until the command is committed. If the command was refused or
 // lost, the test fails.
 func (sub *Submission) WaitCommitted() {
-	c := sub.Server.c
+	c := sub.Server.cluster()
 	c.t.Helper()
 	if sub.Refused() {
 		c.fail("%v refused %s: it is a %s", sub.Server, sub.Command, sub.Server.status.State)
@@ -418,5 +428,5 @@ func (c *Cluster) WaitAllEqual() []string {
 
 func (c *Cluster) allEqual() bool {
 	l := c.Leader()
-	return l != nil && !slices.ContainsFunc(c.members(), func(s *Server) bool { return len(s.applied) != len(l.log) })
+	return l != nil && !slices.ContainsFunc(c.members(), func(s *Server) bool { return len(s.bulk().applied) != len(l.Log()) })
 }

@@ -1,15 +1,18 @@
 package rafttest_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"raftkv/rafttest"
 	"raftkv/rafttest/part1"
 	"raftkv/rafttest/part3"
+	"raftkv/rafttest/part5"
 )
 
 // A failure says what went wrong, and how to repeat the run.
@@ -204,4 +207,25 @@ func TestHarmOneMessage(t *testing.T) {
 		}
 		require.Equal(t, test.arrivals, arrivals, name)
 	}
+}
+
+// complaint is a test that keeps the message of a failed assertion.
+type complaint string
+
+func (c *complaint) Errorf(format string, args ...any) { *c = complaint(fmt.Sprintf(format, args...)) }
+
+func TestAFailedAssertionIsShort(t *testing.T) {
+	c := rafttest.NewKV(t, 3, part5.NewService)
+	for range 20 {
+		c.Client().Put("x", "1")
+	}
+	old := c.CrashLeader()
+	for _, pair := range [][2]any{
+		{old, c.WaitForLeader()}, {c.Servers(), c.Running()}, {c.Client(), c.Client()}, {c.Client().StartGet("x"), c.Client().StartGet("y")},
+	} {
+		var message complaint
+		require.False(t, assert.Equal(&message, pair[0], pair[1]))
+		require.Less(t, len(message), 3000, message)
+	}
+	require.Equal(t, c.Others(old), c.Running())
 }

@@ -25,7 +25,7 @@ func (c *Cluster) checkPartStep(s *Server, was Status, extended bool, e Effects)
 	if now.State != leader {
 		return
 	}
-	if _, hasLog := s.node.(LogNode); hasLog && (len(s.log) == 0 || s.log[len(s.log)-1].Term != now.Term) {
+	if _, hasLog := s.Node().(LogNode); hasLog && (len(s.Log()) == 0 || s.Log()[len(s.Log())-1].Term != now.Term) {
 		c.t.Helper()
 		c.fail("A leader begins its term with an empty entry: %v leads term %d, but has no entry of that term, so it cannot commit the older entries", s, now.Term)
 	}
@@ -75,16 +75,16 @@ func (c *Cluster) checkPartLeader(s *Server, was Status) {
 		c.failHarm(broke("A leader needs a majority (CAN-2)", "%v leads term %d, but only %d of %d servers have voted for it in that term", s, now.Term, c.count(voters, elects), len(voters)).
 			want("it remains a candidate"))
 	}
-	node, ok := s.node.(progressNode)
+	node, ok := s.Node().(progressNode)
 	if !ok {
 		return
 	}
-	for n := now.CommitIndex + 1; n <= len(s.log); n++ {
+	for n := now.CommitIndex + 1; n <= len(s.Log()); n++ {
 		has := func(peer *Server) bool { _, match, _ := node.Progress(peer.id); return peer == s || match >= n }
 		if !c.majority(voters, has) {
 			return
 		}
-		if s.log[n-1].Term == now.Term {
+		if s.Log()[n-1].Term == now.Term {
 			c.t.Helper()
 			c.fail("A majority is enough (LEAD-4): %v knows that %d of %d servers have entry %d of its own term, but its commitIndex is %d",
 				s, c.count(voters, has), len(voters), n, now.CommitIndex)
@@ -121,7 +121,7 @@ func (c *Cluster) checkPartIsSteady(l *Server, heard int) {
 			c.fail("A server knows who leads: %v has had heartbeats from %v, but its leaderID is %d", s, l, s.status.LeaderID)
 		}
 	}
-	if _, ok := l.node.(ContactNode); ok {
+	if _, ok := l.Node().(ContactNode); ok {
 		c.checkPartContact(l)
 	}
 }
@@ -144,14 +144,14 @@ func (c *Cluster) checkPartContact(l *Server) {
 // checkPartMayWait checks a request that its server has not answered yet.
 func (c *Cluster) checkPartMayWait(at *attempt) {
 	s, p := at.server, at.place
-	switch n := len(s.applied); {
+	switch n := len(s.bulk().applied); {
 	case !c.strict:
 	case p.index == 0 && s.status.State == leader:
-		at.readLimit = len(s.log)
+		at.readLimit = len(s.Log())
 	case p.index == 0 && n >= at.readLimit: // until then, a read that the server has confirmed as the leader can wait
 		c.failRule(broke("Only the leader lets a client wait", "%v is a %s, and has not refused the request %q of %v", s, s.status.State, at.call, at.call.client).
 			want("an immediate NotLeader"))
-	case p.index != 0 && n >= p.index && s.applied[n-1].Term >= p.term:
+	case p.index != 0 && n >= p.index && s.bulk().applied[n-1].Term >= p.term:
 		c.failRule(broke("Every wait ends", "%v has put the request %q of %v at index %d in term %d. It has applied that index, but has not answered. "+
 			"If the entry is lost or a snapshot covers it, the answer is FailedCommit",
 			s, at.call, at.call.client, p.index, p.term).
@@ -183,8 +183,8 @@ func (c *Cluster) checkPartLogsAreShort() {
 	c.t.Helper()
 	c.RunFor(moment)
 	for _, s := range c.members() {
-		if _, ok := s.node.(CompactNode); ok && c.strict && len(s.applied)-s.snapshot >= longestLog {
-			c.fail("Snapshots keep the log short: %v has applied %d entries, but its snapshot covers only %d", s, len(s.applied), s.snapshot)
+		if _, ok := s.Node().(CompactNode); ok && c.strict && len(s.bulk().applied)-s.snapshot >= longestLog {
+			c.fail("Snapshots keep the log short: %v has applied %d entries, but its snapshot covers only %d", s, len(s.bulk().applied), s.snapshot)
 		}
 	}
 }

@@ -79,7 +79,7 @@ const submitTellsPlace = "Submit must return the index and term of the command's
 // misplaced returns a violation if a command is committed, but no log has ever had the index and term that Submit
 // returned for it. Otherwise it returns nil.
 func (sub *Submission) misplaced() *violation {
-	k := sub.Server.c.check
+	k := sub.Server.cluster().check
 	if _, exists := k.places[place{sub.Index, sub.Term}]; exists || sub.Refused() {
 		return nil
 	}
@@ -98,7 +98,7 @@ func (sub *Submission) stalled(what string) stall {
 	if v := sub.misplaced(); v != nil {
 		return stall{"no entry was committed at the index and term that Submit returned", v.Got, v.Want}
 	}
-	return sub.Server.c.notCommitted(what)
+	return sub.Server.cluster().notCommitted(what)
 }
 
 // addCircumstances tells a judge, which prints no trace, in what situation the cluster has failed.

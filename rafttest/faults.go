@@ -8,7 +8,7 @@ import (
 // Crash stops a server at once. Only its disk survives. Messages that it has sent
 // still arrive. If the server is down, Crash does nothing.
 func (c *Cluster) Crash(s *Server) {
-	if s.node != nil {
+	if s.Node() != nil {
 		c.crash(s, "crashes")
 	}
 }
@@ -23,10 +23,10 @@ func (c *Cluster) crash(s *Server, how string) {
 
 // stop ends the server's node.
 func (s *Server) stop() {
-	if node, ok := s.node.(StopNode); ok {
+	if node, ok := s.Node().(StopNode); ok {
 		node.Stop()
 	}
-	s.node = nil
+	s.bulk().node = nil
 }
 
 // CrashLeader waits for a leader, crashes it and returns it.
@@ -59,20 +59,20 @@ func (c *Cluster) crashIfVoted(s *Server, before Status) {
 // does nothing.
 func (c *Cluster) Restart(s *Server) {
 	c.t.Helper()
-	if s.node != nil {
+	if s.Node() != nil {
 		return
 	}
 	s.life++
-	s.applied, s.status, s.log, s.snapshot = nil, Status{}, nil, 0
+	s.bulk().applied, s.status, s.bulk().log, s.snapshot = nil, Status{}, nil, 0
 	s.compacting = false
 	c.check.restarted(s)
 	c.step(s, "starts", nil, func() (effects Effects) {
-		s.node, effects = c.start(s)
-		c.trace.follow(s.node)
-		if node, ok := s.node.(ClockNode); ok {
+		s.bulk().node, effects = c.start(s)
+		c.trace.follow(s.Node())
+		if node, ok := s.Node().(ClockNode); ok {
 			node.UseClock(c.Now)
 		}
-		_, chance := s.node.(interface{ chance() })
+		_, chance := s.Node().(interface{ chance() })
 		c.chance = c.chance || chance
 		return effects
 	})
@@ -277,7 +277,7 @@ func (c *Cluster) strike(fault Fault, end time.Duration) {
 	switch fault {
 	case CrashLeaders:
 		down := len(c.servers) - len(c.Running())
-		if s.node == nil || down >= (len(c.servers)-1)/2 || slices.ContainsFunc(c.servers, func(s *Server) bool { return s.crashInSave }) {
+		if s.Node() == nil || down >= (len(c.servers)-1)/2 || slices.ContainsFunc(c.servers, func(s *Server) bool { return s.crashInSave }) {
 			return
 		}
 		switch c.rng.IntN(3) {

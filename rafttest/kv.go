@@ -120,7 +120,7 @@ func (kv *KV) Expect(key, value string) {
 	}
 	kv.WaitAllEqual()
 	for _, s := range kv.members() {
-		if got := s.node.(Service).Data()[key]; got != value {
+		if got := s.Node().(Service).Data()[key]; got != value {
 			kv.failKey(key, broke("Results", "on %v %s is %q and not %q", s, key, got, value).
 				want("%v is %q on every server", key, value))
 		}
@@ -169,9 +169,9 @@ func (kv *KV) WaitDataEqual() map[string]string {
 	kv.t.Helper()
 	kv.WaitAllEqual()
 	first := kv.members()[0]
-	data := first.node.(Service).Data()
+	data := first.Node().(Service).Data()
 	for _, s := range kv.members()[1:] {
-		if other := s.node.(Service).Data(); !maps.Equal(data, other) {
+		if other := s.Node().(Service).Data(); !maps.Equal(data, other) {
 			keys := slices.Concat(slices.Sorted(maps.Keys(data)), slices.Sorted(maps.Keys(other)))
 			key := keys[slices.IndexFunc(keys, func(key string) bool { return held(data, key) != held(other, key) })]
 			kv.failKey(key, broke("State machine safety", "%v holds %s, but %v holds %s", first, held(data, key), s, held(other, key)).

@@ -101,7 +101,7 @@ func (c *Cluster) checkReplyTerm(s, peer *Server) {
 	c.reach("only a reply tells a server of a newer term", older < newer && s.received > before)
 	// A leader with goroutines can ignore the replies to its heartbeats, and send its next real request only
 	// after a backoff of many seconds. HashiCorp's Raft behaves like that.
-	if _, ticks := s.node.(TickNode); ticks && s.status.State == leader && !c.strict {
+	if _, ticks := s.Node().(TickNode); ticks && s.status.State == leader && !c.strict {
 		c.try(waitLimit, func() bool { return s.status.Term >= newer })
 	}
 	// A pre-vote can be for the next term. If the peer is in that term, its yes names no newer term.
@@ -129,7 +129,7 @@ func playFigure8(start func(n int) *Cluster) {
 		c.RunFor(moment)
 		if c.elect(first, voter) {
 			c.RunFor(time.Second) // (c) the first entry is on a majority, but that does not commit it
-			copied = !old.Refused() && len(voter.log) >= old.Index && voter.log[old.Index-1].Term == old.Term
+			copied = !old.Refused() && len(voter.Log()) >= old.Index && voter.Log()[old.Index-1].Term == old.Term
 			c.elect(second, voter) // (d) because it can still be overwritten
 		}
 	}

@@ -33,15 +33,15 @@ func (s *Server) Configuration() Configuration { return s.configuration }
 // ChangeConfiguration asks this server to change the voters, whether or not it is the leader. It
 // does not wait for the change to finish. It returns an error if the server refuses.
 func (s *Server) ChangeConfiguration(voters ...int) (err error) {
-	s.c.t.Helper()
-	node, ok := s.node.(MemberNode)
+	s.cluster().t.Helper()
+	node, ok := s.Node().(MemberNode)
 	if !ok {
-		s.c.fail("%v cannot change the voters: it is down or is no MemberNode", s)
+		s.cluster().fail("%v cannot change the voters: it is down or is no MemberNode", s)
 	}
-	if slices.ContainsFunc(voters, func(id int) bool { return id < 1 || id > len(s.c.servers) }) {
-		s.c.fail("the voters cannot be %v: the servers are 1 to %d", voters, len(s.c.servers))
+	if slices.ContainsFunc(voters, func(id int) bool { return id < 1 || id > len(s.cluster().servers) }) {
+		s.cluster().fail("the voters cannot be %v: the servers are 1 to %d", voters, len(s.cluster().servers))
 	}
-	s.c.step(s, fmt.Sprint("an operator asks for the voters ", voters), nil, func() (effects Effects) {
+	s.cluster().step(s, fmt.Sprint("an operator asks for the voters ", voters), nil, func() (effects Effects) {
 		effects, err = node.ChangeConfiguration(voters)
 		return effects
 	})

@@ -94,19 +94,19 @@ func (s *Server) recordedState(before *recordedState) *recordedState {
 	if before != nil {
 		now = *before
 	}
-	if same := commonPrefix(now.log, s.log); same == len(now.log) {
-		now.log = append(now.log, s.log[same:]...)
+	if same := commonPrefix(now.log, s.Log()); same == len(now.log) {
+		now.log = append(now.log, s.Log()[same:]...)
 	} else {
-		now.log = slices.Clone(s.log)
+		now.log = slices.Clone(s.Log())
 	}
-	if _, ok := s.node.(MemberNode); ok {
+	if _, ok := s.Node().(MemberNode); ok {
 		now.Configuration = s.configuration
 	}
 	// A service that has panicked can still hold the lock of its data.
-	if !s.c.panicked && (now.life != s.life || now.applied != len(s.applied) || s.node == nil) {
+	if !s.cluster().panicked && (now.life != s.life || now.applied != len(s.bulk().applied) || s.Node() == nil) {
 		now.Data = s.data()
 	}
-	now.Status, now.Snapshot, now.life, now.applied = s.status, s.snapshot, s.life, len(s.applied)
+	now.Status, now.Snapshot, now.life, now.applied = s.status, s.snapshot, s.life, len(s.bulk().applied)
 	if before != nil && now.equals(before) { // most steps are heartbeats
 		return before
 	}
@@ -124,7 +124,7 @@ func (s *recordedState) equals(before *recordedState) bool {
 // data returns a copy of the keys and values of a Service, or nil.
 func (s *Server) data() map[string]string {
 	defer func() { _ = recover() }() // a test that never asks for the data must pass with an unfinished method Data
-	if service, ok := s.node.(Service); ok {
+	if service, ok := s.Node().(Service); ok {
 		if data := service.Data(); len(data) <= mostKeys {
 			return maps.Clone(data)
 		}

@@ -56,14 +56,14 @@ func (kv *KV) RunWithoutFaults() {
 // apply gives a committed entry to a server's state machine, and notes whether the entry's write is
 // executed as often as it should be. A note fails no test, because part 4 executes a retry by design.
 func (kv *KV) apply(s *Server, e Entry) {
-	service, call := s.node.(Service), kv.callAt[place{e.Index, e.Term}]
+	service, call := s.Node().(Service), kv.callAt[place{e.Index, e.Term}]
 	if call == nil || call.request.Op == "get" || kv.recording == nil { // the notes are for the report of a test
 		service.Apply(e)
 		return
 	}
 	r, first := call.request, e.Index
 	for _, p := range call.places {
-		if p.index < first && s.applied[p.index-1].Term == p.term {
+		if p.index < first && s.bulk().applied[p.index-1].Term == p.term {
 			first = p.index
 		}
 	}

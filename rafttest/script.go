@@ -86,7 +86,7 @@ func (c *Cluster) elect(s *Server, others ...*Server) bool {
 		c.connectOnly(append([]*Server{s}, others...)...)
 		c.letTimeOut(s)
 		return c.try(3*time.Second, func() bool {
-			return s.node != nil && s.status.State == leader && !slices.ContainsFunc(others, func(o *Server) bool { return o.status.Term > s.status.Term })
+			return s.Node() != nil && s.status.State == leader && !slices.ContainsFunc(others, func(o *Server) bool { return o.status.Term > s.status.Term })
 		})
 	}
 	if attempt() {
@@ -94,14 +94,14 @@ func (c *Cluster) elect(s *Server, others ...*Server) bool {
 	}
 	// The clock of a TickNode stands still while it must not time out, so it protects its last leader for
 	// ever. If s has got no pre-vote, the others can time out alone, because that raises no term either.
-	_, ticks := s.node.(TickNode)
+	_, ticks := s.Node().(TickNode)
 	if !ticks || slices.ContainsFunc(others, func(o *Server) bool { return s.status.Term > o.status.Term }) || s.status.VotedFor == s.id {
 		return false
 	}
 	c.connectOnly()
 	c.letTimeOut(others...)
 	c.try(electionLimit, func() bool {
-		return !slices.ContainsFunc(others, func(o *Server) bool { return o.node != nil && o.status.State != "candidate" })
+		return !slices.ContainsFunc(others, func(o *Server) bool { return o.Node() != nil && o.status.State != "candidate" })
 	})
 	return attempt()
 }

@@ -14,7 +14,7 @@ func (c *Cluster) survey(describe func(*Server) string) string {
 	ids := map[string][]string{}
 	for _, s := range c.servers {
 		text := "down"
-		if s.node != nil {
+		if s.Node() != nil {
 			text = describe(s)
 		}
 		if ids[text] = append(ids[text], fmt.Sprint(s.id)); len(ids[text]) == 1 {
@@ -38,9 +38,9 @@ func (c *Cluster) roles() string {
 // progress says how far replication has come.
 func (c *Cluster) progress() string {
 	return c.survey(func(s *Server) string {
-		text := fmt.Sprintf("%s, last index %d, commitIndex %d", s.status.State, len(s.log), s.status.CommitIndex)
-		if len(s.applied) != s.status.CommitIndex {
-			text += fmt.Sprint(", applied up to ", len(s.applied))
+		text := fmt.Sprintf("%s, last index %d, commitIndex %d", s.status.State, len(s.Log()), s.status.CommitIndex)
+		if len(s.bulk().applied) != s.status.CommitIndex {
+			text += fmt.Sprint(", applied up to ", len(s.bulk().applied))
 		}
 		return text
 	})
@@ -97,7 +97,7 @@ func (c *Cluster) diagnose(missing, goal string) stall {
 
 // uncommitted describes the last entry that the leader l could commit but has not. got is "" if there is none.
 func (c *Cluster) uncommitted(l *Server) (got, want string) {
-	for i := len(l.log); i > max(l.status.CommitIndex, 0) && l.log[i-1].Term == l.status.Term; i-- {
+	for i := len(l.Log()); i > max(l.status.CommitIndex, 0) && l.Log()[i-1].Term == l.status.Term; i-- {
 		has := func(s *Server) bool { return s.sharedWith(l) >= i }
 		if !c.quorum(l.configuration, has) {
 			continue
@@ -115,18 +115,18 @@ func (c *Cluster) uncommitted(l *Server) (got, want string) {
 // lagBehind says what s has yet to do to catch up with the leader l, which can be nil. got is "" if there is nothing.
 func (s *Server) lagBehind(l *Server) (got, want string) {
 	switch {
-	case l == nil || s.node == nil:
+	case l == nil || s.Node() == nil:
 		return "", ""
-	case s != l && len(s.applied) < len(l.log) && (!s.c.Connected(l, s) || !s.c.Connected(s, l)):
+	case s != l && len(s.bulk().applied) < len(l.Log()) && (!s.cluster().Connected(l, s) || !s.cluster().Connected(s, l)):
 		return fmt.Sprintf("%v is partitioned from the leader (%v)", s, l), "it catches up once the partition has healed"
-	case s.sharedWith(l) < len(l.log):
-		return fmt.Sprintf("the leader's log ends at index %d, but %v's matches it only up to index %d", len(l.log), s, s.sharedWith(l)),
+	case s.sharedWith(l) < len(l.Log()):
+		return fmt.Sprintf("the leader's log ends at index %d, but %v's matches it only up to index %d", len(l.Log()), s, s.sharedWith(l)),
 			fmt.Sprintf("the leader sends the missing entries, and %v stores them", s)
 	case s.status.CommitIndex < l.status.CommitIndex:
 		return fmt.Sprintf("%v has all the entries, but its commitIndex is %d and the leader's is %d", s, s.status.CommitIndex, l.status.CommitIndex),
 			"it learns the leader's commitIndex from LeaderCommit"
-	case len(s.applied) < s.status.CommitIndex:
-		return fmt.Sprintf("%v has commitIndex %d, but has delivered entries only up to index %d", s, s.status.CommitIndex, len(s.applied)),
+	case len(s.bulk().applied) < s.status.CommitIndex:
+		return fmt.Sprintf("%v has commitIndex %d, but has delivered entries only up to index %d", s, s.status.CommitIndex, len(s.bulk().applied)),
 			"it delivers every committed entry to its state machine"
 	}
 	return "", ""
@@ -134,8 +134,8 @@ func (s *Server) lagBehind(l *Server) (got, want string) {
 
 // sharedWith returns the index up to which two servers' logs match.
 func (s *Server) sharedWith(other *Server) int {
-	n := min(len(s.log), len(other.log))
-	for n > 0 && s.log[n-1].Term != other.log[n-1].Term {
+	n := min(len(s.Log()), len(other.Log()))
+	for n > 0 && s.Log()[n-1].Term != other.Log()[n-1].Term {
 		n--
 	}
 	return n

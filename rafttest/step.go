@@ -28,23 +28,23 @@ func (c *Cluster) step(s *Server, what string, body any, event func() Effects) {
 			c.failPanic(s, broken)
 		}
 	}()
-	status, log, snapshot, configuration := s.status, s.log, s.snapshot, s.configuration
+	status, log, snapshot, configuration := s.status, s.Log(), s.snapshot, s.configuration
 	effects := event()
 	c.strict = c.strict || effects.strict
 	s.observe()
-	line.after, line.last = s.status, len(s.log)
+	line.after, line.last = s.status, len(s.Log())
 	c.carryOut(s, effects)
-	if s.node == nil { // it crashed in its write, so the write did not happen
-		s.status, s.log, s.snapshot, s.configuration = status, log, snapshot, configuration
+	if s.Node() == nil { // it crashed in its write, so the write did not happen
+		s.status, s.bulk().log, s.snapshot, s.configuration = status, log, snapshot, configuration
 		c.trace.print(c.t)
 		return
 	}
-	line.after, line.last = s.status, len(s.log) // Save can have changed them
+	line.after, line.last = s.status, len(s.Log()) // Save can have changed them
 	if v := c.check.afterStep(c, s); v != nil {
 		c.failHarm(v)
 	}
 	if c.strict {
-		c.checkPartStep(s, status, body != nil && len(s.log) > len(log), effects)
+		c.checkPartStep(s, status, body != nil && len(s.Log()) > len(log), effects)
 		c.checkPartMessages(s, status, body, effects)
 	}
 	if what == ticks && line == c.trace.latest() && len(line.changes()) == 0 {
@@ -58,52 +58,52 @@ func (c *Cluster) step(s *Server, what string, body any, event func() Effects) {
 
 // observe reads the state of the server's node.
 func (s *Server) observe() {
-	s.status = s.node.Status()
-	if node, ok := s.node.(MemberNode); ok {
+	s.status = s.Node().Status()
+	if node, ok := s.Node().(MemberNode); ok {
 		s.configuration = node.Configuration()
 	}
-	node, ok := s.node.(LogNode)
+	node, ok := s.Node().(LogNode)
 	if !ok {
 		return
 	}
 	log := node.Log()
-	if node, ok := s.node.(SnapshotNode); ok {
+	if node, ok := s.Node().(SnapshotNode); ok {
 		index, term := node.Snapshot()
 		log = s.withCovered(index, term, log)
 	}
 	for i := range log {
 		log[i].Index = i + 1
 	}
-	s.log = log
+	s.bulk().log = log
 }
 
 // withCovered returns the entries that a snapshot covers, up to the given one, followed by rest. The
 // checker knows these entries, because a snapshot covers only what a server has applied.
 func (s *Server) withCovered(index, term int, rest []Entry) []Entry {
 	known := 0 // so many covered entries were checked in an earlier step
-	if e := s.c.check.committed[s.snapshot]; s.snapshot <= index && e.by != nil && e.Term == s.log[s.snapshot-1].Term {
+	if e := s.cluster().check.committed[s.snapshot]; s.snapshot <= index && e.by != nil && e.Term == s.Log()[s.snapshot-1].Term {
 		known = s.snapshot
 	}
-	entries := s.log[:known:known]
-	if index == known && len(s.log) == index+len(rest) && commonPrefix(s.log[index:], rest) == len(rest) {
-		entries, rest = s.log, nil // most steps do not change the log
+	entries := s.Log()[:known:known]
+	if index == known && len(s.Log()) == index+len(rest) && commonPrefix(s.Log()[index:], rest) == len(rest) {
+		entries, rest = s.Log(), nil // most steps do not change the log
 	} else {
 		entries = slices.Grow(entries, index-known+len(rest))
 	}
 	for i := known + 1; i <= index; i++ {
-		e := s.c.check.committed[i]
+		e := s.cluster().check.committed[i]
 		switch {
 		case e.by != nil:
 			entries = append(entries, e.Entry)
-		case i <= len(s.log): // applied in this step
-			entries = append(entries, s.log[i-1])
+		case i <= len(s.Log()): // applied in this step
+			entries = append(entries, s.Log()[i-1])
 		default:
-			s.c.failHarm(broke("State machine safety", "the snapshot of %v covers entry %d, which no server has applied", s, i).
+			s.cluster().failHarm(broke("State machine safety", "the snapshot of %v covers entry %d, which no server has applied", s, i).
 				want("a snapshot covers only applied entries"))
 		}
 	}
 	if index > 0 && entries[index-1].Term != term {
-		s.c.failHarm(broke("State machine safety", "the snapshot of %v covers entry %d of term %d, but there the entry of term %d was committed",
+		s.cluster().failHarm(broke("State machine safety", "the snapshot of %v covers entry %d of term %d, but there the entry of term %d was committed",
 			s, index, term, entries[index-1].Term).
 			want("a snapshot has the term of its last entry"))
 	}
@@ -138,13 +138,13 @@ func (c *Cluster) carryOut(s *Server, e Effects) {
 	c.setTimer(s, heartbeatTimer, e.HeartbeatTimer)
 	c.setTimer(s, contactTimer, e.ContactTimer)
 	if s.hasLoaded(e) {
-		s.applied = slices.Clone(s.log[:s.snapshot])
+		s.bulk().applied = slices.Clone(s.Log()[:s.snapshot])
 	}
 	for _, entry := range e.Commit {
 		if v := c.check.applied(c, s, entry); v != nil {
 			c.failHarm(v)
 		}
-		s.applied = append(s.applied, entry)
+		s.bulk().applied = append(s.bulk().applied, entry)
 		c.committed(s, entry)
 	}
 	if e.Save != nil {
@@ -156,7 +156,7 @@ func (c *Cluster) carryOut(s *Server, e Effects) {
 // that it has not applied.
 func (s *Server) hasLoaded(e Effects) bool {
 	switch {
-	case s.snapshot <= len(s.applied):
+	case s.snapshot <= len(s.bulk().applied):
 		return false
 	case len(e.Commit) > 0:
 		return e.Commit[0].Index > s.snapshot
@@ -166,7 +166,7 @@ func (s *Server) hasLoaded(e Effects) bool {
 
 // compactIfDue schedules the compaction of a server's log, if a snapshot waits for it.
 func (c *Cluster) compactIfDue(s *Server) {
-	node, ok := s.node.(CompactNode)
+	node, ok := s.Node().(CompactNode)
 	if !ok || s.compacting || !node.SnapshotDue() {
 		return
 	}
@@ -184,7 +184,7 @@ const ticks = "ticks"
 
 // tick calls Tick again and again, until the server crashes.
 func (c *Cluster) tick(s *Server, life int) {
-	node, ok := s.node.(TickNode)
+	node, ok := s.Node().(TickNode)
 	if !ok {
 		return
 	}
@@ -211,7 +211,7 @@ func (c *Cluster) setTimer(s *Server, timer int, action TimerAction) {
 	if action == StopTimer {
 		return
 	}
-	life, number, node := s.life, s.timers[timer], s.node
+	life, number, node := s.life, s.timers[timer], s.Node()
 	wait, what, fire := Heartbeat, "heartbeat timer", node.HeartbeatTimeout
 	switch timer {
 	case contactTimer:
@@ -262,9 +262,9 @@ func (c *Cluster) send(from *Server, m Message) {
 		if c.marked.deliver.first() {
 			c.t.Helper()
 		}
-		if to.node == nil || !arrival.released && !c.Connected(from, to) {
+		if to.Node() == nil || !arrival.released && !c.Connected(from, to) {
 			c.trace.lost(c.Now(), from, m)
-			if to.node == nil {
+			if to.Node() == nil {
 				c.emitArrival(lostByCrash)
 			} else {
 				c.emitArrival(lostByCut)
@@ -273,7 +273,7 @@ func (c *Cluster) send(from *Server, m Message) {
 		}
 		c.emitArrival("")
 		to.received++
-		c.step(to, "hears from "+from.String(), m.Body, func() Effects { return to.node.Receive(m.Body) })
+		c.step(to, "hears from "+from.String(), m.Body, func() Effects { return to.Node().Receive(m.Body) })
 	})
 	if held {
 		c.held = append(c.held, arrival)

@@ -184,7 +184,7 @@ func (w *swarm) checkElection(s *Server) {
 	if !w.quorum(s.configuration, in) || !slices.Contains(s.configuration.Voters, s.id) || slices.ContainsFunc(group, differs) {
 		return
 	}
-	if _, ticks := s.node.(TickNode); !ticks && !slices.ContainsFunc(group, s.isBehind) {
+	if _, ticks := s.Node().(TickNode); !ticks && !slices.ContainsFunc(group, s.isBehind) {
 		w.letTimeOut(s)
 	}
 	w.connectOnly(group...)
@@ -201,7 +201,7 @@ func (s *Server) isBehind(other *Server) bool {
 		}
 		return []int{log[len(log)-1].Term, len(log)}
 	}
-	return slices.Compare(end(s.log), end(other.log)) < 0
+	return slices.Compare(end(s.Log()), end(other.Log())) < 0
 }
 
 func playSwarmOfElections(start func(n int) *Cluster) { newSwarm(start(5)).run() }
@@ -216,7 +216,7 @@ func playSwarm(start func(n int) *Cluster) {
 	w := newSwarm(c)
 	w.work = func(n int) {
 		for _, s := range c.leaders() {
-			for i := 0; i < n && s.node != nil; i++ {
+			for i := 0; i < n && s.Node() != nil; i++ {
 				s.Submit(c.command())
 				c.RunFor(time.Duration(c.rng.IntN(2)) * time.Millisecond)
 			}
@@ -225,7 +225,7 @@ func playSwarm(start func(n int) *Cluster) {
 	}
 	w.settle = func() {
 		// The paper lets a leader step back one entry at a time.
-		longest := slices.Max(Map(c.servers, func(s *Server) int { return len(s.log) }))
+		longest := slices.Max(Map(c.servers, func(s *Server) int { return len(s.Log()) }))
 		c.try(time.Second+time.Duration(longest)*4*Heartbeat, func() bool {
 			l := c.Leader()
 			return l != nil && !slices.ContainsFunc(c.members(), func(s *Server) bool { return s.isBehind(l) })
