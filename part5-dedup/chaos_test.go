@@ -165,3 +165,25 @@ func TestChaosExactlyOnce(t *testing.T) {
 		c.Expect("x", value)
 	})
 }
+
+// Three clients append while the leader crashes five times. No append may be lost or repeated.
+func TestLeaderCrashesFiveTimes(t *testing.T) {
+	c := rafttest.NewKV(t, 3, part5.NewService)
+	for _, letter := range []string{"a", "b", "c"} {
+		c.Go(func() {
+			client := c.Client()
+			for range 30 {
+				client.Append("x", letter)
+			}
+		})
+	}
+	for range 5 {
+		old := c.CrashLeader()
+		c.WaitForLeader()
+		c.Restart(old)
+		c.RunFor(200 * time.Millisecond)
+	}
+	c.Wait()
+	require.Len(t, c.Read("x"), 90, "each append must be carried out once")
+	require.NoError(t, c.Linearizable())
+}

@@ -15,7 +15,7 @@ const (
 // after the other until it has an answer. All attempts of a call have the same
 // ClientID and RequestID.
 type Client struct {
-	kv            func() *KV // a function for the same reason as in serverBulk
+	cluster       *func() *KV // a function as in serverBulk, and a pointer so that a Client is comparable
 	id            int
 	assumedLeader int
 	requests      int
@@ -25,10 +25,10 @@ type Client struct {
 
 // Client returns a new client. The trace calls the first client A, the second B.
 func (kv *KV) Client() *Client {
-	a := &Client{kv: func() *KV { return kv }, id: len(kv.clients) + 1, assumedLeader: 1}
-	kv.clients = append(kv.clients, a)
-	return a
+	return &Client{cluster: new(func() *KV { return kv }), id: int(kv.clients.Add(1)), assumedLeader: 1}
 }
+
+func (a *Client) kv() *KV { return (*a.cluster)() }
 
 func (a *Client) String() string {
 	if a.id > 26 {
@@ -106,6 +106,7 @@ func (a *Client) StartGet(key string) *Call { return a.Start(Request{Op: "get", 
 // RequestID.
 func (a *Client) Start(r Request) *Call {
 	a.kv().t.Helper()
+	defer a.kv().guard.enterAsGuest()()
 	if a.call != nil && !a.call.Done() {
 		a.kv().fail("%v still waits for %v: make another client", a, a.call.request)
 	}
@@ -166,12 +167,14 @@ func (call *Call) Wait() string {
 
 // LoseAnswersTo makes every answer to a client get lost, until HearAgain.
 func (kv *KV) LoseAnswersTo(a *Client) {
+	defer kv.guard.enterAsGuest()()
 	kv.noteNetwork("answers to %v get lost", a)
 	a.deaf = true
 }
 
 // HearAgain ends LoseAnswersTo.
 func (kv *KV) HearAgain(a *Client) {
+	defer kv.guard.enterAsGuest()()
 	kv.noteNetwork("answers to %v arrive again", a)
 	a.deaf = false
 }

@@ -39,7 +39,11 @@ type Cluster struct {
 	watch    parttest.Watch // notices a step that never ends
 
 	// One call of t.Helper for each function is enough. A call for each event would take a sixth of a test's time.
-	marked struct{ run, step, carryOut, deliver once }
+	marked struct{ exported, run, step, carryOut, deliver once }
+
+	guard guard
+	tasks []*task // the functions started by Go that have not returned
+	task  *task   // the one that is running; nil while the test itself runs
 
 	check    checker
 	trace    trace
@@ -166,6 +170,7 @@ func newCluster[ID ~uint64, D any, N Node](t TB, seed uint64, n int, start Start
 	}
 	if test, ok := t.(interface{ Cleanup(func()) }); ok {
 		test.Cleanup(func() {
+			defer c.guard.enter()()
 			for _, s := range c.servers {
 				s.stop()
 			}
@@ -266,6 +271,7 @@ func (c *Cluster) Leader() *Server {
 // WaitForLeader waits until a server leads a majority, and returns the server.
 func (c *Cluster) WaitForLeader() *Server {
 	c.t.Helper()
+	defer c.guard.enter()()
 	c.runUntil(func() bool { return c.Leader() != nil }, c.noLeader)
 	return c.Leader()
 }
@@ -275,6 +281,7 @@ func (c *Cluster) WaitForLeader() *Server {
 // it still leads; then use WaitForLeader.
 func (c *Cluster) CheckSingleLeader() *Server {
 	c.t.Helper()
+	defer c.guard.enter()()
 	c.runUntil(func() bool {
 		return len(c.leaders()) == 1 && c.Leader() != nil
 	}, func() stall {
@@ -295,6 +302,7 @@ func (c *Cluster) CheckSingleLeader() *Server {
 // CheckNoLeader lets two seconds pass. If a server leads a majority, the test fails.
 func (c *Cluster) CheckNoLeader() {
 	c.t.Helper()
+	defer c.guard.enter()()
 	for end := c.Now() + 2*time.Second; c.Now() < end; c.RunFor(MaxDelay) {
 		if s := c.Leader(); s != nil {
 			c.fail("%v leads in term %d, but no server should lead", s, s.status.Term)
@@ -312,6 +320,7 @@ type Submission struct {
 // Submit waits for a leader and gives it a command.
 func (c *Cluster) Submit(command string) *Submission {
 	c.t.Helper()
+	defer c.guard.enter()()
 	return c.WaitForLeader().Submit(command)
 }
 
@@ -319,6 +328,7 @@ func (c *Cluster) Submit(command string) *Submission {
 // at once.
 func (s *Server) Submit(command string) *Submission {
 	s.cluster().t.Helper()
+	defer s.cluster().guard.enter()()
 	node, ok := s.Node().(LogNode)
 	if !ok {
 		s.cluster().fail("%v takes no commands: it is down or has no log", s)
@@ -353,6 +363,7 @@ func (sub *Submission) Lost() bool {
 func (sub *Submission) WaitCommitted() {
 	c := sub.Server.cluster()
 	c.t.Helper()
+	defer c.guard.enter()()
 	if sub.Refused() {
 		c.fail("%v refused %s: it is a %s", sub.Server, sub.Command, sub.Server.status.State)
 	}
@@ -376,6 +387,7 @@ func (sub *Submission) WaitCommitted() {
 // the test fails.
 func (c *Cluster) Commit(commands ...string) {
 	c.t.Helper()
+	defer c.guard.enter()()
 	for _, command := range commands {
 		begin := c.Now()
 		var sub *Submission
@@ -411,6 +423,7 @@ func (c *Cluster) WaitApplied(s *Server, commands ...string) {
 // server", it leaves out those that are not in the leader's [Configuration].
 func (c *Cluster) WaitAllApplied(commands ...string) {
 	c.t.Helper()
+	defer c.guard.enter()()
 	for _, s := range c.members() {
 		c.WaitApplied(s, commands...)
 	}
@@ -420,6 +433,7 @@ func (c *Cluster) WaitAllApplied(commands ...string) {
 // leader. It returns the commands.
 func (c *Cluster) WaitAllEqual() []string {
 	c.t.Helper()
+	defer c.guard.enter()()
 	c.runUntil(c.allEqual, func() stall {
 		return c.diagnose("the servers did not all catch up", "every running server has committed and applied the leader's whole log")
 	})

@@ -31,9 +31,11 @@
 //
 // A call blocks until its result is there. A method whose name begins with Start
 // returns at once. If a call waits for more than 20 seconds of virtual time, the test
-// fails. A minute of virtual time takes a few milliseconds. Nothing here starts a
-// goroutine or reads a clock. Timeouts, delays and losses come from a seed, and the same
-// seed always gives the same run.
+// fails. A minute of virtual time takes a few milliseconds. Nothing here reads a clock.
+// Timeouts, delays and losses come from a seed, and the same seed always gives the same run.
+//
+// Only one goroutine at a time can use a cluster. For concurrent clients, use [Cluster.Go]
+// and [Cluster.Wait].
 //
 // # Failures
 //
@@ -51,7 +53,7 @@
 // that passes, add -v -rafttest.explore. To print every step, add -v -rafttest.trace.
 //
 // Reading order: node.go (what you implement), cluster.go (what tests call), stories.go,
-// conformance.go, step.go, time.go, faults.go, check.go (the rules), trace.go, kv.go,
+// conformance.go, step.go, time.go, tasks.go, guard.go, faults.go, check.go (the rules), trace.go, kv.go,
 // client.go, results.go, members.go, seeds.go, record.go, report.go, broken.go, course.go,
 // course_messages.go. Then the stories that steer
 // a run (script.go, late.go), and the runs that draw their own shape (swarm.go, swarm_kv.go).

@@ -8,6 +8,7 @@ import (
 // Crash stops a server at once. Only its disk survives. Messages that it has sent
 // still arrive. If the server is down, Crash does nothing.
 func (c *Cluster) Crash(s *Server) {
+	defer c.guard.enter()()
 	if s.Node() != nil {
 		c.crash(s, "crashes")
 	}
@@ -32,6 +33,7 @@ func (s *Server) stop() {
 // CrashLeader waits for a leader, crashes it and returns it.
 func (c *Cluster) CrashLeader() *Server {
 	c.t.Helper()
+	defer c.guard.enter()()
 	s := c.WaitForLeader()
 	c.Crash(s)
 	return s
@@ -59,6 +61,7 @@ func (c *Cluster) crashIfVoted(s *Server, before Status) {
 // does nothing.
 func (c *Cluster) Restart(s *Server) {
 	c.t.Helper()
+	defer c.guard.enter()()
 	if s.Node() != nil {
 		return
 	}
@@ -82,6 +85,7 @@ func (c *Cluster) Restart(s *Server) {
 // RestartAll crashes all servers at once, as if the power failed, and starts them again.
 func (c *Cluster) RestartAll() {
 	c.t.Helper()
+	defer c.guard.enter()()
 	for _, s := range c.servers {
 		c.Crash(s)
 	}
@@ -92,6 +96,7 @@ func (c *Cluster) RestartAll() {
 
 // Cut cuts the connection of two servers. Messages on the way are lost too.
 func (c *Cluster) Cut(a, b *Server) {
+	defer c.guard.enterAsGuest()()
 	c.setCuts(a, b, 1)
 	c.noteNetwork("the connection between %v and %v is cut", a, b)
 }
@@ -104,6 +109,7 @@ func (c *Cluster) setCuts(a, b *Server, cuts int) {
 
 // CutOneWay cuts one direction. Messages in the other direction arrive.
 func (c *Cluster) CutOneWay(from, to *Server) {
+	defer c.guard.enterAsGuest()()
 	c.network.Link(from.id, to.id).Cuts = 1
 	c.noteNetwork("messages from %v to %v get lost", from, to)
 }
@@ -111,6 +117,7 @@ func (c *Cluster) CutOneWay(from, to *Server) {
 // Isolate cuts each of the given servers off from all others. They still run, and
 // clients reach them.
 func (c *Cluster) Isolate(servers ...*Server) {
+	defer c.guard.enterAsGuest()()
 	for _, s := range servers {
 		for _, other := range c.Others(s) {
 			c.setCuts(s, other, 1)
@@ -121,12 +128,14 @@ func (c *Cluster) Isolate(servers ...*Server) {
 
 // DropAfter lets a server send n more messages. Later messages are lost.
 func (c *Cluster) DropAfter(s *Server, n int) {
+	defer c.guard.enterAsGuest()()
 	s.dropAfter = n
 	c.emitNetwork("%v can send %d more messages", s, n)
 }
 
 // Lose makes a part of all messages get lost, from 0 for none to 1 for all.
 func (c *Cluster) Lose(part float64) {
+	defer c.guard.enterAsGuest()()
 	c.loss = part
 	c.emitNetwork("%.3g%% of the messages get lost", 100*part)
 }
@@ -134,6 +143,7 @@ func (c *Cluster) Lose(part float64) {
 // Delay makes a part of all messages take up to two election timeouts longer, from 0
 // for none to 1 for all. Such a message can arrive after its election is over.
 func (c *Cluster) Delay(part float64) {
+	defer c.guard.enterAsGuest()()
 	c.late = part
 	c.emitNetwork("%.3g%% of the messages are late", 100*part)
 }
@@ -158,6 +168,7 @@ func (c *Cluster) DoubleMessage(number int) bool {
 }
 
 func (c *Cluster) tamper(number int, verb string, how func(m *event)) bool {
+	defer c.guard.enterAsGuest()()
 	m := c.find(func(w Waiting) bool { return w.Number == number && w.isMessage() })
 	if m != nil {
 		c.emitNetwork("the network %s one %s", verb, m.what.Kind)
@@ -169,6 +180,7 @@ func (c *Cluster) tamper(number int, verb string, how func(m *event)) bool {
 // TimeOut makes the election timer of a server fire next. If the timer is not running,
 // TimeOut returns false.
 func (c *Cluster) TimeOut(s *Server) bool {
+	defer c.guard.enterAsGuest()()
 	timer := c.find(func(w Waiting) bool { return w.From == s.id && w.Text == "election timer" })
 	if timer == nil {
 		return false
@@ -182,6 +194,7 @@ func (c *Cluster) TimeOut(s *Server) bool {
 // Heal repairs the connections of the given servers. Without servers, it repairs the
 // whole network. Servers that are down stay down.
 func (c *Cluster) Heal(servers ...*Server) {
+	defer c.guard.enterAsGuest()()
 	if len(servers) == 0 {
 		c.network.Heal()
 		c.noteNetwork("the network is healed")
@@ -241,6 +254,7 @@ func (c *Cluster) Chaos(span time.Duration, faults ...Fault) {
 
 // StartChaos is Chaos, but returns at once.
 func (c *Cluster) StartChaos(span time.Duration, faults ...Fault) {
+	defer c.guard.enterAsGuest()()
 	if len(faults) == 0 {
 		faults = []Fault{CrashLeaders, IsolateServers, CutLinks, LoseMessages, DelayMessages}
 		if c.forgets {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 
 	"raftkv/rafttest/lincheck"
 )
@@ -79,7 +80,7 @@ const (
 // KV is a cluster of key/value servers and their clients.
 type KV struct {
 	*Cluster
-	clients []*Client
+	clients atomic.Int64 // how many there are; a test may create one while another goroutine uses the cluster
 	calls   []*Call
 	open    map[*Server][]*attempt // the requests that a server has not answered
 	callAt  map[place]*Call
@@ -114,6 +115,7 @@ func (kv *KV) Read(key string) string {
 // and that all answers so far are Linearizable.
 func (kv *KV) Expect(key, value string) {
 	kv.t.Helper()
+	defer kv.guard.enter()()
 	if got := kv.Read(key); got != value {
 		kv.failKey(key, broke("Results", "%s is %q and not %q", key, got, value).
 			want("%v is %q", key, value))
@@ -167,6 +169,7 @@ func linearizable(calls []*Call) error {
 // returns their keys and values. If the servers' data differ, the test fails.
 func (kv *KV) WaitDataEqual() map[string]string {
 	kv.t.Helper()
+	defer kv.guard.enter()()
 	kv.WaitAllEqual()
 	first := kv.members()[0]
 	data := first.Node().(Service).Data()

@@ -34,6 +34,7 @@ func (s *Server) Configuration() Configuration { return s.configuration }
 // does not wait for the change to finish. It returns an error if the server refuses.
 func (s *Server) ChangeConfiguration(voters ...int) (err error) {
 	s.cluster().t.Helper()
+	defer s.cluster().guard.enter()()
 	node, ok := s.Node().(MemberNode)
 	if !ok {
 		s.cluster().fail("%v cannot change the voters: it is down or is no MemberNode", s)
@@ -53,6 +54,7 @@ func (s *Server) ChangeConfiguration(voters ...int) (err error) {
 // fails.
 func (c *Cluster) ChangeConfiguration(voters ...int) {
 	c.t.Helper()
+	defer c.guard.enter()()
 	voters = slices.Compact(slices.Sorted(slices.Values(voters)))
 	var refusal error
 	for end := c.Now() + time.Minute; c.Now() < end; c.RunFor(Heartbeat) {

@@ -17,6 +17,7 @@ import (
 // clients append at the same time. It uses the keys x and y, which must be new.
 func (kv *KV) RunWithoutFaults() {
 	kv.t.Helper()
+	defer kv.guard.enter()()
 	l, a := kv.WaitForLeader(), kv.Client()
 	a.AskFirst(l)
 	for _, step := range []struct {

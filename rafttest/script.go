@@ -16,7 +16,9 @@ const moment = 6 * MaxDelay
 // try runs events until cond is true, and reports whether that happened within the limit.
 func (c *Cluster) try(limit time.Duration, cond func() bool) bool {
 	c.t.Helper()
-	for end := c.Now() + limit; !cond(); c.Step() {
+	defer c.guard.enter()()
+	defer c.wakeAt(c.Now()+limit, func() {})()
+	for end := c.Now() + limit; !cond(); c.runNext() {
 		if h := c.next(); h == nil || h.what.At > end {
 			c.clock.SkipTo(end)
 			return false

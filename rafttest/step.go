@@ -29,7 +29,7 @@ func (c *Cluster) step(s *Server, what string, body any, event func() Effects) {
 		}
 	}()
 	status, log, snapshot, configuration := s.status, s.Log(), s.snapshot, s.configuration
-	effects := event()
+	effects := c.guard.runNode(event)
 	c.strict = c.strict || effects.strict
 	s.observe()
 	line.after, line.last = s.status, len(s.Log())
@@ -128,7 +128,7 @@ func (c *Cluster) carryOut(s *Server, e Effects) {
 			c.failRule(broke("Termination", "%v asks for another save after each save. It must remember what it has saved", s).
 				want("no Save unless the term, the vote or the log has changed"))
 		}
-		saved = e.Save()
+		saved = c.guard.runNode(e.Save)
 		s.observe()
 	}
 	for _, m := range e.SendAfter {

@@ -223,6 +223,7 @@ func playChaos(start func(n int) *Cluster) {
 // have a message on its way, so WaitQuiet also returns after a second.
 func (c *Cluster) WaitQuiet() {
 	c.t.Helper()
+	defer c.guard.enter()()
 	busy := func(w Waiting) bool {
 		return w.Kind == "message" || w.At-c.Now() <= MaxDelay+time.Millisecond && w.Text != ticks
 	}

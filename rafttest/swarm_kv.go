@@ -19,6 +19,7 @@ type SwarmOptions struct {
 // must be [KV.Linearizable]. Use it with [EachSeed].
 func (kv *KV) Swarm(o SwarmOptions) {
 	kv.t.Helper()
+	defer kv.guard.enter()()
 	kv.atLeastOnce = o.AtLeastOnce
 	w := &kvSwarm{swarm: newSwarm(kv.Cluster), kv: kv, options: o}
 	for range w.size() {

@@ -86,6 +86,15 @@ func (c *Cluster) next() *event { return c.find(func(Waiting) bool { return true
 // Step runs the next event: a message arrives, a timer fires, or a client asks. If
 // there is no event, it returns false.
 func (c *Cluster) Step() bool {
+	if c.marked.exported.first() {
+		c.t.Helper()
+	}
+	defer c.guard.enter()()
+	return c.runNext()
+}
+
+// runNext is Step for a caller that has entered the guard.
+func (c *Cluster) runNext() bool {
 	if c.marked.run.first() {
 		c.t.Helper()
 	}
@@ -93,11 +102,16 @@ func (c *Cluster) Step() bool {
 	if h == nil {
 		return false
 	}
+	if c.task != nil {
+		c.guard.lend(c.task.pause)
+		return true
+	}
 	for c.clock.Step() != h { // the events before it are not valid
 	}
 	c.due = h.what
 	c.checkStorm()
 	h.do()
+	c.resumeTasks()
 	return true
 }
 
@@ -118,9 +132,11 @@ func (c *Cluster) Waiting() []Waiting {
 // RunFor lets virtual time pass.
 func (c *Cluster) RunFor(span time.Duration) {
 	c.t.Helper()
-	end := c.Now() + span
-	for h := c.next(); h != nil && h.what.At <= end; h = c.next() {
-		c.Step()
+	defer c.guard.enter()()
+	end, woken := c.Now()+span, false
+	defer c.wakeAt(end, func() { woken = true })()
+	for h := c.next(); !woken && h != nil && h.what.At <= end; h = c.next() {
+		c.runNext()
 	}
 	c.clock.SkipTo(end)
 }
@@ -129,7 +145,10 @@ func (c *Cluster) RunFor(span time.Duration) {
 // virtual time, the test fails.
 func (c *Cluster) RunUntil(cond func() bool) {
 	c.t.Helper()
-	c.runUntil(cond, func() stall {
+	c.runUntil(func() (met bool) {
+		c.guard.lend(func() { met = cond() })
+		return met
+	}, func() stall {
 		return stall{"the condition of RunUntil did not become true", c.progress(), "the cluster reaches the state that the test is waiting for"}
 	})
 }
@@ -137,7 +156,9 @@ func (c *Cluster) RunUntil(cond func() bool) {
 // runUntil is RunUntil. problem explains a timeout.
 func (c *Cluster) runUntil(cond func() bool, problem func() stall) {
 	c.t.Helper()
+	defer c.guard.enter()()
 	end, first := c.Now()+waitLimit, c.serial
+	defer c.wakeAt(end, func() {})()
 	for !cond() {
 		if c.serial > first+waitEvents && c.strict {
 			c.failLiveness(problem(), fmt.Sprintf("after %d messages and timers. Does a refusal cause the same request again?", waitEvents))
@@ -145,6 +166,6 @@ func (c *Cluster) runUntil(cond func() bool, problem func() stall) {
 		if h := c.next(); h == nil || h.what.At > end {
 			c.failLiveness(problem(), fmt.Sprintf("within %v of virtual time", waitLimit))
 		}
-		c.Step()
+		c.runNext()
 	}
 }

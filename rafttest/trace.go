@@ -213,6 +213,7 @@ func (c *Cluster) fail(format string, args ...any) {
 
 func (c *Cluster) end(v parttest.Verdict) {
 	c.t.Helper()
+	c.guard.check(true)
 	if len(c.trace.logged) > 0 { // the failing step has not been printed yet
 		c.trace.print(c.t)
 	}

@@ -1,0 +1,89 @@
+package rafttest_test
+
+import (
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	raft "raftkv/part3-persistence"
+	"raftkv/rafttest"
+	"raftkv/rafttest/part5"
+)
+
+// hooked is part 5 with a hook that runs in each heartbeat's step.
+type hooked struct {
+	part5.Service
+	hook func()
+}
+
+func (h hooked) HeartbeatTimeout() rafttest.Effects {
+	h.hook()
+	return h.Service.HeartbeatTimeout()
+}
+
+func newHooked(t rafttest.TB, hook func(c *rafttest.KV)) (c *rafttest.KV) {
+	return rafttest.NewKV(t, 3, func(id raft.ServerID, peers []raft.ServerID, disk *raft.MapStorage) (hooked, rafttest.Effects) {
+		s, effects := part5.NewService(id, peers, disk)
+		return hooked{s, func() { hook(c) }}, effects
+	})
+}
+
+func panicOf(f func()) (broken any) {
+	defer func() { broken = recover() }()
+	f()
+	return nil
+}
+
+func TestOverlappingGoroutinesAreToldAboutGo(t *testing.T) {
+	for name, intrude := range map[string]func(c *rafttest.KV){
+		"the same method": func(c *rafttest.KV) { c.RunFor(time.Millisecond) },
+		"a client":        func(c *rafttest.KV) { c.Client().Append("x", "a") },
+		"a crash":         func(c *rafttest.KV) { c.CrashLeader() },
+	} {
+		var second any
+		r := new(recorder)
+		c := newHooked(r, func(c *rafttest.KV) { inGoroutine(func() { second = panicOf(func() { intrude(c) }) }) })
+		require.Contains(t, panicOf(func() { c.RunFor(time.Second) }), "Use Cluster.Go", name)
+		require.Contains(t, second, "Use Cluster.Go", name)
+		require.Empty(t, r.failure, "there must be no verdict on Raft")
+	}
+}
+
+func TestGoroutinesCanTakeTurns(t *testing.T) {
+	c := rafttest.NewKV(t, 3, part5.NewService)
+	t.Run("subtest", func(*testing.T) { c.Client().Append("x", "a") })
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	for range 3 {
+		client := c.Client() // needs no lock
+		wg.Go(func() {
+			mu.Lock()
+			defer mu.Unlock()
+			client.Append("x", "a")
+		})
+	}
+	wg.Wait()
+	c.RunUntil(func() bool {
+		inGoroutine(func() { c.Client().Append("x", "a") })
+		return true
+	})
+	c.Expect("x", "aaaaa")
+}
+
+func TestCallbacksCanUseTheCluster(t *testing.T) {
+	var once sync.Once
+	c := newHooked(t, func(c *rafttest.KV) {
+		once.Do(func() { inGoroutine(func() { c.Isolate(c.Leader()) }) })
+	})
+	c.OnLost = func(w rafttest.Waiting) {
+		c.Heal()
+		c.Crash(c.Server(w.To))
+		c.Go(func() { c.Client().Append("x", "a") })
+	}
+	c.RunFor(time.Second)
+	c.Wait()
+	require.Len(t, c.Running(), 2)
+	c.Expect("x", "a")
+}
