@@ -907,6 +907,8 @@ import "embed"
 //go:embed internal/promised/testdata/d8cf94f/part3_test.go.txt
 //go:embed internal/promised/testdata/d8cf94f/statemachine_test.go.txt
 //go:embed internal/promised/testdata/d8cf94f/store_test.go.txt
+//go:embed internal/published/[a-zA-Z0-9]*.go
+//go:embed internal/published/parts.txt
 //go:embed internal/scenario/[a-zA-Z0-9]*.go
 //go:embed internal/scenario/testdata/breaks.md
 //go:embed internal/shrink/[a-zA-Z0-9]*.go

@@ -20,12 +20,16 @@ import (
 	"raftkv/internal/bugs"
 	"raftkv/internal/kv/disk"
 	"raftkv/internal/kv/release"
+	"raftkv/internal/published"
 )
 
-// nameOtherRelease warns if the command c is about to use the sources in a clone of another release.
-func nameOtherRelease(c *cobra.Command) {
-	usesSources := []string{"autograder", "check", "explore", "grade", "hint", "scenario", "skeleton", "starter", "zoo"}
-	if words := strings.Fields(c.CommandPath()); len(words) < 2 || !slices.Contains(usesSources, words[1]) {
+// warnOfOtherSources warns if the command c is about to use the sources in a clone of another release, or if a lab is
+// about to use an edited part.
+func warnOfOtherSources(c *cobra.Command) {
+	usesLabs := []string{"autograder", "check", "grade", "hint", "skeleton", "starter"}
+	usesSources := append([]string{"explore", "scenario", "zoo"}, usesLabs...)
+	words := strings.Fields(c.CommandPath())
+	if len(words) < 2 || !slices.Contains(usesSources, words[1]) {
 		return
 	}
 	root, err := bugs.Root(".")
@@ -39,6 +43,11 @@ func nameOtherRelease(c *cobra.Command) {
 	}
 	if theirs != release.Number {
 		fmt.Fprintf(c.ErrOrStderr(), "warning: this is raftlab %s, but it uses the sources of release %s in %s\n", release.Number, theirs, root)
+	}
+	if what := published.Edits(os.DirFS(root)); what != "" && slices.Contains(usesLabs, words[1]) {
+		fmt.Fprintf(c.ErrOrStderr(), "warning: %s in %s\n"+
+			"The labs take their provided code and \"our version\" from there. To get the released code, undo the edit in your clone\n"+
+			"(git status lists it), and rebuild raftlab if you have built it since.\n", what, root)
 	}
 }
 

@@ -63,7 +63,7 @@ func TestZooTrySaysThatABugDoesNotFitAPart(t *testing.T) {
 	require.ErrorContains(t, err, "changes no file of part1-election")
 }
 
-func TestACloneOfAnotherReleaseIsNamed(t *testing.T) {
+func TestACloneThatDiffersFromThisReleaseIsNamed(t *testing.T) {
 	warning := func(args ...string) string {
 		var stderr strings.Builder
 		c := newCommand()
@@ -73,7 +73,7 @@ func TestACloneOfAnotherReleaseIsNamed(t *testing.T) {
 		_ = c.Execute() // the clone below has no labs
 		return stderr.String()
 	}
-	require.Empty(t, warning("hint", "votes/1", "--part", "part1"))
+	require.NotContains(t, warning("hint", "votes/1", "--part", "part1"), "this is raftlab")
 
 	clone := t.TempDir()
 	require.NoError(t, os.CopyFS(clone, fstest.MapFS{
@@ -83,4 +83,10 @@ func TestACloneOfAnotherReleaseIsNamed(t *testing.T) {
 	t.Chdir(clone)
 	require.Regexp(t, `^warning: this is raftlab `+release.Number+`, but it uses the sources of release 0\.9 in .*\n$`, warning("check"))
 	require.Empty(t, warning("hash", "--seeds", "0"), "this command uses no sources")
+
+	require.NoError(t, os.CopyFS(clone, fstest.MapFS{
+		"internal/published/parts.txt": {Data: []byte("ce013625030b part1-election/raft.go\n")},
+		"part1-election/raft.go":       {Data: []byte("an experiment")},
+	}))
+	require.Contains(t, warning("hint", "--take", "quorum"), "has been edited (part1-election/raft.go)")
 }

@@ -21,15 +21,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The test binary is also raftlab: if its first argument is a command, it runs that command.
-func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
-		main()
-		return
-	}
-	os.Exit(m.Run())
-}
-
 // raftlab runs the program and returns what it prints and whether it exits with 0.
 func raftlab(t *testing.T, args ...string) (string, bool) {
 	t.Helper()

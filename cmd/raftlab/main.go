@@ -71,7 +71,7 @@ func newCommand() *cobra.Command {
 			}
 			c.SetOut(plainText{c.OutOrStdout()})
 			c.SetErr(plainText{c.ErrOrStderr()})
-			nameOtherRelease(c)
+			warnOfOtherSources(c)
 		},
 	}
 	root.SetVersionTemplate("{{.Version}}\n")

@@ -2,15 +2,15 @@ package labs
 
 import (
 	"bytes"
-	"crypto/sha1"
 	_ "embed"
-	"fmt"
 	"maps"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"raftkv/internal/published"
 )
 
 //go:embed released.txt
@@ -21,8 +21,7 @@ func IsReleased(text []byte) bool { return isReleased("", text) }
 
 // isReleased reports whether a release had a file with this path and this text. The path "" matches all files.
 func isReleased(name string, text []byte) bool {
-	object := sha1.Sum(fmt.Appendf(nil, "blob %d\x00%s", len(text), text)) // as git names a file
-	return strings.Contains(released, fmt.Sprintf("%x %s", object[:6], name))
+	return strings.Contains(released, published.Hash(text)+" "+name)
 }
 
 // isEdited reports whether a student's copy of a given file is neither our file nor that of a release.

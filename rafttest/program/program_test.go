@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/published"
 	raft "raftkv/part1-election"
 	"raftkv/rafttest"
 	"raftkv/rafttest/part1"
@@ -26,7 +27,7 @@ func TestMain(m *testing.M) {
 		behave()
 		os.Exit(0)
 	}
-	os.Exit(m.Run())
+	published.Main(m)
 }
 
 var programs = map[string]func(){

@@ -13,11 +13,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	parts "raftkv/internal/published"
 )
 
 func TestMain(m *testing.M) {
 	UnpackIfAsked()
-	m.Run()
+	parts.Main(m)
 }
 
 // archivedText is the text of lab/raft.go in all archives of testdata.

@@ -1,0 +1,9 @@
+package bugs
+
+import (
+	"testing"
+
+	"raftkv/internal/published"
+)
+
+func TestMain(m *testing.M) { published.Main(m) }

@@ -1,0 +1,9 @@
+package labs
+
+import (
+	"testing"
+
+	"raftkv/internal/published"
+)
+
+func TestMain(m *testing.M) { published.Main(m) }
