@@ -51,6 +51,7 @@ func (s *simulation) apply(n *node) {
 // applyEntry gives one entry to the replica.
 func (s *simulation) applyEntry(n *node, e raft.CommitEntry) {
 	if e.Kind == raft.EntrySnapshot {
+		n.service.installed = e.Index
 		s.restore(n, e)
 		return
 	}

@@ -69,6 +69,7 @@ var (
 	ServerTimeout              = newEvent(commands, "requests that the server gave up")
 	Forwarded                  = newEvent(commands, "requests forwarded to the leader")
 	ResultDropped              = newEvent(commands, "repetitions whose recorded result had been dropped")
+	SpareAnswered              = newEvent(full, "dropped results that a server filled in from its spare copies")
 	Halves                     = newEvent(full, "networks that fell into halves")
 	Bridge                     = newEvent(full, "halves joined by one server")
 	Ring                       = newEvent(full, "networks that were a ring")

@@ -18,6 +18,7 @@ type service struct {
 	replica     *replica.Replica
 	watches     watch.Table
 	peers       peerLedger
+	installed   raft.Index    // of the last snapshot that replaced the state
 	submitting  int           // commands that wait for the loop
 	freshAt     time.Duration // replica.FreshAt at the last stale read
 	freshSentAt time.Duration // when the leader sent what freshAt relies on
@@ -188,6 +189,7 @@ func (h requestHost) Answer(a replica.Answer) {
 			s.checkAnswerWithoutEntry(n, r, &a.Applied)
 		}
 		s.checkMarks(n, &r.command, &a)
+		a.Applied = s.checkSpares(n, r, a)
 		s.answer(r, answer{result: a.Applied.Result, operations: a.Applied.Operations, index: a.At.Index})
 	}
 }

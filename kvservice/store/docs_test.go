@@ -35,7 +35,8 @@ func TestTableOfTheSessionsPage(t *testing.T) {
 		"r is new, but the key does not have the version in `IfVersion`": {
 			Kind: KindPut, ClientID: c, RequestID: 6, AckedThrough: 5, Key: "x", Value: "!", IfVersion: new(uint64(7)),
 		},
-		"r is new, but the new value is too large": appending(c, 6, "x", strings.Repeat("!", int(short.ValueBytes))),
+		"r is new, but the new value is too large":            appending(c, 6, "x", strings.Repeat("!", int(short.ValueBytes))),
+		"r is new, but an `/add` finds no integer in the key": {Kind: KindAdd, ClientID: c, RequestID: 6, AckedThrough: 5, Key: "x", Amount: 1},
 		"r is new": appending(c, 6, "x", "!"),
 	}
 	require.Len(t, rows, len(play))
