@@ -15,7 +15,8 @@ import (
 // All pages of a scan come from the same point-in-time view of the state. If more pages follow, the
 // server keeps the view, and the next requests name it by its log index. A view keeps overwritten
 // values in memory, so the server limits the number and the age of its views; oldstates.go also limits
-// their bytes. Another server can answer the next page only if its state is at the same index.
+// their bytes. A server without that view can answer the next page only if no key has changed since
+// that index.
 const (
 	// keptScans is the number of views from which on a new scan evicts idle views. Scans that begin at
 	// the same index share a view.
@@ -36,10 +37,30 @@ const (
 
 // keptScan is a view that the server keeps for the next pages of a scan.
 type keptScan struct {
-	view    *store.View
-	used    time.Time
-	stale   bool      // the leader has not confirmed that the view was up to date
-	freshAt time.Time // used to compute the age of a stale page; see KVService.freshAt
+	view       *store.View
+	lastChange lastChange // up to the view's index
+	used       time.Time
+	stale      bool      // the leader has not confirmed that the view was up to date
+	freshAt    time.Time // used to compute the age of a stale page; see KVService.freshAt
+}
+
+// lastChange holds the indexes of the last entries that may have changed what a scan returns. Many entries
+// change nothing, such as a new leader's empty entry, so a scan of an idle store survives an election.
+type lastChange struct{ keys, ttls raft.Index }
+
+// note takes in the entry that state has just applied.
+func (c *lastChange) note(state *store.Store, applied *store.Applied) {
+	if len(state.Changed()) > 0 {
+		c.keys = state.AppliedIndex()
+	} else if applied.Event == store.EventCommitted && state.Deadlines() > 0 {
+		c.ttls = state.AppliedIndex() // possibly a renewal
+	}
+}
+
+// continues reports whether the view has the same items as the state in which the scan began.
+func (state *keptScan) continues(r *api.ScanRequest) bool {
+	at, last := raft.Index(r.At), state.lastChange
+	return at <= state.view.AppliedIndex() && last.keys <= at && (last.ttls <= at || !r.WithTTL)
 }
 
 func (s *KVService) answerScan(ctx context.Context, r *request, q *api.ScanRequest) answerBytes {
@@ -71,7 +92,7 @@ func (s *KVService) keptPage(r *api.ScanRequest) *api.ScanResponse {
 	}
 	s.paging.Lock()
 	defer s.paging.Unlock()
-	state := s.keptScan(raft.Index(r.At))
+	state := s.keptScan(r)
 	if state == nil {
 		return nil
 	}
@@ -85,8 +106,9 @@ func (s *KVService) presentPage(r *api.ScanRequest) api.Response {
 	var state *keptScan
 	s.locked(func() {
 		state = &keptScan{view: s.replica.Store().View(), stale: r.Consistency == api.ConsistencyStale, freshAt: s.freshAt()}
+		state.lastChange = s.lastChange
 	})
-	if r.At != 0 && raft.Index(r.At) != state.view.AppliedIndex() {
+	if r.At != 0 && !state.continues(r) {
 		return s.refuse(api.StatusScanExpired, fmt.Sprintf(
 			"server %d does not have the state of index %d; servers keep a state for %v, and less if there are "+
 				"many scans or much of it is overwritten; begin the scan again, or omit the field At to continue in the newest state",
@@ -107,7 +129,7 @@ func (state *keptScan) page(r *api.ScanRequest) *api.ScanResponse {
 	} else {
 		answer.Items, answer.Next = state.items(r)
 	}
-	answer.AppliedIndex = uint64(state.view.AppliedIndex())
+	answer.AppliedIndex = cmp.Or(r.At, uint64(state.view.AppliedIndex()))
 	if state.stale || r.Consistency == api.ConsistencyStale {
 		answer.Stale, answer.AgeMillis = true, ageOf(state.freshAt)
 	}
@@ -135,12 +157,12 @@ func (state *keptScan) items(r *api.ScanRequest) (items []api.Item, next string)
 	return items, next
 }
 
-// keptScan returns the kept view at an index and marks it as used. It returns nil if there is none.
-func (s *KVService) keptScan(index raft.Index) *keptScan {
+// keptScan returns the oldest kept view that continues r, and marks it as used. It returns nil if there is none.
+func (s *KVService) keptScan(r *api.ScanRequest) *keptScan {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, k := range s.scans {
-		if k.view.AppliedIndex() == index {
+		if k.continues(r) {
 			k.used = time.Now()
 			return new(*k)
 		}

@@ -65,7 +65,7 @@ lines are missing.`,
 func (f *clientFlags) export(cmd *cobra.Command, scan kvclient.Scan, file *newFile) error {
 	out := cmd.OutOrStdout()
 	if file != nil {
-		out = file
+		out = file.File
 	}
 	meter := newMeter(cmd, "exported")
 	if isScreen(out) { // the exported lines already show the progress
@@ -73,10 +73,15 @@ func (f *clientFlags) export(cmd *cobra.Command, scan kvclient.Scan, file *newFi
 	}
 	return call(f, cmd, action{inSteps: true}, func(ctx context.Context, client *kvclient.KVClient) (keys int, err error) {
 		defer meter.clear()
-		_, err = f.printPages(ctx, client, scanOptions{Scan: scan, all: true}, func(items []api.Item) error {
-			keys += len(items)
-			meter.show(keys)
-			return writeRecords(out, items)
+		lines := &rewindable{out: out}
+		err = lines.scan(scan, func() error {
+			keys = 0
+			_, err := f.printPages(ctx, client, scanOptions{Scan: scan, all: true}, func(items []api.Item) error {
+				keys += len(items)
+				meter.show(keys)
+				return writeRecords(lines, items)
+			})
+			return err
 		})
 		if status, ok := errors.AsType[*kvclient.StatusError](err); ok && scan.WithTTL && status.Status == api.StatusBadRequest {
 			// The server may be too old to report TTLs. If so, the same scan succeeds without them.
