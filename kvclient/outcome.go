@@ -63,10 +63,13 @@ func headOf(answer api.Response) api.ErrorResponse {
 }
 
 // isRecorded reports whether a refusal comes from the execution of a write. The store records such a
-// refusal under the write's identity.
+// refusal under the write's identity. A BadRequest or TooLarge can also come from the checks before the log,
+// so it is known to be recorded only once the store repeats it.
 func isRecorded(answer api.Response) bool {
 	txn, isTxn := answer.(*api.TxnResponse)
-	return isTxn && txn.Failed != nil || headOf(answer).RespStatus == api.StatusConditionFailed
+	head := headOf(answer)
+	return isTxn && txn.Failed != nil || head.RespStatus == api.StatusConditionFailed ||
+		head.Duplicate && head.Outcome == api.OutcomeNotApplied
 }
 
 // coversEarlierCalls reports whether a refusal also shows that no earlier call with the same

@@ -64,8 +64,8 @@ class Store:
             if outcome == "applied" or answer.get("RespStatus") in ("ConditionFailed", "DuplicateRequest"):
                 return answer
             in_doubt = in_doubt or outcome != "not_applied"
-            # A refusal covers only this attempt, unless it has "Failed": the store has recorded such a refusal for all attempts.
-            if status < 500 and not answer.get("Damaged") and (not in_doubt or "Failed" in answer):
+            # A refusal covers only this attempt, unless it has "Failed" or "Duplicate": the store has recorded such a refusal for all attempts.
+            if status < 500 and not answer.get("Damaged") and (not in_doubt or "Failed" in answer or answer.get("Duplicate")):
                 raise Refused(answer["Error"])
             if time.monotonic() > end:
                 raise TimeoutError(f"{path}: {answer.get('Error')}")
