@@ -103,6 +103,7 @@ type Report struct {
 	NotApplied int // known not to be
 	Unknown    int // neither
 	Repeated   int // applied by an earlier attempt than the one that was answered
+	Lost       int // of those, how many did not get their result
 
 	Visits // of further clients, which each ask only one server
 
@@ -119,9 +120,9 @@ func (r Report) String() string {
 			faults = append(faults, fmt.Sprintf("%s %d", f, n))
 		}
 	}
-	text := fmt.Sprintf("%d operations: %d applied, %d not applied, %d unknown; %d applied by an earlier attempt; "+
+	text := fmt.Sprintf("%d operations: %d applied, %d not applied, %d unknown; %d applied by an earlier attempt, %d results lost; "+
 		"%d reads, %d scans and %d writes at fixed servers; longest gap %v, slowest call %v; %d processes killed; faults: %s",
-		r.Operations, r.Applied, r.NotApplied, r.Unknown, r.Repeated, r.Reads, r.Scans, r.Writes,
+		r.Operations, r.Applied, r.NotApplied, r.Unknown, r.Repeated, r.Lost, r.Reads, r.Scans, r.Writes,
 		r.LongestGap.Round(time.Millisecond), r.SlowestCall.Round(time.Millisecond), r.Kills, strings.Join(faults, ", "))
 	if r.Applications != nil {
 		text += "\n" + r.Applications.String()

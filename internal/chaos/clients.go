@@ -17,7 +17,7 @@ import (
 	"raftkv/rafttest/lincheck"
 )
 
-// clients append unique tokens, compare and set, and read. They write down each
+// clients append unique tokens, compare and set, read, and put large values (sizes.go). They write down each
 // call and its answer. Package load calls them and measures.
 type clients struct {
 	clientKind
@@ -33,6 +33,7 @@ type clients struct {
 	seen     map[string]string // the value of each key in the last answer about it
 	failed   error             // the first error
 	repeated int
+	lost     int // results
 	visits   Visits
 	scans    []scan
 	writes   []written
@@ -120,12 +121,19 @@ func (c *clients) call(client *kvclient.KVClient, number, n int, random *rand.Ra
 		Kind:   []lincheck.Kind{lincheck.Append, lincheck.Append, lincheck.CAS, lincheck.Get}[random.IntN(4)],
 		Key:    keyName(c.prefix(), random.IntN(c.keys)),
 	}
+	if random.IntN(putEvery) == 0 {
+		op.Kind, op.Key = lincheck.Put, keyName("large", number)
+	}
 	token := fmt.Sprintf("%d.%d;", number, n)
 	ctx, cancel := context.WithTimeout(context.Background(), c.timeout)
 	defer cancel()
 	var err error
 	var write kvclient.WriteResult
 	switch op.Kind {
+	case lincheck.Put:
+		op.Value = drawLabel(token, random)
+		op.Call = c.clock.Add(1)
+		write, err = client.Put(ctx, op.Key, padded(op.Value))
 	case lincheck.Append:
 		op.Value = token
 		op.Call = c.clock.Add(1)
@@ -143,13 +151,11 @@ func (c *clients) call(client *kvclient.KVClient, number, n int, random *rand.Ra
 	}
 	op.Return = c.clock.Add(1)
 	isLost := errors.Is(err, kvclient.ErrDuplicate) // applied, and the result is not known
-	if isLost {
-		err, write.Duplicate = nil, true
-	}
-	op.KeyFound, op.Before, op.Swapped, op.Answered = write.KeyFound, write.PrevValue, write.Swapped, !isLost
+	write.Duplicate = write.Duplicate || isLost
+	op.KeyFound, op.Before, op.Swapped, op.Answered = write.KeyFound, unpadded(write.PrevValue), write.Swapped, !isLost
 	var unknown *kvclient.UnknownError
 	switch {
-	case err == nil:
+	case err == nil, isLost:
 		op.Outcome = lincheck.Applied
 	case errors.As(err, &unknown):
 		op.Outcome = lincheck.Unknown
@@ -175,6 +181,10 @@ func (c *clients) note(op lincheck.Operation, err error, result kvclient.WriteRe
 	if result.Duplicate {
 		c.repeated++
 	}
+	if errors.Is(err, kvclient.ErrDuplicate) {
+		c.lost++ // no failure: after a restart from a snapshot, a correct store can lose a result
+		return
+	}
 	if result.Version != 0 {
 		c.writes = append(c.writes, written{op.Key, result.Version})
 	}
@@ -185,7 +195,6 @@ func (c *clients) note(op lincheck.Operation, err error, result kvclient.WriteRe
 		return
 	}
 	switch {
-	case !op.Answered:
 	case op.Kind == lincheck.Append:
 		c.seen[op.Key] = op.Before + op.Value
 	case op.Kind == lincheck.CAS && op.Swapped:
@@ -215,11 +224,11 @@ func (c *clients) check(ctx context.Context, report *Report, endpoints []string)
 			return fmt.Errorf("the healed cluster does not answer: %w", err)
 		}
 		op.Return = c.clock.Add(1)
-		op.KeyFound, op.Before = r.KeyFound, r.Value
+		op.KeyFound, op.Before = r.KeyFound, unpadded(r.Value)
 		c.history = append(c.history, op)
 		store[op.Key] = r.Value
 	}
-	report.Repeated, report.Visits = c.repeated, c.visits
+	report.Repeated, report.Lost, report.Visits = c.repeated, c.lost, c.visits
 	report.LongestGap = measured.LongestGap
 	report.SlowestCall = load.Percentile(measured.Latencies, 100)
 	report.Applied = measured.Calls[load.Applied]
@@ -250,7 +259,7 @@ func checkTokens(history []lincheck.Operation, store map[string]string) error {
 	for _, op := range history {
 		least, most := 0, 0
 		switch {
-		case op.Kind == lincheck.Get:
+		case op.Kind == lincheck.Get, op.Kind == lincheck.Put:
 			continue
 		case op.Outcome == lincheck.Unknown, op.Outcome == lincheck.Applied && op.Kind == lincheck.CAS && !op.Answered:
 			most = 1

@@ -26,8 +26,9 @@ func TestManySeedsReachTheHardCases(t *testing.T) {
 	}
 	for _, name := range []string{
 		"unknown and applied", "unknown and not applied", "resumed in time", "cancelled by a sibling", "disk full", "lock lost",
-		"session expired",
+		"session expired", "large result repeated",
 	} {
 		require.Positive(t, reached[name], name)
 	}
+	require.Less(t, 2*reached["result lost"], reached["large result repeated"], "only a snapshot can lose a result in these runs")
 }

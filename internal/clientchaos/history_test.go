@@ -131,10 +131,18 @@ func (h *history) checkOutcome(r *record, log string) {
 		} else {
 			h.count("unknown and not applied")
 		}
+	case errors.Is(r.err, kvclient.ErrDuplicate): // legal if the leader has restarted from a snapshot
+		require.True(h.t, applied, "%v is lost", r)
+		require.False(h.t, r.inTxn, "%v has lost the result of a transaction", r)
+		h.t.Logf("%v has lost its result", r)
+		h.count("result lost")
 	case r.succeeded():
 		require.True(h.t, applied, "%v is lost", r)
-		if r.err == nil && !r.inTxn {
+		if !r.inTxn {
 			require.Equal(h.t, log[:r.position], r.result.PrevValue, "%v has a wrong result", r)
+		}
+		if r.result.Duplicate && len(r.result.PrevValue) > 64<<10 {
+			h.count("large result repeated")
 		}
 		h.count("applied")
 	default:

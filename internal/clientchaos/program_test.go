@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -32,6 +33,11 @@ func runProgram(t *testing.T, c *kvtest.Cluster) *history {
 	h := &history{t: t, cases: map[string]int{}}
 	// The history does not record the writes of Lock and Unlock, so the locks have a client of their own.
 	shared, locks := c.Client(), c.Client()
+	// Each result has the log's previous value, so this sets their size: from a few bytes to 400 KiB.
+	c.StopChaos()
+	_, err := shared.Put(t.Context(), logKey, strings.Repeat("-", []int{400 << 10, 1, 4 << 10, 100, 20 << 10, 1000, 70 << 10}[c.Seed()%7]))
+	require.NoError(t, err)
+	c.StartChaos()
 	end := time.Now().Add(duration)
 	var workers sync.WaitGroup
 	for i, work := range []func(worker){worker.useStore, worker.useStore, worker.useStore, worker.useLock, worker.useLock} {
