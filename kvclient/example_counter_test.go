@@ -9,13 +9,18 @@ import (
 	"raftkv/kvclient"
 )
 
-// countVisit counts a visit once, however often it is called, and returns the number of that visit.
+// countVisit counts a visit once, however often it is called, and returns the number of that visit,
+// or 0 if the store has lost it.
 func countVisit(ctx context.Context, kv *kvclient.KVClient, visit string) (int64, error) {
 	if visit == "" {
 		return 0, errors.New("a visit needs a name")
 	}
 	key := fmt.Sprintf("%x", sha256.Sum256([]byte("visit/"+visit)))
-	return kv.Add(ctx, "visits", 1, kvclient.RequireIdempotencyKey(key))
+	number, err := kv.Add(ctx, "visits", 1, kvclient.RequireIdempotencyKey(key))
+	if errors.Is(err, kvclient.ErrDuplicate) {
+		return 0, nil // the visit is counted, but its number is unknown
+	}
+	return number, err
 }
 
 // Add needs no read, so callers do not conflict.

@@ -12,7 +12,9 @@ import (
 // announce keeps key in the store until ctx ends.
 func announce(ctx context.Context, kv *kvclient.KVClient, key, address string, ttl time.Duration) error {
 	for {
-		alive, err := kv.Put(ctx, key, address, kvclient.TTL(ttl))
+		alive, err := kv.Txn(ctx, []kvclient.Write{
+			{Op: kvclient.OpPut, Key: key, Value: address, TTLMillis: uint64(max(1, ttl.Milliseconds()))}, // 0 would mean no TTL
+		})
 		for err == nil {
 			select {
 			case <-time.After(ttl / 3):

@@ -14,6 +14,9 @@ func enqueue(ctx context.Context, kv *kvclient.KVClient, name, job string) error
 		return errors.New("a job needs a name")
 	}
 	number, err := kv.Add(ctx, "last-job", 1)
+	if errors.Is(err, kvclient.ErrDuplicate) { // not passed on, because the caller could take it for success
+		return errors.New("the job was not added, because its number is unknown; call enqueue again")
+	}
 	if err != nil {
 		return err
 	}

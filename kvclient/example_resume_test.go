@@ -17,6 +17,9 @@ func addToCart(ctx context.Context, kv *kvclient.KVClient, item string, timeout 
 	if unknown, ok := errors.AsType[*kvclient.UnknownError](err); ok {
 		_, err = kv.Resume(ctx, unknown.Identity(), unknown.Write)
 	}
+	if errors.Is(err, kvclient.ErrDuplicate) { // the item is in the cart; only the previous value is lost
+		return nil
+	}
 	return err
 }
 

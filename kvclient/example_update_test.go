@@ -19,7 +19,9 @@ func addTag(ctx context.Context, kv *kvclient.KVClient, tag string) error {
 		if err != nil || slices.Contains(strings.Split(old.Value, "\n"), line) {
 			return err
 		}
-		_, err = kv.Put(ctx, "tags", old.Value+line+"\n", kvclient.IfVersion(old.Version))
+		_, err = kv.Txn(ctx, []kvclient.Write{
+			{Op: kvclient.OpPut, Key: "tags", Value: old.Value + line + "\n", IfVersion: &old.Version},
+		})
 		if !errors.Is(err, kvclient.ErrConditionFailed) {
 			return err
 		}

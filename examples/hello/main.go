@@ -5,6 +5,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"os"
@@ -36,7 +37,8 @@ func main() {
 }
 
 func greet(ctx context.Context, kv *kvclient.KVClient) (string, error) {
-	if _, err := kv.Put(ctx, "greeting", "hello"); err != nil {
+	_, err := kv.Put(ctx, "greeting", "hello")
+	if err != nil && !errors.Is(err, kvclient.ErrDuplicate) { // ErrDuplicate: done, but the previous value is lost
 		return "", err // after a *kvclient.UnknownError, the put may have been executed
 	}
 	got, err := kv.Get(ctx, "greeting")
