@@ -34,3 +34,18 @@ func TestWriteRefusesWhatReadWouldRefuse(t *testing.T) {
 		require.ErrorContains(t, Write(io.Discard, &table), "exceed the limits")
 	}
 }
+
+// See Request.Records for the caller's limit.
+func TestSeveralRecordsFitASnapshotWithinTheWindow(t *testing.T) {
+	for acked, fits := range map[uint64]bool{175: false, 176: true} {
+		table := New[Bytes](DefaultLimits())
+		for _, r := range []Request{{ID: "a", Number: 1, Records: 600}, {ID: "a", Number: 601, Records: 600, AckedThrough: acked}} {
+			s, verdict := table.Begin(&r)
+			require.Equal(t, First, verdict, "verdicts are replicated, so they never change")
+			for i := range uint64(r.Records) {
+				table.Record(s, r.Number+i, [32]byte{}, nil)
+			}
+		}
+		require.Equal(t, fits, Write(io.Discard, &table) == nil)
+	}
+}
