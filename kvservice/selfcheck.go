@@ -14,6 +14,10 @@ import (
 const (
 	selfCheckInterval = time.Second
 
+	// strandedAfter is how long a server that is catching up waits for a leader before it warns that it may
+	// have been removed. It is far longer than an election.
+	strandedAfter = 30 * time.Second
+
 	// replacementPause is the wait after a failed replacement of a snapshot. The usual cause
 	// is a full disk, and each attempt fills the disk again.
 	replacementPause = 30 * time.Second
@@ -34,14 +38,18 @@ func (s *KVService) checkSelf() {
 	ticker := time.NewTicker(selfCheckInterval)
 	defer ticker.Stop()
 	var wasRemoved bool
-	var replaceAt time.Duration
+	var replaceAt, hadLeaderAt time.Duration
 	for {
 		select {
 		case <-ticker.C:
 		case <-s.stopped:
 			return
 		}
-		problem, removed := s.membershipError(s.raft.Status())
+		status := s.raft.Status()
+		if status.LeaderID != raft.None {
+			hadLeaderAt = s.now()
+		}
+		problem, removed := s.membershipError(status, s.now()-hadLeaderAt)
 		if removed && !wasRemoved {
 			s.config.Logger.Warn(problem, "event", "removed")
 		}
@@ -62,16 +70,20 @@ func (s *KVService) checkSelf() {
 // A server that is being added replays older configurations, which do not contain it, so it looks like
 // a removed server. The difference is that the leader keeps sending to a new server, but not to a
 // removed server. So the result removed is true only if this server also knows no leader. A new server can
-// lose its leader too, but it has then heard of committed entries that it still lacks.
-func (s *KVService) membershipError(now raft.Status) (problem string, removed bool) {
+// lose its leader too, but it has then heard of committed entries that it still lacks. Such a server cannot tell
+// an election from its own removal, so it names both, and counts as removed only after strandedAfter.
+func (s *KVService) membershipError(now raft.Status, withoutLeader time.Duration) (problem string, removed bool) {
 	c, index := s.raft.Configuration()
 	if _, ok := s.raft.(ownRaft); !ok || c.Has(s.config.ID) {
 		return "", false
 	}
 	committed, _ := s.raft.CaughtUp(0, 0)
 	switch {
-	case now.LeaderID != raft.None, committed > now.LastIndex:
+	case now.LeaderID != raft.None:
 		return fmt.Sprintf("not a member: server %d is joining or leaving the cluster", s.config.ID), false
+	case committed > now.LastIndex:
+		return fmt.Sprintf("no leader: server %d lost its leader while catching up, and may have been removed; "+
+			"if `raftkv member list` does not show the server, stop it", s.config.ID), withoutLeader >= strandedAfter
 	case len(c.Voters) == 0:
 		return fmt.Sprintf("not a member: server %d waits to be added with `raftkv member add`", s.config.ID), false
 	}

@@ -84,7 +84,7 @@ func TestThePrintedMemberAddNamesAMember(t *testing.T) {
 			f.joinHint(joined{cluster: 1}))
 	}
 	require.Contains(t, whyUnavailable([]nodeView{withoutALeader(withVoters(refusing(4), 0))}, 1), "--endpoints")
-	require.Contains(t, whyUnavailable([]nodeView{withoutALeader(withVoters(refusing(4), 0))}, 2), "no member answers")
+	require.Contains(t, whyUnavailable([]nodeView{withoutALeader(withVoters(refusing(4), 0))}, 2), "no member answers (--endpoints must name one)")
 	require.Equal(t, "no server knows a leader", whyUnavailable([]nodeView{withoutALeader(refusing(1))}, 1))
 }
 
