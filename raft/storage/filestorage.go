@@ -41,6 +41,7 @@ type FileStorage struct {
 	known     map[raft.ServerID]knownStore
 	snapshots snapshots
 	warnings  []string
+	tornTail  string
 
 	// The segment that is written to. After end it has only zeros.
 	file     File

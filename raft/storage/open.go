@@ -31,7 +31,7 @@ type Options struct {
 // Open opens a data directory and locks it until Close. If dir does not exist,
 // Open makes it. It reads the whole log and the newest snapshot, and makes sure
 // that both are durable. If a crash has cut a batch short, it drops the rest of
-// that batch. If the newest snapshot is damaged, it starts from the older one, or
+// that batch, and TornTail says so. If the newest snapshot is damaged, it starts from the older one, or
 // from the beginning of the log. This works only if the log still has all later
 // entries, up to the index of the damaged snapshot at least. Then Warnings says so.
 //
@@ -142,11 +142,18 @@ func (s *FileStorage) open(o Options) error {
 	if err != nil {
 		return errors.Join(err, s.file.Close())
 	}
+	if f.log.torn != "" {
+		s.tornTail = fmt.Sprintf("%s, offset %d: %s", f.last.file, f.log.end, f.log.torn)
+	}
 	for _, w := range f.warnings {
 		s.warnings = append(s.warnings, w.Error())
 	}
 	return nil
 }
+
+// TornTail says where Open dropped an incomplete or damaged last batch from the log, or returns "" if it
+// dropped nothing. After a crash that is normal, because such a batch was never acknowledged.
+func (s *FileStorage) TornTail() string { return s.tornTail }
 
 // resume continues with the state that was read. If the snapshot replaces the
 // log, a crash has prevented the Reset in the log. resume writes it before
