@@ -1,0 +1,35 @@
+//go:build !goexperiment.jsonv2
+
+package kvclient_test
+
+import (
+	"encoding/json"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/api"
+	"raftkv/kvclient"
+)
+
+// If Write had MarshalJSON and UnmarshalJSON, this struct would inherit them and silently lose its identity.
+// Resume would then execute the write a second time.
+func TestEmbeddedWriteKeepsTheOtherFields(t *testing.T) {
+	type pending struct {
+		kvclient.Identity
+		kvclient.Write
+	}
+	want := pending{kvclient.Identity{ClientID: "ann", RequestID: 1}, kvclient.Write{Op: kvclient.OpAppend, Key: "k", Value: "v"}}
+	var loaded pending
+	saved := `{"ClientID":"ann","RequestID":1,"AckedThrough":0,"Op":"append","Key":"k","Value":"v","CompareValue":""}`
+	require.NoError(t, json.Unmarshal([]byte(saved), &loaded))
+	require.Equal(t, want, loaded)
+	requireRoundTrip(t, want)
+}
+
+func TestOperationSavedWithoutItsNameStillLoads(t *testing.T) {
+	loaded := api.BatchOperation{Request: new(api.PutRequest)}
+	require.NoError(t, json.Unmarshal([]byte(`{"Request":{"Key":"k","Value":"v"}}`), &loaded))
+	require.Equal(t, &api.PutRequest{Key: "k", Value: "v"}, loaded.Request)
+	requireRoundTrip(t, api.BatchOperation{})
+}
