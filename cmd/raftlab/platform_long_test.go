@@ -57,11 +57,12 @@ func TestAutograder(t *testing.T) {
 	bash(t, dir, mark)
 	require.Equal(t, "not final\n", textOf(t, dir, "results", "results.json"))
 	bash(t, dir, "rm source/raftlab; "+mark)
-	require.Contains(t, textOf(t, dir, "results", "results.json"), "Marking did not finish")
+	require.Contains(t, textOf(t, dir, "results", "results.json"), "Grading did not finish")
 }
 
 // The loop of docs/teaching.md makes a folder for each student, and so a row. That includes a student whose
 // repository cannot be cloned, a line that ends in CR alone, and the last line of a file that Notepad has saved.
+// It reports a line that it cannot read.
 func TestCollectingSkipsNoStudent(t *testing.T) {
 	loop := regexp.MustCompile(`(?m)^.*<students\.txt.*(\n    .*)*(\ndone)?`).FindString(textOf(t, "..", "..", "docs", "teaching.md"))
 	require.NotEmpty(t, loop)
@@ -72,6 +73,19 @@ func TestCollectingSkipsNoStudent(t *testing.T) {
 	require.DirExists(t, filepath.Join(dir, "submissions", "ada", ".git"))
 	require.DirExists(t, filepath.Join(dir, "submissions", "bob"))
 	require.DirExists(t, filepath.Join(dir, "submissions", "cy", ".git"))
+
+	for line, named := range map[string]string{
+		"Login,Repository":     "Login Repository",
+		`"dee","file:///work"`: `"dee" "file:///work"`,
+		`dee,"file:///work"`:   `dee "file:///work"`,
+		"file:///work;dee":     "file:///work dee",
+	} {
+		dir := t.TempDir()
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "students.txt"), []byte(line), 0o600))
+		bash(t, dir, loop+" 2>errors")
+		require.Contains(t, textOf(t, dir, "errors"), "skipped the line starting '"+named+"'")
+		require.NoDirExists(t, filepath.Join(dir, "submissions"))
+	}
 }
 
 // The workflow's marking step writes the points into the summary of the run.

@@ -76,7 +76,7 @@ var (
 func Starter(lab labs.Lab, dir, from string) error {
 	m := source.FindStringSubmatch(from)
 	if m == nil {
-		return fmt.Errorf("--from %q is not the name of a repository on GitHub; write OWNER/NAME or OWNER/NAME@VERSION", from)
+		return fmt.Errorf("--from %q is not the name of a repository on GitHub; use OWNER/NAME or OWNER/NAME@VERSION", from)
 	}
 	if err := lab.Skeleton(dir, nil); err != nil {
 		return err
