@@ -147,13 +147,13 @@ func (r *MembersRequest) Validate(Limits) error {
 			case id == 0:
 				return badRequest("there is no server 0; ids start at 1")
 			case named[id]:
-				return badRequest("server %d is named twice; name each server once", id)
+				return badRequest("server %d is listed twice; list each server once", id)
 			}
 			named[id] = true
 		}
 	}
 	if len(named) == 0 {
-		return badRequest("the request changes nothing; give Add, Promote, Demote or Remove")
+		return badRequest("the request changes nothing; set Add, Promote, Demote or Remove")
 	}
 	taken := map[string]uint64{}
 	for _, m := range r.Add {
@@ -162,7 +162,7 @@ func (r *MembersRequest) Validate(Limits) error {
 				"servers %d and %d have the same address %s; give each its own", other, m.ID, m.Raft)
 		}
 		if err := CheckAddress(m.Raft); err != nil {
-			return badRequest("server %d cannot have the address %q: %v; give host:port", m.ID, m.Raft, err)
+			return badRequest("server %d cannot have the address %q: %v; use host:port", m.ID, m.Raft, err)
 		}
 		taken[m.Raft] = m.ID
 	}
@@ -192,7 +192,7 @@ func CheckAddress(address string) error {
 	case host == "":
 		return errors.New("it has no host")
 	case err == nil && ip.Unmap().IsUnspecified():
-		return fmt.Errorf("%s stands for all addresses of a machine, and nobody can connect to it", host)
+		return fmt.Errorf("%s is a wildcard address, which other machines cannot connect to", host)
 	case len(address) > MaxAddressBytes:
 		return fmt.Errorf("it has more than %d bytes", MaxAddressBytes)
 	case port == 0:

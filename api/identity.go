@@ -190,7 +190,7 @@ func unquote(text string) (string, error) {
 			i++
 			if i == len(text) || text[i] != '"' && text[i] != '\\' {
 				return "", badRequest(
-					"Idempotency-Key has a backslash that is not before a quote or a backslash")
+					"Idempotency-Key has a backslash that is not followed by a quote or a backslash")
 			}
 		}
 		key.WriteByte(text[i])

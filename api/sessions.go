@@ -64,7 +64,7 @@ func (r *LimitsRequest) required() []string { return nil }
 func (r *LimitsRequest) Validate(Limits) error {
 	switch {
 	case r.Places == 0 && r.RetentionMillis == 0:
-		return badRequest("the request changes nothing; give Places or RetentionMillis")
+		return badRequest("the request changes nothing; set Places or RetentionMillis")
 	case r.Places > MaxPlaces:
 		return badRequest("Places %d must be at most %d", r.Places, MaxPlaces)
 	case r.RetentionMillis > MaxRetentionMillis:

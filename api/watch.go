@@ -48,15 +48,15 @@ func (r *WatchRequest) Validate(l Limits) error {
 	case r.Key == "" && r.Prefix == nil:
 		return badRequest(`a watch needs a Key or a Prefix; the Prefix "" means all keys`)
 	case r.Key != "" && r.Prefix != nil:
-		return badRequest("a watch has a Key or a Prefix, not both")
+		return badRequest("a watch takes a Key or a Prefix, not both")
 	case len(r.Key) > l.KeyBytes || r.Prefix != nil && len(*r.Prefix) > l.KeyBytes:
 		return tooLarge("Key or Prefix is longer than the limit for a key, which is %d bytes", l.KeyBytes)
 	case r.Limit != 0 && r.Prefix == nil:
-		return badRequest("only a watch with a Prefix has a Limit")
+		return badRequest("Limit applies only to a watch with a Prefix")
 	case r.Limit < 0 || r.Limit > MaxScanLimit:
 		return badRequest("Limit %d must be from 1 to %d", r.Limit, MaxScanLimit)
 	case len(r.Tag) > maxTagBytes:
-		return badRequest("Tag has %d bytes; send the Tag of the last answer, or none", len(r.Tag))
+		return badRequest("Tag has %d bytes; send the Tag from the last response, or none", len(r.Tag))
 	}
 	_, err := r.Encoding.Decode("")
 	return err

@@ -54,7 +54,7 @@ func (s *KVService) downloadSnapshot(ctx context.Context, r *request) answerByte
 	if at.Index == 0 {
 		release()
 		return encode(api.Refuse(api.StatusNotFound, fmt.Sprintf(
-			"server %d has applied no entry yet, so there is nothing to save", s.config.ID)))
+			"server %d has not applied any entries yet, so there is nothing to save", s.config.ID)))
 	}
 	header := SnapshotHeader{
 		Cluster:       s.cluster,
@@ -110,7 +110,7 @@ func (s *KVService) storeSnapshot(context.Context, *request, *api.SnapshotReques
 func (s *KVService) leading() (raft.Term, api.Response) {
 	status := s.raft.Status()
 	if status.State != raft.Leader {
-		return 0, s.refuse(api.StatusNotLeader, "this server does not lead; nothing was done; ask the leader")
+		return 0, s.refuse(api.StatusNotLeader, "this server is not the leader; nothing was done; ask the leader")
 	}
 	return status.Term, nil
 }
@@ -126,7 +126,7 @@ func (s *KVService) confirmLeadership(ctx context.Context) bool {
 }
 
 func (s *KVService) refuseUnconfirmed() api.Response {
-	return s.refuse(api.StatusBusy, "no majority has confirmed that this server still leads; this attempt did nothing; try again")
+	return s.refuse(api.StatusBusy, "no majority has confirmed that this server is still the leader; this attempt did nothing; try again")
 }
 
 func (s *KVService) answerTransfer(ctx context.Context, _ *request, q *api.TransferRequest) answerBytes {
@@ -150,13 +150,13 @@ func (s *KVService) transfer(ctx context.Context, to raft.ServerID) api.Response
 	switch {
 	case err == nil:
 	case errors.Is(err, raft.ErrNotVoter) && to == raft.None:
-		return s.refuse(api.StatusBadRequest, "there is no other voter that could take over the leadership")
+		return s.refuse(api.StatusBadRequest, "there is no other voter that could take over as leader")
 	case errors.Is(err, raft.ErrNotVoter):
 		return s.refuse(api.StatusBadRequest, fmt.Sprintf(
-			"server %d cannot lead, because it is not a voter", to))
+			"server %d cannot become the leader, because it is not a voter", to))
 	case errors.Is(err, raft.ErrTransferAborted):
 		return s.refuse(api.StatusTimeout,
-			"the other server did not take over in time, so this server still leads; "+
+			"the other server did not take over in time, so this server is still the leader; "+
 				"the other server may still be elected; try again")
 	default:
 		return s.refused(err)
@@ -181,7 +181,7 @@ func (s *KVService) transfer(ctx context.Context, to raft.ServerID) api.Response
 		case <-poll.C:
 		case <-ctx.Done():
 			return s.refuse(api.StatusTimeout,
-				"this server no longer leads, and does not know the new leader yet")
+				"this server is no longer the leader and does not know the new leader yet")
 		case <-s.stopped:
 			return s.refuse(api.StatusFailedCommit, "this server is stopping, and does not know the new leader")
 		}

@@ -269,7 +269,7 @@ func TestTransferAnswers(t *testing.T) {
 		"to the one":         {`{"To":2}`, leads(2, nil), `{"RespStatus":"OK","Outcome":"applied","Leader":2`},
 		"another one won":    {`{"To":2}`, leads(3, nil), `{"RespStatus":"Busy","Outcome":"not_applied","Leader":3`},
 		"to a learner":       {`{"To":4}`, leads(1, raft.ErrNotVoter), `{"RespStatus":"BadRequest","Outcome":"not_applied"`},
-		"alone":              {`{}`, leads(1, raft.ErrNotVoter), `"Error":"there is no other voter that could take over the leadership"`},
+		"alone":              {`{}`, leads(1, raft.ErrNotVoter), `"Error":"there is no other voter that could take over as leader"`},
 		"not in time":        {`{"To":2}`, leads(1, raft.ErrTransferAborted), `{"RespStatus":"Timeout","Outcome":"unknown","Leader":1`},
 		"another under way":  {`{"To":2}`, leads(1, raft.ErrTransferring), `{"RespStatus":"Busy","Outcome":"not_applied","Leader":1`},
 		"nobody is elected":  {`{"To":2}`, leads(0, nil), `{"RespStatus":"Timeout","Outcome":"unknown"`},
@@ -466,7 +466,7 @@ func TestSystemChangesThatMakeNoSenseAppendNothing(t *testing.T) {
 			{`"Demote":[1,2,3]`, "BadRequest", "would leave no voter"},
 			{`"Remove":[1,2,3],"Add":[{"ID":5,"Raft":"127.0.0.1:2"}]`, "BadRequest", "would leave no voter"},
 			{`"Remove":[]`, "BadRequest", "the request changes nothing"},
-			{`"Remove":[2,2]`, "BadRequest", "server 2 is named twice"},
+			{`"Remove":[2,2]`, "BadRequest", "server 2 is listed twice"},
 			{`"Remove":[9]`, "BadRequest", "server 9 is not a member"},
 			{`"Promote":[9]`, "BadRequest", "server 9 is not a member; add it first"},
 			{`"Promote":[2]`, "BadRequest", "server 2 is already a voter"},
@@ -517,7 +517,7 @@ func TestSystemTransferAndSnapshot(t *testing.T) {
 	require.Equal(t, to, s.leader())
 	code, body := s.post(to, api.PathAdminTransfer, `{"To":7}`)
 	require.Equal(t, 400, code)
-	require.Contains(t, body, "server 7 cannot lead")
+	require.Contains(t, body, "server 7 cannot become the leader")
 
 	code, body = s.post(leader, api.PathAdminSnapshot, `{}`) // any server, not only the leader
 	require.Equal(t, 200, code, body)

@@ -68,7 +68,7 @@ func (s *KVService) readPost(out *fasthttp.RequestCtx, r *request) (refusal api.
 			"the requests in flight have reached this server's memory limit for request bodies; this attempt did nothing; try again after a pause")
 	case err != nil:
 		out.SetConnectionClose() // the rest of the body must not be taken for a request
-		return refuseDamaged("the body was cut off, or it came too slowly")
+		return refuseDamaged("the body was cut off or arrived too slowly")
 	}
 	r.body = body
 	return nil

@@ -8,7 +8,7 @@ import (
 	"raftkv/api"
 )
 
-const answersAreFull = "the answers that wait to be sent have reached this server's memory limit for answers"
+const answersAreFull = "the responses waiting to be sent have reached this server's memory limit for responses"
 
 // encodeRead calls read and encodes its answer, within the memory limit for answers. If the answer does
 // not fit now, encodeRead drops it, waits for the memory, and calls read again. So a waiting request

@@ -89,7 +89,7 @@ func (s *KVService) answerHash(ctx context.Context, r *request) answerBytes {
 	index, err := strconv.ParseUint(r.query.Get("index"), 10, 64)
 	if err != nil || index == 0 {
 		return encode(api.Refuse(api.StatusBadRequest,
-			"?index= must be the Index from the answer to a POST "+api.PathAdminHash))
+			"?index= must be the Index from the response to a POST "+api.PathAdminHash))
 	}
 	if refusal := s.awaitApplied(ctx, raft.Index(index)); refusal != nil {
 		return encode(refusal)

@@ -171,7 +171,17 @@ func TestUnreadableRequestsGetJSON(t *testing.T) {
 	} {
 		codes, body := talk(t, addr, text)
 		require.Equal(t, []int{code}, codes, "%.20q", text)
+		require.Equal(t, code == 431, strings.Contains(body, "headers exceed 16 KiB"), body)
 		require.Contains(t, body, `"Outcome":"not_applied"`)
+	}
+}
+
+func TestTheRootListsTheMainPaths(t *testing.T) {
+	s, _ := newInstant(t, nil)
+	codes, body := talk(t, listen(t, s), "GET / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+	require.Equal(t, []int{404}, codes)
+	for _, path := range []string{api.PathGet, api.PathPut, api.PathStatus, "/openapi.json"} {
+		require.Contains(t, body, path)
 	}
 }
 

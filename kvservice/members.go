@@ -40,7 +40,7 @@ func (s *KVService) answerMembers(ctx context.Context, _ *request, q *api.Member
 func (s *KVService) leadingMembers() (raft.Term, api.Response) {
 	term, refusal := s.leading()
 	if c, _ := s.raft.Configuration(); refusal == nil && len(c.Voters) == 0 {
-		return 0, api.Refuse(api.StatusBadRequest, "this server is a gateway and has no members; use the tools of its engine")
+		return 0, api.Refuse(api.StatusBadRequest, "this server is a gateway and has no members; use its engine's tools")
 	}
 	return term, refusal
 }
@@ -160,14 +160,14 @@ func (s *KVService) changeMembers(ctx context.Context, term raft.Term, r *api.Me
 		case status.State != raft.Leader || status.Term != term:
 			return s.refuse(api.StatusFailedCommit,
 				"this server lost its leadership before the change was committed; "+
-					"the next leader completes the change or drops it; check with raftkv member list")
+					"the next leader will either complete the change or drop it; check with raftkv member list")
 		}
 		select {
 		case <-poll.C:
 		case <-ctx.Done():
 			return s.refuse(api.StatusTimeout,
-				"the change was not committed in time, because too few voters answer; "+
-					"it continues when they come back; raftkv status shows which are missing")
+				"the change was not committed in time, because too few voters are responding; "+
+					"it will continue when they come back; raftkv status shows which are missing")
 		case <-s.stopped:
 			return s.refuse(api.StatusFailedCommit, "this server is stopping; check with raftkv member list whether the change was made")
 		}
@@ -188,7 +188,7 @@ func (s *KVService) awaitLiveMajority(ctx context.Context, r *api.MembersRequest
 		case <-time.After(changePoll):
 		case <-ctx.Done():
 			return s.refuse(api.StatusConditionFailed, fmt.Sprintf(
-				"the voters would be %v, but the leader gets no response from %v, so the cluster would stop; "+
+				"the voters would be %v, but the leader is getting no response from %v, so the cluster would stop; "+
 					"this attempt did nothing; start or remove those servers first", voters, dead))
 		}
 	}

@@ -83,14 +83,14 @@ func newMetrics(s *KVService) *metrics {
 			"Client requests answered, by path and RespStatus, counted on the server that the client asked. "+
 				"Health checks and /metrics are not counted.", "path", "status"),
 		requestSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "raftkv_request_duration_seconds", Help: "Time from a client's request to its answer.", Buckets: secondsBuckets,
+			Name: "raftkv_request_duration_seconds", Help: "Time from a client's request to its response.", Buckets: secondsBuckets,
 		}, []string{"path"}),
 		inFlight: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "raftkv_requests_in_flight", Help: "Requests of clients that are not answered yet.",
+			Name: "raftkv_requests_in_flight", Help: "Client requests in flight.",
 		}),
 		forwarded: newCounterVec(
 			"raftkv_forwarded_requests_total",
-			"Requests passed on to the leader (out) or taken from another server (in).", "direction"),
+			"Requests forwarded to the leader (out) or received from another server (in).", "direction"),
 		ended: newCounterVec(
 			"raftkv_sessions_ended_total",
 			"Sessions and Idempotency-Keys dropped since the start, by reason: "+
@@ -104,9 +104,9 @@ func newMetrics(s *KVService) *metrics {
 		premature: newCounter(
 			"dedup_premature_eviction_total",
 			"Writes without a session (expired, evicted, closed or unknown), as applied here since the start."),
-		expiredKeys: newCounter("raftkv_expired_keys_total", "Keys whose TTL has ended since the start, including those in the replayed log."),
+		expiredKeys: newCounter("raftkv_expired_keys_total", "Keys whose TTL has expired since the start, including those in the replayed log."),
 		leaderChanges: newCounter(
-			"raft_leader_changes_total", "Leaderships that this server has learned of since its start."),
+			"raft_leader_changes_total", "Leader changes that this server has seen since it started."),
 		snapshotSeconds: newHistogram(
 			"raftkv_snapshot_duration_seconds", "Time to write a snapshot of the state.", secondsBuckets),
 		saveSeconds: newHistogram(
@@ -116,7 +116,7 @@ func newMetrics(s *KVService) *metrics {
 	for _, path := range api.Paths() {
 		m.paths[path] = pathCounters{m.requests.WithLabelValues(path, string(api.StatusOK)), m.requestSeconds.WithLabelValues(path)}
 	}
-	reads := newCounterVec("raftkv_reads_total", "Reads of clients by the level that they asked for.", "level")
+	reads := newCounterVec("raftkv_reads_total", "Client reads, by requested consistency level.", "level")
 	for _, level := range []api.Consistency{api.ConsistencyLinearizable, api.ConsistencyLease, api.ConsistencyLog, api.ConsistencyStale} {
 		m.reads[level] = reads.WithLabelValues(string(level))
 	}
@@ -199,7 +199,7 @@ func buildInfo() prometheus.Collector {
 	}
 	g := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name:        "raftkv_build_info",
-		Help:        "Always 1; the labels say which version runs.",
+		Help:        "Always 1; the labels say which version is running.",
 		ConstLabels: prometheus.Labels{"version": version, "revision": revision, "goversion": goVersion},
 	})
 	g.Set(1)
@@ -215,8 +215,8 @@ func gauge(name, help string, labels ...string) *prometheus.Desc {
 
 var (
 	gaugeRole   = gauge("raftkv_role", "1 for the role that this server has, 0 for the others.", "role")
-	gaugeTerm   = gauge("raftkv_term", "The term that this server is in.")
-	gaugeLeader = gauge("raftkv_leader_id", "The leader that this server knows; 0 if it knows none.")
+	gaugeTerm   = gauge("raftkv_term", "This server's current term.")
+	gaugeLeader = gauge("raftkv_leader_id", "The leader's id, as far as this server knows; 0 if unknown.")
 
 	gaugeCommit   = gauge("raftkv_commit_index", "The last index that is known to be committed.")
 	gaugeApplied  = gauge("raftkv_applied_index", "The last index that the store includes.")
@@ -242,12 +242,12 @@ var (
 		"raftkv_session_result_bytes",
 		"Size of the results that the session table keeps for retries.")
 	gaugeKeys         = gauge("raftkv_keys", "Keys in the store.")
-	gaugeWaiters      = gauge("raftkv_waiters", "Requests that wait for their log entry to be applied.")
-	gaugeWaitingReads = gauge("raftkv_waiting_reads", "Reads that wait for the store to apply their read index.")
+	gaugeWaiters      = gauge("raftkv_waiters", "Requests waiting for their log entry to be applied.")
+	gaugeWaitingReads = gauge("raftkv_waiting_reads", "Reads waiting for the store to apply their read index.")
 	gaugeExpiring     = gauge("raftkv_expiring_keys", "Keys that have a TTL.")
 	gaugeFormat       = gauge("raftkv_format", "The format of the store: 1, or 4 after the upgrade.")
 	gaugeStateBytes   = gauge("raftkv_state_bytes", "The store's estimate of its size in memory.")
-	gaugeStateLimit   = gauge("raftkv_state_limit_bytes", "At this size of the store, this server refuses growing writes when it leads; 0 without a limit.")
+	gaugeStateLimit   = gauge("raftkv_state_limit_bytes", "Store size at which this server, as leader, refuses writes that add data; 0 without a limit.")
 	gaugePlacesLimit  = gauge("raftkv_session_places_limit", "Capacity of the session table for each kind of client, in records.")
 	gaugeWatches      = gauge("raftkv_watches", "Watches that this server holds.")
 	gaugeBusy         = gauge(

@@ -54,7 +54,7 @@ func NewMonitor(config *NodeConfig, metricsAddr string) (*Monitor, error) {
 			clients.Close()
 			return nil, fmt.Errorf("cannot listen for health checks and metrics at %s: %w", metricsAddr, err)
 		}
-		m.second = m.serve(second, api.StatusNotFound, "this address has only /livez, /readyz and /metrics")
+		m.second = m.serve(second, api.StatusNotFound, "this address serves only /livez, /readyz and /metrics")
 	}
 	if tcp, ok := clients.(*net.TCPListener); ok {
 		var early net.Listener = lentListener{tcp}

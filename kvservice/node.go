@@ -228,7 +228,7 @@ func identityOf(config NodeConfig) (server.Identity, error) {
 		stored, err := server.StoredIdentity(config.Data)
 		if errors.Is(err, fs.ErrNotExist) {
 			return stored, fmt.Errorf(
-				"%w: data directory %s is new; name the first members of the cluster, or the cluster to "+
+				"%w: data directory %s is new; specify the cluster's initial members, or the cluster to "+
 					"join", raft.ErrConfig, config.Data)
 		}
 		return stored, err
@@ -263,7 +263,7 @@ func (n *Node) run(commitChan <-chan raft.CommitEntry) {
 	var running sync.WaitGroup
 	running.Go(func() {
 		if err := n.service.Run(n.raft, commitChan); err != nil {
-			n.endWith(fmt.Errorf("the store cannot go on: %w", err))
+			n.endWith(fmt.Errorf("the store cannot continue: %w", err))
 			for range commitChan { // otherwise the server could not stop
 			}
 		}

@@ -7,7 +7,7 @@ import (
 
 const (
 	compressedFile = "it is compressed or an archive (%s); unpack it first"
-	errorAnswer    = "it is an error answer that a download has saved; use another backup, or make one with `raftkv snapshot save FILE`"
+	errorAnswer    = "it is an error response saved by a failed download; use another backup, or make one with `raftkv snapshot save FILE`"
 )
 
 // otherFiles are the files that operators mistake for a backup, by the bytes at an offset.
@@ -17,7 +17,7 @@ var otherFiles = []struct {
 }{
 	{0, "raftkvsn", "it is a server's own snapshot; leave it in a directory under its original name, " +
 		"and make a backup from it with `raftkv snapshot save FILE --data DIR`"},
-	{0, "raftkvlg", "it is a part of a server's log; make a backup from its directory with `raftkv snapshot save FILE --data DIR`"},
+	{0, "raftkvlg", "it is part of a server's log; make a backup from its directory with `raftkv snapshot save FILE --data DIR`"},
 	{0, "\x1f\x8b", fmt.Sprintf(compressedFile, "gzip")},
 	{0, "\x28\xb5\x2f\xfd", fmt.Sprintf(compressedFile, "zstd")},
 	{0, "\xfd7zXZ", fmt.Sprintf(compressedFile, "xz")},
@@ -33,7 +33,7 @@ var otherFiles = []struct {
 
 // notSnapshotFile returns ErrNoSnapshotFile for a file with this first line, and says what to do.
 func notSnapshotFile(line []byte) error {
-	what := "use a file that `raftkv snapshot save FILE` has written"
+	what := "use a file written by `raftkv snapshot save FILE`"
 	if len(line) == 0 {
 		what = "it is empty; " + what
 	}

@@ -41,7 +41,7 @@ func refuseQuery(r *request) api.Response {
 	}
 	for _, field := range fields {
 		if field.Name != "Path" && r.query.Has(strings.ToLower(field.Name)) { // Path is not a JSON field
-			return api.Refuse(api.StatusBadRequest, fmt.Sprintf("the URL has the parameter %s; put it into the JSON body", field.Name))
+			return api.Refuse(api.StatusBadRequest, fmt.Sprintf("the URL has the parameter %s; put it in the JSON body", field.Name))
 		}
 	}
 	return nil

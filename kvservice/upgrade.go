@@ -55,7 +55,7 @@ func (s *KVService) upgrade(ctx context.Context, id string) (refusal api.Respons
 	case len(older) > 0:
 		s.founding.end()
 		return s.refuse(api.StatusNotUpgraded, fmt.Sprintf(
-			"server %d runs an older version of raftkv; nothing was done; install the new version there, and try again", older[0]))
+			"server %d is running an older version of raftkv; nothing was done; install the new version there, and try again", older[0]))
 	case len(silent) > 0:
 		return s.refuse(api.StatusNotUpgraded, fmt.Sprintf(
 			"cannot check the version of server %d, because it is unreachable; nothing was done; start it or remove it, and try again", silent[0]))
@@ -123,7 +123,7 @@ func (s *KVService) refuseOlderVoters(ctx context.Context, promote []uint64) api
 	}
 	if older, _ := s.askFormats(ctx, ids, format); len(older) > 0 {
 		return s.refuse(api.StatusNotUpgraded, fmt.Sprintf(
-			"server %d runs an older version of raftkv, which cannot read this store; nothing was done; install the new version there", older[0]))
+			"server %d is running an older version of raftkv, which cannot read this store; nothing was done; install the new version there", older[0]))
 	}
 	return nil
 }

@@ -72,7 +72,7 @@ func TestFollowerOfAnOlderLeader(t *testing.T) {
 			return []byte(notFound), nil
 		}
 		for _, path := range []string{api.PathTxn, api.PathAdminUpgrade} {
-			require.Contains(t, requireStatus(t, s, api.StatusNotUpgraded, path, `{}`), "server 2, the leader, runs an older version")
+			require.Contains(t, requireStatus(t, s, api.StatusNotUpgraded, path, `{}`), "server 2, the leader, is running an older version")
 		}
 		require.Contains(t, postKeyed(s, api.PathDelete, longKey, `{"Key":"x"}`).Body.String(), "NotUpgraded")
 	})
@@ -156,7 +156,7 @@ func TestSystemUpgradeAsksEveryMember(t *testing.T) {
 	older.Store(4)
 	s.join(4)
 	s.change(1, `"Add":[{"ID":4,"Raft":%q}]}`, s.nodes[4].RaftAddr())
-	s.refusedWith(2, api.PathAdminUpgrade, `{}`, "server 4 runs an older version")
+	s.refusedWith(2, api.PathAdminUpgrade, `{}`, "server 4 is running an older version")
 	s.stop(3)
 	older.Store(0)
 	s.refusedWith(2, api.PathAdminUpgrade, `{}`, "cannot check the version of server 3")
@@ -174,7 +174,7 @@ func TestSystemUpgradeAsksEveryMember(t *testing.T) {
 
 	older.Store(4)
 	promote := fmt.Sprintf(`{"Expected":%d,"Promote":[4]}`, s.status(1).Configuration.Index)
-	s.refusedWith(1, api.PathAdminMembers, promote, "server 4 runs an older version")
+	s.refusedWith(1, api.PathAdminMembers, promote, "server 4 is running an older version")
 }
 
 func TestNewClusterWithAnOlderMemberKeepsItsFormat(t *testing.T) {

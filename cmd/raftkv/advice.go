@@ -23,7 +23,7 @@ const (
 
 // newMachineAdvice follows each advice that lets a server keep its id. If a new machine kept the id and the old
 // one started again, the cluster could not tell the two apart.
-const newMachineAdvice = "a new machine gets a new id instead, see docs/operate.md#replace-a-lost-machine"
+const newMachineAdvice = "a new machine needs a new id; see docs/operate.md#replace-a-lost-machine"
 
 // cannotStart is the refusal of a server to start, with the next step.
 func cannotStart(id raft.ServerID, err error) error {
@@ -38,7 +38,7 @@ func cannotStart(id raft.ServerID, err error) error {
 	case errors.Is(err, storage.ErrNotDataDir):
 		advice = "correct --data; a new server needs an empty directory"
 	case errors.Is(err, fs.ErrPermission) && errors.As(err, new(*fs.PathError)):
-		advice = "correct --data, or give the directory and its files to " + thisUser() + "; " + advice
+		advice = "correct --data, or change the owner of the directory and its files to " + thisUser() + "; " + advice
 	case errors.Is(err, syscall.ENOSPC):
 		advice = "free disk space, but in the data directory delete only files that end in .tmp"
 	}
@@ -69,7 +69,7 @@ func wrongDirectory(stored storage.Identity, config kvservice.NodeConfig) error 
 			first[m.ID] = m.Addr
 		}
 		problem = fmt.Sprintf("belongs to a cluster that began with --cluster %s, not %s; do not delete it. "+
-			"If that is your cluster, keep its first --cluster, and change the members with `raftkv member`. "+
+			"If that is your cluster, keep its original --cluster, and change the members with `raftkv member`. "+
 			"Otherwise correct --data, because a directory cannot move to another cluster", memberList(first), memberList(config.Members))
 	}
 	return refused("server %d cannot start: %s %s", config.ID, config.Data, problem)
@@ -117,7 +117,7 @@ func hasDataFiles(dir string) bool {
 // thisUser names the user of this process for an advice. In a container it is not the operator's own user.
 func thisUser() string {
 	if uid := os.Getuid(); uid >= 0 { // Windows has no such number
-		return fmt.Sprintf("user %d, who runs this program", uid)
+		return fmt.Sprintf("user %d, who is running this program", uid)
 	}
-	return "the user who runs this program"
+	return "the user who is running this program"
 }

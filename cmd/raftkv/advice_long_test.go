@@ -110,7 +110,7 @@ func (f *fleet) restore(id int) string {
 	f.wipe(id)
 	got := f.run("snapshot", "restore", "night.snap", "--data", fmt.Sprint("node-", id), "--id", strconv.Itoa(id), "--raft", f.raft(id))
 	require.Zero(f.t, got.code, got.stderr)
-	require.Contains(f.t, got.stderr, "a restore makes a separate cluster")
+	require.Contains(f.t, got.stderr, "a restore creates a separate cluster")
 	return got.stderr
 }
 
@@ -262,11 +262,11 @@ func TestSystemRestoreOfOtherFilesByTheAdvice(t *testing.T) {
 	require.Equal(t, "yes\n", f.must("get", "paid"))
 
 	for content, what := range map[string]string{
-		`{"RespStatus":"NotLeader","Error":"…"}` + "\n": "an error answer",
-		"<html>502 Bad Gateway</html>":                  "an error answer",
+		`{"RespStatus":"NotLeader","Error":"…"}` + "\n": "an error response",
+		"<html>502 Bad Gateway</html>":                  "an error response",
 		"HTTP/1.1 200 OK\r\n":                           "HTTP headers",
 		"":                                              "it is empty",
-		"anything else":                                 "use a file that",
+		"anything else":                                 "use a file written by",
 	} {
 		f.write("wrong", []byte(content))
 		line := f.refusal(f.restoreArgs("wrong", "d"), what)

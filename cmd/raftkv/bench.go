@@ -43,7 +43,7 @@ The keys that bench writes, bench000000000 and so on, stay in the store.`,
 					return run, nil
 				})
 				if err != nil {
-					return run, unknown("interrupted while calls had no answer; they can still be applied")
+					return run, unknown("interrupted with calls in flight; they may still be applied")
 				}
 				if run.lost != nil && run.report.Calls == nil {
 					return run, refused("%v", run.lost)
@@ -57,23 +57,23 @@ The keys that bench writes, bench000000000 and so on, stay in the store.`,
 	flags.IntVar(&w.Clients, "clients", 64, "number of clients; each has its own session and makes one call at a time")
 	flags.BoolVar(&w.Shared, "shared-client", false,
 		"use one client for all calls, which sends writes in batches")
-	flags.DurationVar(&w.Duration, "duration", 10*time.Second, "how long to begin calls")
+	flags.DurationVar(&w.Duration, "duration", 10*time.Second, "how long to keep starting calls")
 	flags.IntVar(&w.Calls, "calls", 0, "stop after this many calls; 0 means no limit")
 	flags.Float64Var(&w.Rate, "rate", 0,
-		"begin this many calls a second, even if earlier ones have not ended; latency counts from the planned start; "+
+		"start this many calls per second, even if earlier ones have not finished; latency is measured from the scheduled start; "+
 			"0 means as fast as possible")
-	flags.Float64Var(&w.Writes, "writes", 1, "share of puts, from 0 to 1; the rest are gets")
-	flags.IntVar(&w.Batch, "batch", 1, "puts in one call; the report counts each put")
+	flags.Float64Var(&w.Writes, "writes", 1, "fraction of calls that are puts, from 0 to 1; the rest are gets")
+	flags.IntVar(&w.Batch, "batch", 1, "puts per call; the report counts each put")
 	flags.StringVar(&reads, "reads", "linearizable",
 		"consistency `level` of the gets: linearizable, lease, log or stale")
 	flags.IntVar(&w.ValueBytes, "value-bytes", 100, "size of the values")
 	flags.IntVar(&w.Keys, "keys", 10_000, "number of keys")
 	flags.StringVar((*string)(&w.Distribution), "distribution", "uniform",
-		"`kind` of distribution of the keys: uniform, zipf or sequential")
-	flags.Uint64Var(&w.Seed, "seed", 1, "seed for the choice of keys")
+		"`kind` of key distribution: uniform, zipf or sequential")
+	flags.Uint64Var(&w.Seed, "seed", 1, "random seed for choosing keys")
 	flags.BoolVar(&w.Check, "check", false,
 		"append unique tokens to keys that begin with check-, and read them at the end; "+
-			"the exit code is 5 if a token is missing or doubled, or cannot be read")
+			"the exit code is 5 if a token is missing, duplicated or unreadable")
 	flags.StringVar(&html, "html", "", "also write the report as an HTML page to this `file`")
 	return cmd
 }
@@ -84,7 +84,7 @@ func firstError(r load.Report) string {
 			return oneLine(err.Error())
 		}
 	}
-	return "no call ended in time"
+	return "no call finished in time"
 }
 
 // benchRun is a workload that has ended.
@@ -106,7 +106,7 @@ func (f *clientFlags) endBench(cmd *cobra.Command, run benchRun, html string) er
 	case errors.Is(run.lost, context.Canceled):
 		return unknown("interrupted before the check was complete")
 	case errors.Is(run.lost, load.ErrNotChecked) && run.report.Calls[load.Applied] > 0:
-		return unknown("%v; it has found no fault so far; run it again when `raftkv status` shows a leader", run.lost)
+		return unknown("%v; no fault was found up to that point; run it again when `raftkv status` shows a leader", run.lost)
 	case run.lost != nil && !errors.Is(run.lost, load.ErrNotChecked):
 		return unknown("the store does not hold what it acknowledged: %v", run.lost)
 	case run.report.Calls[load.Applied] == 0 && run.report.Calls[load.Unknown] > 0:

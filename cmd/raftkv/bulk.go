@@ -46,16 +46,16 @@ func (b *bulkWrites) stopped(done string, err error) error {
 	temporary := gaveUp || answered && !isInvalid(status) || isReady && ready.code == api.ExitUnavailable
 	switch {
 	case b.uncertain || b.applied > 0:
-		count, next := keysText(b.applied), "correct that, then repeat the command to do the rest"
+		count, next := keysText(b.applied), "fix that, then repeat the command to finish"
 		if b.uncertain && b.applied == 0 {
 			count = "an unknown number of keys"
 		} else if b.uncertain {
 			count = "at least " + count
 		}
 		if timedOut(err) {
-			next = "repeat the command to do the rest, " + timeoutAdvice(err)
+			next = "repeat the command to finish, " + timeoutAdvice(err)
 		} else if temporary && !isFull(err) {
-			next = "repeat the command to do the rest"
+			next = "repeat the command to finish"
 		}
 		// A server's "nothing was done" is about one request, and would be read as being about the command.
 		why := strings.ReplaceAll(message("%s", err), "nothing was done", "this request did nothing")

@@ -35,8 +35,8 @@ type certFlags struct {
 }
 
 func (f *certFlags) addTo(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.dir, "certs", setting.Lookup("certs"), "use TLS with the certificates in this directory (see raftkv cert); also "+certsEnv)
-	cmd.Flags().BoolVar(&f.insecure, "insecure", false, "talk to other machines without certificates")
+	cmd.Flags().StringVar(&f.dir, "certs", setting.Lookup("certs"), "use TLS with the certificates in this directory (see raftkv cert); can also be set with "+certsEnv)
+	cmd.Flags().BoolVar(&f.insecure, "insecure", false, "allow connections to other machines without certificates")
 }
 
 // load returns the configuration of a certificate's holder, or nil without --certs. Then all
@@ -51,7 +51,7 @@ func (f *certFlags) load(holder string, addresses ...string) (*tls.Config, error
 	}
 	for _, address := range addresses {
 		if !f.insecure && !onThisMachine(address) {
-			return nil, refused("%s needs certificates: without them everyone on that network can read and change all data; "+
+			return nil, refused("%s needs certificates: without them, anyone on that network can read and change all data; "+
 				"use --certs (see raftkv cert), or --insecure", address)
 		}
 	}
@@ -63,9 +63,9 @@ func certificateAdvice(err error) string {
 	_, ofTheSystem := errors.AsType[*fs.PathError](err)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return "give the file to " + thisUser() + ", and let that user enter its directory"
+		return "change the file's owner to " + thisUser() + ", and let that user enter its directory"
 	case errors.Is(err, fs.ErrNotExist):
-		return "copy or mount that file there, or make it with raftkv cert where the CA is"
+		return "copy or mount that file there, or create it with raftkv cert on the machine that has the CA"
 	case ofTheSystem:
 		return "check the path and the disk"
 	}
@@ -151,35 +151,32 @@ func verifyWithoutZone(_ *kvclient.KVClient, transport *http.Transport) {
 
 func certCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "cert",
-		Short: "Make the certificates of a cluster",
-		Long: `Cert makes the certificates by which servers and clients know each other. First make a CA,
-then a certificate for each server, and one for the clients:
-
-  raftkv cert ca
-  raftkv cert server 1 10.0.0.1 db1.example.com
-  raftkv cert client
+		Use:     "cert",
+		Short:   "Create TLS certificates",
+		Example: examples("raftkv cert ca", "raftkv cert server 1 10.0.0.1 db1.example.com", "raftkv cert client"),
+		Long: `Servers and clients authenticate each other with certificates. First create a CA, then a certificate
+for each server, and one for the clients.
 
 Give each server ca.crt and its own file, and each client ca.crt and client.pem. Keep
 ca.key secret, because with it any machine can join the cluster.
 
-For a server, name its id and then all IP addresses and names that clients use. No certificate
-outlasts its CA, and no file is ever overwritten. Cert warns if a certificate cannot work, or if a
-host is not the address of a machine, such as 0.0.0.0.`,
+For a server, give its id, followed by all the IP addresses and names that clients use. No
+certificate outlasts its CA, and no file is ever overwritten. Cert warns if a certificate is
+unusable, or if a host is not the address of a machine, such as 0.0.0.0.`,
 	}
 	isGroup(cmd)
 	cmd.AddCommand(
-		makeCertCommand("ca", "Make the CA of a new cluster", cobra.NoArgs, 10*365,
+		makeCertCommand("ca", "Create the CA for a new cluster", cobra.NoArgs, 10*365,
 			func(dir string, _ []string, valid time.Duration) (string, error) { return certs.MakeCA(dir, valid) }),
-		makeCertCommand("server ID HOST…", "Make the certificate of a server, for the names and IP addresses that clients use",
+		makeCertCommand("server ID HOST…", "Create a server certificate for the names and IP addresses that clients use",
 			cobra.MinimumNArgs(2), 5*365, func(dir string, args []string, valid time.Duration) (string, error) {
 				id, err := strconv.ParseUint(trimmed(args[0]), 10, 64)
 				if err != nil || id == 0 {
-					return "", fmt.Errorf("invalid server %q; use a number from 1", args[0])
+					return "", fmt.Errorf("invalid server %q; use a positive integer", args[0])
 				}
 				hosts := splitList(strings.Join(args[1:], " "))
 				if len(hosts) == 0 {
-					return "", errors.New("no host is given; name the addresses that clients use")
+					return "", errors.New("no host given; list the addresses that clients use")
 				}
 				for i, host := range hosts {
 					// A URL has an IPv6 address in brackets. Clients compare a name without its last dot.
@@ -187,7 +184,7 @@ host is not the address of a machine, such as 0.0.0.0.`,
 				}
 				return certs.MakeServer(dir, raft.ServerID(id), hosts, valid)
 			}),
-		makeCertCommand("client", "Make the certificate of the clients", cobra.NoArgs, 5*365,
+		makeCertCommand("client", "Create the client certificate", cobra.NoArgs, 5*365,
 			func(dir string, _ []string, valid time.Duration) (string, error) { return certs.MakeClient(dir, valid) }),
 	)
 	return cmd
@@ -196,12 +193,12 @@ host is not the address of a machine, such as 0.0.0.0.`,
 // warnOfNewCertificate names what keeps a certificate from working. leaf is nil if it cannot be loaded.
 func warnOfNewCertificate(stderr io.Writer, dir, holder string, leaf *x509.Certificate) {
 	if err := certs.Check(dir, holder); err != nil || leaf == nil {
-		warn(stderr, "the certificate cannot work: %v", err)
+		warn(stderr, "the certificate is unusable: %v", err)
 		return
 	}
 	for _, host := range uselessHosts(leaf) {
-		warn(stderr, "%s is not the address of a machine; if clients use an address that you have not named, "+
-			"remove %s.pem and make it again", host, filepath.Join(dir, holder))
+		warn(stderr, "%s is not the address of a machine; if clients use an address that you have not listed, "+
+			"remove %s.pem and create it again", host, filepath.Join(dir, holder))
 	}
 }
 
@@ -240,15 +237,15 @@ func makeCertCommand(use, short string, args cobra.PositionalArgs, days int, mak
 			file, err := make(dir, args, valid)
 			switch {
 			case errors.Is(err, fs.ErrExist) && cmd.Name() == "ca":
-				return refused("no certificate was made: %v; keep that file, because the certificates of its cluster depend on it. "+
-					"For another CA, name a new directory in --certs", err)
+				return refused("no certificate was created: %v; keep that file, because its cluster's certificates depend on it. "+
+					"To create another CA, pass a new directory to --certs", err)
 			case errors.Is(err, fs.ErrExist):
-				return refused("no certificate was made: %v; to make a new one, remove that file first", err)
+				return refused("no certificate was created: %v; to create a new one, remove that file first", err)
 			case errors.Is(err, fs.ErrNotExist):
-				return refused("no certificate was made: %v; put ca.crt and ca.key of your cluster into %s, or correct --certs. "+
-					"For a new cluster, first make the CA with `raftkv cert ca`", err, dir)
+				return refused("no certificate was created: %v; put your cluster's ca.crt and ca.key in %s, or correct --certs. "+
+					"For a new cluster, first create the CA with `raftkv cert ca`", err, dir)
 			case err != nil:
-				return refused("no certificate was made: %v", err)
+				return refused("no certificate was created: %v", err)
 			}
 			end, note := time.Now().Add(valid), ""
 			if holder, ok := strings.CutSuffix(filepath.Base(file), ".pem"); ok {
@@ -262,7 +259,7 @@ func makeCertCommand(use, short string, args cobra.PositionalArgs, days int, mak
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&dir, "certs", "certs", "directory for the certificates, with the CA")
-	cmd.Flags().IntVar(&days, "days", days, "number of days for which the certificate is valid")
+	cmd.Flags().StringVar(&dir, "certs", "certs", "directory that holds the CA and receives the new certificates")
+	cmd.Flags().IntVar(&days, "days", days, "how many days the certificate stays valid")
 	return changing(cmd)
 }

@@ -38,7 +38,7 @@ func TestSystemCertificates(t *testing.T) {
 	require.Equal(t, before, contents(t, s.path("certs")))
 	// The manual moves ca.key to a safe place. The advice must not then lead to a new CA.
 	require.NoError(t, os.Remove(filepath.Join(s.path("certs"), "ca.key")))
-	require.Contains(t, run(mine, "cert", "server", "2", "127.0.0.1").stderr, "put ca.crt and ca.key of your cluster")
+	require.Contains(t, run(mine, "cert", "server", "2", "127.0.0.1").stderr, "put your cluster's ca.crt and ca.key")
 	require.Contains(t, run(mine, "cert", "ca").stderr, "keep that file")
 
 	config, err := certs.Load(s.path("certs"), certs.Server(1))

@@ -26,13 +26,12 @@ func checkCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check",
 		Short: "Check that all servers have the same state",
-		Long: `Check writes a mark to the log and compares the hashes of all servers' states at the mark.
-You can run it while the cluster is in use. The exit code is 0 if all states are the same,
-1 if they differ or the servers do not belong together, and 4 if a member does not answer or there is
-no leader.
+		Long: `Check appends a marker to the log and compares a hash of each server's state at that point. You can
+run it while the cluster is in use. The exit code is 0 if all states are the same, 1 if they differ
+or the servers do not belong together, and 4 if a member does not answer or there is no leader.
 
 Each server must read its whole store for the check. If a member does not answer at the address that
-it advertises, check tries --endpoints, provided that this flag names all servers.`,
+it advertises, check tries --endpoints, provided that this flag lists all the servers.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a := action{failed: "cannot compare the servers", later: "try again later", inSteps: true}
@@ -231,8 +230,11 @@ func (f *clientFlags) printCheck(out io.Writer, c checked) error {
 		return failed
 	}
 	if f.format == formatSimple {
-		_, err := fmt.Fprintf(out, "OK: %s have the same state at index %d: %s\n",
-			serverList(c.Nodes), c.Index, c.Nodes[0].describe())
+		finding := "have the same state"
+		if len(c.Nodes) == 1 {
+			finding = "is"
+		}
+		_, err := fmt.Fprintf(out, "OK: %s %s at index %d: %s\n", serverList(c.Nodes), finding, c.Index, c.Nodes[0].describe())
 		return err
 	}
 	return nil
@@ -250,7 +252,7 @@ func (c checked) verdict() error {
 		return refused("the servers differ at index %d: %s; stop the one that differs and keep its data "+
 			"directory (docs/cli.md#check)", c.Index, strings.Join(texts, "; "))
 	case len(groups) == 0:
-		return unavailable("no member answers (%s); check the servers", missing[0].Error)
+		return unavailable("no member is responding (%s); check the servers", missing[0].Error)
 	case len(missing) > 0 && len(groups[0]) == 1:
 		return unavailable("%s did not answer (%s); nothing was compared, because only %s did",
 			serverList(missing), missing[0].Error, serverList(groups[0]))

@@ -47,8 +47,8 @@ func TestCheckFromOutsideTheServersNetwork(t *testing.T) {
 		"one differs":  {[]string{publishedPort(t, 3, "b"), one, two}, 1, "the servers differ at index 7: server 3"},
 		"one is away":  {[]string{one, two, "localhost:0"}, 4, "the others, servers 1, 2, have the same state"},
 		// Such endpoints can be load balancers. Then the hash could be that of any server.
-		"one endpoint":   {[]string{one}, 4, "no member answers"},
-		"a server twice": {[]string{one, two, publishedPort(t, 2, "a")}, 4, "no member answers"},
+		"one endpoint":   {[]string{one}, 4, "no member is responding"},
+		"a server twice": {[]string{one, two, publishedPort(t, 2, "a")}, 4, "no member is responding"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := newShell(t, c.endpoints...).run("check")

@@ -47,7 +47,7 @@ func TestRestoreTakesTheAddressOfServeOrSaysWhichItHasStored(t *testing.T) {
 		require.Equal(t, tc.stored, identity.Members[0].Addr, tc)
 		require.Equal(t, tc.ignores != "", strings.Contains(got.stderr, "ignoring the invalid "+tc.ignores), got.stderr)
 		if tc.warns {
-			require.Regexp(t, `the address 127\.0\.0\.1:9080 .* with --raft`, got.stderr)
+			require.Regexp(t, `the address 127\.0\.0\.1:9080, .* with --raft`, got.stderr)
 		} else {
 			require.NotContains(t, got.stderr, "with --raft")
 		}
@@ -84,8 +84,8 @@ func TestThePrintedMemberAddNamesAMember(t *testing.T) {
 			f.joinHint(joined{cluster: 1}))
 	}
 	require.Contains(t, whyUnavailable([]nodeView{withoutALeader(withVoters(refusing(4), 0))}, 1), "--endpoints")
-	require.Contains(t, whyUnavailable([]nodeView{withoutALeader(withVoters(refusing(4), 0))}, 2), "no member answers (--endpoints must name one)")
-	require.Equal(t, "no server knows a leader", whyUnavailable([]nodeView{withoutALeader(refusing(1))}, 1))
+	require.Contains(t, whyUnavailable([]nodeView{withoutALeader(withVoters(refusing(4), 0))}, 2), "no member is responding (--endpoints must name one)")
+	require.Equal(t, "no server knows of a leader", whyUnavailable([]nodeView{withoutALeader(refusing(1))}, 1))
 }
 
 func TestSnapshotTakeFindsTheOtherMembers(t *testing.T) {
@@ -103,7 +103,7 @@ func TestSnapshotTakeFindsTheOtherMembers(t *testing.T) {
 	require.Eventually(t, func() bool {
 		got := s.run("snapshot", "take")
 		return got.code == 0 && strings.Contains(got.stdout, hostPort(second.URL)+": snapshot of index") &&
-			strings.Contains(got.stderr, "the member at "+hostPort(down.URL)+" has taken no snapshot")
+			strings.Contains(got.stderr, "the member at "+hostPort(down.URL)+" did not take a snapshot")
 	}, 30*time.Second, time.Millisecond)
 	require.Zero(t, stranger.count(api.PathAdminSnapshot))
 }

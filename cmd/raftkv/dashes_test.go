@@ -8,7 +8,7 @@ import (
 
 func TestArgumentsThatBeginWithADash(t *testing.T) {
 	t.Parallel()
-	const advice = "write -- before it"
+	const advice = "put -- before it"
 	newShell(t, startNode(t).HTTPAddr()).expect(
 		step{args: "put k -100", stdout: "OK\n"},
 		step{args: "add k -5 --min -200 -w simple", stdout: "-105\n"},

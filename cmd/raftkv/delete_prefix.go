@@ -15,28 +15,28 @@ import (
 func (f *clientFlags) addDeletePrefix(cmd *cobra.Command) {
 	var prefix string
 	var all bool
-	cmd.Long = `Delete removes KEY. With --prefix it removes all keys that begin with PREFIX, page by page, and
-prints their number. Deleting a prefix is not atomic: a key that another client writes meanwhile can
-stay. If the command is interrupted, repeat it. It also works if the store is out of space.`
-	cmd.Flags().StringVar(&prefix, "prefix", "", "remove all keys that begin with PREFIX, in place of KEY")
-	cmd.Flags().BoolVar(&all, "all", false, "allow --prefix '', which removes every key of the store")
+	cmd.Long = `With --prefix, delete removes all keys that begin with PREFIX, page by page, and prints how many it
+removed. This is not atomic: a key that another client writes in the meantime may survive. If the
+command is interrupted, repeat it. It works even if the store is out of space.`
+	cmd.Flags().StringVar(&prefix, "prefix", "", "remove all keys that begin with PREFIX, instead of KEY")
+	cmd.Flags().BoolVar(&all, "all", false, "allow --prefix '', which removes every key in the store")
 	checkOneKey, deleteOne := cmd.Args, cmd.RunE
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		switch byPrefix := cmd.Flags().Changed("prefix"); {
 		case !byPrefix && all:
-			return refused("--all needs --prefix ''; together they remove every key of the store")
+			return refused("--all needs --prefix ''; together they remove every key in the store")
 		case !byPrefix:
 			return checkOneKey(cmd, args)
 		case len(args) > 0:
 			return refused("give either a KEY or --prefix")
 		case prefix == "" && !all:
-			return refused("nothing was deleted: the prefix is empty; to remove every key of the store, add --all")
+			return refused("nothing was deleted: the prefix is empty; to remove every key in the store, add --all")
 		case prefix != "" && all:
 			return refused("--all is only for --prefix ''; omit it to remove the keys that begin with %q", prefix)
 		}
 		for _, flag := range []string{ifVersionFlag, idempotencyKeyFlag} {
 			if cmd.Flags().Changed(flag) {
-				return refused("--%s is for one key, and cannot be used with --prefix", flag)
+				return refused("--%s applies to a single key and cannot be used with --prefix", flag)
 			}
 		}
 		return nil
@@ -52,6 +52,7 @@ stay. If the command is interrupted, repeat it. It also works if the store is ou
 			err := f.deletePages(ctx, client, prefix, &deleted, meter)
 			return deleted.applied, deleted.stopped("deleted", err)
 		}, func(out io.Writer, keys int) error {
+			explainWildcard(cmd, prefix, keys > 0, "delete --prefix")
 			return f.printNumber(out, "Deleted", uint64(keys), "deleted "+keysText(keys))
 		})
 	}

@@ -41,19 +41,19 @@ func hiddenBool(cmd *cobra.Command, to *bool, name, usage string) {
 // addKeepPending adds the flag that makes a write fail if an earlier write is pending, in place of
 // abandoning the earlier write.
 func (f *clientFlags) addKeepPending(cmd *cobra.Command) {
-	hiddenBool(cmd, &f.keepPending, "keep-pending", "if an earlier write is pending, send nothing and end with exit code 5")
+	hiddenBool(cmd, &f.keepPending, "keep-pending", "if an earlier write is pending, send nothing and exit with code 5")
 }
 
 // refuseWhilePending is the failure of --keep-pending.
 func refuseWhilePending(s *section) error {
 	return unknown("nothing was sent: the outcome of the earlier %s is unknown; run `raftkv session resume` to "+
-		"find out, or `raftkv session drop` to give it up", describe(*s.Pending))
+		"find out, or `raftkv session drop` to abandon it", describe(*s.Pending))
 }
 
 // addExitZero adds the flag that makes scan end with exit code 0 even if there are more keys than it has
 // printed.
 func addExitZero(cmd *cobra.Command, to *bool) {
-	hiddenBool(cmd, to, "exit-zero", "end with exit code 0 if there are more keys")
+	hiddenBool(cmd, to, "exit-zero", "exit with code 0 if there are more keys")
 }
 
 // sessionDropCommand is `raftkv session drop`.
@@ -65,9 +65,9 @@ func sessionDropCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:    "drop [CLUSTER]",
 		Hidden: true,
-		Short:  "Give up the pending write: its outcome stays unknown",
-		Long: `Drop forgets the pending write. It talks to no server. A copy of the write that is still
-in flight can be applied until the next write of this session file is applied.`,
+		Short:  "Abandon the pending write: its outcome stays unknown",
+		Long: `Drop forgets the pending write without contacting a server. A copy of the write that is still in
+flight can be applied until the next write of this session file is applied.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.needSessionFile(cmd); err != nil {
@@ -92,7 +92,7 @@ in flight can be applied until the next write of this session file is applied.`,
 			return err
 		},
 	}
-	cmd.Flags().DurationVar(&f.timeout, "timeout", defaultTimeout, "how long to wait for another raftkv that uses the session file")
+	cmd.Flags().DurationVar(&f.timeout, "timeout", defaultTimeout, "how long to wait for another raftkv that is using the session file")
 	f.addSession(cmd)
 	return changing(cmd)
 }

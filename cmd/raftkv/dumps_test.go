@@ -59,7 +59,7 @@ func TestDumpWithoutValuesEmptiesNoKey(t *testing.T) {
 	s.expect(step{args: "put a 1", stdout: "OK\n"}, step{args: "put c 3", stdout: "OK\n"})
 	got := s.run("import", "--overwrite", s.path("dump"))
 	require.Equal(t, api.ExitNotSwapped, got.code)
-	require.Contains(t, got.stderr, "empties no key")
+	require.Contains(t, got.stderr, "does not blank existing keys")
 	s.expect(
 		step{args: "scan", stdout: "a\t1\nb\t\nc\t\nd\t4\n"},
 		step{args: "import --overwrite", stdin: keysOnly, stdout: "imported 2 keys\n", stderr: "--keys-only"},
@@ -89,8 +89,8 @@ func TestDumpsThatCouldBeMisread(t *testing.T) {
 		`{"header":{},"kvs":7}`:                                      "not a list",
 		`[{"key":"a","flags":0,"value":"db1"}]`:                      "not base64",
 		`[{"key":"a","value":"abcd"}]`:                               `"flags" or "value" is missing`,
-		`[{"Key":"a","Value":"abcd"}]`:                               "one object on each line",
-		`[] {"Key":"a","Value":"abcd"}`:                              "something else follows",
+		`[{"Key":"a","Value":"abcd"}]`:                               "one object per line",
+		`[] {"Key":"a","Value":"abcd"}`:                              "unexpected data follows",
 		`{"key":"a","flags":0,"value":"ZGIx"}`:                       "base64",
 		`{"key":"YQ==","create_revision":2,"value":"ZGIx"}`:          "base64",
 	} {

@@ -24,7 +24,7 @@ func TestSystemServeWithOtherDuplicates(t *testing.T) {
 	s.serveUntil(append(address, "--duplicates", "report"), api.DuplicatesReport)
 	got := s.run(append(address, "--duplicates", "cached")...)
 	require.Equal(t, 1, got.code)
-	require.Equal(t, `raftkv: server 1 has stopped: the store cannot go on: entry 2: this cluster answers duplicates with "report", not "cached", and cannot change that; start this server with --duplicates report or without the flag`+"\n", got.stderr)
+	require.Equal(t, `raftkv: server 1 has stopped: the store cannot continue: entry 2: this cluster answers duplicates with "report", not "cached", and cannot change that; start this server with --duplicates report or without the flag`+"\n", got.stderr)
 	s.serveUntil(append(address, "--duplicates", "report"), api.DuplicatesReport)
 	s.serveUntil(address, api.DuplicatesReport)
 }

@@ -61,7 +61,7 @@ func TestARepeatedRefusalSaysSo(t *testing.T) {
 		}
 		first, again := run(), run()
 		require.Equal(t, []int{3, 3}, []int{first.code, again.code}, again.stderr)
-		require.Regexp(t, "an earlier attempt.*; only a command with a new --idempotency-key tries again\n$", again.stderr)
+		require.Regexp(t, "an earlier attempt.*; to try again, use a new --idempotency-key\n$", again.stderr)
 		require.Contains(t, again.stdout, `"Duplicate":true`)
 	}
 }

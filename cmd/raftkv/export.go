@@ -21,13 +21,13 @@ func exportCommand() *cobra.Command {
 	var noTTL bool
 	cmd := &cobra.Command{
 		Use:   "export [PREFIX]",
-		Short: "Write the keys with a prefix as lines of JSON",
-		Long: `Export writes one line of JSON for each key, with its value and its remaining TTL, for raftkv import.
-All lines are from one state of the store. Without PREFIX it writes all keys. Versions are not
-exported; for a backup, use raftkv snapshot save.
+		Short: "Export keys as JSON Lines",
+		Long: `Export writes one line of JSON for each key, with its value and its remaining TTL, for raftkv
+import. All lines come from the same point-in-time view. Without PREFIX it writes all keys. Versions
+are not exported; for a backup, use raftkv snapshot save.
 
 The lines are pure ASCII, with \u escapes for other characters, so a terminal or PowerShell's > does
-not change them. In a pipe, check the exit code of export, too, because import cannot see that whole
+not change them. In a pipe, check export's exit code too, because import cannot tell that whole
 lines are missing.`,
 		Example: examples(
 			"raftkv export users/ --out users.json",
@@ -44,7 +44,7 @@ lines are missing.`,
 			}
 			file, err := createFile(path)
 			if errors.Is(err, errNotPlain) {
-				return refused("cannot export: %v; name a file, or omit --out and use standard output", err)
+				return refused("cannot export: %v; specify a file, or omit --out to use standard output", err)
 			}
 			if err != nil {
 				return refused("cannot export: %v", err)
@@ -55,8 +55,8 @@ lines are missing.`,
 	}
 	f.addTo(cmd)
 	addPrefix(cmd, &prefix)
-	cmd.Flags().StringVarP(&path, "out", "o", "", "write this `file`, which appears only when it is complete; the default is standard output")
-	cmd.Flags().BoolVar(&noTTL, "no-ttl", false, "leave the TTLs out, so that the imported keys never expire")
+	cmd.Flags().StringVarP(&path, "out", "o", "", "write to this `file`, which appears only when it is complete; the default is standard output")
+	cmd.Flags().BoolVar(&noTTL, "no-ttl", false, "omit the TTLs, so that the imported keys never expire")
 	return cmd
 }
 
@@ -86,7 +86,7 @@ func (f *clientFlags) export(cmd *cobra.Command, scan kvclient.Scan, file *newFi
 		if status, ok := errors.AsType[*kvclient.StatusError](err); ok && scan.WithTTL && status.Status == api.StatusBadRequest {
 			// The server may be too old to report TTLs. If so, the same scan succeeds without them.
 			if f.answersWithoutTTL(ctx, client, scan) {
-				return 0, refused("cannot export: %s, or use --no-ttl: then the imported keys never expire", status.Message)
+				return 0, refused("cannot export: %s, or use --no-ttl, in which case the imported keys never expire", status.Message)
 			}
 		}
 		if err != nil {

@@ -23,7 +23,7 @@ const maxLinks = 40
 // pipe or a device the error is errNotPlain.
 func plainFile(path string) (string, error) {
 	if path == "" { // for example from a shell variable that is not set
-		return "", errors.New("the name of the file is empty")
+		return "", errors.New("the file name is empty")
 	}
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return "", fmt.Errorf("%s %w", path, errNotPlain)

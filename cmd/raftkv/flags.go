@@ -54,15 +54,15 @@ func (f *clientFlags) addTo(cmd *cobra.Command) {
 		defaults = defaultEndpoints
 	}
 	cmd.Flags().StringVar(&f.endpoints, "endpoints", defaults,
-		"HTTP addresses of the servers, as `host:port,...`; name all servers, so that the command works if one is down; "+
-			"also "+endpointsEnv)
+		"the servers' HTTP addresses, as `host:port,...`; list them all, so that the command works if one is down; can also be set "+
+			"with "+endpointsEnv)
 	cmd.Flags().DurationVar(&f.timeout, "timeout", defaultTimeout, "how long to retry before giving up")
 	f.certs.addTo(cmd)
 	f.addFormat(cmd)
 }
 
 func (f *clientFlags) addFormat(cmd *cobra.Command) {
-	cmd.Flags().StringVarP(&f.format, "write-out", "w", formatSimple, "output `format`: simple, table, or json with one object on one line")
+	cmd.Flags().StringVarP(&f.format, "write-out", "w", formatSimple, "output `format`: simple, table or json (one object per line)")
 }
 
 // addSession adds the flag of the commands that write.
@@ -84,7 +84,7 @@ func (f *clientFlags) check() error {
 		return refused("no endpoints; use --endpoints or %s", endpointsEnv)
 	}
 	if f.timeout <= 0 {
-		return refused("invalid --timeout %v; use more than 0", f.timeout)
+		return refused("invalid --timeout %v; use a positive duration", f.timeout)
 	}
 	return f.checkFormat()
 }
@@ -174,7 +174,7 @@ const (
 func printJSON(w io.Writer, v any) error {
 	data, err := json.Marshal(v, json.Deterministic(true), jsontext.EscapeForHTML(false))
 	if err != nil {
-		return refused("cannot print the answer: %v", err)
+		return refused("cannot print the response: %v", err)
 	}
 	_, err = fmt.Fprintf(w, "%s\n", data)
 	return err

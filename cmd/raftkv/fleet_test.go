@@ -309,16 +309,16 @@ func TestSystemMemberRefusals(t *testing.T) {
 		{1, `invalid server id "0"`, []string{"remove", "0"}},
 		{1, `"4" is not ID=ADDR`, []string{"add", "4"}},
 		{1, `it has no port`, []string{"add", "4=host"}},
-		{1, `nobody can connect to it`, []string{"add", "4=0.0.0.0:9083"}},
+		{1, `is a wildcard address`, []string{"add", "4=0.0.0.0:9083"}},
 		{1, "server 2 is a member at " + f.raft(2), []string{"add", "2=" + f.raft(4)}},
 		{1, "belongs to server 2", []string{"add", "4=" + f.raft(2)}},
-		{1, "server 4 is named twice", []string{"add", "4=" + f.raft(4), "4=" + f.raft(4)}},
+		{1, "server 4 is listed twice", []string{"add", "4=" + f.raft(4), "4=" + f.raft(4)}},
 		{1, `"1=4" is not OLD=NEW@ADDR`, []string{"replace", "1=4"}},
 		{1, "server 1 is both removed and added", []string{"replace", "1=1@" + f.raft(1)}},
 		{1, "requires at least 1 arg", []string{"add"}},
 		{1, "unknown command", []string{"destroy", "1"}},
 		{1, "unknown flag: --voter", []string{"add", "--voter", "4=" + f.raft(4)}},
-		{5, "no progress for 1s: server 4 has no entries; check whether raftkv serve --join runs there", []string{"add", "--timeout", "1s", "4=" + f.raft(4)}},
+		{5, "no progress for 1s: server 4 has no entries; check whether raftkv serve --join is running there", []string{"add", "--timeout", "1s", "4=" + f.raft(4)}},
 	} {
 		f.refuses(tc.code, tc.text, append([]string{"member"}, tc.args...)...)
 	}
@@ -327,7 +327,7 @@ func TestSystemMemberRefusals(t *testing.T) {
 	require.Equal(t, "OK: voters 1, 2, 3\n", f.must("member", "remove", "4"))
 	require.Equal(t, "OK: voters 1, 2, 3\n", f.must("member", "remove", "4"), "again")
 
-	f.refuses(1, "server 9 cannot lead", "leader", "transfer", "9")
+	f.refuses(1, "server 9 cannot become the leader", "leader", "transfer", "9")
 	f.refuses(1, `invalid server id "-"`, "leader", "transfer", "-")
 	var now struct {
 		Index   uint64

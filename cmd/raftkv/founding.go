@@ -20,10 +20,10 @@ func awaitFounding(ctx context.Context, progress *daemon.Progress, config *kvser
 	case errors.As(err, &lost):
 		refusal := refused("server %[1]d cannot start: %[2]s, but server %[3]d has met server %[1]d before; "+
 			"is its disk mounted, and is --data right? If the disk is lost, run `raftkv member remove %[1]d` against the other servers, "+
-			"and start server %[1]d with --join in place of --cluster ("+newMachineAdvice+"); if the other servers have no majority, see %[4]s",
+			"and start server %[1]d with --join instead of --cluster ("+newMachineAdvice+"); if the other servers have no majority, see %[4]s",
 			lost.Server, whatIsMissing(config.Data), lost.MetBy, lostDataRunbook)
 		if len(config.Members) == 1 {
-			refusal.text += ". If you mean to begin a new cluster, stop the old servers, or give it another --cluster-name"
+			refusal.text += ". To start a new cluster, stop the old servers or use a different --cluster-name"
 		}
 		return refusal
 	}

@@ -14,7 +14,7 @@ func healthCommand() *cobra.Command {
 	var probe daemon.Probe
 	cmd := &cobra.Command{
 		Use:     "health [ADDRESS]",
-		Short:   "Ask one server whether it is ready, or live",
+		Short:   "Check a server's readiness or liveness",
 		Long:    daemon.ProbeHelp,
 		Example: examples("raftkv health 127.0.0.1:8080"),
 		Args:    cobra.MaximumNArgs(1),

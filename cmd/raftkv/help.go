@@ -2,30 +2,33 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"raftkv/internal/kv/setting/commands"
 )
 
-const rootHelp = `Raftkv runs and uses a replicated key/value store that is built on the Raft consensus algorithm.
+const rootHelp = `The same program runs the servers and acts as their client.
 
 Exit codes:
   0  done
-  1  refused, or a wrong command line; nothing was done
+  1  refused, or invalid command line; nothing was done
   2  the key is absent
   3  a condition failed
   4  the cluster is unavailable; nothing was done, so try again later
-  5  the outcome is unknown, or the command stopped halfway; the message says how to go on
+  5  the outcome is unknown, or the command stopped halfway; the message says what to do next
   6  scan has more keys`
 
 // addGroup adds commands to root, and lists them under a title in the help.
-func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+func addGroup(root *cobra.Command, title string, members ...*cobra.Command) {
 	root.AddGroup(&cobra.Group{ID: title, Title: title + ":"})
-	for _, cmd := range commands {
+	for _, cmd := range members {
 		cmd.GroupID = title
 	}
-	root.AddCommand(commands...)
+	root.AddCommand(members...)
 }
 
 // examples formats command lines for cobra.Command.Example.
@@ -36,13 +39,14 @@ func examples(lines ...string) string { return "  " + strings.Join(lines, "\n  "
 // key is only the flag.
 var habits = map[string]string{
 	"raftkv endpoint":        "use `raftkv status`, `raftkv health` or `raftkv check`",
-	"raftkv lease":           "a TTL belongs to a key here: use `raftkv put KEY VALUE --ttl 10s` and `raftkv renew`",
+	"raftkv lease":           "TTLs are set per key: use `raftkv put KEY VALUE --ttl 10s` and `raftkv renew`",
 	"raftkv elect":           "use `raftkv lock KEY -- COMMAND`",
 	"raftkv move-leader":     "use `raftkv leader transfer ID`",
 	"raftkv make-mirror":     "to copy keys once, use `raftkv export` and `raftkv import`",
 	"raftkv compaction":      "servers compact their logs themselves; `raftkv snapshot take` makes them take a snapshot now",
 	"raftkv defrag":          "servers need no defragmentation; `raftkv snapshot take` makes them take a snapshot now",
 	"raftkv alarm":           "use `raftkv status`",
+	"raftkv keys":            "use `raftkv scan PREFIX --keys-only`",
 	"raftkv incr":            "use `raftkv add KEY 1`",
 	"raftkv decr":            "use `raftkv add KEY -1`",
 	"raftkv snapshot status": "use `raftkv snapshot inspect FILE`",
@@ -55,8 +59,8 @@ var habits = map[string]string{
 	"raftkv get --print-value-only":      "omit it, because get prints only the value",
 	"raftkv scan --count-only":           "use --count",
 	"raftkv put --lease":                 "use --ttl DURATION",
-	"raftkv delete --prefix":             "write the prefix after the flag: `raftkv delete --prefix PREFIX`",
-	"raftkv watch --prefix":              "write the prefix after the flag: `raftkv watch --prefix PREFIX`",
+	"raftkv delete --prefix":             "put the prefix after the flag: `raftkv delete --prefix PREFIX`",
+	"raftkv watch --prefix":              "put the prefix after the flag: `raftkv watch --prefix PREFIX`",
 	"raftkv member add --peer-urls":      "use `raftkv member add ID=ADDR`, with the new server's --raft address",
 	"raftkv snapshot restore --data-dir": "use --data",
 
@@ -88,14 +92,29 @@ func usageAdvice(cmd *cobra.Command, err error) string {
 		}
 	}
 	if cmd.HasSubCommands() {
+		if similar := cmd.SuggestionsFor(word); word != "" && len(similar) > 0 {
+			return "did you mean " + strings.Join(similar, " or ") + "? See `" + cmd.CommandPath() + " --help`"
+		}
 		return "see `" + cmd.CommandPath() + " --help`"
+	}
+	if advice := commands.FormatAdvice(cmd, err); advice != "" {
+		return advice
 	}
 	usage := "usage: " + cmd.UseLine()
 	// A value such as "-word" is read as -w with the format "ord", and then an argument is missing.
 	format, _ := cmd.Flags().GetString("write-out")
 	if takesData(cmd) && (errors.As(err, new(*pflag.NotExistError)) || errors.As(err, new(*pflag.InvalidSyntaxError)) ||
 		(&clientFlags{format: format}).checkFormat() != nil) {
-		return "if a key or a value begins with -, write -- before it, and all flags before that; " + usage
+		return "if a key or a value begins with -, put -- before it, after any flags; " + usage
 	}
 	return usage
+}
+
+// explainWildcard explains prefixes if arg looks like a pattern and has matched nothing. command is how
+// the user would pass a prefix.
+func explainWildcard(cmd *cobra.Command, arg string, found bool, command string) {
+	if prefix := strings.TrimRight(arg, "*"); prefix != arg && !found {
+		fmt.Fprintf(cmd.ErrOrStderr(), "raftkv: note: nothing matches %q, and * is not a wildcard; to match a prefix, use `raftkv %s %s`\n",
+			arg, command, shellWord(prefix))
+	}
 }

@@ -131,3 +131,51 @@ func TestWaiterIsToldThatTheLockNeverExpires(t *testing.T) {
 	require.Contains(t, s.run("lock", "forever", "--wait", "1ms", "--", binary).stderr, "has no TTL")
 	require.NotContains(t, s.run("lock", "limited", "--wait", "1ms", "--", binary).stderr, "has no TTL")
 }
+
+func TestHelpBeginsWithUsageAndExamplesAndNamesItsArguments(t *testing.T) {
+	t.Parallel()
+	eachCommand(rootCommand(), func(cmd *cobra.Command, words []string) {
+		help := runOffline(t, append(words, "--help")...).stdout
+		require.True(t, strings.HasPrefix(help, cmd.Short+"\n\nUsage:"), help)
+		require.Contains(t, help, strings.TrimSpace(cmd.Long))
+		require.NotContains(t, help, " TEXT ")
+	})
+	require.Contains(t, runOffline(t, "member", "add", "--help").stdout, "Examples:\n  raftkv member add 4=127.0.0.1:9083\n\nThe servers")
+}
+
+func TestAFirstGuessGetsTheNextStep(t *testing.T) {
+	t.Parallel()
+	for line, advice := range map[string]string{
+		"stauts":               "did you mean status?",
+		"member lsit":          "did you mean list?",
+		"get k --json":         "use -w json",
+		"get k -o json":        "use -w json",
+		"status --output=json": "use -w json",
+		"serve --json":         "usage: raftkv serve",
+		"put k -oops":          "put -- before it",
+	} {
+		got := runOffline(t, strings.Fields(line)...)
+		require.Equal(t, api.ExitRefused, got.code, line)
+		require.Contains(t, got.stderr, advice, line)
+	}
+}
+
+func TestAWildcardThatMatchesNothingIsExplained(t *testing.T) {
+	t.Parallel()
+	s := newShell(t, startNode(t).HTTPAddr())
+	for line, advice := range map[string]string{
+		"scan a*":               "`raftkv scan a`",
+		"scan a* --all -w json": "`raftkv scan a`",
+		"scan a* --count":       "`raftkv scan a`",
+		"delete a*":             "`raftkv delete --prefix a`",
+		"delete --prefix a*":    "`raftkv delete --prefix a`",
+	} {
+		s.expect(step{args: "put a* 1", stdout: "OK\n"})
+		require.Empty(t, s.run(strings.Fields(line)...).stderr, "%s finds the key a*", line)
+		s.run("delete", "a*")
+		got := s.run(strings.Fields(line)...)
+		require.Zero(t, got.code, line)
+		require.Contains(t, got.stderr, advice, line)
+	}
+	require.Empty(t, s.run("scan", "a").stderr)
+}

@@ -24,23 +24,23 @@ func importCommand() *cobra.Command {
 	var overwrite bool
 	cmd := &cobra.Command{
 		Use:   "import [FILE]",
-		Short: "Put the keys of an export, or of a dump of etcd or Consul",
-		Long: `Import reads lines of JSON from FILE or standard input, and puts each key:
+		Short: "Import keys from a raftkv, etcd or Consul export",
+		Long: `Import reads JSON Lines from FILE or standard input and stores each key:
 
   {"Key":"a","Value":"text"}
   {"Key":"b","Value":"AP8=","Encoding":"base64","TTLMillis":60000}
 
-A TTL counts from the import, and is at least 100 ms. A key that exists keeps its value and its TTL,
-unless --overwrite is given; if it has another value, the exit code is 3. If a key is on two lines,
-the first line counts, or with --overwrite the last line. An import is not atomic. If it is
-interrupted, repeat it.
+A TTL starts at the time of the import and is at least 100 ms. An existing key keeps its value and
+TTL unless you pass --overwrite; if its value differs, the exit code is 3. If a key appears twice,
+the first line wins, or the last with --overwrite. An import is not atomic. If it is interrupted,
+repeat it.
 
-Import checks a whole file before its first write, and names the line of an error. A pipe can be
-read only once, so the lines before an error in a pipe may have been written. The input is UTF-8,
-or UTF-16 with a byte order mark, with any line ends.
+Import validates the whole file before writing anything, and reports errors by line number. A pipe
+can be read only once, so the lines before an error in a pipe may have been written. The input is
+UTF-8, or UTF-16 with a byte order mark, with any line endings.
 
-It also reads the unchanged output of "etcdctl get --prefix PREFIX -w json" and of "consul kv export",
-and decodes their base64. Leases, revisions, flags and namespaces are dropped.`,
+It also reads the unmodified output of "etcdctl get --prefix PREFIX -w json" and of "consul kv
+export", and decodes their base64. Leases, revisions, flags and namespaces are dropped.`,
 		Example: examples("raftkv import users.json", "raftkv import users.json --overwrite"),
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -71,7 +71,7 @@ and decodes their base64. Leases, revisions, flags and namespaces are dropped.`,
 		},
 	}
 	f.addTo(cmd)
-	cmd.Flags().BoolVar(&overwrite, "overwrite", false, "replace the value and the TTL of keys that exist")
+	cmd.Flags().BoolVar(&overwrite, "overwrite", false, "replace the values and TTLs of existing keys")
 	return changing(cmd)
 }
 
@@ -255,25 +255,25 @@ func (i *importer) report(out io.Writer) (err error) {
 	}
 	advice := "use --overwrite to replace existing keys"
 	if i.checked.InKeysOnlyDump(i.firstDifferent) {
-		advice = "a dump without values empties no key; if you do want that, send the dump through a pipe to import --overwrite"
+		advice = "import does not blank existing keys from a dump without values; if you do want that, pipe the dump to import --overwrite"
 	}
 	return &failure{code: api.ExitNotSwapped, text: fmt.Sprintf(
-		"not imported: %s that existed with another value, first %q on %s; %s",
+		"not imported: %s that existed with a different value, starting with %q on %s; %s",
 		keysText(i.differ), i.firstDifferent.Key, i.firstDifferent.Position(), advice)}
 }
 
 // warnOfLosses prints a warning for each kind of data in a dump that the import has dropped.
 func warnOfLosses(stderr io.Writer, lost records.Losses) {
 	if lost.Leases > 0 {
-		warn(stderr, "dropped the lease of %s: a dump of etcd has no TTLs, so the imported keys never expire", keysText(lost.Leases))
+		warn(stderr, "dropped the lease of %s: an etcd dump has no TTLs, so the imported keys never expire", keysText(lost.Leases))
 	}
 	if lost.Flags > 0 {
-		warn(stderr, "dropped the flags of %s: raftkv stores no flags", keysText(lost.Flags))
+		warn(stderr, "dropped the flags of %s: raftkv does not store flags", keysText(lost.Flags))
 	}
 	if lost.Namespaces > 0 {
 		warn(stderr, "dropped the namespace and partition of %s: raftkv has neither", keysText(lost.Namespaces))
 	}
 	if lost.HasKeysOnlyDump() {
-		warn(stderr, "every value in the dump is empty; if it was made with --keys-only, make it again and import it with --overwrite")
+		warn(stderr, "every value in the dump is empty; if it was made with --keys-only, dump the keys again and import them with --overwrite")
 	}
 }

@@ -110,8 +110,8 @@ func (p *itemPrinter) asLines(text *bytes.Buffer, items []api.Item) {
 		}
 		if !p.warned && (strings.ContainsAny(item.Key, "\t\n") || strings.Contains(item.Value, "\n")) {
 			p.warned = true
-			warn(p.stderr, "the key %q or its value has a newline or a tab, so the output is not one line for each "+
-				"key; use -w json, or --base64 for values", item.Key)
+			warn(p.stderr, "the key %q or its value contains a newline or a tab, so the output is not one line per key; "+
+				"use -w json, or --base64 for values", item.Key)
 		}
 		text.WriteString(item.Key)
 		for _, column := range p.lastColumns(ttlOf(item), item.Value) {

@@ -70,7 +70,7 @@ func (f *serveFlags) awaitCluster(ctx context.Context, progress *daemon.Progress
 		case f.joinWait == 0:
 			return refused("--join: %s; %s, or wait for it with --join-wait", later.reason, later.advice)
 		case time.Now().After(end):
-			return refused("--join: %s, and --join-wait %v is over; %s", later.reason, f.joinWait, later.advice)
+			return refused("--join: %s, and --join-wait %v has elapsed; %s", later.reason, f.joinWait, later.advice)
 		}
 		progress.Waiting(fmt.Sprintf("joining: server %d waits for at most %v: %s", f.id, f.joinWait, later.reason))
 		select {
@@ -186,15 +186,15 @@ func (f *serveFlags) checkCluster(address string, status *api.StatusResponse) (j
 				"give this server an address of its own in --raft, or remove that server first if it is permanently lost", addr, m.ID)
 		case m.ID == f.id && m.Raft != addr && m.Role != api.RoleLearner:
 			return joined{}, refused("--join: server %d was a member before, at %s, but %s; "+
-				"for that server mount its disk or correct --data. A server at another address needs another id: "+
-				"start it with that id, and if it takes the place of server %[1]d, run `raftkv member replace %[1]d=NEW_ID@%[4]s`",
+				"to restart that server, mount its disk or correct --data. A server at a different address needs "+
+				"a new id: start it with that id, and if it replaces server %[1]d, run `raftkv member replace %[1]d=NEW_ID@%[4]s`",
 				f.id, m.Raft, whatIsMissing(f.data), addr)
 		case m.ID == f.id && m.Raft != addr:
 			return joined{}, refused("--join: server %d is at %s, not at %s; "+
 				"correct --raft, or use another id", f.id, m.Raft, addr)
 		case m.ID == f.id && (m.Role != api.RoleLearner || m.Since == 0):
 			return joined{}, refused("--join: server %d was a member before, at %s, but %s; "+
-				"for a new server or a new machine use another id, and for that server mount its disk or correct --data. "+
+				"for a new server or a new machine use another id, and to restart that server, mount its disk or correct --data. "+
 				"If only its disk is lost, remove it first: raftkv member remove %[1]d",
 				f.id, m.Raft, whatIsMissing(f.data))
 		case m.ID == f.id:

@@ -255,7 +255,7 @@ func TestMissingServersAreNoticedSoon(t *testing.T) {
 	cmd.Process.Kill()
 	cmd.Wait()
 	require.NoError(t, err)
-	require.Equal(t, "raftkv: warning: no server runs at 127.0.0.1:1,127.0.0.1:2; start some with `raftkv demo`, or set --endpoints; trying for 20s\n", line)
+	require.Equal(t, "raftkv: warning: no server is running at 127.0.0.1:1,127.0.0.1:2; start a cluster with `raftkv demo`, or set --endpoints; retrying for 20s\n", line)
 }
 
 func TestWrongArgumentsShowTheUsage(t *testing.T) {

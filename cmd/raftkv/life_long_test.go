@@ -50,10 +50,10 @@ var allowedWarnings = []string{
 	"another server has a new data directory: either it was replaced",
 	// The machine that runs the test is busy.
 	"handing over the leadership: the disk of this server is slower",
-	"waiting: no server answers", // in a cluster of one, it takes only one stalled process
-	"waiting: no member answers",
+	"waiting: no server is responding", // in a cluster of one, it takes only one stalled process
+	"waiting: no member is responding",
 	// A command waits for an election.
-	"waiting: no server knows a leader",
+	"waiting: no server knows of a leader",
 }
 
 const allowedAfterRemoval = "removed: "
@@ -168,7 +168,7 @@ func (l *life) do(stdin string, args ...string) string {
 // The command cannot know that --endpoints names that member, because neither address answers.
 func (l *life) isAboutDownMember(warning string) bool {
 	return slices.ContainsFunc(l.ids(l.isDown), func(id int) bool {
-		return l.servers[id].secondName && strings.HasPrefix(warning, "the member at "+l.http(id)+" has taken no snapshot")
+		return l.servers[id].secondName && strings.HasPrefix(warning, "the member at "+l.http(id)+" did not take a snapshot")
 	})
 }
 

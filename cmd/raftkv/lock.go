@@ -42,8 +42,8 @@ func lockCommand() *cobra.Command {
 COMMAND runs, so if raftkv dies, the key expires after --ttl. COMMAND gets the fencing token in
 ` + tokenEnv + `.
 
-The exit code is that of COMMAND. If the lock may be lost, raftkv stops COMMAND and what it has
-started, and the exit code is 5. docs/cli.md#lock describes what each signal does.`,
+The exit code is COMMAND's. If the lock may have been lost, raftkv stops COMMAND and its child
+processes, and the exit code is 5. docs/cli.md#lock describes what each signal does.`,
 		Example: examples("raftkv lock backup -- ./make-backup.sh", "raftkv lock backup --try -- ./make-backup.sh"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			dash := cmd.ArgsLenAtDash()
@@ -58,19 +58,19 @@ started, and the exit code is 5. docs/cli.md#lock describes what each signal doe
 			case o.try && cmd.Flags().Changed("wait"):
 				return refused("give either --try or --wait")
 			case o.wait < 0:
-				return refused("invalid --wait %v; use more than 0, or 0 for no limit", o.wait)
+				return refused("invalid --wait %v; use a positive duration, or 0 for no limit", o.wait)
 			}
 			o.key, o.command = args[0], args[1:]
 			if err := f.checkWrite(cmd, kvclient.Write{Op: kvclient.OpPut, Key: o.key, Value: o.value}); err != nil {
 				return err
 			}
 			if _, err := exec.LookPath(o.command[0]); err != nil {
-				return refused("the lock was not taken: %v", err)
+				return refused("the lock was not acquired: %v", err)
 			}
 			surviveBrokenPipes()
-			a := action{failed: fmt.Sprintf("the lock %q was not taken", o.key), inSteps: true}
+			a := action{failed: fmt.Sprintf("the lock %q was not acquired", o.key), inSteps: true}
 			a.unknown = func(open *kvclient.UnknownError) *failure {
-				return unknown("unknown whether the lock %q was taken (%s); the command has not run, and the key expires by itself",
+				return unknown("unknown whether the lock %q was acquired (%s); the command has not run, and the key will expire on its own",
 					o.key, reason(open.Err))
 			}
 			var holder *kvclient.KVClient
@@ -93,12 +93,12 @@ started, and the exit code is 5. docs/cli.md#lock describes what each signal doe
 	}
 	f.addTo(cmd)
 	host, _ := os.Hostname()
-	cmd.Flags().DurationVar(&o.ttl, ttlFlag, defaultLockTTL, "time to live: if raftkv dies, the lock is free after this time; at least 3s")
+	cmd.Flags().DurationVar(&o.ttl, ttlFlag, defaultLockTTL, "time to live: if raftkv dies, the lock is released after this long; at least 3s")
 	cmd.Flags().DurationVar(&o.wait, "wait", 0,
-		"end with exit code 3 if another holder keeps the lock for this time; a free lock is always taken; 0 means no limit")
-	cmd.Flags().BoolVar(&o.try, "try", false, "do not wait for another holder, but end with exit code 3")
+		"exit with code 3 if another holder keeps the lock this long; a free lock is always acquired; 0 means no limit")
+	cmd.Flags().BoolVar(&o.try, "try", false, "exit with code 3 instead of waiting if the lock is held")
 	cmd.Flags().StringVar(&o.value, "value", fmt.Sprintf("process %d on %s", os.Getpid(), host),
-		"the value of the key; the default names the process and the machine")
+		"`value` to store in the key; the default identifies the process and the machine")
 	cmd.Flags().Lookup("value").DefValue = "" // the default contains this process's ID, which would mislead in the help
 	return cmd
 }
@@ -116,20 +116,20 @@ func (f *clientFlags) takeLock(ctx context.Context, stderr io.Writer, client *kv
 		defer cancel()
 		lock, err := client.TryLock(tryCtx, o.key, o.value, o.ttl)
 		if open, ok := errors.AsType[*kvclient.UnknownError](err); ok && f.undoPut(ctx, client, open) {
-			return nil, unavailable("the lock %q was not taken (%s); %s", o.key, reason(open.Err), tryLater)
+			return nil, unavailable("the lock %q was not acquired (%s); %s", o.key, reason(open.Err), tryLater)
 		}
 		if !errors.Is(err, kvclient.ErrLockHeld) {
 			return lock, err
 		}
 	}
 	if o.try {
-		return nil, &failure{code: api.ExitNotSwapped, text: fmt.Sprintf("the lock %q has another holder; the command has not run", o.key)}
+		return nil, &failure{code: api.ExitNotSwapped, text: fmt.Sprintf("the lock %q is held by another client; the command has not run", o.key)}
 	}
 	if held.KeyFound {
 		var note string
 		// Servers before release 0.4 refuse this read; then the warning says nothing about the TTL.
 		if now, err := client.Get(readCtx, o.key, kvclient.WithTTL()); err == nil && now.KeyFound && now.TTL == 0 {
-			note = "; the key has no TTL, so it never expires, and the lock is free only when a client deletes the key"
+			note = "; the key has no TTL, so it never expires, and the lock is released only when a client deletes the key"
 		}
 		warn(stderr, "waiting for the lock %q, whose value is %.200q%s", o.key, held.Value, note)
 	}
@@ -145,7 +145,7 @@ func (f *clientFlags) takeLock(ctx context.Context, stderr io.Writer, client *kv
 	if open, ok := errors.AsType[*kvclient.UnknownError](err); ok && !f.undoPut(ctx, client, open) {
 		return nil, err
 	}
-	return nil, &failure{code: api.ExitNotSwapped, text: fmt.Sprintf("the lock %q was not taken within %v; the command has not run", o.key, o.wait)}
+	return nil, &failure{code: api.ExitNotSwapped, text: fmt.Sprintf("the lock %q was not acquired within %v; the command has not run", o.key, o.wait)}
 }
 
 // undoPut handles a put of the lock's key whose outcome was unknown when the wait ended. It retries the
@@ -202,17 +202,17 @@ func (f *clientFlags) runLocked(cmd *cobra.Command, client *kvclient.KVClient, l
 	defer cancel()
 	lost := context.Cause(held)
 	if end.Survived && lost == nil {
-		warn(cmd.ErrOrStderr(), "a part of the job did not end after SIGKILL, and may still run")
+		warn(cmd.ErrOrStderr(), "part of the job did not exit after SIGKILL, and may still be running")
 	}
 	if len(end.Detached) > 0 && (lost != nil || end.Stopped != "") {
-		warn(cmd.ErrOrStderr(), "these processes go on without the lock, because raftkv sends no signal to another Unix session: %s; "+
-			"if su -c has started them, use setpriv instead", strings.Join(end.Detached, ", "))
+		warn(cmd.ErrOrStderr(), "these processes are still running without the lock, because raftkv does not signal other Unix sessions: "+
+			"%s; if su -c started them, use setpriv instead", strings.Join(end.Detached, ", "))
 	}
 	switch unlockErr := lock.Unlock(ctx); {
 	case lost != nil && end.Survived:
-		return unknown("the lock %q may be lost (%v), and a part of the job did not end after SIGKILL; check whether it still runs", o.key, lost)
+		return unknown("the lock %q may be lost (%v), and part of the job did not exit after SIGKILL; check whether it is still running", o.key, lost)
 	case lost != nil && len(end.Detached) > 0:
-		return unknown("the lock %q may be lost (%v), and processes that the command has started still run; end them if they need the lock", o.key, lost)
+		return unknown("the lock %q may be lost (%v), and processes started by the command are still running; stop them if they need the lock", o.key, lost)
 	case lost != nil && end.Stopped != "":
 		return unknown("the lock %q may be lost, so %s was stopped (%v); check what it has done", o.key, end.Stopped, lost)
 	case lost != nil:
@@ -220,10 +220,10 @@ func (f *clientFlags) runLocked(cmd *cobra.Command, client *kvclient.KVClient, l
 	case errors.Is(unlockErr, kvclient.ErrLockLost):
 		return unknown("the lock %q was lost while the command ran; check what it has done", o.key)
 	case unlockErr != nil:
-		warn(cmd.ErrOrStderr(), "the lock %q was not freed (%s); it expires within %v", o.key, reason(unlockErr), o.ttl)
+		warn(cmd.ErrOrStderr(), "the lock %q was not released (%s); it expires within %v", o.key, reason(unlockErr), o.ttl)
 	}
 	if end.Code != 0 {
-		return &failure{code: end.Code, text: fmt.Sprintf("%s has ended with %s", o.command[0], end.Text)}
+		return &failure{code: end.Code, text: fmt.Sprintf("%s ended with %s", o.command[0], end.Text)}
 	}
 	if err != nil {
 		return refused("cannot run %s: %v", o.command[0], err)

@@ -258,7 +258,7 @@ func TestSystemLockSaysWhenAProcessSurvives(t *testing.T) {
 	defer func() { _ = syscall.Kill(pid, syscall.SIGKILL) }()
 	require.Zero(t, r.run("delete", "l").code)
 	require.Equal(t, "5", r.next())
-	r.await("the message", func() bool { return strings.Contains(r.screen.String(), "did not end after SIGKILL") })
+	r.await("the message", func() bool { return strings.Contains(r.screen.String(), "did not exit after SIGKILL") })
 	require.NotContains(t, r.screen.String(), "was stopped")
 }
 

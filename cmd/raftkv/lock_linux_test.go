@@ -65,7 +65,7 @@ func TestSystemLockLetsTheWholeJobCleanUp(t *testing.T) {
 		out := bufio.NewReader(pipe)
 		_, err = out.ReadString('\n')
 		require.NoError(t, err)
-		s.expect(step{args: "lock l --try -- echo ran", code: 3, stderr: "another holder"})
+		s.expect(step{args: "lock l --try -- echo ran", code: 3, stderr: "held by another client"})
 		require.NoError(t, cmd.Process.Signal(signal))
 		rest, err := io.ReadAll(out)
 		require.NoError(t, err)

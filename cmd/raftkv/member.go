@@ -18,24 +18,26 @@ import (
 func memberCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "member",
-		Short: "Show and change the members of the cluster",
+		Short: "Show and change the cluster's membership",
 		Long: `Voters elect the leader and commit writes. Learners only receive the log. You can send these commands
 to any server. If a command is interrupted, repeat it: it continues where it stopped.
 
 A change is refused unless a majority of the new voters has responded to the leader within two
-election timeouts, because the cluster would stop. So remove dead or hung servers first.`,
+election timeouts, because the cluster would otherwise stop. Remove dead or hung servers first.`,
 		Example: examples(
 			"raftkv member list",
 			"raftkv member add 4=127.0.0.1:9083",
 			"raftkv member replace 2=5@127.0.0.1:9084",
+			"raftkv member promote 4",
+			"raftkv member demote 3",
 			"raftkv member remove 3",
 		),
 	}
 	isGroup(cmd)
 	cmd.AddCommand(memberListCommand(), changing(memberAddCommand()), changing(memberReplaceCommand()),
-		memberChangeCommand("promote ID…", "Turn learners into voters, as soon as they have the whole log", promote),
-		memberChangeCommand("demote ID…", "Turn voters into learners", demote),
-		memberChangeCommand("remove ID…", "Remove servers from the cluster, including the leader if you name it", remove))
+		memberChangeCommand("promote ID…", "Promote learners to voters once they have caught up", promote),
+		memberChangeCommand("demote ID…", "Demote voters to learners", demote),
+		memberChangeCommand("remove ID…", "Remove servers from the cluster, even the leader", remove))
 	return cmd
 }
 
@@ -61,9 +63,9 @@ func memberAddCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "add ID=ADDR…",
 		Short: "Add servers",
-		Long: `Add adds the servers as learners, waits until they have the whole log, and turns them into voters.
-ADDR is the server's --raft address. Start each server first, with raftkv serve --join.
-You can interrupt and repeat the command: it continues where it stopped.`,
+		Long: `The servers join as learners and are promoted to voters once they have the whole log. ADDR is the
+server's --raft address. Start each server first, with raftkv serve --join. You can interrupt and
+repeat the command: it continues where it stopped.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var added []api.NewMember
@@ -86,7 +88,7 @@ You can interrupt and repeat the command: it continues where it stopped.`,
 	f.addTo(cmd)
 	addForce(cmd)
 	cmd.Flags().BoolVar(&learner, "learner", false,
-		"keep the servers as learners, which get the log but do not vote")
+		"keep the servers as learners, which receive the log but do not vote")
 	return cmd
 }
 
@@ -94,11 +96,11 @@ func memberReplaceCommand() *cobra.Command {
 	var f clientFlags
 	cmd := &cobra.Command{
 		Use:   "replace OLD=NEW@ADDR…",
-		Short: "Replace servers by new ones, all in one step",
-		Long: `Replace adds the new servers as learners, waits until they have the whole log, and then
-changes the voters in one step. Start each new server first, with raftkv serve --join.
-OLD must be a member, unless NEW is a voter already.
-You can interrupt and repeat the command: it continues where it stopped.`,
+		Short: "Replace servers with new ones in a single step",
+		Long: `Replace adds the new servers as learners, waits until they have the whole log, and then changes the
+voters in one step. Start each new server first, with raftkv serve --join. OLD must be a member,
+unless NEW is already a voter. You can interrupt and repeat the command: it continues where it
+stopped.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var added []api.NewMember
@@ -107,11 +109,11 @@ You can interrupt and repeat the command: it continues where it stopped.`,
 				old, rest, ok := strings.Cut(arg, "=")
 				id, err := parseID(old)
 				if !ok || err != nil {
-					return refused("%q is not OLD=NEW@ADDR; use for example 2=4@host:9083", arg)
+					return refused("%q is not OLD=NEW@ADDR; use something like 2=4@host:9083", arg)
 				}
 				m, err := parseNewMember(strings.Replace(rest, "@", "=", 1))
 				if err != nil {
-					return refused("%q is not OLD=NEW@ADDR; use for example 2=4@host:9083", arg)
+					return refused("%q is not OLD=NEW@ADDR; use something like 2=4@host:9083", arg)
 				}
 				added, removed = append(added, m), append(removed, id)
 			}
@@ -169,7 +171,7 @@ func memberChangeCommand(use, short string, change changeMembers) *cobra.Command
 func parseID(text string) (uint64, error) {
 	id, err := strconv.ParseUint(trimmed(text), 10, 64)
 	if err != nil || id == 0 {
-		return 0, refused("invalid server id %q; use a number from 1", text)
+		return 0, refused("invalid server id %q; use a positive integer", text)
 	}
 	return id, nil
 }
@@ -177,7 +179,7 @@ func parseID(text string) (uint64, error) {
 func parseNewMember(arg string) (api.NewMember, error) {
 	number, address, ok := strings.Cut(arg, "=")
 	if !ok {
-		return api.NewMember{}, refused("%q is not ID=ADDR; use for example 4=host:9083, with the server's "+
+		return api.NewMember{}, refused("%q is not ID=ADDR; use something like 4=host:9083, with the server's "+
 			"--raft address", arg)
 	}
 	id, err := parseID(number)
@@ -231,7 +233,7 @@ func runMember(f *clientFlags, cmd *cobra.Command, steps func(context.Context, *
 // code is 5, because 1, 3 and 4 promise that nothing was done.
 func incomplete(c api.Configuration, err error) *failure {
 	step := strings.TrimPrefix(memberAction.failure(err).text, memberAction.failed)
-	return unknown("only the first step is done (%s), and the second has stopped: %s",
+	return unknown("only the first step is done (%s), and the second did not finish: %s",
 		describeConfiguration(c), strings.TrimLeft(step, ": "))
 }
 
@@ -241,7 +243,7 @@ var memberAction = action{
 	inSteps: true,
 	unknown: func(open *kvclient.UnknownError) *failure {
 		return unknown("unknown whether the members have changed (%s); "+
-			"see `raftkv member list`, or repeat the command, which does nothing twice", reason(open.Err))
+			"see `raftkv member list`, or repeat the command, which is safe", reason(open.Err))
 	},
 	refusal: func(status *kvclient.StatusError) *failure {
 		switch {
@@ -270,7 +272,7 @@ func (m *memberCall) members(ctx context.Context) (*api.MembersResponse, error) 
 }
 
 func unreadableMembers(err error) error {
-	return unavailable("cannot read the members (%s); `raftkv status` shows the view of each server", reason(err))
+	return unavailable("cannot read the members (%s); `raftkv status` shows each server's view", reason(err))
 }
 
 // change changes the configuration once. now is the configuration that the caller has read.

@@ -28,8 +28,8 @@ If no leader answers, it shows the newest list that any server has, and the exit
 					return err
 				}
 				if now.Leader == 0 {
-					return unavailable("cannot read the members from a leader; the list above is that of one server, " +
-						"and can be out of date; `raftkv status` shows the view of each server")
+					return unavailable("cannot read the members from a leader; the list above comes from a single " +
+						"server and may be out of date; `raftkv status` shows each server's view")
 				}
 				_, err := fmt.Fprintf(cmd.ErrOrStderr(), "warning: no majority has confirmed that server %d still leads, "+
 					"so the list can be out of date\n", now.Leader)

@@ -23,7 +23,7 @@ var errUnconfirmed = errors.New("no majority has confirmed the leader")
 
 func addForce(cmd *cobra.Command) {
 	cmd.Flags().Bool(forceFlag, false,
-		"change the voters even if no majority of them is alive afterwards; such a change cannot be undone")
+		"change the voters even if this leaves no live majority; such a change cannot be undone")
 }
 
 // confirmedMembers returns the members as the leader sees them, and retries until a majority has confirmed
@@ -64,6 +64,6 @@ func checkMajority(now *api.MembersResponse, r api.MembersRequest) error {
 	if ok {
 		return nil
 	}
-	return refused("the voters would be %s, but the leader gets no response from %s, so the cluster would stop; "+
+	return refused("the voters would be %s, but the leader is getting no response from %s, so the cluster would stop; "+
 		"start or remove those servers first, or use --force, which you cannot undo", numberList(voters), numberList(dead))
 }

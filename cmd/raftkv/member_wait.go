@@ -47,7 +47,7 @@ func (m *memberCall) settle(ctx context.Context, ids, removed []uint64) (*api.Me
 			for _, id := range still {
 				addresses = append(addresses, memberOf(now, id).Raft)
 			}
-			return nil, unavailable("no progress for %v: %s; check whether raftkv serve --join runs there, with the Raft address %s, "+
+			return nil, unavailable("no progress for %v: %s; check whether raftkv serve --join is running there with the Raft address %s, "+
 				"and repeat the command; if the address is wrong, remove the server first",
 				m.flags.timeout, describeCatchUp(now, still), strings.Join(addresses, " and "))
 		}

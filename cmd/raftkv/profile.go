@@ -23,7 +23,7 @@ func serveProfiles(address string) (net.Listener, error) {
 	}
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
-		return nil, refused("cannot listen for profiles: %v", err)
+		return nil, refused("cannot listen on the --pprof address: %v", err)
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/debug/pprof/", pprof.Index)

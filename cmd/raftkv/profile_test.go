@@ -18,7 +18,7 @@ func TestProfilesAreForThisMachineOnly(t *testing.T) {
 	require.NoError(t, err)
 	defer listener.Close()
 	_, err = serveProfiles(listener.Addr().String())
-	require.ErrorContains(t, err, "cannot listen for profiles")
+	require.ErrorContains(t, err, "cannot listen on the --pprof address")
 
 	for _, what := range []string{"profile?seconds=1", "allocs"} {
 		response, err := http.Get("http://" + listener.Addr().String() + "/debug/pprof/" + what)

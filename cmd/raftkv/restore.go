@@ -43,8 +43,9 @@ func snapshotRestoreCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore FILE --data DIR --id N --raft ADDR",
 		Short: "Create a data directory from a snapshot file",
-		Long: `Restore creates the data directory of a new, separate cluster, with one server and the content of
-FILE. That server never rejoins the old cluster, and two restored directories never form one cluster.
+		Long: `Restore creates the data directory of a new, separate cluster, with one server and the contents of
+FILE. That server never rejoins the old cluster, and two restored directories never form one
+cluster.
 
 To replace one server of a cluster that still has a majority, do not restore. Remove the server with
 raftkv member remove, and start it with --join on an empty directory. On a new machine, start a server
@@ -66,11 +67,11 @@ If FILE is a pipe, restore holds it in memory.`,
 				return f.explain(cmd, err)
 			}
 			err = f.printRestored(cmd.OutOrStdout(), r.data, cluster, c)
-			warn(cmd.ErrOrStderr(), "a restore makes a separate cluster: server %d is its only member, and joins neither the old cluster "+
+			warn(cmd.ErrOrStderr(), "a restore creates a separate cluster: server %d is its only member, and joins neither the old cluster "+
 				"nor another restored server. %s", r.id, restoreAdvice(raft.ServerID(r.id), raft.ServerID(r.id)))
 			if guessed {
-				warn(cmd.ErrOrStderr(), "the directory has the address %s for good, which no other machine or container can reach. "+
-					"If such servers are to join, restore again into an empty directory, with --raft HOST:PORT", r.raft)
+				warn(cmd.ErrOrStderr(), "the directory is permanently tied to the address %s, which no other machine or container can reach. "+
+					"If servers elsewhere need to join, restore again into an empty directory, with --raft HOST:PORT", r.raft)
 			}
 			return err
 		},
@@ -78,11 +79,11 @@ If FILE is a pipe, restore holds it in memory.`,
 	f.addFormat(cmd)
 	flags := cmd.Flags()
 	flags.StringVar(&r.data, "data", "", "data directory to create")
-	flags.Uint64Var(&r.id, "id", 0, "number of the server, from 1")
+	flags.Uint64Var(&r.id, "id", 0, "the server's id, a positive integer")
 	flags.StringVar(&r.raft, "raft", "127.0.0.1:9080",
-		"address at which the other servers reach this one, host:port; also RAFTKV_ADVERTISE_RAFT or RAFTKV_RAFT")
+		"address at which the other servers reach this one, host:port; can also be set with RAFTKV_ADVERTISE_RAFT or RAFTKV_RAFT")
 	flags.StringVar(&r.clusterName, "cluster-name", "",
-		"name of the new cluster; default: the name of the old one")
+		"name of the new cluster; defaults to the old cluster's name")
 	flags.Uint64Var(&r.skipVersions, "skip-versions", defaultSkipVersions,
 		"skip this many versions; it must be more than the old cluster, or any earlier restore, has used since the backup")
 	for _, name := range []string{"id", "data"} {
@@ -102,7 +103,7 @@ func (r *restoreFlags) addressFromVariables(stderr io.Writer) (found bool) {
 			return true
 		}
 		if listensOnly := name == "raft" && checkAddress(address) == nil; address != "" && !listensOnly {
-			warn(stderr, "ignoring the invalid %s %q: %v. The directory keeps its Raft address for good, "+
+			warn(stderr, "ignoring the invalid %s %q: %v. The directory keeps its Raft address permanently, "+
 				"so correct the variable and restore again into an empty directory", setting.Variable(name), address, err)
 		}
 	}
@@ -113,7 +114,7 @@ func (r *restoreFlags) addressFromVariables(stderr io.Writer) (found bool) {
 func (r *restoreFlags) restore(ctx context.Context, path string) (*content, string, error) {
 	switch {
 	case r.id == 0:
-		return nil, "", refused("invalid --id 0; use a number from 1")
+		return nil, "", refused("invalid --id 0; use a positive integer")
 	case r.data == "":
 		return nil, "", refused("--data is empty; use the path of a directory")
 	}
@@ -122,7 +123,7 @@ func (r *restoreFlags) restore(ctx context.Context, path string) (*content, stri
 	}
 	before, err := os.ReadDir(r.data)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, "", refused("nothing was restored: %v; for --data, use a new directory that this user can write", err)
+		return nil, "", refused("nothing was restored: %v; for --data, use a new directory that this user can write to", err)
 	}
 	existed := err == nil
 	// Read the whole file first, so that a damaged file leaves no directory.
@@ -146,7 +147,7 @@ func (r *restoreFlags) restore(ctx context.Context, path string) (*content, stri
 	}
 	switch err := r.fill(ctx, b, c.SnapshotHeader, identity); {
 	case errors.Is(err, storage.ErrInUse), errors.Is(err, storage.ErrLocked): // the files are not ours
-		return nil, "", refused("nothing was restored: %s is not empty; keep it. A restore makes a separate cluster, so to repair one server, see %s. "+
+		return nil, "", refused("nothing was restored: %s is not empty; keep it. A restore creates a separate cluster, so to repair one server, see %s. "+
 			"To rebuild the whole cluster, use a new directory", r.data, lostDataRunbook)
 	case err != nil:
 		if left := r.undo(before, existed); left != nil {
@@ -169,7 +170,7 @@ func unusableBackup(path string, err error) error {
 	case statErr == nil && info.IsDir():
 		advice = "; make a backup from a data directory with `raftkv snapshot save FILE --data DIR`"
 	case errors.Is(err, fs.ErrPermission):
-		advice = "; check its permissions: it must be readable for " + thisUser()
+		advice = "; check its permissions: it must be readable by " + thisUser()
 	case errors.As(err, new(*fs.PathError)):
 		advice = "; check the path and its permissions"
 	}

@@ -25,7 +25,7 @@ var onlyLooks = regexp.MustCompile(`^(raftkv (status|check)\b|raftkv get \S+ --c
 
 // slowElection matches what a read prints first if it has waited for a leader for longer than waitingNotice.
 // With steadyTimeout, one split vote takes that long.
-var slowElection = regexp.MustCompile(`^raftkv: warning: waiting: no server knows a leader at \S+ see .raftkv status.\n`)
+var slowElection = regexp.MustCompile(`^raftkv: warning: waiting: no server knows of a leader at \S+ see .raftkv status.\n`)
 
 // Runs every command of docs/drills.md and docs/runbook.md in one shell, on three servers.
 func TestSystemRunbook(t *testing.T) {

@@ -51,7 +51,7 @@ func TestValuesGoThroughPipes(t *testing.T) {
 	s.expect(
 		step{args: "put a - --stdin base64", stdin: "AP8K\r\nCg==\r\n", stdout: "OK\n"},
 		step{args: "get a --raw", stdout: "\x00\xff\n\n"},
-		step{args: "scan", stdout: "a\t\x00\xff\n\n\n", stderr: "not one line for each key"},
+		step{args: "scan", stdout: "a\t\x00\xff\n\n\n", stderr: "not one line per key"},
 		step{args: "put a LQ== --base64", stdin: "not this", stdout: "OK\n"},
 		step{args: "get a --raw", stdout: "-"},
 		step{args: "put a - --base64", stdin: "test\n", stdout: "OK\n", stderr: "--stdin base64"},

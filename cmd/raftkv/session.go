@@ -15,9 +15,10 @@ import (
 
 func sessionCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "session",
-		Short:   "Finish a write with an unknown outcome, or manage the sessions of all clients",
-		Example: examples("raftkv session resume", "raftkv session list --limit 5"),
+		Use:   "session",
+		Short: "Finish a write with an unknown outcome, or manage all clients' sessions",
+		Example: examples("raftkv session resume", "raftkv session list --limit 5",
+			"raftkv session close worker-7", "raftkv session limits --retention 48h"),
 	}
 	isGroup(cmd)
 	cmd.AddCommand(sessionShowCommand(), sessionResumeCommand(),
@@ -76,9 +77,8 @@ func sessionResumeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "resume",
 		Short: "Retry the pending write, and print its result",
-		Long: `Resume sends the pending write again, with the same client ID and request number. If the
-write was applied, resume prints its result. If not, the cluster applies it now. It is never
-applied twice.`,
+		Long: `Resume resends the pending write with the same client ID and request number. If the write was
+applied, resume prints its result. If not, the cluster applies it now. It is never applied twice.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := f.needSessionFile(cmd); err != nil {

@@ -23,7 +23,7 @@ func sessionListCommand() *cobra.Command {
 	var limit int
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "Show how full the session table for deduplication is, and its largest sessions",
+		Short: "Show how full the session table is, and its largest sessions",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a := action{failed: "cannot list the sessions"}
@@ -75,10 +75,10 @@ func sessionCloseCommand() *cobra.Command {
 	var keys bool
 	cmd := &cobra.Command{
 		Use:   "close ID…",
-		Short: "Close sessions of other clients, to free slots in the session table",
-		Long: `Close makes the cluster forget sessions. If the store has issued the ID, the client's next write is
-refused. If the client has chosen its ID, or used an Idempotency-Key, a late copy of its first
-write would be applied again. So close such a session only if its program has ended.`,
+		Short: "Close other clients' sessions to free slots in the session table",
+		Long: `Close makes the cluster forget sessions. If the store issued the ID, the client's next write is
+refused. If the client chose its own ID or used an Idempotency-Key, a delayed duplicate of its first
+write would be applied again, so close such a session only if its program has exited.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for i, id := range args {
@@ -96,7 +96,7 @@ write would be applied again. So close such a session only if its program has en
 		},
 	}
 	f.addTo(cmd)
-	cmd.Flags().BoolVar(&keys, "keys", false, "the IDs are Idempotency-Keys")
+	cmd.Flags().BoolVar(&keys, "keys", false, "treat the IDs as Idempotency-Keys")
 	return changing(cmd)
 }
 
@@ -111,7 +111,7 @@ func sessionAsTyped(stderr io.Writer, id string, isKey bool) string {
 		id = trimmed(id)
 	}
 	if id != trimmed(id) {
-		warn(stderr, "the spaces or line ends around %q count as part of the id", id)
+		warn(stderr, "the spaces or line endings around %q count as part of the id", id)
 	}
 	return id
 }
@@ -145,7 +145,7 @@ func sessionLimitsCommand() *cobra.Command {
 	var retention time.Duration
 	cmd := &cobra.Command{
 		Use:   "limits [--places N] [--retention DURATION]",
-		Short: "Show or raise the capacity and the retention of the session table",
+		Short: "Show or raise the session table's capacity and retention",
 		Long: `Limits prints the capacity of the session table, and how long it keeps an unused session or
 Idempotency-Key. The capacity is counted in slots, which the output calls places: a client that
 sends one write at a time takes one slot. The flags raise these limits. They can never be lowered.`,
@@ -155,13 +155,13 @@ sends one write at a time takes one slot. The flags raise these limits. They can
 				return refused("invalid --places 0; use a higher number than `raftkv session limits` shows")
 			}
 			if cmd.Flags().Changed("retention") && retention < time.Millisecond {
-				return refused("invalid --retention %v; use for example 48h", retention)
+				return refused("invalid --retention %v; use something like 48h", retention)
 			}
 			want := api.LimitsRequest{Places: places, RetentionMillis: uint64(max(retention.Milliseconds(), 0))}
 			if want == (api.LimitsRequest{}) {
 				return call(&f, cmd, action{failed: "cannot read the limits"}, readLimits, f.printLimits)
 			}
-			return call(&f, cmd, repeatable("this command has not raised the limits", "whether the limits were raised"),
+			return call(&f, cmd, repeatable("this command did not raise the limits", "whether the limits were raised"),
 				func(ctx context.Context, client *kvclient.KVClient) (*api.LimitsResponse, error) {
 					return client.RaiseLimits(ctx, want)
 				}, f.printLimits)

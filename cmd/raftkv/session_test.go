@@ -125,7 +125,7 @@ func TestLaterWriteGivesUpTheUnknownOne(t *testing.T) {
 	})
 	got := s.run("put", "k", "new")
 	require.Equal(t, 0, got.code, got.stderr)
-	require.Contains(t, got.stderr, `gave up the earlier append "k"`)
+	require.Contains(t, got.stderr, `abandoned the earlier append "k"`)
 	require.Zero(t, g.count(api.PathAppend), "it is not sent again")
 	require.Nil(t, s.section().Pending)
 	g.set(nil)
@@ -387,7 +387,7 @@ func TestNewerSessionFile(t *testing.T) {
 	require.NoError(t, os.WriteFile(s.path(sessionName), fmt.Appendf(nil, `{"Format": %d, "Clusters": [], "More": 1}`, sessionFormat+1), 0o600))
 	got := s.run("put", "k", "v")
 	require.Equal(t, 1, got.code)
-	require.Contains(t, got.stderr, fmt.Sprintf("session: it was written by a newer raftkv: it has format %d, and this version of raftkv knows format %d; "+
+	require.Contains(t, got.stderr, fmt.Sprintf("session: it was written by a newer raftkv: it has format %d, and this version of raftkv supports format %d; "+
 		"use that raftkv, or another file with --session\n", sessionFormat+1, sessionFormat))
 }
 

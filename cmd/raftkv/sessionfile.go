@@ -91,11 +91,11 @@ func parseSections(data []byte) (sections, error) {
 		return nil, err
 	}
 	if head.Format > sessionFormat {
-		return nil, fmt.Errorf("%w: it has format %d, and this version of raftkv knows format %d",
+		return nil, fmt.Errorf("%w: it has format %d, and this version of raftkv supports format %d",
 			errNewerSession, head.Format, sessionFormat)
 	}
 	if head.Format < firstSessionFormat {
-		return nil, fmt.Errorf("it has format %d, and this version of raftkv knows format %d",
+		return nil, fmt.Errorf("it has format %d, and this version of raftkv supports format %d",
 			head.Format, sessionFormat)
 	}
 	var file struct {
@@ -108,11 +108,11 @@ func parseSections(data []byte) (sections, error) {
 	for cluster, s := range file.Clusters {
 		switch {
 		case s == nil || s.ClientID == "" || len(s.ClientID) > api.MaxClientIDBytes:
-			return nil, fmt.Errorf("the section of cluster %s has no ClientID", cluster)
+			return nil, fmt.Errorf("the section for cluster %s has no ClientID", cluster)
 		case s.LastRequestID == 0 || s.LastRequestID+1 == 0:
-			return nil, fmt.Errorf("the section of cluster %s has no LastRequestID", cluster)
+			return nil, fmt.Errorf("the section for cluster %s has no LastRequestID", cluster)
 		case s.Pending != nil && !validWrite(*s.Pending):
-			return nil, fmt.Errorf("the section of cluster %s has an invalid pending write", cluster)
+			return nil, fmt.Errorf("the section for cluster %s has an invalid pending write", cluster)
 		}
 	}
 	if file.Clusters == nil {
@@ -170,17 +170,17 @@ func (s sections) bytes() ([]byte, error) {
 // the file is always replaced as a whole.
 func readSections(path string) (sections, error) {
 	if _, err := plainFile(path); err != nil {
-		return nil, refused("cannot use the session file: %v; use another with --session", err)
+		return nil, refused("cannot use the session file: %v; choose another file with --session", err)
 	}
 	if info, err := os.Stat(path); err == nil && info.Size() > maxSessionBytes {
-		return nil, refused("%s has %d bytes, and the limit for a session file is %d; use another with --session", path, info.Size(), maxSessionBytes)
+		return nil, refused("%s has %d bytes, and the limit for a session file is %d; choose another file with --session", path, info.Size(), maxSessionBytes)
 	}
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return sections{}, nil
 	}
 	if err != nil {
-		return nil, refused("cannot read the session file: %v; use another with --session", err)
+		return nil, refused("cannot read the session file: %v; choose another file with --session", err)
 	}
 	s, err := parseSections(data)
 	if errors.Is(err, errNewerSession) {
@@ -188,7 +188,7 @@ func readSections(path string) (sections, error) {
 			"--session", path, err)
 	}
 	if err != nil {
-		return nil, refused("the session file %s is damaged: %v; move it away, which gives up a pending "+
+		return nil, refused("the session file %s is damaged: %v; move it aside, which abandons any pending "+
 			"write in it", path, err)
 	}
 	return s, nil
@@ -207,13 +207,13 @@ type sessionFile struct {
 func openSessionFile(ctx context.Context, path string, timeout time.Duration) (*sessionFile, error) {
 	if path == userSessionFile() {
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			return nil, refused("cannot create the folder of the session file: %v; use another with --session", err)
+			return nil, refused("cannot create the session file's folder: %v; choose another file with --session", err)
 		}
 	}
 	// All names of one file must lead to one lock.
 	path, err := plainFile(path)
 	if err != nil {
-		return nil, refused("cannot use the session file: %v; use another with --session", err)
+		return nil, refused("cannot use the session file: %v; choose another file with --session", err)
 	}
 	f := &sessionFile{path: path, lock: flock.New(path + ".lock")}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -224,10 +224,10 @@ func openSessionFile(ctx context.Context, path string, timeout time.Duration) (*
 	}
 	if ctx.Err() != nil && !locked {
 		return nil, unavailable("another raftkv has held the session file %s for %v; "+
-			"wait for it, or use another with --session", path, timeout)
+			"wait for it, or choose another file with --session", path, timeout)
 	}
 	if err != nil {
-		return nil, refused("cannot lock the session file: %v; use another with --session", err)
+		return nil, refused("cannot lock the session file: %v; choose another file with --session", err)
 	}
 	if f.sections, err = readSections(path); err != nil {
 		f.close()

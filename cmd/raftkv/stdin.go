@@ -54,7 +54,7 @@ func (o *writeOptions) readValue(f *clientFlags, cmd *cobra.Command) (string, er
 	case o.stdin == stdinBase64:
 		return decoded, nil
 	case err == nil && decoded != "": // only a warning, because plain text such as "test\n" can be valid base64
-		warn(cmd.ErrOrStderr(), "standard input looks like base64, but is stored as it is: --base64 is only for arguments "+
+		warn(cmd.ErrOrStderr(), "standard input looks like base64, but is stored unchanged: --base64 is only for arguments "+
 			"and output; add --stdin base64 to decode it, or --stdin raw to keep it")
 	}
 	return value, nil

@@ -37,7 +37,7 @@ var maxRequestTime = retry.DefaultTiming.MaxTimeout
 type slowLinkError struct{}
 
 func (slowLinkError) Error() string {
-	return fmt.Sprintf("the cluster answers, but one key cannot be transferred within %v, the limit for a request", maxRequestTime)
+	return fmt.Sprintf("the cluster is responding, but a single key cannot be transferred within %v, the limit for a request", maxRequestTime)
 }
 
 func (slowLinkError) Unwrap() error { return context.DeadlineExceeded }

@@ -108,7 +108,7 @@ func (f *bestEffortWriter) Write(b []byte) (int, error) {
 	if !f.failed {
 		if _, err := f.out.Write(b); err != nil {
 			f.failed = true
-			warn(f.stderr, "cannot print the result: %v; the exit code tells what was done", err)
+			warn(f.stderr, "cannot print the result: %v; the exit code shows what was done", err)
 		}
 	}
 	return len(b), nil

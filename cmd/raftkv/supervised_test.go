@@ -104,11 +104,11 @@ func TestSystemServerFromVariables(t *testing.T) {
 	code, text := outputOf(f.withVariables(append(variables, "METRICS_HTTP="), "health", "--timeout", "30s"))
 	require.Zero(t, code, text)
 	require.Equal(t, "ok\n", f.must("health", f.http(2), "--timeout", "30s"))
-	f.refuses(1, "no answer from", "health", f.http(1)) // it wants a certificate
+	f.refuses(1, "no response from", "health", f.http(1)) // it wants a certificate
 	p.terminate(t)
 	requireJSONLines(t, p.output.String())
 	require.DirExists(t, f.path("d"))
-	f.refuses(1, "no answer from", "health", "--live", f.http(2))
+	f.refuses(1, "no response from", "health", "--live", f.http(2))
 }
 
 func TestSystemLiveWhileWaiting(t *testing.T) {
@@ -120,7 +120,7 @@ func TestSystemLiveWhileWaiting(t *testing.T) {
 		f.refuses(1, "is not ready: "+why, "health", f.http(id), "--timeout", "30s")
 	}
 	joins := func(id int, wait string) []string { return f.serveArgs(id, "--join", f.http(1), "--join-wait", wait) }
-	f.refuses(1, "--join-wait 1ms is over", joins(3, "1ms")...)
+	f.refuses(1, "--join-wait 1ms has elapsed", joins(3, "1ms")...)
 	f.refuses(1, "invalid --join", f.serveArgs(3, "--join", "127.0.0.1:99999", "--join-wait", "1h")...)
 	f.supervise(4, f.command(joins(4, "1h")...), "joining: server 4 waits").terminate(t)
 	require.NoDirExists(t, f.path("node-4"))
@@ -145,8 +145,8 @@ func TestSystemHealthFindsItsServer(t *testing.T) {
 	for variables, want := range map[string]string{
 		"HTTP=" + everywhere + " ENDPOINTS=" + other.URL: "ok\n",
 		"ENDPOINTS=" + address:                           "ok\n",
-		"ENDPOINTS=" + address + "," + other.URL:         "has 2 servers",
-		"ENDPOINTS=" + other.URL:                         "does not answer like a raftkv server",
+		"ENDPOINTS=" + address + "," + other.URL:         "lists 2 servers",
+		"ENDPOINTS=" + other.URL:                         "does not respond like a raftkv server",
 		"HTTP=" + address + " METRICS_HTTP=8081":         "invalid RAFTKV_METRICS_HTTP",
 	} {
 		code, text := outputOf(s.withVariables(strings.Fields(variables), "health", "--live", "--timeout", "30s"))

@@ -16,18 +16,18 @@ func upgradeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "upgrade",
 		Short: "Enable the newest data format, once all servers run the new release",
-		Long: `Upgrade switches a cluster that began with an older release to the newest data format, if all members
-can read that format. Transactions, add, TTLs and locks need it. Afterwards no server can go back to
-an older release. A new cluster needs no upgrade. Repeating the command does no harm.`,
+		Long: `Upgrade switches a cluster that began with an older release to the newest data format, if all
+members can read that format. Transactions, add, TTLs and locks need it. Afterwards, release 0.2
+cannot read the data. A new cluster needs no upgrade. Repeating the command does no harm.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			a := repeatable("this command has not upgraded the cluster", "whether the cluster was upgraded")
+			a := repeatable("this command did not upgrade the cluster", "whether the cluster was upgraded")
 			a.refusal = func(status *kvclient.StatusError) *failure {
 				switch status.Status {
 				case api.StatusNotUpgraded:
 					return refused("%s: %s", a.failed, status.Message)
 				case api.StatusNotFound:
-					return refused("%s: a server runs an older version of raftkv; install the new version on all servers first", a.failed)
+					return refused("%s: a server is running an older version of raftkv; install the new version on all servers first", a.failed)
 				default:
 					return nil
 				}

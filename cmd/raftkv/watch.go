@@ -21,8 +21,9 @@ func watchCommand() *cobra.Command {
 		Use:   "watch KEY | --prefix PREFIX",
 		Short: "Print keys now, and again whenever they change",
 		Long: `Watch prints the keys as scan does, and then an empty line. It prints all of them again after each
-change, until a signal ends it with exit code 0. An absent key has no line. With -w json, each state
-is one line, {"Items":[...]}. If the keys change faster than watch can print them, it skips states.
+change, until a signal stops it with exit code 0. An absent key has no line. With -w json, each
+state is one line, {"Items":[...]}. If the keys change faster than watch can print them, it skips
+states.
 
 --timeout limits only the wait for the first state. After that, watch never gives up: if its server
 fails, it tries the other servers.`,
@@ -49,7 +50,7 @@ fails, it tries the other servers.`,
 	f.addTo(cmd)
 	cmd.Flags().StringVar(&w.Prefix, "prefix", "", "watch all keys that begin with PREFIX")
 	cmd.Flags().IntVar(&w.Limit, "limit", 0, "with --prefix: watch only the first N keys")
-	cmd.Flags().IntVar(&count, "count", 0, "end after this many states; 2 waits for one change")
+	cmd.Flags().IntVar(&count, "count", 0, "exit after this many states; 2 waits for one change")
 	cmd.Flags().BoolVar(&inBase64, "base64", false, "print values in base64")
 	return cmd
 }

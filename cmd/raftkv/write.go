@@ -44,7 +44,12 @@ func (f *clientFlags) write(cmd *cobra.Command, w kvclient.Write, e api.Encoding
 	return call(f, cmd, action{inSteps: true}, func(ctx context.Context, client *kvclient.KVClient) (written, error) {
 		result, err := f.writeProtected(ctx, cmd.ErrOrStderr(), client, w)
 		return writtenOrNot(w, result, err)
-	}, func(out io.Writer, r written) error { return f.printWrite(out, r, e) })
+	}, func(out io.Writer, r written) error {
+		if w.Op == kvclient.OpDelete && !r.resultLost {
+			explainWildcard(cmd, w.Key, r.KeyFound, "delete --prefix")
+		}
+		return f.printWrite(out, r, e)
+	})
 }
 
 // noticeKey notes that a command with an Idempotency-Key can be a repetition.
@@ -81,8 +86,8 @@ func (f *clientFlags) writeProtected(ctx context.Context, stderr io.Writer, clie
 		if err := client.CloseSession(ctx, s.ClientID); err != nil {
 			return kvclient.WriteResult{}, notSent(w, err)
 		}
-		fmt.Fprintf(stderr, "raftkv: warning: gave up the earlier %s, whose outcome was unknown: "+
-			"either it was applied before, or it never will be\n", describe(*s.Pending))
+		fmt.Fprintf(stderr, "raftkv: warning: abandoned the earlier %s, whose outcome was unknown: "+
+			"either it has already been applied, or it never will be\n", describe(*s.Pending))
 		s = nil
 	}
 	if s == nil {
@@ -117,7 +122,7 @@ func (f *sessionFile) send(
 	// Save first: after a crash the next command must know the number and the pending write.
 	if err := f.save(); err != nil {
 		return kvclient.WriteResult{}, refused("nothing was sent: cannot write the session file: %v; "+
-			"use another with --session", err)
+			"choose another file with --session", err)
 	}
 	result, err := client.Send(ctx, s.identity(), w)
 	f.settle(stderr, cluster, err)
@@ -144,7 +149,7 @@ func (f *clientFlags) writeWithoutSession(ctx context.Context, stderr io.Writer,
 	defer cancel()
 	if w.IdempotencyKey == "" {
 		fmt.Fprintln(stderr, "raftkv: warning: --session none is unprotected: "+
-			"if the answer is lost, you cannot find out whether the write was applied")
+			"if the response is lost, you cannot find out whether the write was applied")
 	}
 	return client.Send(ctx, kvclient.Identity{}, w)
 }
@@ -204,7 +209,7 @@ func writeFailure(w kvclient.Write, err error) *failure {
 
 // repeatedRefusal returns the failure of a write whose refusal the store has recorded earlier.
 func repeatedRefusal(w kvclient.Write, failed string, status *kvclient.StatusError) *failure {
-	why := "this is the reason from that time: " + status.Message
+	why := "the reason was: " + status.Message
 	if status.Status == api.StatusDuplicateRequest {
 		why = "the reason is lost"
 	}
@@ -219,7 +224,7 @@ func repeatedRefusal(w kvclient.Write, failed string, status *kvclient.StatusErr
 // afterRepeatedRefusal returns the next step for the user.
 func afterRepeatedRefusal(w kvclient.Write) string {
 	if w.IdempotencyKey != "" {
-		return "only a command with a new --idempotency-key tries again"
+		return "to try again, use a new --idempotency-key"
 	}
 	return "read the key and decide again"
 }
@@ -231,7 +236,7 @@ func notSwappedFailure(r written) *failure {
 	case r.write.ExpectAbsent:
 		is, was = "already exists", "already existed"
 	case r.KeyFound:
-		is, was = "holds another value", "held another value"
+		is, was = "holds a different value", "held a different value"
 	}
 	text := fmt.Sprintf("not swapped: %q %s; read the key and decide again", r.write.Key, is)
 	if r.Duplicate {

@@ -23,9 +23,9 @@ const tries = 20
 
 // clusterOfOne is the note for a Raft that fails the story with a single server. A story is a scripted
 // test scenario.
-const clusterOfOne = "a cluster of one does not work, which most courses do not ask for"
+const clusterOfOne = "a single-server cluster does not work, but most courses do not require it"
 
-var errTraceNeedsStory = errors.New("--trace shows a single story; name it with --only STORY")
+var errTraceNeedsStory = errors.New("--trace shows a single story; choose one with --only STORY")
 
 // folderTest has the flags and the state of the command raftlab test DIR.
 type folderTest struct {
@@ -56,7 +56,7 @@ func (f *folderTest) run(ctx context.Context) error {
 		return err
 	}
 	if choice.Service == nil && isServiceStory(f.Only) {
-		return fmt.Errorf("%s has no key/value service on its Raft; name the folder of the service, or one above it", f.dir)
+		return fmt.Errorf("%s has no key/value service on its Raft; specify the service's folder, or one above it", f.dir)
 	}
 	raft := choice.Raft
 	fmt.Fprintf(f.out, "A Raft in the style of %s: %s\n", raft.Style, raft.Start)
@@ -79,9 +79,9 @@ func (f *folderTest) run(ctx context.Context) error {
 	case f.outcomes[anyraft.Fail] > 0:
 		fmt.Fprintln(f.out, "a rule is broken.")
 	case f.outcomes[anyraft.Limit] > 0:
-		fmt.Fprintln(f.out, "no verdict, because of a limit of raftlab.")
+		fmt.Fprintln(f.out, "no verdict, because of a limitation in raftlab.")
 	case f.raftBlamed:
-		fmt.Fprintln(f.out, "a story of the service blames the Raft. That is a note, which does not count for the exit code.")
+		fmt.Fprintln(f.out, "one of the service's stories points to a bug in the Raft. This is only a note, and does not affect the exit code.")
 		return nil
 	case f.uncounted > 0:
 		fmt.Fprintln(f.out, "the Raft has broken no rule in its own stories. The service has notes, which do not count in this folder.")
@@ -129,7 +129,7 @@ func (f *folderTest) print(o anyraft.Outcome) {
 	case o.Status == anyraft.Remark:
 		title = clusterOfOne
 	case o.Status == anyraft.OK && o.Reached == 0:
-		title += " (but this Raft never got into the situation that the story tests)"
+		title += " (but this Raft never reached the situation that the story tests)"
 	}
 	fmt.Fprintf(f.out, "  %-5s %-16s %s\n", o.Status, o.Story.Name, title)
 	failed := o.Status == anyraft.Fail || o.Status == anyraft.Limit

@@ -55,7 +55,7 @@ func TestProgramThatAlwaysSaves(t *testing.T) {
 func TestClusterOfOneIsANoteForAProgram(t *testing.T) {
 	out, err := lab(t, "test", "--only", "alone", "--", "python3", python(t, "    count_vote(me)\n", "    votes.add(me)\n"))
 	require.NoError(t, err, out)
-	require.Regexp(t, `note +alone +a cluster of one does not work`, out)
+	require.Regexp(t, `note +alone +a single-server cluster does not work`, out)
 }
 
 func TestTraceOfAProgramHasItsPrints(t *testing.T) {
@@ -114,6 +114,6 @@ func TestSummaryDoesNotClearARaftThatANoteBlames(t *testing.T) {
 	t.Setenv("PLANTED", "entries-not-saved")
 	out, err := lab(t, "test", postsFolder(t), "--only", "kv-restart", "--out", t.TempDir())
 	require.NoError(t, err, out)
-	require.Regexp(t, `(?s)Raft +is at fault.*clusters in \S+: a story of the service blames the Raft`, out)
+	require.Regexp(t, `(?s)Raft +is at fault.*clusters in \S+: one of the service's stories points to a bug in the Raft`, out)
 	require.NotContains(t, out, "no rule")
 }

@@ -18,13 +18,13 @@ func newChaos() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "chaos",
 		Short: "Run deterministic simulations of many clusters, with fault injection",
-		Long: `Run many clusters in virtual time. Each run has a number, the seed, that decides what
-happens: crashes, partitions, failing disks, lost messages, clients that give up.
-Meanwhile snapshots are taken, members join and leave, and leadership is transferred.
+		Long: `The clusters run in virtual time. Each run's seed determines what happens: crashes, partitions,
+failing disks, lost messages, clients that give up. Meanwhile snapshots are taken, members join and
+leave, and leadership is transferred.
 
-chaos prints the first failure of each kind and the command that repeats it, and then
-exits with status 1. With --coverage it also fails if an event that the simulator counts
-occurs in no run. Some events are rare, so that needs about 1000 seeds.
+chaos prints the first failure of each kind and the command that reproduces it, and then exits with
+status 1. With --coverage it also fails if one of the events that the simulator tracks never occurs.
+Some events are rare, so that needs about 1000 seeds.
 
 --profile chooses what the clusters do:
 
@@ -35,8 +35,8 @@ occurs in no run. Some events are rare, so that needs about 1000 seeds.
   coordination   also transactions, TTLs, locks and watches
   limits         also memory and disks that fill up
 
-With --processes, chaos runs three real servers on this machine instead. It kills and
-pauses them, cuts their network, and checks the answers that their clients got.`,
+With --processes, chaos runs three real servers on this machine instead. It kills and pauses them,
+partitions their network, and checks the responses that their clients received.`,
 		Example: `  raftlab chaos --seeds 50
   raftlab chaos --profile coordination --seeds 1000 --coverage
   raftlab chaos --processes --duration 30s --faults kill-leader,pause`,
@@ -44,8 +44,8 @@ pauses them, cuts their network, and checks the answers that their clients got.`
 	}
 	seeds := c.Flags().Int("seeds", 1000, "how many seeds to run")
 	from := c.Flags().Uint64("from", 1, "the first seed")
-	jobs := c.Flags().Int("jobs", runtime.GOMAXPROCS(0), "how many seeds to run at the same time")
-	coverage := c.Flags().Bool("coverage", false, "also fail if an event that the simulator counts occurs in no run")
+	jobs := c.Flags().Int("jobs", runtime.GOMAXPROCS(0), "how many seeds to run in parallel")
+	coverage := c.Flags().Bool("coverage", false, "also fail if one of the events that the simulator tracks never occurs")
 	profile := profileFlag(c)
 	var processes processFlags
 	processes.add(c)

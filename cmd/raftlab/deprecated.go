@@ -152,8 +152,8 @@ func printZooResults(w io.Writer, results []bugs.Result) (err error) {
 }
 
 func oldReplayFlags(c *cobra.Command) {
-	file := c.Flags().String("trace", "", "show this file, which -w json has written")
-	page := c.Flags().String("html", "", "write the steps to this file, as a page")
+	file := c.Flags().String("trace", "", "show this `FILE`, written by -w json")
+	page := c.Flags().String("html", "", "write the steps to this `FILE` as HTML")
 	hide(c, "trace", "html")
 	for _, other := range []string{"seed", "decisions", "profile"} {
 		c.MarkFlagsMutuallyExclusive("trace", other)

@@ -24,26 +24,24 @@ func newSearch() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "search",
 		Short: "Visit every state that a small cluster can reach",
-		Long: `Visit every state that a small cluster can reach, whatever is lost, doubled,
-late or crashed, and check Figure 3 of the paper in each. It runs the core of
-this repository. Prints what was seen and whether that is all there is within
-the bounds; exits 1 with the steps that lead there if a property is broken.
+		Long: `Run this repository's Raft core through every combination of crashes and lost, duplicated or delayed
+messages, checking the properties from the paper's Figure 3 in each state. The output says what was
+visited and whether the search was exhaustive within its bounds. If a property is violated, the
+command prints the steps that led there and exits with status 1.
 
-With --prune, messages of a term that is over for their receiver are left out.
-That makes a search complete that would not end otherwise, and blind for bugs
-that such messages cause; so a second search without it, cut off somewhere,
-belongs to it.`,
+--prune skips messages from a term that the receiver has left. This lets an otherwise endless search
+finish, but hides the bugs that such messages cause, so also run a bounded search without it.`,
 		Args: cobra.NoArgs,
 	}
 	var config search.Config
 	c.Flags().IntVar(&config.Nodes, "nodes", 3, "servers")
-	c.Flags().Uint64Var((*uint64)(&config.Terms), "terms", 3, "no election begins beyond this term")
-	c.Flags().IntVar(&config.Entries, "entries", 1, "commands in all; the leaders' empty entries come on top")
-	c.Flags().IntVar(&config.Crashes, "crashes", 0, "crashes in all, each with a restart")
-	c.Flags().BoolVar(&config.Prune, "prune", true, "leave out messages of a term that is over for their receiver")
-	c.Flags().BoolVar(&config.Single, "single", false, "at most one entry in a message, not all that is missing")
-	c.Flags().IntVar(&config.MaxStates, "max-states", 0, "give up there; 0 is 4 million, some 3 GB")
-	c.Flags().IntVar(&config.MaxDepth, "max-depth", 0, "look no farther than so many steps; 0 is no bound")
+	c.Flags().Uint64Var((*uint64)(&config.Terms), "terms", 3, "highest term in which an election can start")
+	c.Flags().IntVar(&config.Entries, "entries", 1, "total number of commands, not counting the leaders' empty entries")
+	c.Flags().IntVar(&config.Crashes, "crashes", 0, "total number of crashes, each followed by a restart")
+	c.Flags().BoolVar(&config.Prune, "prune", true, "skip messages from a term that the receiver has left")
+	c.Flags().BoolVar(&config.Single, "single", false, "send at most one entry per message, instead of all the missing ones")
+	c.Flags().IntVar(&config.MaxStates, "max-states", 0, "stop after this many states; 0 means 4 million, which takes about 3 GB")
+	c.Flags().IntVar(&config.MaxDepth, "max-depth", 0, "maximum search depth in steps; 0 means no limit")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		config.Progress = func(r search.Report) {
 			fmt.Fprintf(c.ErrOrStderr(), "%d states, %d steps deep\n", r.States, r.Depth)
@@ -84,16 +82,16 @@ func newMutants() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "mutants DIR --part PART",
 		Short: "Grade a student's own tests: bugs found, and false alarms",
-		Long: `Runs the tests (*_test.go) and scenarios (*.txt, also in scenarios/) in DIR
-against a part with one bug after the other in it, and against correct variants
-of the part. A good test fails on many of the former and on none of the latter.
+		Long: `Run the tests (*_test.go) and scenarios (*.txt, also in scenarios/) in DIR against a part with each
+bug planted in turn, and against correct variants of the part. A good test fails on many of the
+former and on none of the latter.
 
 It needs the go command.`,
 		Args: cobra.ExactArgs(1),
 	}
-	c.Flags().StringVar(&o.Part, "part", "", "part1 to part5")
-	c.Flags().IntVar(&o.Jobs, "jobs", runtime.NumCPU(), "how many bugs at the same time")
-	c.Flags().StringSliceVar(&o.Bugs, "bug", nil, "only this bug, by its name in docs/zoo or internal/labs/PART/wrong; may be repeated")
+	c.Flags().StringVar(&o.Part, "part", "", "the `PART`, part1 to part5")
+	c.Flags().IntVar(&o.Jobs, "jobs", runtime.NumCPU(), "how many bugs to run in parallel")
+	c.Flags().StringSliceVar(&o.Bugs, "bug", nil, "run only the bug with this `NAME` in docs/zoo or internal/labs/PART/wrong; may be repeated")
 	format := c.Flags().StringP("write-out", "w", "text", "text or json")
 	c.MarkFlagRequired("part")
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -125,13 +123,12 @@ It needs the go command.`,
 func newDays() *cobra.Command {
 	return &cobra.Command{
 		Use:   "days",
-		Short: "Play three days of sessions that are kept for one",
-		Long: `Play three days of a cluster of three in a second: clients write and ask again,
-within a day and after it, with an issued id, a chosen one and an
-Idempotency-Key, while leaders crash, servers begin with a snapshot, all are off
-for hours and a clock goes back. Prints what each was told and the state of each
-server; exits 1 if an answer is another than docs/sessions.md has it, or if two
-servers are in different states. It is always the same play.`,
+		Short: "Simulate three days of sessions with a retention of one day",
+		Long: `Simulate three days in a three-server cluster, in about a second. Clients write and retry, both
+within a day and later, using an issued ID, a chosen ID and an Idempotency-Key. Meanwhile leaders
+crash, servers restart from snapshots, the whole cluster is down for hours and a clock jumps back.
+The command prints each response and each server's state. It exits with status 1 if a response
+contradicts docs/sessions.md or two servers' states differ. Every run is identical.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return days.Play(c.OutOrStdout()) },
 	}

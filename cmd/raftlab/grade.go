@@ -29,59 +29,59 @@ func newGrade() *cobra.Command {
 	var f gradeFlags
 	c := &cobra.Command{
 		Use:   "grade SUBMISSIONS --part PART",
-		Short: "Mark a folder of submissions",
-		Long: `Mark a folder that has one folder or archive for each student, named by login, or the unpacked
-export of a learning platform. docs/teaching.md explains the results and the limits.
+		Short: "Grade a folder of submissions",
+		Long: `SUBMISSIONS is a folder with one subfolder or archive per student, named by login, or an unpacked
+export from a learning platform. docs/teaching.md explains the results and the limits.
 
-A run updates its outputs, and keeps the marks of the students whom it does not mark. To start
-over, delete the outputs. With --json or --html, a run marks only what is new or has changed, so
-you can interrupt it and run it again. An output folder keeps the marks of the whole class in
-its file .raftlab-marks. After updating raftlab, run grade without --only, because the new
-checks can give the same work different points.
+A run updates its outputs and keeps the grades of any students it skips. To start over, delete the
+outputs. With --json or --html, a run grades only what is new or has changed, so you can interrupt
+it and run it again. An output folder keeps the whole class's grades in its file .raftlab-marks.
+After updating raftlab, run grade without --only, because the new checks can give the same work
+different points.
 
 You can edit the table in a spreadsheet, and later runs keep the columns that you add. A
 spreadsheet can change a login, such as 007 to 7, so grade restores it from the column "exact
 login". Without that column, a changed row goes to a student only if it fits no other student.
 
-Logins in the export of a platform (each export gives the same login):
+Logins in a platform's export (each export gives the same login):
   Canvas        ada_1001_5001_lab2.zip                          ada_1001
                 ada_LATE_1001_5901_lab2-1.zip                   ada_1001
                 anon_aB3x9_5001_lab2.zip                        anon_aB3x9
   Moodle        Ada L_7_assignsubmission_file                   Ada L_7
   Blackboard    Lab 2_ada_attempt_2026-12-01-10-00-00_lab2.zip  Lab 2_ada
   Brightspace   101-5001 - Ada L - Dec 1, 2026 959 AM           101-5001 - Ada L
-Brightspace's index.html gets no row. Names that only look like those of Canvas, such as
+Brightspace's index.html gets no row. Names that only resemble Canvas's, such as
 cs_101_2001_ada.zip and cs_101_2002_bob.zip, get a row each, and so do ada and ada.zip.
 
 How grade finds the work in a submission:
-  - It reads zip, tar (also with gzip, bzip2, xz or zstd), 7z and rar, also inside each other.
-    It unpacks them in memory and writes nothing to the disk.
+  - It reads zip, tar (also with gzip, bzip2, xz or zstd), 7z and rar, even when nested.
+    It unpacks them in memory and writes nothing to disk.
   - It accepts ELECTION.GO, election.go.txt or election-1.go as election.go, and it accepts
     UTF-16 and Windows line endings.
-  - It takes missing files from the usual skeleton. So if you have used --drop, or students
+  - It takes missing files from the usual skeleton, so if you have used --drop, or students
     have used --from, ask for all files.
   - It ignores an untouched skeleton, the published solution, a clone of raftkv and the folders
     of other labs beside the work, whatever their names are. The Raft in a folder of lab 4 or 5
     counts for lab 3 only if lab 3 itself is missing.
-  - It ignores .DS_Store, __MACOSX, Thumbs.db and the backup files of editors.
+  - It ignores .DS_Store, __MACOSX, Thumbs.db and editors' backup files.
   - It ignores copies such as "mine - Copy" or "election (1).go". A copied folder counts if it
     has more functions written, and a copied file counts if the original has none written.
-  - Of two versions, it marks the later upload, or else the version with more functions
-    written. If nothing tells them apart, it marks neither, and the row names both.`,
+  - Given two versions, it grades the later upload, or else the version with more functions
+    written. If nothing tells them apart, it grades neither, and the row lists both.`,
 		Example: `  raftlab grade submissions --part part2 --csv marks.csv --html marks
   raftlab grade submissions --part part2 --csv marks.csv --only ada`,
 		Args: cobra.ExactArgs(1),
 	}
-	c.Flags().StringVar(&f.part, "part", "", "the lab to mark: part1 to part8")
-	c.Flags().StringVar(&f.csv, "csv", "", "write the marks to this file, as a table")
-	c.Flags().StringVar(&f.json, "json", "", "write all results to this file; with --format gradescope, to one file for each student in this folder")
-	c.Flags().StringVar(&f.html, "html", "", "write pages to this folder: one for the class and one for each student")
-	c.Flags().StringVar(&f.seeds, "seeds", "", "use the seeds (whole numbers) in this file instead of the published seeds")
-	c.Flags().StringVar(&f.only, "only", "", "mark only the student with this login")
-	c.Flags().StringVar(&f.format, "format", "raftlab", "format of --json: raftlab or gradescope")
-	c.Flags().IntVar(&f.jobs, "jobs", runtime.NumCPU(), "how many students to mark at the same time")
-	c.Flags().Uint32Var(&f.memory, "memory", 0, "lower the limits, so that marking one student fits into this many MB (at least 768)")
-	c.Flags().BoolVar(&f.again, "again", false, "mark all submissions again, also those that have not changed")
+	c.Flags().StringVar(&f.part, "part", "", "the `PART` to grade: part1 to part8")
+	c.Flags().StringVar(&f.csv, "csv", "", "write the grades to this CSV `FILE`")
+	c.Flags().StringVar(&f.json, "json", "", "write all results to this `PATH`: a file or, with --format gradescope, a folder with one file per student")
+	c.Flags().StringVar(&f.html, "html", "", "write HTML reports to this `DIR`: one for the class and one for each student")
+	c.Flags().StringVar(&f.seeds, "seeds", "", "use the seeds (whole numbers) in this `FILE` instead of the published seeds")
+	c.Flags().StringVar(&f.only, "only", "", "grade only the student with this `LOGIN`")
+	c.Flags().StringVar(&f.format, "format", "raftlab", "the `FORMAT` for --json: raftlab or gradescope")
+	c.Flags().IntVar(&f.jobs, "jobs", runtime.NumCPU(), "how many students to grade in parallel")
+	c.Flags().Uint32Var(&f.memory, "memory", 0, "lower the limits, so that grading one student fits in this many MB (at least 768)")
+	c.Flags().BoolVar(&f.again, "again", false, "regrade all submissions, even those that have not changed")
 	c.MarkFlagRequired("part")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
@@ -120,7 +120,7 @@ func (f gradeFlags) run(ctx context.Context, dir string, out, progress io.Writer
 			i = slices.IndexFunc(submissions, func(s grade.Submission) bool { return s.Is(f.only) })
 		}
 		if i < 0 {
-			return fmt.Errorf("%s has no submission of %q", dir, f.only)
+			return fmt.Errorf("%s has no submission from %q", dir, f.only)
 		}
 		f.only = logins[i]
 	}
@@ -157,7 +157,7 @@ func (f gradeFlags) run(ctx context.Context, dir string, out, progress io.Writer
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(progress, "%d students in %v, %d of them marked now\n", done, time.Since(began).Round(time.Second), fresh)
+	fmt.Fprintf(progress, "%d students in %v, %d of them graded in this run\n", done, time.Since(began).Round(time.Second), fresh)
 	if err := kept.Write(class, progress); err != nil {
 		return err
 	}

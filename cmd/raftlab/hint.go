@@ -20,8 +20,8 @@ func newHint() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "hint [CHECK | --take FUNCTION]",
 		Short: "Print a hint for a check, or take our version of one function",
-		Long: `Print one of a check's three hints, or take our version of one function. Without a check or
-a function, it checks the lab in the current folder and prints the hint for your next step.`,
+		Long: `Each check has three hints. If you give neither a check nor a function, hint checks the lab in the
+current folder and prints the hint for your next step.`,
 		Example: `  raftlab hint
   raftlab hint replication/3
   raftlab hint replication/3 --level 2
@@ -29,12 +29,12 @@ a function, it checks the lab in the current folder and prints the hint for your
 		Args: cobra.MaximumNArgs(1),
 	}
 	level := c.Flags().Int("level", 1, "1 asks a question, 2 says where to look, 3 says what to write")
-	part := c.Flags().String("part", "", "part1 to part8 (default: the part in the current folder, or the first that has the check)")
-	take := c.Flags().String("take", "", "put our version of this function into the lab in the current folder; yours stays as a comment")
+	part := c.Flags().String("part", "", "the `PART`, part1 to part8 (default: the one in the current folder, or the first that has the check)")
+	take := c.Flags().String("take", "", "put our version of this `FUNCTION` into the lab in the current folder; yours stays as a comment")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		switch {
 		case *take != "" && len(args) > 0:
-			return errors.New("name either a check or a function: raftlab hint alone/1, or raftlab hint --take startElection")
+			return errors.New("specify either a check or a function: raftlab hint alone/1, or raftlab hint --take startElection")
 		case *take != "":
 			return takeFunction(c.OutOrStdout(), *part, *take)
 		case *level < 1 || *level > 3:
@@ -81,7 +81,7 @@ func printHint(out io.Writer, part, id string, level int) error {
 		}
 		return nil
 	}
-	return fmt.Errorf("there is no check %q in %s; raftlab check lists the checks of a lab", id, strings.Join(parts, ", "))
+	return fmt.Errorf("there is no check %q in %s; raftlab check lists a lab's checks", id, strings.Join(parts, ", "))
 }
 
 // printNextHint checks the lab in the current folder, and prints its next step with the hint that belongs to it.

@@ -60,7 +60,7 @@ func unpackSources() (string, error) {
 			return root, nil
 		}
 	}
-	return "", fmt.Errorf("cannot write the sources of raftkv to your cache folder: %w; to do without that folder, set RAFTKV to a clone", err)
+	return "", fmt.Errorf("cannot write raftkv's sources to your cache folder: %w; to do without that folder, set RAFTKV to a clone", err)
 }
 
 // unpack writes sources to a folder below parent that is named after their hash. The name stays

@@ -60,7 +60,7 @@ func TestZooTryWithoutGo(t *testing.T) {
 
 func TestZooTrySaysThatABugDoesNotFitAPart(t *testing.T) {
 	_, err := runOld("zoo", "try", "half-a-transaction", "part1-election", "TestLeaderDies")
-	require.ErrorContains(t, err, "changes no file of part1-election")
+	require.ErrorContains(t, err, "does not change any file in part1-election")
 }
 
 func TestACloneThatDiffersFromThisReleaseIsNamed(t *testing.T) {

@@ -28,7 +28,7 @@ func TestOnlyWithAWrongName(t *testing.T) {
 	class := t.TempDir()
 	require.NoError(t, os.Mkdir(filepath.Join(class, "ada"), 0o755))
 	_, err = lab(t, "grade", "--part", "part1", "--only", "eda", class)
-	require.ErrorContains(t, err, `no submission of "eda"`)
+	require.ErrorContains(t, err, `no submission from "eda"`)
 }
 
 // A failed check and its hint lead to the carried function that must change.
@@ -38,7 +38,7 @@ func TestCarriedCodeIsPointedAt(t *testing.T) {
 	require.NoError(t, err)
 	out, err := lab(t, "skeleton", "part3", "--from", old, "--out", next)
 	require.NoError(t, err)
-	require.Contains(t, out, "`startElection` is still a hole of an earlier lab.")
+	require.Contains(t, out, "`startElection` is still a hole from an earlier lab.")
 	l, err := labOf(next, "")
 	require.NoError(t, err)
 

@@ -22,6 +22,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -58,7 +59,7 @@ func main() {
 func newCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "raftlab",
-		Short: "Simulate Raft clusters, step through them, and check and mark labs",
+		Short: "Simulate Raft clusters, step through them, and check and grade labs",
 		Example: `  raftlab explore lesson=1
   raftlab skeleton part1 --out lab1
   raftlab chaos --seeds 50`,
@@ -80,6 +81,9 @@ func newCommand() *cobra.Command {
 	addGroup(root, "Teach a class:", newGrade(), newAutograder(), newStarter())
 	addGroup(root, "Test the store in the simulator:", newChaos(), newReplay(), newShrink(), newHash())
 	addDeprecated(root)
+	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
+		return fmt.Errorf("%w; %s", err, cmp.Or(commands.FormatAdvice(c, err), "see "+c.CommandPath()+" --help"))
+	})
 	commands.ReadAsTyped(root)
 	commands.PlainHelp(root)
 	return root

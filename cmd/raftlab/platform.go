@@ -19,15 +19,15 @@ func newAutograder() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "autograder part1|part2|…",
 		Short: "Write an autograder for Gradescope",
-		Long: `Write the zip that Gradescope needs as the autograder of a programming assignment. The zip
-contains the solutions, so do not give it to students. Its setup.sh installs Go if it is missing,
-builds raftlab, and checks the published solution. After that, marking needs no network.`,
+		Long: `Write the zip that Gradescope needs as the autograder for a programming assignment. The zip contains
+the solutions, so do not give it to students. Its setup.sh installs Go if it is missing, builds
+raftlab, and checks the published solution. After that, grading needs no network.`,
 		Example:   `  raftlab autograder part2 --out autograder.zip`,
 		Args:      cobra.ExactArgs(1),
 		ValidArgs: labs.Parts(),
 	}
-	out := c.Flags().StringP("out", "o", "autograder.zip", "the file to write")
-	seedsFile := c.Flags().String("seeds", "", "use the seeds (whole numbers) in this file instead of the published seeds")
+	out := c.Flags().StringP("out", "o", "autograder.zip", "the `FILE` to write")
+	seedsFile := c.Flags().String("seeds", "", "use the seeds (whole numbers) in this `FILE` instead of the published seeds")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		lab, err := labs.Load(args[0])
 		if err != nil {
@@ -54,7 +54,7 @@ builds raftlab, and checks the published solution. After that, marking needs no 
 		if err := os.WriteFile(*out, data, 0o600); err != nil {
 			return err
 		}
-		fmt.Fprintf(c.OutOrStdout(), "wrote %s; upload it as the autograder of an assignment with %d points\n", *out, lab.Points())
+		fmt.Fprintf(c.OutOrStdout(), "wrote %s; upload it as the autograder for an assignment worth %d points\n", *out, lab.Points())
 		return nil
 	}
 	return c
@@ -86,18 +86,18 @@ var shortCommit = regexp.MustCompile(`@([0-9a-fA-F]{4,39})$`)
 func newStarter() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "starter part1|part2|… --out DIR --from OWNER/NAME[@VERSION]",
-		Short: "Write a template repository whose workflow marks each push",
-		Long: `Write a part with holes, and a GitHub workflow that marks each push. The summary of a run shows
-the points, and the run is green if all checks pass. The folder has no solution of the part.
-The workflow takes raftlab from the public repository that --from names, such as your fork.
-Students who carry their code copy the part's folder from raftlab skeleton --from into their
-repository. docs/teaching.md says how to collect the work.`,
+		Short: "Write a template repository whose workflow grades each push",
+		Long: `Write a part with holes, and a GitHub workflow that grades each push. A run's summary shows the
+points, and the run is green if all checks pass. The folder does not contain the part's solution.
+The workflow takes raftlab from the public repository given in --from, such as your fork. Students
+who carry their code copy the part's folder from raftlab skeleton --from into their repository.
+docs/teaching.md says how to collect the work.`,
 		Example:   `  raftlab starter part2 --out lab2 --from OWNER/raftkv`,
 		Args:      cobra.ExactArgs(1),
 		ValidArgs: labs.Parts(),
 	}
-	out := c.Flags().StringP("out", "o", "starter", "the folder to write; it must be new or empty")
-	from := c.Flags().String("from", "", "raftkv on GitHub, such as your fork: OWNER/NAME or OWNER/NAME@VERSION")
+	out := c.Flags().StringP("out", "o", "starter", "the `DIR` to write to; it must be new or empty")
+	from := c.Flags().String("from", "", "a raftkv `REPO` on GitHub, such as your fork: OWNER/NAME or OWNER/NAME@VERSION")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		lab, err := labs.Load(args[0])
 		if err != nil {
@@ -108,7 +108,7 @@ repository. docs/teaching.md says how to collect the work.`,
 		}
 		fmt.Fprintf(c.OutOrStdout(), "wrote %s; push it to GitHub, and make it a template repository in its settings\n", *out)
 		if m := shortCommit.FindStringSubmatch(*from); m != nil {
-			fmt.Fprintf(c.ErrOrStderr(), "warning: %s looks like a shortened commit, which GitHub's checkout cannot resolve. Unless it is a tag or a branch, "+
+			fmt.Fprintf(c.ErrOrStderr(), "warning: %s looks like an abbreviated commit hash, which GitHub's checkout cannot resolve. Unless it is a tag or a branch, "+
 				"put all 40 digits into .github/workflows/marks.yml; git rev-parse %[1]s prints them\n", m[1])
 		}
 		return nil

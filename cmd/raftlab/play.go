@@ -16,10 +16,9 @@ func newPlay() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "play " + strings.Join(explore.Parts(), "|"),
 		Short: "Step through a part of the course, event by event",
-		Long: `Step through a part of the course, event by event, with a cluster that you can crash
-and partition. Type one of the lines below to see what it does. An empty line runs the
-next event: a message arrives, or a timer fires. The same lines with the same seed
-always give the same run.
+		Long: `Play runs a cluster that you can crash and partition. Type one of the lines below to see what it
+does. An empty line runs the next event: a message arrives, or a timer fires. The same lines with
+the same seed always give the same run.
 
 ` + explore.Help,
 		Example: `  raftlab play part1
@@ -27,9 +26,9 @@ always give the same run.
 		Args:      cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
 		ValidArgs: explore.Parts(),
 	}
-	seed := c.Flags().Uint64("seed", 1, "the seed: it decides which server times out first and how long messages take")
+	seed := c.Flags().Uint64("seed", 1, "the seed, which determines which server times out first and how long messages take")
 	servers := c.Flags().Int("servers", 3, "how many servers, from 1 to 5; part8 has 5, of which 3 vote at first")
-	script := c.Flags().String("script", "", "read the lines from this `FILE` (- for the standard input)")
+	script := c.Flags().String("script", "", "read the lines from this `FILE` (- for standard input)")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		play := func(lines io.Reader) error {
 			link := fmt.Sprintf("part=%s&seed=%d", args[0], *seed)

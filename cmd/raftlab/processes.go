@@ -33,7 +33,7 @@ type processFlags struct {
 func (f *processFlags) add(c *cobra.Command) {
 	c.Flags().BoolVar(&f.on, "processes", false, "run three real servers on this machine")
 	c.Flags().DurationVar(&f.duration, "duration", time.Minute, "with --processes: how long to run")
-	c.Flags().StringVar(&f.keep, "keep", "", "with --processes: keep data and logs in this `FOLDER`")
+	c.Flags().StringVar(&f.keep, "keep", "", "with --processes: keep data and logs in this `DIR`")
 	c.Flags().BoolVar(&f.shared, "shared-client", false, "with --processes: 64 goroutines share one client, and every call must be applied; lost results are counted")
 	c.Flags().BoolVar(&f.apps, "applications", false, "with --processes: also run transfers, a lock, watches, a counter and a queue, and kill their clients")
 	c.Flags().IntVar(&f.kills, "kills", 0, "with --processes: stop after this many kills, not after --duration")

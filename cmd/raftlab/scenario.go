@@ -21,8 +21,8 @@ func newScenario() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "scenario",
 		Short: "Play the stories: scripted tests of one rule each",
-		Long: `A story is a small file that tests one rule of Raft. docs/stories/README.md describes the
-language. To name a story, give the name of its file in docs/stories, or a path.`,
+		Long: `A story is a small file that tests one rule of Raft. docs/stories/README.md describes the language.
+To select a story, give its file name in docs/stories, or a path.`,
 		Example: `  raftlab scenario list
   raftlab scenario run figure8`,
 		Args: cobra.NoArgs,
@@ -129,7 +129,7 @@ is then 1.`,
 			return err
 		}
 		if len(all) == 0 {
-			return errors.New("there is no story in docs/stories; name the file of a story, or restore that folder")
+			return errors.New("there is no story in docs/stories; specify a story file, or restore that folder")
 		}
 		return playStories(c.OutOrStdout(), all, *format == "json")
 	}

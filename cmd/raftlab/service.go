@@ -11,8 +11,8 @@ import (
 	"raftkv/internal/anyraft/drive"
 )
 
-const noStatus = "Retries were not tested, because raftlab cannot read a status in the service's answers. So a write that\n" +
-	"returns an error has an unknown outcome. To test retries, answer in JSON, with the posts' StatusFailedCommit."
+const noStatus = "Retries were not tested, because raftlab cannot read a status in the service's responses. A write that\n" +
+	"returns an error therefore has an unknown outcome. To test retries, respond in JSON, with the posts' StatusFailedCommit."
 
 func isServiceStory(name string) bool {
 	return slices.ContainsFunc(drive.ServiceStories, func(s drive.Story) bool { return s.Name == name })
@@ -64,7 +64,7 @@ func (f *folderTest) announceService(choice anyraft.Choice) {
 	switch service := choice.Service; {
 	case service == nil:
 		fmt.Fprintf(f.out, "\nNo key/value service was tested. raftlab tests the service of MIT's course (StartKVServer and MakeClerk)\n"+
-			"and that of the posts (an HTTP server and its client). For this Raft, it has found none in %s.\n", f.dir)
+			"and that of the posts (an HTTP server and its client). For this Raft, it found none in %s.\n", f.dir)
 	case service.Client == "":
 		fmt.Fprintf(f.out, "\nA key/value service on this Raft: %s\nNo other service, such as a sharded one, is tested.\n", service.Service)
 	default:
@@ -128,7 +128,7 @@ func (f *folderTest) printService(o anyraft.Outcome, choice anyraft.Choice, raft
 	case o.Status == anyraft.Skipped:
 		title = o.Text
 	case o.Status == anyraft.OK && o.Reached == 0:
-		title += " (this service never got into the situation)"
+		title += " (this service never reached the situation)"
 	}
 	f.printStatus(choice, o.Status, o.Story.Name, title)
 	if h := o.History; h.Posts && !h.HasStatus && o.Status == anyraft.OK {
@@ -189,9 +189,9 @@ func whoseFault(o anyraft.Outcome, raftFails bool) string {
 	case fault != "":
 		return fault
 	case raftFails && o.History.Posts && o.History.Stuck == nil && o.Request.Call != nil: // the posts' own Raft fails a story
-		return "fails a story of its own, but shows no fault in this run: all servers have applied the same entries in order"
+		return "fails one of its own stories, but shows no fault in this run: all servers have applied the same entries in order"
 	case raftFails:
-		return "can be at fault: it fails its own stories, so fix it first"
+		return "may be at fault: it fails its own stories, so fix it first"
 	case o.History.Gap != "":
 		return "has applied the same entries in order on all servers, but " + o.History.Gap + ". That is correct if it skips only its own empty entries, which raftlab cannot tell"
 	case o.Request.Call == nil || o.History.Stuck != nil:

@@ -18,10 +18,10 @@ import (
 func newShrink() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "shrink",
-		Short: "Find a few faults and calls with which a seed still fails",
-		Long: `Run a failing seed again and again, with fewer and fewer faults and client calls, as
-long as it fails in the same way. shrink prints the faults and calls that are left, and
-writes them to a file. To repeat that run, use: raftlab replay --decisions FILE
+		Short: "Reduce a failing seed to a few faults and calls",
+		Long: `Run a failing seed repeatedly, with fewer and fewer faults and client calls, as long as it fails in
+the same way. shrink prints the faults and calls that are left, and writes them to a file. To repeat
+that run, use: raftlab replay --decisions FILE
 
 If Raft itself has broken a rule, shrink also writes the failure as a short story. To
 play it, use: raftlab scenario run FILE`,

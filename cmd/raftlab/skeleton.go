@@ -13,12 +13,12 @@ import (
 func newSkeleton() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "skeleton part1|part2|… --out DIR",
-		Short: "Write a part with holes, for a student to fill",
+		Short: "Write a part with holes, for a student to fill in",
 		Long: `Write a lab as a Go module of its own: the part with the bodies of some functions left out
 (the holes), its tests, and the packages that they import. This needs no network.
 
 With --from, the module has your own code from the previous lab. Its README lists the new
-holes and the functions to update, in the order of work. The old folder does not change. If your
+holes and the functions to update, in the order to tackle them. The old folder does not change. If your
 code conflicts with the new lab, the command resolves the conflict as follows, and tells you:
   - If the new lab uses one of your names or file names, yours is renamed: majority becomes
     majorityMine, and read.go becomes my_read.go.
@@ -30,26 +30,26 @@ code conflicts with the new lab, the command resolves the conflict as follows, a
     get the new lab's file. Your version stays in the old folder.
   - Tests that you have added to a provided file, and the provided helpers that your tests use, move
     to a file such as my_chaos_test.go.
-  - If a test file of yours does not compile with the new lab's types, it gets the first line
+  - If one of your test files does not compile with the new lab's types, it gets the first line
     "//go:build ignore", so that the other tests still run.
   - If your tests import a module that the labs do not use, you keep your go.mod and go.sum.
   - README.md and files other than .go, .md and .txt, such as .git or a server's data, stay in
     the old folder.
 
-If you have skipped the previous lab, leave out --from. You then get our solutions of all
-earlier labs.`,
+If you have skipped the previous lab, leave out --from. You then get our solutions to all earlier
+labs.`,
 		Example: `  raftlab skeleton part1 --out mine
   raftlab skeleton part2 --from mine --out mine2
   raftlab skeleton part2 --out mine2 --drop handleAppendEntries,advanceCommitIndex`,
 		ValidArgs: labs.Parts(),
 	}
-	out := c.Flags().StringP("out", "o", "", "the folder to write; it must be new or empty")
-	drop := c.Flags().StringSlice("drop", nil, "leave out these functions, instead of the usual holes")
-	from := c.Flags().String("from", "", "your folder of the previous lab; its code is carried into the new folder")
+	out := c.Flags().StringP("out", "o", "", "the `DIR` to write to; it must be new or empty")
+	drop := c.Flags().StringSlice("drop", nil, "leave out these `FUNCTIONS` instead of the usual holes")
+	from := c.Flags().String("from", "", "the `DIR` with your previous lab, whose code is carried over to the new folder")
 	c.MarkFlagsMutuallyExclusive("from", "drop")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) != 1 || *out == "" {
-			return fmt.Errorf("name a part and a new folder: raftlab skeleton part1 --out mine")
+			return fmt.Errorf("specify a part and a new folder: raftlab skeleton part1 --out mine")
 		}
 		lab, err := labs.Load(args[0])
 		if err != nil {

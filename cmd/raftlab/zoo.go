@@ -25,13 +25,15 @@ import (
 func newZoo() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "zoo",
-		Short: "Planted bugs, and the tests that find them",
+		Short: "Plant bugs and see which tests find them",
 		Long: `Put a bug into the code and see which test finds it (mutation testing). The bugs
 are described in docs/zoo. The commands that run tests need Go to be installed. In a
 clone of raftkv they use the sources of that clone, but do not change them.`,
 		Example: `  raftlab zoo list
   raftlab zoo show double-vote
-  raftlab zoo try double-vote`,
+  raftlab zoo try double-vote
+  raftlab zoo run double-vote
+  raftlab zoo overlay double-vote`,
 		Args: cobra.NoArgs,
 	}
 	c.AddCommand(newZooList(), newZooShow(), newZooTry(), newZooRun(), newZooOverlay())
@@ -150,7 +152,7 @@ func tryBug(ctx context.Context, w io.Writer, root string, b bugs.Bug, test bugs
 	folder := testedFolder(b, test)
 	diff := diffFor(b, folder)
 	if diff == "" && strings.HasPrefix(folder, "part") && !slices.Contains(b.Probes, test) && !changesPart3For(b, folder) {
-		return fmt.Errorf("the bug %s changes no file of %s; %s names its files", b.Name, folder, b.Page())
+		return fmt.Errorf("the bug %s does not change any file in %s; %s lists its files", b.Name, folder, b.Page())
 	}
 	fmt.Fprintf(w, "%s\n\n", diff)
 	if test.Package == "" {
@@ -165,7 +167,7 @@ func tryBug(ctx context.Context, w io.Writer, root string, b bugs.Bug, test bugs
 		return errors.New("the test does not find the bug")
 	}
 	if !testHasRun.MatchString(out) {
-		return fmt.Errorf("the test has not run: %w", err)
+		return fmt.Errorf("the test did not run: %w", err)
 	}
 	return nil
 }
@@ -177,7 +179,7 @@ func trySeeds(ctx context.Context, w io.Writer, root string, b bugs.Bug, seeds b
 	fmt.Fprint(w, out)
 	switch {
 	case err != nil:
-		return fmt.Errorf("the simulator has failed for another reason: %w", err)
+		return fmt.Errorf("the simulator failed for another reason: %w", err)
 	case !found:
 		return errors.New("the seeds do not find the bug")
 	}
@@ -223,11 +225,11 @@ func newZooRun() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "run [NAME…]",
 		Short: "Check that the tests find each bug",
-		Long: `For each bug, run the tests on its page twice. Without the bug they must pass. With the
-bug they must fail and say what is broken. If you name no bug, all bugs are run.
-The exit status is 1 if a test does not find its bug, or if a patch does not apply.`,
+		Long: `For each bug, run the tests on its page twice. Without the bug they must pass. With the bug they
+must fail and say what is broken. By default, all the bugs are run. The exit status is 1 if a test
+does not find its bug, or if a patch does not apply.`,
 	}
-	jobs := c.Flags().Int("jobs", runtime.GOMAXPROCS(0), "how many bugs to run at the same time")
+	jobs := c.Flags().Int("jobs", runtime.GOMAXPROCS(0), "how many bugs to run in parallel")
 	c.RunE = func(c *cobra.Command, names []string) error {
 		root, chosen, err := zooBugs(names)
 		if err != nil {
@@ -267,14 +269,14 @@ The exit status is 1 if a test does not find its bug, or if a patch does not app
 func newZooOverlay() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "overlay NAME",
-		Short: "Write the changed files of a bug, to run any command with it",
-		Long: `Write the files that a bug changes to a folder, together with the list that go build
--overlay reads. Then print three commands: they find a seed of the simulator that fails
-with the bug, shrink its run, and replay it. Their flag -modfile names a file that only the
-overlay has, so the go command stops if it ignores the overlay.`,
+		Short: "Write a build overlay, to run any command with a bug planted",
+		Long: `Write the files that a bug changes to a folder, together with the list that go build -overlay reads.
+Then print three commands: they find a simulator seed that fails with the bug, shrink its run, and
+replay it. Their -modfile flag names a file that only the overlay has, so the go command stops if it
+ignores the overlay.`,
 		Args: cobra.ExactArgs(1),
 	}
-	dir := c.Flags().StringP("out", "o", "", "write the files to this `FOLDER` (default: a temporary folder)")
+	dir := c.Flags().StringP("out", "o", "", "write the files to this `DIR` (default: a temporary folder)")
 	c.RunE = func(c *cobra.Command, names []string) error {
 		root, chosen, err := zooBugs(names)
 		if err != nil {

@@ -99,10 +99,10 @@ func (c *carrier) moduleRoot(fromDir, outDir string) (string, error) {
 	}
 	switch below, err := filepath.Rel(from, out); {
 	case isFolder(filepath.Join(from, c.lab.Dir)):
-		return "", fmt.Errorf("%s already has %s; --from needs your folder of %s", fromDir, c.lab.Dir, previous.Part)
+		return "", fmt.Errorf("%s already has %s; --from needs your %s folder", fromDir, c.lab.Dir, previous.Part)
 	case !isFolder(filepath.Join(from, previous.Dir)):
-		return "", fmt.Errorf("%s has no folder %s; --from needs your folder of %s, the lab before %s. "+
-			"If you have skipped that lab, leave out --from: the new lab then begins with our solutions of all earlier labs",
+		return "", fmt.Errorf("%s has no folder %s; --from needs your %s folder, the lab before %s. "+
+			"If you have skipped that lab, leave out --from: the new lab then begins with our solutions to all earlier labs",
 			fromDir, previous.Dir, previous.Part, c.lab.Part)
 	case err == nil && filepath.IsLocal(below):
 		return "", fmt.Errorf("%s is inside %s; choose a new folder beside it", outDir, fromDir)
@@ -120,7 +120,7 @@ func (c *carrier) read(dir string) error {
 		case err != nil || name == "." || e.IsDir() && !hidden:
 			return err
 		case name == "README.md":
-			c.notef("Each lab has its own README.md, so any notes that you wrote there stay in the old folder. Other .md files are carried.")
+			c.notef("Each lab has its own README.md, so any notes that you wrote there stay in the old folder. Other .md files are carried over.")
 			return nil
 		case hidden || name != "go.sum" && !slices.Contains([]string{".go", ".md", ".txt", ".mod"}, strings.ToLower(path.Ext(name))):
 			if others = append(others, name); e.IsDir() {
@@ -204,7 +204,7 @@ func (c *carrier) sortFiles() (mine, base module, err error) {
 				return nil, nil, fmt.Errorf("%s is missing", name)
 			}
 			c.old[name] = c.base[name]
-			c.notef("%s is missing in the old folder, so you get ours.", name)
+			c.notef("%s is missing from the old folder, so you get ours.", name)
 		}
 		for _, folder := range m.from.Folders() {
 			for name, text := range c.base.goFilesIn(path.Join(m.from.Dir, folder)) {
@@ -241,7 +241,7 @@ func (c *carrier) sortFiles() (mine, base module, err error) {
 			continue
 		default:
 			if to = c.freePath(name, to, mine); to != c.newPath(name) {
-				c.notef("Your file %s is renamed to %s, because this lab uses the name.", name, to)
+				c.notef("Your file %s was renamed to %s, because this lab uses the name.", name, to)
 			}
 		}
 		if strings.HasSuffix(name, ".go") {
@@ -256,7 +256,7 @@ func (c *carrier) sortFiles() (mine, base module, err error) {
 		mine[to] = text
 	}
 	if len(changed) > 0 {
-		c.notef("These files differ from ours, but each lab brings its own. Your versions stay in the old folder: %s.", strings.Join(changed, ", "))
+		c.notef("These files differ from ours, but each lab comes with its own. Your versions stay in the old folder: %s.", strings.Join(changed, ", "))
 	}
 	return mine, base, nil
 }

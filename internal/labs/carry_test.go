@@ -243,7 +243,7 @@ func TestRaftIsCarriedThroughTheService(t *testing.T) {
 	require.Contains(t, readFile(t, dir, "part6-snapshots/log.go"), "func (l log) atMine(i Index) Term")
 	require.Contains(t, readFile(t, dir, "part6-snapshots/mine.go"), "log{}.atMine")
 	require.Contains(t, readFile(t, dir, "part6-snapshots/kvservice/datastore.go"), "// my store")
-	require.Contains(t, notes, "`carryOut` is still a hole of an earlier lab.")
+	require.Contains(t, notes, "`carryOut` is still a hole from an earlier lab.")
 	require.Contains(t, readFile(t, dir, "part6-snapshots/kvservice/kvservice.go"), "not higher than the highest", "lab 5 hides this comment")
 	require.NotContains(t, readFile(t, dir, "part6-snapshots/log.go"), "always matches", "lab 6 hides this comment")
 	require.NoDirExists(t, filepath.Join(dir, "part3-persistence"))
@@ -253,7 +253,7 @@ func TestCarryRefuses(t *testing.T) {
 	old, out := solved(t, "part1"), filepath.Join(t.TempDir(), "new")
 	for _, c := range []struct{ part, from, out, why string }{
 		{"part1", old, out, "the first lab"},
-		{"part3", old, out, "needs your folder of part2"},
+		{"part3", old, out, "needs your part2 folder"},
 		{"part3", old, out, "If you have skipped that lab, leave out --from"},
 		{"part2", solved(t, "part2"), out, "already has part2-commands"},
 		{"part2", old, filepath.Join(old, "new"), "is inside"},
@@ -328,5 +328,5 @@ func TestAddedImportJoinsItsGroup(t *testing.T) {
 
 func TestFileOfALaterLabIsNamed(t *testing.T) {
 	err := load(t, "part6").checkImports("kvservice/kvservice.go", []byte(`package kvservice; import raft "raftkv/part7-reads"`))
-	require.ErrorContains(t, err, "so it belongs to the lab part7; use your folder of part6")
+	require.ErrorContains(t, err, "so it belongs to the lab part7; use your part6 folder")
 }

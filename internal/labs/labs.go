@@ -117,7 +117,7 @@ func Parts() []string {
 // which [bugs.Root] finds.
 func Load(part string) (Lab, error) {
 	if !slices.Contains(Parts(), part) {
-		return Lab{}, fmt.Errorf("there is no lab %q; there are %s", part, strings.Join(Parts(), ", "))
+		return Lab{}, fmt.Errorf("there is no lab %q; choose from %s", part, strings.Join(Parts(), ", "))
 	}
 	root, err := bugs.Root(".")
 	if err != nil {

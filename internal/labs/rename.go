@@ -90,7 +90,7 @@ func renameCollisions(base, mine, next module) (notes []string, err error) {
 			suffix += "2"
 		}
 		renamed[obj.Pos()] = suffix
-		notes = append(notes, fmt.Sprintf("Your `%s` is renamed to `%s`, because this lab uses the name.", name, name+suffix))
+		notes = append(notes, fmt.Sprintf("Your `%s` was renamed to `%s`, because this lab uses the name.", name, name+suffix))
 	}
 	for id, obj := range theirs.info.Defs { // an embedded field has the name of its type
 		if typ := theirs.info.Uses[id]; obj != nil && typ != nil && renamed[typ.Pos()] != "" {

@@ -28,9 +28,9 @@ func (l Lab) Take(dir, function string) (file string, err error) {
 	})
 	switch {
 	case len(names) == 0:
-		return "", fmt.Errorf("%s has no function %q in the files that you can change; for a function of your Raft in lab 4 or 5, add --part part3", l.Part, function)
+		return "", fmt.Errorf("%s has no function %q in the files that you can change; for a function in your Raft in lab 4 or 5, add --part part3", l.Part, function)
 	case len(names) > 1:
-		return "", fmt.Errorf("%q can mean %s; name one of them", function, strings.Join(names, " or "))
+		return "", fmt.Errorf("%q could mean %s; choose one of them", function, strings.Join(names, " or "))
 	}
 	files, err := l.Read(dir)
 	if err != nil {
@@ -41,7 +41,7 @@ func (l Lab) Take(dir, function string) (file string, err error) {
 	}
 	mine, err := parsePackage(module(files).goFilesIn(path.Dir(home)).compiled())
 	if err != nil {
-		return "", fmt.Errorf("correct this syntax error first: %w", err)
+		return "", fmt.Errorf("fix this syntax error first: %w", err)
 	}
 	ours, err := parsePackage(module(solution).goFilesIn(path.Dir(home)))
 	if err != nil {

@@ -107,7 +107,7 @@ func (u upgrade) update(base, mine, next *decl) {
 	case u.isStudents(next):
 		mine.code = withNewParameters(base.code, mine.code, next.code)
 		if mine.isHole() {
-			u.notef("`%s` is still a hole of an earlier lab.", next.shortName())
+			u.notef("`%s` is still a hole from an earlier lab.", next.shortName())
 		}
 		if i := slices.IndexFunc(u.lab.changes, func(c Change) bool { return next.is(c.Function) }); i >= 0 {
 			mine.doc = joinComments(mine.doc, comment(u.lab.todo()+u.lab.changes[i].Question))
@@ -120,7 +120,7 @@ func (u upgrade) update(base, mine, next *decl) {
 			mine.doc = joinComments(mine.doc, commentOut(u.lab.todo()+mergeByHand, next.code))
 			u.notef("You must merge `%s` by hand: this lab changes lines that you have changed, too. Its version is in a TODO comment above yours.", next.names[0])
 		} else if next.isFunc {
-			u.notef("`%s` has both your changes and those of this lab. Read it once.", next.names[0])
+			u.notef("`%s` has both your changes and this lab's. Review the result.", next.names[0])
 		}
 	}
 }

@@ -22,11 +22,11 @@ import (
 
 // The help for the flags that all servers have.
 const (
-	LogFormatUsage   = "`format` of the log: text, or json with one object on each line"
+	LogFormatUsage   = "log `format`: text or json (one object per line)"
 	LogLevelUsage    = "lowest `level` to log: debug (every request), info, warn or error"
-	MetricsHTTPUsage = "second address, host:port, with only /livez, /readyz and /metrics; plain HTTP, no certificate"
-	VariablesHelp    = `Each flag can come from a variable: --log-level from RAFTKV_LOG_LEVEL, and so on. A flag
-wins over its variable.`
+	MetricsHTTPUsage = "second address, host:port, that serves only /livez, /readyz and /metrics; plain HTTP, no certificate"
+	VariablesHelp    = `Each flag can also be set with an environment variable: RAFTKV_LOG_LEVEL for --log-level, and so on.
+The flag takes precedence.`
 )
 
 // DefaultHTTP is where a server listens for clients without --http.

@@ -23,11 +23,11 @@ import (
 )
 
 // ProbeHelp is the help text of the subcommand "health".
-const ProbeHelp = `Health asks one server whether it is ready for clients (/readyz), or with --live whether its
-process works (/livez). The exit code is 0 if so, and otherwise 1.
+const ProbeHelp = `Health asks one server whether it is ready for clients (/readyz), or with --live whether its process
+is alive (/livez). The exit code is 0 if so, and otherwise 1.
 
-Without ADDRESS it asks the server that the variables of serve describe: at RAFTKV_METRICS_HTTP,
-or else at RAFTKV_HTTP. So it needs no argument inside the server's container.`
+Without ADDRESS, it uses RAFTKV_METRICS_HTTP or else RAFTKV_HTTP, the same variables as serve, so it
+needs no argument inside the server's container.`
 
 // Probe asks one server for its health.
 type Probe struct {
@@ -41,10 +41,10 @@ type Probe struct {
 
 // AddFlags defines the flags of the command.
 func (p *Probe) AddFlags(flags *flag.FlagSet) {
-	flags.BoolVar(&p.live, "live", false, "ask whether the process works, not whether the server is ready")
+	flags.BoolVar(&p.live, "live", false, "ask whether the process is alive, not whether the server is ready")
 	flags.StringVar(&p.certs, "certs", setting.Lookup("certs"),
-		"directory with certificates, for an ADDRESS without http://; also "+setting.Variable("certs"))
-	flags.DurationVar(&p.timeout, "timeout", 3*time.Second, "how long to wait for the answer")
+		"directory with certificates, for an ADDRESS without http://; can also be set with "+setting.Variable("certs"))
+	flags.DurationVar(&p.timeout, "timeout", 3*time.Second, "how long to wait for a response")
 }
 
 // Ask returns nil if the server is healthy. address is host:port, a URL, or "" for the server that the
@@ -52,7 +52,7 @@ func (p *Probe) AddFlags(flags *flag.FlagSet) {
 // itself.
 func (p *Probe) Ask(ctx context.Context, address string) error {
 	if p.timeout <= 0 {
-		return fmt.Errorf("invalid --timeout %v; use more than 0", p.timeout)
+		return fmt.Errorf("invalid --timeout %v; use a positive duration", p.timeout)
 	}
 	server, security, err := p.find(setting.Trim(address))
 	if err != nil {
@@ -67,15 +67,15 @@ func (p *Probe) Ask(ctx context.Context, address string) error {
 	code, line, err := get(ctx, server.JoinPath(path), security)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("no answer from %s within %v", server, p.timeout)
+		return fmt.Errorf("no response from %s within %v", server, p.timeout)
 	case err != nil && security != nil:
-		return fmt.Errorf("no answer from %s: %w; if that is the address of --metrics-http, write http:// before it", server, err)
+		return fmt.Errorf("no response from %s: %w; if that is the --metrics-http address, prefix it with http://", server, err)
 	case err != nil:
-		return fmt.Errorf("no answer from %s: %w", server, err)
+		return fmt.Errorf("no response from %s: %w", server, err)
 	case code == http.StatusServiceUnavailable:
 		return fmt.Errorf("the server at %s is not %s: %s", server, healthy, line)
 	case code != http.StatusOK || line != "ok":
-		return fmt.Errorf("%s does not answer like a raftkv server: HTTP status %d, %.80q", server, code, line)
+		return fmt.Errorf("%s does not respond like a raftkv server: HTTP status %d, %.80q", server, code, line)
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ func (p *Probe) find(address string) (*url.URL, *tls.Config, error) {
 	case len(endpoints) == 1: // the variables describe a client, not a server
 		source, address, own = setting.Variable("endpoints"), endpoints[0], false
 	default:
-		return nil, nil, fmt.Errorf("%s has %d servers, and health asks one; name it: health %s",
+		return nil, nil, fmt.Errorf("%s lists %d servers, but health checks only one; choose it: health %s",
 			setting.Variable("endpoints"), len(endpoints), endpoints[0])
 	}
 	server, ok := parseServer(scheme, address)
@@ -142,7 +142,7 @@ func (p *Probe) loadCertificate(own bool) (*tls.Config, error) {
 	if text := setting.Lookup("id"); text != "" && id == 0 {
 		n, err := strconv.ParseUint(setting.Decimal(text), 0, 64)
 		if err != nil || n == 0 {
-			return nil, fmt.Errorf("invalid %s %q; use a number from 1", setting.Variable("id"), text)
+			return nil, fmt.Errorf("invalid %s %q; use a positive integer", setting.Variable("id"), text)
 		}
 		id = raft.ServerID(n)
 	}

@@ -45,7 +45,7 @@ func Split(address string) (host string, port uint16, _ error) {
 	return host, uint16(n), nil
 }
 
-var errCharacters = errors.New("it has characters that an address cannot have")
+var errCharacters = errors.New("it contains characters that are not allowed in an address")
 
 // InURL returns an address, with or without a scheme, as a URL must spell it: the zone of
 // [fe80::1%eth0]:8080 is escaped, and only an IPv6 address has brackets.

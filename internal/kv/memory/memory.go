@@ -19,7 +19,7 @@ import (
 )
 
 // Usage is the help of the flag --memory.
-const Usage = "memory that the server can use, such as 4GiB; 0 means no limit; default: that of the machine or container"
+const Usage = "memory that the server can use, such as 4GiB; 0 means no limit; defaults to the machine's or container's limit"
 
 const (
 	// minBytes is the least memory in which a server is useful. A smaller --memory probably lacks its
@@ -56,7 +56,7 @@ func Choose(flag string) (Limit, error) {
 	bytes, err := humanize.ParseBytes(text)
 	if err != nil || bytes < minBytes && !setting.SaysZero(text) || bytes > math.MaxInt64 ||
 		strings.Contains(text, ",") && !thousands.MatchString(text) {
-		return Limit{}, fmt.Errorf("invalid --memory %q; use a size from 64MiB, such as 4GiB or 1.5GiB, or 0 for no limit", flag)
+		return Limit{}, fmt.Errorf("invalid --memory %q; use a size of at least 64MiB, such as 4GiB or 1.5GiB, or 0 for no limit", flag)
 	}
 	return Limit{bytes, "--memory"}, nil
 }

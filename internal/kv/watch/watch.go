@@ -124,7 +124,7 @@ func (w *Watch) Response() api.Response {
 	if w.seen.tooLarge {
 		return api.Refuse(api.StatusTooLarge, fmt.Sprintf(
 			"a watch covers at most %d keys and about %d bytes, and this prefix has more; "+
-				"give a longer Prefix or a lower Limit", api.MaxScanLimit, api.MaxScanBytes))
+				"use a longer Prefix or a lower Limit", api.MaxScanLimit, api.MaxScanBytes))
 	}
 	return &api.WatchResponse{
 		RespStatus:   api.StatusOK,

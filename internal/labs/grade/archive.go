@@ -24,7 +24,7 @@ var archiveEnding = regexp.MustCompile(`(?i)(\.(zip|7z|rar|tar|tgz|tbz2?|txz|gz|
 
 var (
 	errNoArchive = errors.New("it is not a zip, tar, 7z or rar archive")
-	errPassword  = errors.New("it has a password")
+	errPassword  = errors.New("it is password-protected")
 	errDamaged   = errors.New("it is damaged")
 )
 

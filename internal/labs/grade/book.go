@@ -62,7 +62,7 @@ func OpenBook(o Outputs) (*Book, error) {
 		}
 	}
 	if index := filepath.Join(o.HTML, "index.html"); o.HTML != "" && o.Some && len(b.Known()) == 0 && exists(index) {
-		return nil, fmt.Errorf("%s would lose the other students, because %s does not have their marks; run once without --only", index, o.HTML)
+		return nil, fmt.Errorf("%s would lose the other students, because %s does not have their grades; run once without --only", index, o.HTML)
 	}
 	if len(paths) == 0 {
 		return b, nil
@@ -123,7 +123,7 @@ func (b *Book) readStore(path string) error {
 	case err != nil:
 		return fmt.Errorf("%s was not written by raftlab grade, so choose another file: %w", path, err)
 	default:
-		return fmt.Errorf("%s has the marks of %s; choose another file", path, class.Part)
+		return fmt.Errorf("%s has the grades for %s; choose another file", path, class.Part)
 	}
 	return nil
 }
@@ -198,7 +198,7 @@ func (b *Book) Write(run Class, log io.Writer) error {
 		if err := disk.Rename(path, old); err != nil {
 			return err
 		}
-		fmt.Fprintf(log, "%s did not have the marks of %s; it is now %s\n", path, b.o.Part, old)
+		fmt.Fprintf(log, "%s did not have the grades for %s; it is now %s\n", path, b.o.Part, old)
 	}
 	logins := slices.Compact(slices.Sorted(slices.Values(slices.Concat(b.o.Logins, loginsOf(run.Marks)))))
 	b.rename(logins)

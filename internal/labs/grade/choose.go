@@ -116,7 +116,7 @@ func (t *taker) choose(left []*folder) (*folder, error) {
 			versions = append(versions, f.tiedVersions[name]...)
 		}
 		if textsDiffer(versions) {
-			return nil, refusef("%s is there %d times: %s", name, len(versions), strings.Join(namesOf(versions), ", "))
+			return nil, refusef("%s appears %d times: %s", name, len(versions), strings.Join(namesOf(versions), ", "))
 		}
 	}
 	return slices.MaxFunc(left, func(a, b *folder) int { return len(a.files) - len(b.files) }), nil

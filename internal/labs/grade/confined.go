@@ -105,7 +105,7 @@ func copy7z(w *tar.Writer, f *sevenzip.File) error {
 	}
 	sum := crc32.NewIEEE()
 	if _, err = io.Copy(io.MultiWriter(w, sum), r); err == nil && f.CRC32 != 0 && f.CRC32 != sum.Sum32() {
-		err = fmt.Errorf("%s has a wrong checksum", f.Name)
+		err = fmt.Errorf("%s has the wrong checksum", f.Name)
 	}
 	return errors.Join(err, r.Close())
 }
@@ -141,7 +141,7 @@ func eachOfConfined(data []byte, limit func(io.Reader) io.Reader, visit func(mem
 		return errors.New(said.String())
 	}
 	if lower := errors.Join(ulimit.Time(unpackerLimits.CPU), ulimit.Memory(unpackerLimits.Memory)); lower != nil {
-		return fmt.Errorf("%w: the unpacker has died (%v), and %w", gotool.ErrSetup, cmd.ProcessState, lower)
+		return fmt.Errorf("%w: the unpacker died (%v), and %w", gotool.ErrSetup, cmd.ProcessState, lower)
 	}
 	return errTooHard
 }

@@ -81,16 +81,16 @@ func TestContentDecides(t *testing.T) {
 		added  string
 		remark string
 	}{
-		"name of a copy":         {skeleton.and(mine.in("a/Lab 2/" + dir)), "", "Lab 2/part2-commands were marked"},
-		"dated backup":           {mine.in("a/" + dir).and(older.in("a/backup_2026_1130_raft/")), "", "part2-commands were marked"},
-		"outside of the part":    {skeleton.and(mine.in("a/solution/")), "", "solution were marked"},
+		"name of a copy":         {skeleton.and(mine.in("a/Lab 2/" + dir)), "", "Lab 2/part2-commands were graded"},
+		"dated backup":           {mine.in("a/" + dir).and(older.in("a/backup_2026_1130_raft/")), "", "part2-commands were graded"},
+		"outside of the part":    {skeleton.and(mine.in("a/solution/")), "", "solution were graded"},
 		"renamed files":          {skeleton.and(mine.renamed(ending("_ada.go")).in("a/x/")), "", "x/log_ada.go was used as log.go"},
 		"begun twice":            {older.and(tree{"commit.go": given["commit.go"]}).in("a/" + dir).and(mine.in("a/x - Copy/")), "", "a guess: part2-commands has another"},
 		"work in a copied file":  {mine.and(tree{"commit.go": given["commit.go"], "commit (1).go": mine["commit.go"]}).in("a/"), "", "commit (1).go was used"},
 		"tests and a report":     {mine.and(tree{"my_test.go": []byte("package raft"), "a.pdf": nil}).in("a/"), "", "left out: my_test.go, a.pdf"},
 		"our file with a prefix": {mine.and(tree{"server-1.go": tk.repositoryFile(dir + "server.go")}).in("a_101_501_"), "", ""},
-		"file twice on Canvas":   {mine.and(tree{"commit.go": older["commit.go"]}).in("a_101_999_").and(commit.renamed(ending("-1.go")).in("a_101_1000_")), "", "and not a_101_999_commit.go"},
-		"ninth file on Canvas":   {mine.and(tree{"commit.go": older["commit.go"]}).in("a_101_999_").and(commit.renamed(ending(canvasUUID + ".go")).in("a_101_1000_")), "", "and not a_101_999_commit.go"},
+		"file twice on Canvas":   {mine.and(tree{"commit.go": older["commit.go"]}).in("a_101_999_").and(commit.renamed(ending("-1.go")).in("a_101_1000_")), "", "rather than a_101_999_commit.go"},
+		"ninth file on Canvas":   {mine.and(tree{"commit.go": older["commit.go"]}).in("a_101_999_").and(commit.renamed(ending(canvasUUID + ".go")).in("a_101_1000_")), "", "rather than a_101_999_commit.go"},
 		"zip twice on Canvas":    {tree{"a_101_999_lab.zip": older.zip(t), "a_LATE_101_1000_lab-1.zip": mine.zip(t)}, "", "a guess: a_101_999_lab.zip"},
 		"report on Canvas":       {tree{"a_101_501_lab.zip": mine.zip(t), "a_101_502_doc.zip": tree{"a.pdf": nil}.zip(t)}, "", "left out: a_101_502_doc.zip/a.pdf"},
 		"two attempts":           {older.and(helper("h.go")).in(first).and(mine.and(helper("h.go")).in(second)), "h.go", "a guess"},
@@ -191,8 +191,8 @@ func TestLatestUploadIsMarked(t *testing.T) {
 	}
 	for first, second := range map[string]string{"02-01-2026 959": "01-02-2026 959", "30 April 2026 959": "1 toukokuuta 2026 959"} {
 		w, err := take(first, second)
-		require.ErrorContains(t, err, "is there 2 times", first)
-		require.Contains(t, strings.Join(w.remarks, "; "), "do not tell which upload is the latest")
+		require.ErrorContains(t, err, "appears 2 times", first)
+		require.Contains(t, strings.Join(w.remarks, "; "), "do not show which upload is the latest")
 	}
 }
 

@@ -129,7 +129,7 @@ func (t *taker) besideLater(f *folder, sources []source) bool {
 func (t *taker) withoutOtherLabs(all []*folder, sources []source) ([]*folder, error) {
 	left := slices.DeleteFunc(slices.Clone(all), func(f *folder) bool { return t.laterCode(f) != "" })
 	if len(left) == 0 {
-		return nil, refusef("%v has the code of %s; hand in your folder of %s", all[0], t.laterCode(all[0]), t.lab.Part)
+		return nil, refusef("%v contains code from %s; hand in your %s folder", all[0], t.laterCode(all[0]), t.lab.Part)
 	}
 	// A dependency of a later lab, or the folder of an earlier lab, is left out only if another folder has
 	// work of the student.

@@ -33,7 +33,7 @@ func TestNextLabIsNotThisLabsWork(t *testing.T) {
 		require.NoError(t, err, part)
 		require.Equal(t, map[string][]byte(mine), w.files, part)
 		_, err = takeOnly(t, tk, next.in("ada/"))
-		require.ErrorContains(t, err, "has the code of "+nextPart+"; hand in your folder of "+part)
+		require.ErrorContains(t, err, "contains code from "+nextPart+"; hand in your "+part)
 	}
 }
 
@@ -101,9 +101,9 @@ func TestWrongLabIsNamed(t *testing.T) {
 	six, seven := takerOf(t, "part6"), takerOf(t, "part7")
 	for _, folder := range []string{"ada/part7-reads/", "ada/part6-snapshots/"} {
 		_, err := takeOnly(t, six, signed(seven, "mine").in(folder))
-		require.ErrorContains(t, err, "has the code of part7; hand in your folder of part6")
+		require.ErrorContains(t, err, "contains code from part7; hand in your part6 folder")
 	}
 	w, err := takeOnly(t, seven, signed(six, "mine").in("ada/"))
 	require.NoError(t, err)
-	require.Contains(t, w.remarks, "a guess: the top folder has the code of an earlier lab; hand in your folder of part7")
+	require.Contains(t, w.remarks, "a guess: the top folder contains code from an earlier lab; hand in your part7 folder")
 }

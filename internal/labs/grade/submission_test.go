@@ -88,7 +88,7 @@ func TestTake(t *testing.T) {
 		"in the part":    {map[string]string{"part1-election/raft.go": "ours", "part2-commands/raft.go": "theirs"}, "ours"},
 		"below a folder": {map[string]string{"lab 1/final/raft.go": "ours"}, "ours"},
 		"top first":      {map[string]string{"raft.go": "ours", "old/raft.go": "theirs"}, "ours"},
-		"twice":          {map[string]string{"old/raft.go": "1", "new/raft.go": "2"}, "!raft.go is there 2 times: new/raft.go, old/raft.go"},
+		"twice":          {map[string]string{"old/raft.go": "1", "new/raft.go": "2"}, "!raft.go appears 2 times: new/raft.go, old/raft.go"},
 		"missing":        {map[string]string{"draft.go": ""}, "!raft.go is missing"},
 		"huge":           {map[string]string{"raft.go": strings.Repeat("x", maxFile+1)}, "!at most 262144 bytes are read"},
 	} {

@@ -66,7 +66,7 @@ func ReadTable(text []byte, part string) (Table, error) {
 			return t, err
 		}
 	}
-	return Table{}, errors.New("it has no column login")
+	return Table{}, errors.New("it has no login column")
 }
 
 func column(name string) string { return strings.ToLower(strings.TrimSpace(name)) }
@@ -97,7 +97,7 @@ func tableOf(head []string, lines [][]string, comma rune, part string) (Table, e
 			}
 		}
 		if other := column(row["part"]); other != part && strings.HasPrefix(other, "part") && other != "part" {
-			return Table{}, fmt.Errorf("it has the marks of %s", other)
+			return Table{}, fmt.Errorf("it has the grades for %s", other)
 		}
 		if strings.TrimSpace(strings.Join(line, "")) != "" {
 			t.rows = append(t.rows, row)

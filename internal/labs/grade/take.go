@@ -86,7 +86,7 @@ func (t *taker) take(s Submission) (work, error) {
 		w.late = u.late
 	}
 	if u.unordered {
-		w.remarkf("a guess: the dates in the names do not tell which upload is the latest; delete the older uploads, or write their dates as 2026-12-01 0959")
+		w.remarkf("a guess: the dates in the names do not show which upload is the latest; delete the older uploads, or write their dates as 2026-12-01 0959")
 	}
 	return w, err
 }
@@ -98,7 +98,7 @@ func (t *taker) findWork(u *unpacker) (work, error) {
 		return work{}, t.whyNothing(u)
 	}
 	if logins := uploaders(all); len(logins) > 1 {
-		return work{}, refusef("this is an export with the uploads of %d students, such as %s and %s; unpack it directly into the folder of the class", len(logins), logins[0], logins[1])
+		return work{}, refusef("this is an export with the uploads of %d students, such as %s and %s; unpack it directly into the class folder", len(logins), logins[0], logins[1])
 	}
 	several := len(all) > 1
 	all, err := t.withoutOtherLabs(all, u.sources)
@@ -112,10 +112,10 @@ func (t *taker) findWork(u *unpacker) (work, error) {
 	}
 	w := work{files: map[string][]byte{}, remarks: u.broken, mentioned: map[string]bool{}}
 	if several {
-		w.remarkf("the files in %v were marked", chosen)
+		w.remarkf("the files in %v were graded", chosen)
 	}
 	if t.isEarlierLab(chosen) {
-		w.remarkf("a guess: %v has the code of an earlier lab; hand in your folder of %s", chosen, t.lab.Part)
+		w.remarkf("a guess: %v contains code from an earlier lab; hand in your %s folder", chosen, t.lab.Part)
 	}
 	for _, f := range candidates {
 		if slices.ContainsFunc(t.lab.Files, func(name string) bool {
@@ -154,7 +154,7 @@ func (t *taker) findWork(u *unpacker) (work, error) {
 		}
 		for _, other := range chosen.otherVersions[name] {
 			if !bytes.Equal(other.text, file.text) {
-				w.remarkf("a guess: %s was marked, and not %s", file.name, other.name)
+				w.remarkf("a guess: %s was graded rather than %s", file.name, other.name)
 				w.mentioned[other.name] = true
 			}
 		}

@@ -32,5 +32,5 @@ func TestALowUlimitLeavesOnlyTheMemoryHogUnmarked(t *testing.T) {
 	require.Equal(t, []string{"bob"}, loginsOf(class.Marks))
 	require.Equal(t, class.Max, class.Marks[0].Points)
 	require.ErrorIs(t, class.Unmarked, ulimit.ErrTooLow)
-	require.ErrorContains(t, class.Unmarked, "ann was not marked")
+	require.ErrorContains(t, class.Unmarked, "ann was not graded")
 }

@@ -67,7 +67,7 @@ func (s Screen) failure(r judge.Result) {
 	label := "FAIL " + r.ID + ": "
 	if c := r.Clue; c != nil {
 		s.hang(red, label, 2, words(s.lines(r.Property)[0]))
-		s.Paragraph("That is a cluster's symptom. A test of one server finds a possible cause:")
+		s.Paragraph("That symptom appeared in a cluster. A single-server test finds a possible cause:")
 		s.text("rule", c.Property)
 		s.details(c.Details())
 		return

@@ -22,7 +22,7 @@ import (
 // dumpAdvice is the end of an error message about input that looks like a part of a dump. Without this
 // advice, a user might just remove the unknown fields, and import would then store the base64 text as the
 // value.
-const dumpAdvice = "import decodes the base64 of etcd and Consul only in the unchanged output of " +
+const dumpAdvice = "import decodes base64 from etcd and Consul only in the unmodified output of " +
 	"`etcdctl get --prefix -w json` or `consul kv export`"
 
 // dumpFields are the fields, in lower case, that show that a line comes from etcd or Consul.
@@ -95,7 +95,7 @@ func (d *dumpReader) next() (put Put, err error) {
 	case d.in.err != nil:
 		return put, fmt.Errorf("cannot read %s: %w", put.Position(), d.in.err)
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return put, fmt.Errorf("the dump is cut off after entry %d; make it again", d.entries)
+		return put, fmt.Errorf("the dump is truncated after entry %d; create it again", d.entries)
 	case errors.Is(err, io.EOF):
 		return put, io.EOF
 	case err != nil:
@@ -128,14 +128,14 @@ func (d *dumpReader) findEntry() error {
 		switch {
 		case err != nil:
 		case depth == 0 && token.Kind() != opening:
-			err = errors.New("something else follows the dump; import each file by itself")
+			err = errors.New("unexpected data follows the dump; import each file separately")
 		case depth == 0:
 			d.dumps++
 			d.missing, d.hasValue = 0, false
 		case token.Kind() == '"':
 			err = d.etcdField(token.String())
 		case token.Kind() == '}' && d.missing > 0:
-			err = fmt.Errorf(`the dump lacks %s of its "count"; make it without --limit and --count-only, `+
+			err = fmt.Errorf(`the dump lacks %s of its "count"; create it without --limit and --count-only, `+
 				`or remove "count" to import only this part`, english.Plural(d.missing, "key", ""))
 		}
 		if err != nil {
@@ -203,7 +203,7 @@ func (d *dumpReader) consulEntry() (kvclient.Write, error) {
 	// Only the field "flags" shows that the list comes from Consul. In a list from another source, the
 	// values could be plain text.
 	if e.Flags == nil || e.Value == nil {
-		return kvclient.Write{}, errors.New(`"flags" or "value" is missing; ` + dumpAdvice + "; other input must have one object on each line")
+		return kvclient.Write{}, errors.New(`"flags" or "value" is missing; ` + dumpAdvice + "; other input must have one object per line")
 	}
 	if *e.Flags != 0 {
 		d.losses.Flags++
@@ -227,7 +227,7 @@ func dumpedPut(key, encodedValue string) (put kvclient.Write, _ error) {
 	case key == "":
 		return put, errors.New("the key is missing or empty")
 	case !utf8.ValidString(key):
-		return put, fmt.Errorf("the key %.100q is not UTF-8, as every key of raftkv must be; rename it, or dump other prefixes", key)
+		return put, fmt.Errorf("the key %.100q is not UTF-8, which raftkv requires; rename it, or dump other prefixes", key)
 	case err != nil:
 		return put, fmt.Errorf("the value of %.100q is not base64; %s", key, dumpAdvice)
 	}
@@ -238,9 +238,9 @@ func dumpedPut(key, encodedValue string) (put kvclient.Write, _ error) {
 func explainDump(err error) error {
 	if wrong, ok := errors.AsType[*json.SemanticError](err); ok {
 		if errors.Is(err, json.ErrUnknownName) {
-			return fmt.Errorf("unknown field %.100q; %s; other input must have one object on each line", wrong.JSONPointer.LastToken(), dumpAdvice)
+			return fmt.Errorf("unknown field %.100q; %s; other input must have one object per line", wrong.JSONPointer.LastToken(), dumpAdvice)
 		}
-		return fmt.Errorf("%.100s has a wrong type; %s", cmp.Or(string(wrong.JSONPointer), "the dump"), dumpAdvice)
+		return fmt.Errorf("%.100s has the wrong type; %s", cmp.Or(string(wrong.JSONPointer), "the dump"), dumpAdvice)
 	}
 	if _, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		return fmt.Errorf("%.200s; a dump must be JSON in UTF-8", strings.TrimPrefix(err.Error(), "jsontext: "))

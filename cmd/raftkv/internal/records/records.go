@@ -206,7 +206,7 @@ func explainRecord(text []byte, err error) error {
 	case bytes.HasPrefix(text, []byte("\x1f\x8b")):
 		return errors.New("the input is compressed; unpack it with gzip")
 	case bytes.IndexByte(text, 0) >= 0:
-		return errors.New("it has a zero byte; save the file as UTF-8")
+		return errors.New("it contains a zero byte; save the file as UTF-8")
 	case text[0] == '[':
 		return errors.New("it begins a list, but " + form + "; " + dumpAdvice)
 	case text[0] != '{':
@@ -220,5 +220,5 @@ func explainRecord(text []byte, err error) error {
 	case errors.Is(err, json.ErrUnknownName):
 		return fmt.Errorf("unknown field %.100q; use Key, Value, Encoding and TTLMillis", wrong.JSONPointer.LastToken())
 	}
-	return fmt.Errorf("%.100s has a wrong type; TTLMillis is a number, and the other fields are strings in quotes", wrong.JSONPointer.LastToken())
+	return fmt.Errorf("%.100s has the wrong type; TTLMillis is a number, and the other fields are strings in quotes", wrong.JSONPointer.LastToken())
 }

@@ -1,8 +1,11 @@
 package commands
 
 import (
+	"cmp"
+	"errors"
 	"slices"
 	"strings"
+	"text/template"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -13,12 +16,38 @@ import (
 // helpWidth is the column at which the descriptions of flags are wrapped.
 const helpWidth = 110
 
-func init() { cobra.AddTemplateFunc("plainFlags", plainFlags) }
+func init() { cobra.AddTemplateFuncs(template.FuncMap{"plainFlags": plainFlags, "examples": examples}) }
 
-// PlainHelp makes the help of root and of its subcommands show a switch as --try, and any other flag
-// with a placeholder, as in --limit N. By default pflag prints --try[=true|false] and --limit int.
+// PlainHelp lays out the help of root and of its subcommands: the summary, the usage and the examples come
+// before the long description. It shows a switch as --try, and any other flag with a placeholder, as in
+// --limit N. By default pflag prints --try[=true|false] and --limit int.
 func PlainHelp(root *cobra.Command) {
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), "Flags.FlagUsages", "Flags | plainFlags"))
+	root.SetHelpTemplate("{{.Short}}\n\n{{.UsageString}}")
+	root.SetUsageTemplate(strings.NewReplacer(
+		"Flags.FlagUsages", "Flags | plainFlags",
+		"{{if .HasExample}}", "{{with examples .}}",
+		"{{.Example}}{{end}}", "{{.}}{{end}}{{with .Long}}\n\n{{trim .}}{{end}}",
+	).Replace(root.UsageTemplate()))
+}
+
+// examples returns a command's own examples, or else those of its parent that use it.
+func examples(cmd *cobra.Command) string {
+	if cmd.HasExample() || !cmd.HasParent() {
+		return cmd.Example
+	}
+	isOther := func(line string) bool { return !strings.Contains(line+" ", cmd.CommandPath()+" ") }
+	return strings.Join(slices.DeleteFunc(strings.Split(cmd.Parent().Example, "\n"), isOther), "\n")
+}
+
+// FormatAdvice points to -w json if err is about a flag with which other programs select JSON output.
+// Otherwise it returns "".
+func FormatAdvice(cmd *cobra.Command, err error) string {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if ok && cmd.Flags().Lookup("write-out") != nil &&
+		slices.Contains([]string{"json", "output", "format", "o", "ojson"}, cmp.Or(unknown.GetSpecifiedShortnames(), unknown.GetSpecifiedName())) {
+		return "for JSON output, use -w json"
+	}
+	return ""
 }
 
 // plainFlags returns the list of flags for the help. It lets pflag format copies of the flags, whose
