@@ -145,7 +145,7 @@ docs/figure2.html, docs/divergences.html or docs/index.html to the address that 
 // tableOfDifferences leads a reader of the posts to the table in the part's README, which a lab's folder lacks.
 const tableOfDifferences = `
 If you have followed Eli Bendersky's posts, start with the table "Beside the post". It shows where this lab
-differs from the post, and what following the post would cost you here. The table is in %[1]s/README.md,
+differs from the post, and why. The table is in %[1]s/README.md,
 or at %[1]s/index.html#beside-the-post under the same address.
 `
 
