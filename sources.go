@@ -33,6 +33,7 @@ import "embed"
 //go:embed LICENSE
 //go:embed Makefile
 //go:embed README.md
+//go:embed api/README.md
 //go:embed api/[a-zA-Z0-9]*.go
 //go:embed cmd/raftkv/[a-zA-Z0-9]*.go
 //go:embed cmd/raftkv/internal/demo/[a-zA-Z0-9]*.go
@@ -147,7 +148,6 @@ import "embed"
 //go:embed docs/recipes.md
 //go:embed docs/runbook.md
 //go:embed docs/sessions.md
-//go:embed docs/site.md
 //go:embed docs/stories/README.md
 //go:embed docs/stories/ack-of-earlier-leadership.txt
 //go:embed docs/stories/ack-waits-for-disk.txt
@@ -478,6 +478,7 @@ import "embed"
 //go:embed internal/anyraft/testdata/webapi/[a-zA-Z0-9]*.go
 //go:embed internal/anyraft/testdata/webclient/[a-zA-Z0-9]*.go
 //go:embed internal/anyraft/testdata/wire/[a-zA-Z0-9]*.go
+//go:embed internal/book/README.md
 //go:embed internal/book/[a-zA-Z0-9]*.go
 //go:embed internal/book/files/404.html
 //go:embed internal/book/files/front.css
@@ -536,6 +537,7 @@ import "embed"
 //go:embed internal/kv/setting/[a-zA-Z0-9]*.go
 //go:embed internal/kv/setting/commands/[a-zA-Z0-9]*.go
 //go:embed internal/kv/watch/[a-zA-Z0-9]*.go
+//go:embed internal/labs/README.md
 //go:embed internal/labs/[a-zA-Z0-9]*.go
 //go:embed internal/labs/fields/[a-zA-Z0-9]*.go
 //go:embed internal/labs/grade/[a-zA-Z0-9]*.go
@@ -932,15 +934,18 @@ import "embed"
 //go:embed internal/viewer/[a-zA-Z0-9]*.go
 //go:embed internal/viewer/testdata/audit.js
 //go:embed internal/viewer/testdata/questions.txt
+//go:embed kvclient/README.md
 //go:embed kvclient/[a-zA-Z0-9]*.go
 //go:embed kvclient/load/[a-zA-Z0-9]*.go
 //go:embed kvclient/numbering/[a-zA-Z0-9]*.go
 //go:embed kvclient/retry/[a-zA-Z0-9]*.go
+//go:embed kvservice/README.md
 //go:embed kvservice/[a-zA-Z0-9]*.go
 //go:embed kvservice/kvtest/[a-zA-Z0-9]*.go
 //go:embed kvservice/machine/[a-zA-Z0-9]*.go
 //go:embed kvservice/openapi.json
 //go:embed kvservice/replica/[a-zA-Z0-9]*.go
+//go:embed kvservice/store/README.md
 //go:embed kvservice/store/[a-zA-Z0-9]*.go
 //go:embed kvservice/store/testdata/88035eb/README.md
 //go:embed kvservice/store/testdata/88035eb/full-table-report.txt
@@ -954,6 +959,7 @@ import "embed"
 //go:embed kvservice/testdata/fuzz/FuzzHTTP/f5f2261ca82f4f59
 //go:embed kvservice/testdata/openapi/[a-zA-Z0-9]*.go
 //go:embed kvservice/waiters/[a-zA-Z0-9]*.go
+//go:embed once/README.md
 //go:embed once/[a-zA-Z0-9]*.go
 //go:embed part1-election/README.md
 //go:embed part1-election/[a-zA-Z0-9]*.go
@@ -988,6 +994,7 @@ import "embed"
 //go:embed part8-membership/[a-zA-Z0-9]*.go
 //go:embed part8-membership/kvservice/[a-zA-Z0-9]*.go
 //go:embed part8-membership/serve/[a-zA-Z0-9]*.go
+//go:embed raft/README.md
 //go:embed raft/[a-zA-Z0-9]*.go
 //go:embed raft/certs/[a-zA-Z0-9]*.go
 //go:embed raft/loop/[a-zA-Z0-9]*.go
@@ -1054,6 +1061,7 @@ import "embed"
 //go:embed raft/transport/testdata/fuzz/FuzzMessage/f1c8c1534d751e6b
 //go:embed raft/transport/testdata/fuzz/FuzzMessage/fa7420fc3b7e25bd
 //go:embed raft/transport/testdata/fuzz/FuzzMessage/fdddb58e6844cc5d
+//go:embed rafttest/README.md
 //go:embed rafttest/[a-zA-Z0-9]*.go
 //go:embed rafttest/bubble/[a-zA-Z0-9]*.go
 //go:embed rafttest/lincheck/[a-zA-Z0-9]*.go

@@ -86,7 +86,7 @@ func TestFiguresFitOnALaptop(t *testing.T) {
 		}
 		require.NoError(t, xml.Unmarshal([]byte(read(t, figure)), &svg), figure)
 		if svg.Height == 0 || svg.Width > 560 || svg.Height > 690 {
-			t.Errorf("%s has %d x %d pixels, and the limit is 560 x 690; docs/site.md says how to show less", figure, svg.Width, svg.Height)
+			t.Errorf("%s has %d x %d pixels, and the limit is 560 x 690; internal/book/README.md says how to show less", figure, svg.Width, svg.Height)
 		}
 	}
 }
