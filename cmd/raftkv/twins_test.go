@@ -90,7 +90,7 @@ func TestARemovedServerThatStillRuns(t *testing.T) {
 		"the witness is behind":       {[]nodeView{third(), withoutServer3(refusing(1), 4)}, false},
 		"the witness is still empty":  {[]nodeView{withVoters(third(), 0, 1, 2, 3), empty}, false},
 		"another witness lists it":    {[]nodeView{third(), witness(), withVoters(refusing(2), 11, 1, 2, 3)}, false},
-		"no server knows of a leader":    {[]nodeView{third(), withoutALeader(witness())}, false},
+		"no server knows of a leader": {[]nodeView{third(), withoutALeader(witness())}, false},
 		"two clusters":                {[]nodeView{third(), ofCluster(witness(), "d")}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
