@@ -56,7 +56,7 @@ func (r *WatchRequest) Validate(l Limits) error {
 	case r.Limit < 0 || r.Limit > MaxScanLimit:
 		return badRequest("Limit %d must be from 1 to %d", r.Limit, MaxScanLimit)
 	case len(r.Tag) > maxTagBytes:
-		return badRequest("Tag has %d bytes; send the Tag from the last response, or none", len(r.Tag))
+		return badRequest("Tag is %d bytes long; send the Tag from the last response, or none", len(r.Tag))
 	}
 	_, err := r.Encoding.Decode("")
 	return err

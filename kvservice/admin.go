@@ -34,7 +34,7 @@ func (s *KVService) downloadSnapshot(ctx context.Context, r *request) answerByte
 		}
 	default:
 		return encode(api.Refuse(api.StatusBadRequest, fmt.Sprintf(
-			"a snapshot cannot have consistency %q; use linearizable or stale", level)))
+			"a snapshot does not support consistency %q; use linearizable or stale", level)))
 	}
 	if !s.capacity.downloads.take() {
 		return encode(s.refuse(api.StatusBusy, fmt.Sprintf(

@@ -30,7 +30,7 @@ func (s *KVService) admit(out *fasthttp.RequestCtx, r *request) (refusal api.Res
 			out.SetConnectionClose() // otherwise refused watchers would keep the connections that writers need
 		}
 		return s.refuse(api.StatusBusy, fmt.Sprintf(
-			"this server already has %d %s, its limit; this attempt did nothing; try again after a pause", cap(free), what))
+			"this server has reached its limit of %d %s; this attempt did nothing; try again after a pause", cap(free), what))
 	}
 	return nil
 }

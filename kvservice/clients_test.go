@@ -101,7 +101,7 @@ func TestSlotsOfOperators(t *testing.T) {
 	code, body := post(s, "/put", putX1)
 	require.Equal(t, 503, code)
 	require.Contains(t, body, `"RespStatus":"Busy","Outcome":"not_applied"`)
-	require.Contains(t, body, "already has 2048 requests, its limit")
+	require.Contains(t, body, "reached its limit of 2048 requests")
 	code, body = post(s, api.PathAdminHash, "{}")
 	require.Equal(t, 200, code, body)
 

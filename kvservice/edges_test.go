@@ -66,7 +66,7 @@ func TestUpgradeIsRefusedIfTheMembersChangeMeanwhile(t *testing.T) {
 			r.put(raft.NewConfiguration(1, 2, 3, 4, 5), 10, 10)
 			return fmt.Append(nil, "OK\n", store.NewestFormat), nil
 		}
-		require.Contains(t, requireStatus(t, s, api.StatusBusy, api.PathAdminUpgrade, `{}`), "the members have just changed")
+		require.Contains(t, requireStatus(t, s, api.StatusBusy, api.PathAdminUpgrade, `{}`), "the membership has just changed")
 	})
 }
 

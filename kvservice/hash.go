@@ -104,8 +104,8 @@ func (s *KVService) answerHash(ctx context.Context, r *request) answerBytes {
 	}
 	if h == nil || h.hash == "" {
 		return encode(s.refuse(api.StatusNotFound, fmt.Sprintf(
-			"server %d has no hash at index %d: there is no mark, or the server has forgotten it or had no memory for it; "+
-				"set a new mark", s.config.ID, index)))
+			"server %d has no hash at index %d: no hash was requested there, or the server has discarded it or lacked the memory to compute it; "+
+				"request a new one", s.config.ID, index)))
 	}
 	return encode(&api.HashResponse{
 		RespStatus: api.StatusOK,

@@ -55,7 +55,7 @@ func TestHashAtAMark(t *testing.T) {
 	}
 	code, forgotten := hash(second)
 	require.Equal(t, 404, code)
-	require.Contains(t, forgotten.Error, "set a new mark")
+	require.Contains(t, forgotten.Error, "request a new one")
 	for _, query := range []string{"", "?index=", "?index=0", "?index=-1", "?index=x"} {
 		code, _ := get(s, api.PathAdminHash+query)
 		require.Equal(t, 400, code, query)

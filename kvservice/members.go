@@ -205,7 +205,7 @@ func (s *KVService) changeRefused(err error) api.Response {
 	switch {
 	case errors.Is(err, raft.ErrChanged):
 		return s.refuse(api.StatusConfigurationChanged,
-			"the members have just changed; nothing was done; list the members again before you retry")
+			"the membership has just changed; nothing was done; list the members again before you retry")
 	case errors.Is(err, raft.ErrChanging):
 		return s.refuse(api.StatusBusy,
 			"another change of the members is under way (raftkv status shows it), or the leader is new; "+

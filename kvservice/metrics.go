@@ -219,7 +219,7 @@ var (
 	gaugeLeader = gauge("raftkv_leader_id", "The leader's id, as far as this server knows; 0 if unknown.")
 
 	gaugeCommit   = gauge("raftkv_commit_index", "The last index that is known to be committed.")
-	gaugeApplied  = gauge("raftkv_applied_index", "The last index that the store includes.")
+	gaugeApplied  = gauge("raftkv_applied_index", "The last index applied to the store.")
 	gaugeFirst    = gauge("raftkv_first_index", "Index of the first entry in the log.")
 	gaugeLast     = gauge("raftkv_last_index", "Index of the last entry in the log.")
 	gaugeSnapshot = gauge("raftkv_snapshot_index", "The last index in the newest snapshot; 0 if there is none.")
@@ -234,7 +234,7 @@ var (
 	gaugeFreeBytes = gauge("raftkv_disk_free_bytes", "Free space on the disk of the data directory.")
 
 	gaugeSessions = gauge(
-		"dedup_session_table_size", "Open sessions in the deduplication table, without Idempotency-Keys.")
+		"dedup_session_table_size", "Open sessions in the deduplication table, excluding Idempotency-Keys.")
 	gaugeSessionPlaces = gauge(
 		"raftkv_session_places",
 		"Used capacity of the session table, in records, by kind of client: issued, chosen or key.", "kind")
@@ -249,7 +249,7 @@ var (
 	gaugeStateBytes   = gauge("raftkv_state_bytes", "The store's estimate of its size in memory.")
 	gaugeStateLimit   = gauge("raftkv_state_limit_bytes", "Store size at which this server, as leader, refuses writes that add data; 0 without a limit.")
 	gaugePlacesLimit  = gauge("raftkv_session_places_limit", "Capacity of the session table for each kind of client, in records.")
-	gaugeWatches      = gauge("raftkv_watches", "Watches that this server holds.")
+	gaugeWatches      = gauge("raftkv_watches", "Open watches on this server.")
 	gaugeBusy         = gauge(
 		"raftkv_loop_busy_seconds",
 		"How long the Raft loop has been working on its current events, including the disk write; 0 while it is idle.")

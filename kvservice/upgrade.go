@@ -61,7 +61,7 @@ func (s *KVService) upgrade(ctx context.Context, id string) (refusal api.Respons
 			"cannot check the version of server %d, because it is unreachable; nothing was done; start it or remove it, and try again", silent[0]))
 	}
 	if _, now := s.raft.Configuration(); now != index {
-		return s.refuse(api.StatusBusy, "the members have just changed; nothing was done; try again")
+		return s.refuse(api.StatusBusy, "the membership has just changed; nothing was done; try again")
 	}
 	return s.propose(ctx, id, &store.Command{Kind: store.KindTick}, func(a *replica.Answer) api.Response {
 		s.config.Logger.Info("store upgraded", "event", "upgraded", "format", store.NewestFormat, "raft.commit_index", uint64(a.At.Index))

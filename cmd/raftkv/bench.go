@@ -66,7 +66,7 @@ The keys that bench writes, bench000000000 and so on, stay in the store.`,
 	flags.IntVar(&w.Batch, "batch", 1, "puts per call; the report counts each put")
 	flags.StringVar(&reads, "reads", "linearizable",
 		"consistency `level` of the gets: linearizable, lease, log or stale")
-	flags.IntVar(&w.ValueBytes, "value-bytes", 100, "size of the values")
+	flags.IntVar(&w.ValueBytes, "value-bytes", 100, "size of each value")
 	flags.IntVar(&w.Keys, "keys", 10_000, "number of keys")
 	flags.StringVar((*string)(&w.Distribution), "distribution", "uniform",
 		"`kind` of key distribution: uniform, zipf or sequential")
@@ -99,7 +99,7 @@ func (f *clientFlags) endBench(cmd *cobra.Command, run benchRun, html string) er
 	err := f.printBench(cmd, run.report)
 	if html != "" {
 		if pageErr := writeBenchPage(html, run.report); pageErr != nil {
-			err = refused("cannot write the page: %v", pageErr)
+			err = refused("cannot write the HTML report: %v", pageErr)
 		}
 	}
 	switch {
@@ -108,9 +108,9 @@ func (f *clientFlags) endBench(cmd *cobra.Command, run benchRun, html string) er
 	case errors.Is(run.lost, load.ErrNotChecked) && run.report.Calls[load.Applied] > 0:
 		return unknown("%v; no fault was found up to that point; run it again when `raftkv status` shows a leader", run.lost)
 	case run.lost != nil && !errors.Is(run.lost, load.ErrNotChecked):
-		return unknown("the store does not hold what it acknowledged: %v", run.lost)
+		return unknown("the store's contents do not match the acknowledged writes: %v", run.lost)
 	case run.report.Calls[load.Applied] == 0 && run.report.Calls[load.Unknown] > 0:
-		return unknown("no call succeeded at %s, but some may have been applied: %s", f.endpoints, firstError(run.report))
+		return unknown("no call to %s succeeded, but some may have been applied: %s", f.endpoints, firstError(run.report))
 	case run.report.Calls[load.Applied] == 0:
 		return unavailable("no call succeeded at %s: %s", f.endpoints, firstError(run.report))
 	}

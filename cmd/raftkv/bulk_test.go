@@ -157,7 +157,7 @@ func TestRecordsAsProgramsSaveThem(t *testing.T) {
 		`{"Key":"a"}`: "Value is missing", `{"Value":""}`: "Key is missing", `{"Key":"a","Value":1}`: "Value has the wrong type",
 		`{"Key":"a","Value":"","TTL":5}`: `unknown field "TTL"`, `{"Key":"a","Value":"","TTLMillis":0}`: "TTLMillis 0",
 		`{"Key":"a","Value":"!","Encoding":"base64"}`: "not base64", "{\"Key\":\"a\",\"Value\":\"\xe9\"}": "UTF-8",
-		`{"Key":"a","key":"b","Value":""}`: "duplicate", "[" + a + "]": "list", `{"Key":"a",`: "does not end",
+		`{"Key":"a","key":"b","Value":""}`: "duplicate", "[" + a + "]": "JSON array", `{"Key":"a",`: "does not end",
 		`{"Key":"` + strings.Repeat("k", 1025) + `","Value":""}`: "1025 bytes",
 	} {
 		_, err := read(a + "\n" + text)

@@ -65,11 +65,11 @@ func certificateAdvice(err error) string {
 	case errors.Is(err, fs.ErrPermission):
 		return "change the file's owner to " + thisUser() + ", and let that user enter its directory"
 	case errors.Is(err, fs.ErrNotExist):
-		return "copy or mount that file there, or create it with raftkv cert on the machine that has the CA"
+		return "copy or mount the file at that path, or create it with raftkv cert on the machine that has the CA"
 	case ofTheSystem:
 		return "check the path and the disk"
 	}
-	return "replace the file with one from raftkv cert"
+	return "replace the file with one created by raftkv cert"
 }
 
 // checkCertificateEvery is how often a server looks at its files, which an operator can replace.

@@ -28,7 +28,7 @@ command is interrupted, repeat it. It works even if the store is out of space.`
 		case !byPrefix:
 			return checkOneKey(cmd, args)
 		case len(args) > 0:
-			return refused("give either a KEY or --prefix")
+			return refused("specify either a KEY or --prefix")
 		case prefix == "" && !all:
 			return refused("nothing was deleted: the prefix is empty; to remove every key in the store, add --all")
 		case prefix != "" && all:

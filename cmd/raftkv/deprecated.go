@@ -109,7 +109,7 @@ func (s sections) choose(args []string, path string) (*section, error) {
 	case len(pending) == 0:
 		return nil, refused("no write is pending in %s; there is nothing to drop", path)
 	case len(pending) > 1:
-		return nil, refused("writes are pending for %d clusters; name one: `raftkv session drop %s`", len(pending), shellWord(pending[0]))
+		return nil, refused("writes are pending for %d clusters; choose one: `raftkv session drop %s`", len(pending), shellWord(pending[0]))
 	}
 	return s[pending[0]], nil
 }

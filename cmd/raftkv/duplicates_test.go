@@ -48,7 +48,7 @@ func TestLostRefusalInReportMode(t *testing.T) {
 	s := newShell(t, g.URL)
 	got := s.run("put", "k", "v", "--if-version", "7")
 	require.Equal(t, 1, got.code)
-	require.Equal(t, `raftkv: put "k" was not applied: an earlier attempt was refused, and the reason is lost; read the key and decide again`+"\n", got.stderr)
+	require.Equal(t, `raftkv: put "k" was not applied: an earlier attempt was refused, and the reason was not kept; read the key before you retry`+"\n", got.stderr)
 	require.Nil(t, s.section().Pending)
 }
 

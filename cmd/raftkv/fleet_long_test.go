@@ -77,7 +77,7 @@ func TestSystemJointPhaseWithoutTheNewMajority(t *testing.T) {
 	f.freeze(4, 5, 6)
 	got := f.run("member", "replace", "--timeout", "3s", "1=4@"+f.raft(4), "2=5@"+f.raft(5), "3=6@"+f.raft(6))
 	require.Equal(t, 5, got.code, got.stderr)
-	require.Contains(t, got.stderr, "unknown whether the members have changed")
+	require.Contains(t, got.stderr, "unknown whether the membership has changed")
 
 	got = f.run("status")
 	require.Contains(t, got.stdout, "voters change from 1, 2, 3 to 4, 5, 6")
@@ -151,7 +151,7 @@ func TestSystemMemberAddInterrupted(t *testing.T) {
 	cmd.Process.Signal(os.Interrupt)
 	cmd.Wait()
 	require.Equal(t, 5, cmd.ProcessState.ExitCode(), stderr)
-	require.Regexp(t, `\nraftkv: only the first step is done [^\n]*(interrupted: server 2|\(interrupted)[^\n]*\n$`, stderr.String())
+	require.Regexp(t, `\nraftkv: only the first step completed [^\n]*(interrupted: server 2|\(interrupted)[^\n]*\n$`, stderr.String())
 	f.start(2, "--join", f.http(1))
 	require.Contains(t, f.running[2].output.String(), "joining: server 2 is a member of cluster")
 	require.Equal(t, "OK: voters 1, 2\n", f.must("member", "add", "2="+f.raft(2)))

@@ -51,6 +51,7 @@ var habits = map[string]string{
 	"raftkv decr":            "use `raftkv add KEY -1`",
 	"raftkv snapshot status": "use `raftkv snapshot inspect FILE`",
 
+	"raftkv --json":                      "for JSON output, put -w json after the command",
 	"raftkv get --prefix":                "use `raftkv scan PREFIX --all`",
 	"raftkv get --from-key":              "use `raftkv scan --after KEY`, which begins after KEY",
 	"raftkv get --keys-only":             "use `raftkv scan PREFIX --keys-only`",

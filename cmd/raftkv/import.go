@@ -123,7 +123,7 @@ func checkLength(length int, l api.Limits) error {
 	if int64(length) <= limit {
 		return nil
 	}
-	failed := refused("it has more than %d bytes, and the limit for a value is %d bytes; check that this is the right file, or split the value", limit, l.ValueBytes)
+	failed := refused("it is longer than %d bytes, and the limit for a value is %d bytes; check that this is the right file, or split the value", limit, l.ValueBytes)
 	failed.tooLarge = true
 	return failed
 }
@@ -132,7 +132,7 @@ func checkSize(put kvclient.Write, l api.Limits) error {
 	if len(put.Key) <= l.KeyBytes && len(put.Value) <= l.ValueBytes {
 		return nil
 	}
-	failed := refused("the key has %d bytes and the value %d; the limits are %d and %d; shorten the key or split the value", len(put.Key), len(put.Value), l.KeyBytes, l.ValueBytes)
+	failed := refused("the key is %d bytes long and the value %d; the limits are %d and %d; shorten the key or split the value", len(put.Key), len(put.Value), l.KeyBytes, l.ValueBytes)
 	failed.tooLarge = true
 	return failed
 }

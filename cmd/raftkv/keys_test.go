@@ -50,7 +50,7 @@ func TestSystemKeys(t *testing.T) {
 		{args: "delete k -w json", stdout: `{"Outcome":"applied","Op":"delete","Key":"k","KeyFound":false,"PrevValue":"","Version":0}` + "\n"},
 		{args: "get k", code: 2},
 		{args: "put k v --if-version 3", code: 3},
-		{args: "put k v --if-version 3 -w json", stdout: `{"Outcome":"not_applied","Error":"put \"k\" was not applied: the key has version 0, not 3 (0: absent); nothing was done; read the key and decide again"}` + "\n", code: 3},
+		{args: "put k v --if-version 3 -w json", stdout: `{"Outcome":"not_applied","Error":"put \"k\" was not applied: the key has version 0, not 3 (0: absent); nothing was done; read the key before you retry"}` + "\n", code: 3},
 		{args: "put k v --if-version 0", stdout: "OK\n"},
 		{args: "append k w --if-version 7", stdout: "OK\n"},
 		{args: "delete k --if-version 7", code: 3},
@@ -283,7 +283,7 @@ func TestSessionNoneSaysThatItIsUnprotected(t *testing.T) {
 	s := newShell(t, g.URL)
 	got := s.run("append", "k", "x", "--session", "none")
 	require.Equal(t, 0, got.code)
-	require.Contains(t, got.stderr, "unprotected")
+	require.Contains(t, got.stderr, "disables deduplication")
 	require.NoFileExists(t, s.path(sessionName))
 
 	g.set(func(w http.ResponseWriter, r request, forward func() (int, []byte)) {

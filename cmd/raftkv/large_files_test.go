@@ -32,7 +32,7 @@ func TestEndlessEntryIsRefused(t *testing.T) {
 		var stderr strings.Builder
 		code := run(t.Context(), []string{"import", "--endpoints", address}, io.MultiReader(strings.NewReader(beginning), endless), io.Discard, &stderr)
 		require.Equal(t, api.ExitRefused, code, stderr.String())
-		require.Contains(t, stderr.String(), position+": it has more than 8394752 bytes, and the limit for a value is 1048576 bytes")
+		require.Contains(t, stderr.String(), position+": it is longer than 8394752 bytes, and the limit for a value is 1048576 bytes")
 	}
 }
 

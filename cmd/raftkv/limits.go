@@ -86,13 +86,13 @@ func (f *clientFlags) checkWrite(cmd *cobra.Command, w kvclient.Write) error {
 	return f.withinLimits(cmd, func(l api.Limits) error {
 		switch value := max(len(w.Value), len(w.CompareValue)); {
 		case len(w.Key) > l.KeyBytes:
-			return tooLarge("the key has %d bytes, and the limit is %d; use a shorter key", len(w.Key), l.KeyBytes)
+			return tooLarge("the key is %d bytes long, and the limit is %d; use a shorter key", len(w.Key), l.KeyBytes)
 		case value > l.ValueBytes:
-			return tooLarge("the value has %d bytes, and the limit is %d; split it", value, l.ValueBytes)
+			return tooLarge("the value is %d bytes long, and the limit is %d; split it", value, l.ValueBytes)
 		}
 		// The limit for the whole request applies too. In JSON a control character takes six bytes.
 		if request, err := json.Marshal(w); err == nil && len(request) > l.BodyBytes {
-			return tooLarge("as JSON the request has %d bytes, and the limit is %d; split it", len(request), l.BodyBytes)
+			return tooLarge("the request is %d bytes as JSON, and the limit is %d; split it", len(request), l.BodyBytes)
 		}
 		return nil
 	})

@@ -52,11 +52,11 @@ processes, and the exit code is 5. docs/cli.md#lock describes what each signal d
 			}
 			switch {
 			case dash != 1 || len(args) < 2:
-				return refused("give a key, then --, then the command: raftkv lock KEY -- COMMAND…")
+				return refused("specify a key, then --, then the command: raftkv lock KEY -- COMMAND…")
 			case o.ttl < kvclient.MinLockTTL || o.ttl > maxTTL:
 				return refused("invalid --ttl %v; use %v to 8760h", o.ttl, kvclient.MinLockTTL)
 			case o.try && cmd.Flags().Changed("wait"):
-				return refused("give either --try or --wait")
+				return refused("specify either --try or --wait")
 			case o.wait < 0:
 				return refused("invalid --wait %v; use a positive duration, or 0 for no limit", o.wait)
 			}

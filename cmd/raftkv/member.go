@@ -233,7 +233,7 @@ func runMember(f *clientFlags, cmd *cobra.Command, steps func(context.Context, *
 // code is 5, because 1, 3 and 4 promise that nothing was done.
 func incomplete(c api.Configuration, err error) *failure {
 	step := strings.TrimPrefix(memberAction.failure(err).text, memberAction.failed)
-	return unknown("only the first step is done (%s), and the second did not finish: %s",
+	return unknown("only the first step completed (%s), and the second did not finish: %s",
 		describeConfiguration(c), strings.TrimLeft(step, ": "))
 }
 
@@ -242,14 +242,14 @@ var memberAction = action{
 	later:   "repeat the command later (`raftkv status` shows the servers)",
 	inSteps: true,
 	unknown: func(open *kvclient.UnknownError) *failure {
-		return unknown("unknown whether the members have changed (%s); "+
+		return unknown("unknown whether the membership has changed (%s); "+
 			"see `raftkv member list`, or repeat the command, which is safe", reason(open.Err))
 	},
 	refusal: func(status *kvclient.StatusError) *failure {
 		switch {
 		case status.Status == api.StatusConfigurationChanged:
-			return &failure{code: api.ExitNotSwapped, text: "nothing was changed: another command has changed the members; " +
-				"see `raftkv member list` and decide again"}
+			return &failure{code: api.ExitNotSwapped, text: "nothing was changed: another command has changed the membership; " +
+				"see `raftkv member list` before you retry"}
 		case isInvalid(status):
 			return refused("nothing was changed: %s", status.Message)
 		}

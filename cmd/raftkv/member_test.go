@@ -34,7 +34,7 @@ func TestMemberCommandThatStopsHalfway(t *testing.T) {
 			s := newShell(t, g.URL)
 			got := s.run(strings.Fields(args + " -w json")...)
 			require.Equal(t, api.ExitUnknown, got.code, got.stderr)
-			require.Contains(t, got.stderr, "only the first step is done (voters 1, learners 2)")
+			require.Contains(t, got.stderr, "only the first step completed (voters 1, learners 2)")
 			require.NotContains(t, got.stderr, "nothing was changed")
 			require.NotContains(t, got.stdout, api.OutcomeNotApplied)
 

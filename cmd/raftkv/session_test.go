@@ -388,7 +388,7 @@ func TestNewerSessionFile(t *testing.T) {
 	got := s.run("put", "k", "v")
 	require.Equal(t, 1, got.code)
 	require.Contains(t, got.stderr, fmt.Sprintf("session: it was written by a newer raftkv: it has format %d, and this version of raftkv supports format %d; "+
-		"use that raftkv, or another file with --session\n", sessionFormat+1, sessionFormat))
+		"use that version, or choose another file with --session\n", sessionFormat+1, sessionFormat))
 }
 
 // Writes are pending for two other clusters.

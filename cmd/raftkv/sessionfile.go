@@ -173,7 +173,7 @@ func readSections(path string) (sections, error) {
 		return nil, refused("cannot use the session file: %v; choose another file with --session", err)
 	}
 	if info, err := os.Stat(path); err == nil && info.Size() > maxSessionBytes {
-		return nil, refused("%s has %d bytes, and the limit for a session file is %d; choose another file with --session", path, info.Size(), maxSessionBytes)
+		return nil, refused("%s is %d bytes long, and the limit for a session file is %d; choose another file with --session", path, info.Size(), maxSessionBytes)
 	}
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -184,7 +184,7 @@ func readSections(path string) (sections, error) {
 	}
 	s, err := parseSections(data)
 	if errors.Is(err, errNewerSession) {
-		return nil, refused("cannot use the session file %s: %v; use that raftkv, or another file with "+
+		return nil, refused("cannot use the session file %s: %v; use that version, or choose another file with "+
 			"--session", path, err)
 	}
 	if err != nil {
@@ -249,7 +249,7 @@ func (f *sessionFile) save() error {
 		return err
 	}
 	if len(data) >= maxSessionBytes { // the next command could not read the file
-		return fmt.Errorf("it would have more than %d bytes, the limit for a session file", maxSessionBytes)
+		return fmt.Errorf("it would exceed %d bytes, the limit for a session file", maxSessionBytes)
 	}
 	// The lock protects this name. A file that a crash has left is overwritten.
 	temp := f.path + ".tmp"

@@ -21,7 +21,7 @@ func (f *clientFlags) readInput(cmd *cobra.Command, what string) (input []byte, 
 			return refused("nothing was sent: cannot read %s from standard input: %v", what, err)
 		}
 		if input = append(input, more...); len(input) > l.BodyBytes {
-			return tooLarge("%s on standard input has more than %d bytes, and the limit for a value is %d bytes; split it", what, l.BodyBytes, l.ValueBytes)
+			return tooLarge("%s on standard input is longer than %d bytes, and the limit for a value is %d bytes; split it", what, l.BodyBytes, l.ValueBytes)
 		}
 		return nil
 	})

@@ -120,7 +120,7 @@ func TestLockRunsOneCommandAtATime(t *testing.T) {
 	require.NoFileExists(t, s.path(sessionName))
 	s.expect(step{args: "lock -5 --try -- echo -1 --", stdout: "-1 --\n"}, step{args: "lock -- -key -- echo ran", stdout: "ran\n"},
 		step{args: "put -5 other", stdout: "OK\n"}, step{args: "lock --try -5 -- echo ran", code: 3, stderr: `the lock "-5" is held by another client`},
-		step{args: "lock -5 --", code: 1, stderr: "give a key"}, step{args: "lock -5 -6 -- true", code: 1, stderr: "give a key"})
+		step{args: "lock -5 --", code: 1, stderr: "specify a key"}, step{args: "lock -5 -6 -- true", code: 1, stderr: "specify a key"})
 	s.expect(step{args: "get l", code: 2}, step{args: "lock l true", code: 1}, step{args: "lock l -- no-such-program", code: 1},
 		step{args: "put l other", stdout: "OK\n"}, step{args: "lock l --wait 300ms -- echo ran", code: 3, stderr: `"other"`})
 }

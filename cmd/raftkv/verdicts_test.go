@@ -66,10 +66,10 @@ func TestCheckThatCannotReadReportsNoLoss(t *testing.T) {
 	got := s.run("bench", "--check", "--calls", "2", "--clients", "1")
 	require.Equal(t, api.ExitUnknown, got.code)
 	require.Contains(t, got.stderr, "the check is incomplete")
-	require.NotContains(t, got.stderr, "does not hold")
+	require.NotContains(t, got.stderr, "do not match")
 
 	g.set(answerAt(t, api.PathGet, api.StatusOK, `"Outcome":"applied","KeyFound":false,"Value":""`))
-	require.Contains(t, s.run("bench", "--check", "--calls", "2", "--clients", "1").stderr, "does not hold what it acknowledged")
+	require.Contains(t, s.run("bench", "--check", "--calls", "2", "--clients", "1").stderr, "do not match the acknowledged writes")
 }
 
 func TestLimitsOfAServerThatTellsNoRetention(t *testing.T) {

@@ -33,7 +33,7 @@ fails, it tries the other servers.`,
 			byPrefix := cmd.Flags().Changed("prefix")
 			switch {
 			case byPrefix == (len(args) == 1), !byPrefix && args[0] == "":
-				return refused("give either a KEY or --prefix; --prefix '' means all keys")
+				return refused("specify either a KEY or --prefix; --prefix '' means all keys")
 			case cmd.Flags().Changed("limit") && (!byPrefix || w.Limit < 1 || w.Limit > api.MaxScanLimit):
 				return refused("invalid --limit %d; use 1 to %d, with --prefix", w.Limit, api.MaxScanLimit)
 			case count < 0:

@@ -148,7 +148,7 @@ func (f *clientFlags) writeWithoutSession(ctx context.Context, stderr io.Writer,
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
 	if w.IdempotencyKey == "" {
-		fmt.Fprintln(stderr, "raftkv: warning: --session none is unprotected: "+
+		fmt.Fprintln(stderr, "raftkv: warning: --session none disables deduplication: "+
 			"if the response is lost, you cannot find out whether the write was applied")
 	}
 	return client.Send(ctx, kvclient.Identity{}, w)
@@ -192,7 +192,7 @@ func writeFailure(w kvclient.Write, err error) *failure {
 		}
 		switch status.Status {
 		case api.StatusConditionFailed:
-			return &failure{code: api.ExitNotSwapped, text: fmt.Sprintf("%s: %s; read the key and decide again", a.failed, status.Message)}
+			return &failure{code: api.ExitNotSwapped, text: fmt.Sprintf("%s: %s; read the key before you retry", a.failed, status.Message)}
 		case api.StatusDiskFull:
 			if w.IdempotencyKey != "" { // a full store cannot record its refusal
 				return unavailable("%s: %s; if an earlier command with this --idempotency-key had an unknown outcome, "+
@@ -211,7 +211,7 @@ func writeFailure(w kvclient.Write, err error) *failure {
 func repeatedRefusal(w kvclient.Write, failed string, status *kvclient.StatusError) *failure {
 	why := "the reason was: " + status.Message
 	if status.Status == api.StatusDuplicateRequest {
-		why = "the reason is lost"
+		why = "the reason was not kept"
 	}
 	code := api.ExitRefused
 	if status.Status == api.StatusConditionFailed {
@@ -226,7 +226,7 @@ func afterRepeatedRefusal(w kvclient.Write) string {
 	if w.IdempotencyKey != "" {
 		return "to try again, use a new --idempotency-key"
 	}
-	return "read the key and decide again"
+	return "read the key before you retry"
 }
 
 // notSwappedFailure returns the failure of a CAS whose comparison has failed.
@@ -238,7 +238,7 @@ func notSwappedFailure(r written) *failure {
 	case r.KeyFound:
 		is, was = "holds a different value", "held a different value"
 	}
-	text := fmt.Sprintf("not swapped: %q %s; read the key and decide again", r.write.Key, is)
+	text := fmt.Sprintf("not swapped: %q %s; read the key before you retry", r.write.Key, is)
 	if r.Duplicate {
 		text = fmt.Sprintf("not swapped: %q %s at an earlier attempt; %s", r.write.Key, was, afterRepeatedRefusal(r.write))
 	}

@@ -84,7 +84,7 @@ func (f *folderTest) run(ctx context.Context) error {
 		fmt.Fprintln(f.out, "one of the service's stories points to a bug in the Raft. This is only a note, and does not affect the exit code.")
 		return nil
 	case f.uncounted > 0:
-		fmt.Fprintln(f.out, "the Raft has broken no rule in its own stories. The service has notes, which do not count in this folder.")
+		fmt.Fprintln(f.out, "the Raft broke no rules in its own stories. The service has notes, which do not count in this folder.")
 		return nil
 	default:
 		fmt.Fprintln(f.out, "no rule was broken.")

@@ -53,3 +53,17 @@ func TestExamplesOfTheHelp(t *testing.T) {
 		}
 	}
 }
+
+func TestAFirstGuessGetsTheNextStep(t *testing.T) {
+	_, err := lab(t, "check", "--json")
+	require.ErrorContains(t, err, "use -w json")
+
+	var stdout, stderr strings.Builder
+	root := newCommand()
+	root.SetOut(&stdout)
+	root.SetErr(&stderr)
+	root.SetArgs([]string{"zoo", "lsit"})
+	require.NoError(t, root.Execute())
+	require.Contains(t, stdout.String(), "Usage:")
+	require.Contains(t, stderr.String(), "did you mean list?")
+}

@@ -94,8 +94,20 @@ func addGroup(root *cobra.Command, title string, members ...*cobra.Command) {
 	root.AddGroup(&cobra.Group{ID: title, Title: title})
 	for _, c := range members {
 		c.GroupID = title
+		if !c.Runnable() {
+			c.Args, c.RunE, c.SuggestionsMinimumDistance = cobra.ArbitraryArgs, helpWithSuggestion, 2
+		}
 		root.AddCommand(c)
 	}
+}
+
+// helpWithSuggestion runs a command that only has subcommands. Cobra corrects typos only at the top level.
+func helpWithSuggestion(c *cobra.Command, args []string) error {
+	err := c.Help()
+	if similar := c.SuggestionsFor(c.Flags().Arg(0)); len(args) > 0 && len(similar) > 0 {
+		c.PrintErrf("raftlab: unknown command %q; did you mean %s?\n", args[0], strings.Join(similar, " or "))
+	}
+	return err
 }
 
 // profileFlag adds the flag --profile, and returns a function that reads it.

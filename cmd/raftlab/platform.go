@@ -18,7 +18,7 @@ import (
 func newAutograder() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "autograder part1|part2|…",
-		Short: "Write an autograder for Gradescope",
+		Short: "Create an autograder for Gradescope",
 		Long: `Write the zip that Gradescope needs as the autograder for a programming assignment. The zip contains
 the solutions, so do not give it to students. Its setup.sh installs Go if it is missing, builds
 raftlab, and checks the published solution. After that, grading needs no network.`,
@@ -86,7 +86,7 @@ var shortCommit = regexp.MustCompile(`@([0-9a-fA-F]{4,39})$`)
 func newStarter() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "starter part1|part2|… --out DIR --from OWNER/NAME[@VERSION]",
-		Short: "Write a template repository whose workflow grades each push",
+		Short: "Create a template repository whose workflow grades each push",
 		Long: `Write a part with holes, and a GitHub workflow that grades each push. A run's summary shows the
 points, and the run is green if all checks pass. The folder does not contain the part's solution.
 The workflow takes raftlab from the public repository given in --from, such as your fork. Students

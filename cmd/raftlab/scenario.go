@@ -20,7 +20,7 @@ import (
 func newScenario() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "scenario",
-		Short: "Play the stories: scripted tests of one rule each",
+		Short: "Run stories, which are scripted tests of one rule each",
 		Long: `A story is a small file that tests one rule of Raft. docs/stories/README.md describes the language.
 To select a story, give its file name in docs/stories, or a path.`,
 		Example: `  raftlab scenario list

@@ -11,7 +11,7 @@ import (
 	"raftkv/internal/anyraft/drive"
 )
 
-const noStatus = "Retries were not tested, because raftlab cannot read a status in the service's responses. A write that\n" +
+const noStatus = "Retries were not tested, because raftlab cannot find a status in the service's responses. A write that\n" +
 	"returns an error therefore has an unknown outcome. To test retries, respond in JSON, with the posts' StatusFailedCommit."
 
 func isServiceStory(name string) bool {
@@ -74,7 +74,7 @@ func (f *folderTest) announceService(choice anyraft.Choice) {
 		}
 	}
 	for _, other := range choice.Others {
-		f.noteUntested("Another service is not tested here: raftlab test " + anyraft.Quote(other.ServiceDir))
+		f.noteUntested("Another service was found; test it with: raftlab test " + anyraft.Quote(other.ServiceDir))
 	}
 	if choice.Service != nil {
 		fmt.Fprintln(f.out)
@@ -195,9 +195,9 @@ func whoseFault(o anyraft.Outcome, raftFails bool) string {
 	case o.History.Gap != "":
 		return "has applied the same entries in order on all servers, but " + o.History.Gap + ". That is correct if it skips only its own empty entries, which raftlab cannot tell"
 	case o.Request.Call == nil || o.History.Stuck != nil:
-		return "has applied the same entries in order on all servers; the lines above show whose code has stopped"
+		return "has applied the same entries in order on all servers; the lines above show whose code stopped"
 	case o.Story.Needs == drive.NeedsSnapshots:
-		return "has applied the same entries in order on all servers; raftlab cannot check that it has kept the right snapshot of this service"
+		return "has applied the same entries in order on all servers; raftlab cannot check that it has kept the right snapshot for this service"
 	}
 	return "is not at fault: in this run, all servers have applied the same entries in order"
 }

@@ -13,7 +13,7 @@ import (
 func newSkeleton() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "skeleton part1|part2|… --out DIR",
-		Short: "Write a part with holes, for a student to fill in",
+		Short: "Create a lab: a part with holes for a student to fill in",
 		Long: `Write a lab as a Go module of its own: the part with the bodies of some functions left out
 (the holes), its tests, and the packages that they import. This needs no network.
 

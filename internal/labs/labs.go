@@ -207,7 +207,7 @@ func (l *Lab) parseCut(text string) error {
 		}
 	}
 	if l.Dir == "" || len(l.Files) == 0 || len(l.drops) == 0 {
-		return fmt.Errorf("dir, files and drop must be there")
+		return fmt.Errorf("dir, files and drop are required")
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func (c *carrier) keepModules() {
 	if c.old["go.mod"] != nil && c.importsOtherModule() {
 		c.out["go.mod"], c.out["go.sum"] = c.old["go.mod"], c.old["go.sum"]
 		delete(c.old, "go.mod")
-		c.notef("Your files import other modules, so go.mod and go.sum are yours. To drop the modules that nothing uses, run go mod tidy.")
+		c.notef("Your files import other modules, so your go.mod and go.sum were kept. To drop the modules that nothing uses, run go mod tidy.")
 	}
 	delete(c.old, "go.sum")
 }

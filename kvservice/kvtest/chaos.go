@@ -12,8 +12,8 @@ import (
 )
 
 var (
-	seedFlag  = flag.Uint64("kvtest.seed", 0, "run only this seed, and print all requests if it fails; 0 means the seeds of the test")
-	seedsFlag = flag.Int("kvtest.seeds", 0, "run kvtest.Chaos with the seeds 1 to this number; 0 means the seeds of the test")
+	seedFlag  = flag.Uint64("kvtest.seed", 0, "run only this seed, and print all requests if it fails; 0 means the test's own seeds")
+	seedsFlag = flag.Int("kvtest.seeds", 0, "run kvtest.Chaos with the seeds 1 to this number; 0 means the test's own seeds")
 )
 
 // longestRun limits one seed of Chaos, in virtual time. The servers' heartbeats never end, so synctest

@@ -83,7 +83,7 @@ func stacks(bubble string) (found []string) {
 
 // programLines returns where the goroutines in a bubble are, without the frames of the store and the libraries.
 func programLines(bubble string) string {
-	text := "The goroutines of the program are here:\n"
+	text := "The program's goroutines are here:\n"
 	for _, stack := range stacks(bubble) {
 		own := ""
 		for _, f := range frame.FindAllStringSubmatch(stack, -1) {

@@ -204,6 +204,6 @@ func (c *Cluster) endFaults() (wasFull bool) {
 func (c *Cluster) noteOutage() {
 	c.t.Helper()
 	if working := len(c.working()); working < majority {
-		c.t.Logf("kvtest: no majority: %d of %d servers run and are not cut off; calls wait until Restart or Heal", working, clusterSize)
+		c.t.Logf("kvtest: no majority: %d of %d servers are running and connected; calls wait until Restart or Heal", working, clusterSize)
 	}
 }

@@ -200,7 +200,7 @@ func (c *Cluster) await(otherwise string, ok func() bool) {
 	c.t.Helper()
 	for began := time.Now(); !ok(); time.Sleep(5 * time.Millisecond) {
 		if time.Since(began) > patience {
-			c.t.Fatalf("kvtest: %s within %v; a majority of the servers must run and not be cut off", otherwise, patience)
+			c.t.Fatalf("kvtest: %s within %v; a majority of the servers must be running and connected", otherwise, patience)
 		}
 	}
 }
@@ -225,7 +225,7 @@ func (c *Cluster) Snapshot() {
 			return !errors.Is(err, kvservice.ErrNothingToSnapshot)
 		})
 		if err != nil {
-			c.t.Fatalf("kvtest: server %d takes no snapshot: %v", s.id, err)
+			c.t.Fatalf("kvtest: server %d could not take a snapshot: %v", s.id, err)
 		}
 	}
 }

@@ -113,7 +113,7 @@ func (c *Cluster) restart(s *server) error {
 		},
 	})
 	if err != nil {
-		return fmt.Errorf("kvtest: server %d does not start: %w", s.id, err)
+		return fmt.Errorf("kvtest: server %d failed to start: %w", s.id, err)
 	}
 	p.node = node
 	c.locked(func() {

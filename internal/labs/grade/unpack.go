@@ -182,7 +182,7 @@ func (u *unpacker) add(folder string, depth int, m member) error {
 		return nil
 	}
 	if name == "" || name[0] == '/' || slices.Contains(strings.Split(name, "/"), "..") {
-		return fmt.Errorf("it has a path that is not allowed: %q", m.name)
+		return fmt.Errorf("it contains a path that is not allowed: %q", m.name)
 	}
 	name = path.Join(folder, name)
 	switch {

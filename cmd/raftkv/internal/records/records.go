@@ -208,7 +208,7 @@ func explainRecord(text []byte, err error) error {
 	case bytes.IndexByte(text, 0) >= 0:
 		return errors.New("it contains a zero byte; save the file as UTF-8")
 	case text[0] == '[':
-		return errors.New("it begins a list, but " + form + "; " + dumpAdvice)
+		return errors.New("it starts a JSON array, but " + form + "; " + dumpAdvice)
 	case text[0] != '{':
 		return errors.New("it is not a JSON object; " + form)
 	case errors.Is(err, io.ErrUnexpectedEOF):
