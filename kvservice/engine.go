@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"raftkv/kvservice/replica"
+	"raftkv/kvservice/store"
 	"raftkv/raft"
 	"raftkv/raft/server"
 )
@@ -19,6 +20,20 @@ type Engine interface {
 	Done() <-chan struct{}
 	Err() error
 	Stop() error
+}
+
+// stateObserver is an Engine that wants to see the state after each entry and each snapshot. The demo uses one
+// to show the data.
+type stateObserver interface {
+	// Applied is called with the service's lock held, before any client gets the entry's result. It must
+	// neither change nor keep the state.
+	Applied(raft.CommitEntry, store.Applied, *store.Store)
+}
+
+func (s *KVService) showState(entry raft.CommitEntry, applied store.Applied) {
+	if observer, ok := s.raft.(stateObserver); ok {
+		observer.Applied(entry, applied, s.replica.Store())
+	}
 }
 
 func openRaft(config server.NodeConfig, _ *KVService) (Engine, error) {
