@@ -1,6 +1,7 @@
 package main
 
 import (
+	"net"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -26,4 +27,16 @@ func TestALinkOpensAChapter(t *testing.T) {
 		_, err := firstPage(t.Context(), v, link)
 		require.Error(t, err, link)
 	}
+}
+
+func TestOnlyTheDefaultPortFallsBack(t *testing.T) {
+	book, err := pagePort{}.listen()
+	require.NoError(t, err)
+	defer book.Close()
+	taken := book.Addr().(*net.TCPAddr).Port
+	second, err := pagePort{number: taken}.listen()
+	require.NoError(t, err)
+	require.NoError(t, second.Close())
+	_, err = pagePort{number: taken, chosen: true}.listen()
+	require.Error(t, err)
 }
