@@ -4,6 +4,7 @@ import (
 	"context"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -14,6 +15,7 @@ import (
 func demoCommand() *cobra.Command {
 	config := demo.Config{
 		DefaultEndpoints: defaultEndpoints,
+		Forget:           forgetPendingWrite,
 		StatusLine: func(endpoint string, status *api.StatusResponse, problem string) string {
 			return nodeView{endpoint, status, problem}.line()
 		},
@@ -55,6 +57,19 @@ and a watch. Each tab is a separate client. You can also type commands into the 
 	cmd.Flags().StringVar(&config.Dir, "dir", "", "folder for the servers' files; the default is a temporary folder, which is removed at the end")
 	cmd.Flags().StringVar(&config.Duplicates, "duplicates", "", duplicatesUsage)
 	return cmd
+}
+
+// forgetPendingWrite removes a deleted cluster's pending write from the user's session file, because nobody
+// could ever resume it. If that fails, the write merely stays listed.
+func forgetPendingWrite(cluster string) {
+	if s, err := readSections(userSessionFile()); err != nil || s[cluster] == nil || s[cluster].Pending == nil {
+		return
+	}
+	if file, err := openSessionFile(context.Background(), userSessionFile(), time.Second); err == nil {
+		defer file.close()
+		delete(file.sections, cluster)
+		_ = file.save()
+	}
 }
 
 // untilHangUp returns a context that also ends when the terminal closes, unless nohup has started the program.

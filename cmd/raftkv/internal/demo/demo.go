@@ -1,8 +1,8 @@
 // Package demo is raftkv demo: a cluster of processes on this machine, and a page that shows it.
 //
-// There are four types here. A demo starts the servers and runs the typed commands; each server is a
-// child. The recorder makes the frames of the page, from what the servers report and have on disk. The
-// visitor is the client on the page.
+// There are five types here. A demo starts the servers and runs the typed commands; each server is a
+// child. Inside each server, a reporter prints every change. The recorder makes the frames of the page
+// from these reports. The visitor is the client on the page.
 package demo
 
 import (
@@ -47,6 +47,9 @@ type Config struct {
 
 	// StatusLine describes a server as raftkv status does. If status is nil, problem says why.
 	StatusLine func(endpoint string, status *api.StatusResponse, problem string) string
+
+	// Forget is called with the cluster's ID when a demo in a temporary folder ends, and the cluster with it.
+	Forget func(cluster string)
 }
 
 // demo is a running demo. One goroutine owns it and prints. Other goroutines send to its
@@ -66,6 +69,7 @@ type demo struct {
 	views  chan view
 	serves chan struct{} // gets a value when the cluster has answered a read
 
+	cluster   string // its ID; "" until a server has answered
 	ready     bool
 	checking  bool   // a goroutine waits for the cluster to answer
 	leader    uint64 // as last announced
@@ -135,13 +139,16 @@ func Run(ctx context.Context, config Config, in io.Reader, out io.Writer) (err e
 		}
 	}
 	d.client = kvclient.New(d.endpoints)
+	if dir == "" {
+		defer func() { config.Forget(d.cluster) }()
+	}
 	defer d.endChildren()
 	defer d.client.Close() // before the children stop, because they wait for their clients
 	defer stopPolling()
 
 	fmt.Fprintf(d.out, "starting %d servers; their files and logs are in %s\n", nodes, folder)
 	if pagePort != 0 {
-		if err := d.startPage(ctx, pagePort, folder); err != nil {
+		if err := d.startPage(ctx, pagePort); err != nil {
 			return fmt.Errorf("cannot serve the page: %v; use --page-port 0", err)
 		}
 	}
@@ -257,7 +264,7 @@ func (d *demo) poll(ctx context.Context, server int) {
 // loop shows events and runs the typed commands, until quit or a signal.
 func (d *demo) loop(ctx context.Context, in io.Reader) error {
 	go func() {
-		lines := bufio.NewScanner(in)
+		lines := bufio.NewScanner(foregroundOnly(in))
 		for lines.Scan() {
 			select {
 			case d.typed <- lines.Text():
@@ -333,13 +340,10 @@ func (d *demo) see(ctx context.Context, v view) {
 		return
 	}
 	before := d.known[v.server]
-	d.known[v.server] = *v.status
+	d.known[v.server], d.cluster = *v.status, v.status.Cluster
 	if !d.answering[v.server] {
 		d.answering[v.server] = true
 		d.say("server %d answers (term %d, applied %d)", id, v.status.Term, v.status.Applied)
-	}
-	if len(d.children) == 1 { // it has nobody to send messages to, so it reports nothing
-		d.recorder.status(v.status)
 	}
 	leads := v.status.Role == "leader"
 	switch {
@@ -480,7 +484,9 @@ func (d *demo) restart(ctx context.Context, c *child) {
 		d.say("server %d is running; crash %[1]d first", c.id)
 		return
 	}
+	d.recorder.fault(c.id, "starting") // first, so that it precedes the server's reports
 	if err := c.start(d.executable, d.recorder.report, d.notifyEnd(ctx)); err != nil {
+		d.recorder.fault(c.id, "down")
 		d.say("cannot start server %d: %v", c.id, err)
 		return
 	}
@@ -488,7 +494,6 @@ func (d *demo) restart(ctx context.Context, c *child) {
 		d.tell(cut)
 	}
 	d.say("server %d has been started again", c.id)
-	d.recorder.fault(c.id, "starting")
 }
 
 // cut breaks the connection between two servers. Each drops all messages to and from the other.

@@ -10,6 +10,7 @@ import (
 	"raftkv/api"
 	"raftkv/cmd/raftkv/page"
 	"raftkv/kvservice/store"
+	"raftkv/once"
 	"raftkv/raft"
 )
 
@@ -18,25 +19,53 @@ const (
 	tickText     = "tick"
 )
 
-// showLog returns the last entries of a log as the demo's web page shows them, and the index of the first
-// of these entries. A tick is an entry that only carries the leader's time, so that keys can expire.
-// Consecutive ticks of the same term are shown as one entry, so that they do not push the other entries
-// off the page.
-func showLog(log raft.PersistentState) (shown []page.Entry, first int) {
-	first = int(log.Start.Index) + len(log.Entries) + 1
-	for _, logged := range slices.Backward(log.Entries) {
-		e := showEntry(logged)
-		if n := len(shown) - 1; n >= 0 && e.Text == tickText && shown[n].Text == tickText && shown[n].Term == e.Term {
-			shown[n].More++
+// showLog returns the end of a server's log after entries have replaced everything from the index from on,
+// and the index of the first entry that it returns. A tick is an entry that only carries the leader's time,
+// so that keys can expire. Consecutive ticks of the same term are shown as one entry, so that they do not
+// push the other entries off the page.
+func showLog(s page.Server, from int, entries []raft.LogEntry) (shown []page.Entry, first int) {
+	first = from + len(entries)
+	prepend := func(e page.Entry) (fits bool) {
+		if len(shown) > 0 && e.Text == tickText && shown[0].Text == tickText && shown[0].Term == e.Term {
+			shown[0].More += 1 + e.More
 		} else if len(shown) < shownEntries {
-			shown = append(shown, e)
+			shown = slices.Insert(shown, 0, e)
 		} else {
+			return false
+		}
+		first -= 1 + e.More
+		return true
+	}
+	for _, logged := range slices.Backward(entries) {
+		if !prepend(showEntry(logged)) {
+			return shown, first
+		}
+	}
+	for i, e := range slices.Backward(s.Log) {
+		e.More = min(e.More, from-1-indexAt(s, i)) // negative if the entry has been replaced
+		if e.More >= 0 && !prepend(e) {
 			break
 		}
-		first--
 	}
-	slices.Reverse(shown)
 	return shown, first
+}
+
+// indexAt returns the log index of s.Log[i]. i can be the length of s.Log.
+func indexAt(s page.Server, i int) int {
+	index := s.First
+	for _, e := range s.Log[:i] {
+		index += 1 + e.More
+	}
+	return index
+}
+
+// markRepeated returns a copy of a server's log in which the entry at an index is marked as a duplicate.
+func markRepeated(s page.Server, index int) []page.Entry {
+	log := slices.Clone(s.Log)
+	for i := range log {
+		log[i].Repeated = log[i].Repeated || indexAt(s, i) == index
+	}
+	return log
 }
 
 func showEntry(e raft.LogEntry) page.Entry {
@@ -59,14 +88,19 @@ func showEntry(e raft.LogEntry) page.Entry {
 }
 
 // tabID matches the ClientID of a browser tab that shows the page. The last four characters are random.
-var tabID = regexp.MustCompile(`^(?:you|tab(\d+))-[0-9a-f]{4}$`)
+// In the folder of a demo up to release 0.14, the first tab is called "you".
+var tabID = regexp.MustCompile(`^(?:you|tab(\d{1,9}))-[0-9a-f]{4}$`)
 
 // showRequest names a write. All tabs get the same words, so no write is called "your request".
 func showRequest(id api.ClientID, number uint64) string {
 	switch tab := tabID.FindStringSubmatch(string(id)); {
+	case once.IsKey(string(id)):
+		return "Idempotency-Key " + brief(strings.TrimPrefix(string(id), once.NewKeyID("")))
+	case once.KindOf(string(id)) == once.Issued: // it is random, so its beginning is enough
+		return fmt.Sprintf("request %d of %.6s…", number, id)
 	case tab == nil:
-		return fmt.Sprintf("request %d of %s", number, id)
-	case tab[1] == "":
+		return fmt.Sprintf("request %d of %s", number, brief(string(id)))
+	case tab[1] == "" || tab[1] == "1":
 		return fmt.Sprint("request ", number)
 	default:
 		return fmt.Sprintf("request %d of tab %s", number, tab[1])
@@ -75,6 +109,7 @@ func showRequest(id api.ClientID, number uint64) string {
 
 // showCommand returns a command in words, with its condition.
 func showCommand(c store.Command) string {
+	c.Key, c.Value, c.CompareValue = brief(c.Key), briefValue(c.Value), briefValue(c.CompareValue)
 	switch {
 	case c.Kind == store.KindCheck:
 		return "if " + showCondition(c)

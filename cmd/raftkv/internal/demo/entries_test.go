@@ -1,7 +1,8 @@
 package demo
 
 import (
-	"encoding/json"
+	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -9,7 +10,6 @@ import (
 	"raftkv/cmd/raftkv/page"
 	"raftkv/kvservice/store"
 	"raftkv/raft"
-	"raftkv/raft/storage"
 )
 
 func logOf(term raft.Term, commands ...store.Command) (entries []raft.LogEntry) {
@@ -27,14 +27,14 @@ func TestTicksDoNotPushOtherEntriesOut(t *testing.T) {
 		log.Entries = append(log.Entries, logOf(1, tickAt(1))...)
 	}
 	log.Entries = append(log.Entries, logOf(2, tickAt(2))...)
-	shown, first := showLog(log)
+	shown, first := showLog(page.Server{}, 1, log.Entries)
 	require.Equal(t, []page.Entry{{Term: 1, Text: "put k v"}, {Term: 1, Text: "tick", More: 99}, {Term: 2, Text: "tick"}}, shown)
 	require.Equal(t, 1, first)
 
 	for range shownEntries - 2 {
 		log.Entries = append(log.Entries, raft.LogEntry{Term: 2, Kind: raft.EntryEmpty})
 	}
-	shown, first = showLog(log)
+	shown, first = showLog(page.Server{}, 1, log.Entries)
 	require.Len(t, shown, shownEntries)
 	require.Equal(t, 99, shown[0].More)
 	require.Equal(t, 2, first)
@@ -64,20 +64,19 @@ func TestRecorderTellsAnExpiry(t *testing.T) {
 	entries := logOf(1, store.Command{Kind: store.KindSettings, Settings: store.DefaultSettings()},
 		put("basket", 1000), put("a", 2000), put("b", 2000), tickAt(900), tickAt(1100),
 		store.Command{Kind: store.KindPut, Stamp: 2100, Key: "stays", Value: "v"})
-	folder := t.TempDir()
-	r := &recording{recorder: newRecorder(folder, 3), t: t}
-	for i := range r.disks {
-		files, err := storage.Open(r.disks[i].dir, storage.Options{Identity: storage.Identity{Cluster: 1, ClusterName: "demo", Server: raft.ServerID(i + 1)}, SegmentBytes: 1 << 16})
-		require.NoError(t, err)
-		require.NoError(t, files.Save(raft.Save{CurrentTerm: 1, FirstIndex: 1, Entries: entries}))
-		require.NoError(t, files.Close())
-	}
-	commits := func(server, index int) []string {
-		line, err := json.Marshal(report{At: r.at(1), Saved: 7, Server: page.Server{ID: server, State: "follower", Term: 1, Commit: index}})
-		require.NoError(t, err)
-		r.report(line)
-		r.disks[server-1].next = r.began // it can read at once
-		_, texts, _ := r.told(100)
+	r, onDisk := newRecording(t), entries[:0]
+	commits := func(id raft.ServerID, index int) []string {
+		server, state := newReporter(id), store.New()
+		server.Saved(raft.Save{CurrentTerm: 1, FirstIndex: 1, Entries: onDisk})
+		server.Saved(raft.Save{CurrentTerm: 1, FirstIndex: 1, Entries: entries})
+		for _, e := range entries[:index] {
+			entry := raft.CommitEntry{Index: state.AppliedIndex() + 1, Term: e.Term, Kind: e.Kind, Command: e.Command}
+			applied, err := state.Apply(entry)
+			require.NoError(t, err)
+			server.Applied(entry, applied, state)
+		}
+		r.hear(server)
+		_, texts := r.toldSoFar()
 		return texts
 	}
 	require.Empty(t, commits(1, 5))
@@ -85,7 +84,47 @@ func TestRecorderTellsAnExpiry(t *testing.T) {
 	require.Empty(t, commits(2, 6))
 	require.Equal(t, []string{"The keys a and b have expired. A server that has applied entry 7 has deleted them."}, commits(3, 7))
 
-	r.recorder = newRecorder(folder, 3)
+	r, onDisk = newRecording(t), entries
 	require.Empty(t, commits(1, 7), "that happened in an earlier demo with the same folder")
-	require.Contains(t, expiryText([]string{"a", "b", "c", "d", "e"}, 9), "a, b, c and 2 more have expired")
+	require.Contains(t, newExpiry([]string{"a", "b", "c", "d", "e"}).text(9), "a, b, c and 2 more have expired")
+}
+
+// After any series of appends and truncations, the page shows the end of the real log.
+func TestShownLogFollowsEverySave(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	var log []raft.LogEntry
+	var s page.Server
+	for i := range 500 {
+		kept := max(0, len(log)-random.IntN(2)*random.IntN(20))
+		log = log[:kept]
+		for range 1 + random.IntN(20) {
+			log = append(log, logOf(raft.Term(1+i/3), []store.Command{tickAt(1), {Kind: store.KindDelete, Key: "k"}}[random.IntN(2)])...)
+		}
+		s.Log, s.First = showLog(s, kept+1, log[kept:])
+		want, first := showLog(page.Server{}, s.First, log[s.First-1:])
+		require.NotEmpty(t, want)
+		require.Equal(t, page.Server{First: first, Log: want}, s)
+	}
+}
+
+func TestTextsAreShortAndPrintable(t *testing.T) {
+	for value, want := range map[string]string{
+		"": "", "pen;": "pen;", "a\nb\u202e": "a·b· (6 B)", "\xff\xfe": "(binary, 2 B)", "a\x00": "(binary, 2 B)",
+		strings.Repeat("é", 1000) + "end": "éééééééééééééé…ééééééend (2003 B)",
+	} {
+		require.Equal(t, want, briefValue(value))
+	}
+	long := strings.Repeat("x", 1000)
+	for kind := store.KindSettings; (&store.Command{Kind: kind}).Format() != 0; kind++ {
+		put := store.Command{Kind: store.KindPut, Key: long, Value: long}
+		require.Less(t, len(showCommand(store.Command{Kind: kind, Key: long, Value: long, CompareValue: long, Operations: []store.Command{put, put}})), 200)
+	}
+	for _, path := range []string{"/put", "/get", "/cas", wishExpire, wishLock, wishUnlock, wishGuarded} {
+		r, err := (&tab{lock: long, token: 1}).request(wish{Path: path, Key: long, Value: long, Expect: long})
+		require.NoError(t, err)
+		short, sentence := r.outcome(1, answer{RespStatus: "OK", KeyFound: true, Value: long})
+		require.Less(t, len(r.text+short+sentence), 300, path)
+		require.NotContains(t, strings.ToLower(sentence), "you", "every tab gets this sentence")
+	}
+	require.Equal(t, "Idempotency-Key order-7", showRequest("\xfforder-7", 1))
 }

@@ -15,14 +15,14 @@ import (
 )
 
 // startPage serves the demo's page until ctx ends. The page sends commands as if they were typed.
-func (d *demo) startPage(ctx context.Context, port int, folder string) error {
+func (d *demo) startPage(ctx context.Context, port int) error {
 	listener, err := net.Listen("tcp", local(port))
 	if err != nil { // perhaps the page of another demo
 		if listener, err = net.Listen("tcp", local(0)); err != nil {
 			return err
 		}
 	}
-	d.recorder = newRecorder(folder, len(d.children))
+	d.recorder = newRecorder(len(d.children))
 	for _, c := range d.children {
 		c.args = append(c.args, "--report")
 	}

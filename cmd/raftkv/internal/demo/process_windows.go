@@ -2,6 +2,7 @@ package demo
 
 import (
 	"errors"
+	"io"
 	"os"
 	"syscall"
 )
@@ -16,3 +17,6 @@ func childAttributes() *syscall.SysProcAttr {
 func pauseProcess(*os.Process, bool) error {
 	return errors.New("Windows cannot pause a process; try crash")
 }
+
+// foregroundOnly returns in, because Windows has no job control.
+func foregroundOnly(in io.Reader) io.Reader { return in }

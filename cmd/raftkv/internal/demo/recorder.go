@@ -5,24 +5,24 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
-	"raftkv/api"
 	"raftkv/cmd/raftkv/page"
-	"raftkv/raft"
 )
 
 const (
 	frameEvery = 100 * time.Millisecond
 	keptFrames = 1000 // a little more than a minute, for a browser that comes later
 
-	// Events wait so long before they are told. So those of several processes get into the order
-	// in which they happened.
-	tellAfter = 50 * time.Millisecond
+	// An event is told only when all running servers have reported a later time, so that the events of
+	// several processes get into the order in which they happened. These are the limits of that wait.
+	minDelay, maxDelay = 50 * time.Millisecond, 2 * time.Second
+
+	// After an election or a request from the page, this many changes per server get a frame of their own,
+	// so that slow motion can show each entry being written and committed.
+	closeUpFrames = 6
 
 	// A frame has no more messages of the usual kinds than this. With thousands of requests a second
 	// there are too many to draw.
@@ -38,21 +38,33 @@ type recorder struct {
 	began time.Time
 
 	mu     sync.Mutex
-	events []event       // not told yet
-	frames [][]byte      // the latest, as JSON
-	made   int           // how many frames there have been
-	fresh  chan struct{} // closed at the next frame
+	events []event           // not told yet
+	frames [][]byte          // the latest, as JSON
+	heard  map[int]time.Time // by running server: the time of its latest report
+	made   int               // how many frames there have been
+	fresh  chan struct{}     // closed at the next frame
 
 	// Only run uses the rest.
 	world  page.World
-	away   []bool    // by server: it is down or paused
-	flying []flight  // sent, and neither arrived nor lost
-	missed time.Time // when reports were last dropped
-	disks  []disk
+	keys   []int            // see frame
+	tabs   []string         // see frame
+	paused map[int][]report // by paused server: its state before the pause, and the reports that have come since
+	flying []flight         // sent, and neither arrived nor lost
+	missed time.Time        // when reports were last dropped
 	story  page.Story
 	behind map[int]restart // by server: it has restarted, and has not caught up yet
 
-	toldUpTo raft.Index // the expiries up to this entry have been told, or belong to an earlier demo
+	closeUps int     // how many more changes get a frame of their own
+	saidAt   float64 // the time of the latest sentence
+	expired  expiry  // not told yet
+	toldUpTo int     // the expiries up to this entry have been noted, or belong to an earlier demo
+}
+
+// frame is a page.Frame with the additions that only the demo needs.
+type frame struct {
+	page.Frame
+	Keys []int    // for each server, how many keys it has; its Data has only the first few
+	Tabs []string // for each of the visitor's calls, the browser tab that has made it
 }
 
 // flight is a message, with the reason that only its sender's report has.
@@ -71,12 +83,14 @@ type event struct {
 	take func(at float64)
 }
 
-func newRecorder(folder string, nodes int) *recorder {
-	r := &recorder{began: time.Now(), fresh: make(chan struct{}), away: make([]bool, nodes+1), story: page.NewStory(nodes), behind: map[int]restart{}}
+func newRecorder(nodes int) *recorder {
+	r := &recorder{
+		began: time.Now(), fresh: make(chan struct{}), heard: map[int]time.Time{},
+		keys: make([]int, nodes), paused: map[int][]report{}, story: page.NewStory(nodes), behind: map[int]restart{},
+	}
 	for id := 1; id <= nodes; id++ {
 		r.world.Servers = append(r.world.Servers, page.Server{ID: id, State: "starting"})
-		r.disks = append(r.disks, disk{dir: filepath.Join(folder, "node-"+strconv.Itoa(id))})
-		r.toldUpTo = max(r.toldUpTo, r.disks[id-1].end())
+		r.heard[id] = r.began
 	}
 	r.world.Clients = []page.Client{{ID: "you"}}
 	return r
@@ -103,11 +117,22 @@ func (r *recorder) run(ctx context.Context) {
 	for {
 		select {
 		case now := <-tick.C:
-			r.tell(now.Add(-tellAfter))
+			r.tell(r.horizon(now))
 		case <-ctx.Done():
 			return
 		}
 	}
+}
+
+// horizon returns the time up to which all events are known.
+func (r *recorder) horizon(now time.Time) time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delay := minDelay
+	for _, heard := range r.heard {
+		delay = max(delay, now.Sub(heard))
+	}
+	return now.Add(-min(delay, maxDelay))
 }
 
 // tell takes all events up to a time, and makes a frame.
@@ -131,10 +156,11 @@ func (r *recorder) tell(until time.Time) {
 
 // frame lets the browsers see the world as it is.
 func (r *recorder) frame(line *page.Line) {
-	for i := range r.disks {
-		r.disks[i].read(&r.world.Servers[i], line != nil)
+	if line != nil { // the page identifies a sentence by its time, so the time must be unique
+		r.world.Now = max(r.world.Now, r.saidAt+0.001)
+		r.saidAt = r.world.Now
 	}
-	data, err := json.Marshal(page.Frame{World: r.world, Line: line})
+	data, err := json.Marshal(frame{page.Frame{World: r.world, Line: line}, r.keys, r.tabs})
 	if err != nil {
 		panic(err) // the types of package page have no value that JSON cannot hold
 	}
@@ -164,56 +190,46 @@ func (r *recorder) since(seen int) (frames [][]byte, made int, fresh <-chan stru
 // report takes a line that a server has printed. If the line is no report, it returns false.
 func (r *recorder) report(line []byte) bool {
 	var next report
-	if r == nil || json.Unmarshal(line, &next) != nil || next.Server.ID < 1 || next.Server.ID > len(r.disks) {
+	if r == nil || json.Unmarshal(line, &next) != nil || next.Server.ID < 1 || next.Server.ID > len(r.keys) {
 		return false
 	}
 	r.add(next.At, func(at float64) { r.takeReport(at, next) })
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if _, runs := r.heard[next.Server.ID]; runs {
+		r.heard[next.Server.ID] = next.At
+	}
 	return true
 }
 
-// status takes what a server has answered to the demo.
-func (r *recorder) status(s *api.StatusResponse) {
-	r.add(time.Now(), func(at float64) {
-		known := r.world.Servers[s.ID-1]
-		now := page.Server{ID: int(s.ID), State: s.Role, Term: int(s.Term), Leader: int(s.Leader), Commit: int(s.Commit)}
-		if now.Term == known.Term {
-			now.VotedFor = known.VotedFor // the answer does not have it
-		}
-		if !isOutdated(now, known) {
-			r.takeReport(at, report{Saved: raft.Index(s.LastIndex), Server: now})
-		}
-	})
-}
-
-// isOutdated reports whether a server's answer to the demo can be older than its latest report. Unlike a
-// report, an answer has no time. Within a term, it is certainly newer only if the server has won or stepped down.
-func isOutdated(answer, known page.Server) bool {
-	switch {
-	case known.State == "starting" || known.State == "paused":
-		return false
-	case answer.Term != known.Term:
-		return answer.Term < known.Term
-	}
-	next := map[string]string{"candidate": "leader", "leader": "follower"}
-	return answer.State != known.State && answer.State != next[known.State]
-}
-
 func (r *recorder) takeReport(at float64, next report) {
+	s := &r.world.Servers[next.Server.ID-1]
+	if s.State == "paused" { // a signal takes a moment to arrive
+		r.paused[s.ID] = append(r.paused[s.ID], next)
+		return
+	}
 	if next.Missed > 0 {
 		r.missed = next.At
 	}
 	r.takeMessage(at, next)
-	s := &r.world.Servers[next.Server.ID-1]
-	if r.away[s.ID] {
+	before := *s
+	if *s, r.keys[s.ID-1] = next.Server, next.Keys; !next.Changed {
+		s.Log, s.Data = before.Log, before.Data
+	}
+	if before.State == "down" { // its last writes are on its disk all the same
+		s.State, s.Data = "down", nil
 		return
 	}
-	r.disks[s.ID-1].saved = next.Saved
-	before := *s
-	s.State, s.Term, s.Leader, s.Commit = next.Server.State, next.Server.Term, next.Server.Leader, next.Server.Commit
-	s.VotedFor = next.Server.VotedFor
+	if _, restarted := r.behind[s.ID]; before.State == "starting" && !restarted {
+		r.toldUpTo = max(r.toldUpTo, indexAt(*s, len(s.Log))-1)
+	}
+	r.noteExpiry(next.Expired, s.Commit)
 	if before.State != s.State || before.Term != s.Term {
-		s.Notes = page.RoleNotes(before, *s)
-		r.frame(r.story.Role(r.world.Servers, before, *s, at))
+		s.Notes, r.closeUps = page.RoleNotes(before, *s), closeUpFrames*len(r.keys)
+		r.frame(r.roleLine(before, *s, at))
+	} else if r.closeUps > 0 && (next.Changed || s.Commit != before.Commit) {
+		r.closeUps--
+		r.frame(nil)
 	}
 	if restarted, ok := r.behind[s.ID]; ok && s.Leader != 0 && s.Commit >= restarted.commit {
 		delete(r.behind, s.ID)
@@ -222,6 +238,23 @@ func (r *recorder) takeReport(at float64, next report) {
 			r.frame(&page.Line{Text: text, Turn: "follower", Since: restarted.at})
 		}
 	}
+}
+
+// roleLine returns the sentence for a server's new role or term, or nil if it is still a follower.
+func (r *recorder) roleLine(before, now page.Server, at float64) *page.Line {
+	requests := map[string]string{"precandidate": "prevote", "candidate": "vote"}
+	if kind := requests[now.State]; kind != "" { // a server reports its role just before it sends its requests
+		r.story.Sent(page.Message{From: now.ID, Kind: kind, Term: now.Term, Sent: at})
+	}
+	line := r.story.Role(r.world.Servers, before, now, at)
+	if line != nil || requests[before.State] == "" {
+		return line
+	}
+	text := fmt.Sprintf("Server %d stops asking for votes and becomes a follower in term %d.", now.ID, now.Term)
+	if now.Leader != 0 {
+		text = fmt.Sprintf("Server %d hears from server %d, the leader of term %d, and becomes its follower.", now.ID, now.Leader, now.Term)
+	}
+	return &page.Line{Text: text, Since: at}
 }
 
 // takeMessage finds the two reports of a message: of the server that sent it, and of the one that
@@ -268,39 +301,4 @@ func (r *recorder) show(m flight) {
 	if !usual || len(r.world.Messages) < maxMessages {
 		r.world.Messages = append(r.world.Messages, m.Message)
 	}
-}
-
-// fault notes what the demo has done to a server: it is down, paused, starting or resumed.
-func (r *recorder) fault(id int, state string) {
-	r.add(time.Now(), func(at float64) {
-		s := &r.world.Servers[id-1]
-		before := *s
-		r.away[id] = state == "down" || state == "paused"
-		if state != "resumed" { // then the next report says what it is
-			s.State = state
-		}
-		if state == "down" {
-			r.story.Role(r.world.Servers, before, *s, at) // FaultText has the sentence
-		}
-		if state == "starting" {
-			ahead := slices.MaxFunc(r.world.Servers, func(a, b page.Server) int { return cmp.Compare(a.Commit, b.Commit) })
-			r.behind[id] = restart{at, ahead.Commit}
-		}
-		s.Notes = page.RoleNotes(before, *s)
-		text := page.FaultText(r.world.Servers, id, before.State, state)
-		r.frame(&page.Line{Text: text, Turn: "fault", Since: at})
-	})
-}
-
-// cut notes the connections that are broken now.
-func (r *recorder) cut(cuts [][2]int) {
-	cuts = slices.Clone(cuts)
-	r.add(time.Now(), func(at float64) {
-		text := "All connections work again."
-		if n := len(cuts); n > 0 {
-			text = page.CutText(cuts[n-1])
-		}
-		r.world.Cut = cuts
-		r.frame(&page.Line{Text: text, Turn: "fault", Since: at})
-	})
 }

@@ -1,7 +1,6 @@
 package demo
 
 import (
-	"bufio"
 	"encoding/json"
 	"io"
 	"os"
@@ -24,7 +23,7 @@ type recording struct {
 }
 
 func newRecording(t *testing.T) *recording {
-	r := &recording{newRecorder(t.TempDir(), 3), t, map[int]page.Server{}}
+	r := &recording{newRecorder(3), t, map[int]page.Server{}}
 	for id := 1; id <= 3; id++ {
 		r.state[id] = page.Server{ID: id, State: "follower"}
 	}
@@ -151,28 +150,80 @@ func TestRecorderTellsOnceThatAServerHasCaughtUp(t *testing.T) {
 	require.Empty(t, toldAtCommit(7))
 }
 
-// On a busy machine, a server's answer to the demo can arrive after newer reports of that server.
-func TestRecorderIgnoresAnOutdatedStatus(t *testing.T) {
-	r := newRecording(t)
-	r.state[1] = page.Server{ID: 1, State: "leader", Term: 2, VotedFor: 1}
-	r.message(1, 0, 2, 0, raft.AppendEntriesArgs{Term: 2})
-	r.told(0)
-	for _, old := range []api.StatusResponse{{ID: 1, Role: "follower", Term: 1}, {ID: 1, Role: "candidate", Term: 2}, {ID: 1, Role: "leader", Term: 2}} {
-		r.status(&old)
+// hear passes on a server's waiting reports.
+func (r *recording) hear(from *reporter) {
+	for len(from.reports) > 0 {
+		line, err := json.Marshal(<-from.reports)
+		require.NoError(r.t, err)
+		require.True(r.t, r.report(line))
 	}
+}
+
+// toldSoFar is told up to the present.
+func (r *recording) toldSoFar() (page.World, []string) {
 	world, texts, _ := r.told(int(time.Since(r.began).Milliseconds()) + 1)
-	require.Empty(t, texts)
-	require.Equal(t, 1, world.Servers[0].VotedFor)
+	return world, texts
+}
+
+func TestRecorderWaitsForTheSlowestServer(t *testing.T) {
+	r := newRecording(t)
+	r.message(1, 900, 2, 901, raft.AppendEntriesArgs{Term: 1})
+	r.message(3, 300, 1, 0, raft.AppendEntriesReply{Term: 1})
+	require.WithinDuration(t, r.at(300), r.horizon(r.at(1000)), 0)
+	r.fault(3, "paused")
+	require.WithinDuration(t, r.at(900), r.horizon(r.at(1000)), 0)
+	require.WithinDuration(t, r.at(9000).Add(-maxDelay), r.horizon(r.at(9000)), 0)
+}
+
+// An overloaded server drops messages, but neither its change of role nor its log.
+func TestOverloadLosesNoState(t *testing.T) {
+	r, server := newRecording(t), newReporter(1)
+	server.role(raft.Status{State: raft.Leader, Term: 1})
+	for range 2 * maxBacklog {
+		server.message(raft.Status{}, raft.Message{From: 1, To: 2, Body: raft.AppendEntriesArgs{Term: 1}}, false)
+	}
+	server.Saved(raft.Save{CurrentTerm: 1, FirstIndex: 1, Entries: logOf(1, tickAt(1))})
+	server.role(raft.Status{State: raft.Follower, Term: 1})
+	r.hear(server)
+	world, texts := r.toldSoFar()
+	require.Contains(t, texts, "Server 1 has not heard from a majority in time, so it steps down.")
+	require.Len(t, world.Servers[0].Log, 1)
+}
+
+// A resumed server can report before the demo has recorded the resumption.
+func TestResumedLeaderStepsDown(t *testing.T) {
+	r, server := newRecording(t), newReporter(1)
+	server.role(raft.Status{State: raft.Leader, Term: 1})
+	r.hear(server)
+	r.fault(1, "paused")
+	server.role(raft.Status{State: raft.Follower, Term: 2})
+	r.hear(server)
+	r.fault(1, "resumed")
+	_, texts := r.toldSoFar()
+	require.Equal(t, []string{"Server 1 resumes. It does not know that it was paused.", "Server 1 sees term 2 and steps down."}, texts[2:])
+}
+
+func TestWriteWithoutAMajoritySaysSo(t *testing.T) {
+	for want, cuts := range map[string][][2]int{"no server can reach a majority": {{2, 3}}, "given up waiting": {{1, 3}}} {
+		r := newRecording(t)
+		r.fault(1, "down")
+		r.cut(cuts)
+		v, call := newVisitor(nil, r.recorder), page.Call{Server: 3, Attempts: 1}
+		require.NoError(t, v.tab("a").begin(wish{Path: api.PathPut, Key: "k"}))
+		v.note(call, "a")
+		v.end(call, v.tab("a"), answer{RespStatus: api.StatusNotLeader}, false)
+		_, texts := r.toldSoFar()
+		require.Contains(t, texts[len(texts)-1], want)
+	}
 }
 
 func TestRefusedVoteHasItsReason(t *testing.T) {
 	for votedFor, want := range map[raft.ServerID]string{1: "vote refused: already voted", raft.None: "vote refused: log is behind"} {
 		r, m := newRecording(t), raft.Message{From: 1, To: 2, Body: raft.RequestVoteReply{Term: 2, AskedTerm: 2}}
-		reports, out := io.Pipe()
-		Reporter(out)(raft.Status{ID: 1, Term: 2, VotedFor: votedFor}, m, false)
-		line, err := bufio.NewReader(reports).ReadBytes('\n')
-		require.NoError(t, err)
-		require.True(t, r.report(line))
+		voter, status := newReporter(1), raft.Status{ID: 1, Term: 2, VotedFor: votedFor}
+		voter.role(status)
+		voter.message(status, m, false)
+		r.hear(voter)
 		now := int(time.Since(r.began).Milliseconds()) + 1
 		r.reportOf(2, now, m, true)
 		world, _, messages := r.told(now)

@@ -3,49 +3,178 @@ package demo
 import (
 	"encoding/json"
 	"io"
-	"sync/atomic"
+	"math"
+	"slices"
+	"sync"
 	"time"
 
 	"raftkv/cmd/raftkv/page"
+	"raftkv/kvservice"
+	"raftkv/kvservice/store"
 	"raftkv/raft"
+	"raftkv/raft/server"
+	"raftkv/raft/storage"
 )
 
-// report is what a server of the demo tells the demo's page, whenever it sends or gets a message.
-// All servers run on one machine, so they have the same clock.
+const (
+	shownKeys = 6
+
+	// Even an idle server reports this often, so that the recorder knows that it has missed nothing.
+	reportEvery = 25 * time.Millisecond
+
+	// If this many reports are waiting to be printed, a server drops further routine ones.
+	maxBacklog = 1024
+)
+
+// report is what a server tells the demo whenever its state changes, and whenever it sends or receives a
+// message. All servers run on one machine, so they have the same clock.
 type report struct {
-	At      time.Time
-	Server  page.Server // without its log and data
-	Saved   raft.Index  // the end of the log on its disk
-	Message page.Message
-	Reason  string // why the server has refused a vote, if Message does not say
-	Arrived bool   // the message has arrived; otherwise it was sent
-	Missed  uint64 // reports that were dropped before this one, because there were too many
+	At time.Time
+
+	// Server has the end of the log that is on disk, and the first few keys. Its Commit is the last entry
+	// that the server has applied, so the data always follows from the entries that are shown as committed.
+	Server  page.Server
+	Changed bool // the log or the data has changed since the previous report; otherwise Server omits both
+	Keys    int  // how many keys the server has in all
+
+	Message page.Message `json:",omitzero"`
+	Reason  string       // why the server has refused a vote, if Message does not say
+	Arrived bool         // the message has arrived; otherwise it was sent
+	Expired expiry       `json:",omitzero"`
+	Missed  uint64       // reports that were dropped before this one, because there were too many
 }
 
-// Reporter returns a function for NodeConfig.ObserveMessage. It prints reports, a line each.
-func Reporter(out io.Writer) func(raft.Status, raft.Message, bool) {
-	reports := make(chan report, 1024)
-	var missed atomic.Uint64
-	go func() {
-		lines := json.NewEncoder(out)
-		for r := range reports {
-			r.Missed = missed.Swap(0)
-			if lines.Encode(r) != nil {
-				return // the demo has ended
-			}
+// reporter runs inside a server. It keeps one picture of that server and updates it at the moment of each
+// change, so every report is a state that the server has had.
+type reporter struct {
+	reports chan report
+
+	mu      sync.Mutex
+	next    report // its log and data are replaced, never changed, because waiting reports share them
+	lastKey string // the last of the shown keys, at full length
+}
+
+func newReporter(id raft.ServerID) *reporter {
+	return &reporter{reports: make(chan report, 2*maxBacklog), next: report{Server: page.Server{ID: int(id), State: "follower"}}}
+}
+
+// Reporting returns a function for kvservice.NodeConfig.Open. Its server prints reports, one per line.
+func Reporting(out io.Writer) func(server.NodeConfig, *kvservice.KVService) (kvservice.Engine, error) {
+	return func(config server.NodeConfig, _ *kvservice.KVService) (kvservice.Engine, error) {
+		r := newReporter(config.Identity.Server)
+		observe, check := config.Observe, config.CheckData
+		config.Observe = func(now raft.Status) { r.role(now); observe(now) }
+		config.CheckData = func(saved raft.PersistentState, snapshot io.Reader) error {
+			r.Saved(raft.Save{CurrentTerm: saved.CurrentTerm, VotedFor: saved.VotedFor, Reset: saved.Start, FirstIndex: saved.Start.Index + 1, Entries: saved.Entries})
+			return check(saved, snapshot)
 		}
-	}()
-	return func(now raft.Status, m raft.Message, arrived bool) {
-		r := newReport(now, page.Say(m), arrived)
-		if !arrived {
-			r.Reason = refusalReason(now, m)
+		config.ObserveMessage, config.FS, config.ShareCommands = r.message, reportingFS{reporter: r}, true
+		node, err := server.Open(config)
+		if err != nil {
+			return nil, err
 		}
+		go r.print(out, node)
+		return reportingEngine{node, r}, nil
+	}
+}
+
+// Package server calls the Saved method of a file system that has one, and package kvservice calls the
+// Applied method of an engine.
+type (
+	reportingFS struct {
+		storage.OSFS
+		*reporter
+	}
+	reportingEngine struct {
+		*server.Node
+		*reporter
+	}
+)
+
+// print writes the reports until the server or the demo ends.
+func (r *reporter) print(out io.Writer, node *server.Node) {
+	lines, tick := json.NewEncoder(out), time.Tick(reportEvery)
+	for {
 		select {
-		case reports <- r:
-		default:
-			missed.Add(1)
+		case next := <-r.reports:
+			if lines.Encode(next) != nil {
+				return
+			}
+		case <-tick:
+			r.update(func(s *page.Server) { s.Snapshot = max(s.Snapshot, int(node.Status().FirstIndex)-1) })
+		case <-node.Done():
+			return
 		}
 	}
+}
+
+// update changes the picture and reports it. It never waits for the demo. Dropping a routine report loses
+// at most a message, because the next report has the whole state.
+func (r *reporter) update(change func(*page.Server)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	before := r.next.Server
+	change(&r.next.Server)
+	now := r.next
+	r.next = report{Server: now.Server, Keys: now.Keys}
+	routine := now.Server.State == before.State && now.Server.Term == before.Term && now.Expired.Count == 0
+	if waiting := len(r.reports); waiting == cap(r.reports) || routine && waiting >= maxBacklog {
+		r.next.Changed, r.next.Missed = now.Changed, now.Missed+1
+		return
+	}
+	if now.At = time.Now(); !now.Changed {
+		now.Server.Log, now.Server.Data = nil, nil
+	}
+	r.reports <- now
+}
+
+func (r *reporter) role(now raft.Status) {
+	r.update(func(s *page.Server) {
+		s.State, s.Term, s.VotedFor, s.Leader = now.State.String(), int(now.Term), int(now.VotedFor), int(now.LeaderID)
+	})
+}
+
+func (r *reporter) message(now raft.Status, m raft.Message, arrived bool) {
+	r.update(func(*page.Server) {
+		if r.next.Message, r.next.Arrived = page.Say(m), arrived; !arrived {
+			r.next.Reason = refusalReason(now, m)
+		}
+	})
+}
+
+// Saved reports a write to the disk.
+func (r *reporter) Saved(save raft.Save) {
+	r.update(func(s *page.Server) {
+		s.Term, s.VotedFor, r.next.Changed = int(save.CurrentTerm), int(save.VotedFor), true
+		if n := int(save.Reset.Index); n != 0 {
+			s.Snapshot, s.First, s.Log = n, n+1, nil
+		}
+		if save.FirstIndex != 0 {
+			s.Log, s.First = showLog(*s, int(save.FirstIndex), save.Entries)
+		}
+	})
+}
+
+// Applied reports the state after an entry or a snapshot.
+func (r *reporter) Applied(entry raft.CommitEntry, applied store.Applied, state *store.Store) {
+	r.update(func(s *page.Server) {
+		s.Commit, r.next.Keys = int(entry.Index), state.Keys()
+		r.next.Expired = newExpiry(state.Changed()[:applied.ExpiredKeys]) // the store removes them before it executes the command
+		if entry.Kind == raft.EntrySnapshot {
+			s.Snapshot = max(s.Snapshot, s.Commit)
+		}
+		if applied.Event == store.EventDuplicate {
+			s.Log, r.next.Changed = markRepeated(*s, s.Commit), true
+		}
+		isShown := func(key string) bool { return len(s.Data) < shownKeys || key <= r.lastKey }
+		if entry.Kind == raft.EntrySnapshot || slices.ContainsFunc(state.Changed(), isShown) {
+			items, _ := state.View().Scan("", "", shownKeys, math.MaxInt)
+			s.Data, r.next.Changed = map[string]string{}, true
+			for _, item := range items {
+				s.Data[brief(item.Key)], r.lastKey = briefValue(item.Value), item.Key
+			}
+		}
+	})
 }
 
 // refusalReason returns why a server has refused a vote in its own term. For any other message, it returns "".
@@ -57,10 +186,4 @@ func refusalReason(voter raft.Status, m raft.Message) string {
 		return "already voted"
 	}
 	return "log is behind"
-}
-
-func newReport(now raft.Status, m page.Message, arrived bool) report {
-	return report{At: time.Now(), Saved: now.SavedIndex, Message: m, Arrived: arrived, Server: page.Server{
-		ID: int(now.ID), State: now.State.String(), Term: int(now.Term), VotedFor: int(now.VotedFor), Leader: int(now.LeaderID), Commit: int(now.CommitIndex),
-	}}
 }

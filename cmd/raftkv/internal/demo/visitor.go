@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -41,7 +42,7 @@ type visitor struct {
 
 // tab is a tab of a browser. For the store, each is a client of its own.
 type tab struct {
-	name   string // "you", then "tab2", "tab3", …
+	name   string // "tab1", "tab2", …
 	id     api.ClientID
 	number uint64 // of the last write
 	last   *request
@@ -72,10 +73,8 @@ func (v *visitor) tab(key string) *tab {
 	if len(v.tabs) == keptTabs {
 		clear(v.tabs)
 	}
-	t := &tab{name: "you"}
-	if v.opened++; v.opened > 1 {
-		t.name = fmt.Sprint("tab", v.opened)
-	}
+	v.opened++
+	t := &tab{name: fmt.Sprint("tab", v.opened)}
 	t.beginSession()
 	v.tabs[key] = t
 	return t
@@ -119,7 +118,7 @@ func (v *visitor) ask(ctx context.Context, t *tab, want wish) (attempts []attemp
 	for first := !want.Again; ; { // first: no server has an earlier copy
 		v.server = v.server%len(v.endpoints) + 1
 		call.Server, call.Attempts = v.server, call.Attempts+1
-		v.note(call)
+		v.note(call, want.Tab)
 		a := attempt{Server: v.server, URL: v.endpoints[v.server-1] + t.last.path, Request: string(t.last.body)}
 		answer, final := a.send(ctx, attemptTimeout)
 		attempts = append(attempts, a)
@@ -133,7 +132,7 @@ func (v *visitor) ask(ctx context.Context, t *tab, want wish) (attempts []attemp
 			if t.last.Path == wishLock && answer.RespStatus == api.StatusOK {
 				t.lock, t.token = t.last.Key, answer.Version
 			}
-			v.end(call, t, answer)
+			v.end(call, t, answer, final)
 			return attempts, nil
 		}
 		select {
@@ -192,22 +191,29 @@ func (a *attempt) send(ctx context.Context, timeout time.Duration) (got answer, 
 }
 
 // note shows a call that has begun, or that asks another server.
-func (v *visitor) note(call page.Call) {
+func (v *visitor) note(call page.Call, tab string) {
 	v.recorder.add(time.Now(), func(at float64) {
 		calls := &v.recorder.world.Clients[0].Calls
 		if call.Attempts == 1 {
 			call.Began = at
 			*calls = append(*calls, call)
 			*calls = (*calls)[max(0, len(*calls)-keptCalls):]
+			tabs := slices.Concat(v.recorder.tabs, []string{brief(tab)})
+			v.recorder.tabs, v.recorder.closeUps = tabs[len(tabs)-len(*calls):], closeUpFrames*len(v.endpoints)
+			v.recorder.frame(nil)
 			return
 		}
 		now := &(*calls)[len(*calls)-1]
 		now.Server, now.Attempts = call.Server, call.Attempts
+		if call.Attempts == 2 && !hasMajority(v.recorder.world) {
+			v.recorder.frame(&page.Line{Text: "The request has to wait, because no server can reach a majority. The client keeps retrying.", Since: at})
+		}
 	})
 }
 
-func (v *visitor) end(call page.Call, t *tab, got answer) {
-	r := *t.last
+// end shows the result of a call. All tabs get the same sentence, so it never says "you".
+func (v *visitor) end(call page.Call, t *tab, got answer, final bool) {
+	r, id := *t.last, t.id
 	v.recorder.add(time.Now(), func(at float64) {
 		calls := v.recorder.world.Clients[0].Calls
 		now := &calls[len(calls)-1]
@@ -215,18 +221,23 @@ func (v *visitor) end(call page.Call, t *tab, got answer) {
 		now.Answer, text = r.outcome(call.Server, got)
 		now.Ended, now.Duplicate = at, got.Duplicate
 		switch verb := strings.TrimPrefix(r.path, "/"); {
-		case got.RespStatus == "":
-			now.Answer = "no response"
-			text = "No server responded. Your request may still be executed later. Press Retry to get its result."
+		case !final:
+			now.Answer, text = "no result", "The client has given up waiting."
+			if !hasMajority(v.recorder.world) {
+				now.Answer, text = "no majority", "The client has given up, because no server can reach a majority."
+			}
+			if r.number != 0 {
+				text += " It cannot tell whether the write will take effect, but retrying it is safe."
+			}
 		case got.Duplicate || got.RespStatus == api.StatusDuplicateRequest:
-			text = fmt.Sprintf("The store has already seen %s, so it did not execute it again.", showRequest(t.id, r.number))
+			text = fmt.Sprintf("The store has already seen %s, so it did not execute it again.", showRequest(id, r.number))
 		case text != "":
 		case v.recorder.world.Servers[call.Server-1].State == "follower":
-			text = fmt.Sprintf("Done. Server %d forwarded your %s to the leader, and a majority of the servers have it on disk.", call.Server, verb)
+			text = fmt.Sprintf("Done. Server %d forwarded the %s to the leader, and a majority of the servers have it on disk.", call.Server, verb)
 		default:
-			text = fmt.Sprintf("Done. A majority of the servers have your %s on disk, so it is committed.", verb)
+			text = fmt.Sprintf("Done. A majority of the servers have the %s on disk, so it is committed.", verb)
 		}
-		if call.Attempts > 1 && got.RespStatus != "" {
+		if call.Attempts > 1 && final {
 			text += fmt.Sprintf(" It took %d attempts and %.0f ms.", call.Attempts, now.Ended-now.Began)
 		}
 		v.recorder.frame(&page.Line{Text: text, Turn: "call", Since: now.Began})

@@ -68,7 +68,7 @@ function slowMotion (t0, t1) {
   const events = [ // at one time, a message arrives, then a server changes, and then what it sends gets lost
     ...messages.filter(m => m.Arrived).map(m => ({ at: m.Arrived, Message: m })), ...notes, ...messages.filter(m => !m.Arrived).map(m => ({ at: m.Sent, Message: m }))
   ].sort((a, b) => a.at - b.at)
-  const times = new Set([t0, t1, ...events.map(e => e.at), ...messages.map(m => m.Sent)])
+  const times = new Set([t0, t1, ...frames.map(f => f.World.Now).filter(t => t > t0), ...events.map(e => e.at), ...messages.map(m => m.Sent)])
   const steps = [...times].filter(t => t <= t1).sort((a, b) => a - b).map(Now => ({ World: { ...frames[frameAt(frames, Now)].World, Now } }))
   steps.slowest = Infinity
   return { steps, rows: events.map(e => ({ ...e, Frame: frameAt(steps, e.at), SentIn: e.Message && frameAt(steps, e.Message.Sent) })) }
@@ -125,7 +125,16 @@ function pause (stops) {
   tell()
 }
 
+// personalise adapts a frame, which all tabs share, to this tab: “You” has only the calls that were made here.
+function personalise ({ World: { Clients: [you] }, Line: line, Tabs: tabs }) {
+  if (!tabs) return
+  if (line?.Turn === 'call' && tabs.at(-1) !== tab) line.Text = `Another tab sent “${you.Calls.at(-1).Text}”. ${line.Text}`
+  you.Calls = you.Calls.filter((_, i) => tabs[i] === tab)
+}
+
 function take (frame) {
+  personalise(frame)
+  frame.Keys?.forEach((count, i) => { frame.World.Servers[i].Keys = count })
   frames.push(frame); arrived = performance.now()
   if (frames.length === 1) start = frame.World.Now
   if (frames.length > 2000) frames.splice(0, 1000)
@@ -173,12 +182,14 @@ async function ask (wish) {
   say(`Nothing was sent: ${(await answer.text()).trim()}.`)
 }
 
+const clip = (text, most) => text.length > most ? `${text.slice(0, most / 2)} … ${text.slice(-most / 2)}` : text
+
 function showWire (all, keep) {
   const quote = s => `'${s.replaceAll("'", `'\\''`)}'`
   const shown = all.length > 4 ? [...all.slice(0, 1), ...all.slice(-2)] : all
   const html = shown.map(a => {
     const command = `curl -H 'Content-Type: application/json' -d ${quote(a.Request)} ${a.URL}`
-    return `<div><pre>${safe(command)}</pre><button data-copy="${safe(command)}">Copy</button><pre class="answer">${a.Error ?? safe(a.Answer).replace('&quot;Duplicate&quot;:true', '<mark>$&</mark>')}</pre></div>`
+    return `<div><pre>${safe(clip(command, 600))}</pre><button data-copy="${safe(command)}">Copy</button><pre class="answer">${a.Error ?? safe(clip(a.Answer, 600)).replace('&quot;Duplicate&quot;:true', '<mark>$&</mark>')}</pre></div>`
   })
   if (all.length > shown.length) html.splice(1, 0, `<p>… ${all.length - shown.length} more attempts …</p>`)
   $('wire').hidden = false
@@ -191,7 +202,7 @@ let watching = null // ends the watch
 async function watch (key) {
   unwatch()
   const { signal } = watching = new AbortController()
-  const report = html => { $('watching').firstChild.innerHTML = `You are watching <b>${safe(key)}</b>. ${html}` }
+  const report = html => { $('watching').firstChild.innerHTML = `You are watching <b>${safe(clip(key, 40))}</b>. ${html}` }
   $('watching').hidden = false
   report('')
   for (let tag = ''; !signal.aborted;) {
@@ -199,7 +210,7 @@ async function watch (key) {
     const got = a?.Answer && JSON.parse(a.Answer)
     if (signal.aborted) return
     if (got?.Tag) {
-      const holds = got.Items?.length ? `it holds <mark>${safe(got.Items[0].Value)}</mark>` : 'it is <mark>absent</mark>'
+      const holds = got.Items?.length ? `it holds <mark>${safe(clip(got.Items[0].Value, 60))}</mark>` : 'it is <mark>absent</mark>'
       report(`Server ${a.Server} says: ${holds}${tag ? '' : '. Now write it'}.`)
       if (!tag) showWire([a], false)
       tag = got.Tag

@@ -79,6 +79,7 @@ function drawLogs (box, world) {
   const logs = new Map(world.Servers.map(s => [s, lastEntries(s)]))
   const ends = new Map() // of each column: its first index, and its last
   for (const log of logs.values()) for (const [i, e] of log) ends.set(i, Math.max(ends.get(i) ?? 0, i + (e.More ?? 0)))
+  for (const s of world.Servers) if (s.Snapshot && !s.Log?.length && !ends.has(s.Snapshot)) ends.set(s.Snapshot, s.Snapshot)
   const indexes = [...ends.keys()].sort((a, b) => a - b)
   const heads = indexes.map(i => `<th scope="col">${i}${ends.get(i) > i ? '–' + ends.get(i) : ''}</th>`)
   const rows = ['<caption><span>Each server’s log<span class="more">: its commands, in order</span></span></caption>', `<thead><tr><td class="who"></td>${heads.join('')}<td class="rest"></td></tr></thead>`]
@@ -93,14 +94,14 @@ function drawLogs (box, world) {
     const cells = indexes.map(i => {
       const e = logs.get(s).get(i) ?? (s.Log?.length > shownEntries ? s.Log[i - (s.First || 1)] : null)
       if (i <= s.Snapshot) return i > indexes[0] ? '' : `<td colspan="${indexes.filter(j => j <= s.Snapshot).length}"><div class="entry t0 gone"><small>in place of entries 1 to ${s.Snapshot}</small>snapshot</div></td>`
-      if (!e) return '<td></td>'
+      if (!e) return i < s.First ? '<td class="earlier" title="Only the end of this log is shown">…</td>' : '<td></td>'
       const last = i + (e.More ?? 0); const sure = last <= s.Commit
       const text = e.More ? `${e.More + 1} ${safe(e.Text)}s` : safe(e.Text)
       const about = `${text}: ${e.More ? `entries ${i} to ${last}` : 'entry ' + i} of term ${e.Term}, ${e.By ? safe(e.By) + ', ' : ''}${sure ? 'committed' : 'not known to be committed'}${e.Repeated ? '; it is a duplicate and was skipped' : ''}${housekeeping.has(e.Text) ? '; ' + housekeeping.get(e.Text) : ''}`
       return `<td><div role="img" aria-label="${about}" class="entry ${color(e.Term)}${sure ? ' sure' : ''}${housekeeping.has(e.Text) ? ' own' : ''}${e.Text.startsWith('voters ') ? ' whole' : e.Text.length <= 20 ? ' short' : ''}" title="${about}"><small>${e.By ? safe(e.By) + ' · ' : ''}term ${e.Term}</small><span>${e.Repeated ? `<s>${text}</s><em>duplicate</em>` : text}</span></div></td>`
     })
     const data = Object.entries(s.Data ?? {}).map(([key, value]) => `<b>${safe(key)} = ${safe(value)}</b>`).join(' ')
-    const holds = s.Unsaved > 0 ? `the last ${s.Unsaved} not yet on disk` : s.State === 'down' ? (s.Log?.length ? whileDown : '') : data && 'data: ' + data
+    const holds = s.Unsaved > 0 ? `the last ${s.Unsaved} not yet on disk` : s.State === 'down' ? (s.Log?.length ? whileDown : '') : data && `data${s.Keys > Object.keys(s.Data).length ? ` (${s.Keys.toLocaleString('en')} keys)` : ''}: ${data}`
     const notes = [
       s.Reads && `<mark>${s.Reads === 1 ? '1 pending read' : s.Reads + ' pending reads'}</mark>`,
       s.Voters && `voters: <b>${s.OldVoters ? s.OldVoters + ' &amp; ' : ''}${s.Voters}</b>`,

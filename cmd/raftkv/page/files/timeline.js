@@ -18,6 +18,16 @@ function rolesIn (frames, t0, now) {
   return spans
 }
 
+// cutsIn returns the connections that were cut during a span of time, or earlier and are still cut, with the time of each cut.
+function cutsIn (frames, t0, now) {
+  const all = []; let open = new Map()
+  for (const { World: world } of frames.slice(frameAt(frames, t0), frameAt(frames, now) + 1)) {
+    open = new Map(world.Cut?.map(pair => [String(pair), open.get(String(pair)) ?? { pair, at: world.Now }]))
+    all.push(...open.values())
+  }
+  return [...new Set(all)].filter(cut => cut.at > t0 || open.get(String(cut.pair)) === cut)
+}
+
 const steps = [1000, 2000, 5000, 10000]
 
 function drawLanes (svg, frames, t0, now) {
@@ -79,11 +89,10 @@ function drawLanes (svg, frames, t0, now) {
       if (call.Attempts > 1 && x1 - x0 > 4) above.push(`<text class="role t0" text-anchor="end" x="${x0 - 5}" y="${y(c.ID) + 4}">${call.Ended ? 'waited' : 'waiting'} ${(end - call.Began).toFixed(0)} ms</text>`)
     }
   }
-  // A cut joins the two rows that cannot reach each other.
-  const cuts = world.Cut ?? []
-  cuts.forEach(([a, b], i) => {
-    const cx = 14 + 16 * i; const gap = y(a) + serverHeight / 2
-    out.push(`<g class="cut" stroke="var(--bad)" stroke-width="2" fill="var(--bad)"><title>${serverName(a)} and ${serverName(b)} cannot reach each other</title>` +
+  // A cut joins the two rows that cannot reach each other. An old cut that still holds stays at the left edge.
+  cutsIn(frames, t0, now).forEach(({ pair: [a, b], at }, i) => {
+    const cx = Math.max(x(at), 8 + 12 * i); const gap = y(a) + serverHeight / 2
+    above.push(`<g class="cut" stroke="var(--bad)" stroke-width="2" fill="var(--bad)"><title>${serverName(a)} and ${serverName(b)} were disconnected</title>` +
       `<path d="M${cx} ${y(a)}V${gap - 6}m-6 3l12 -6m0 6l-12 6m6 -3V${y(b)}"/><circle cx="${cx}" cy="${y(a)}" r="2.5"/><circle cx="${cx}" cy="${y(b)}" r="2.5"/></g>`)
   })
   out.push(`<path class="now" d="M${x(now)} 0V${height}"/>`, ...above)
