@@ -257,3 +257,18 @@ func TestCrashIsRecordedBeforeTheProcessHasEnded(t *testing.T) {
 	require.Equal(t, 1, recorded)
 	require.Len(t, r.events, 1)
 }
+
+func TestLeaderHasTheEntriesThatItSends(t *testing.T) {
+	r, leader, entries := newRecording(t), newReporter(1), []raft.LogEntry{{Term: 1, Kind: raft.EntryEmpty}}
+	leader.Saved(raft.Save{CurrentTerm: 1, FirstIndex: 1})
+	for to := range raft.ServerID(2) {
+		leader.message(raft.Status{}, raft.Message{From: 1, To: to + 2, Body: raft.AppendEntriesArgs{Term: 1, Entries: entries}}, false)
+	}
+	for _, unsaved := range []int{1, 0} {
+		r.hear(leader)
+		world, _ := r.toldSoFar()
+		require.Len(t, world.Servers[0].Log, 1)
+		require.Equal(t, unsaved, world.Servers[0].Unsaved)
+		leader.Saved(raft.Save{CurrentTerm: 1, FirstIndex: 1, Entries: entries})
+	}
+}

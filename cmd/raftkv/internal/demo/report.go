@@ -31,7 +31,7 @@ const (
 type report struct {
 	At time.Time
 
-	// Server has the end of the log that is on disk, and the first few keys. Its Commit is the last entry
+	// Server has the end of the log, and the first few keys. Its Commit is the last entry
 	// that the server has applied, so the data always follows from the entries that are shown as committed.
 	Server  page.Server
 	Changed bool // the log or the data has changed since the previous report; otherwise Server omits both
@@ -118,6 +118,10 @@ func (r *reporter) update(change func(*page.Server)) {
 	now := r.next
 	r.next = report{Server: now.Server, Keys: now.Keys}
 	routine := now.Server.State == before.State && now.Server.Term == before.Term && now.Expired.Count == 0
+	if routine && before.Commit < now.Server.Commit && now.Server.Commit < now.Server.First { // the entry is off the page
+		r.next.Changed, r.next.Missed = now.Changed, now.Missed
+		return
+	}
 	if waiting := len(r.reports); waiting == cap(r.reports) || routine && waiting >= maxBacklog {
 		r.next.Changed, r.next.Missed = now.Changed, now.Missed+1
 		return
@@ -135,9 +139,17 @@ func (r *reporter) role(now raft.Status) {
 }
 
 func (r *reporter) message(now raft.Status, m raft.Message, arrived bool) {
-	r.update(func(*page.Server) {
+	r.update(func(s *page.Server) {
 		if r.next.Message, r.next.Arrived = page.Say(m), arrived; !arrived {
 			r.next.Reason = refusalReason(now, m)
+		}
+		// A leader sends its new entries before it writes them. They must not appear in a follower's log first.
+		if args, ok := m.Body.(raft.AppendEntriesArgs); ok && !arrived && int(args.Term) == s.Term {
+			end := indexAt(*s, len(s.Log))
+			if known := end - 1 - int(args.PrevLogIndex); 0 <= known && known < len(args.Entries) {
+				s.Log, s.First = showLog(*s, end, args.Entries[known:])
+				s.Unsaved, r.next.Changed = s.Unsaved+len(args.Entries)-known, true
+			}
 		}
 	})
 }
@@ -145,7 +157,7 @@ func (r *reporter) message(now raft.Status, m raft.Message, arrived bool) {
 // Saved reports a write to the disk.
 func (r *reporter) Saved(save raft.Save) {
 	r.update(func(s *page.Server) {
-		s.Term, s.VotedFor, r.next.Changed = int(save.CurrentTerm), int(save.VotedFor), true
+		s.Term, s.VotedFor, s.Unsaved, r.next.Changed = int(save.CurrentTerm), int(save.VotedFor), 0, true
 		if n := int(save.Reset.Index); n != 0 {
 			s.Snapshot, s.First, s.Log = n, n+1, nil
 		}

@@ -277,7 +277,7 @@ addEventListener('keydown', e => {
   if (e.key === 'Escape' && !$('help').open && !closeMenus()) { $('sheet').focus(); go(null) } // where all shortcuts work
   shortcut(e, { ArrowLeft: does.before, ArrowRight: does.after, ' ': does.play, s: () => $('again').click() })
 })
-addEventListener('resize', () => { show.done = null; tell() })
+addEventListener('resize', () => { show.done = drawLogs.columns = null; tell() })
 say('Connecting to the demo …')
 requestAnimationFrame(show)
 receive()

@@ -55,12 +55,12 @@ function drawLanes (svg, frames, t0, now) {
 
   const paths = {} // one SVG path for all lines of the same style, which is quicker to draw
   const stroke = (look, line) => { paths[look] = (paths[look] ?? '') + line }
-  const lastBeat = {}
+  const lastDrawn = {}
   for (const m of messagesIn(frames, t0, now)) {
     const faint = m.Kind === 'beat' || m.Kind === 'ack'
-    const link = m.From + ' ' + m.To; const x0 = x(m.Sent)
-    if (m.Kind === 'ack' || (faint && x0 - lastBeat[link] < 8)) continue // too many to tell apart
-    if (faint) lastBeat[link] = x0
+    const link = `${m.From} ${m.To} ${m.Kind}`; const x0 = x(m.Sent)
+    if (m.Kind === 'ack' || ((faint || m.Kind === 'append') && x0 - lastDrawn[link] < 8)) continue // too many to tell apart
+    lastDrawn[link] = x0
     const y0 = y(m.From); const y1 = y(m.To); const x1 = x(m.Arrived || m.Sent) + (m.Arrived ? 0 : 10)
     const part = m.Arrived ? Math.min(1, (now - m.Sent) / (m.Arrived - m.Sent || 1)) : 0.4
     const ex = x0 + (x1 - x0) * part; const ey = y0 + (y1 - y0) * part
