@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -79,6 +80,8 @@ func LessonNumbered(number int) *Lesson {
 type Remark struct {
 	At   int
 	Text string // "" ends the remark before
+
+	StartAgain bool `json:",omitzero"` // the run is a dead end, so the page makes that button the primary one
 }
 
 // unfinished is the remark at the end of a run in which nothing has gone wrong, but too little was done.
@@ -86,20 +89,32 @@ const unfinished = "The run has ended with the task unfinished. Do something now
 
 // judge returns the first frame at which a lesson is solved, or 0, and the remarks before that frame.
 func (l Lesson) judge(run []page.Frame) (solved int, remarks []Remark) {
-	said := ""
+	said, stuck := "", ""
 	for i := range run {
 		if l.solved(run[:i+1]) {
 			return i, remarks
 		}
-		text := l.missed(run[:i+1])
+		stuck = cmp.Or(stuck, deadEnd(run[:i+1]))
+		text := cmp.Or(stuck, l.missed(run[:i+1]))
 		if text == "" && i == len(run)-1 {
 			text = unfinished
 		}
 		if text != said {
-			remarks, said = append(remarks, Remark{i, text}), text
+			remarks, said = append(remarks, Remark{i, text, stuck != ""}), text
 		}
 	}
 	return 0, remarks
+}
+
+// deadEnd returns a remark if the last step of a run has spoilt it for any lesson.
+func deadEnd(run []page.Frame) string {
+	for i, now := range latest(run).Servers {
+		if was := run[max(len(run)-2, 0)].World.Servers[i]; was.State == "down" && now.Term < was.Term {
+			return fmt.Sprintf("Server %d has forgotten what it promised the others, so Raft’s guarantees no longer hold. "+
+				"Servers get a disk only in part 3. Press Start again, and solve this task without a restart.", now.ID)
+		}
+	}
+	return when(turns(run, "broken"), "The run has stopped before the task was done. Press Start again.")
 }
 
 // when returns a text if a condition holds.
@@ -176,7 +191,7 @@ var Lessons = append([]Lesson{{
 	},
 	missed: func(run []page.Frame) string {
 		if down(latest(run)) > 1 {
-			return "Too many servers are down: there is no majority left, so nothing can be committed. Restart one."
+			return "Too many servers are down: there is no majority left, so nothing can be committed. Press Start again, and crash only one."
 		}
 		return when(lastCommitted(latest(run)) > 0, "A command is committed, but the task needs one that is sent and committed while a server is down.")
 	},
@@ -215,7 +230,7 @@ var Lessons = append([]Lesson{{
 		switch now := latest(run); {
 		case lastCommitted(now) > 0 && !conflict(now):
 			return "This entry is committed, so every later leader will have it. Isolate the leader before it gets a command."
-		case healed.in(run) && len(requests(run)) == 0 && !slices.ContainsFunc(now.Servers, func(s page.Server) bool { return slices.ContainsFunc(s.Log, isCommand) }):
+		case healed.in(run) && len(requests(run)) == 0 && !atServer(func(_, s page.Server) bool { return slices.ContainsFunc(s.Log, isCommand) }).in(run):
 			return "The leader got no command while it was isolated, so it has no entry to lose. Press Start again."
 		}
 		return ""
@@ -280,7 +295,7 @@ var Lessons = append([]Lesson{{
 		})
 	},
 	missed: func(run []page.Frame) string {
-		return when(len(leaders(run)) > 1, "There is a new leader, but the old one has crashed or has heard of the new term. It must keep running but hear nothing.")
+		return when(len(leaders(run)) > 1, "There is a new leader, but the old one has crashed or has heard of the new term. It must keep running but hear nothing. Press Start again.")
 	},
 	Way: "part=part1&seed=5&do=18:isolate+1", Wrong: "part=part1&seed=5&do=18:crash+1",
 }, {
@@ -290,7 +305,9 @@ var Lessons = append([]Lesson{{
 	Steps: []Step{press(4, "Crash"), press(2, "Crash"), untilLeader, pressSend, untilDone},
 	Done:  "Three out of five is a majority. Six servers would still tolerate only two failures.",
 	solved: func(run []page.Frame) bool {
-		return callEnds(func(c page.Call) bool { return twoDownSince(run, c.Began) }).justNow(run) && leaderCrashed.in(run)
+		return down(latest(run)) == 2 && callEnds(func(c page.Call) bool { // a third server may have been down for a while
+			return !ever(run, func(f page.Frame) bool { return f.World.Now >= c.Began && down(f.World) < 2 })
+		}).justNow(run) && leaderCrashed.in(run)
 	},
 	missed: func(run []page.Frame) string {
 		if down(latest(run)) > 2 {

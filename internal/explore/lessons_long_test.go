@@ -29,7 +29,7 @@ func TestLessonsWithTheirBugs(t *testing.T) {
 			files, err := bug[0].Apply(root)
 			require.NoError(t, err)
 			out, err := files.Go(t.Context(), root, "test", "./internal/explore", "-v", "-tags", "long",
-				"-run", "IgnoreTheNarration|StepsMatchTheWay|TicksAreEarned", "-planted", bug[0].Name)
+				"-run", "IgnoreTheNarration|StepsMatchTheWay|TicksAreEarned|AdviceLeads", "-planted", bug[0].Name)
 			require.NoError(t, err, out)
 			require.Contains(t, out, "--- PASS: TestStepsMatchTheWay/")
 			t.Log(out)
