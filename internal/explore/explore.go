@@ -8,6 +8,7 @@
 //	store.go      the store as a server of that cluster
 //	frames.go     a frame for each event
 //	sentences.go  what has happened in a frame
+//	tally.go      a candidate's votes, and a leader's nextIndex and matchIndex
 //	snapshots.go reads.go members.go   what parts 6, 7 and 8 add
 //	lessons.go    the lessons; lessons_later.go has those on parts 6 to 8
 //	checks.go     what lessons ask about the state of a run; events.go has the same for its steps
@@ -40,7 +41,17 @@ type Run struct {
 	About    string        `json:",omitzero"` // what a recorded run is
 	Error    string        `json:",omitzero"` // why there are no frames
 
+	Tallies  Tallies   `json:",omitzero"`
+	Comments []Comment `json:",omitzero"` // of a story
+
 	Insides map[int][]Inside `json:",omitzero"` // by frame, for the steps of a student's server
+}
+
+// Comment is a comment in a story, which the page shows as narration.
+type Comment struct {
+	At    int // the frame
+	Text  string
+	Scene bool `json:",omitzero"` // it introduces the steps that follow, so it stays until the next scene
 }
 
 // Follow runs a link.

@@ -29,7 +29,9 @@ type explorer struct {
 	boxes    []figure.Row   // that the frames alone do not show
 	messages map[int]flight // on their way
 	memories map[int]memory // by server
-	stale    bool           // a stale read has been told
+	tallies  Tallies
+	probes   figure.Probes
+	stale    bool // a stale read has been told
 
 	duplicating bool // the current order duplicates a message
 	timedOut    int  // the server whose election timer the current order fires, or 0
@@ -49,7 +51,7 @@ func (l link) start() (*explorer, error) {
 		g.referee = l.inspector
 	}
 	g.restart()
-	e := &explorer{game: g, story: page.NewStory(l.servers), messages: map[int]flight{}, memories: map[int]memory{}}
+	e := &explorer{game: g, story: page.NewStory(l.servers), messages: map[int]flight{}, memories: map[int]memory{}, probes: figure.Probes{}}
 	if e.broken != "" {
 		return nil, errors.New(e.broken)
 	}
@@ -101,7 +103,7 @@ func (l link) run() (Run, error) {
 			last.Messages = append(last.Messages, m.Message)
 		}
 	}
-	return Run{Frames: e.frames, Rows: figure.Rows(e.frames, false, e.boxes...)}, nil
+	return Run{Frames: e.frames, Rows: figure.Rows(e.frames, false, e.boxes...), Tallies: e.tallies}, nil
 }
 
 // event runs the next event. If there is none, it returns false.
@@ -124,6 +126,9 @@ func (e *explorer) event() bool {
 		}
 		if next.Kind == "message" && m.Arrived != 0 {
 			e.story.Arrived(m.Message)
+			if e.probes.Label(&m.Message, m.body, before.Servers[m.To-1]) {
+				m.Kind = "append" // even without entries, it must not be hidden as an idle heartbeat
+			}
 		}
 		e.world.Messages = append(e.world.Messages, m.Message)
 	}
@@ -150,6 +155,11 @@ func (e *explorer) event() bool {
 }
 
 func (e *explorer) frame(line *page.Line) {
+	if len(e.frames) > 0 {
+		if counted := e.count(); counted != "" && line != nil && line.Turn == "" {
+			line.Text += " " + counted
+		}
+	}
 	e.frames = append(e.frames, page.Frame{World: e.world, Line: line})
 	e.world.Messages = nil
 	if in, ok := e.referee.(*inspector); ok {

@@ -169,9 +169,7 @@ func (g *game) log(s *rafttest.Server) string {
 
 // progress returns what a leader knows of each follower; nothing for other servers.
 func (g *game) progress(s *rafttest.Server, which func(next, match int) int) string {
-	node := s.Node().(interface {
-		Progress(peer int) (next, match int, ok bool)
-	})
+	node := s.Node().(progressNode)
 	known := map[int]int{}
 	for _, peer := range g.c.Servers() {
 		if next, match, ok := node.Progress(peer.ID()); ok && peer != s {

@@ -9,6 +9,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"raftkv/raft"
+	"raftkv/rafttest"
 )
 
 // visitor makes up a link by giving orders to a running cluster, as a visitor of the page does.
@@ -17,6 +20,9 @@ type visitor struct {
 	random *rand.Rand
 	fields string   // of the link, without its orders
 	orders []string // those that the cluster has taken
+
+	sent map[string]raft.Body // the messages between servers, by their description
+	said map[int]string       // rafttest's own text for each message, by number
 }
 
 // newVisitor follows a link up to the frame that its field "at" names.
@@ -31,6 +37,9 @@ func newVisitor(t *testing.T, text string, seed int) *visitor {
 	fields.Del("at")
 	fields.Del("do")
 	v := &visitor{explorer: e, random: rand.New(rand.NewPCG(uint64(seed), 113)), fields: fields.Encode()}
+	v.sent, v.said = map[string]raft.Body{}, map[int]string{}
+	onLost := e.c.OnLost
+	e.c.OnLost = func(w rafttest.Waiting) { v.overhear(w); onLost(w) }
 	for _, o := range l.orders {
 		v.wait(o.after - (len(e.frames) - 1))
 		v.order(o.words)
@@ -41,10 +50,20 @@ func newVisitor(t *testing.T, text string, seed int) *visitor {
 
 func (v *visitor) link() string { return v.fields + "&do=" + strings.Join(v.orders, ";") }
 
+func (v *visitor) overhear(all ...rafttest.Waiting) {
+	for _, w := range all {
+		if w.Kind == "message" && (w.Number == 0 || v.said[w.Number] == "") {
+			v.sent[rafttest.Describe(w.Body)] = PaperBody(w.Body)
+		}
+		v.said[w.Number] = w.Text
+	}
+}
+
 func (v *visitor) wait(events int) {
 	for range events {
 		if v.broken == "" {
 			v.event()
+			v.overhear(v.c.Waiting()...)
 		}
 	}
 }
@@ -53,6 +72,7 @@ func (v *visitor) wait(events int) {
 func (v *visitor) order(words string) {
 	if after := len(v.frames) - 1; v.broken == "" && v.obey(words) == nil {
 		v.orders = append(v.orders, fmt.Sprintf("%d:%s", after, strings.ReplaceAll(words, " ", "+")))
+		v.overhear(v.c.Waiting()...)
 	}
 }
 
@@ -79,8 +99,8 @@ func (v *visitor) anyOrder() {
 	v.order(orders[v.random.IntN(len(orders))])
 }
 
-// randomLink returns a run of one of the parts or the store, with many faults in quick succession.
-func randomLink(t *testing.T, seed int) string {
+// randomVisit makes a run of one of the parts or the store, with many faults in quick succession.
+func randomVisit(t *testing.T, seed int) *visitor {
 	p := explorable[seed%len(explorable)]
 	servers := []int{3, 5, 3, 4, 3, 2, 5, 1}[seed/len(explorable)%8]
 	v := newVisitor(t, fmt.Sprintf("part=%s&seed=%d&servers=%d", p.name, seed, servers), seed)
@@ -88,7 +108,10 @@ func randomLink(t *testing.T, seed int) string {
 		v.wait(v.random.IntN([]int{2, 6, 30}[v.random.IntN(3)]))
 		v.anyOrder()
 	}
-	return v.link()
+	for end := v.c.Now() + runsOn; v.c.Now() < end && v.broken == "" && len(v.c.Waiting()) > 0; {
+		v.wait(1)
+	}
+	return v
 }
 
 // randomAttempt returns an attempt at a lesson: its Way, with orders left out, late or added.

@@ -94,6 +94,8 @@ func (e *explorer) hears(before page.Server, m flight) (line *page.Line, decisio
 		decision = fmt.Sprintf("Server %d %s.", m.To, note)
 		box.Notes = []string{note}
 		e.boxes = append(e.boxes, box)
+	} else if why := x.Rejection(); why != "" {
+		decision = fmt.Sprintf("Server %d %s.", m.To, why)
 	}
 	return &page.Line{Text: quote(m.Message), Since: m.Sent}, decision
 }

@@ -11,14 +11,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/cmd/raftkv/page"
+	"raftkv/raft"
 )
 
 // moment is a frame of a run, with its past. Its methods work out the facts on their own, without the code
 // that writes the narration.
 type moment struct {
-	run    []page.Frame // up to the frame
-	orders []order      // of the whole run
-	words  []string     // the groups of the sentence's pattern, from 1
+	run     []page.Frame // up to the frame
+	orders  []order      // of the whole run
+	words   []string     // the groups of the sentence's pattern, from 1
+	visitor *visitor
 }
 
 func number(text string) int { n, _ := strconv.Atoi(text); return n }
@@ -28,6 +30,22 @@ func (m moment) world() page.World      { return latest(m.run) }
 func (m moment) now(id int) page.Server { return m.world().Servers[id-1] }
 func (m moment) was(id int) page.Server { return m.run[len(m.run)-2].World.Servers[id-1] }
 func (m moment) message() page.Message  { return arrived(m.world()) }
+
+// tally returns what the page shows of a server's counts in a frame.
+func (m moment) tally(id, frame int) (last Tally) {
+	for _, t := range m.visitor.tallies {
+		if t.Server == id && t.Frame <= frame {
+			last = t
+		}
+	}
+	return last
+}
+
+// request returns the AppendEntries that has arrived.
+func (m moment) request() raft.AppendEntriesArgs {
+	args, _ := m.visitor.sent[m.message().Fields].(raft.AppendEntriesArgs)
+	return args
+}
 
 // subject returns the server that has taken the frame's step. A sentence that begins with "It" is about it.
 func (m moment) subject() (was, now page.Server) {
@@ -203,6 +221,10 @@ var claims = []struct {
 	}},
 
 	// Decisions.
+	{"That makes # votes so far.", func(m moment) bool {
+		s := m.now(m.message().To)
+		return s.State == "candidate" && len(m.supporters(s.ID, "yes", s.Term)) == m.n(1)
+	}},
 	{"Server # votes for server #.", func(m moment) bool {
 		return m.now(m.n(1)).VotedFor == m.n(2) && m.now(m.n(1)).Term == m.message().Term && m.message().From == m.n(2)
 	}},
@@ -227,6 +249,17 @@ var claims = []struct {
 	}},
 
 	// Logs.
+	{"Server # rejects the request: it has no entry #.", func(m moment) bool {
+		return int(m.request().PrevLogIndex) == m.n(2) && len(m.now(m.n(1)).Log) < m.n(2)
+	}},
+	{"Server # rejects the request: its entry # is from term #, not #.", func(m moment) bool {
+		args := m.request()
+		return int(args.PrevLogIndex) == m.n(2) && hasEntry(m.now(m.n(1)), m.n(2), m.n(3)) && int(args.PrevLogTerm) == m.n(4) && m.n(3) != m.n(4)
+	}},
+	{"The leader lowers that follower’s nextIndex to #.", func(m moment) bool {
+		next := func(frame int) int { return m.tally(m.message().To, frame).Progress[m.message().From][0] }
+		return m.message().Kind == "refuse" && next(len(m.run)-1) == m.n(1) && next(len(m.run)-2) > m.n(1)
+	}},
 	{"A majority has acknowledged entry # (term #), so server # commits it.", func(m moment) bool {
 		leader, had := m.now(m.n(3)), []int{}
 		for _, s := range m.world().Servers { // in a part without a disk, a server can have lost the entry again
@@ -319,45 +352,28 @@ var claims = []struct {
 }
 
 var patterns = func() (all []*regexp.Regexp) {
-	wildcards := strings.NewReplacer("#", `(\d+)`, `\*`, `([^.]+?)`, `\$`, `.*`)
 	for _, c := range claims {
-		all = append(all, regexp.MustCompile("^"+wildcards.Replace(regexp.QuoteMeta(c.sentence))+"(?: |$)"))
+		all = append(all, Pattern(c.sentence))
 	}
 	return all
 }()
 
-// labelHolds checks the label of a message against its sender at the time of sending.
-func labelHolds(m page.Message, sender page.Server) bool {
-	var first, last, oldest, newest int
-	if n, _ := fmt.Sscanf(m.Text, "AppendEntries: entry %d (term %d)", &first, &oldest); n == 2 {
-		return hasEntry(sender, first, oldest)
-	}
-	if n, _ := fmt.Sscanf(strings.NewReplacer("(terms", "(term").Replace(m.Text), "AppendEntries: entries %d to %d (term %d to %d)", &first, &last, &oldest, &newest); n >= 3 {
-		return hasEntry(sender, first, oldest) && hasEntry(sender, last, max(oldest, newest))
-	}
-	switch m.Text {
-	case "vote granted":
-		return sender.VotedFor == m.To
-	case "vote refused: already voted":
-		return sender.VotedFor != 0 && sender.VotedFor != m.To
-	case "vote refused: log is behind":
-		return (sender.VotedFor == 0 || sender.VotedFor == m.To) && len(sender.Log) > 0
-	case "vote refused", "pre-vote refused":
-		return false // our code always has a reason
-	}
-	return m.Term == sender.Term
+// Pattern compiles a claim's sentence, so that it matches the beginning of a text.
+func Pattern(sentence string) *regexp.Regexp {
+	wildcards := strings.NewReplacer("#", `(\d+)`, `\*`, `([^.]+?)`, `\$`, `.*`)
+	return regexp.MustCompile("^" + wildcards.Replace(regexp.QuoteMeta(sentence)) + "(?: |$)")
 }
 
 // checkNarration checks every sentence and every label of some random runs. It returns how often it has met each claim.
 func checkNarration(t *testing.T, runs int) []int {
 	met, labels := make([]int, len(claims)), 0
 	for seed := range runs {
-		text := randomLink(t, seed)
+		v := randomVisit(t, seed)
+		text, run := v.link(), v.frames
 		l, err := parseLink(text)
 		require.NoError(t, err)
-		run := runLink(t, text)
 		for i, f := range run {
-			m := moment{run: run[:i+1], orders: l.orders}
+			m := moment{run: run[:i+1], orders: l.orders, visitor: v}
 			for rest := story(run[i : i+1]); rest != ""; rest = rest[len(m.words[0]):] {
 				c := slices.IndexFunc(patterns, func(p *regexp.Regexp) bool { m.words = p.FindStringSubmatch(rest); return m.words != nil })
 				require.GreaterOrEqual(t, c, 0, "no claim matches %q in %s&at=%d", rest, text, i)
@@ -367,16 +383,14 @@ func checkNarration(t *testing.T, runs int) []int {
 			for _, s := range f.World.Servers {
 				require.False(t, slices.ContainsFunc(s.Log, func(e page.Entry) bool { return e.Repeated && !strings.Contains(e.Text, "=") }),
 					"only a write is skipped as a duplicate, in %s&at=%d", text, i)
-			}
-			for _, message := range f.World.Messages {
-				sent := slices.IndexFunc(run, func(f page.Frame) bool { return f.World.Now == message.Sent })
-				isCopy := strings.HasPrefix(moment{run: run[:sent+1], orders: l.orders}.order(), "message double")
-				if message.ID != 0 && message.From > 0 && message.To > 0 && !isCopy {
-					require.True(t, labelHolds(message, run[sent].World.Servers[message.From-1]), "%q is false in %s&at=%d", message.Text, text, sent)
-					labels++
+				if tally := m.tally(s.ID, i); s.State == "candidate" {
+					require.Equal(t, m.supporters(s.ID, "yes", s.Term), tally.Votes, "%s&at=%d", text, i)
+				} else {
+					require.True(t, tally.Votes == nil && (s.State == "leader" || len(tally.Progress) == 0), "%s&at=%d", text, i)
 				}
 			}
 		}
+		labels += v.checkLabels(t, l.orders)
 	}
 	sentences := 0
 	for _, n := range met {

@@ -54,6 +54,17 @@ func (x Exchange) Decision() (note, reason string) {
 	return "", ""
 }
 
+// Rejection says why the receiver has rejected an AppendEntries that does not match its log, or returns "".
+// It continues a sentence like Decision's note, but log repair is too common to deserve a box.
+func (x Exchange) Rejection() string {
+	args, _ := x.Message.(raft.AppendEntriesArgs)
+	reply, replied := x.Reply.(raft.AppendEntriesReply)
+	if why := mismatch(x.Now, args); replied && !reply.Success && int(args.Term) == x.Now.Term && why != "" {
+		return "rejects the request: " + why
+	}
+	return ""
+}
+
 func (x Exchange) vote(request raft.RequestVoteArgs) (note, reason string) {
 	reply, replied := x.Reply.(raft.RequestVoteReply)
 	taken := int(request.Term) == x.Was.Term && x.Was.VotedFor != 0 && x.Was.VotedFor != x.From

@@ -10,8 +10,10 @@
 //	figure.go    the selection, and the fields of a link that set it
 //	rows.go      what happens in a frame
 //	decision.go  what a server refuses or ignores, and why
+//	probes.go    the requests that repair a log
 //	rails.go     where the line of a message runs
 //	svg.go       the drawing
+//	style.go     its fonts, lines and colours
 package figure
 
 import (

@@ -22,24 +22,6 @@ const (
 	margin     = 80 // the space for the servers' names, left of the logs
 )
 
-// style is the style sheet of a picture. The classes t1 to t6 are the colours of the terms, which
-// repeat after six terms.
-const style = `<style>
-svg{--paper:#fff;--ink:#1c1b22;--soft:#625f6b;--line:#e3e0d6;--bad:#b3261e;--lit:#ffe58a;font:13px system-ui,"Segoe UI",Roboto,Helvetica,Arial,sans-serif}
-.t0{--c:var(--ink)}.t1{--c:#2563c9}.t2{--c:#b45309}.t3{--c:#0f766e}.t4{--c:#a8328f}.t5{--c:#66660f}.t6{--c:#5b46c9}
-@media(prefers-color-scheme:dark){svg{--paper:#1d1d24;--ink:#edecf2;--soft:#a9a6b4;--line:#34333e;--bad:#ff9187;--lit:#6b560a}
-.t1{--c:#82b1ff}.t2{--c:#ffb264}.t3{--c:#5ed3c4}.t4{--c:#f09adb}.t5{--c:#cfcd63}.t6{--c:#b5a8ff}}
-text{fill:var(--ink);text-anchor:middle}path{fill:none;stroke:var(--c);stroke-width:1.5}
-.sheet{fill:var(--paper);stroke:var(--line)}.name{font-weight:700;font-size:14px}.soft{fill:var(--soft);font-size:12px}.left{text-anchor:start}
-.lane{stroke-width:2;opacity:.75}.leader{stroke-width:8}.candidate,.precandidate{stroke-width:5;stroke-dasharray:5 3}
-.down,.starting{stroke:var(--soft);stroke-dasharray:2 5}.rule{stroke:var(--line)}.lost{stroke:var(--bad);stroke-width:2.5}
-.tip,.sent{fill:var(--c);stroke:none}.says{paint-order:stroke;stroke:var(--paper);stroke-width:6px;stroke-linejoin:round}
-.box{fill:var(--paper);stroke:var(--c);stroke-width:1.5}.in{fill:var(--c);font-weight:600}
-.box.over{fill-opacity:.8}.box.decision{fill:var(--lit);stroke-width:2}.decision .says{stroke:var(--lit)}
-.sure .box{fill:var(--c)}.sure text{fill:var(--paper)}.small{font-size:10.5px;font-weight:400}.gone .box{stroke-dasharray:2 3}.again{text-decoration:line-through}
-</style>
-`
-
 // drawing is an SVG picture that is built from top to bottom. y is its current height.
 type drawing struct {
 	strings.Builder
@@ -47,7 +29,8 @@ type drawing struct {
 	boxes    strings.Builder // of the notes, which cover the arrows that pass them
 	rails    rails
 	width, y int
-	columns  []int // from left to right: a server's ID, or a negative number for a client
+	margins  map[int]int // the extra room beside the outer columns: -1 for left, 1 for right
+	columns  []int       // from left to right: a server's ID, or a negative number for a client
 }
 
 func (d *drawing) add(format string, args ...any) { fmt.Fprintf(d, format+"\n", args...) }
@@ -60,7 +43,21 @@ func (d *drawing) x(column int) int {
 	if column == 0 {
 		return d.width / 2
 	}
-	return (2*slices.Index(d.columns, column) + 1) * d.width / (2 * len(d.columns))
+	return d.margins[-1] + (2*slices.Index(d.columns, column)+1)*d.inner()/(2*len(d.columns))
+}
+
+// inner returns the width that the columns share.
+func (d *drawing) inner() int { return d.width - d.margins[-1] - d.margins[1] }
+
+// addMargin widens a narrow picture if a rail passes a highlighted box in an outer column. The box can then
+// stand beside the rail. If it covered the rail, the message would seem to come from that decision.
+func (d *drawing) addMargin(rows []Row) {
+	all, outer := d.railsOf(rows), map[int]int{d.columns[0]: -1, d.columns[len(d.columns)-1]: 1}
+	for i, r := range rows {
+		if way := outer[r.Column]; r.Decision && d.width < wide && all.width(i, r.Column, -way) > 0 {
+			d.margins, d.width = map[int]int{way: wide - d.width}, wide
+		}
+	}
 }
 
 // clampX moves the centre x of a shape with this width so that the whole shape is inside the picture.
@@ -73,8 +70,8 @@ func colour(term int) string {
 	return fmt.Sprint("t", (term-1)%6+1)
 }
 
-// number matches the space before a number. wrap does not break a line there.
-var number = regexp.MustCompile(` (\d)`)
+// number matches the space before a number or an equals sign. wrap does not break a line there.
+var number = regexp.MustCompile(` ([\d=])`)
 
 // wrap breaks texts into lines that fit a width, and also returns the width of the longest line.
 // If that takes no extra line, it breaks a text after its colon or before its parenthesis.
@@ -130,6 +127,7 @@ func (s *selection) svg(rows []Row) []byte {
 	if _, width := entryWidths(slices.Concat(before, after)); withLogs {
 		d.width = max(d.width, width)
 	}
+	d.addMargin(rows)
 	differ := slices.ContainsFunc(before, func(o page.Server) bool { return !slices.Equal(o.Log, before[0].Log) })
 	if withLogs && differ && !slices.Contains(s.hidden, "before") {
 		d.logs("Initial logs", before)
@@ -140,7 +138,7 @@ func (s *selection) svg(rows []Row) []byte {
 	// The lanes, which are the vertical lines of the columns, must be drawn first, behind the rows.
 	// But the heights at which a lane changes its look are known only after the rows are laid out.
 	// So the rows go into a separate drawing, which is added after the lanes.
-	above := &drawing{width: d.width, y: d.y, columns: d.columns}
+	above := &drawing{width: d.width, margins: d.margins, y: d.y, columns: d.columns}
 	top, heights := d.y, map[int]int{} // heights has the y coordinate of each frame's last row
 	above.rails = d.railsOf(rows)
 	ends := []int{top} // ends[i+1] is the y coordinate below row i
@@ -277,7 +275,7 @@ func (d *drawing) note(row int, r Row, server page.Server) {
 	lines, width := wrap(maxWidth, r.Notes...)
 	aside := min(d.rails.width(row, r.Column, -1), 1) - min(d.rails.width(row, r.Column, 1), 1) // away from the rails
 	if room := d.room(r.Column, aside) + 6; aside != 0 && boxWidth(width) > room {
-		if narrower, w := wrap(textWidth(room), r.Notes...); len(narrower) <= len(lines)+1 && boxWidth(w) <= room && !r.Decision {
+		if narrower, w := wrap(textWidth(room), r.Notes...); len(narrower) <= len(lines)+1 && boxWidth(w) <= room {
 			lines, width = narrower, w
 		} else { // the box covers the rails
 			aside = 0
@@ -306,9 +304,9 @@ func textWidth(box int) int { return (box - 16) * 8 / 9 }
 // room returns how far a box can reach from a column's lane to one side. A box that touched the next lane
 // would seem to belong to that server too.
 func (d *drawing) room(column, way int) int {
-	gap := d.width / len(d.columns)
+	gap := d.inner() / len(d.columns)
 	if next := slices.Index(d.columns, column) + way; next < 0 || next >= len(d.columns) {
-		return gap/2 - 6
+		return d.margins[way] + gap/2 - 6
 	}
 	return gap - 16
 }

@@ -43,19 +43,21 @@ func newParser(file string) *parser {
 type parser struct {
 	story   *Story
 	servers []raft.ServerID
-	headers bool // the title has ended
-	opened  bool // the opening comment has ended
+	headers bool   // the title has ended
+	opened  bool   // the opening comment has ended
+	above   string // the comment lines since the last statement
 }
 
 func (p *parser) parseLine(number int, line string) error {
 	if comment, ok := strings.CutPrefix(line, "#"); ok {
 		if p.opened {
+			p.above = strings.TrimSpace(p.above + " " + strings.TrimSpace(comment))
 			return nil
 		}
 		return p.parseComment(strings.TrimSpace(comment))
 	}
 	p.opened = p.opened || p.story.Title != ""
-	text, _, _ := strings.Cut(strings.ReplaceAll(line, "\t", " "), " #")
+	text, beside, _ := strings.Cut(strings.ReplaceAll(line, "\t", " "), " #")
 	text = strings.TrimSpace(text)
 	if text == "" {
 		return nil
@@ -64,7 +66,8 @@ func (p *parser) parseLine(number int, line string) error {
 	if err != nil {
 		return err
 	}
-	p.story.statements = append(p.story.statements, statement{number, text, do})
+	p.story.statements = append(p.story.statements, statement{number, text, do, p.above, strings.TrimSpace(beside)})
+	p.above = ""
 	return nil
 }
 

@@ -56,6 +56,8 @@ type statement struct {
 	line int
 	text string
 	do   func(*world) error
+
+	above, beside string // its comments
 }
 
 // Play runs the story on servers made by newCore. If a line fails, the error names the line,

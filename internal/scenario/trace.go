@@ -24,14 +24,14 @@ func (s *Story) Trace(take func(trace.Line)) {
 			if !strings.HasPrefix(st.text, "deliver") {
 				t.now += tick
 			}
-			take(trace.Statement{At: t.now, Line: st.line, Text: st.text})
+			take(trace.Statement{At: t.now, Line: st.line, Text: st.text, Above: st.above, Beside: st.beside})
 		}
 		if err := w.perform(st); err != nil {
 			take(trace.Verdict{At: t.now, Failure: st.text, Text: err.Error()})
 			return
 		}
 		if isQuestion { // the trace has only what is true
-			take(trace.Statement{At: t.now, Line: st.line, Text: st.text})
+			take(trace.Statement{At: t.now, Line: st.line, Text: st.text, Above: st.above, Beside: st.beside})
 		}
 		for _, added := range w.servers[servers:] {
 			w.note(added, "starts")
@@ -77,7 +77,7 @@ func (t *tracer) stepped(r *trace.Record, c core.Core) {
 		return
 	}
 	step := trace.NewStep(r, 0, trace.Command)
-	step.At, step.Down = t.now, r.Note == "crash"
+	step.At, step.Down, step.Progress = t.now, r.Note == "crash", trace.ProgressOf(c)
 	if _, ok := r.Event.(raft.Message); ok {
 		step.Message, t.waiting[r.Server] = t.waiting[r.Server][0], t.waiting[r.Server][1:]
 	} else if step.Down {

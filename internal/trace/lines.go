@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"time"
 
+	"raftkv/internal/core"
 	"raftkv/raft"
 )
 
@@ -67,6 +68,10 @@ type Step struct {
 	Todo    string `json:",omitempty"`
 
 	Inside *Inside `json:",omitempty"` // only of a student's server
+
+	// A file does not have these fields.
+	Sends    []raft.Message `json:"-"` // what the step has decided to send, although it may leave later; nil if that is unknown
+	Progress map[int][2]int `json:"-"` // a leader's nextIndex and matchIndex, by follower
 }
 
 // Log says that the last step has changed a server's log. Entries replace everything from index
@@ -189,6 +194,8 @@ type Statement struct {
 	At   time.Duration
 	Line int
 	Text string
+
+	Above, Beside string `json:"-"` // the story's comments on this line
 }
 
 // Verdict is the last line: how the run has ended.
@@ -225,11 +232,25 @@ func NewStep(r *Record, message uint64, describe func([]byte) string) Step {
 		State: s.State.String(), Term: s.Term, VotedFor: s.VotedFor, Leader: s.LeaderID,
 		Commit: s.CommitIndex, Applied: s.LastApplied, Saved: s.SavedIndex, Last: s.LastIndex, Snapshot: s.SnapshotIndex,
 		Message: message, What: r.what(describe), Changes: r.changes(), Todo: todo(&r.Effects),
+		Sends: append(append([]raft.Message{}, r.Effects.Send...), r.Effects.SendAfter...),
 	}
 	if s.FirstIndex > 1 {
 		step.First = s.FirstIndex
 	}
 	return step
+}
+
+// ProgressOf returns the value of Step.Progress. It is empty unless c is a leader of package raft.
+func ProgressOf(c core.Core) map[int][2]int {
+	progress := map[int][2]int{}
+	if cm, ok := c.(*raft.ConsensusModule); ok {
+		for peer := range cm.Matches() {
+			if next, match, ok := cm.Progress(peer); ok && peer != cm.Status().ID {
+				progress[int(peer)] = [2]int{int(next), int(match)}
+			}
+		}
+	}
+	return progress
 }
 
 // NewSend returns the line for a message.

@@ -190,3 +190,21 @@ func TestBrowserDemoSlowMotionIsInView(t *testing.T) {
 	b.window(1366, 680)
 	b.picture("demo-caught-up")
 }
+
+// Long keys and values leave the newest entries in view, and a cut is drawn at the time when it was made.
+func TestBrowserDemoLongValuesAndCuts(t *testing.T) {
+	b := open(t, startDemo(t))
+	b.sendOnDemo()
+	for i := range 7 {
+		b.run(`ask({ Path: '/put', Key: 'k'.repeat(500) + %d, Value: 'v'.repeat(50000) })`, i)
+	}
+	b.await(`$('logs').textContent.match(/8 keys/g)?.length === 3`)
+	for _, width := range []int{390, 1366} {
+		b.window(width, 768)
+		require.Less(t, b.run(`$('logs').querySelector('.rest').offsetWidth`), 20.0, "empty room after the newest entry")
+	}
+	b.run(`post('live/do', 'cut 1 2').then(() => post('live/do', 'cut 1 3'))`)
+	b.await(`$('lanes').querySelector('.cut circle')?.cx.baseVal.value > $('lanes').clientWidth / 2`)
+	b.await(`$('names').textContent.includes('precandidate, isolated')`)
+	b.pictures("demo-long-values")
+}

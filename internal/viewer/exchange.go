@@ -2,6 +2,7 @@ package viewer
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"raftkv/cmd/raftkv/page"
@@ -12,11 +13,15 @@ import (
 
 // This file finds a server's decisions in a trace. A step is followed by the changes of its log and by the
 // messages that it has sent, so what the server has decided is known only when another line comes.
+//
+// The store's server can handle several messages before it sends any reply, so the messages after a step
+// need not be that step's. Its steps therefore list their own messages, in trace.Step.Sends.
 
 // exchange is the message that the latest step has handled.
 type exchange struct {
 	figure.Exchange
 	frame int
+	known bool // the step has said what it sends, so Reply is final
 }
 
 // server returns the state of a server after its latest step. Its log has the texts of the trace.
@@ -37,8 +42,11 @@ func (r *recording) beginExchange(l trace.Step) {
 		return
 	}
 	id := int(l.Server)
-	r.exchange = &exchange{figure.Exchange{Was: r.server(id), From: r.messages[l.Message].From, Message: body, Round: r.rounds[id]}, len(r.Frames)}
-	if l.Term != r.steps[l.Server].Term || l.Down {
+	r.exchange = &exchange{figure.Exchange{Was: r.server(id), From: r.messages[l.Message].From, Message: body, Round: r.rounds[id]}, len(r.Frames), l.Sends != nil}
+	if i := slices.IndexFunc(l.Sends, func(m raft.Message) bool { return int(m.To) == r.exchange.From }); i >= 0 {
+		r.exchange.Reply = l.Sends[i].Body
+	}
+	if l.Term != r.steps[l.Server].Term {
 		r.rounds[id] = 0
 	}
 	if args, ok := body.(raft.AppendEntriesArgs); ok && args.Term == l.Term {
@@ -46,14 +54,20 @@ func (r *recording) beginExchange(l trace.Step) {
 	}
 }
 
-// noteReply returns the reason for a message's arrow, if the message is a refusal that answers the latest step's request.
+// noteReply returns the reason for a message's arrow, if the message refuses a vote or a pre-vote.
 func (r *recording) noteReply(l trace.Send, body raft.Body) (reason string) {
-	x := r.exchange
-	if x == nil || x.Reply != nil || int(l.From) != x.Was.ID || int(l.To) != x.From {
-		return ""
+	if x := r.exchange; x != nil && x.known {
+		r.endExchange()
+	} else if x != nil && int(l.From) == x.Was.ID && int(l.To) == x.From {
+		x.Reply = body
+		r.endExchange()
 	}
-	x.Now, x.Reply = r.server(x.Was.ID), body
-	_, reason = x.Decision()
+	switch body.(type) {
+	case raft.RequestVoteReply, raft.PreVoteReply:
+		if m := (raft.Message{From: l.From, To: l.To, Body: body}); len(r.reasons[m]) > 0 {
+			reason, r.reasons[m] = r.reasons[m][0], r.reasons[m][1:]
+		}
+	}
 	return reason
 }
 
@@ -63,11 +77,18 @@ func (r *recording) endExchange() {
 	if x == nil {
 		return
 	}
-	r.exchange, x.Now = nil, r.server(x.Was.ID)
-	// A story sends a reply in the same step, unless the server must first save something.
-	x.Silent = r.statement != 0 && x.Reply == nil && x.Now.Term == x.Was.Term && x.Now.VotedFor == x.Was.VotedFor
-	if note, _ := x.Decision(); note != "" {
+	r.exchange, x.Now, x.Silent = nil, r.server(x.Was.ID), x.known && x.Reply == nil
+	note, reason := x.Decision()
+	if reason != "" {
+		m := raft.Message{From: raft.ServerID(x.Was.ID), To: raft.ServerID(x.From), Body: x.Reply}
+		r.reasons[m] = append(r.reasons[m], reason)
+	}
+	if note != "" {
 		r.decide(x.frame, x.Was.ID, note)
+	} else if reply, _ := x.Reply.(raft.RequestVoteReply); reply.VoteGranted {
+		r.Frames[x.frame].Line.Text += fmt.Sprintf(" Server %d votes for server %d.", r.label(x.Was.ID), r.label(x.From))
+	} else if why := x.Rejection(); why != "" {
+		r.Frames[x.frame].Line.Text += fmt.Sprintf(" Server %d %s.", r.label(x.Was.ID), why)
 	}
 }
 
@@ -81,6 +102,6 @@ func (r *recording) explainHandover(leader int) {
 // decide adds a highlighted box to a frame, and its words to the frame's sentence.
 func (r *recording) decide(frame, server int, note string) {
 	line := r.Frames[frame].Line
-	line.Text, line.Dull = strings.TrimSpace(fmt.Sprintf("%s Server %d %s.", line.Text, server, note)), false
+	line.Text, line.Dull = strings.TrimSpace(fmt.Sprintf("%s Server %d %s.", line.Text, r.label(server), note)), false
 	r.effects = append(r.effects, figure.Row{Frame: frame, Column: server, Notes: []string{note}, Decision: true})
 }

@@ -190,3 +190,15 @@ func TestFigureMessagesShareNoRail(t *testing.T) {
 		}
 	}
 }
+
+// Outside a browser, a colour from a CSS variable can come out black.
+func TestFiguresHaveLiteralColours(t *testing.T) {
+	files, err := userfile.Glob(repository.Root, "docs/figures/*.svg")
+	require.NoError(t, err)
+	for _, file := range files {
+		svg, err := os.ReadFile(file)
+		require.NoError(t, err)
+		assert.NotRegexp(t, `var\(|:\$`, string(svg), file)
+		assert.Contains(t, string(svg), "prefers-color-scheme:dark", file)
+	}
+}

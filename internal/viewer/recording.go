@@ -38,11 +38,14 @@ type recording struct {
 	disk      []trace.Field      // of server 1 in a scripted run
 
 	story    storyState
-	exchange *exchange            // nil unless the latest step has handled a message
-	bodies   map[uint64]raft.Body // of messages
-	logs     map[int][]page.Entry // by server
-	handled  map[int]page.Message // by server: the latest that has reached it
-	rounds   map[int]raft.Round   // by server: the latest that it has seen in its term
+	probes   figure.Probes
+	probed   map[uint64]page.Message   // those of messages that have arrived as probes, with their longer labels
+	reasons  map[raft.Message][]string // for the labels of refused votes that have not left yet
+	exchange *exchange                 // nil unless the latest step has handled a message
+	bodies   map[uint64]raft.Body      // of messages
+	logs     map[int][]page.Entry      // by server
+	handled  map[int]page.Message      // by server: the latest that has reached it
+	rounds   map[int]raft.Round        // by server: the latest that it has seen in its term
 
 	// Boxes for the picture that package figure cannot derive from the frames. In a frame, the causes
 	// stand before its rows and the effects after them.
@@ -54,6 +57,7 @@ func newRecording() *recording {
 		steps: map[raft.ServerID]trace.Step{}, messages: map[uint64]page.Message{}, inFlight: map[uint64]page.Message{},
 		calls: map[int]map[int]page.Call{}, names: map[int]string{}, faults: map[int]string{}, arrivals: map[uint64]float64{},
 		bodies: map[uint64]raft.Body{}, logs: map[int][]page.Entry{}, handled: map[int]page.Message{}, rounds: map[int]raft.Round{},
+		probes: figure.Probes{}, probed: map[uint64]page.Message{}, reasons: map[raft.Message][]string{},
 		story: storyState{reads: map[string]read{}, isolated: map[int]bool{}, replaced: map[int]bool{}},
 	}
 }
@@ -126,6 +130,7 @@ func (r *recording) take(line trace.Line) {
 			text, more, _ := strings.Cut(strings.TrimPrefix(l.Text, l.Failure+": "), "\n")
 			end = page.Line{Text: fmt.Sprintf("The run fails at “%s”: %s", l.Failure, text), Detail: more, Turn: "broken"}
 		}
+		r.endStatement()
 		r.statement = 0
 		r.frame(l.At, end)
 	}
@@ -163,12 +168,17 @@ func serverAfter(l trace.Step) page.Server {
 
 func (r *recording) step(l trace.Step) {
 	r.beginExchange(l)
+	if l.Down { // a crash erases the rounds, and the replies that were waiting for the disk
+		delete(r.rounds, int(l.Server))
+		maps.DeleteFunc(r.reasons, func(m raft.Message, _ []string) bool { return m.From == l.Server })
+	}
 	before, s := r.steps[l.Server], serverAfter(l)
 	r.steps[l.Server] = l
 	r.next.Servers = []page.Server{s}
 
 	line := page.Line{Server: s.ID, Detail: l.Summary()}
 	if m, ok := r.messages[l.Message]; ok {
+		m = cmp.Or(r.probed[l.Message], m)
 		line.Text = r.tell(m)
 		line.Dull = r.statement == 0 && (m.Kind == "beat" || m.Kind == "ack")
 	} else if l.Drawn {
@@ -177,6 +187,9 @@ func (r *recording) step(l trace.Step) {
 	l.Server = raft.ServerID(r.label(s.ID))
 	if turn, text := tellChange(before, l); turn != "" {
 		line.Text, line.Turn, line.Dull = strings.TrimSpace(line.Text+" "+text), turn, false
+	}
+	if counted := r.Tallies.Count(len(r.Frames), serverAfter(before), s, r.messages[l.Message], l.Progress); counted != "" && line.Turn == "" && !r.scripted {
+		line.Text += " " + counted
 	}
 	if line.Text == "" {
 		line.Text, line.Dull = fmt.Sprintf("Server %d: %s.", l.Server, l.What), true
@@ -230,7 +243,11 @@ func (r *recording) termAndVote(before, now trace.Step) (texts []string) {
 		texts = append(texts, fmt.Sprint("moves to term ", now.Term))
 	}
 	if now.VotedFor != 0 && (newTerm || now.VotedFor != before.VotedFor) {
-		texts = append(texts, fmt.Sprint("votes for server ", r.label(int(now.VotedFor))))
+		verb := "votes"
+		if before.Down { // the crash has undone a later term or vote
+			verb = "reloads its vote"
+		}
+		texts = append(texts, fmt.Sprint(verb, " for server ", r.label(int(now.VotedFor))))
 	} else if now.VotedFor != before.VotedFor && !newTerm {
 		texts = append(texts, fmt.Sprint("forgets its vote for server ", r.label(int(before.VotedFor))))
 	}
@@ -307,6 +324,12 @@ func (r *recording) arrive(l trace.Arrive) {
 	if !l.Down {
 		m.Arrived = millis(l.At)
 		r.handled[m.To] = m
+		if !r.scripted && r.probes.Label(&m, r.bodies[l.Message], r.server(m.To)) {
+			if r.statement == 0 {
+				m.Kind = "append" // outside a story, it would be hidden as an idle heartbeat
+			}
+			r.probed[l.Message] = m
+		}
 	}
 	if r.story.released > 0 && m.Sent <= r.story.released {
 		m.Text += " (delayed)"

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"raftkv/cmd/raftkv/page"
+	"raftkv/internal/explore"
 	"raftkv/internal/figure"
 	"raftkv/internal/trace"
 )
@@ -19,6 +20,7 @@ import (
 // storyState is what the earlier lines of a story have done, as far as no step of a server shows it.
 type storyState struct {
 	previous string          // the line before the current one
+	comment  string          // beside the current line
 	reads    map[string]read // by name
 	isolated map[int]bool    // by server
 	replaced map[int]bool    // by server: it has lost its disk
@@ -80,7 +82,9 @@ func match(pattern, line string) (groups []string, first int) {
 }
 
 func (r *recording) takeStatement(l trace.Statement) {
-	r.statement = l.Line
+	r.endStatement()
+	r.statement, r.story.comment = l.Line, l.Beside
+	r.comment(len(r.Frames), l.Above, true)
 	t := cmp.Or(r.tellAssertion(l.Text), r.tellRead(l.Text), r.tellSave(l.Text), tellPhrase(l.Text))
 	if t.sentence == "" {
 		r.frame(l.At, page.Line{Text: "The story says: " + l.Text, Dull: true})
@@ -89,6 +93,23 @@ func (r *recording) takeStatement(l trace.Statement) {
 		r.effects = append(r.effects, figure.Row{Frame: len(r.Frames) - 1, Column: t.server, Notes: []string{t.note}, Decision: t.decision})
 	}
 	r.story.note(l.Text, r.next.Now)
+}
+
+// endStatement adds the comment beside a line. It belongs to the line's last frame, because it describes the result.
+func (r *recording) endStatement() {
+	if len(r.steps) > 0 { // before the servers start, there is nothing to see
+		r.comment(len(r.Frames)-1, r.story.comment, false)
+	}
+}
+
+func (r *recording) comment(frame int, text string, scene bool) {
+	if text == "" {
+		return
+	}
+	if !strings.ContainsAny(text[len(text)-1:], ".?!") {
+		text += "."
+	}
+	r.Comments = append(r.Comments, explore.Comment{At: frame, Text: capital(text), Scene: scene})
 }
 
 func (s *storyState) note(line string, at float64) {

@@ -162,6 +162,7 @@ func (v Viewer) compileAndFollow(ctx context.Context, fields url.Values) (run ex
 	}
 	// A student's code can have printed something before the last line.
 	err = json.Unmarshal([]byte(out[strings.LastIndex(out, "\n")+1:]), &run)
+	run.Comments = nil // a story's comments describe what correct code does
 	if run.Error != "" {
 		err = errors.New(run.Error)
 	}

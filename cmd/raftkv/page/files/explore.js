@@ -11,11 +11,12 @@ const parts = {
 const opening = 'part=store&seed=5&do=18:A+append+x+bar&at=25'
 let contents = null // { Lessons, Bugs, Static, Sizes, Book }
 let fields = null // of the link, without its orders and its moment
-let futures = [] // each { orders: [[after, words]], frames, rows, solved, remarks, awaited, about, fromZero, insides, seen }
+let futures = [] // each { orders: [[after, words]], frames, rows, solved, remarks, awaited, comments, about, fromZero, insides, seen }
 let mine = null // the future that is shown
 let watched = 0 // the server whose inside is shown; 0 for the one that has taken the latest step
 let now = 0 // in milliseconds of the run
 let way = null // where now moves to: { to, from, began, takes }
+let playing = false // Play is on: it moves to the next stop, waits while the reader reads, and repeats
 
 const at = () => frameAt(mine.frames, now)
 const part = () => fields.get('part') ?? 'store'
@@ -24,7 +25,8 @@ const lessonOf = fields => contents.Lessons.find(l => l.Number === +fields.get('
 const lesson = () => lessonOf(fields)
 const told = f => f.Line && !f.Line.Dull
 const turn = f => f.Line?.Turn
-const stops = f => told(f) || f === mine.frames.at(-1) || f === mine.frames[mine.solved] // Next and Back
+const commented = f => mine.comments.some(c => mine.frames[c.At] === f)
+const stops = f => told(f) || commented(f) || f === mine.frames.at(-1) || f === mine.frames[mine.solved] // Next and Back
 
 function link (fields, orders) {
   const all = orders.map(([after, words]) => after + ':' + encodeURIComponent(words).replaceAll('%20', '+'))
@@ -34,7 +36,7 @@ function link (fields, orders) {
 // ---------------------------------------------------------------- the picture
 
 function draw () {
-  $('play').textContent = way?.plays ? 'Pause' : 'Play'
+  $('play').textContent = playing ? 'Pause' : 'Play'
   const n = at()
   clearTimeout(draw.later) // browsers limit how often the address can change
   draw.later = setTimeout(() => loading || history.replaceState(history.state, '', `#${link(fields, mine.orders)}&at=${n}`), 150)
@@ -56,9 +58,10 @@ function drawFrame (n) {
   drawNames($('names'), world, mine.about ? () => [] : ordersFor)
   drawLogs($('logs'), world)
   drawInside($('inside'), mine.frames, mine.insides, n, watched)
-  const { Line: line, World: then } = mine.frames.findLast((f, i) => i <= n && f.Line)
+  const narrated = commented(mine.frames[n]) // a comment can belong to a dull step, and then the sentence before it stays
+  const { Line: line, World: then } = mine.frames.findLast((f, i) => i <= n && (narrated ? told(f) : f.Line))
   // Next passes over the dull steps, so a screen reader must not read them.
-  if (!way || !line.Dull) say(!way && world.Now - then.Now > 40 ? calm(world) : line.Text, line.Turn === 'broken' || line.Turn === 'stale', line)
+  if (!way || !line.Dull) say(!way && !narrated && world.Now - then.Now > 40 ? calm(world) : line.Text, line.Turn === 'broken' || line.Turn === 'stale', line)
   $('detail').textContent = line.Detail ?? ''
   $('heal').hidden = !world.Cut
   $('position').max = mine.frames.length - 1; $('position').value = n
@@ -67,6 +70,7 @@ function drawFrame (n) {
   $('next').ariaDisabled = $('play').ariaDisabled = n === mine.frames.length - 1
   drawPast(n)
   drawVerdict(n)
+  drawNarration(n)
   if (mine.about) drawEvents(n); else { drawTalk(); drawFutures() }
   drawSuggestion(n)
 }
@@ -76,7 +80,7 @@ function drawFrame (n) {
 function drawSuggestion (n) {
   let due = lesson() && dueOrder(lesson(), mine, n, !help.level)
   if (opening.startsWith(link(fields, mine.orders) + '&at=')) due = 'message lose'
-  suggest(due, n >= mine.solved, !help.level)
+  suggest(due, n >= mine.solved ? 'onward' : mine.remarks.findLast(r => r.At <= n)?.StartAgain && 'retry', !help.level)
 }
 
 // drawVerdict says that the lesson is solved, or what has gone another way, or that the run is over.
@@ -86,6 +90,17 @@ function drawVerdict (n) {
   const text = solved ? '✓ ' + lesson().Done : mine.remarks.findLast(r => r.At <= n)?.Text || over
   if ($('verdict').textContent !== text) $('verdict').textContent = text
   $('verdict').classList.toggle('solved', solved)
+}
+
+// drawNarration highlights a story's comments on frame n. Between comments it shows the current scene.
+function drawNarration (n) {
+  const past = mine.comments.filter(c => c.At <= n); const fresh = past.filter(c => c.At === n).map(c => c.Text).join(' ')
+  const text = fresh || (past.findLast(c => c.Scene)?.Text ?? (past.length < mine.comments.length ? 'These arrows jump between the story’s comments.' : ''))
+  $('narration').hidden = !mine.comments.length
+  if ($('comment').textContent !== text) $('comment').textContent = text
+  $('comment').classList.toggle('fresh', !!fresh)
+  $('count').textContent = `${past.length} of ${mine.comments.length}`
+  $('earlier').ariaDisabled = !past.some(c => c.At < n); $('later').ariaDisabled = past.length === mine.comments.length
 }
 
 // help shows nothing, the idea of the lesson, or what to press: level is 0, 1 or 2.
@@ -125,7 +140,7 @@ function drawTalk () {
 function drawFutures () {
   list('story', 'Futures: what you did → how it will end', futures.map((f, i) => {
     const last = f.frames.at(-1)
-    const leader = last.World.Servers.filter(s => s.State === 'leader').sort((a, b) => b.Term - a.Term)[0]
+    const leader = latestLeader(last.World)
     const data = Object.entries(leader?.Data ?? {}).map(([key, value]) => `, ${key} = ${value}`).join('')
     const done = f.orders.map(([after]) => f.frames[after + 1]?.Line.Text.split('. ')[0].replace(/\.$/, '')).join(' · ') || 'You do nothing'
     const end = turn(last) === 'broken' ? 'a rule is broken' : leader ? `S${leader.ID} is the leader of term ${leader.Term}${data}` : 'no leader'
@@ -158,32 +173,52 @@ function firstShown (asked) {
 // ---------------------------------------------------------------- time
 
 function jump (frame) {
-  way = null
+  halt()
   now = frame?.World.Now ?? now
   draw()
 }
 
-// go lets time pass to a frame.
-function go (frame, plays) {
-  if (!frame || (still.matches && !plays)) return jump(frame)
-  const span = frame.World.Now - now
-  way = { to: frame.World.Now, from: now, began: performance.now(), takes: plays ? span * 20 + 1 : Math.min(1400, Math.max(250, span * 18)), plays }
-  requestAnimationFrame(move)
+// halt ends a movement where it is, and Play with it.
+function halt () {
+  way = null; playing = false
+  clearTimeout(linger.timer); cancelAnimationFrame(move.request)
+}
+
+// go lets time pass to a frame. However long the servers are idle until then, that takes little more than a second.
+function go (frame) {
+  if (!frame || (still.matches && !playing)) return jump(frame)
+  const takes = Math.min(1400, Math.max(250, (frame.World.Now - now) * 18)) / (playing ? $('speed').value : 1)
+  way = { to: frame.World.Now, from: now, began: performance.now(), takes: still.matches ? 1 : takes }
+  move.request = requestAnimationFrame(move)
 }
 
 function move (time) {
-  if (!way) return
   const done = Math.min(1, Math.max(0, (time - way.began) / way.takes))
   now = done === 1 ? way.to : way.from + (way.to - way.from) * done
   if (done === 1) way = null
+  if (!way && [mine.solved, mine.frames.length - 1].includes(at())) playing = false
   draw()
-  if (way) requestAnimationFrame(move)
+  if (way) move.request = requestAnimationFrame(move); else if (playing) linger()
+}
+
+function play () {
+  const next = findNext(stops)
+  playing = true
+  go(next)
+}
+
+// linger waits until the reader has had time for the new words and a look at the picture, and then plays on.
+function linger () {
+  const n = at(); const perLetter = 45; const perLook = 600 // milliseconds
+  const fresh = [told(mine.frames[n]) ? mine.frames[n].Line : {}, ...[...mine.comments, ...mine.remarks].filter(c => c.At === n)]
+  clearTimeout(linger.timer)
+  linger.timer = setTimeout(play, (perLook + perLetter * fresh.map(c => c.Text).join('').length) / $('speed').value)
 }
 
 // arrive ends a movement, and returns the number of the frame.
 function arrive () {
-  if (way && !way.plays) now = way.to
-  way = null
+  if (way && !playing) now = way.to
+  halt()
   return at()
 }
 
@@ -210,6 +245,7 @@ function showFuture (i) {
 let loading = null // the latest wish for a run, until the run is there
 async function load (fields, orders) {
   const wish = loading = {}
+  if (playing) jump()
   if (fields.has('bug') || fields.has('replay')) say(contents.Static ? 'Running the code …' : 'Compiling the code. The first time, this can take a minute …')
   const run = await fetchRun(link(fields, orders), contents, part => {
     if (wish !== loading) return
@@ -220,7 +256,7 @@ async function load (fields, orders) {
   $('progress').hidden = true
   loading = draw.shown = null
   if (run instanceof Error) return say(run.message, true)
-  return { orders, frames: run.Frames, rows: run.Rows ?? [], solved: run.Solved, remarks: run.Remarks ?? [], awaited: run.Awaited ?? {}, about: run.About, fromZero: run.FromZero, insides: run.Insides, seen: 0 }
+  return { orders, frames: run.Frames, rows: run.Rows ?? [], solved: run.Solved, remarks: run.Remarks ?? [], awaited: run.Awaited ?? {}, comments: run.Comments ?? [], about: run.About, fromZero: run.FromZero, insides: run.Insides, seen: 0 }
 }
 
 // order does something now. If time had gone on from here, that future stays, and another one begins.
@@ -274,6 +310,7 @@ async function follow (hash) {
   $('ask').hidden = !!mine.about || part() === 'part1' || (part() === 'part8' && !!lesson())
   $('path').hidden = part() < 'part4'
   $('logs').hidden = part() === 'part1' && !mine.about // it has no log
+  $('marks').hidden = $('logs').hidden || (!!mine.about && !fields.has('story'))
   $('members').hidden = !!mine.about || part() !== 'part8'
   $('voters').innerHTML = mine.frames[0].World.Servers.map(s => `<label><input type="checkbox" value="${s.ID}" checked>S${s.ID}</label>`).join('')
   for (const item of document.querySelectorAll('[data-parts]')) item.hidden = !!mine.about || !item.dataset.parts.includes(part())
@@ -313,7 +350,10 @@ $('members').onsubmit = e => {
 $('path').onchange = () => { $('value').hidden = $('value').disabled = $('path').value === 'get' }
 $('next').onclick = () => go(findNext(stops))
 $('back').onclick = () => jump(findLast(stops))
-$('play').onclick = () => way?.plays ? jump() : go(mine.frames.at(at() < mine.solved ? mine.solved : -1), true)
+$('play').onclick = () => playing ? jump() : play()
+$('speed').onchange = () => { if (playing && !way) linger() }
+$('later').onclick = () => jump(findNext(commented))
+$('earlier').onclick = () => jump(findLast(commented))
 $('position').oninput = () => jump(mine.frames[$('position').value])
 $('find').onkeydown = e => { if (e.key === 'Enter') search(e.shiftKey) }
 $('choose').onclick = () => showMenus($('menus').hidden)
@@ -333,7 +373,7 @@ function showMessage (label) {
   if (!label) return
   const { dataset: { message, fields: all } } = showMessage.label = label; const box = label.getBoundingClientRect()
   const about = label.getAttribute('aria-label')
-  if (way) jump()
+  if (way || playing) jump()
   $('menu').innerHTML = (message ? harms(message, about) : '') + (all ? `<pre tabindex="0">${safe(all).replace(/ (?=[A-Z]\w+=)/g, '\n  ')}</pre>` : '')
   $('menu').style.left = 0 // so that it gets its whole width
   const height = $('menu').offsetHeight; const top = box.bottom + height <= innerHeight ? box.bottom : Math.max(0, box.top - height)
@@ -370,6 +410,7 @@ addEventListener('keydown', e => {
   const is = e.shiftKey ? turn : stops
   shortcut(e, {
     ArrowRight: () => go(findNext(is)), ArrowLeft: () => jump(findLast(is)), j: () => jump(findNext(Boolean)), k: () => jump(findLast(Boolean)),
+    n: $('later').onclick, p: $('earlier').onclick,
     ' ': $('play').onclick, f: () => showFuture(futures.indexOf(mine) + 1), m: () => $('talk').querySelector('button')?.focus(), '/': () => $('find').focus()
   })
 })

@@ -9,6 +9,8 @@ const stateName = state => ({ down: 'down', scripted: 'played by the check', ser
 const hasTerm = s => s.State !== 'scripted' && s.State !== 'service'
 const clientName = c => c.ID === 'you' ? 'You' : 'Client ' + safe(c.ID)
 let serverName = id => 'S' + id
+const shortName = id => serverName(id).replace('Server ', 'S')
+const latestLeader = world => world.Servers.filter(s => s.State === 'leader').sort((a, b) => b.Term - a.Term)[0]
 
 // frameAt returns the number of the last frame at or before a time.
 function frameAt (frames, time) {
@@ -38,10 +40,11 @@ function drawNames (list, world, orders) {
     const button = ([order, words]) => `<button data-order="${order}" aria-label="${words}: server ${s.ID}">${words}</button>`
     const alone = world.Servers.length > 1 && world.Cut?.filter(pair => pair.includes(s.ID)).length === world.Servers.length - 1
     const outside = s.State === 'follower' && s.Voters && ![...s.Voters, ...s.OldVoters ?? []].includes(s.ID)
+    const votes = world.Tallies?.[s.ID]?.Votes
     rows.push({
-      key: JSON.stringify([serverName(s.ID), alone, outside, s.State, s.Term, s.VotedFor, first, more]), kind: 'server ' + s.State,
+      key: JSON.stringify([serverName(s.ID), alone, outside, s.State, s.Term, s.VotedFor, votes, first, more]), kind: 'server ' + s.State,
       html: `<b><span>${serverName(s.ID)}</span> ${hasTerm(s) ? `<span class="term ${color(s.Term)}">term ${s.Term}</span>` : ''}</b><span>${outside ? 'not a voter' : stateName(s.State)}${alone ? ', isolated' : ''}</span>` +
-        (hasTerm(s) ? `<small>votedFor: ${s.VotedFor ? serverName(s.VotedFor).replace('Server ', 'S') : 'none'}</small>` : '') +
+        (votes ? `<small class="votes">votes: ${votes.map(shortName).join(' ')}</small>` : hasTerm(s) ? `<small>votedFor: ${s.VotedFor ? shortName(s.VotedFor) : 'none'}</small>` : '') +
         (first ? `<div role="group" aria-label="Server ${s.ID}" data-server="${s.ID}">${button(first)}${more.length ? `<details><summary aria-label="More for server ${s.ID}">•••</summary><div>${more.map(button).join('')}</div></details>` : ''}</div>` : '')
     })
   }
@@ -73,6 +76,14 @@ function lastEntries (s) {
   return entries
 }
 
+// marks returns a leader's marks for the cell of a follower's log that has the entries first to last.
+function marks (leader, [next, match] = [], first, last) {
+  const here = [['▴', 'match', match], ['▵', 'next', next]].filter(([, , index]) => first <= index && index <= last)
+  if (!here.length) return ''
+  const about = here.map(([, name, index]) => `${serverName(leader.ID)}’s ${name}Index for this server is ${index}`).join('. ')
+  return `<div class="marks ${color(leader.Term)}" role="img" aria-label="${about}" title="${about}">${here.map(([sign, name]) => sign + name).join(' ')}</div>`
+}
+
 // drawLogs draws a row for each server and a column for each index, so that differences stand above
 // each other. Of long logs it draws the columns near the end of each one.
 function drawLogs (box, world) {
@@ -80,6 +91,8 @@ function drawLogs (box, world) {
   const ends = new Map() // of each column: its first index, and its last
   for (const log of logs.values()) for (const [i, e] of log) ends.set(i, Math.max(ends.get(i) ?? 0, i + (e.More ?? 0)))
   for (const s of world.Servers) if (s.Snapshot && !s.Log?.length && !ends.has(s.Snapshot)) ends.set(s.Snapshot, s.Snapshot)
+  const leader = latestLeader(world); const progress = world.Tallies?.[leader?.ID]?.Progress ?? {}
+  for (const [next] of Object.values(progress)) if (next > 0) ends.set(next, next)
   const indexes = [...ends.keys()].sort((a, b) => a - b)
   const heads = indexes.map(i => `<th scope="col">${i}${ends.get(i) > i ? '–' + ends.get(i) : ''}</th>`)
   const rows = ['<caption><span>Each server’s log<span class="more">: its commands, in order</span></span></caption>', `<thead><tr><td class="who"></td>${heads.join('')}<td class="rest"></td></tr></thead>`]
@@ -93,19 +106,20 @@ function drawLogs (box, world) {
   for (const s of world.Servers.filter(s => s.State !== 'scripted')) {
     const cells = indexes.map(i => {
       const e = logs.get(s).get(i) ?? (s.Log?.length > shownEntries ? s.Log[i - (s.First || 1)] : null)
-      if (i <= s.Snapshot) return i > indexes[0] ? '' : `<td colspan="${indexes.filter(j => j <= s.Snapshot).length}"><div class="entry t0 gone"><small>in place of entries 1 to ${s.Snapshot}</small>snapshot</div></td>`
-      if (!e) return i < s.First ? '<td class="earlier" title="Only the end of this log is shown">…</td>' : '<td></td>'
+      if (i <= s.Snapshot) return i > indexes[0] ? '' : `<td colspan="${indexes.filter(j => j <= s.Snapshot).length}"><div class="entry t0 gone"><small>in place of entries 1 to ${s.Snapshot}</small>snapshot</div>${marks(leader, progress[s.ID], 1, s.Snapshot)}</td>`
+      const below = marks(leader, progress[s.ID], i, i)
+      if (!e) return i < s.First ? '<td class="earlier" title="Only the end of this log is shown">…</td>' : `<td>${below}</td>`
       const last = i + (e.More ?? 0); const sure = last <= s.Commit
       const text = e.More ? `${e.More + 1} ${safe(e.Text)}s` : safe(e.Text)
       const about = `${text}: ${e.More ? `entries ${i} to ${last}` : 'entry ' + i} of term ${e.Term}, ${e.By ? safe(e.By) + ', ' : ''}${sure ? 'committed' : 'not known to be committed'}${e.Repeated ? '; it is a duplicate and was skipped' : ''}${housekeeping.has(e.Text) ? '; ' + housekeeping.get(e.Text) : ''}`
-      return `<td><div role="img" aria-label="${about}" class="entry ${color(e.Term)}${sure ? ' sure' : ''}${housekeeping.has(e.Text) ? ' own' : ''}${e.Text.startsWith('voters ') ? ' whole' : e.Text.length <= 20 ? ' short' : ''}" title="${about}"><small>${e.By ? safe(e.By) + ' · ' : ''}term ${e.Term}</small><span>${e.Repeated ? `<s>${text}</s><em>duplicate</em>` : text}</span></div></td>`
+      return `<td><div role="img" aria-label="${about}" class="entry ${color(e.Term)}${sure ? ' sure' : ''}${housekeeping.has(e.Text) ? ' own' : ''}${e.Text.startsWith('voters ') ? ' whole' : e.Text.length <= 20 ? ' short' : ''}" title="${about}"><small>${e.By ? safe(e.By) + ' · ' : ''}term ${e.Term}</small><span>${e.Repeated ? `<s>${text}</s><em>duplicate</em>` : text}</span></div>${below}</td>`
     })
     const data = Object.entries(s.Data ?? {}).map(([key, value]) => `<b>${safe(key)} = ${safe(value)}</b>`).join(' ')
-    const holds = s.Unsaved > 0 ? `the last ${s.Unsaved} not yet on disk` : s.State === 'down' ? (s.Log?.length ? whileDown : '') : data && `data${s.Keys > Object.keys(s.Data).length ? ` (${s.Keys.toLocaleString('en')} keys)` : ''}: ${data}`
+    const holds = s.State === 'down' ? (s.Log?.length && !(s.Unsaved > 0) ? whileDown : '') : data && `data${s.Keys > Object.keys(s.Data).length ? ` (${s.Keys.toLocaleString('en')} keys)` : ''}: ${data}`
     const notes = [
       s.Reads && `<mark>${s.Reads === 1 ? '1 pending read' : s.Reads + ' pending reads'}</mark>`,
       s.Voters && `voters: <b>${s.OldVoters ? s.OldVoters + ' &amp; ' : ''}${s.Voters}</b>`,
-      holds, s.Remembers && `last request applied: <b>${safe(s.Remembers.join(', ') || 'none')}</b>`
+      holds, s.Unsaved > 0 && `the last ${s.Unsaved} not yet on disk`, s.Remembers && `last request applied: <b>${safe(s.Remembers.join(', ') || 'none')}</b>`
     ]
     rows.push(`<tbody class="${s.State}"><tr><th class="who" scope="row" rowspan="2">${serverName(s.ID)}</th>${cells.join('')}<td class="rest"></td></tr><tr><td class="holds" colspan="${indexes.length + 1}"><span>${notes.filter(Boolean).join(' ')}</span></td></tr></tbody>`)
   }

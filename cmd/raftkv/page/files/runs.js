@@ -21,6 +21,7 @@ async function fetchRun (link, { Static: isStatic, Sizes: sizes }, progress) {
   else run = await runHere(fields.get('bug') ?? 'core', link, sizes, progress)
   if (run.Error) throw new Error(run.Error)
   if (run.About) complete(run.Frames)
+  addTallies(run.Frames, run.Tallies ?? [])
   const messages = run.Frames.flatMap(f => (f.World.Messages ?? []).map(m => f.World.Now - m.Sent))
   run.Frames.slowest = messages.reduce((a, b) => Math.max(a, b), 0) + 1 // for messagesIn
   return run
@@ -45,6 +46,15 @@ async function runHere (name, link, sizes, progress) {
   await program.run(instance)
   program._scheduledTimeouts?.forEach(timer => clearTimeout(timer)) // Go leaves them running, and each would throw
   return JSON.parse(printed)
+}
+
+// addTallies gives each frame the latest Tally of each server. A run lists only their changes.
+function addTallies (frames, tallies) {
+  let latest = {}; let next = 0
+  frames.forEach((frame, i) => {
+    for (; tallies[next]?.Frame === i; next++) latest = { ...latest, [tallies[next].Server]: tallies[next] }
+    frame.World.Tallies = latest
+  })
 }
 
 const clientColumns = 4

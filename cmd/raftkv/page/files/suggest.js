@@ -40,14 +40,15 @@ function atEveryServer (words) {
   return [...buttons, ...buttons.flatMap(b => b.closest('details')?.firstChild ?? [])]
 }
 
-// suggest makes one button the primary one: that of the order, or else Next, or in a solved lesson Next lesson.
+// suggest makes one button the primary one: that of the order, or else Next. Once a lesson is over, it is the button
+// with the id exit.
 // With anyServer, the reader chooses the server, so the order's action is primary at each of them.
-function suggest (words, solved, anyServer) {
-  const choices = words && anyServer && !solved ? atEveryServer(words) : []
-  const button = !words || solved || choices.length ? null : buttonFor(words)
+function suggest (words, exit, anyServer) {
+  const choices = words && anyServer && !exit ? atEveryServer(words) : []
+  const button = !words || exit || choices.length ? null : buttonFor(words)
   const isFar = !!button && !$('orders').contains(button)
   Object.assign($('suggested'), { hidden: !isFar, textContent: isFar ? labelOf(button) : '', onclick: () => button.click() })
-  const single = isFar ? $('suggested') : button ?? $(solved ? 'onward' : 'next')
+  const single = isFar ? $('suggested') : button ?? $(exit || 'next')
   const primary = choices.length ? choices : [single]
   for (const control of [...document.querySelectorAll('main .main'), ...primary]) control.classList.toggle('main', primary.includes(control))
 }
