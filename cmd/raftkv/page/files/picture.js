@@ -43,7 +43,7 @@ function drawNames (list, world, orders) {
     const votes = world.Tallies?.[s.ID]?.Votes
     rows.push({
       key: JSON.stringify([serverName(s.ID), alone, outside, s.State, s.Term, s.VotedFor, votes, first, more]), kind: 'server ' + s.State,
-      html: `<b><span>${serverName(s.ID)}</span> ${hasTerm(s) ? `<span class="term ${color(s.Term)}">term ${s.Term}</span>` : ''}</b><span>${outside ? 'not a voter' : stateName(s.State)}${alone ? ', isolated' : ''}</span>` +
+      html: `<b><span>${serverName(s.ID)}</span> ${hasTerm(s) ? `<span class="term ${color(s.Term)}">term ${s.Term}</span>` : ''}</b><span${votes ? ` data-votes="${votes.length} ${votes.length > 1 ? 'votes' : 'vote'}"` : ''}>${outside ? 'not a voter' : stateName(s.State)}${alone ? ', isolated' : ''}</span>` +
         (votes ? `<small class="votes">votes: ${votes.map(shortName).join(' ')}</small>` : hasTerm(s) ? `<small>votedFor: ${s.VotedFor ? shortName(s.VotedFor) : 'none'}</small>` : '') +
         (first ? `<div role="group" aria-label="Server ${s.ID}" data-server="${s.ID}">${button(first)}${more.length ? `<details><summary aria-label="More for server ${s.ID}">•••</summary><div>${more.map(button).join('')}</div></details>` : ''}</div>` : '')
     })
@@ -119,7 +119,7 @@ function drawLogs (box, world) {
     const notes = [
       s.Reads && `<mark>${s.Reads === 1 ? '1 pending read' : s.Reads + ' pending reads'}</mark>`,
       s.Voters && `voters: <b>${s.OldVoters ? s.OldVoters + ' &amp; ' : ''}${s.Voters}</b>`,
-      holds, s.Unsaved > 0 && `the last ${s.Unsaved} not yet on disk`, s.Remembers && `last request applied: <b>${safe(s.Remembers.join(', ') || 'none')}</b>`
+      holds, s.Unsaved > 0 && `${s.Unsaved} ${s.Unsaved > 1 ? 'entries' : 'entry'} not yet on disk`, s.Remembers && `last request applied: <b>${safe(s.Remembers.join(', ') || 'none')}</b>`
     ]
     rows.push(`<tbody class="${s.State}"><tr><th class="who" scope="row" rowspan="2">${serverName(s.ID)}</th>${cells.join('')}<td class="rest"></td></tr><tr><td class="holds" colspan="${indexes.length + 1}"><span>${notes.filter(Boolean).join(' ')}</span></td></tr></tbody>`)
   }
