@@ -14,7 +14,7 @@ import (
 )
 
 // The tests in this file go through all paths, so they notice what a new operation has left out.
-// docs/architecture.md lists the steps for adding an operation.
+// store/README.md lists the steps for adding an operation.
 
 // keyWrites returns the paths of the writes on one key.
 func keyWrites(t *testing.T) (paths []string) {

@@ -31,9 +31,9 @@ crash servers, replay an election in slow motion, and try reads, writes, a trans
 and a watch. Each tab is a separate client. You can also type commands into the demo:
 
   status               show all servers
-  crash 2, restart 2   kill server 2; start it again with its files
-  pause 2, resume 2    stop and continue its process (not on Windows)
-  cut 1 3, heal        break the connection between servers 1 and 3; repair all connections
+  crash 2, restart 2   kill server 2; restart it with its data intact
+  pause 2, resume 2    suspend and resume its process (not on Windows)
+  cut 1 3, heal        break the connection between servers 1 and 3; restore all connections
   help, quit           quit and Ctrl-C stop all servers`,
 		Example: examples("raftkv demo", "raftkv demo --nodes 5 --dir my-cluster"),
 		Args:    cobra.NoArgs,
@@ -53,8 +53,8 @@ and a watch. Each tab is a separate client. You can also type commands into the 
 	cmd.Flags().IntVar(&config.BasePort, "base-port", 8080,
 		"HTTP `port` of the first server; its raft port is 1000 higher")
 	cmd.Flags().IntVar(&config.PagePort, "page-port", 8000,
-		"`port` of the page that shows the cluster; 0 for no page; if it is in use, the page gets another one")
-	cmd.Flags().StringVar(&config.Dir, "dir", "", "folder for the servers' files; the default is a temporary folder, which is removed at the end")
+		"`port` of the page that shows the cluster; 0 disables the page; if the port is in use, another is chosen")
+	cmd.Flags().StringVar(&config.Dir, "dir", "", "folder for the servers' files; the default is a temporary folder, which is removed on exit")
 	cmd.Flags().StringVar(&config.Duplicates, "duplicates", "", duplicatesUsage)
 	return cmd
 }

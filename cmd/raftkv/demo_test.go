@@ -188,7 +188,7 @@ func TestSystemDemo(t *testing.T) {
 	require.NotEqual(t, strconv.Itoa(old), leads)
 	require.Equal(t, 0, d.run("append", "greeting", "!").code)
 	d.say(fmt.Sprintf("crash %d", old))
-	d.await("is down already")
+	d.await("is already down")
 	d.say(fmt.Sprintf("pause %d", old))
 	d.await("is down; try restart")
 	d.say("status")
@@ -204,7 +204,7 @@ func TestSystemDemo(t *testing.T) {
 	d.await("server "+leads+" does not answer", `server \d leads term`)
 	require.Equal(t, 0, d.run("append", "greeting", "?").code)
 	d.say("pause " + leads)
-	d.await("is paused already")
+	d.await("is already paused")
 	d.say("resume " + leads)
 	d.await("server " + leads + " (answers|is no longer the leader)")
 

@@ -17,7 +17,7 @@ func newReplay() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "replay",
 		Short: "Run one seed and show every step",
-		Long: `Run one seed and print every step. Each server has a column with its role (F follower,
+		Long: `Each server has a column with its role (F follower,
 P pre-candidate, C candidate, L leader, x down), its term, the end of its log and its
 commit index. The rest of a line says what happened, what changed, and what the server
 must do. Lines with · show clients, lost messages and faults. The same seed always
@@ -32,7 +32,7 @@ raftlab explore replay=17`,
 	}
 	var r replay
 	c.Flags().Uint64Var(&r.seed, "seed", 1, "the seed")
-	c.Flags().StringVar(&r.decisions, "decisions", "", "repeat the run in this `FILE`, which raftlab shrink has written")
+	c.Flags().StringVar(&r.decisions, "decisions", "", "replay the run that raftlab shrink wrote to this `FILE`")
 	c.Flags().IntVar(&r.tail, "tail", 0, "print only the last `N` lines; 0 prints all")
 	c.Flags().StringVarP(&r.format, "write-out", "w", "text", "the output `FORMAT`: text, or json for one object per line")
 	profile := profileFlag(c)

@@ -20,20 +20,20 @@ import (
 )
 
 // Help lists the lines that [Play] understands.
-const Help = `  (empty), next [N]     the next event, or the next N
+const Help = `  (empty), next [N]     run the next event, or the next N
   second, run 300ms     let time pass
-  leader                until a server leads
-  back                  as it was before the last line
-  crash 2, restart 2    a server; what its disk holds survives
-  cut 1-3, isolate 2    a link; all links of a server
-  heal                  all links
-  submit x=1 [to 2]     parts 2, 3: a command, to the leader or to that server
-  [B] put x 1           from part 4: a client wants something. Also
-  [B] append x 1          without a letter it is client A
-  [B] get x [to 2]        with "to" it asks that server first
-  lose B, hear B        from part 4: answers to a client get lost, or no longer
-  timeout 2             the election timer of server 2 fires now
-  voters 1,2,4          part 8: the leader must change the members
+  leader                run until there is a leader
+  back                  undo the last line
+  crash 2, restart 2    crash or restart a server; its disk survives
+  cut 1-3, isolate 2    cut one link, or all of a server's links
+  heal                  restore all links
+  submit x=1 [to 2]     parts 2, 3: submit a command to the leader, or to that server
+  [B] put x 1           from part 4: send a request as client B
+  [B] append x 1          (without a letter, as client A)
+  [B] get x [to 2]        with "to", the client tries that server first
+  lose B, hear B        from part 4: drop or restore the responses to a client
+  timeout 2             fire server 2's election timer now
+  voters 1,2,4          part 8: ask the leader to change the voters
   help, quit`
 
 // part is a part of the tutorial: how to start its cluster, and what its servers have.

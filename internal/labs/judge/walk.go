@@ -24,7 +24,7 @@ import (
 //
 // The search finds the safety violations that we have not foreseen. Scripts and walks find what it cannot:
 // liveness faults, and mistakes that are harmless as long as all servers run the same code.
-// CONTRIBUTING.md says where a missed mistake belongs.
+// internal/labs/README.md says where a missed mistake belongs.
 //
 // This file chooses the events of a walk. walk_follower.go and walk_leader.go have the rules for each event,
 // and walk_rules.go has those that hold after all events. walk_swarm.go and walk_cells.go have further walks, of

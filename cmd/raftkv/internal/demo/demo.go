@@ -104,7 +104,7 @@ func Run(ctx context.Context, config Config, in io.Reader, out io.Writer) (err e
 	}
 	executable, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("cannot find the program's own file: %v", err)
+		return fmt.Errorf("cannot find the raftkv executable: %v", err)
 	}
 	if err := checkPorts(nodes, basePort); err != nil {
 		return err
@@ -112,7 +112,7 @@ func Run(ctx context.Context, config Config, in io.Reader, out io.Writer) (err e
 	warnOfNeighbours(out, nodes, basePort)
 	folder, removeFolder, err := demoFolder(dir)
 	if err != nil {
-		return fmt.Errorf("cannot create the folder: %v; use another with --dir", err)
+		return fmt.Errorf("cannot create the folder: %v; choose another with --dir", err)
 	}
 	defer func() {
 		if rmErr := removeFolder(); rmErr != nil && err == nil {
@@ -169,7 +169,7 @@ func checkPorts(nodes, basePort int) error {
 		for _, port := range []int{basePort + n, basePort + raftPortStep + n} {
 			l, err := net.Listen("tcp", local(port))
 			if err != nil {
-				return fmt.Errorf("cannot use port %d: %v; use other ports with --base-port", port, errors.Unwrap(err))
+				return fmt.Errorf("cannot use port %d: %v; choose other ports with --base-port", port, errors.Unwrap(err))
 			}
 			l.Close()
 		}
@@ -184,7 +184,7 @@ func warnOfNeighbours(out io.Writer, nodes, basePort int) {
 		for _, host := range []string{"::1", "127.0.0.1"} {
 			if conn, err := net.DialTimeout("tcp", net.JoinHostPort(host, strconv.Itoa(port)), 100*time.Millisecond); err == nil {
 				conn.Close()
-				fmt.Fprintf(out, "warning: another program answers at localhost:%d; to reach the demo, write %s\n", port, local(port))
+				fmt.Fprintf(out, "warning: another program answers at localhost:%d; to reach the demo, use %s\n", port, local(port))
 				break
 			}
 		}
@@ -388,14 +388,10 @@ func (d *demo) suggest() {
 	fmt.Fprintf(d.out, "Here, type crash %d to see an election; type help for more.\n", d.leader)
 }
 
-const demoHelp = `status      show the state of each server
-crash 2     kill server 2's process (SIGKILL)
-restart 2   start server 2 again, with its files
-pause 2     stop server 2 for a while (SIGSTOP)
-resume 2    let server 2 continue (SIGCONT)
-cut 1 3     break the connection between servers 1 and 3
-heal        repair all connections
-quit        stop the servers and the demo
+const demoHelp = `status show the state of each server crash 2 kill server 2's process (SIGKILL) restart 2 restart
+server 2 with its data intact pause 2 suspend server 2 (SIGSTOP) resume 2 let server 2 continue
+(SIGCONT) cut 1 3 break the connection between servers 1 and 3 heal restore all connections quit
+stop the servers and the demo
 `
 
 // do runs a typed command. It reports whether the command was quit.
@@ -470,7 +466,7 @@ func (d *demo) status() {
 
 func (d *demo) crash(c *child) {
 	if !c.running() {
-		d.say("server %d is down already", c.id)
+		d.say("server %d is already down", c.id)
 		return
 	}
 	d.recorder.fault(c.id, "down") // first, because on a busy machine the others can elect a leader before kill returns
@@ -508,7 +504,7 @@ func (d *demo) cut(a, b *child) {
 		d.recorder.cut(d.cuts)
 	}
 	d.tell(pair)
-	d.say("servers %d and %d are disconnected; repair it with heal", pair[0], pair[1])
+	d.say("servers %d and %d are disconnected; type heal to reconnect them", pair[0], pair[1])
 }
 
 func (d *demo) tell(cut [2]int) {

@@ -130,7 +130,7 @@ func (c *child) signal(pause bool) error {
 	}
 	if c.paused == pause {
 		if pause {
-			return fmt.Errorf("server %d is paused already; try resume %[1]d", c.id)
+			return fmt.Errorf("server %d is already paused; try resume %[1]d", c.id)
 		}
 		return fmt.Errorf("server %d is not paused", c.id)
 	}
