@@ -120,6 +120,16 @@ func TestSpareDoesNotSurviveASnapshotThatReusesItsIdentity(t *testing.T) {
 	require.Equal(t, api.StatusDuplicateRequest, l.ask(write).Result.Status)
 }
 
+// If the older spare stayed behind the newer one, it would come to light when that is evicted.
+func TestReusedIdentityReplacesItsSpare(t *testing.T) {
+	l := leaderWithValue(t, 100)
+	l.applyCommand(failedSwap("first in line", 1)) // so evict does not notice that ann's session has ended
+	l.applyCommand(failedSwap("ann", 1))
+	l.applyCommand(store.Command{Kind: store.KindCloseSession, ClientID: "ann"})
+	l.applyCommand(failedSwap("ann", 1))
+	require.Len(t, l.spares.byID["ann"].results, 1)
+}
+
 func TestAcknowledgedSparesAreFreed(t *testing.T) {
 	l := leaderWithValue(t, 100)
 	for _, c := range []store.Command{failedSwap("ann", 1), failedSwap("ann", 2), failedSwap("bob", 1)} {
@@ -180,4 +190,8 @@ func TestGatheredRetriesKeepTheLimitOfABatch(t *testing.T) {
 		require.Equal(t, api.OutcomeUnknown, results[8].Result.Outcome)
 		require.True(t, l.hasResult(batch.Operations[8]))
 	}
+	var alone answerHost
+	l.Write(&alone, 0, new(batch.Operations[8]))
+	l.ask(batch)
+	require.Equal(t, api.StatusOK, alone.applied.Result.Status, "the limit does not concern a retry that waits by itself")
 }
