@@ -59,7 +59,9 @@ func (w *tracer) stepped(n *node, message uint64) {
 		return
 	}
 	line := trace.NewStep(&w.s.record, message, describeCommand)
-	line.Down = !n.up
+	if line.Down = !n.up; n.up {
+		line.Progress = trace.ProgressOf(n.core)
+	}
 	w.take(line)
 	if n.up {
 		w.compareLog(n)

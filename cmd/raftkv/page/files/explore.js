@@ -310,7 +310,7 @@ async function follow (hash) {
   $('ask').hidden = !!mine.about || part() === 'part1' || (part() === 'part8' && !!lesson())
   $('path').hidden = part() < 'part4'
   $('logs').hidden = part() === 'part1' && !mine.about // it has no log
-  $('marks').hidden = $('logs').hidden || (!!mine.about && !fields.has('story'))
+  $('marks').hidden = $('logs').hidden || (!!mine.about && !fields.has('story') && !fields.has('replay'))
   $('members').hidden = !!mine.about || part() !== 'part8'
   $('voters').innerHTML = mine.frames[0].World.Servers.map(s => `<label><input type="checkbox" value="${s.ID}" checked>S${s.ID}</label>`).join('')
   for (const item of document.querySelectorAll('[data-parts]')) item.hidden = !!mine.about || !item.dataset.parts.includes(part())
