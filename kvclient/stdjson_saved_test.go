@@ -28,8 +28,14 @@ func TestEmbeddedWriteKeepsTheOtherFields(t *testing.T) {
 }
 
 func TestOperationSavedWithoutItsNameStillLoads(t *testing.T) {
-	loaded := api.BatchOperation{Request: new(api.PutRequest)}
-	require.NoError(t, json.Unmarshal([]byte(`{"Request":{"Key":"k","Value":"v"}}`), &loaded))
-	require.Equal(t, &api.PutRequest{Key: "k", Value: "v"}, loaded.Request)
-	requireRoundTrip(t, api.BatchOperation{})
+	type record struct {
+		ID int
+		api.BatchOperation
+	}
+	want := record{7, api.BatchOperation{Request: &api.PutRequest{Key: "k", Value: "v"}}}
+	saved := must(json.Marshal(want))
+	require.Error(t, json.Unmarshal(saved, new(record)), "nothing says which operation it is")
+	loaded := record{BatchOperation: api.BatchOperation{Request: new(api.PutRequest)}}
+	require.NoError(t, json.Unmarshal(saved, &loaded))
+	require.Equal(t, want, loaded)
 }

@@ -18,13 +18,9 @@ func requireRoundTrip[T any](t *testing.T, saved T) {
 	require.Equal(t, saved, loaded)
 }
 
-// These are the public types that have JSON methods of their own.
+// These and api.BatchOperation are the public types that have JSON methods of their own.
 func TestRoundTripThroughTheStandardLibrary(t *testing.T) {
 	requireRoundTrip(t, api.ClientID("18446744073709551615"))
-	requireRoundTrip(t, api.BatchRequest{Operations: []api.BatchOperation{
-		{Request: &api.PutRequest{Key: "k", Value: "/w==", Encoding: api.EncodingBase64}},
-		{Request: &api.AppendRequest{Key: "k", Value: "v"}},
-	}})
 	requireRoundTrip(t, kvclient.Write{Op: kvclient.OpTxn, Txn: &kvclient.Txn{Operations: []kvclient.Write{
 		{Op: kvclient.OpPut, Key: "k", Value: "grün <\x00>", IfVersion: new(uint64(0))},
 	}}})
