@@ -73,15 +73,11 @@ func (f *clientFlags) export(cmd *cobra.Command, scan kvclient.Scan, file *newFi
 	}
 	return call(f, cmd, action{inSteps: true}, func(ctx context.Context, client *kvclient.KVClient) (keys int, err error) {
 		defer meter.clear()
-		lines := &rewindable{out: out}
-		err = lines.scan(scan, func() error {
-			keys = 0
-			_, err := f.printPages(ctx, client, scanOptions{Scan: scan, all: true}, func(items []api.Item) error {
-				keys += len(items)
-				meter.show(keys)
-				return writeRecords(lines, items)
-			})
-			return err
+		lines := &rewindable{out: out, reset: func() { keys = 0 }}
+		_, err = f.printPages(ctx, client, scanOptions{Scan: scan, all: true}, lines, func(items []api.Item) error {
+			keys += len(items)
+			meter.show(keys)
+			return writeRecords(lines, items)
 		})
 		if status, ok := errors.AsType[*kvclient.StatusError](err); ok && scan.WithTTL && status.Status == api.StatusBadRequest {
 			// The server may be too old to report TTLs. If so, the same scan succeeds without them.

@@ -1,12 +1,8 @@
 package main
 
 import (
-	"errors"
 	"io"
 	"os"
-
-	"raftkv/api"
-	"raftkv/kvclient"
 )
 
 // rewindable is the output of a scan. If that is a regular file, the scan can take back what it has written
@@ -14,8 +10,13 @@ import (
 // see its own writes.
 type rewindable struct {
 	out     io.Writer
+	reset   func() // makes the scan's printer forget what it has written
 	written int64
+	rewinds int
 }
+
+// maxRewinds ends a scan whose state is lost every time, as behind a load balancer.
+const maxRewinds = 2
 
 func (r *rewindable) Write(b []byte) (int, error) {
 	n, err := r.out.Write(b)
@@ -23,33 +24,26 @@ func (r *rewindable) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// maxScanAttempts ends a scan whose state is lost every time, as behind a load balancer.
-const maxScanAttempts = 3
-
-// scan calls write, which must write the whole scan to r. If the server loses the scan's state, scan calls
-// it again, provided that r can be rewound and the user has not asked for that particular state.
-func (r *rewindable) scan(scan kvclient.Scan, write func() error) error {
-	for attempt := 1; ; attempt++ {
-		err := write()
-		status, refused := errors.AsType[*kvclient.StatusError](err)
-		if !refused || status.Status != api.StatusScanExpired || scan.At != 0 || attempt == maxScanAttempts || !r.rewind() {
-			return err
-		}
-	}
-}
-
-// rewind empties the file, and reports whether it could. It leaves the file alone if it holds anything that
-// r has not written, as after the shell's >>.
-func (r *rewindable) rewind() bool {
+// canRewind reports whether the output is a regular file that holds only what r has written. After the
+// shell's >>, for example, it can hold more.
+func (r *rewindable) canRewind() bool {
 	file, ok := rawStream(r.out).(*os.File)
-	if !ok {
+	if !ok || r.rewinds == maxRewinds {
 		return false
 	}
 	info, err := file.Stat()
-	if err != nil || !info.Mode().IsRegular() || info.Size() != r.written || file.Truncate(0) != nil {
+	return err == nil && info.Mode().IsRegular() && info.Size() == r.written
+}
+
+// rewind empties the file, and reports whether it could.
+func (r *rewindable) rewind() bool {
+	file, _ := rawStream(r.out).(*os.File)
+	if !r.canRewind() || file.Truncate(0) != nil {
 		return false
 	}
 	r.written = 0
-	_, err = file.Seek(0, io.SeekStart)
+	r.rewinds++
+	r.reset()
+	_, err := file.Seek(0, io.SeekStart)
 	return err == nil
 }

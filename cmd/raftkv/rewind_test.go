@@ -18,9 +18,10 @@ func TestScanIntoAFileStartsOverWhenItsStateIsLost(t *testing.T) {
 	require.Zero(t, newShell(t, address).runWith(numberedRecords(1001), "import").code)
 	g := newGate(t, address)
 	expired := answerAt(t, api.PathScan, api.StatusScanExpired, `"Outcome":"not_applied"`)
-	var pages atomic.Int32
+	var pages, expiring atomic.Uint64 // page n expires if bit n is set
+	expiring.Store(1 << 2)
 	g.set(func(w http.ResponseWriter, r request, forward func() (int, []byte)) {
-		if r.path == api.PathScan && pages.Add(1) == 2 {
+		if r.path == api.PathScan && expiring.Load()&(1<<pages.Add(1)) != 0 {
 			expired(w, r, forward)
 			return
 		}
@@ -51,4 +52,10 @@ func TestScanIntoAFileStartsOverWhenItsStateIsLost(t *testing.T) {
 	}
 	require.Equal(t, api.ExitUnavailable, redirected("earlier lines\n", "export"))
 	require.True(t, strings.HasPrefix(contents("stdout"), "earlier lines\n"))
+
+	for _, bits := range []uint64{1<<2 | 1<<3, 1<<2 | 1<<4 | 1<<6} { // the new first page fails; every attempt fails
+		expiring.Store(bits)
+		require.Equal(t, api.ExitUnavailable, redirected("", "export"))
+		require.Equal(t, 1000, strings.Count(contents("stdout"), "\n"), "the partial output stays")
+	}
 }
