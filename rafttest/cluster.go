@@ -170,7 +170,9 @@ func newCluster[ID ~uint64, D any, N Node](t TB, seed uint64, n int, start Start
 	}
 	if test, ok := t.(interface{ Cleanup(func()) }); ok {
 		test.Cleanup(func() {
-			defer c.guard.enter()()
+			if !c.testFailed() { // a test that has timed out leaves its goroutine in the cluster
+				defer c.guard.enter()()
+			}
 			for _, s := range c.servers {
 				s.stop()
 			}

@@ -8,7 +8,10 @@ import (
 // Crash stops a server at once. Only its disk survives. Messages that it has sent
 // still arrive. If the server is down, Crash does nothing.
 func (c *Cluster) Crash(s *Server) {
-	defer c.guard.enter()()
+	defer c.guard.enterAsGuest()()
+	if c.stepping && c.trace.step.server == s { // another goroutine must not stop the server that is running
+		defer c.guard.enter()()
+	}
 	if s.Node() != nil {
 		c.crash(s, "crashes")
 	}

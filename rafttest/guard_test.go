@@ -1,10 +1,12 @@
 package rafttest_test
 
 import (
+	"runtime"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	raft "raftkv/part3-persistence"
@@ -40,6 +42,7 @@ func TestOverlappingGoroutinesAreToldAboutGo(t *testing.T) {
 	for name, intrude := range map[string]func(c *rafttest.KV){
 		"the same method": func(c *rafttest.KV) { c.RunFor(time.Millisecond) },
 		"a client":        func(c *rafttest.KV) { c.Client().Append("x", "a") },
+		"its own crash":   func(c *rafttest.KV) { c.Crash(c.Leader()) },
 		"a crash":         func(c *rafttest.KV) { c.CrashLeader() },
 	} {
 		var second any
@@ -86,4 +89,35 @@ func TestCallbacksCanUseTheCluster(t *testing.T) {
 	c.Wait()
 	require.Len(t, c.Running(), 2)
 	c.Expect("x", "a")
+}
+
+func TestARaftsGoroutineCanCrashAnotherServer(t *testing.T) {
+	c := newHooked(t, func(c *rafttest.KV) { inGoroutine(func() { c.Crash(c.Others(c.Leader())[0]) }) })
+	c.RunUntil(func() bool { return len(c.Running()) == 2 })
+}
+
+// timedOut is a test that has failed while its cluster is still running.
+type timedOut struct {
+	recorder
+	cleanups []func()
+}
+
+func (t *timedOut) Cleanup(f func()) { t.cleanups = append(t.cleanups, f) }
+func (t *timedOut) Failed() bool     { return true }
+
+func TestATestsOwnTimeoutIsNoOverlap(t *testing.T) {
+	for _, cache := range []string{"XDG_CACHE_HOME", "HOME", "LocalAppData"} { // a failed test saves its run there
+		t.Setenv(cache, t.TempDir())
+	}
+	test := new(timedOut)
+	c := newHooked(test, func(*rafttest.KV) { // the step hangs, and the test ends meanwhile
+		inGoroutine(func() {
+			for _, cleanup := range test.cleanups {
+				assert.Nil(t, panicOf(cleanup))
+			}
+		})
+		runtime.Goexit()
+	})
+	inGoroutine(func() { c.RunFor(time.Second) })
+	require.Empty(t, c.Running())
 }

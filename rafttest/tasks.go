@@ -59,7 +59,7 @@ func (c *Cluster) Wait() {
 func (c *Cluster) tryWait() bool {
 	c.t.Helper()
 	defer c.guard.enter()()
-	c.resumeTasks() // the test may just have done what they are waiting for
+	c.resumeTasks()
 	return c.try(waitLimit, func() bool { return len(c.tasks) == 0 })
 }
 
@@ -68,7 +68,12 @@ func (c *Cluster) testFailed() bool {
 	return ok && test.Failed()
 }
 
+// resumeTasks lets each task check what it is waiting for: after an event, and before the test itself waits, because the
+// test may just have provided it.
 func (c *Cluster) resumeTasks() {
+	if c.task != nil || c.stepping {
+		return
+	}
 	for _, t := range slices.Clone(c.tasks) {
 		c.switchTo(t, func() { t.resume() })
 	}

@@ -115,3 +115,16 @@ func TestNoFunctionOutlivesItsTest(t *testing.T) {
 		require.True(t, ended, says)
 	}
 }
+
+func TestAFunctionThatIsReadyNeedsNoEvent(t *testing.T) {
+	c := rafttest.NewKV(t, 1, part5.NewService)
+	c.Crash(c.Server(1))
+	asked, answered := false, false
+	c.Go(func() {
+		c.RunUntil(func() bool { return asked })
+		answered = true
+	})
+	asked = true
+	c.RunUntil(func() bool { return answered })
+	require.Zero(t, c.Now())
+}

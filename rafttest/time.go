@@ -133,6 +133,7 @@ func (c *Cluster) Waiting() []Waiting {
 func (c *Cluster) RunFor(span time.Duration) {
 	c.t.Helper()
 	defer c.guard.enter()()
+	c.resumeTasks()
 	end, woken := c.Now()+span, false
 	defer c.wakeAt(end, func() { woken = true })()
 	for h := c.next(); !woken && h != nil && h.what.At <= end; h = c.next() {
@@ -157,6 +158,7 @@ func (c *Cluster) RunUntil(cond func() bool) {
 func (c *Cluster) runUntil(cond func() bool, problem func() stall) {
 	c.t.Helper()
 	defer c.guard.enter()()
+	c.resumeTasks()
 	end, first := c.Now()+waitLimit, c.serial
 	defer c.wakeAt(end, func() {})()
 	for !cond() {
