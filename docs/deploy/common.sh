@@ -133,10 +133,12 @@ finish() { on "$1" 'rm -f /etc/raftkv/unfinished /etc/raftkv/way-back /var/lib/r
 # report prints the members and the endpoints that clients need.
 report() {
 	read_members
-	members '.[] | select(.votes | not) | "Server \(.ID) is still a learner. Finish adding it, or run: ./raftkv member remove \(.ID)"'
-	[ "$(members 'all(.votes)')" = true ] || verdict=Unfinished
-	echo "$verdict: cluster $cluster has $(members 'map(select(.votes) | "server \(.ID) at \(.address)") | join(", ")')"
-	echo "export RAFTKV_ENDPOINTS=$(members 'map(select(.votes).address + ":8080") | join(",")')"
+	for address in $(members '.[] | select(.votes | not).address'); do # a learner can also be deliberate
+		if [ -n "$(member_at "$address" .responds)" ] && { ! look_at "$address" || [ -z "$(unfinished '.*')" ]; }; then continue; fi
+		verdict=Unfinished && echo "$address is still a learner. Finish adding it, or run: ./raftkv member remove $(member_at "$address")"
+	done
+	echo "$verdict: cluster $cluster has $(members 'map("server \(.ID) at \(.address)") | join(", ")')"
+	echo "export RAFTKV_ENDPOINTS=$(members 'map(.address + ":8080") | join(",")')"
 }
 
 # versions_skipped CLUSTER AT_LEAST prints how many of that cluster's versions the machine's restores have skipped.
