@@ -1,18 +1,14 @@
 package labs
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"maps"
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 
 	"raftkv/internal/bugs"
@@ -56,23 +52,6 @@ func (l Lab) completeOlder(files bugs.Files) error {
 	name := path.Join(l.Dir, "kvservice/virtual.go")
 	ours, err := os.ReadFile(filepath.Join(l.root, filepath.FromSlash(name)))
 	files[name] = strings.ReplaceAll(string(ours), " outcome(", " outcomeFor88035eb(") + function
-	return err
-}
-
-var (
-	logField = regexp.MustCompile(`(?m)^\s*Log\s+func\(`)
-	setsLog  = regexp.MustCompile(`(?s)\tif logger, ok := .*?\t}`)
-)
-
-// allowMissingLog lets a service compile whose author has removed the field Log, which virtual.go did not use before
-// release 0.15. It leaves out the statement that sets the field.
-func (l Lab) allowMissingLog(files bugs.Files) error {
-	if files[path.Join(l.Dir, "kvservice/kvservice.go")] == "" || slices.ContainsFunc(slices.Collect(maps.Values(files)), logField.MatchString) {
-		return nil
-	}
-	name := path.Join(l.Dir, "kvservice/virtual.go")
-	ours, err := os.ReadFile(filepath.Join(l.root, filepath.FromSlash(name)))
-	files[name] = setsLog.ReplaceAllString(cmp.Or(files[name], string(ours)), "")
 	return err
 }
 

@@ -2,6 +2,7 @@ package kvservice
 
 import (
 	"maps"
+	"reflect"
 
 	raft "raftkv/part3-persistence"
 	"raftkv/part4-kvservice/api"
@@ -16,8 +17,12 @@ type Virtual struct{ kvs *KVService }
 // If rs has a Logf method, the service logs to it.
 func NewVirtual(id raft.ServerID, rs Raft) Virtual {
 	kvs := New(id, rs, nil)
-	if logger, ok := rs.(interface{ Logf(string, ...any) }); ok && kvs.Log == nil {
-		kvs.Log = logger.Logf
+	if logger, ok := rs.(interface{ Logf(string, ...any) }); ok {
+		// This is kvs.Log = logger.Logf, but it still compiles if a lab's solution has changed or removed the field.
+		field, logf := reflect.ValueOf(kvs).Elem().FieldByName("Log"), reflect.ValueOf(logger.Logf)
+		if field.IsValid() && field.Type() == logf.Type() && field.IsNil() {
+			field.Set(logf)
+		}
 	}
 	return Virtual{kvs}
 }

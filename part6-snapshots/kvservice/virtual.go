@@ -2,6 +2,7 @@ package kvservice
 
 import (
 	"maps"
+	"reflect"
 
 	"raftkv/part5-dedup/api"
 	raft "raftkv/part6-snapshots"
@@ -18,8 +19,12 @@ type Virtual struct{ kvs *KVService }
 func NewVirtual(id raft.ServerID, rs Raft, snapshotEvery raft.Index) Virtual {
 	kvs := New(id, rs, nil)
 	kvs.SnapshotEvery = snapshotEvery
-	if logger, ok := rs.(interface{ Logf(string, ...any) }); ok && kvs.Log == nil {
-		kvs.Log = logger.Logf
+	if logger, ok := rs.(interface{ Logf(string, ...any) }); ok {
+		// This is kvs.Log = logger.Logf, but it still compiles if a lab's solution has changed or removed the field.
+		field, logf := reflect.ValueOf(kvs).Elem().FieldByName("Log"), reflect.ValueOf(logger.Logf)
+		if field.IsValid() && field.Type() == logf.Type() && field.IsNil() {
+			field.Set(logf)
+		}
 	}
 	return Virtual{kvs}
 }
