@@ -101,7 +101,7 @@ func (s *KVService) readinessError() string {
 		return problem
 	}
 	now := s.raft.Status()
-	if problem, _ := s.membershipError(now, 0); problem != "" {
+	if problem, _ := s.membershipError(now); problem != "" {
 		return problem
 	}
 	if now.LeaderID == raft.None {

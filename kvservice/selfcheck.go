@@ -14,8 +14,8 @@ import (
 const (
 	selfCheckInterval = time.Second
 
-	// strandedAfter is how long a server that is catching up waits for a leader before it warns that it may
-	// have been removed. It is far longer than an election.
+	// strandedAfter is how long a server that is catching up waits for a leader before it concludes that it
+	// has been removed. It is far longer than an election.
 	strandedAfter = 30 * time.Second
 
 	// replacementPause is the wait after a failed replacement of a snapshot. The usual cause
@@ -38,7 +38,7 @@ func (s *KVService) checkSelf() {
 	ticker := time.NewTicker(selfCheckInterval)
 	defer ticker.Stop()
 	var wasRemoved bool
-	var replaceAt, hadLeaderAt time.Duration
+	var replaceAt time.Duration
 	for {
 		select {
 		case <-ticker.C:
@@ -47,9 +47,9 @@ func (s *KVService) checkSelf() {
 		}
 		status := s.raft.Status()
 		if status.LeaderID != raft.None {
-			hadLeaderAt = s.now()
+			s.hadLeaderAt.Store(int64(s.now()))
 		}
-		problem, removed := s.membershipError(status, s.now()-hadLeaderAt)
+		problem, removed := s.membershipError(status)
 		if removed && !wasRemoved {
 			s.config.Logger.Warn(problem, "event", "removed")
 		}
@@ -72,7 +72,7 @@ func (s *KVService) checkSelf() {
 // removed server. So the result removed is true only if this server also knows no leader. A new server can
 // lose its leader too, but it has then heard of committed entries that it still lacks. Such a server cannot tell
 // an election from its own removal, so it names both, and counts as removed only after strandedAfter.
-func (s *KVService) membershipError(now raft.Status, withoutLeader time.Duration) (problem string, removed bool) {
+func (s *KVService) membershipError(now raft.Status) (problem string, removed bool) {
 	c, index := s.raft.Configuration()
 	if _, ok := s.raft.(ownRaft); !ok || c.Has(s.config.ID) {
 		return "", false
@@ -81,9 +81,8 @@ func (s *KVService) membershipError(now raft.Status, withoutLeader time.Duration
 	switch {
 	case now.LeaderID != raft.None:
 		return fmt.Sprintf("not a member: server %d is joining or leaving the cluster", s.config.ID), false
-	case committed > now.LastIndex:
-		return fmt.Sprintf("no leader: server %d lost its leader while catching up, and may have been removed; "+
-			"if `raftkv member list` does not show the server, stop it", s.config.ID), withoutLeader >= strandedAfter
+	case committed > now.LastIndex && s.now()-time.Duration(s.hadLeaderAt.Load()) < strandedAfter:
+		return fmt.Sprintf("no leader: server %d is joining the cluster, or has been removed", s.config.ID), false
 	case len(c.Voters) == 0:
 		return fmt.Sprintf("not a member: server %d waits to be added with `raftkv member add`", s.config.ID), false
 	}

@@ -60,7 +60,7 @@ func TestServerSaysThatItIsNotAMember(t *testing.T) {
 		"removed":            {raft.NewConfiguration(2, 3), raft.None, 1, "removed: server 1 ", 1},
 		"not added yet":      {raft.Configuration{}, raft.None, 0, "waits to be added", 0},
 		"it replays the log": {raft.NewConfiguration(2, 3), 2, 1, "joining or leaving", 0},
-		"it loses its leader while it replays the log": {raft.NewConfiguration(2, 3), raft.None, 9, "no leader: server 1 lost its leader while catching up", 0},
+		"it loses its leader while it replays the log": {raft.NewConfiguration(2, 3), raft.None, 9, "no leader: server 1 is joining", 0},
 		"a learner": {raft.Configuration{Voters: []raft.ServerID{2}, Learners: []raft.ServerID{1}}, raft.None, 1, "no leader", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -85,8 +85,10 @@ func TestServerRemovedWhileCatchingUpWarnsInTheEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &troubled{}
 		r.configuration, r.status.LastIndex, r.readIndex = raft.NewConfiguration(2, 3), 1, 9
-		_, log := runTroubled(t, r)
+		s, log := runTroubled(t, r)
 		time.Sleep(2 * strandedAfter)
+		_, line := probe(s, http.MethodGet, pathReady)
+		require.Contains(t, line, "removed: server 1 ")
 		require.Equal(t, 1, strings.Count(log.String(), "event=removed"))
 	})
 }
