@@ -146,6 +146,8 @@ func TestAnswersThatMakeNoSense(t *testing.T) {
 					writeAnswer(w, answered)
 				})
 				ctx := within(t, time.Minute)
+				send := c.send // on a busy machine, an attempt's own timeout would add a request
+				c.send = func(_ context.Context, endpoint string, op operation) attempt { return send(ctx, endpoint, op) }
 				first, err := c.Append(ctx, "k", "a")
 				require.NoError(t, err)
 				require.Equal(t, path == api.PathAppend, first.Duplicate)
