@@ -216,3 +216,16 @@ func TestATraceShowsWhatTheServiceLogs(t *testing.T) {
 		require.Contains(t, trace.String(), "prints | [kv 1] at 2\n", c.id)
 	}
 }
+
+// The field is in a file that the student hands in.
+func TestAServiceCanChangeItsLogField(t *testing.T) {
+	const change = `--- part4-kvservice/kvservice/kvservice.go
+-	Log func(format string, args ...any)
++	Log func(line string)
+@@
+-		kvs.Log("[kv %d] "+format, append([]any{kvs.id}, args...)...)
++		kvs.Log(format)
+`
+	var trace strings.Builder
+	require.NoError(t, Show(t.Context(), []string{buildChanged(t, "part4", change)}, "part4", Check{ID: "store/1"}, 1, &trace))
+}
