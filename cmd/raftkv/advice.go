@@ -52,7 +52,7 @@ func wrongDirectory(stored storage.Identity, config kvservice.NodeConfig) error 
 	var problem string
 	switch {
 	case isRestored(stored) && (len(config.Members) > 0 || stored.Server != config.ID):
-		problem = fmt.Sprintf("was made by a restore, so it belongs to a separate cluster that began with only server %d. %s",
+		problem = fmt.Sprintf("was made by a restore, so it belongs to a separate cluster that started with only server %d. %s",
 			stored.Server, restoreAdvice(config.ID, stored.Server))
 	case stored.Server != config.ID:
 		problem = fmt.Sprintf("belongs to server %d, not to server %d; correct --id or --data. "+
@@ -68,8 +68,8 @@ func wrongDirectory(stored storage.Identity, config kvservice.NodeConfig) error 
 		for _, m := range stored.Members {
 			first[m.ID] = m.Addr
 		}
-		problem = fmt.Sprintf("belongs to a cluster that began with --cluster %s, not %s; do not delete it. "+
-			"If that is your cluster, keep its original --cluster, and change the members with `raftkv member`. "+
+		problem = fmt.Sprintf("belongs to a cluster that was created with --cluster %s, not %s; do not delete it. "+
+			"If that is your cluster, keep its original --cluster, and change the membership with `raftkv member`. "+
 			"Otherwise correct --data, because a directory cannot move to another cluster", memberList(first), memberList(config.Members))
 	}
 	return refused("server %d cannot start: %s %s", config.ID, config.Data, problem)
@@ -86,14 +86,14 @@ func isRestored(stored storage.Identity) bool {
 func restoreAdvice(id, restored raft.ServerID) string {
 	return fmt.Sprintf("To replace server %[1]d while the other servers have a majority, do not use this directory: "+
 		"run `raftkv member remove %[1]d` against them, and start the server with --join on an empty directory ("+newMachineAdvice+"). "+
-		"To rebuild the whole cluster, stop all old servers, start one restored directory only (this one needs --id %[2]d and no --cluster), "+
+		"To rebuild the whole cluster, stop all old servers, start a server on only one restored directory (this one needs --id %[2]d and no --cluster), "+
 		"and start every other server with --join on an empty directory (%[3]s)", id, restored, splitRunbook)
 }
 
 // lostDataAdvice warns first, because a server can start once the damaged file is gone, and can then
 // be elected without the writes that it has acknowledged.
 func lostDataAdvice(id raft.ServerID) string {
-	return fmt.Sprintf("do not move, delete or replace single files, because that can lose acknowledged writes. "+
+	return fmt.Sprintf("do not move, delete or replace individual files, because that can lose acknowledged writes. "+
 		"If a majority of the servers still has its data, start those servers, run `raftkv member remove %d` against them, "+
 		"and start this server with --join on a new directory ("+newMachineAdvice+"). Otherwise stop all servers, "+
 		"run `raftkv snapshot save FILE --data DIR` for each, and restore the best file on one machine only (%s)", id, lostDataRunbook)

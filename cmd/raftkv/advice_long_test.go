@@ -149,10 +149,10 @@ func TestSystemMistakenRestoresByTheAdvice(t *testing.T) {
 	// The operator restores the backup on all servers.
 	f.kill(1, 2, 3)
 	for id := 1; id <= 3; id++ {
-		require.Contains(t, f.restore(id), "start one restored directory only")
-		f.refusal(f.serveArgs(id, "--cluster", f.members(3)), "stop all old servers", "start one restored directory only")
+		require.Contains(t, f.restore(id), "start a server on only one restored directory")
+		f.refusal(f.serveArgs(id, "--cluster", f.members(3)), "stop all old servers", "start a server on only one restored directory")
 	}
-	f.refusal(f.serveArgs(2, "--data", "node-1"), "began with only server 1", "member remove 2")
+	f.refusal(f.serveArgs(2, "--data", "node-1"), "started with only server 1", "member remove 2")
 	f.start(1)
 	f.start(2, "--join", f.http(1))
 	f.eventually("server 2 warns", func() bool { return strings.Contains(f.running[2].output.String(), "--join has no effect") })
@@ -194,8 +194,8 @@ func TestSystemLostDataWithoutAMajorityByTheAdvice(t *testing.T) {
 		saved := f.run(advised(t, line, "snapshot save", dir+".snap", dir)...)
 		require.Zero(t, saved.code, saved.stderr)
 		if dir == "lost-end" {
-			require.Contains(t, line, "writes can be missing")
-			require.Contains(t, saved.stderr, "can be missing")
+			require.Contains(t, line, "writes may be missing")
+			require.Contains(t, saved.stderr, "may be missing")
 			require.Contains(t, saved.stdout, "1 key")
 		} else {
 			require.Contains(t, saved.stdout, "2 keys", dir)
@@ -228,7 +228,7 @@ func TestSystemWrongStartsByTheAdvice(t *testing.T) {
 	f.refusal(f.serveArgs(2, "--cluster", f.members(1)), "is not in --cluster", "use --join")
 	f.refusal(f.serveArgs(1, "--cluster-name", "other"), "correct --data or --cluster-name")
 	f.refusal(f.serveArgs(1, "--cluster-name", "other", "--cluster", f.members(1)), "correct --data or --cluster-name")
-	f.refusal(f.serveArgs(1, "--cluster", f.members(2)), "began with --cluster "+f.members(1)+", not", "`raftkv member`", "Otherwise correct --data")
+	f.refusal(f.serveArgs(1, "--cluster", f.members(2)), "created with --cluster "+f.members(1)+", not", "`raftkv member`", "Otherwise correct --data")
 	f.refusal(f.serveArgs(1, "--data", ".", "--cluster", f.members(1)), "holds other files", "correct --data")
 	f.refusal(f.serveArgs(1, "--data", "node-1/peers"), "not a directory", startRunbook)
 	f.start(1)

@@ -63,7 +63,7 @@ func certificateAdvice(err error) string {
 	_, ofTheSystem := errors.AsType[*fs.PathError](err)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return "change the file's owner to " + thisUser() + ", and let that user enter its directory"
+		return "change the file's owner to " + thisUser() + ", and give that user access to its directory"
 	case errors.Is(err, fs.ErrNotExist):
 		return "copy or mount the file at that path, or create it with raftkv cert on the machine that has the CA"
 	case ofTheSystem:

@@ -24,7 +24,7 @@ func demoCommand() *cobra.Command {
 		Use:   "demo",
 		Short: "Run a whole cluster on this machine, for experiments",
 		Long: `Demo runs a cluster of real servers on this machine. Each server is a process with its own sockets
-and files. The client commands find these servers without a flag.
+and files. The client commands connect to these servers by default.
 
 Demo prints the address of a page that shows the leader, the messages and the logs. There you can
 crash servers, replay an election in slow motion, and try reads, writes, a transaction, a TTL, a lock

@@ -65,9 +65,9 @@ func sessionDropCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:    "drop [CLUSTER]",
 		Hidden: true,
-		Short:  "Abandon the pending write: its outcome stays unknown",
+		Short:  "Abandon the pending write: its outcome remains unknown",
 		Long: `Drop forgets the pending write without contacting a server. A copy of the write that is still in
-flight can be applied until the next write of this session file is applied.`,
+flight may yet take effect, but not once a later write from this session file has been applied.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.needSessionFile(cmd); err != nil {

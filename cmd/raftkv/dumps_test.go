@@ -59,7 +59,7 @@ func TestDumpWithoutValuesEmptiesNoKey(t *testing.T) {
 	s.expect(step{args: "put a 1", stdout: "OK\n"}, step{args: "put c 3", stdout: "OK\n"})
 	got := s.run("import", "--overwrite", s.path("dump"))
 	require.Equal(t, api.ExitNotSwapped, got.code)
-	require.Contains(t, got.stderr, "does not blank existing keys")
+	require.Contains(t, got.stderr, "would blank existing keys")
 	s.expect(
 		step{args: "scan", stdout: "a\t1\nb\t\nc\t\nd\t4\n"},
 		step{args: "import --overwrite", stdin: keysOnly, stdout: "imported 2 keys\n", stderr: "--keys-only"},

@@ -24,7 +24,7 @@ func TestLostAnswerInReportMode(t *testing.T) {
 		{"put k a", "OK (applied by an earlier attempt, whose result is lost)\n", "", 0},
 		{"append k b -w json", `{"Outcome":"applied","Op":"append","Key":"k","KeyFound":false,"PrevValue":"","Version":0,"Duplicate":true,"ResultLost":true}` + "\n", "", 0},
 		{"append k b --idempotency-key b", "OK (applied by an earlier attempt, whose result is lost)\n", "", 0},
-		{"cas k abb c", "", `raftkv: cas "k" was applied by an earlier attempt, but the result is lost; read the key to see whether it swapped` + "\n", 5},
+		{"cas k abb c", "", `raftkv: cas "k" was applied by an earlier attempt, but the result is lost; read the key to see whether the swap took place` + "\n", 5},
 		{"delete k", "OK (applied by an earlier attempt, whose result is lost)\n", "", 0},
 	} {
 		s := newShell(t, g.URL)

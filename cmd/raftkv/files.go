@@ -100,7 +100,7 @@ func (f *newFile) publish() error {
 	}
 	// On Windows the rename fails while another program has one of the two files open.
 	if err := disk.Rename(f.Name(), f.path); err != nil {
-		return fmt.Errorf("%s is unchanged, because it cannot be replaced (%w); if another program has it open, close it there and repeat the command",
+		return fmt.Errorf("%s is unchanged, because it cannot be replaced (%w); if another program has it open, close that program and repeat the command",
 			f.path, cmp.Or(errors.Unwrap(err), err)) // the temporary name would confuse the user
 	}
 	return syncDir(filepath.Dir(f.path))

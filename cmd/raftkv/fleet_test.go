@@ -314,7 +314,7 @@ func TestSystemMemberRefusals(t *testing.T) {
 		{1, "belongs to server 2", []string{"add", "4=" + f.raft(2)}},
 		{1, "server 4 is listed twice", []string{"add", "4=" + f.raft(4), "4=" + f.raft(4)}},
 		{1, `"1=4" is not OLD=NEW@ADDR`, []string{"replace", "1=4"}},
-		{1, "server 1 is both removed and added", []string{"replace", "1=1@" + f.raft(1)}},
+		{1, "server 1 cannot be both removed and added", []string{"replace", "1=1@" + f.raft(1)}},
 		{1, "requires at least 1 arg", []string{"add"}},
 		{1, "unknown command", []string{"destroy", "1"}},
 		{1, "unknown flag: --voter", []string{"add", "--voter", "4=" + f.raft(4)}},
@@ -361,7 +361,7 @@ func TestSystemJoinRefusals(t *testing.T) {
 	refuses("use only one of them", 2, "--join", f.http(1), "--cluster", "2="+f.raft(2))
 	refuses(`is called "raftkv", not "other"`, 2, "--join", f.http(1), "--cluster-name", "other")
 	f.refuses(1, "server 1 was a member before, at ", "serve", "--id", "1", "--data", "fresh", "--http", f.http(2), "--raft", f.raft(2), "--join", f.http(1))
-	f.refuses(1, "server 1 has the address", "serve", "--id", "2", "--data", "fresh", "--http", f.http(2), "--raft", f.raft(1), "--join", f.http(1))
+	f.refuses(1, "server 1 already has the address", "serve", "--id", "2", "--data", "fresh", "--http", f.http(2), "--raft", f.raft(1), "--join", f.http(1))
 	require.NoDirExists(t, f.path("fresh"))
 
 	f.start(2, "--join", f.http(1))

@@ -19,7 +19,7 @@ func awaitFounding(ctx context.Context, progress *daemon.Progress, config *kvser
 		return nil
 	case errors.As(err, &lost):
 		refusal := refused("server %[1]d cannot start: %[2]s, but server %[3]d has met server %[1]d before; "+
-			"is its disk mounted, and is --data right? If the disk is lost, run `raftkv member remove %[1]d` against the other servers, "+
+			"is its disk mounted, and is --data correct? If the disk is lost, run `raftkv member remove %[1]d` against the other servers, "+
 			"and start server %[1]d with --join instead of --cluster ("+newMachineAdvice+"); if the other servers have no majority, see %[4]s",
 			lost.Server, whatIsMissing(config.Data), lost.MetBy, lostDataRunbook)
 		if len(config.Members) == 1 {

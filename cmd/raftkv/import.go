@@ -255,10 +255,10 @@ func (i *importer) report(out io.Writer) (err error) {
 	}
 	advice := "use --overwrite to replace existing keys"
 	if i.checked.InKeysOnlyDump(i.firstDifferent) {
-		advice = "import does not blank existing keys from a dump without values; if you do want that, pipe the dump to import --overwrite"
+		advice = "the dump has no values, so importing it would blank existing keys; if you do want that, pipe the dump to import --overwrite"
 	}
 	return &failure{code: api.ExitNotSwapped, text: fmt.Sprintf(
-		"not imported: %s that existed with a different value, starting with %q on %s; %s",
+		"not imported: %s that already existed with a different value, starting with %q on %s; %s",
 		keysText(i.differ), i.firstDifferent.Key, i.firstDifferent.Position(), advice)}
 }
 

@@ -72,7 +72,7 @@ func (f *serveFlags) awaitCluster(ctx context.Context, progress *daemon.Progress
 		case time.Now().After(end):
 			return refused("--join: %s, and --join-wait %v has elapsed; %s", later.reason, f.joinWait, later.advice)
 		}
-		progress.Waiting(fmt.Sprintf("joining: server %d waits for at most %v: %s", f.id, f.joinWait, later.reason))
+		progress.Waiting(fmt.Sprintf("joining: server %d will wait up to %v: %s", f.id, f.joinWait, later.reason))
 		select {
 		case <-time.After(joinPause):
 		case <-ctx.Done():
@@ -182,8 +182,8 @@ func (f *serveFlags) checkCluster(address string, status *api.StatusResponse) (j
 	for _, m := range status.Members {
 		switch {
 		case m.ID != f.id && m.Raft == addr:
-			return joined{}, refused("--join: server %[2]d has the address %[1]s; "+
-				"give this server an address of its own in --raft, or remove that server first if it is permanently lost", addr, m.ID)
+			return joined{}, refused("--join: server %[2]d already has the address %[1]s; "+
+				"give this server a different --raft address, or remove that server first if it is permanently lost", addr, m.ID)
 		case m.ID == f.id && m.Raft != addr && m.Role != api.RoleLearner:
 			return joined{}, refused("--join: server %d was a member before, at %s, but %s; "+
 				"to restart that server, mount its disk or correct --data. A server at a different address needs "+

@@ -66,7 +66,7 @@ func (l *life) leftoverWarning() string {
 // isAboutLeftover reports whether a command's warning is true of the leftover, and blames no member.
 func (l *life) isAboutLeftover(warning string) bool {
 	_, members, _ := strings.Cut(l.endpoints, ",")
-	leftOut := "using only " + members + ", because another server at --endpoints was replaced or removed"
+	leftOut := "using only " + members + ", because another server in --endpoints was replaced or removed"
 	return l.runs(leftoverProcess) && (strings.Contains(warning, l.leftoverWarning()) || strings.Contains(warning, leftOut))
 }
 

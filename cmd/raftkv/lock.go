@@ -95,7 +95,7 @@ processes, and the exit code is 5. docs/cli.md#lock describes what each signal d
 	host, _ := os.Hostname()
 	cmd.Flags().DurationVar(&o.ttl, ttlFlag, defaultLockTTL, "time to live: if raftkv dies, the lock is released after this long; at least 3s")
 	cmd.Flags().DurationVar(&o.wait, "wait", 0,
-		"exit with code 3 if another holder keeps the lock this long; a free lock is always acquired; 0 means no limit")
+		"exit with code 3 if the lock is still held after this long; a free lock is always acquired; 0 means no limit")
 	cmd.Flags().BoolVar(&o.try, "try", false, "exit with code 3 instead of waiting if the lock is held")
 	cmd.Flags().StringVar(&o.value, "value", fmt.Sprintf("process %d on %s", os.Getpid(), host),
 		"`value` to store in the key; the default identifies the process and the machine")

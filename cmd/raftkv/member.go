@@ -20,7 +20,7 @@ func memberCommand() *cobra.Command {
 		Use:   "member",
 		Short: "Show and change the cluster's membership",
 		Long: `Voters elect the leader and commit writes. Learners only receive the log. You can send these commands
-to any server. If a command is interrupted, repeat it: it continues where it stopped.
+to any server. If a command is interrupted, repeat it: it resumes where it left off.
 
 A change is refused unless a majority of the new voters has responded to the leader within two
 election timeouts, because the cluster would otherwise stop. Remove dead or hung servers first.`,
@@ -65,7 +65,7 @@ func memberAddCommand() *cobra.Command {
 		Short: "Add servers",
 		Long: `The servers join as learners and are promoted to voters once they have the whole log. ADDR is the
 server's --raft address. Start each server first, with raftkv serve --join. You can interrupt and
-repeat the command: it continues where it stopped.`,
+repeat the command: it resumes where it left off.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var added []api.NewMember
@@ -99,8 +99,8 @@ func memberReplaceCommand() *cobra.Command {
 		Short: "Replace servers with new ones in a single step",
 		Long: `Replace adds the new servers as learners, waits until they have the whole log, and then changes the
 voters in one step. Start each new server first, with raftkv serve --join. OLD must be a member,
-unless NEW is already a voter. You can interrupt and repeat the command: it continues where it
-stopped.`,
+unless NEW is already a voter. You can interrupt and repeat the command: it resumes where it
+left off.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var added []api.NewMember
@@ -119,7 +119,7 @@ stopped.`,
 			}
 			for _, m := range added {
 				if slices.Contains(removed, m.ID) {
-					return refused("server %d is both removed and added; use another id for the new server",
+					return refused("server %d cannot be both removed and added; use a different id for the new server",
 						m.ID)
 				}
 			}
@@ -309,7 +309,7 @@ func (m *memberCall) add(ctx context.Context, members []api.NewMember) (*api.Mem
 			missing = append(missing, wanted)
 		case known.Raft != wanted.Raft:
 			return nil, refused("server %d is a member at %s, not at %s; "+
-				"give the server at the new address another id, and add that one, or swap the two with `raftkv member replace`", wanted.ID, known.Raft, wanted.Raft)
+				"give the server at the new address a different id, and then add it, or swap the two with `raftkv member replace`", wanted.ID, known.Raft, wanted.Raft)
 		}
 	}
 	if len(missing) == 0 {
@@ -329,7 +329,7 @@ func (m *memberCall) checkReplaced(ctx context.Context, old []uint64, successors
 		switch next := successors[i]; {
 		case isMember(memberOf(now, id)):
 		case isVoter(memberOf(now, next.ID)):
-			m.note("server %d is not a member, and server %d votes: nothing to do", id, next.ID)
+			m.note("server %d is not a member, and server %d is already a voter: nothing to do", id, next.ID)
 		default:
 			return refused("server %d is not a member (%s); check the id, or use `raftkv member add %d=%s`",
 				id, describeConfiguration(now.Configuration), next.ID, next.Raft)

@@ -16,9 +16,10 @@ func memberListCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "Show the members, as the leader sees them",
-		Long: `List shows the members as the leader sees them, how much of the log each member has, and which members
-do not respond. If no majority confirms the leader, list adds a warning ("Unconfirmed":true in JSON).
-If no leader answers, it shows the newest list that any server has, and the exit code is 4.`,
+		Long: `List shows the members as the leader sees them, how much of the log each member has, and which
+members are unresponsive. If no majority confirms the leader, list adds a warning
+("Unconfirmed":true in JSON). If no leader answers, it shows the newest list that any server has,
+and the exit code is 4.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return call(&f, cmd, memberAction, func(ctx context.Context, client *kvclient.KVClient) (*api.MembersResponse, error) {
@@ -31,8 +32,8 @@ If no leader answers, it shows the newest list that any server has, and the exit
 					return unavailable("cannot read the members from a leader; the list above comes from a single " +
 						"server and may be out of date; `raftkv status` shows each server's view")
 				}
-				_, err := fmt.Fprintf(cmd.ErrOrStderr(), "warning: no majority has confirmed that server %d still leads, "+
-					"so the list can be out of date\n", now.Leader)
+				_, err := fmt.Fprintf(cmd.ErrOrStderr(), "warning: no majority has confirmed that server %d is still "+
+					"the leader, so the list may be out of date\n", now.Leader)
 				return err
 			})
 		},

@@ -51,7 +51,7 @@ func TestProgressOfASnapshotIsShown(t *testing.T) {
 func TestStatusThroughABalancerDoesNotDenyTheLeader(t *testing.T) {
 	t.Parallel()
 	follower := sees(2, "follower", 3, 1, 57, 1, 3)
-	require.Contains(t, warnings([]nodeView{follower, {Error: "refused"}})[0], "server 2 follows server 1, which has not answered")
+	require.Contains(t, warnings([]nodeView{follower, {Error: "refused"}})[0], "server 2 is following server 1, which did not respond")
 	require.Contains(t, warnings([]nodeView{follower, sees(3, "candidate", 4, 0, 57)})[0], "no leader", "a later term counts")
 }
 

@@ -18,8 +18,8 @@ func serveProfiles(address string) (net.Listener, error) {
 		return nil, refused("invalid --pprof %q: %v; use 127.0.0.1:6060", address, err)
 	}
 	if ip := net.ParseIP(withoutZone(host)); ip == nil || !ip.IsLoopback() {
-		return nil, refused("--pprof %q is not a loopback address; use 127.0.0.1:6060, and a tunnel from "+
-			"other machines", address)
+		return nil, refused("--pprof %q is not a loopback address; use 127.0.0.1:6060, and connect through a "+
+			"tunnel from other machines", address)
 	}
 	listener, err := net.Listen("tcp", address)
 	if err != nil {

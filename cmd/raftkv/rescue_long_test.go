@@ -61,5 +61,5 @@ func TestSystemLogFileCutShort(t *testing.T) {
 	saved := f.run("snapshot", "save", "x.snap", "--data", "node-1")
 	require.Zero(t, saved.code)
 	require.Contains(t, saved.stdout, "1 key")
-	require.Regexp(t, "warning: .*cut short.*can be missing", saved.stderr)
+	require.Regexp(t, "warning: .*cut short.*may be missing", saved.stderr)
 }

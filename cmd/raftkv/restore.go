@@ -85,7 +85,7 @@ If FILE is a pipe, restore holds it in memory.`,
 	flags.StringVar(&r.clusterName, "cluster-name", "",
 		"name of the new cluster; defaults to the old cluster's name")
 	flags.Uint64Var(&r.skipVersions, "skip-versions", defaultSkipVersions,
-		"skip this many versions; it must be more than the old cluster, or any earlier restore, has used since the backup")
+		"number of versions to skip; must exceed the number that the old cluster, or any earlier restore, has used since the backup")
 	for _, name := range []string{"id", "data"} {
 		cmd.MarkFlagRequired(name)
 	}

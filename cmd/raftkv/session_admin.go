@@ -152,7 +152,7 @@ sends one write at a time takes one slot. The flags raise these limits. They can
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("places") && places == 0 {
-				return refused("invalid --places 0; use a higher number than `raftkv session limits` shows")
+				return refused("invalid --places 0; use a number above the current limit, which `raftkv session limits` shows")
 			}
 			if cmd.Flags().Changed("retention") && retention < time.Millisecond {
 				return refused("invalid --retention %v; use something like 48h", retention)

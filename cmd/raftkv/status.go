@@ -35,7 +35,7 @@ func statusCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the cluster as each server sees it",
-		Long: `Status asks the servers at --endpoints, and then the other members that they know of. It prints one
+		Long: `Status asks the servers in --endpoints, and then the other members that they know of. It prints one
 line per server, and then the newest configuration. If no server is responding, the exit code is 4.
 
 Each server answers for itself, so an isolated server may still claim to be the leader, in which

@@ -129,7 +129,7 @@ func warnings(views []nodeView) (lines []string) {
 	}
 	for _, v := range views {
 		if s := v.Status; s != nil && s.Role == "leader" && s.Term < term {
-			lines = append(lines, fmt.Sprintf("warning: server %d calls itself leader of term %d, but "+
+			lines = append(lines, fmt.Sprintf("warning: server %d claims to be the leader in term %d, but "+
 				"others are in term %d: it has no majority and cannot commit", s.ID, s.Term, term))
 		}
 		if s := v.Status; s != nil && s.Forgetful != 0 {
@@ -186,13 +186,13 @@ func hasMajority(leader *api.StatusResponse) bool {
 // this command, so nothing else shows it.
 func silenceWarnings(leader *api.StatusResponse) (lines []string) {
 	if !hasMajority(leader) {
-		return []string{fmt.Sprintf("warning: server %d calls itself leader, but no majority has responded to it recently: "+
-			"it cannot commit, and another server may lead", leader.ID)}
+		return []string{fmt.Sprintf("warning: server %d claims to be the leader, but no majority has responded to it recently: "+
+			"it cannot commit, and another server may have taken over", leader.ID)}
 	}
 	for _, m := range leader.Members {
 		if m.Connected && m.Silent {
-			lines = append(lines, fmt.Sprintf("warning: server %d is connected to the leader but does not respond; "+
-				"check whether its process or its disk hangs", m.ID))
+			lines = append(lines, fmt.Sprintf("warning: server %d is connected to the leader but is not responding; "+
+				"check for a hung process or disk", m.ID))
 		}
 	}
 	return lines
@@ -203,7 +203,7 @@ func silenceWarnings(leader *api.StatusResponse) (lines []string) {
 func withoutLeader(views []nodeView, term uint64) string {
 	for _, v := range views {
 		if s := v.Status; s != nil && s.Term == term && s.Leader != 0 {
-			return fmt.Sprintf("warning: server %d follows server %d, which has not answered this command: "+
+			return fmt.Sprintf("warning: server %d is following server %d, which did not respond: "+
 				"it cannot be reached from here, or it has just failed", s.ID, s.Leader)
 		}
 	}

@@ -48,7 +48,7 @@ server 1    3     itself: leader  lost              lost
 server 2    4     lost            itself: leader    connected
 server 3    4     lost            connected, leads  itself: follower
 `, table(t, seenBy(views)))
-	require.Equal(t, []string{"warning: server 1 calls itself leader of term 3, but others are in term 4: it has no majority and cannot commit"}, warnings(views))
+	require.Equal(t, []string{"warning: server 1 claims to be the leader in term 3, but others are in term 4: it has no majority and cannot commit"}, warnings(views))
 }
 
 func TestWarnings(t *testing.T) {
@@ -83,7 +83,7 @@ func TestStatusBelievesResponsesAndNotConnections(t *testing.T) {
 	leader := views[0].Status
 	leader.Members[2].Silent = true
 	require.Equal(t, []any{"server 1", uint64(3), "itself: leader", "connected", "silent"}, seenBy(views)[1])
-	require.Contains(t, warnings(views)[0], "server 3 is connected to the leader but does not respond")
+	require.Contains(t, warnings(views)[0], "server 3 is connected to the leader but is not responding")
 	require.False(t, unconfirmedLeader(views))
 
 	leader.Configuration.OldVoters = []uint64{1, 3}

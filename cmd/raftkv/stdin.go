@@ -50,12 +50,12 @@ func (o *writeOptions) readValue(f *clientFlags, cmd *cobra.Command) (string, er
 	decoded, err := decodeBase64(value)
 	switch {
 	case o.stdin == stdinBase64 && err != nil:
-		return "", refused("nothing was sent: standard input is not base64 with padding; encode it, or omit --stdin base64")
+		return "", refused("nothing was sent: standard input is not valid padded base64; encode it, or omit --stdin base64")
 	case o.stdin == stdinBase64:
 		return decoded, nil
 	case err == nil && decoded != "": // only a warning, because plain text such as "test\n" can be valid base64
 		warn(cmd.ErrOrStderr(), "standard input looks like base64, but is stored unchanged: --base64 is only for arguments "+
-			"and output; add --stdin base64 to decode it, or --stdin raw to keep it")
+			"and output; add --stdin base64 to decode it, or --stdin raw to store it as is")
 	}
 	return value, nil
 }

@@ -122,11 +122,11 @@ func TestSystemLiveWhileWaiting(t *testing.T) {
 	joins := func(id int, wait string) []string { return f.serveArgs(id, "--join", f.http(1), "--join-wait", wait) }
 	f.refuses(1, "--join-wait 1ms has elapsed", joins(3, "1ms")...)
 	f.refuses(1, "invalid --join", f.serveArgs(3, "--join", "127.0.0.1:99999", "--join-wait", "1h")...)
-	f.supervise(4, f.command(joins(4, "1h")...), "joining: server 4 waits").terminate(t)
+	f.supervise(4, f.command(joins(4, "1h")...), "joining: server 4 will wait").terminate(t)
 	require.NoDirExists(t, f.path("node-4"))
 
-	third := f.supervise(3, f.withVariables([]string{"CLUSTER=" + f.members(2)}, joins(3, "1h")...), "joining: server 3 waits")
-	waits(3, "joining: server 3 waits")
+	third := f.supervise(3, f.withVariables([]string{"CLUSTER=" + f.members(2)}, joins(3, "1h")...), "joining: server 3 will wait")
+	waits(3, "joining: server 3 will wait")
 	f.supervise(1, f.command(f.serveArgs(1, "--cluster", f.members(2))...), "founding: ")
 	waits(1, "founding: server 1")
 	f.start(2, "--cluster", f.members(2))

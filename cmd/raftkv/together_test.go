@@ -141,7 +141,7 @@ func TestOneWrongDiskStopsNoCommand(t *testing.T) {
 	s = newShell(t, wrong.URL, reporting(t, "", withoutALeader(refusing(1, 2, 3))).URL)
 	require.Eventually(t, func() bool {
 		got := s.run("get", "k", "--consistency", "stale")
-		return got.code == api.ExitRefused && strings.Contains(got.stderr, "do not belong to the majority")
+		return got.code == api.ExitRefused && strings.Contains(got.stderr, "or hold another cluster's data")
 	}, 30*time.Second, time.Millisecond)
 }
 

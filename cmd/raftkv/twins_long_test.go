@@ -42,12 +42,12 @@ func TestSystemTheOldServerBootsAfterAMove(t *testing.T) {
 	for _, named := range [][]int{{1, 2}, {1, 2, 3}} {
 		f.knows(named...)
 		f.endpoints = oldEndpoint + "," + f.endpoints
-		require.Regexp(t, `^(.* is .*\n){4}warning: two servers have the id 3, and the one at `+oldEndpoint+` follows no leader.*\nconfiguration \d+: voters 1, 2, 3\n$`, f.must("status"))
+		require.Regexp(t, `^(.* is .*\n){4}warning: two servers have the id 3, and the one at `+oldEndpoint+` is not following a leader.*\nconfiguration \d+: voters 1, 2, 3\n$`, f.must("status"))
 		f.must("check")
 		// On a busy machine, a server can miss the command's survey.
 		f.eventually("a stale read leaves the old server out", func() bool {
 			got := f.run("get", "k", "--consistency", "stale")
-			return got.stdout == "new\n" && strings.Contains(got.stderr, "another server at --endpoints was replaced")
+			return got.stdout == "new\n" && strings.Contains(got.stderr, "another server in --endpoints was replaced")
 		})
 	}
 	require.Contains(t, f.must("snapshot", "save", "backup.snap"), "by server 3")

@@ -50,7 +50,7 @@ fails, it tries the other servers.`,
 	f.addTo(cmd)
 	cmd.Flags().StringVar(&w.Prefix, "prefix", "", "watch all keys that begin with PREFIX")
 	cmd.Flags().IntVar(&w.Limit, "limit", 0, "with --prefix: watch only the first N keys")
-	cmd.Flags().IntVar(&count, "count", 0, "exit after this many states; 2 waits for one change")
+	cmd.Flags().IntVar(&count, "count", 0, "exit after printing this many states; use 2 to wait for one change")
 	cmd.Flags().BoolVar(&inBase64, "base64", false, "print values in base64")
 	return cmd
 }

@@ -28,7 +28,7 @@ func writtenOrNot(w kvclient.Write, result kvclient.WriteResult, err error) (wri
 		return written{}, writeFailure(w, err)
 	case w.Op == kvclient.OpCAS:
 		return written{}, unknown("%s was applied by an earlier attempt, but the result is lost; "+
-			"read the key to see whether it swapped", describe(w))
+			"read the key to see whether the swap took place", describe(w))
 	}
 	return written{write: w, WriteResult: kvclient.WriteResult{Duplicate: true}, resultLost: true}, nil
 }
@@ -240,7 +240,7 @@ func notSwappedFailure(r written) *failure {
 	}
 	text := fmt.Sprintf("not swapped: %q %s; read the key before you retry", r.write.Key, is)
 	if r.Duplicate {
-		text = fmt.Sprintf("not swapped: %q %s at an earlier attempt; %s", r.write.Key, was, afterRepeatedRefusal(r.write))
+		text = fmt.Sprintf("not swapped: %q %s on an earlier attempt; %s", r.write.Key, was, afterRepeatedRefusal(r.write))
 	}
 	return &failure{code: api.ExitNotSwapped, text: text}
 }

@@ -56,7 +56,7 @@ func (f *folderTest) run(ctx context.Context) error {
 		return err
 	}
 	if choice.Service == nil && isServiceStory(f.Only) {
-		return fmt.Errorf("%s has no key/value service on its Raft; specify the service's folder, or one above it", f.dir)
+		return fmt.Errorf("%s has no key/value service built on its Raft; specify the service's folder, or one above it", f.dir)
 	}
 	raft := choice.Raft
 	fmt.Fprintf(f.out, "A Raft in the style of %s: %s\n", raft.Style, raft.Start)
@@ -84,7 +84,7 @@ func (f *folderTest) run(ctx context.Context) error {
 		fmt.Fprintln(f.out, "one of the service's stories points to a bug in the Raft. This is only a note, and does not affect the exit code.")
 		return nil
 	case f.uncounted > 0:
-		fmt.Fprintln(f.out, "the Raft broke no rules in its own stories. The service has notes, which do not count in this folder.")
+		fmt.Fprintln(f.out, "the Raft broke no rules in its own stories. The notes on the service do not affect this folder's verdict.")
 		return nil
 	default:
 		fmt.Fprintln(f.out, "no rule was broken.")
@@ -149,7 +149,7 @@ func (f *folderTest) indent(lines ...string) {
 }
 
 func (f *folderTest) explain(o anyraft.Outcome) {
-	f.indent(fmt.Sprintf("%s: %s", o.Rule, o.Text), fmt.Sprintf("at %.3f s of seed %d, in a cluster of %d", o.Moment().Seconds(), o.Seed, o.Servers))
+	f.indent(fmt.Sprintf("%s: %s", o.Rule, o.Text), fmt.Sprintf("at %.3f s with seed %d, in a cluster of %d", o.Moment().Seconds(), o.Seed, o.Servers))
 	// One bug often fails several stories, so only the first failure shows its steps.
 	if !f.Trace && (f.outcomes[anyraft.Fail]+f.outcomes[anyraft.Limit] == 1 || f.Only != "") {
 		f.printLastSteps(o)

@@ -29,7 +29,7 @@ messages, checking the properties from the paper's Figure 3 in each state. The o
 visited and whether the search was exhaustive within its bounds. If a property is violated, the
 command prints the steps that led there and exits with status 1.
 
---prune skips messages from a term that the receiver has left. This lets an otherwise endless search
+--prune skips messages from terms older than the receiver's. This lets an otherwise endless search
 finish, but hides the bugs that such messages cause, so also run a bounded search without it.`,
 		Args: cobra.NoArgs,
 	}
@@ -38,7 +38,7 @@ finish, but hides the bugs that such messages cause, so also run a bounded searc
 	c.Flags().Uint64Var((*uint64)(&config.Terms), "terms", 3, "highest term in which an election can start")
 	c.Flags().IntVar(&config.Entries, "entries", 1, "total number of commands, not counting the leaders' empty entries")
 	c.Flags().IntVar(&config.Crashes, "crashes", 0, "total number of crashes, each followed by a restart")
-	c.Flags().BoolVar(&config.Prune, "prune", true, "skip messages from a term that the receiver has left")
+	c.Flags().BoolVar(&config.Prune, "prune", true, "skip messages from terms older than the receiver's")
 	c.Flags().BoolVar(&config.Single, "single", false, "send at most one entry per message, instead of all the missing ones")
 	c.Flags().IntVar(&config.MaxStates, "max-states", 0, "stop after this many states; 0 means 4 million, which takes about 3 GB")
 	c.Flags().IntVar(&config.MaxDepth, "max-depth", 0, "maximum search depth in steps; 0 means no limit")

@@ -30,7 +30,7 @@ func TestStoriesAndBugsBelowAFolderWithBrackets(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, out, "double-vote")
 	_, err = lab(t, "scenario", "run")
-	require.ErrorContains(t, err, "there is no story")
+	require.ErrorContains(t, err, "there are no stories")
 	_, err = lab(t, "scenario", "list")
 	require.NoError(t, err)
 

@@ -35,15 +35,15 @@ export from a learning platform. docs/teaching.md explains the results and the l
 
 A run updates its outputs and keeps the grades of any students it skips. To start over, delete the
 outputs. With --json or --html, a run grades only what is new or has changed, so you can interrupt
-it and run it again. An output folder keeps the whole class's grades in its file .raftlab-marks.
-After updating raftlab, run grade without --only, because the new checks can give the same work
-different points.
+it and run it again. An output folder keeps the whole class's grades in a .raftlab-marks file.
+After updating raftlab, run grade without --only, because the new checks may score the same work
+differently.
 
-You can edit the table in a spreadsheet, and later runs keep the columns that you add. A
-spreadsheet can change a login, such as 007 to 7, so grade restores it from the column "exact
-login". Without that column, a changed row goes to a student only if it fits no other student.
+You can edit the table in a spreadsheet, and later runs keep the columns that you add. Spreadsheets
+sometimes reformat logins, turning 007 into 7, so grade restores them from the "exact login" column.
+Without that column, such a row is matched to a student only if the match is unambiguous.
 
-Logins in a platform's export (each export gives the same login):
+Logins in a platform's export (a student's login is the same in every export):
   Canvas        ada_1001_5001_lab2.zip                          ada_1001
                 ada_LATE_1001_5901_lab2-1.zip                   ada_1001
                 anon_aB3x9_5001_lab2.zip                        anon_aB3x9
@@ -61,7 +61,7 @@ How grade finds the work in a submission:
   - It takes missing files from the usual skeleton, so if you have used --drop, or students
     have used --from, ask for all files.
   - It ignores an untouched skeleton, the published solution, a clone of raftkv and the folders
-    of other labs beside the work, whatever their names are. The Raft in a folder of lab 4 or 5
+    of other labs beside the work, whatever their names are. The Raft in a lab 4 or lab 5 folder
     counts for lab 3 only if lab 3 itself is missing.
   - It ignores .DS_Store, __MACOSX, Thumbs.db and editors' backup files.
   - It ignores copies such as "mine - Copy" or "election (1).go". A copied folder counts if it

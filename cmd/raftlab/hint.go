@@ -28,7 +28,7 @@ current folder and prints the hint for your next step.`,
   raftlab hint --take sendEntries`,
 		Args: cobra.MaximumNArgs(1),
 	}
-	level := c.Flags().Int("level", 1, "1 asks a question, 2 says where to look, 3 says what to write")
+	level := c.Flags().Int("level", 1, "how much to reveal: 1 asks a question, 2 says where to look, 3 says what to write")
 	part := c.Flags().String("part", "", "the `PART`, part1 to part8 (default: the one in the current folder, or the first that has the check)")
 	take := c.Flags().String("take", "", "put our version of this `FUNCTION` into the lab in the current folder; yours stays as a comment")
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -100,12 +100,12 @@ func printNextHint(ctx context.Context, out io.Writer, part string, level int) e
 	s.Next(report, next)
 	switch {
 	case next.Task != nil:
-		fmt.Fprint(out, "\nThis step leads to the following check.\n")
+		fmt.Fprint(out, "\nThis step works towards the following check.\n")
 		return printHint(out, lab.Part, lab.CheckFor(*next.Task, v), level)
 	case next.Failure != nil:
 		hintsPart, id := next.Failure.Clearest().HintsIn()
 		if fmt.Fprintln(out); hintsPart != lab.Part || id != next.Failure.ID {
-			fmt.Fprintln(out, "Your code breaks a rule that belongs to the following check.")
+			fmt.Fprintln(out, "Your code breaks a rule covered by the following check.")
 		}
 		return printHint(out, hintsPart, id, level)
 	}

@@ -90,7 +90,7 @@ func newStarter() *cobra.Command {
 		Long: `Write a part with holes, and a GitHub workflow that grades each push. A run's summary shows the
 points, and the run is green if all checks pass. The folder does not contain the part's solution.
 The workflow takes raftlab from the public repository given in --from, such as your fork. Students
-who carry their code copy the part's folder from raftlab skeleton --from into their repository.
+who reuse their own code run raftlab skeleton --from and copy the part's folder into their repository.
 docs/teaching.md says how to collect the work.`,
 		Example:   `  raftlab starter part2 --out lab2 --from OWNER/raftkv`,
 		Args:      cobra.ExactArgs(1),

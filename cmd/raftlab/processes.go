@@ -36,7 +36,7 @@ func (f *processFlags) add(c *cobra.Command) {
 	c.Flags().StringVar(&f.keep, "keep", "", "with --processes: keep data and logs in this `DIR`")
 	c.Flags().BoolVar(&f.shared, "shared-client", false, "with --processes: 64 goroutines share one client, and every call must be applied; lost results are counted")
 	c.Flags().BoolVar(&f.apps, "applications", false, "with --processes: also run transfers, a lock, watches, a counter and a queue, and kill their clients")
-	c.Flags().IntVar(&f.kills, "kills", 0, "with --processes: stop after this many kills, not after --duration")
+	c.Flags().IntVar(&f.kills, "kills", 0, "with --processes: stop after this many kills instead of after --duration")
 	c.Flags().StringVar(&f.binary, "binary", "", "with --processes: run this `PROGRAM` from engines/store instead of raftkv")
 	c.Flags().StringVar(&f.etcd, "etcd", "", "with --binary raftkv-etcd: the `ADDRESSES` of an etcd test cluster; the run leaves keys named chaos-* in it")
 	c.Flags().StringSliceVar(&f.faults, "faults", nil, "with --processes: a comma-separated `LIST` of the faults to inject (default all): "+faultNames(chaos.AllFaults))

@@ -20,7 +20,7 @@ import (
 func newScenario() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "scenario",
-		Short: "Run stories, which are scripted tests of one rule each",
+		Short: "Run stories, scripted scenarios that each test one rule",
 		Long: `A story is a small file that tests one rule of Raft. docs/stories/README.md describes the language.
 To select a story, give its file name in docs/stories, or a path.`,
 		Example: `  raftlab scenario list
@@ -129,7 +129,7 @@ is then 1.`,
 			return err
 		}
 		if len(all) == 0 {
-			return errors.New("there is no story in docs/stories; specify a story file, or restore that folder")
+			return errors.New("there are no stories in docs/stories; specify a story file, or restore that folder")
 		}
 		return playStories(c.OutOrStdout(), all, *format == "json")
 	}

@@ -30,7 +30,7 @@ func (f *folderTest) testService(ctx context.Context, choice anyraft.Choice) err
 		return nil
 	}
 	if !f.calm.Found.Commands {
-		fmt.Fprintf(f.out, "  %-5s %-16s it needs a Raft that commits\n", anyraft.Skipped, drive.ServiceCalm)
+		fmt.Fprintf(f.out, "  %-5s %-16s requires a Raft that can commit entries\n", anyraft.Skipped, drive.ServiceCalm)
 		return nil
 	}
 	raftFails := f.outcomes[anyraft.Fail] > 0
@@ -47,8 +47,8 @@ func (f *folderTest) testService(ctx context.Context, choice anyraft.Choice) err
 	err = errors.Join(program.TestService(ctx, f.Options, f.calm, f.late, func(o anyraft.Outcome) {
 		if o.Story.Remark && !lateHeading {
 			lateHeading = true
-			fmt.Fprint(f.out, "\n  With requests that arrive after their call has returned. A real network does that, and the\n"+
-				"  course's network does not, so these stories count only with --late:\n\n")
+			fmt.Fprint(f.out, "\n  In these stories, a request can arrive after its call has returned. That happens on a real network\n"+
+				"  but not on the course's, so they count only with --late:\n\n")
 		}
 		f.printService(o, choice, raftFails, told)
 	}), program.Close())
@@ -63,8 +63,8 @@ func (f *folderTest) testService(ctx context.Context, choice anyraft.Choice) err
 func (f *folderTest) announceService(choice anyraft.Choice) {
 	switch service := choice.Service; {
 	case service == nil:
-		fmt.Fprintf(f.out, "\nNo key/value service was tested. raftlab tests the service of MIT's course (StartKVServer and MakeClerk)\n"+
-			"and that of the posts (an HTTP server and its client). For this Raft, it found none in %s.\n", f.dir)
+		fmt.Fprintf(f.out, "\nNo key/value service was tested. raftlab tests the service from MIT's course (StartKVServer and MakeClerk)\n"+
+			"and the one from Bendersky's posts (an HTTP server and its client). For this Raft, it found none in %s.\n", f.dir)
 	case service.Client == "":
 		fmt.Fprintf(f.out, "\nA key/value service on this Raft: %s\nNo other service, such as a sharded one, is tested.\n", service.Service)
 	default:
@@ -128,14 +128,14 @@ func (f *folderTest) printService(o anyraft.Outcome, choice anyraft.Choice, raft
 	case o.Status == anyraft.Skipped:
 		title = o.Text
 	case o.Status == anyraft.OK && o.Reached == 0:
-		title += " (this service never reached the situation)"
+		title += " (this service never reached the situation that the story tests)"
 	}
 	f.printStatus(choice, o.Status, o.Story.Name, title)
 	if h := o.History; h.Posts && !h.HasStatus && o.Status == anyraft.OK {
 		f.noteUntested(noStatus)
 	}
 	if names := o.History.Uncalled; len(names) > 0 {
-		f.noteUntested("Not tested: " + strings.Join(names, ", ") + ". raftlab calls only Get, Put and Append of your client.")
+		f.noteUntested("Not tested: " + strings.Join(names, ", ") + ". raftlab calls only your client's Get, Put and Append.")
 	}
 	if f.Trace {
 		f.indent(o.Steps(true)...)
@@ -144,10 +144,10 @@ func (f *folderTest) printService(o anyraft.Outcome, choice anyraft.Choice, raft
 		return
 	}
 	f.clusters++
-	f.indent(fmt.Sprintf("%s: %s", o.Rule, o.Text), fmt.Sprintf("at %.3f s of seed %d, in a cluster of %d", o.Moment().Seconds(), o.Seed, o.Servers))
+	f.indent(fmt.Sprintf("%s: %s", o.Rule, o.Text), fmt.Sprintf("at %.3f s with seed %d, in a cluster of %d", o.Moment().Seconds(), o.Seed, o.Servers))
 	story := o.RequestStory()
 	if !told[o.Rule] && story != nil {
-		f.indent(slices.Concat([]string{"", "The story of this call:"}, story, []string{""})...)
+		f.indent(slices.Concat([]string{"", "What happened to this call:"}, story, []string{""})...)
 	}
 	if !told[o.Rule] && !f.Trace && (story == nil || o.HasPrints()) {
 		f.printLastSteps(o)
@@ -176,9 +176,9 @@ func raftFault(o anyraft.Outcome) string {
 	case o.History.Below != "":
 		return "is at fault: " + o.History.Below
 	case slices.Contains([]string{"Election safety", "Terms never fall", "Liveness"}, o.Rule):
-		return "is at fault: this is a rule of Raft"
+		return "is at fault: this is one of Raft's own rules"
 	case o.History.Doubt != "":
-		return "is at fault, unless the service changes a command after it has submitted it: " + o.History.Doubt
+		return "is at fault, unless the service changes a command after submitting it: " + o.History.Doubt
 	}
 	return ""
 }
@@ -189,15 +189,15 @@ func whoseFault(o anyraft.Outcome, raftFails bool) string {
 	case fault != "":
 		return fault
 	case raftFails && o.History.Posts && o.History.Stuck == nil && o.Request.Call != nil: // the posts' own Raft fails a story
-		return "fails one of its own stories, but shows no fault in this run: all servers have applied the same entries in order"
+		return "fails one of its own stories, but shows no fault in this run: all servers applied the same entries in the same order"
 	case raftFails:
 		return "may be at fault: it fails its own stories, so fix it first"
 	case o.History.Gap != "":
-		return "has applied the same entries in order on all servers, but " + o.History.Gap + ". That is correct if it skips only its own empty entries, which raftlab cannot tell"
+		return "delivered the same sequence of entries on every server, but " + o.History.Gap + ". That is correct if it skips only its own empty entries, which raftlab cannot verify"
 	case o.Request.Call == nil || o.History.Stuck != nil:
-		return "has applied the same entries in order on all servers; the lines above show whose code stopped"
+		return "delivered the same sequence of entries on every server; the lines above show whose code stopped"
 	case o.Story.Needs == drive.NeedsSnapshots:
-		return "has applied the same entries in order on all servers; raftlab cannot check that it has kept the right snapshot for this service"
+		return "delivered the same sequence of entries on every server; raftlab cannot check that it kept the right snapshot for this service"
 	}
-	return "is not at fault: in this run, all servers have applied the same entries in order"
+	return "is not at fault: in this run, all servers applied the same entries in the same order"
 }

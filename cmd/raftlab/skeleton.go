@@ -30,7 +30,7 @@ code conflicts with the new lab, the command resolves the conflict as follows, a
     get the new lab's file. Your version stays in the old folder.
   - Tests that you have added to a provided file, and the provided helpers that your tests use, move
     to a file such as my_chaos_test.go.
-  - If one of your test files does not compile with the new lab's types, it gets the first line
+  - If one of your test files does not compile with the new lab's types, it is marked with
     "//go:build ignore", so that the other tests still run.
   - If your tests import a module that the labs do not use, you keep your go.mod and go.sum.
   - README.md and files other than .go, .md and .txt, such as .git or a server's data, stay in

@@ -73,7 +73,7 @@ func newZooList() *cobra.Command {
 func newZooShow() *cobra.Command {
 	return &cobra.Command{
 		Use:   "show NAME…",
-		Short: "Print a bug's story, its patch and the tests that find it",
+		Short: "Print a bug's description, its patch and the tests that find it",
 		Args:  cobra.MinimumNArgs(1),
 		RunE: func(c *cobra.Command, names []string) error {
 			root, chosen, err := zooBugs(names)
@@ -98,7 +98,7 @@ func newZooShow() *cobra.Command {
 func newZooTry() *cobra.Command {
 	return &cobra.Command{
 		Use:   "try NAME [FOLDER | TEST | FOLDER TEST]",
-		Short: "Run one test with the bug in the code",
+		Short: "Run one test with the bug planted",
 		Long: `Print the patch that plants the bug, then run one test with the patch and print its
 output. By default this is the first test on the bug's page. FOLDER or TEST chooses
 another test from that page. With both FOLDER and TEST you can run any test, such as one
@@ -164,7 +164,7 @@ func tryBug(ctx context.Context, w io.Writer, root string, b bugs.Bug, test bugs
 	}
 	fmt.Fprint(w, testTime.ReplaceAllString(out, "…s"))
 	if err == nil {
-		return errors.New("the test does not find the bug")
+		return errors.New("the test did not find the bug")
 	}
 	if !testHasRun.MatchString(out) {
 		return fmt.Errorf("the test did not run: %w", err)
@@ -174,14 +174,14 @@ func tryBug(ctx context.Context, w io.Writer, root string, b bugs.Bug, test bugs
 
 // trySeeds runs the simulator with the bug in the code, until a seed fails.
 func trySeeds(ctx context.Context, w io.Writer, root string, b bugs.Bug, seeds bugs.Probe) error {
-	fmt.Fprintf(w, "the simulator runs seeds %d to %d of the profile %s\n", seeds.From, seeds.To, seeds.Profile)
+	fmt.Fprintf(w, "simulating seeds %d to %d with the %s profile\n", seeds.From, seeds.To, seeds.Profile)
 	out, found, err := b.Hunt(ctx, root, seeds)
 	fmt.Fprint(w, out)
 	switch {
 	case err != nil:
 		return fmt.Errorf("the simulator failed for another reason: %w", err)
 	case !found:
-		return errors.New("the seeds do not find the bug")
+		return errors.New("none of the seeds exposed the bug")
 	}
 	return nil
 }
@@ -219,7 +219,7 @@ func diffFor(b bugs.Bug, folder string) string {
 	return strings.TrimSpace(diff.String())
 }
 
-var errEscaped = errors.New("the tests do not find every bug")
+var errEscaped = errors.New("the tests did not find every bug")
 
 func newZooRun() *cobra.Command {
 	c := &cobra.Command{

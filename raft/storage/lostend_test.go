@@ -34,9 +34,9 @@ func TestLogMustReachTheIndexOfItsDamagedSnapshot(t *testing.T) {
 			damageData(disk, index)
 			last, warnings := salvaged(t, disk)
 			require.Equal(t, 6, last)
-			require.Equal(t, lost, strings.Contains(warnings, "can be missing"), warnings)
+			require.Equal(t, lost, strings.Contains(warnings, "may be missing"), warnings)
 			if lost { // in the lost part, a later leader can have replaced any entry
-				require.Contains(t, warnings, "after index 0 can be missing")
+				require.Contains(t, warnings, "after index 0 may be missing")
 				require.ErrorContains(t, requireRefused(t, disk, filepath.Base(snapshotFile(index)), ""),
 					fmt.Sprintf("up to index %d, but the log ends at index 6", index))
 			} else {
@@ -54,7 +54,7 @@ func TestGapInTheLogIsNoLostEnd(t *testing.T) {
 	disk.WriteFile(segmentFile(3), []byte("junk"))
 	last, warnings := salvaged(t, disk)
 	require.Equal(t, 4, last)
-	require.Regexp(t, segmentName(3)+" is damaged.*after index 4 can be missing", warnings)
+	require.Regexp(t, segmentName(3)+" is damaged.*after index 4 may be missing", warnings)
 }
 
 // Until the change to one voter is complete, an old voter can become the leader and replace entries.
@@ -66,7 +66,7 @@ func TestLastVoterOfAJointConfigurationIsNotAlone(t *testing.T) {
 	disk.WriteFile(segmentFile(1), disk.ReadFile(segmentFile(1))[:segmentBytes-1])
 	warnings, err := storage.Salvage(dir, options(disk), func(raft.PersistentState, io.Reader) error { return nil })
 	require.NoError(t, err)
-	require.Contains(t, strings.Join(warnings, "\n"), "after index 0 can be missing")
+	require.Contains(t, strings.Join(warnings, "\n"), "after index 0 may be missing")
 }
 
 // A server refuses to start only if the file beyond the end of the log is certainly its own.
@@ -91,9 +91,9 @@ func TestOnlyAnOwnSnapshotProvesALostEnd(t *testing.T) {
 			disk := shortLog(t)
 			disk.WriteFile(snapshotFile(8), tc.content)
 			_, warnings := salvaged(t, disk)
-			require.Equal(t, tc.warns, strings.Contains(warnings, "can be missing"), warnings)
+			require.Equal(t, tc.warns, strings.Contains(warnings, "may be missing"), warnings)
 			warnings = strings.Join(open(t, disk).Warnings(), "\n")
-			require.Equal(t, tc.warns, strings.Contains(warnings, "can be missing"), warnings)
+			require.Equal(t, tc.warns, strings.Contains(warnings, "may be missing"), warnings)
 		})
 		t.Run(name+", above an own snapshot", func(t *testing.T) {
 			disk := shortLog(t, 7)

@@ -193,7 +193,7 @@ func readState(fsys FS, dir string, names []string, store raft.StoreID, onRecord
 	}
 	lost, own := lostEnd(fsys, dir, names, store, log.lastIndex())
 	if lost != nil {
-		lost.Reason += "; acknowledged writes can be missing"
+		lost.Reason += "; acknowledged writes may be missing"
 		if own {
 			return f, lost
 		}

@@ -15,7 +15,7 @@ import (
 // read with the newest undamaged snapshot and the unbroken part of the log that follows it. The term
 // and the vote can be old, so use the state only for a backup.
 //
-// Each warning names a damaged file, and says whether writes can be missing. If so, it names an index
+// Each warning names a damaged file, and says whether writes may be missing. If so, it names an index
 // up to which the state has every acknowledged write; the state can have more entries. If the damage leaves
 // nothing to read, it is the error. Salvage uses o as CheckSegmentSizes does.
 func Salvage(dir string, o Options, read func(state raft.PersistentState, snapshot io.Reader) error) (warnings []string, err error) {
@@ -32,7 +32,7 @@ func Salvage(dir string, o Options, read func(state raft.PersistentState, snapsh
 		}
 	}
 	if s.cut != nil {
-		warnings = append(warnings, fmt.Sprintf("%v; acknowledged writes after index %d can be missing", s.cut, s.rightUpTo()))
+		warnings = append(warnings, fmt.Sprintf("%v; acknowledged writes after index %d may be missing", s.cut, s.rightUpTo()))
 	}
 	return slices.Compact(warnings), nil
 }

@@ -114,7 +114,7 @@ func damageAtRandom(t *testing.T, rnd *rand.Rand, disk *simdisk.Disk) (done []st
 	return done
 }
 
-var rightUpTo = regexp.MustCompile(`after index (\d+) can be missing`)
+var rightUpTo = regexp.MustCompile(`after index (\d+) may be missing`)
 
 // Either the result has every acknowledged write, or a warning names an index up to which it is right.
 func TestSalvageAgainstAModel(t *testing.T) {
@@ -181,11 +181,11 @@ func TestLogThatEndsBeforeItsDamagedSnapshot(t *testing.T) {
 		require.NoError(t, disk.Remove(segmentFile(4)))
 		disk.WriteFile(snapshotFile(8), c.file(disk.ReadFile(snapshotFile(8)), disk.ReadFile(snapshotFile(2))))
 		_, warnings := salvaged(t, disk)
-		require.Equal(t, c.warned, strings.Contains(warnings, "can be missing"), name)
+		require.Equal(t, c.warned, strings.Contains(warnings, "may be missing"), name)
 		if c.refused {
-			require.Contains(t, requireRefused(t, disk, snapshotName(8), name).Reason, "writes can be missing")
+			require.Contains(t, requireRefused(t, disk, snapshotName(8), name).Reason, "writes may be missing")
 		} else {
-			require.Equal(t, c.warned, strings.Contains(fmt.Sprint(open(t, disk).Warnings()), "can be missing"), name)
+			require.Equal(t, c.warned, strings.Contains(fmt.Sprint(open(t, disk).Warnings()), "may be missing"), name)
 		}
 	}
 }
@@ -201,5 +201,5 @@ func TestSalvageReadsASnapshotAlone(t *testing.T) {
 	}
 	last, warnings := salvaged(t, disk)
 	require.Equal(t, 5, last)
-	require.Contains(t, warnings, "after index 5 can be missing")
+	require.Contains(t, warnings, "after index 5 may be missing")
 }

@@ -67,11 +67,11 @@ func TestSegmentCutShortIsNeverSilent(t *testing.T) {
 			last, warnings := salvaged(t, disk)
 			require.Equal(t, want, last, "segment %d with %d bytes", n, size)
 			if n == 4 { // in the lost part, a later leader can have replaced all entries after the snapshot
-				require.Contains(t, warnings, "after index 2 can be missing")
+				require.Contains(t, warnings, "after index 2 may be missing")
 			} else if last < 8 {
-				require.Contains(t, warnings, fmt.Sprintf("after index %d can be missing", last))
+				require.Contains(t, warnings, fmt.Sprintf("after index %d may be missing", last))
 			} else {
-				require.NotContains(t, warnings, "can be missing", "segment %d with %d bytes", n, size)
+				require.NotContains(t, warnings, "may be missing", "segment %d with %d bytes", n, size)
 			}
 		}
 		disk.WriteFile(segmentFile(n), whole)
@@ -87,7 +87,7 @@ func TestSalvageSkipsWhatItDoesNotNeed(t *testing.T) {
 		check := func() string {
 			last, warnings := salvaged(t, disk)
 			require.Equal(t, 8, last, name)
-			require.NotContains(t, warnings, "can be missing", name)
+			require.NotContains(t, warnings, "may be missing", name)
 			return warnings
 		}
 		b := disk.ReadFile(path)
@@ -136,7 +136,7 @@ func TestSalvageTakesTheVotersFromTheSnapshot(t *testing.T) {
 	disk.WriteFile(segmentFile(1), disk.ReadFile(segmentFile(1))[:segmentBytes-1])
 	warnings, err := storage.Salvage(dir, o, func(raft.PersistentState, io.Reader) error { return nil })
 	require.NoError(t, err)
-	require.Contains(t, strings.Join(warnings, "\n"), "after index 2 can be missing")
+	require.Contains(t, strings.Join(warnings, "\n"), "after index 2 may be missing")
 }
 
 // The last segment is gone, and only the term of the snapshot shows it.
@@ -148,7 +148,7 @@ func TestSalvageSeesThatTheLogLacksTheTermOfTheSnapshot(t *testing.T) {
 	require.NoError(t, disk.Remove(segmentFile(5)))
 	last, warnings := salvaged(t, disk)
 	require.Equal(t, 9, last)
-	require.Contains(t, warnings, "after index 9 can be missing")
+	require.Contains(t, warnings, "after index 9 may be missing")
 }
 
 // forbidden is a disk on which the directory can or cannot be listed, and no file can be opened.
