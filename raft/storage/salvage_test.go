@@ -112,7 +112,7 @@ func TestSalvageNeedsABeginning(t *testing.T) {
 
 // No other leader can have replaced the entries of the only voter.
 func TestSalvageTrustsTheLogOfTheOnlyVoter(t *testing.T) {
-	for voters, want := range map[int]string{1: "after index 2 can", 2: "after index 0 can"} {
+	for voters, want := range map[int]string{1: "after index 2 may", 2: "after index 0 may"} {
 		disk := newDisk(1)
 		members := raft.NewConfiguration([]raft.ServerID{1, 2}[:voters]...)
 		save(t, open(t, disk), saveAt(1, 1, raft.LogEntry{Term: 1, Kind: raft.EntryConfiguration, Command: members.AppendTo(nil)}, command(1, "x")))
