@@ -183,10 +183,14 @@ func (s *Server) dial(addr string) net.Conn {
 func (s *Server) accept() {
 	for {
 		conn, err := s.listener.Accept()
-		if err != nil {
+		switch {
+		case err == nil:
+			s.wg.Go(func() { s.readFrom(conn) })
+		case s.ctx.Err() != nil:
 			return // Shutdown closed the listener
+		default: // the process may have run out of file descriptors, so wait and retry
+			time.Sleep(10 * time.Millisecond)
 		}
-		s.wg.Go(func() { s.readFrom(conn) })
 	}
 }
 

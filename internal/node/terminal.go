@@ -11,8 +11,23 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 )
+
+// Logf is like log.Printf, but omits the middle of each long string in args. Otherwise every small
+// append to a large value would fill the screen.
+func Logf(format string, args ...any) {
+	const longest, kept = 80, 20 // in characters; kept applies to each end
+	args = slices.Clone(args)
+	for i, arg := range args {
+		s, _ := arg.(string)
+		if r := []rune(s); len(r) > longest {
+			args[i] = fmt.Sprintf("%s[%d more characters]%s", string(r[:kept]), len(r)-2*kept, string(r[len(r)-kept:]))
+		}
+	}
+	log.Printf(format, args...)
+}
 
 // Changes is a logger that prints a line only if it differs from the previous line. The zero value
 // is ready for use by one goroutine.
@@ -44,7 +59,7 @@ func (p *Progress[Index]) Print(commit, snapshot Index) {
 // error that the function returns. ReadLines never returns, because a server must keep running
 // after the end of its input.
 func ReadLines(do func(line string) error) {
-	input := bufio.NewReader(os.Stdin)
+	input := bufio.NewReader(foregroundOnly(os.Stdin))
 	for {
 		line, readErr := input.ReadString('\n')
 		if line = strings.TrimSpace(line); line != "" {

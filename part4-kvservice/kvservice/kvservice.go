@@ -92,7 +92,7 @@ func (kvs *KVService) apply(entry raft.CommitEntry) {
 	if entry.Kind == raft.EntryCommand {
 		cmd := decodeCommand(entry.Command)
 		result := kvs.carryOut(cmd)
-		kvs.kvlog("entry %d, term %d: %s %q %q, before %q", entry.Index, entry.Term, cmd.Kind, cmd.Key, cmd.Value, result.ResultValue)
+		kvs.kvlog("entry %d, term %d: %s %q %q, before %q, after %q", entry.Index, entry.Term, cmd.Kind, cmd.Key, cmd.Value, result.ResultValue, kvs.ds.data[cmd.Key])
 		kvs.popCommitSubscription(entry, result)
 	}
 	kvs.dropLostSubscriptions(entry.Term)

@@ -30,7 +30,7 @@ func main() {
 	server.Serve()
 
 	service := kvservice.New(n.ID, server, commitChan)
-	service.Log = log.Printf
+	service.Log = node.Logf
 	service.ServeHTTP(n.HTTPListener)
 
 	log.Print("type ", node.Requests)

@@ -105,7 +105,7 @@ func (kvs *KVService) apply(entry raft.CommitEntry) {
 		cmd := decodeCommand(entry.Command)
 		result := kvs.carryOutOnce(cmd)
 		if !result.IsDuplicate {
-			kvs.kvlog("entry %d, term %d: %s %q %q, before %q", entry.Index, entry.Term, cmd.Kind, cmd.Key, cmd.Value, result.ResultValue)
+			kvs.kvlog("entry %d, term %d: %s %q %q, before %q, after %q", entry.Index, entry.Term, cmd.Kind, cmd.Key, cmd.Value, result.ResultValue, kvs.ds.data[cmd.Key])
 		}
 		kvs.popCommitSubscription(cmd, result)
 	}

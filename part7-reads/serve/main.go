@@ -33,7 +33,7 @@ func main() {
 	server.Serve()
 
 	service := kvservice.New(n.ID, server, commitChan)
-	service.Log = log.Printf
+	service.Log = node.Logf
 	service.SnapshotEvery = 5
 	service.ServeHTTP(n.HTTPListener)
 
