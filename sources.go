@@ -891,6 +891,7 @@ import "embed"
 //go:embed internal/olddata/testdata/data-ff9f6f1.tar.gz
 //go:embed internal/parts/[a-zA-Z0-9]*.go
 //go:embed internal/parttest/[a-zA-Z0-9]*.go
+//go:embed internal/parttest/rig/[a-zA-Z0-9]*.go
 //go:embed internal/promised/[a-zA-Z0-9]*.go
 //go:embed internal/promised/engines.txt
 //go:embed internal/promised/go.txt

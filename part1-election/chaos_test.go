@@ -17,7 +17,7 @@ import (
 // TestMain runs the simplest tests first, and stops at the first failure. It names the unit tests,
 // which run after the tests that have a picture.
 func TestMain(m *testing.M) {
-	parttest.Main(m, "TestElectionTimeoutIsDrawnAnew")
+	parttest.Main(m, "TestElectionTimeoutIsDrawnAnew", "TestServer.*")
 }
 
 // Conformance has the tests that every Raft must pass. This one has neither a log nor a

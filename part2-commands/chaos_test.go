@@ -18,7 +18,7 @@ import (
 // which run after the tests that have a picture.
 func TestMain(m *testing.M) {
 	parttest.Main(m, "TestOldAnswersChangeNothing", "TestMessagesKeepTheirEntries", "TestLogsBecomeEqual",
-		"TestElectionTimeoutIsDrawnAnew", "TestEntryOfAnOlderTermIsNotCommittedByCounting")
+		"TestElectionTimeoutIsDrawnAnew", "TestEntryOfAnOlderTermIsNotCommittedByCounting", "TestRule.*", "TestServer.*")
 }
 
 // Conformance has the tests that every Raft must pass. This one has no disk, so none of

@@ -76,7 +76,7 @@ func TestSystemCommandsAreAppliedByAll(t *testing.T) {
 	c.commit("x=1")
 	c.commit("x=2")
 	for id := range c.running {
-		require.Equal(t, []string{"x=1", "x=2"}, c.applied[id])
+		require.Equal(t, []string{"x=1", "x=2"}, c.applied[id], "every server must apply the committed commands in order")
 	}
 }
 
@@ -91,7 +91,7 @@ func TestSystemCommittedCommandSurvivesItsLeader(t *testing.T) {
 	c.restart(old)
 	c.commit("x=3")
 	for id := range c.running {
-		require.Equal(t, []string{"x=1", "x=2", "x=3"}, c.applied[id])
+		require.Equal(t, []string{"x=1", "x=2", "x=3"}, c.applied[id], "every server must apply the committed commands in order")
 	}
 }
 

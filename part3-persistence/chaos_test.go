@@ -18,7 +18,7 @@ import (
 // which run after the tests that have a picture.
 func TestMain(m *testing.M) {
 	parttest.Main(m, "TestOldAnswersChangeNothing", "TestMessagesKeepTheirEntries", "TestLogsBecomeEqual",
-		"TestElectionTimeoutIsDrawnAnew", "TestMapStorage", "TestEntryOfAnOlderTermIsNotCommittedByCounting")
+		"TestElectionTimeoutIsDrawnAnew", "TestMapStorage", "TestEntryOfAnOlderTermIsNotCommittedByCounting", "TestRule.*", "TestServer.*")
 }
 
 // Conformance has the tests that every Raft must pass.

@@ -156,7 +156,7 @@ func requireTermSurvives(t *testing.T, c *rafttest.Cluster, s *rafttest.Server) 
 	term := s.Status().Term
 	c.Crash(s)
 	c.Restart(s)
-	require.Equal(t, term, s.Status().Term)
+	require.Equal(t, term, s.Status().Term, "the term must survive a restart")
 }
 
 // The posts call becomeFollower and RequestVote in the three tests that follow. Here

@@ -31,8 +31,8 @@ func TestOldAnswersChangeNothing(t *testing.T) {
 	cm.Step(accepted(2))
 	for _, old := range []Message{accepted(1), accepted(2), refused(0), refused(1), refused(2), refused(5), accepted(9)} {
 		require.Empty(t, cm.Step(old), "%+v", old)
-		require.Equal(t, Index(2), cm.matchIndex[2])
-		require.Equal(t, Index(3), cm.nextIndex[2])
+		require.Equal(t, Index(2), cm.matchIndex[2], "matchIndex must stay at the highest index that the follower has acknowledged")
+		require.Equal(t, Index(3), cm.nextIndex[2], "nextIndex must stay just after the acknowledged entries")
 	}
 }
 
@@ -46,9 +46,9 @@ func TestEntryOfAnOlderTermIsNotCommittedByCounting(t *testing.T) {
 	cm.Step(Message{2, 1, RequestVoteReply{Term: 3, VoteGranted: true, AskedTerm: 3}})
 	cm.Step(Saved{cm.log.lastIndex(), cm.currentTerm})
 	cm.Step(Message{2, 1, AppendEntriesReply{Term: 3, Success: true, AskedTerm: 3, MatchIndex: 1}})
-	require.Equal(t, Index(0), cm.commitIndex)
+	require.Equal(t, Index(0), cm.commitIndex, "a leader must not commit an entry of an older term by counting its copies (LEAD-4)")
 	cm.Step(Message{2, 1, AppendEntriesReply{Term: 3, Success: true, AskedTerm: 3, MatchIndex: 2}})
-	require.Equal(t, Index(2), cm.commitIndex)
+	require.Equal(t, Index(2), cm.commitIndex, "a leader must commit an entry of its own term once a majority has it (LEAD-4)")
 }
 
 // A message shares its entries with the sender's log. When that log is overwritten, the
@@ -59,14 +59,14 @@ func TestMessagesKeepTheirEntries(t *testing.T) {
 	cm.Step(Submit{[]byte("x=2")})
 	args := cm.Step(HeartbeatTimeout{}).Send[0].Body.(AppendEntriesArgs)
 	before := append([]LogEntry(nil), args.Entries...)
-	require.Len(t, before, 3)
+	require.Len(t, before, 3, "a heartbeat must carry all entries that the follower has not acknowledged")
 
 	cm.Step(Message{3, 1, AppendEntriesArgs{
 		Term: 2, LeaderID: 3, PrevLogIndex: 1, PrevLogTerm: 1,
 		Entries: []LogEntry{{Term: 2, Kind: EntryEmpty}, {Term: 2, Command: []byte("y=1")}},
 	}})
-	require.Equal(t, Term(2), cm.log[2].Term)
-	require.Equal(t, before, args.Entries)
+	require.Equal(t, Term(2), cm.log[2].Term, "the new leader's entry must replace the conflicting one (AE-3)")
+	require.Equal(t, before, args.Entries, "overwriting the log must not change a message that was already sent")
 }
 
 // A leader makes a follower's log equal to its own, whatever the follower's log has.
@@ -85,12 +85,13 @@ func TestLogsBecomeEqual(t *testing.T) {
 		leader.startLeader()
 		rounds := 0
 		for messages := leader.takeEffects().Send; len(messages) > 0; rounds++ {
+			require.Less(t, rounds, 100, "the leader keeps sending requests that the follower refuses")
 			require.Equal(t, ServerID(2), messages[0].To)
 			answers := follower.Step(messages[0]).SendAfter
 			messages = leader.Step(answers[0]).Send
 		}
-		require.Equal(t, leader.log, follower.log)
-		require.LessOrEqual(t, rounds, terms+2)
+		require.Equal(t, leader.log, follower.log, "the leader must keep retrying until the follower's log matches its own")
+		require.LessOrEqual(t, rounds, terms+2, "repairing a log must take about one round trip per conflicting term")
 	}
 }
 

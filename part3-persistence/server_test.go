@@ -77,7 +77,7 @@ func TestSystemCommandsAreAppliedByAll(t *testing.T) {
 	c.commit("x=1")
 	c.commit("x=2")
 	for id := range c.running {
-		require.Equal(t, []string{"x=1", "x=2"}, c.applied[id])
+		require.Equal(t, []string{"x=1", "x=2"}, c.applied[id], "every server must apply the committed commands in order")
 	}
 }
 
@@ -92,7 +92,7 @@ func TestSystemCommittedCommandSurvivesItsLeader(t *testing.T) {
 	c.restart(old)
 	c.commit("x=3")
 	for id := range c.running {
-		require.Equal(t, []string{"x=1", "x=2", "x=3"}, c.applied[id])
+		require.Equal(t, []string{"x=1", "x=2", "x=3"}, c.applied[id], "every server must apply the committed commands in order")
 	}
 }
 
@@ -154,15 +154,15 @@ func TestSystemRestartKeepsTermVoteAndLog(t *testing.T) {
 		require.NoError(t, err)
 		now := s.Status()
 		require.Equal(t, Follower, now.State)
-		require.Equal(t, before[id].Term, now.Term)
-		require.Equal(t, before[id].VotedFor, now.VotedFor)
-		require.Equal(t, before[id].LastIndex, now.LastIndex)
+		require.Equal(t, before[id].Term, now.Term, "the term must survive a restart")
+		require.Equal(t, before[id].VotedFor, now.VotedFor, "the vote must survive a restart")
+		require.Equal(t, before[id].LastIndex, now.LastIndex, "the log must survive a restart")
 		require.Zero(t, now.CommitIndex)
 		c.restart(id)
 	}
 	c.commit("x=2")
 	for id := range c.running {
-		require.Equal(t, []string{"x=1", "x=2"}, c.applied[id])
+		require.Equal(t, []string{"x=1", "x=2"}, c.applied[id], "every server must apply the committed commands in order")
 	}
 }
 
@@ -191,12 +191,13 @@ func TestSystemServerThatCannotSaveStops(t *testing.T) {
 	require.NoError(t, err)
 	s.ElectionTimeout = 10 * time.Millisecond
 	s.Serve()
-	require.Eventually(t, func() bool { return len(commitChan) > 0 }, 20*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return len(commitChan) > 0 }, 20*time.Second, time.Millisecond,
+		"timed out waiting for a single server to elect itself and commit its empty entry")
 	require.Equal(t, EntryEmpty, (<-commitChan).Kind)
 	_, _, err = s.Submit([]byte("x=1"))
 	require.NoError(t, err) // appended, but not committed
 	require.ErrorIs(t, s.Shutdown(), errBadDisk)
-	require.Empty(t, commitChan)
+	require.Empty(t, commitChan, "an entry that was not saved must not be committed")
 	_, _, err = s.Submit([]byte("x=2"))
 	require.ErrorIs(t, err, ErrStopped)
 }

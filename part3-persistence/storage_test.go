@@ -11,7 +11,7 @@ func TestMapStorage(t *testing.T) {
 	check := func(want PersistentState) {
 		got, err := m.Load()
 		require.NoError(t, err)
-		require.Equal(t, want, got)
+		require.Equal(t, want, got, "Load must return the latest term and vote, and the log that the Saves have built")
 	}
 	a, b, c := LogEntry{Term: 1, Command: []byte("a")}, LogEntry{Term: 1}, LogEntry{Term: 2}
 

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/fortytw2/leaktest"
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/parttest/rig"
 	raft "raftkv/part3-persistence"
 	"raftkv/part5-dedup/kvclient"
 	"raftkv/part5-dedup/kvservice"
@@ -96,7 +96,7 @@ func (s *system) listen(addr string) (listener net.Listener) {
 			listener = l
 		}
 		return err == nil
-	}, 10*time.Second, time.Millisecond)
+	}, 10*time.Second, time.Millisecond, "timed out waiting for the address %s to become free", addr)
 	return listener
 }
 
@@ -122,7 +122,7 @@ func (s *system) leader() (leader raft.ServerID) {
 			}
 		}
 		return leader != raft.None
-	}, 10*time.Second, time.Millisecond)
+	}, 10*time.Second, time.Millisecond, "timed out waiting for the servers to elect a leader")
 	return leader
 }
 
@@ -175,48 +175,29 @@ func inTime(t *testing.T) context.Context {
 func requireDone(t *testing.T, err error) {
 	t.Helper()
 	if !errors.Is(err, kvclient.ErrDuplicate) {
-		require.NoError(t, err)
+		require.NoError(t, err, "a write must succeed while a majority is running")
 	}
 }
 
 func requireValue(t *testing.T, c *kvclient.KVClient, key, value string) {
 	t.Helper()
 	got, found, err := c.Get(inTime(t), key)
-	require.NoError(t, err)
-	require.Equal(t, value != "", found)
-	require.Equal(t, value, got)
-}
-
-// pipes is a network in a synctest bubble. Each Dial gives a connection to Accept.
-type pipes chan net.Conn
-
-func (p pipes) Accept() (net.Conn, error) {
-	if conn, ok := <-p; ok {
-		return conn, nil
-	}
-	return nil, net.ErrClosed
-}
-
-func (p pipes) Close() error   { close(p); return nil }
-func (p pipes) Addr() net.Addr { return &net.UnixAddr{Name: "pipe", Net: "pipe"} }
-
-func (p pipes) dial(context.Context, string, string) (net.Conn, error) {
-	here, there := net.Pipe()
-	p <- there
-	return here, nil
+	require.NoError(t, err, "a get must succeed while a majority is running")
+	require.Equal(t, value != "", found, "a get must report whether %q has a value", key)
+	require.Equal(t, value, got, "a get must return the latest value of %q", key)
 }
 
 // alone runs one server and one client in virtual time, with real HTTP.
 func alone(t *testing.T, story func(t *testing.T, c *kvclient.KVClient, lose *losing)) {
-	synctest.Test(t, func(t *testing.T) {
+	rig.Run(t, func(t *testing.T) {
 		commitChan := make(chan raft.CommitEntry)
-		rs, err := raft.NewServer(1, make(pipes), nil, raft.NewMapStorage(), commitChan)
+		rs, err := raft.NewServer(1, make(rig.Listener), nil, raft.NewMapStorage(), commitChan)
 		require.NoError(t, err)
 		kvs := kvservice.New(1, rs, commitChan)
 		rs.Serve()
-		network := make(pipes)
+		network := make(rig.Listener)
 		kvs.ServeHTTP(network)
-		transport := &http.Transport{DialContext: network.dial}
+		transport := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return network.Dial(), nil }}
 		c := kvclient.New([]string{"kv"})
 		lose := &losing{RoundTripper: transport}
 		c.HTTPClient = &http.Client{Transport: lose}
@@ -251,14 +232,17 @@ func TestHTTPAllCalls(t *testing.T) {
 		requireValue(t, c, "x", "")
 		prev, found, err := c.Append(inTime(t), "x", "foo")
 		require.NoError(t, err)
-		require.Equal(t, `"" false`, fmt.Sprintf("%q %v", prev, found))
+		require.Equal(t, `"" false`, fmt.Sprintf("%q %v", prev, found), "a write must return the key's previous value and whether it had one")
 		prev, found, err = c.Put(inTime(t), "x", "bar")
 		require.NoError(t, err)
-		require.Equal(t, `"foo" true`, fmt.Sprintf("%q %v", prev, found))
+		require.Equal(t, `"foo" true`, fmt.Sprintf("%q %v", prev, found), "a write must return the key's previous value and whether it had one")
 		prev, found, err = c.CAS(inTime(t), "x", "foo", "no")
-		require.NoError(t, err)
-		require.Equal(t, `"bar" true`, fmt.Sprintf("%q %v", prev, found))
+		require.NoError(t, err, "a CAS whose comparison fails must not return an error")
+		require.Equal(t, `"bar" true`, fmt.Sprintf("%q %v", prev, found), "a write must return the key's previous value and whether it had one")
 		requireValue(t, c, "x", "bar")
+		_, _, err = c.CAS(inTime(t), "x", "bar", "swapped")
+		require.NoError(t, err)
+		requireValue(t, c, "x", "swapped")
 	})
 }
 

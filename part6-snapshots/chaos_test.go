@@ -21,7 +21,7 @@ import (
 func TestMain(m *testing.M) {
 	parttest.Main(m, "TestEntriesAfterASnapshotStayOnlyIfTheTermsMatch", "TestOlderSnapshotChangesNothing",
 		"TestSnapshotOfAnOldLeaderIsRefused", "TestReplyCountsForTheSnapshotThatWasSent",
-		"TestEntriesThatTheSnapshotCovers", "TestVoteAfterASnapshot", "TestOurFollowerAcceptsEntriesInsideItsSnapshot")
+		"TestEntriesThatTheSnapshotCovers", "TestVoteAfterASnapshot", "TestOurFollowerAcceptsEntriesInsideItsSnapshot", "TestRule.*", "TestServer.*")
 }
 
 // Conformance has the tests that every Raft must pass.

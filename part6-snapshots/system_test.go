@@ -93,7 +93,7 @@ func (s *system) listen(addr string) (listener net.Listener) {
 			listener = l
 		}
 		return err == nil
-	}, 10*time.Second, time.Millisecond)
+	}, 10*time.Second, time.Millisecond, "timed out waiting for the address %s to become free", addr)
 	return listener
 }
 
@@ -119,7 +119,7 @@ func (s *system) leader() (leader raft.ServerID) {
 			}
 		}
 		return leader != raft.None
-	}, 10*time.Second, time.Millisecond)
+	}, 10*time.Second, time.Millisecond, "timed out waiting for the servers to elect a leader")
 	return leader
 }
 
@@ -136,11 +136,11 @@ func TestSystemServerCatchesUpWithASnapshot(t *testing.T) {
 	}
 	require.Eventually(t, func() bool {
 		return s.running[old%3+1].rs.Status().SnapshotIndex >= 10 && s.running[(old+1)%3+1].rs.Status().SnapshotIndex >= 10
-	}, 10*time.Second, time.Millisecond)
+	}, 10*time.Second, time.Millisecond, "timed out waiting for both running servers to take a snapshot")
 	s.restart(old)
 	s.crash(old%3 + 1)
 	requireValue(t, c, "x", "0123456789ab")
-	require.GreaterOrEqual(t, s.running[old].rs.Status().SnapshotIndex, raft.Index(10))
+	require.GreaterOrEqual(t, s.running[old].rs.Status().SnapshotIndex, raft.Index(10), "the restarted server must catch up from a snapshot")
 }
 
 // inTime is the context of one call. Without a deadline, a client would retry for ever.
@@ -155,14 +155,14 @@ func inTime(t *testing.T) context.Context {
 func requireDone(t *testing.T, err error) {
 	t.Helper()
 	if !errors.Is(err, kvclient.ErrDuplicate) {
-		require.NoError(t, err)
+		require.NoError(t, err, "a write must succeed while a majority is running")
 	}
 }
 
 func requireValue(t *testing.T, c *kvclient.KVClient, key, value string) {
 	t.Helper()
 	got, found, err := c.Get(inTime(t), key)
-	require.NoError(t, err)
-	require.Equal(t, value != "", found)
-	require.Equal(t, value, got)
+	require.NoError(t, err, "a get must succeed while a majority is running")
+	require.Equal(t, value != "", found, "a get must report whether %q has a value", key)
+	require.Equal(t, value, got, "a get must return the latest value of %q", key)
 }

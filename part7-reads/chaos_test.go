@@ -21,7 +21,7 @@ import (
 func TestMain(m *testing.M) {
 	parttest.Main(m, "TestNoReadBeforeAnOwnEntryIsCommitted", "TestOlderHeartbeatConfirmsNoRead",
 		"TestReadsFailWithTheLeadership", "TestRestartedServerIgnoresCandidatesAtFirst",
-		"TestLatePreVoteDoesNotCount", "TestOurLeaderForgetsFailedReads")
+		"TestLatePreVoteDoesNotCount", "TestOurLeaderForgetsFailedReads", "TestRule.*", "TestServer.*")
 }
 
 // Conformance has the tests that every Raft must pass.

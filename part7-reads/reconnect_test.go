@@ -26,12 +26,17 @@ func TestSystemRestartedPeerGetsTheFirstMessage(t *testing.T) {
 	for term := Term(1); term <= 3; term++ {
 		outbox <- Message{Body: RequestVoteArgs{Term: term}}
 		conn, err := peer.AcceptTCP()
-		require.NoError(t, err)
+		require.NoError(t, err, "the server must connect to a peer when it has a message for it")
 		t.Cleanup(func() { conn.Close() })
 		require.NoError(t, conn.SetDeadline(deadline))
 		var m Message
-		require.NoError(t, gob.NewDecoder(conn).Decode(&m))
-		require.Equal(t, term, m.Term())
+		decoder := gob.NewDecoder(conn)
+		require.NoError(t, decoder.Decode(&m), "the server must send its message on the new connection")
+		require.Equal(t, term, m.Term(), "the first message after the peer's restart must not be lost")
+		for range 2 {
+			outbox <- m
+			require.NoError(t, decoder.Decode(new(Message)), "the server must reuse a working connection")
+		}
 
 		// The peer stops. It closes only its sending half, to see when the server has noticed.
 		require.NoError(t, conn.CloseWrite())

@@ -93,7 +93,7 @@ func (s *system) listen(addr string) (listener net.Listener) {
 			listener = l
 		}
 		return err == nil
-	}, 10*time.Second, time.Millisecond)
+	}, 10*time.Second, time.Millisecond, "timed out waiting for the address %s to become free", addr)
 	return listener
 }
 
@@ -119,7 +119,7 @@ func (s *system) leader() (leader raft.ServerID) {
 			}
 		}
 		return leader != raft.None
-	}, 10*time.Second, time.Millisecond)
+	}, 10*time.Second, time.Millisecond, "timed out waiting for the servers to elect a leader")
 	return leader
 }
 
@@ -143,7 +143,7 @@ func TestSystemGetsSkipTheLog(t *testing.T) {
 		requireValue(t, c, "x", "1")
 	}
 	after := rs.Status() // only a new leader adds an entry
-	require.LessOrEqual(t, uint64(after.LastIndex), uint64(before.LastIndex)+uint64(after.Term-before.Term))
+	require.LessOrEqual(t, uint64(after.LastIndex), uint64(before.LastIndex)+uint64(after.Term-before.Term), "gets must not add entries to the log")
 }
 
 // inTime is the context of one call. Without a deadline, a client would retry for ever.
@@ -158,14 +158,14 @@ func inTime(t *testing.T) context.Context {
 func requireDone(t *testing.T, err error) {
 	t.Helper()
 	if !errors.Is(err, kvclient.ErrDuplicate) {
-		require.NoError(t, err)
+		require.NoError(t, err, "a write must succeed while a majority is running")
 	}
 }
 
 func requireValue(t *testing.T, c *kvclient.KVClient, key, value string) {
 	t.Helper()
 	got, found, err := c.Get(inTime(t), key)
-	require.NoError(t, err)
-	require.Equal(t, value != "", found)
-	require.Equal(t, value, got)
+	require.NoError(t, err, "a get must succeed while a majority is running")
+	require.Equal(t, value != "", found, "a get must report whether %q has a value", key)
+	require.Equal(t, value, got, "a get must return the latest value of %q", key)
 }

@@ -21,8 +21,8 @@ import (
 // which run after the tests that have a picture.
 func TestMain(m *testing.M) {
 	parttest.Main(m, "TestEveryDecisionNeedsBothMajorities", "TestChangesThatAreRefused", "TestWaitingChangeIsGivenUp",
-		"TestSnapshotHasTheConfigurationOfItsIndex", "TestServerNeedsFounders", "TestNewServerStartsNoElection",
-		"TestOurLeaderIgnoresARemovedServer")
+		"TestSnapshotHasTheConfigurationOfItsIndex", "TestNewServerStartsNoElection",
+		"TestOurLeaderIgnoresARemovedServer", "TestRule.*", "TestServer.*")
 }
 
 // Conformance has the tests that every Raft must pass.

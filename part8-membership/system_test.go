@@ -94,7 +94,7 @@ func (s *system) listen(addr string) (listener net.Listener) {
 			listener = l
 		}
 		return err == nil
-	}, 10*time.Second, time.Millisecond)
+	}, 10*time.Second, time.Millisecond, "timed out waiting for the address %s to become free", addr)
 	return listener
 }
 
@@ -120,7 +120,7 @@ func (s *system) leader() (leader raft.ServerID) {
 			}
 		}
 		return leader != raft.None
-	}, 10*time.Second, time.Millisecond)
+	}, 10*time.Second, time.Millisecond, "timed out waiting for the servers to elect a leader")
 	return leader
 }
 
@@ -141,7 +141,7 @@ func TestSystemClusterMoves(t *testing.T) {
 			_ = server.rs.ChangeConfiguration(4, 5) // only a leader that is ready takes it
 		}
 		return false
-	}, 10*time.Second, 5*time.Millisecond)
+	}, 10*time.Second, 5*time.Millisecond, "timed out waiting for server 4 or 5 to lead the new configuration")
 	for id := raft.ServerID(1); id <= 3; id++ {
 		s.crash(id)
 	}
@@ -162,14 +162,14 @@ func inTime(t *testing.T) context.Context {
 func requireDone(t *testing.T, err error) {
 	t.Helper()
 	if !errors.Is(err, kvclient.ErrDuplicate) {
-		require.NoError(t, err)
+		require.NoError(t, err, "a write must succeed while a majority is running")
 	}
 }
 
 func requireValue(t *testing.T, c *kvclient.KVClient, key, value string) {
 	t.Helper()
 	got, found, err := c.Get(inTime(t), key)
-	require.NoError(t, err)
-	require.Equal(t, value != "", found)
-	require.Equal(t, value, got)
+	require.NoError(t, err, "a get must succeed while a majority is running")
+	require.Equal(t, value != "", found, "a get must report whether %q has a value", key)
+	require.Equal(t, value, got, "a get must return the latest value of %q", key)
 }

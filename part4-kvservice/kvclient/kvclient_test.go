@@ -34,6 +34,13 @@ func newClient(s services, addrs ...string) *KVClient {
 	return c
 }
 
+// inTime is the context of one call. Without a deadline, a broken client could retry forever.
+func inTime(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	t.Cleanup(cancel)
+	return ctx
+}
+
 func says(answer string) func(*http.Request) (string, error) {
 	return func(*http.Request) (string, error) { return answer, nil }
 }
@@ -62,13 +69,13 @@ func TestClientFindsTheLeader(t *testing.T) {
 			"follower": says(notLeader),
 			"leader":   func(*http.Request) (string, error) { asked++; return ok, nil },
 		}, "dead", "hanging", "lying", "page", "follower", "leader")
-		prev, found, err := c.Put(t.Context(), "x", "2")
-		require.NoError(t, err)
-		require.True(t, found)
+		prev, found, err := c.Put(inTime(t), "x", "2")
+		require.NoError(t, err, "the client must try each server until it finds the leader")
+		require.True(t, found, "the call must return the leader's result")
 		require.Equal(t, "1", prev)
 
 		start := time.Now()
-		_, _, err = c.Put(t.Context(), "x", "3")
+		_, _, err = c.Put(inTime(t), "x", "3")
 		require.NoError(t, err)
 		require.Equal(t, 2, asked)
 		require.Equal(t, start, time.Now()) // it asked no other server
@@ -84,19 +91,21 @@ func TestNoLeader(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		_, _, err := c.Put(ctx, "x", "1")
-		require.ErrorIs(t, err, ErrNotDone)
+		require.ErrorIs(t, err, ErrNotDone, "if no server can have accepted the command, the error must be ErrNotDone")
 		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.Less(t, asked, 100)
-		require.Greater(t, asked, 20)
+		require.Less(t, asked, 100, "the client must pause between attempts")
+		require.Greater(t, asked, 20, "the pause between attempts must stop growing")
 	})
 }
 
 // After one attempt without a clear answer, the client must not return ErrNotDone.
 func TestOneUnclearAnswerIsEnough(t *testing.T) {
 	for what, unclear := range (services{
-		"no answer":     fails,
-		"failed commit": says(`{"RespStatus":"FailedCommit"}`),
-		"half":          says(`{"RespStatus":"OK"`),
+		"no answer":       fails,
+		"failed commit":   says(`{"RespStatus":"FailedCommit"}`),
+		"garbled OK":      says(`{"RespStatus":"OK","Error":1}`),
+		"garbled refusal": says(`{"RespStatus":"NotLeader","Error":1}`),
+		"half":            says(`{"RespStatus":"OK"`),
 	}) {
 		t.Run(what, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -110,7 +119,7 @@ func TestOneUnclearAnswerIsEnough(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
 				_, _, err := c.Append(ctx, "x", "1")
-				require.ErrorIs(t, err, ErrUnknown)
+				require.ErrorIs(t, err, ErrUnknown, "after an attempt without a clear response, the outcome is unknown")
 				require.ErrorIs(t, err, context.DeadlineExceeded)
 			})
 		})
@@ -119,9 +128,11 @@ func TestOneUnclearAnswerIsEnough(t *testing.T) {
 
 // The client does not retry a bad request.
 func TestBadRequestIsNotRepeated(t *testing.T) {
-	c := newClient(services{"1": says("bad request, nothing was done: why")}, "1")
-	_, _, err := c.CAS(t.Context(), "x", "1", "2")
-	require.EqualError(t, err, "bad request, nothing was done: why")
+	synctest.Test(t, func(t *testing.T) {
+		c := newClient(services{"1": says("bad request, nothing was done: why")}, "1")
+		_, _, err := c.CAS(inTime(t), "x", "1", "2")
+		require.EqualError(t, err, "bad request, nothing was done: why", "the client must report a bad request instead of retrying it")
+	})
 }
 
 // The result has nothing from an earlier answer.
@@ -131,9 +142,9 @@ func TestResultIsOfTheLastAnswer(t *testing.T) {
 			"1": says(`{"RespStatus":"FailedCommit","KeyFound":true,"Value":"old"}`),
 			"2": says(`{"RespStatus":"OK"}`),
 		}, "1", "2")
-		value, found, err := c.Get(t.Context(), "x")
+		value, found, err := c.Get(inTime(t), "x")
 		require.NoError(t, err)
-		require.False(t, found)
+		require.False(t, found, "the result must contain nothing from a failed attempt")
 		require.Empty(t, value)
 	})
 }
@@ -144,5 +155,33 @@ func TestEndedContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	_, _, err := c.Put(ctx, "x", "1")
-	require.ErrorIs(t, err, ErrNotDone)
+	require.ErrorIs(t, err, ErrNotDone, "if no server can have accepted the command, the error must be ErrNotDone")
+}
+
+func TestNewClientIsReadyToUse(t *testing.T) {
+	require.NotNil(t, New(nil).HTTPClient, "a new client must have a default HTTPClient")
+}
+
+func TestAttemptsGetLonger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var seconds []float64
+		c := newClient(services{"1": func(req *http.Request) (string, error) {
+			deadline, _ := req.Context().Deadline()
+			if seconds = append(seconds, time.Until(deadline).Seconds()); len(seconds) < 6 {
+				return hangs(req)
+			}
+			return ok, nil
+		}}, "1")
+		_, _, err := c.Get(inTime(t), "x")
+		require.NoError(t, err, "the client must retry after a timeout")
+		require.Equal(t, []float64{0.5, 1, 2, 4, 8, 8}, seconds, "the timeout must double with each attempt, from half a second up to eight")
+	})
+}
+
+func TestMalformedAddressIsSkipped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClient(services{"leader": says(ok)}, "not an address", "leader")
+		_, _, err := c.Get(inTime(t), "x")
+		require.NoError(t, err, "a malformed address must not keep the client from trying the next server")
+	})
 }

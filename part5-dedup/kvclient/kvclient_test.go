@@ -40,6 +40,13 @@ func newClient(s services, addrs ...string) *KVClient {
 	return c
 }
 
+// inTime is the context of one call. Without a deadline, a broken client could retry forever.
+func inTime(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	t.Cleanup(cancel)
+	return ctx
+}
+
 func says(answer string) func(*http.Request) (string, error) {
 	return func(*http.Request) (string, error) { return answer, nil }
 }
@@ -68,13 +75,13 @@ func TestClientFindsTheLeader(t *testing.T) {
 			"follower": says(notLeader),
 			"leader":   func(*http.Request) (string, error) { asked++; return ok, nil },
 		}, "dead", "hanging", "lying", "page", "follower", "leader")
-		prev, found, err := c.Put(t.Context(), "x", "2")
-		require.NoError(t, err)
-		require.True(t, found)
+		prev, found, err := c.Put(inTime(t), "x", "2")
+		require.NoError(t, err, "the client must try each server until it finds the leader")
+		require.True(t, found, "the call must return the leader's result")
 		require.Equal(t, "1", prev)
 
 		start := time.Now()
-		_, _, err = c.Put(t.Context(), "x", "3")
+		_, _, err = c.Put(inTime(t), "x", "3")
 		require.NoError(t, err)
 		require.Equal(t, 2, asked)
 		require.Equal(t, start, time.Now()) // it asked no other server
@@ -90,19 +97,22 @@ func TestNoLeader(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		_, _, err := c.Put(ctx, "x", "1")
-		require.ErrorIs(t, err, ErrNotDone)
+		require.ErrorIs(t, err, ErrNotDone, "if no server can have accepted the command, the error must be ErrNotDone")
 		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.Less(t, asked, 100)
-		require.Greater(t, asked, 20)
+		require.Less(t, asked, 100, "the client must pause between attempts")
+		require.Greater(t, asked, 20, "the pause between attempts must stop growing")
 	})
 }
 
 // After one attempt without a clear answer, the client must not return ErrNotDone.
 func TestOneUnclearAnswerIsEnough(t *testing.T) {
 	for what, unclear := range (services{
-		"no answer":     fails,
-		"failed commit": says(`{"RespStatus":"FailedCommit"}`),
-		"half":          says(`{"RespStatus":"OK"`),
+		"no answer":         fails,
+		"failed commit":     says(`{"RespStatus":"FailedCommit"}`),
+		"garbled OK":        says(`{"RespStatus":"OK","Error":1}`),
+		"garbled refusal":   says(`{"RespStatus":"NotLeader","Error":1}`),
+		"garbled duplicate": says(`{"RespStatus":"DuplicateRequest","Error":1}`),
+		"half":              says(`{"RespStatus":"OK"`),
 	}) {
 		t.Run(what, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -116,7 +126,7 @@ func TestOneUnclearAnswerIsEnough(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
 				_, _, err := c.Append(ctx, "x", "1")
-				require.ErrorIs(t, err, ErrUnknown)
+				require.ErrorIs(t, err, ErrUnknown, "after an attempt without a clear response, the outcome is unknown")
 				require.ErrorIs(t, err, context.DeadlineExceeded)
 			})
 		})
@@ -135,15 +145,15 @@ func TestIdentityStays(t *testing.T) {
 			}
 			return fails(req)
 		}}, "1")
-		_, _, err := c.Append(t.Context(), "x", "1")
-		require.ErrorIs(t, err, ErrDuplicate)
-		require.Positive(t, seen[0].ClientID)
-		require.Equal(t, []api.Identity{{ClientID: c.clientID, RequestID: 1}, seen[0], seen[0]}, seen)
+		_, _, err := c.Append(inTime(t), "x", "1")
+		require.ErrorIs(t, err, ErrDuplicate, "a DuplicateRequest response must end the call")
+		require.Positive(t, seen[0].ClientID, "a request must carry its client's ID")
+		require.Equal(t, []api.Identity{{ClientID: c.clientID, RequestID: 1}, seen[0], seen[0]}, seen, "every attempt of the first call must have RequestID 1")
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		_, _, err = c.Append(ctx, "x", "2")
-		require.ErrorIs(t, err, ErrUnknown)
+		require.ErrorIs(t, err, ErrUnknown, "after an attempt without a clear response, the outcome is unknown")
 		require.Equal(t, api.Identity{ClientID: c.clientID, RequestID: 2}, seen[3])
 	})
 }
@@ -160,13 +170,13 @@ func TestSharedClientLosesNothing(t *testing.T) {
 	c := newClient(services{"1": func(req *http.Request) (string, error) {
 		id := identity(t, req)
 		<-time.After(rand.N(200 * time.Microsecond)) // time for other requests to overtake
-		require.True(t, last.CompareAndSwap(id.RequestID-1, id.RequestID))
+		require.True(t, last.CompareAndSwap(id.RequestID-1, id.RequestID), "a client's requests must arrive in the order of their RequestIDs")
 		return ok, nil
 	}}, "1")
 	var wg sync.WaitGroup
 	for range 40 {
 		wg.Go(func() {
-			_, _, err := c.Put(t.Context(), "x", "1")
+			_, _, err := c.Put(inTime(t), "x", "1")
 			require.NoError(t, err)
 		})
 	}
@@ -187,9 +197,11 @@ func TestClientIDsDoNotCollide(t *testing.T) {
 
 // The client does not retry a bad request.
 func TestBadRequestIsNotRepeated(t *testing.T) {
-	c := newClient(services{"1": says("bad request, nothing was done: why")}, "1")
-	_, _, err := c.CAS(t.Context(), "x", "1", "2")
-	require.EqualError(t, err, "bad request, nothing was done: why")
+	synctest.Test(t, func(t *testing.T) {
+		c := newClient(services{"1": says("bad request, nothing was done: why")}, "1")
+		_, _, err := c.CAS(inTime(t), "x", "1", "2")
+		require.EqualError(t, err, "bad request, nothing was done: why", "the client must report a bad request instead of retrying it")
+	})
 }
 
 // The result has nothing from an earlier answer.
@@ -199,9 +211,9 @@ func TestResultIsOfTheLastAnswer(t *testing.T) {
 			"1": says(`{"RespStatus":"FailedCommit","KeyFound":true,"Value":"old"}`),
 			"2": says(`{"RespStatus":"OK"}`),
 		}, "1", "2")
-		value, found, err := c.Get(t.Context(), "x")
+		value, found, err := c.Get(inTime(t), "x")
 		require.NoError(t, err)
-		require.False(t, found)
+		require.False(t, found, "the result must contain nothing from a failed attempt")
 		require.Empty(t, value)
 	})
 }
@@ -212,5 +224,50 @@ func TestEndedContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	_, _, err := c.Put(ctx, "x", "1")
-	require.ErrorIs(t, err, ErrNotDone)
+	require.ErrorIs(t, err, ErrNotDone, "if no server can have accepted the command, the error must be ErrNotDone")
+}
+
+func TestNewClientIsReadyToUse(t *testing.T) {
+	require.NotNil(t, New(nil).HTTPClient, "a new client must have a default HTTPClient")
+}
+
+func TestAttemptsGetLonger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var seconds []float64
+		c := newClient(services{"1": func(req *http.Request) (string, error) {
+			deadline, _ := req.Context().Deadline()
+			if seconds = append(seconds, time.Until(deadline).Seconds()); len(seconds) < 6 {
+				return hangs(req)
+			}
+			return ok, nil
+		}}, "1")
+		_, _, err := c.Get(inTime(t), "x")
+		require.NoError(t, err, "the client must retry after a timeout")
+		require.Equal(t, []float64{0.5, 1, 2, 4, 8, 8}, seconds, "the timeout must double with each attempt, from half a second up to eight")
+	})
+}
+
+func TestEveryCallHoldsTheLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c *KVClient
+		c = newClient(services{"1": func(req *http.Request) (string, error) {
+			if c.mu.TryLock() {
+				c.mu.Unlock()
+				t.Errorf("the client sends %s without holding its lock, so a later request could overtake this one", req.URL.Path)
+			}
+			return ok, nil
+		}}, "1")
+		c.Put(inTime(t), "x", "1")
+		c.Append(inTime(t), "x", "1")
+		c.CAS(inTime(t), "x", "1", "2")
+		c.Get(inTime(t), "x")
+	})
+}
+
+func TestMalformedAddressIsSkipped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClient(services{"leader": says(ok)}, "not an address", "leader")
+		_, _, err := c.Get(inTime(t), "x")
+		require.NoError(t, err, "a malformed address must not keep the client from trying the next server")
+	})
 }

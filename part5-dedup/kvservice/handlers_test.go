@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/parttest/rig"
 	raft "raftkv/part3-persistence"
 	"raftkv/part5-dedup/api"
 )
@@ -83,28 +84,28 @@ func (f *fakeRaft) post(ctx context.Context, path, body string) *httptest.Respon
 func requireAnswer(t *testing.T, w *httptest.ResponseRecorder, want api.PutResponse) {
 	t.Helper()
 	var got api.PutResponse
-	require.NoError(t, json.Unmarshal(w.Body.Bytes(), &got), "%s", w.Body)
-	require.Equal(t, want, got)
+	require.NoError(t, json.Unmarshal(w.Body.Bytes(), &got), "the service must have sent one JSON response by now, but has sent %q", w.Body)
+	require.Equal(t, want, got, "the response must say what became of the command")
 }
 
 const putX = `{"Key":"x","Value":"1","ClientID":7,"RequestID":1}`
 
 func TestAnswerComesWithTheEntry(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	rig.Run(t, func(t *testing.T) {
 		f := newFakeRaft()
 		f.kvs.ds.Put("x", "0")
 		w := f.post(t.Context(), "/put/", putX)
-		require.Zero(t, w.Body.Len()) // no answer before the commit
+		require.Zero(t, w.Body.Len(), "the service responded before the commit: %s", w.Body)
 		f.kvs.apply(f.entries[0])
 		synctest.Wait()
 		requireAnswer(t, w, api.PutResponse{Head: api.Head{RespStatus: api.StatusOK}, KeyFound: true, PrevValue: "0"})
-		require.Zero(t, f.waiting())
+		require.Zero(t, f.waiting(), "a finished request must leave no subscription behind")
 	})
 }
 
 // Another leader has put its own entry in the place of the request's entry.
 func TestResultOfOverwrittenEntryIsUnknown(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	rig.Run(t, func(t *testing.T) {
 		f := newFakeRaft()
 		w := f.post(t.Context(), "/put/", putX)
 		f.kvs.apply(raft.CommitEntry{Index: 1, Term: 2, Command: Command{Kind: CommandPut, Key: "y"}.encode()})
@@ -118,7 +119,7 @@ func TestResultOfOverwrittenEntryIsUnknown(t *testing.T) {
 
 // The service does not carry out a duplicate, and its answer is not a failure.
 func TestDuplicateIsReported(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	rig.Run(t, func(t *testing.T) {
 		f := newFakeRaft()
 		for range 2 {
 			w := f.post(t.Context(), "/append/", putX)
@@ -131,13 +132,13 @@ func TestDuplicateIsReported(t *testing.T) {
 				}})
 			}
 		}
-		require.Equal(t, map[string]string{"x": "1"}, f.kvs.ds.data)
+		require.Equal(t, map[string]string{"x": "1"}, f.kvs.ds.data, "the command must be carried out exactly once")
 	})
 }
 
 // A leader that is cut off receives no entries. After a timeout its client gets an answer.
 func TestRequestDoesNotWaitForEver(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	rig.Run(t, func(t *testing.T) {
 		f := newFakeRaft()
 		w := f.post(t.Context(), "/put/", putX)
 		require.Equal(t, 1, f.waiting())
@@ -147,28 +148,28 @@ func TestRequestDoesNotWaitForEver(t *testing.T) {
 			RespStatus: api.StatusFailedCommit,
 			Error:      "the command may or may not be carried out",
 		}})
-		require.Zero(t, f.waiting())
+		require.Zero(t, f.waiting(), "a finished request must leave no subscription behind")
 	})
 }
 
 // The client closes its connection. Its subscription ends, but the command is still
 // carried out.
 func TestClientGoes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	rig.Run(t, func(t *testing.T) {
 		f := newFakeRaft()
 		ctx, cancel := context.WithCancel(t.Context())
 		f.post(ctx, "/put/", putX)
 		cancel()
 		synctest.Wait()
-		require.Zero(t, f.waiting())
+		require.Zero(t, f.waiting(), "a finished request must leave no subscription behind")
 		f.kvs.apply(f.entries[0])
 		value, _ := f.kvs.ds.Get("x")
-		require.Equal(t, "1", value)
+		require.Equal(t, "1", value, "a committed command must be carried out even if its client has gone")
 	})
 }
 
 func TestFollowerHasDoneNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	rig.Run(t, func(t *testing.T) {
 		f := newFakeRaft()
 		f.err = &raft.NotLeaderError{Leader: 2, Term: 3}
 		w := f.post(t.Context(), "/put/", putX)
@@ -176,7 +177,7 @@ func TestFollowerHasDoneNothing(t *testing.T) {
 			RespStatus: api.StatusNotLeader,
 			Error:      "raft: not the leader in term 3; ask server 2",
 		}})
-		require.Zero(t, f.waiting())
+		require.Zero(t, f.waiting(), "a finished request must leave no subscription behind")
 	})
 }
 
@@ -202,7 +203,7 @@ func (l *lockedRaft) Submit([]byte) (raft.Index, raft.Term, error) {
 
 // The service refuses a request that it cannot read, and submits nothing.
 func TestBadRequests(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	rig.Run(t, func(t *testing.T) {
 		f := newFakeRaft()
 		for body, why := range map[string]string{
 			`{"Key":"x","Value":"1"`:                 "unexpected EOF",
@@ -217,13 +218,34 @@ func TestBadRequests(t *testing.T) {
 			w := f.post(t.Context(), "/put/", body)
 			require.Equal(t, http.StatusBadRequest, w.Code, why)
 			require.Contains(t, w.Body.String(), "nothing was done")
-			require.Contains(t, w.Body.String(), why)
+			require.Contains(t, w.Body.String(), why, "the response must say what is wrong with the request")
 		}
 		require.Equal(t, http.StatusNotFound, f.post(t.Context(), "/put/x", putX).Code)
 		req := httptest.NewRequest(http.MethodPost, "/put", strings.NewReader(putX)) // like a form on another website
 		w := httptest.NewRecorder()
 		f.kvs.handler().ServeHTTP(w, req)
-		require.Equal(t, http.StatusBadRequest, w.Code)
-		require.Empty(t, f.entries)
+		require.Equal(t, http.StatusBadRequest, w.Code, "a request without the JSON Content-Type must be refused")
+		require.Empty(t, f.entries, "a bad request must not reach the log")
 	})
+}
+
+// loggingRaft calls logged for each line that a Virtual service logs.
+type loggingRaft struct {
+	Raft
+	logged func()
+}
+
+func (l loggingRaft) Logf(string, ...any) { l.logged() }
+
+// The log line gives the test a look at the service in the middle of apply.
+func TestApplyHoldsTheLock(t *testing.T) {
+	require.NotPanics(t, func() { NewVirtual(1, &fakeRaft{}) }, "a Raft needs no Logf method")
+	var v Virtual
+	lines := 0
+	v = NewVirtual(1, loggingRaft{logged: func() {
+		lines++
+		require.False(t, v.kvs.mu.TryLock(), "apply must hold kvs.mu, because the handlers use the subscriptions concurrently")
+	}})
+	v.Apply(raft.CommitEntry{Index: 1, Term: 1, Command: Command{Kind: CommandGet, Key: "x"}.encode()})
+	require.Positive(t, lines, "a Virtual service must log each command to its Raft's Logf method")
 }

@@ -27,7 +27,7 @@ func TestDuplicateOnEveryServer(t *testing.T) {
 	second.entries = slices.Clone(first.entries)
 	second.commit()
 	status, _ = second.do(bar)
-	require.Equal(t, api.StatusDuplicateRequest, status)
+	require.Equal(t, api.StatusDuplicateRequest, status, "a write is a duplicate unless its RequestID is its client's highest so far")
 	require.Equal(t, map[string]string{"x": "bar"}, second.kvs.ds.data)
 }
 
@@ -39,7 +39,7 @@ func TestFailedCASIsNotTriedAgain(t *testing.T) {
 	f.do(cas)
 	f.do(Command{Kind: CommandPut, Key: "x", Value: "1", Identity: request(8, 1)})
 	status, _ := f.do(cas)
-	require.Equal(t, api.StatusDuplicateRequest, status)
+	require.Equal(t, api.StatusDuplicateRequest, status, "a write is a duplicate unless its RequestID is its client's highest so far")
 	require.Equal(t, map[string]string{"x": "1"}, f.kvs.ds.data)
 }
 
@@ -74,7 +74,7 @@ func TestLowerNumberIsNotCarriedOut(t *testing.T) {
 	f := newFakeRaft()
 	f.do(Command{Kind: CommandAppend, Key: "x", Value: "2", Identity: request(7, 2)})
 	status, _ := f.do(Command{Kind: CommandAppend, Key: "x", Value: "1", Identity: request(7, 1)})
-	require.Equal(t, api.StatusDuplicateRequest, status)
+	require.Equal(t, api.StatusDuplicateRequest, status, "a write is a duplicate unless its RequestID is its client's highest so far")
 	require.ErrorContains(t, errDuplicateRequest, "this request, or a later one")
 	require.Equal(t, map[string]string{"x": "2"}, f.kvs.ds.data)
 }
@@ -96,8 +96,8 @@ func TestGetIsNoDuplicate(t *testing.T) {
 	f.do(get)
 	f.do(Command{Kind: CommandPut, Key: "x", Value: "2", Identity: request(8, 1)})
 	status, result := f.do(get)
-	require.Equal(t, api.StatusOK, status)
-	require.Equal(t, "2", result.ResultValue)
+	require.Equal(t, api.StatusOK, status, "a repeated get is not a duplicate")
+	require.Equal(t, "2", result.ResultValue, "a repeated get must return the current value")
 }
 
 // A leader takes two puts and is cut off. The next leader fills the same places of

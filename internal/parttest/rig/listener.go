@@ -1,0 +1,34 @@
+package rig
+
+import (
+	"errors"
+	"net"
+)
+
+// Listener is an in-memory [net.Listener]. A nil connection sent on it makes one Accept fail.
+type Listener chan net.Conn
+
+// Accept waits for a call to Dial.
+func (l Listener) Accept() (net.Conn, error) {
+	conn, open := <-l
+	if !open {
+		return nil, net.ErrClosed
+	}
+	if conn == nil {
+		return nil, errors.New("too many open files")
+	}
+	return conn, nil
+}
+
+// Close must be called at most once, and after the last Dial.
+func (l Listener) Close() error { close(l); return nil }
+
+// Addr returns a placeholder.
+func (l Listener) Addr() net.Addr { return &net.UnixAddr{Name: "pipe", Net: "pipe"} }
+
+// Dial returns a new connection to l.
+func (l Listener) Dial() net.Conn {
+	here, there := net.Pipe()
+	l <- there
+	return here
+}

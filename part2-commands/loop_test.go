@@ -1,0 +1,199 @@
+package raft
+
+// These tests check the promises of server.go. One real Server runs in virtual time, and the test plays its peers.
+
+import (
+	"encoding/gob"
+	"io"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/parttest/rig"
+)
+
+// fixture is server 1 of three. The test speaks for server 2, and server 3 is down.
+type fixture struct {
+	*Server
+	t        *testing.T
+	incoming rig.Listener
+	sent     chan Message // to server 2
+	applied  chan CommitEntry
+}
+
+func newFixture(t *testing.T) *fixture {
+	f := &fixture{t: t, incoming: make(rig.Listener, 2), sent: make(chan Message, 64)}
+	f.applied = make(chan CommitEntry)
+	peers := map[ServerID]string{2: "", 3: ""}
+	f.Server = NewServer(1, f.incoming, peers, f.applied)
+	require.Equal(t, 150*time.Millisecond, f.ElectionTimeout, "the default election timeout is wrong")
+	require.NotNil(t, f.status.Load(), "Status must work before the first step")
+	f.peers, f.outboxes[2] = nil, f.sent // the test reads the outbox itself, so the server opens no sockets
+	t.Cleanup(f.stop)
+	return f
+}
+
+func (f *fixture) stop() {
+	f.t.Helper()
+	rig.Wait(f.t, "Shutdown to end all of the server's goroutines", f.Shutdown)
+}
+
+// connect opens a connection to the server, which is closed at the end of the test.
+func (f *fixture) connect() net.Conn {
+	f.t.Helper()
+	require.NoError(f.t, f.ctx.Err(), "the server has stopped for no reason")
+	conn := f.incoming.Dial()
+	_ = conn.SetDeadline(time.Now().Add(time.Second)) // fails only if the server has already hung up
+	f.t.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
+
+// deliver sends a message from server 2 on a new connection, and waits until the server is idle.
+func (f *fixture) deliver(body Body) net.Conn {
+	f.t.Helper()
+	conn := f.connect()
+	require.NoError(f.t, gob.NewEncoder(conn).Encode(Message{2, 1, body}), "the server must accept a connection and read a %T from it", body)
+	synctest.Wait()
+	return conn
+}
+
+// expect checks that the next message to server 2 has the same type as want.
+func (f *fixture) expect(what string, want Body) {
+	f.t.Helper()
+	require.IsType(f.t, want, rig.Receive(f.t, what, f.sent).Body, "the next message must be %s", what)
+}
+
+// lead starts the server and makes it the leader of term 1.
+func (f *fixture) lead() {
+	f.t.Helper()
+	f.Serve()
+	f.expect("a vote request after the election timeout", RequestVoteArgs{})
+	f.deliver(RequestVoteReply{Term: 1, VoteGranted: true, AskedTerm: 1})
+	require.True(f.t, f.IsLeader(), "a server that receives a majority of the votes must report that it is the leader")
+	f.expect("the new leader's first heartbeat", AppendEntriesArgs{})
+}
+
+// acknowledge tells the leader that server 2 has its log up to index.
+func (f *fixture) acknowledge(index Index) {
+	f.t.Helper()
+	f.deliver(AppendEntriesReply{Term: 1, Success: true, AskedTerm: 1, MatchIndex: index})
+}
+
+func (f *fixture) submit(command string) (s Submitted) {
+	f.t.Helper()
+	rig.Wait(f.t, "Submit to return", func() { s.Index, s.Term, s.Err = f.Submit([]byte(command)) })
+	return s
+}
+
+func TestServerSendsHeartbeats(t *testing.T) {
+	rig.Run(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.lead()
+		for range 10 { // longer than any election timeout
+			last := time.Now()
+			f.expect("an idle leader's next heartbeat, without which its followers start an election", AppendEntriesArgs{})
+			require.Equal(t, f.ElectionTimeout/3, time.Since(last), "heartbeats must be a third of the election timeout apart")
+			f.acknowledge(1)
+		}
+	})
+}
+
+func TestServerFollowsWhileHeartbeatsArrive(t *testing.T) {
+	rig.Run(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.ElectionTimeout = time.Hour // long enough to expose a timer that run creates but does not stop
+		f.Serve()
+		for range 10 {
+			f.deliver(AppendEntriesArgs{Term: 1, LeaderID: 2})
+			f.expect("the reply to a heartbeat", AppendEntriesReply{})
+			time.Sleep(f.ElectionTimeout / 3)
+			require.Zero(t, len(f.sent), "a follower that receives regular heartbeats must send nothing but replies")
+		}
+		require.Equal(t, &NotLeaderError{Leader: 2, Term: 1}, f.submit("x=1").Err, "a follower must refuse a command and name the leader")
+	})
+}
+
+func TestServerSurvivesAFailedAccept(t *testing.T) {
+	rig.Run(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.Serve()
+		failed := time.Now()
+		f.incoming <- nil
+		f.deliver(AppendEntriesArgs{Term: 1, LeaderID: 2})
+		f.expect("the reply to a heartbeat", AppendEntriesReply{})
+		require.Positive(t, time.Since(failed), "the server must pause after a failed Accept, or it would spin while the failure lasts")
+	})
+}
+
+func TestServerDropsMessagesToAnUnreachablePeer(t *testing.T) {
+	s, outbox := &Server{ctx: t.Context()}, make(chan Message, 2)
+	for range cap(outbox) {
+		outbox <- Message{Body: RequestVoteArgs{}}
+	}
+	close(outbox)
+	require.NotPanics(t, func() { s.writeTo("an address without a port", outbox) }, "a server must survive a failure to connect")
+	s.wg.Wait()
+	require.Zero(t, len(outbox), "after a failure to connect, the server must try again with the next message")
+}
+
+func TestServerClosesConnections(t *testing.T) {
+	rig.Run(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.Serve()
+		_, err := io.ReadAll(f.deliver(nil))
+		require.NoError(t, err, "the server must hang up after a message without a body")
+
+		idle := f.connect()
+		synctest.Wait()
+		f.stop()
+		_, err = io.ReadAll(idle)
+		require.NoError(t, err, "Shutdown must close open connections")
+	})
+}
+
+func TestServerShutdownEndsTheSenders(t *testing.T) {
+	rig.Run(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.peers = map[ServerID]string{3: ""} // never dialled, because the server stops before its first election
+		f.Serve()
+		require.NotNil(t, f.outboxes[3], "Serve must give each peer an outbox")
+		f.stop()
+	})
+}
+
+func TestServerShutdownWaitsForTheCurrentStep(t *testing.T) {
+	rig.Run(t, func(t *testing.T) {
+		f := newFixture(t)
+		var stepping atomic.Bool
+		f.Trace = func(Status, Event, Effects) {
+			stepping.Store(true)
+			time.Sleep(time.Millisecond)
+			stepping.Store(false)
+		}
+		defer time.Sleep(time.Second) // lets the step finish even if the test fails
+		f.Serve()
+		f.deliver(AppendEntriesArgs{Term: 1, LeaderID: 2})
+		require.True(t, stepping.Load(), "the server must call Trace after each step")
+		f.stop()
+		require.False(t, stepping.Load(), "Shutdown returned while the server was still running")
+	})
+}
+
+func TestServerDeliversEachCommittedEntryOnce(t *testing.T) {
+	rig.Run(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.lead()
+		require.Equal(t, Submitted{Index: 2, Term: 1}, f.submit("x=1"), "Submit must return the new entry's index and term")
+		for want := 1; want <= 2; want++ {
+			f.acknowledge(Index(want))
+			got := rig.Receive(t, "a committed entry on commitChan", f.applied)
+			require.Equal(t, want, int(got.Index), "commitChan must deliver each index once, in order")
+		}
+		f.stop()
+		require.ErrorIs(t, f.submit("x=2").Err, ErrStopped, "a stopped server must refuse commands")
+	})
+}
