@@ -147,7 +147,9 @@ func TestAnswersThatMakeNoSense(t *testing.T) {
 				})
 				ctx := within(t, time.Minute)
 				send := c.send // on a busy machine, an attempt's own timeout would add a request
-				c.send = func(_ context.Context, endpoint string, op operation) attempt { return send(ctx, endpoint, op) }
+				c.send = func(ctx context.Context, endpoint string, op operation) attempt {
+					return send(context.WithoutCancel(ctx), endpoint, op)
+				}
 				first, err := c.Append(ctx, "k", "a")
 				require.NoError(t, err)
 				require.Equal(t, path == api.PathAppend, first.Duplicate)
