@@ -23,7 +23,7 @@ func sessionListCommand() *cobra.Command {
 	var limit int
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "Show how full the session table is, and its largest sessions",
+		Short: "Show session table usage and the largest sessions",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a := action{failed: "cannot list the sessions"}

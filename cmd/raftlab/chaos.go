@@ -28,12 +28,12 @@ Some events are rare, so that needs about 1000 seeds.
 
 --profile chooses what the clusters do:
 
-  elections      only elections, as in part 1
-  commands       also commands from clients, as in part 2
-  persistence    also crashes and restarts, as in part 3
-  full           also disk faults, snapshots, reads and membership changes
-  coordination   also transactions, TTLs, locks and watches
-  limits         also memory and disks that fill up
+  elections      elections only, as in part 1
+  commands       adds client commands, as in part 2
+  persistence    adds crashes and restarts, as in part 3
+  full           adds disk faults, snapshots, reads and membership changes
+  coordination   adds transactions, TTLs, locks and watches
+  limits         adds memory and disk exhaustion
 
 With --processes, chaos runs three real servers on this machine instead. It kills and pauses them,
 partitions their network, and checks the responses that their clients received.`,
