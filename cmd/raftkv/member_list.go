@@ -29,7 +29,7 @@ and the exit code is 4.`,
 					return err
 				}
 				if now.Leader == 0 {
-					return unavailable("cannot get the member list from the leader; the list above comes from a single " +
+					return unavailable("cannot read the members because no leader responded; the list above comes from a single " +
 						"server and may be out of date; `raftkv status` shows each server's view")
 				}
 				_, err := fmt.Fprintf(cmd.ErrOrStderr(), "warning: no majority has confirmed that server %d is still "+
