@@ -64,7 +64,7 @@ func (c *Cluster) crashIfVoted(s *Server, before Status) {
 // does nothing.
 func (c *Cluster) Restart(s *Server) {
 	c.t.Helper()
-	defer c.guard.enter()()
+	defer c.guard.enterAsGuest()()
 	if s.Node() != nil {
 		return
 	}

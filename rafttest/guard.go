@@ -21,7 +21,7 @@ type guard struct {
 // enter marks the cluster as in use until leave is called. It panics if another goroutine is using the cluster.
 func (g *guard) enter() (leave func()) { return g.admit(false) }
 
-// enterAsGuest is enter for a method that runs no server. A Raft's own goroutines may call such a method
+// enterAsGuest is enter for a method that does not wait for events. A Raft's own goroutines may call such a method
 // during its step, for example from a hook that cuts a connection.
 func (g *guard) enterAsGuest() (leave func()) { return g.admit(true) }
 

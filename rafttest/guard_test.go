@@ -96,6 +96,12 @@ func TestARaftsGoroutineCanCrashAnotherServer(t *testing.T) {
 	c.RunUntil(func() bool { return len(c.Running()) == 2 })
 }
 
+func TestARaftsGoroutineCanRestartAnotherServer(t *testing.T) {
+	c := newHooked(t, func(c *rafttest.KV) { inGoroutine(func() { c.Restart(c.Server(1)) }) })
+	c.Crash(c.Server(1))
+	c.RunUntil(func() bool { return len(c.Running()) == 3 })
+}
+
 // timedOut is a test that has failed while its cluster is still running.
 type timedOut struct {
 	recorder
