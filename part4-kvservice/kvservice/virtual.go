@@ -19,9 +19,11 @@ func NewVirtual(id raft.ServerID, rs Raft) Virtual {
 	kvs := New(id, rs, nil)
 	if logger, ok := rs.(interface{ Logf(string, ...any) }); ok {
 		// This is kvs.Log = logger.Logf, but it still compiles if a lab's solution has changed or removed the field.
-		field, logf := reflect.ValueOf(kvs).Elem().FieldByName("Log"), reflect.ValueOf(logger.Logf)
-		if field.IsValid() && field.Type() == logf.Type() && field.IsNil() {
-			field.Set(logf)
+		logf := reflect.ValueOf(logger.Logf)
+		for field, value := range reflect.ValueOf(kvs).Elem().Fields() {
+			if field.Name == "Log" && field.Type == logf.Type() && value.IsNil() {
+				value.Set(logf)
+			}
 		}
 	}
 	return Virtual{kvs}
