@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"raftkv/api"
 	"raftkv/cmd/raftkv/page"
 	"raftkv/kvservice"
 	"raftkv/kvservice/store"
@@ -175,7 +176,7 @@ func (r *reporter) Applied(entry raft.CommitEntry, applied store.Applied, state 
 		if entry.Kind == raft.EntrySnapshot {
 			s.Snapshot = max(s.Snapshot, s.Commit)
 		}
-		if applied.Event == store.EventDuplicate {
+		if applied.Event == store.EventDuplicate || applied.Result.Status == api.StatusStaleRequest { // a late attempt is skipped, too
 			s.Log, r.next.Changed = markRepeated(*s, s.Commit), true
 		}
 		isShown := func(key string) bool { return len(s.Data) < shownKeys || key <= r.lastKey }
