@@ -1,11 +1,14 @@
 package grade
 
 import (
+	"bytes"
 	"cmp"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
+
+	"raftkv/internal/labs"
 )
 
 // prefer returns the elements for which wanted is true. If there are none, it returns all elements.
@@ -61,6 +64,16 @@ func (t *taker) isSkeleton(files map[string]source) bool {
 	return all > 0 && written == 0 && !slices.ContainsFunc(t.lab.Files, func(name string) bool { return files[name].isInvalid() })
 }
 
+// isPublished reports whether a folder has our solution, from this release or an earlier one.
+func (t *taker) isPublished(f *folder) bool {
+	for name, s := range f.files {
+		if !bytes.Equal(s.text, t.solution[name]) && !labs.IsReleased(s.text) {
+			return false
+		}
+	}
+	return true
+}
+
 // candidates returns the folders that could be the student's work. It leaves out the skeleton, the
 // published solution and the other folders of a clone of raftkv, whatever their names. Each of these
 // filters is skipped if it would leave no folder.
@@ -85,7 +98,8 @@ func (t *taker) candidates(all []*folder) []*folder {
 		return n > 0 || slices.ContainsFunc(t.lab.Files, func(name string) bool { return f.files[name].isInvalid() })
 	})
 	left = prefer(left, func(f *folder) bool { return !f.equals(t.given) && !t.isSkeleton(f.files) })
-	left = prefer(left, func(f *folder) bool { return !f.equals(t.solution) })
+	left = prefer(left, func(f *folder) bool { return !t.isPublished(f) })
+	left = prefer(left, func(f *folder) bool { return !f.equals(t.solution) }) // the work can be a copy from an earlier release
 	return prefer(left, func(f *folder) bool { return !besideParts(f, 2) })
 }
 

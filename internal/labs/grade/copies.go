@@ -17,8 +17,8 @@ const published = "the published solution"
 // long is the number of words from which on two people do not write the same function.
 const long = 40
 
-// form returns the form of each long function that the student has written, by name. Comments
-// and line breaks do not count, and a name counts only by its place, so renaming changes nothing.
+// form returns the form of each long function that the student has written, by name. Comments, line breaks
+// and the arguments of kvlog do not count, and a name counts only by its place, so renaming changes nothing.
 func form(lab labs.Lab, files map[string][]byte) map[string]string {
 	forms := map[string]string{}
 	for name, body := range lab.Written(files) {
@@ -26,8 +26,12 @@ func form(lab labs.Lab, files map[string][]byte) map[string]string {
 		var s scanner.Scanner
 		s.Init(fset.AddFile(name, -1, len(body)), []byte(body), nil, 0)
 		var words []string
+		var inLog bool
 		names := map[string]int{}
 		for _, tok, text := s.Scan(); tok != token.EOF; _, tok, text = s.Scan() {
+			if inLog = text == "kvlog" || inLog && tok != token.SEMICOLON; inLog {
+				continue
+			}
 			word := tok.String()
 			if tok == token.IDENT {
 				if names[text] == 0 {

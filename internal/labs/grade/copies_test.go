@@ -25,3 +25,16 @@ func TestCopies(t *testing.T) {
 	require.Regexp(t, `^the published solution \((\d) of \d functions\)$`, sameAs("ada", forms))
 	require.Empty(t, sameAs("bob", forms))
 }
+
+func TestLogLinesDoNotHideACopy(t *testing.T) {
+	lab, err := labs.Load("part4")
+	require.NoError(t, err)
+	files, err := lab.Solution()
+	require.NoError(t, err)
+	want := form(lab, files)
+	require.Contains(t, want, "apply")
+	const name = "kvservice/kvservice.go"
+	require.Contains(t, string(files[name]), "kvs.kvlog(")
+	files[name] = []byte(strings.ReplaceAll(string(files[name]), "kvs.kvlog(", "kvs.kvlog(prefix(kvs.id)+"))
+	require.Equal(t, want, form(lab, files))
+}

@@ -1,0 +1,52 @@
+//go:build long
+
+package grade
+
+import (
+	"archive/zip"
+	"io/fs"
+	"path"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/labs"
+)
+
+// A student's clone can be older than the teacher's raftlab.
+func TestOlderSolutionBesideTheWork(t *testing.T) {
+	releases, err := filepath.Glob("../testdata/solved-*.zip")
+	require.NoError(t, err)
+	for _, part := range labs.Parts() {
+		tk, tried := takerOf(t, part), 0
+		mine := signed(tk, "mine")
+		for _, release := range releases {
+			ours := solutionIn(t, release, tk.lab)
+			if len(ours) == 0 { // the first releases had only five labs
+				continue
+			}
+			tried++
+			w, err := takeOnly(t, tk, mine.in("ada/work/").and(ours.in("ada/"+tk.lab.Dir+"/")))
+			require.NoError(t, err, "%s of %s", part, release)
+			require.Regexp(t, "^the files in work", w.remarks[0], "%s of %s", part, release)
+			require.Equal(t, map[string][]byte(mine), w.files, "%s of %s", part, release)
+		}
+		require.Positive(t, tried, part)
+	}
+}
+
+// solutionIn returns those of a lab's files that a release's archive contains.
+func solutionIn(t *testing.T, release string, lab labs.Lab) tree {
+	t.Helper()
+	archive, err := zip.OpenReader(release)
+	require.NoError(t, err)
+	defer archive.Close()
+	files := tree{}
+	for _, name := range lab.Files {
+		if text, err := fs.ReadFile(archive, path.Join(lab.Dir, name)); err == nil {
+			files[name] = text
+		}
+	}
+	return files
+}
