@@ -1,8 +1,10 @@
 package main
 
 import (
+	"io"
 	"net/http"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -58,4 +60,24 @@ func TestScanIntoAFileStartsOverWhenItsStateIsLost(t *testing.T) {
 		require.Equal(t, api.ExitUnavailable, redirected("", "export"))
 		require.Equal(t, 1000, strings.Count(contents("stdout"), "\n"), "the partial output stays")
 	}
+}
+
+// The newer state can have fewer keys, and it can be lost too.
+func TestRewindLeavesNothingOfTheEarlierOutput(t *testing.T) {
+	t.Parallel()
+	file, err := os.Create(filepath.Join(t.TempDir(), "out"))
+	require.NoError(t, err)
+	defer file.Close()
+	out := &rewindable{out: file, reset: func() {}}
+	for i, text := range []string{"a\nb\nc\n", "a\nb\n", "a\n"} {
+		_, err := io.WriteString(out, text)
+		require.NoError(t, err)
+		got, err := os.ReadFile(file.Name())
+		require.NoError(t, err)
+		require.Equal(t, text, string(got))
+		require.Equal(t, i < maxRewinds, out.rewind())
+	}
+	require.NoError(t, file.Close())
+	_, err = io.WriteString(out, "b\n")
+	require.ErrorIs(t, err, os.ErrClosed, "a failed write must end the scan")
 }
