@@ -1,6 +1,9 @@
 package parttest
 
-import "fmt"
+import (
+	"fmt"
+	"reflect"
+)
 
 // ServiceLog carries the lines that a part's service writes with kvlog to a trace.
 type ServiceLog struct {
@@ -11,8 +14,20 @@ type ServiceLog struct {
 
 const mostEarlyLines = 50
 
-// Logf is the service's Log function.
-func (l *ServiceLog) Logf(format string, args ...any) {
+// AttachLog makes a part's *KVService log to l.
+func (l *ServiceLog) AttachLog(service any) { SetLog(service, l.logf) }
+
+// SetLog is service.Log = logf for the *KVService of any part. That field is in a file that students hand in, so
+// SetLog does nothing if a solution has removed it, changed its type or already set it.
+func SetLog(service any, logf func(format string, args ...any)) {
+	for field, value := range reflect.ValueOf(service).Elem().Fields() {
+		if field.Name == "Log" && field.Type == reflect.TypeOf(logf) && value.IsNil() {
+			value.Set(reflect.ValueOf(logf))
+		}
+	}
+}
+
+func (l *ServiceLog) logf(format string, args ...any) {
 	if l.write != nil {
 		l.write(fmt.Sprintf(format, args...))
 	} else if !l.following && len(l.early) < mostEarlyLines {
@@ -35,7 +50,7 @@ func FollowLog(node any, write func(line string)) {
 		l := s.source()
 		l.write, l.following = write, true
 		for _, line := range l.early {
-			l.Logf("%s", line)
+			l.logf("%s", line)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/parttest"
 	"raftkv/internal/parttest/rig"
 	raft "raftkv/part3-persistence"
 	"raftkv/part4-kvservice/api"
@@ -215,11 +216,13 @@ type loggingRaft struct {
 	logged func()
 }
 
-func (l loggingRaft) Logf(string, ...any) { l.logged() }
+func (l loggingRaft) AttachLog(service any) {
+	parttest.SetLog(service, func(string, ...any) { l.logged() })
+}
 
 // The log line gives the test a look at the service in the middle of apply.
 func TestApplyHoldsTheLock(t *testing.T) {
-	require.NotPanics(t, func() { NewVirtual(1, &fakeRaft{}) }, "a Raft needs no Logf method")
+	require.NotPanics(t, func() { NewVirtual(1, &fakeRaft{}) }, "a Raft needs no AttachLog method")
 	var v Virtual
 	lines := 0
 	v = NewVirtual(1, loggingRaft{logged: func() {
@@ -227,5 +230,5 @@ func TestApplyHoldsTheLock(t *testing.T) {
 		require.False(t, v.kvs.mu.TryLock(), "apply must hold kvs.mu, because the handlers use the subscriptions concurrently")
 	}})
 	v.Apply(raft.CommitEntry{Index: 1, Term: 1, Command: Command{Kind: CommandGet, Key: "x"}.encode()})
-	require.Positive(t, lines, "a Virtual service must log each command to its Raft's Logf method")
+	require.Positive(t, lines, "a Virtual service must log each command once its Raft has attached a log")
 }

@@ -2,7 +2,6 @@ package kvservice
 
 import (
 	"maps"
-	"reflect"
 
 	raft "raftkv/part3-persistence"
 	"raftkv/part4-kvservice/api"
@@ -14,17 +13,11 @@ import (
 type Virtual struct{ kvs *KVService }
 
 // NewVirtual returns the service of server id, which submits its commands to rs.
-// If rs has a Logf method, the service logs to it.
+// If rs has an AttachLog method, that method sets the service's Log.
 func NewVirtual(id raft.ServerID, rs Raft) Virtual {
 	kvs := New(id, rs, nil)
-	if logger, ok := rs.(interface{ Logf(string, ...any) }); ok {
-		// This is kvs.Log = logger.Logf, but it still compiles if a lab's solution has changed or removed the field.
-		logf := reflect.ValueOf(logger.Logf)
-		for field, value := range reflect.ValueOf(kvs).Elem().Fields() {
-			if field.Name == "Log" && field.Type == logf.Type() && value.IsNil() {
-				value.Set(logf)
-			}
-		}
+	if tracer, ok := rs.(interface{ AttachLog(service any) }); ok {
+		tracer.AttachLog(kvs)
 	}
 	return Virtual{kvs}
 }

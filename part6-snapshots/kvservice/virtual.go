@@ -2,7 +2,6 @@ package kvservice
 
 import (
 	"maps"
-	"reflect"
 
 	"raftkv/part5-dedup/api"
 	raft "raftkv/part6-snapshots"
@@ -15,18 +14,12 @@ type Virtual struct{ kvs *KVService }
 
 // NewVirtual returns the service of server id, which submits its commands to rs.
 // snapshotEvery is its KVService.SnapshotEvery.
-// If rs has a Logf method, the service logs to it.
+// If rs has an AttachLog method, that method sets the service's Log.
 func NewVirtual(id raft.ServerID, rs Raft, snapshotEvery raft.Index) Virtual {
 	kvs := New(id, rs, nil)
 	kvs.SnapshotEvery = snapshotEvery
-	if logger, ok := rs.(interface{ Logf(string, ...any) }); ok {
-		// This is kvs.Log = logger.Logf, but it still compiles if a lab's solution has changed or removed the field.
-		logf := reflect.ValueOf(logger.Logf)
-		for field, value := range reflect.ValueOf(kvs).Elem().Fields() {
-			if field.Name == "Log" && field.Type == logf.Type() && value.IsNil() {
-				value.Set(logf)
-			}
-		}
+	if tracer, ok := rs.(interface{ AttachLog(service any) }); ok {
+		tracer.AttachLog(kvs)
 	}
 	return Virtual{kvs}
 }

@@ -229,3 +229,9 @@ func TestAServiceCanChangeItsLogField(t *testing.T) {
 	var trace strings.Builder
 	require.NoError(t, Show(t.Context(), []string{buildChanged(t, "part4", change)}, "part4", Check{ID: "store/1"}, 1, &trace))
 }
+
+// Go forbids a package-level name that any file of the package imports, so a new import in a provided file can break a solution.
+func TestAServiceCanUseTheNameReflect(t *testing.T) {
+	const change = "--- part4-kvservice/kvservice/kvservice.go\n+func reflect() {}\n func (kvs *KVService) apply(entry raft.CommitEntry) {\n"
+	require.FileExists(t, buildChanged(t, "part4", change))
+}
