@@ -18,7 +18,7 @@ const published = "the published solution"
 const long = 40
 
 // form returns the form of each long function that the student has written, by name. Comments, line breaks
-// and the arguments of kvlog do not count, and a name counts only by its place, so renaming changes nothing.
+// and the arguments of kvlog are not compared, and a name counts only by its place, so renaming changes nothing.
 func form(lab labs.Lab, files map[string][]byte) map[string]string {
 	forms := map[string]string{}
 	for name, body := range lab.Written(files) {
@@ -26,10 +26,11 @@ func form(lab labs.Lab, files map[string][]byte) map[string]string {
 		var s scanner.Scanner
 		s.Init(fset.AddFile(name, -1, len(body)), []byte(body), nil, 0)
 		var words []string
-		var inLog bool
+		inLog, logWords := false, 0
 		names := map[string]int{}
 		for _, tok, text := s.Scan(); tok != token.EOF; _, tok, text = s.Scan() {
 			if inLog = text == "kvlog" || inLog && tok != token.SEMICOLON; inLog {
+				logWords++
 				continue
 			}
 			word := tok.String()
@@ -43,7 +44,7 @@ func form(lab labs.Lab, files map[string][]byte) map[string]string {
 				words = append(words, word)
 			}
 		}
-		if len(words) >= long {
+		if len(words)+logWords >= long {
 			forms[name] = strings.Join(words, " ")
 		}
 	}

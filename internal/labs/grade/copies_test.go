@@ -32,7 +32,7 @@ func TestLogLinesDoNotHideACopy(t *testing.T) {
 	files, err := lab.Solution()
 	require.NoError(t, err)
 	want := form(lab, files)
-	require.Contains(t, want, "apply")
+	require.Contains(t, want, "dropLostSubscriptions", "a log line counts towards the length of a function")
 	const name = "kvservice/kvservice.go"
 	require.Contains(t, string(files[name]), "kvs.kvlog(")
 	files[name] = []byte(strings.ReplaceAll(string(files[name]), "kvs.kvlog(", "kvs.kvlog(prefix(kvs.id)+"))
