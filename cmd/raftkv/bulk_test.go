@@ -64,6 +64,7 @@ func TestRemainingLifetime(t *testing.T) {
 		step{args: "import", stdin: `{"Key":"a","Value":"1","TTLMillis":3599000}` + "\n" + `{"Key":"b","Value":"2"}`, stdout: "imported 2 keys\n"},
 		step{args: "scan", stdout: "a\t1\nb\t2\n"},
 		step{args: "get b --with-ttl", stdout: "none\t2\n"},
+		step{args: "export a --no-ttl", stdout: `{"Key":"a","Value":"1"}` + "\n"},
 		step{args: "get a --with-ttl --consistency log", code: 1, stderr: "through the log"},
 	)
 	require.Regexp(t, `^5\dm[\d.]+s\t1\n$`, s.run("get", "a", "--with-ttl").stdout)
