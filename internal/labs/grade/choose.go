@@ -64,10 +64,15 @@ func (t *taker) isSkeleton(files map[string]source) bool {
 	return all > 0 && written == 0 && !slices.ContainsFunc(t.lab.Files, func(name string) bool { return files[name].isInvalid() })
 }
 
+// isOurs reports whether s is a lab's file exactly as this release or an earlier one has it.
+func (t *taker) isOurs(name string, s source) bool {
+	return bytes.Equal(s.text, t.solution[name]) || labs.IsReleased(s.text)
+}
+
 // isPublished reports whether a folder has our solution, from this release or an earlier one.
 func (t *taker) isPublished(f *folder) bool {
 	for name, s := range f.files {
-		if !bytes.Equal(s.text, t.solution[name]) && !labs.IsReleased(s.text) {
+		if !t.isOurs(name, s) {
 			return false
 		}
 	}
@@ -111,7 +116,7 @@ func (t *taker) inLab(f *folder) bool {
 // choose returns the candidate to mark. It prefers the latest upload, and among equally late folders it
 // prefers the folder with the most functions written. If there is still a tie, the folders' names and
 // their depth in archives decide. If several candidates remain and their files differ, choose returns an
-// error that names them.
+// error that names them, unless they are just our own files from different releases.
 func (t *taker) choose(left []*folder) (*folder, error) {
 	top := func(f *folder) bool { return f.name == "" || f.name == path.Dir(t.lab.Files[0]) }
 	left = maxBy(left, (*folder).when)
@@ -129,7 +134,7 @@ func (t *taker) choose(left []*folder) (*folder, error) {
 			}
 			versions = append(versions, f.tiedVersions[name]...)
 		}
-		if textsDiffer(versions) {
+		if textsDiffer(versions) && slices.ContainsFunc(versions, func(s source) bool { return !t.isOurs(name, s) }) {
 			return nil, refusef("%s appears %d times: %s", name, len(versions), strings.Join(namesOf(versions), ", "))
 		}
 	}

@@ -50,3 +50,25 @@ func solutionIn(t *testing.T, release string, lab labs.Lab) tree {
 	}
 	return files
 }
+
+// A student can copy our solution from one release into a clone of another.
+func TestTwoOlderSolutionsAreNotAmbiguous(t *testing.T) {
+	releases, err := filepath.Glob("../testdata/solved-*.zip")
+	require.NoError(t, err)
+	for _, part := range labs.Parts() {
+		tk := takerOf(t, part)
+		var solutions []tree
+		for _, release := range releases {
+			if ours := solutionIn(t, release, tk.lab); len(ours) == len(tk.lab.Files) {
+				solutions = append(solutions, ours)
+			}
+		}
+		require.Greater(t, len(solutions), 1, part)
+		for i, second := range solutions[1:] {
+			first := solutions[i]
+			w, err := takeOnly(t, tk, first.in("ada/a/").and(second.in("ada/b/")))
+			require.NoError(t, err, part)
+			require.Contains(t, []tree{first, second}, tree(w.files), "%s: the files must come from one folder", part)
+		}
+	}
+}
