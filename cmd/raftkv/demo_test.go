@@ -223,7 +223,7 @@ func TestSystemDemo(t *testing.T) {
 		d.await("unknown command|unknown server|two different servers")
 	}
 	d.say("help")
-	d.await("SIGSTOP")
+	d.await("^status  ", "^crash 2  ", "^restart 2  ", "^pause 2  .*SIGSTOP", "^resume 2  ", "^cut 1 3  ", "^heal  ", "^quit  ")
 	d.say("quit")
 	require.NoError(t, d.ended())
 }

@@ -388,10 +388,14 @@ func (d *demo) suggest() {
 	fmt.Fprintf(d.out, "Here, type crash %d to see an election; type help for more.\n", d.leader)
 }
 
-const demoHelp = `status show the state of each server crash 2 kill server 2's process (SIGKILL) restart 2 restart
-server 2 with its data intact pause 2 suspend server 2 (SIGSTOP) resume 2 let server 2 continue
-(SIGCONT) cut 1 3 break the connection between servers 1 and 3 heal restore all connections quit
-stop the servers and the demo
+const demoHelp = `status      show the state of each server
+crash 2     kill server 2's process (SIGKILL)
+restart 2   restart server 2 with its data intact
+pause 2     suspend server 2 (SIGSTOP)
+resume 2    let server 2 continue (SIGCONT)
+cut 1 3     break the connection between servers 1 and 3
+heal        restore all connections
+quit        stop the servers and the demo
 `
 
 // do runs a typed command. It reports whether the command was quit.
