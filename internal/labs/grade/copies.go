@@ -17,38 +17,48 @@ const published = "the published solution"
 // long is the number of words from which on two people do not write the same function.
 const long = 40
 
-// form returns the form of each long function that the student has written, by name. Comments, line breaks
-// and the arguments of kvlog are not compared, and a name counts only by its place, so renaming changes nothing.
+// form returns the form of each long function that the student has written, by name. Our own log lines differ
+// between releases, so their arguments are left out, unless too little of the function would remain to compare.
 func form(lab labs.Lab, files map[string][]byte) map[string]string {
 	forms := map[string]string{}
 	for name, body := range lab.Written(files) {
-		fset := token.NewFileSet()
-		var s scanner.Scanner
-		s.Init(fset.AddFile(name, -1, len(body)), []byte(body), nil, 0)
-		var words []string
-		inLog, logWords := false, 0
-		names := map[string]int{}
-		for _, tok, text := s.Scan(); tok != token.EOF; _, tok, text = s.Scan() {
-			if inLog = text == "kvlog" || inLog && tok != token.SEMICOLON; inLog {
-				logWords++
-				continue
-			}
-			word := tok.String()
-			if tok == token.IDENT {
-				if names[text] == 0 {
-					names[text] = len(names) + 1
-				}
-				word = fmt.Sprint("name", names[text])
-			}
-			if tok != token.SEMICOLON {
-				words = append(words, word)
-			}
+		words := wordsOf(body, true)
+		if len(words) < long {
+			words = wordsOf(body, false)
 		}
-		if len(words)+logWords >= long {
+		if len(words) >= long {
 			forms[name] = strings.Join(words, " ")
 		}
 	}
 	return forms
+}
+
+// wordsOf returns the tokens of a function's body. Comments and line breaks do not count, and a name counts only
+// by its place, so renaming changes nothing. With skipMessages, it omits each argument list that starts with a string.
+func wordsOf(body string, skipMessages bool) (words []string) {
+	var s scanner.Scanner
+	s.Init(token.NewFileSet().AddFile("", -1, len(body)), []byte(body), nil, 0)
+	names := map[string]int{}
+	open := 0 // the unclosed parentheses of the argument list that is being skipped
+	for _, tok, text := s.Scan(); tok != token.EOF; _, tok, text = s.Scan() {
+		switch {
+		case open > 0 && tok == token.LPAREN:
+			open++
+		case open > 0 && tok == token.RPAREN:
+			open--
+		case open > 0 || tok == token.SEMICOLON:
+		case skipMessages && tok == token.STRING && len(words) > 0 && words[len(words)-1] == "(":
+			open = 1
+		case tok == token.IDENT:
+			if names[text] == 0 {
+				names[text] = len(names) + 1
+			}
+			words = append(words, fmt.Sprint("name", names[text]))
+		default:
+			words = append(words, tok.String())
+		}
+	}
+	return words
 }
 
 // givenForms returns the forms that the lab's functions have in our earlier parts. A student who carries

@@ -35,6 +35,22 @@ func TestLogLinesDoNotHideACopy(t *testing.T) {
 	require.Contains(t, want, "dropLostSubscriptions", "a log line counts towards the length of a function")
 	const name = "kvservice/kvservice.go"
 	require.Contains(t, string(files[name]), "kvs.kvlog(")
-	files[name] = []byte(strings.ReplaceAll(string(files[name]), "kvs.kvlog(", "kvs.kvlog(prefix(kvs.id)+"))
-	require.Equal(t, want, form(lab, files))
+	files[name] = []byte(strings.ReplaceAll(string(files[name]), "kvlog", "debugf"))
+	require.Equal(t, want, form(lab, files), "after renaming the logger")
+	const newArgument = ", kvs.ds.data[cmd.Key])"
+	require.Contains(t, string(files[name]), newArgument)
+	files[name] = []byte(strings.ReplaceAll(string(files[name]), newArgument, ")"))
+	require.Equal(t, want, form(lab, files), "with the log line of release 0.14")
+}
+
+func TestLogLinesDoNotMakeShortFunctionsACopy(t *testing.T) {
+	lab, err := labs.Load("part4")
+	require.NoError(t, err)
+	forms := map[string]map[string]string{}
+	for login, argument := range map[string]string{"ann": ", entry.Index", "bob": ", len(entry.Command)"} {
+		code := `package kvservice; func (kvs *KVService) apply() { kvs.kvlog("here"` + strings.Repeat(argument, 10) + `) }`
+		forms[login] = form(lab, map[string][]byte{"kvservice/kvservice.go": []byte(code)})
+		require.Len(t, forms[login], 1)
+	}
+	require.Empty(t, sameAs("ann", forms))
 }
