@@ -79,6 +79,13 @@ func (t *taker) isPublished(f *folder) bool {
 	return true
 }
 
+// isOlderSolution reports whether a folder has an earlier release's solution of this lab. It usually comes
+// with an old clone, but the student may also have meant to hand it in.
+func (t *taker) isOlderSolution(f *folder) bool {
+	_, written := t.countHoles(f.files)
+	return written > 0 && t.isPublished(f) && !f.equals(t.solution) && !t.isEarlierLab(f)
+}
+
 // candidates returns the folders that could be the student's work. It leaves out the skeleton, the
 // published solution and the other folders of a clone of raftkv, whatever their names. Each of these
 // filters is skipped if it would leave no folder.

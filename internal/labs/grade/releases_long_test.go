@@ -4,7 +4,9 @@ package grade
 
 import (
 	"archive/zip"
+	"bytes"
 	"io/fs"
+	"maps"
 	"path"
 	"path/filepath"
 	"testing"
@@ -31,6 +33,9 @@ func TestOlderSolutionBesideTheWork(t *testing.T) {
 			require.NoError(t, err, "%s of %s", part, release)
 			require.Regexp(t, "^the files in work", w.remarks[0], "%s of %s", part, release)
 			require.Equal(t, map[string][]byte(mine), w.files, "%s of %s", part, release)
+			if len(ours) == len(tk.solution) && !maps.EqualFunc(ours, tk.solution, bytes.Equal) {
+				require.Regexp(t, "a guess: part.* has our solution from an earlier release", w.remarks, "%s of %s", part, release)
+			}
 		}
 		require.Positive(t, tried, part)
 	}

@@ -126,6 +126,11 @@ func (t *taker) findWork(u *unpacker) (work, error) {
 			w.remarkf("a guess: %v has another version of the work, which was left out", f)
 		}
 	}
+	for _, f := range all {
+		if t.isOlderSolution(f) && !slices.Contains(candidates, f) {
+			w.remarkf("a guess: %v has our solution from an earlier release, which was left out", f)
+		}
+	}
 	rest := slices.Clone(chosen.rest)
 	for _, f := range candidates { // a later upload may contain only the changed files, so keep earlier added files
 		if f.when() < chosen.when() && len(chosen.files) < len(f.files) {
