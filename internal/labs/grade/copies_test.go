@@ -54,3 +54,9 @@ func TestLogLinesDoNotMakeShortFunctionsACopy(t *testing.T) {
 	}
 	require.Empty(t, sameAs("ann", forms))
 }
+
+func TestWordsOf(t *testing.T) {
+	const body = `{ logf("%d", len(a), b); a = min(a, "z") } // done`
+	require.Equal(t, "{ name1 ( name2 = name3 ( name2 , STRING ) }", strings.Join(wordsOf(body, true), " "))
+	require.Equal(t, "{ name1 ( STRING , name2 ( name3 ) , name4 ) name3 = name5 ( name3 , STRING ) }", strings.Join(wordsOf(body, false), " "))
+}
