@@ -26,6 +26,8 @@ func TestSystemRescueByTheAdvice(t *testing.T) {
 	f.refuses(4, "nothing was exported", "export", "--timeout", "300ms")
 	f.refuses(4, "cannot compare", "check", "--timeout", "300ms")
 	f.refuses(2, notCaughtUp, "get", "late", "--consistency", "stale")
+	require.Contains(t, f.run("scan", "--consistency", "stale").stderr, notCaughtUp)
+	require.Contains(t, f.run("scan", "--count", "--consistency", "stale").stderr, notCaughtUp)
 	stale := f.run("snapshot", "save", "x.snap", "--consistency", "stale")
 	require.Zero(t, stale.code)
 	require.Regexp(t, "warning: .* knows no leader.*"+advice, stale.stderr)
