@@ -278,3 +278,16 @@ func TestSystemDemoTakesItsPendingWriteAlong(t *testing.T) {
 		require.Len(t, left.pending(), 1, "only the write to the cluster with --dir stays")
 	}
 }
+
+// No write follows the snapshot, so only the snapshot itself can put the data on the page.
+func TestSystemDemoShowsARestoredSnapshot(t *testing.T) {
+	d := watchDemo(t)
+	d.put("kept", 3)
+	require.Zero(t, d.run("snapshot", "take", "--timeout", "1m").code)
+	d.say("crash 3")
+	d.shows(1, "no data", func(s page.Server) bool { return s.State == "down" && len(s.Data) == 0 })
+	d.say("restart 3")
+	d.shows(3, "the snapshot's data", func(s page.Server) bool { return s.Data["a"] == "kept" })
+	d.say("quit")
+	require.NoError(t, d.ended())
+}
