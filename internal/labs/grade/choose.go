@@ -123,7 +123,7 @@ func (t *taker) inLab(f *folder) bool {
 // choose returns the candidate to mark. It prefers the latest upload, and among equally late folders it
 // prefers the folder with the most functions written. If there is still a tie, the folders' names and
 // their depth in archives decide. If several candidates remain and their files differ, choose returns an
-// error that names them, unless they are just our own files from different releases.
+// error that names them, unless they are just our own files from two releases.
 func (t *taker) choose(left []*folder) (*folder, error) {
 	top := func(f *folder) bool { return f.name == "" || f.name == path.Dir(t.lab.Files[0]) }
 	left = maxBy(left, (*folder).when)
@@ -141,7 +141,9 @@ func (t *taker) choose(left []*folder) (*folder, error) {
 			}
 			versions = append(versions, f.tiedVersions[name]...)
 		}
-		if textsDiffer(versions) && slices.ContainsFunc(versions, func(s source) bool { return !t.isOurs(name, s) }) {
+		// A pair is our solution beside a copy from another release. More versions are the test data in a clone.
+		ourPair := len(versions) == 2 && t.isOurs(name, versions[0]) && t.isOurs(name, versions[1])
+		if textsDiffer(versions) && !ourPair {
 			return nil, refusef("%s appears %d times: %s", name, len(versions), strings.Join(namesOf(versions), ", "))
 		}
 	}
