@@ -62,7 +62,7 @@ How grade finds the work in a submission:
     have used --from, ask for all files.
   - It ignores an untouched skeleton, the published solution, a clone of raftkv and the folders
     of other labs beside the work, whatever their names are. The Raft in a lab 4 or lab 5 folder
-    counts for lab 3 only if lab 3 itself is missing.
+    counts for lab 3 only if lab 3 itself is missing. A clone with no work in it gets 0 points.
   - It ignores .DS_Store, __MACOSX, Thumbs.db and editors' backup files.
   - It ignores copies such as "mine - Copy" or "election (1).go". A copied folder counts if it
     has more functions written, and a copied file counts if the original has none written.

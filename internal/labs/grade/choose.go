@@ -38,7 +38,7 @@ var copyName = regexp.MustCompile(`(?i)^copy of |( - | )\(?(copy|copie|copia|có
 
 var (
 	partFolder = regexp.MustCompile(`^(.*/)?(part\d-[a-z]+)(/kvservice)?$`)
-	ourFolder  = regexp.MustCompile(`^(part\d-[a-z]+|raft|rafttest|kvservice|internal|cmd|docs|engines|examples)(/|$)`)
+	ourFolder  = regexp.MustCompile(`^(part\d-[a-z]+|raft|rafttest|kvservice|once|internal|cmd|docs|engines|examples|bench)(/|$)`)
 	emptyHole  = regexp.MustCompile(`^\{\s*panic\("write me: .*"\)\s*$`)
 )
 
@@ -86,9 +86,9 @@ func (t *taker) isOlderSolution(f *folder) bool {
 	return written > 0 && t.isPublished(f) && !f.equals(t.solution) && !t.isEarlierLab(f)
 }
 
-// candidates returns the folders that could be the student's work. It leaves out the skeleton, the
-// published solution and the other folders of a clone of raftkv, whatever their names. Each of these
-// filters is skipped if it would leave no folder.
+// candidates returns the folders that could be the student's work. It always leaves out what came with a
+// whole clone of raftkv. Then it leaves out copies of our other folders, the skeleton and the published
+// solution, whatever their names, but it skips each of these filters if it would leave no folder.
 func (t *taker) candidates(all []*folder) []*folder {
 	others := map[string]int{} // for each parent folder, how many other parts of raftkv it contains
 	for _, f := range all {
@@ -104,7 +104,8 @@ func (t *taker) candidates(all []*folder) []*folder {
 		}
 		return false
 	}
-	left := prefer(all, func(f *folder) bool { return t.inLab(f) || !besideParts(f, 1) })
+	left := slices.DeleteFunc(slices.Clone(all), func(f *folder) bool { return f.cloned })
+	left = prefer(left, func(f *folder) bool { return t.inLab(f) || !besideParts(f, 1) })
 	left = prefer(left, func(f *folder) bool {
 		n, _ := t.countHoles(f.files)
 		return n > 0 || slices.ContainsFunc(t.lab.Files, func(name string) bool { return f.files[name].isInvalid() })
@@ -123,7 +124,7 @@ func (t *taker) inLab(f *folder) bool {
 // choose returns the candidate to mark. It prefers the latest upload, and among equally late folders it
 // prefers the folder with the most functions written. If there is still a tie, the folders' names and
 // their depth in archives decide. If several candidates remain and their files differ, choose returns an
-// error that names them, unless they are just our own files from two releases.
+// error that names them, unless they are just our own files from different releases.
 func (t *taker) choose(left []*folder) (*folder, error) {
 	top := func(f *folder) bool { return f.name == "" || f.name == path.Dir(t.lab.Files[0]) }
 	left = maxBy(left, (*folder).when)
@@ -141,9 +142,7 @@ func (t *taker) choose(left []*folder) (*folder, error) {
 			}
 			versions = append(versions, f.tiedVersions[name]...)
 		}
-		// A pair is our solution beside a copy from another release. More versions are the test data in a clone.
-		ourPair := len(versions) == 2 && t.isOurs(name, versions[0]) && t.isOurs(name, versions[1])
-		if textsDiffer(versions) && !ourPair {
+		if textsDiffer(versions) && slices.ContainsFunc(versions, func(s source) bool { return !t.isOurs(name, s) }) {
 			return nil, refusef("%s appears %d times: %s", name, len(versions), strings.Join(namesOf(versions), ", "))
 		}
 	}

@@ -77,16 +77,3 @@ func TestTwoOlderSolutionsAreNotAmbiguous(t *testing.T) {
 		}
 	}
 }
-
-// A clone contains the solutions of all releases as test data. They must not earn points for an empty lab.
-func TestSolutionsInTestDataAreNotTheWork(t *testing.T) {
-	releases, err := filepath.Glob("../testdata/solved-*.zip")
-	require.NoError(t, err)
-	tk := takerOf(t, "part5")
-	clone := tree(tk.given).in("ada/part5-dedup/")
-	for _, release := range releases {
-		clone["ada/internal/labs/testdata/"+filepath.Base(release)] = solutionIn(t, release, tk.lab).in("part5-dedup/").zip(t)
-	}
-	_, err = takeOnly(t, tk, clone)
-	require.ErrorContains(t, err, "kvservice.go appears")
-}

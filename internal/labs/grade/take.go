@@ -66,6 +66,7 @@ func newTaker(lab labs.Lab) (*taker, error) {
 type folder struct {
 	name          string
 	depth         int
+	cloned        bool                // it came with a clone of raftkv, so it is never the work
 	files         map[string]source   // by their names in the lab
 	tiedVersions  map[string][]source // versions that chooseFile ranks as high as the version in the field files
 	otherVersions map[string][]source // all versions except the version in the field files
@@ -101,11 +102,15 @@ func (t *taker) findWork(u *unpacker) (work, error) {
 		return work{}, refusef("this is an export with the uploads of %d students, such as %s and %s; unpack it directly into the class folder", len(logins), logins[0], logins[1])
 	}
 	several := len(all) > 1
+	t.markCloned(all, u.sources)
 	all, err := t.withoutOtherLabs(all, u.sources)
 	if err != nil {
 		return work{}, err
 	}
 	candidates := t.candidates(all)
+	if len(candidates) == 0 {
+		return work{}, refusef("the submission contains a clone of raftkv, but no work on this lab; hand in your %s folder", t.lab.Part)
+	}
 	chosen, err := t.choose(candidates)
 	if err != nil {
 		return work{}, err

@@ -186,7 +186,7 @@ func (u *unpacker) add(folder string, depth int, m member) error {
 	}
 	name = path.Join(folder, name)
 	switch {
-	case slices.ContainsFunc(strings.Split(name, "/"), litter.MatchString):
+	case slices.ContainsFunc(strings.Split(name, "/"), litter.MatchString), ourTestData.MatchString(name):
 	case goEnding.MatchString(name):
 		s := source{name: name, depth: depth, err: errors.New("it is not a regular file")}
 		if e, ok := parseUpload(path.Base(name)); ok && goEnding.MatchString(e.own) {

@@ -1,0 +1,67 @@
+//go:build long
+
+package grade
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/labs"
+)
+
+// Students who work in a clone of raftkv often hand in all of it. This test uses the real repository, because a
+// small imitation lacks what misleads the grader: the other parts, the examples and the solutions in the test data.
+func TestWholeClone(t *testing.T) {
+	clone := repositoryFiles(t, takerOf(t, "part1").root)
+	for _, part := range labs.Parts() {
+		t.Run(part, func(t *testing.T) {
+			tk := takerOf(t, part)
+			mine, dir := signed(tk, "mine"), tk.lab.Dir+"/"
+
+			_, err := takeOnly(t, tk, clone.in("ada/"))
+			require.ErrorContains(t, err, "a clone of raftkv, but no work on this lab; hand in your "+part)
+
+			older := solutionIn(t, "../testdata/solved-fac8617.zip", tk.lab)
+			_, err = takeOnly(t, tk, clone.in("ada/raftkv/").and(older.in("ada/raftkv/"+dir)))
+			require.ErrorContains(t, err, "a clone of raftkv, but no work on this lab")
+
+			for _, c := range []struct {
+				name, folder string
+				files        tree
+			}{
+				{"work in place of our part", "raftkv/" + dir, mine},
+				{"work in a copy of our part", "raftkv/" + part + "-mine/", mine},
+				{"work among our examples", "raftkv/examples/mine/" + dir, mine},
+				{"work beside the clone", "raft/", mine},
+				{"a skeleton in place of our part", "raftkv/" + dir, tk.given},
+				{"a skeleton in a new folder", "raftkv/mine/" + dir, tk.given},
+				{"our solution in a new folder", "raftkv/mine/" + dir, tk.solution},
+			} {
+				w, err := takeOnly(t, tk, clone.in("ada/raftkv/").and(c.files.in("ada/"+c.folder)))
+				require.NoError(t, err, c.name)
+				require.Contains(t, w.remarks[0], "the files in "+strings.TrimSuffix(c.folder, "/"), c.name)
+				require.Equal(t, c.files, tree(w.files), c.name)
+				require.NotRegexp(t, "a guess|testdata", w.remarks, c.name)
+			}
+		})
+	}
+}
+
+// repositoryFiles returns the repository's archives and its Go files, apart from tests.
+func repositoryFiles(t *testing.T, root string) tree {
+	t.Helper()
+	files := tree{}
+	require.NoError(t, fs.WalkDir(os.DirFS(root), ".", func(name string, _ fs.DirEntry, err error) error {
+		isSource := goEnding.MatchString(name) && !strings.HasSuffix(name, "_test.go")
+		if err == nil && (isSource || archiveEnding.MatchString(name)) {
+			files[name], err = os.ReadFile(filepath.Join(root, name))
+		}
+		return err
+	}))
+	return files
+}
