@@ -104,7 +104,7 @@ func (t *taker) candidates(all []*folder) []*folder {
 		}
 		return false
 	}
-	left := slices.DeleteFunc(slices.Clone(all), func(f *folder) bool { return f.cloned })
+	left := slices.DeleteFunc(slices.Clone(all), func(f *folder) bool { return f.ours })
 	left = prefer(left, func(f *folder) bool { return t.inLab(f) || !besideParts(f, 1) })
 	left = prefer(left, func(f *folder) bool {
 		n, _ := t.countHoles(f.files)

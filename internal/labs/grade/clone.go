@@ -1,36 +1,51 @@
 package grade
 
 import (
+	"bytes"
+	"path"
 	"regexp"
 	"strings"
+
+	"raftkv/internal/labs"
 )
 
 // ourTestData matches the test data in a clone of raftkv, which includes the solutions of all releases.
 var ourTestData = regexp.MustCompile(`(^|/)internal/.+/testdata/`)
 
-// markCloned marks the folders that are in a submission only because it contains a whole clone of raftkv. A folder
-// that is named after the lab is the student's if it has been changed, because some students work in our part or in
-// a copy of it.
-func (t *taker) markCloned(all []*folder, sources []source) {
+// markOurs marks the folders that cannot be the work in a submission that contains a clone of raftkv: unchanged
+// copies of our parts, and the clone's folders outside the course. A part that has been changed can be the work,
+// because some students write their code there.
+func (t *taker) markOurs(all []*folder, sources []source) {
+	roots := map[string]bool{}
 	for _, s := range sources {
-		root, isClone := strings.CutSuffix(s.name, "cmd/raftlab/main.go") // every release has it, and no lab folder does
-		if !isClone {
-			continue
+		if root, _, found := strings.Cut(s.name, "internal/labs/"); found { // every release has it, and no lab folder does
+			roots[root] = true
+		}
+	}
+	for root := range roots {
+		outsideCourse := func(s source) bool {
+			name, inside := strings.CutPrefix(s.name, root)
+			return inside && ourFolder.MatchString(name) && !strings.HasPrefix(name, "part") && !strings.Contains(name, t.lab.Dir)
 		}
 		for _, f := range all {
-			if f.inOurFolders(root) {
-				unchanged := t.isPublished(f) && !t.isSkeleton(f.files)
-				f.cloned = unchanged || !strings.Contains(strings.TrimPrefix(f.name, root), t.lab.Part)
-			}
+			f.ours = f.ours || f.everyFile(outsideCourse) || f.everyFile(t.isUnchanged) && !t.isSkeleton(f.files)
 		}
 	}
 }
 
-// inOurFolders reports whether all of the folder's lab files lie in raftkv's own folders, in the clone at root. The
-// folder's name would not tell, because homeOf groups the store's kvservice under the root itself.
-func (f *folder) inOurFolders(root string) bool {
+// isUnchanged reports whether s is one of our files, from any part and any release.
+func (t *taker) isUnchanged(s source) bool {
+	ours := t.solution[t.byName(s)]
+	if m := partFolder.FindStringSubmatch(path.Dir(s.name)); m != nil {
+		ours = t.repositoryFile(strings.TrimPrefix(s.name, m[1]))
+	}
+	return len(ours) > 0 && bytes.Equal(s.text, ours) || labs.IsReleased(s.text)
+}
+
+// everyFile reports whether the condition holds for each of the lab's files in the folder.
+func (f *folder) everyFile(holds func(source) bool) bool {
 	for _, s := range f.files {
-		if name, inside := strings.CutPrefix(s.name, root); !inside || !ourFolder.MatchString(name) {
+		if !holds(s) {
 			return false
 		}
 	}

@@ -4,6 +4,7 @@ package grade
 
 import (
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -30,6 +31,9 @@ func TestWholeClone(t *testing.T) {
 			_, err = takeOnly(t, tk, clone.in("ada/raftkv/").and(older.in("ada/raftkv/"+dir)))
 			require.ErrorContains(t, err, "a clone of raftkv, but no work on this lab")
 
+			_, err = takeOnly(t, tk, clone.in("ada/raftkv/").and(tree(tk.solution).in("ada/next/"+dir)))
+			require.ErrorContains(t, err, "a clone of raftkv, but no work on this lab")
+
 			for _, c := range []struct {
 				name, folder string
 				files        tree
@@ -40,7 +44,6 @@ func TestWholeClone(t *testing.T) {
 				{"work beside the clone", "raft/", mine},
 				{"a skeleton in place of our part", "raftkv/" + dir, tk.given},
 				{"a skeleton in a new folder", "raftkv/mine/" + dir, tk.given},
-				{"our solution in a new folder", "raftkv/mine/" + dir, tk.solution},
 			} {
 				w, err := takeOnly(t, tk, clone.in("ada/raftkv/").and(c.files.in("ada/"+c.folder)))
 				require.NoError(t, err, c.name)
@@ -50,6 +53,33 @@ func TestWholeClone(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestMissingFilesDoNotComeFromAClone(t *testing.T) {
+	tk := takerOf(t, "part6")
+	mine, changed := signed(tk, "mine"), tree{}
+	for _, name := range []string{"log.go", "storage.go", "snapshot.go"} {
+		changed[name] = mine[name]
+	}
+	w, err := takeOnly(t, tk, repositoryFiles(t, tk.root).in("ada/raftkv/").and(changed.in("ada/mine/")))
+	require.NoError(t, err)
+	require.Equal(t, tree(tk.given).and(changed), tree(w.files))
+}
+
+func TestWorkInThePreviousPartOfAClone(t *testing.T) {
+	tk := takerOf(t, "part3")
+	mine := signed(tk, "mine")
+	w, err := takeOnly(t, tk, repositoryFiles(t, tk.root).and(mine.in("part2-commands/")).in("ada/"))
+	require.NoError(t, err)
+	require.Subset(t, tree(w.files), mine)
+}
+
+func TestCloneWithoutItsCommands(t *testing.T) {
+	tk := takerOf(t, "part5")
+	clone := repositoryFiles(t, tk.root)
+	maps.DeleteFunc(clone, func(name string, _ []byte) bool { return strings.HasPrefix(name, "cmd/") })
+	_, err := takeOnly(t, tk, clone.in("ada/"))
+	require.ErrorContains(t, err, "a clone of raftkv, but no work on this lab")
 }
 
 // repositoryFiles returns the repository's archives and its Go files, apart from tests.

@@ -134,7 +134,7 @@ func (t *taker) withoutOtherLabs(all []*folder, sources []source) ([]*folder, er
 	// A dependency of a later lab, or the folder of an earlier lab, is left out only if another folder has
 	// work of the student.
 	otherLab := func(f *folder) bool { return t.besideLater(f, sources) || t.isEarlierLab(f) }
-	isWork := func(f *folder) bool { return !f.cloned && !otherLab(f) && !t.isSkeleton(f.files) && !t.isPublished(f) }
+	isWork := func(f *folder) bool { return !f.ours && !otherLab(f) && !t.isSkeleton(f.files) && !t.isPublished(f) }
 	if slices.ContainsFunc(left, isWork) {
 		left = slices.DeleteFunc(left, otherLab)
 	}

@@ -66,7 +66,7 @@ func newTaker(lab labs.Lab) (*taker, error) {
 type folder struct {
 	name          string
 	depth         int
-	cloned        bool                // it came with a clone of raftkv, so it is never the work
+	ours          bool                // it is never the work; see markOurs
 	files         map[string]source   // by their names in the lab
 	tiedVersions  map[string][]source // versions that chooseFile ranks as high as the version in the field files
 	otherVersions map[string][]source // all versions except the version in the field files
@@ -102,7 +102,7 @@ func (t *taker) findWork(u *unpacker) (work, error) {
 		return work{}, refusef("this is an export with the uploads of %d students, such as %s and %s; unpack it directly into the class folder", len(logins), logins[0], logins[1])
 	}
 	several := len(all) > 1
-	t.markCloned(all, u.sources)
+	t.markOurs(all, u.sources)
 	all, err := t.withoutOtherLabs(all, u.sources)
 	if err != nil {
 		return work{}, err
@@ -362,7 +362,7 @@ func (t *taker) disjointFolders(all []*folder, chosen *folder) []*folder {
 				return true
 			}
 		}
-		return !mostlyIn(f.functions(), slices.Concat(slices.Collect(maps.Values(t.functions))...))
+		return f.ours || !mostlyIn(f.functions(), slices.Concat(slices.Collect(maps.Values(t.functions))...))
 	})
 }
 
