@@ -38,7 +38,7 @@ var copyName = regexp.MustCompile(`(?i)^copy of |( - | )\(?(copy|copie|copia|có
 
 var (
 	partFolder = regexp.MustCompile(`^(.*/)?(part\d-[a-z]+)(/kvservice)?$`)
-	ourFolder  = regexp.MustCompile(`^(part\d-[a-z]+|raft|rafttest|kvservice|once|internal|cmd|docs|engines|examples|bench)(/|$)`)
+	ourFolder  = regexp.MustCompile(`^(part\d-[a-z]+|raft|rafttest|kvservice|kvclient|once|internal|cmd|docs|engines|examples|bench)(/|$)`)
 	emptyHole  = regexp.MustCompile(`^\{\s*panic\("write me: .*"\)\s*$`)
 )
 
