@@ -105,6 +105,9 @@ func (t *taker) candidates(all []*folder) []*folder {
 		return false
 	}
 	left := slices.DeleteFunc(slices.Clone(all), func(f *folder) bool { return f.ours })
+	if len(left) < len(all) { // the next filter would prefer an empty skeleton to work in the clone's part4-mine
+		left = prefer(left, func(f *folder) bool { return !t.isSkeleton(f.files) && !t.isEarlierLab(f) })
+	}
 	left = prefer(left, func(f *folder) bool { return t.inLab(f) || !besideParts(f, 1) })
 	left = prefer(left, func(f *folder) bool {
 		n, _ := t.countHoles(f.files)

@@ -16,13 +16,11 @@ var ourTestData = regexp.MustCompile(`(^|/)internal/.+/testdata/`)
 // copies of our parts, and the clone's folders outside the course. A part that has been changed can be the work,
 // because some students write their code there.
 func (t *taker) markOurs(all []*folder, sources []source) {
-	roots := map[string]bool{}
-	for _, s := range sources {
-		if root, _, found := strings.Cut(s.name, "internal/labs/"); found { // every release has it, and no lab folder does
-			roots[root] = true
+	for _, file := range sources {
+		root, isClone := strings.CutSuffix(file.name, "internal/labs/labs.go") // every release has it, and no lab folder does
+		if !isClone {
+			continue
 		}
-	}
-	for root := range roots {
 		outsideCourse := func(s source) bool {
 			name, inside := strings.CutPrefix(s.name, root)
 			return inside && ourFolder.MatchString(name) && !strings.HasPrefix(name, "part") && !strings.Contains(name, t.lab.Dir)

@@ -82,6 +82,23 @@ func TestCloneWithoutItsCommands(t *testing.T) {
 	require.ErrorContains(t, err, "a clone of raftkv, but no work on this lab")
 }
 
+func TestWorkInACloneBeatsASkeleton(t *testing.T) {
+	tk := takerOf(t, "part4")
+	mine := signed(tk, "mine")
+	clone := repositoryFiles(t, tk.root).and(mine.in("part4-mine/")).and(tree(tk.given).in("lab4/part4-kvservice/"))
+	w, err := takeOnly(t, tk, clone.in("ada/"))
+	require.NoError(t, err)
+	require.Equal(t, mine, tree(w.files))
+}
+
+func TestOwnLabsFolderIsNotAClone(t *testing.T) {
+	tk := takerOf(t, "part1")
+	mine := signed(tk, "mine")
+	w, err := takeOnly(t, tk, mine.in("ada/internal/labs/lab1/"))
+	require.NoError(t, err)
+	require.Equal(t, mine, tree(w.files))
+}
+
 // repositoryFiles returns the repository's archives and its Go files, apart from tests.
 func repositoryFiles(t *testing.T, root string) tree {
 	t.Helper()
