@@ -581,7 +581,7 @@ func TestQueuedWritesEndAsReported(t *testing.T) {
 						}
 						mu.Unlock()
 						if chance.IntN(2) == 0 {
-							<-time.After(time.Duration(chance.IntN(50)) * time.Millisecond)
+							sleep(t.Context(), time.Duration(chance.IntN(50))*time.Millisecond)
 						}
 					}
 				})

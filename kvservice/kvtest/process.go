@@ -134,13 +134,7 @@ func (l *life) run(program func(context.Context, *kvclient.KVClient) error) (kil
 		defer close(closed)
 		kv.Close() // ends the calls that have another context
 	})
-	timer := time.AfterFunc(l.plan.time, func() {
-		if l.plan.time > 0 && c.chaos.running.Load() {
-			l.kill()
-		}
-	})
 	defer func() {
-		timer.Stop()
 		p := recover()
 		switch killed = l.ended(); {
 		case errors.Is(context.Cause(l.ctx), errKilled):
@@ -155,6 +149,13 @@ func (l *life) run(program func(context.Context, *kvclient.KVClient) error) (kil
 		l.cancel(nil)
 		<-closed
 	}()
+	if l.plan.time > 0 {
+		defer time.AfterFunc(l.plan.time, func() {
+			if c.chaos.running.Load() {
+				l.kill()
+			}
+		}).Stop()
+	}
 	return false, program(l.ctx, kv)
 }
 

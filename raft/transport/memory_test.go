@@ -96,7 +96,9 @@ func TestRestartedServerHearsWithinTwoHeartbeats(t *testing.T) {
 				}
 			}
 			require.NoError(t, nodes[1].Close())
-			beat(time.After(away))
+			if away > 0 {
+				beat(time.After(away))
+			}
 			for nodes[1].waiting() > 0 {
 				<-nodes[1].in
 			}
