@@ -104,8 +104,13 @@ func (r *run) wait(ctx context.Context, n int64) (due time.Time, ok bool) {
 	default:
 		return due, true
 	}
+	left := time.Until(due)
+	if left <= 0 {
+		// In virtual time, a timer that is already due can crash the race detector (go.dev/issue/78156).
+		return due, ctx.Err() == nil
+	}
 	select {
-	case <-time.After(time.Until(due)):
+	case <-time.After(left):
 		return due, true
 	case <-ctx.Done():
 		return due, false
