@@ -158,6 +158,9 @@ func TestPrograms(t *testing.T) {
 		require.Equal(t, c.want == "", failure == "", "%s: %s", c.behaviour, failure)
 	}
 	if runtime.GOOS == "linux" {
+		// Unlike a lab's program, this binary can use cgo, and then each thread's stack takes megabytes of
+		// the limit. With one processor, it is the heap that runs out, however many cores the machine has.
+		t.Setenv("GOMAXPROCS", "1")
 		require.Contains(t, elect(t, "loops", small), "server 1 does not answer: does a step never return?")
 		require.Contains(t, elect(t, "eats", small), "server 1 needs more than 128 MB of memory")
 		require.Contains(t, elect(t, "writes a file", limits), "file too large")
