@@ -93,6 +93,7 @@ var contents = map[string]content{
 	"data-04478af.tar.gz": {keys: 55, repeats: 102, settings: true},
 	"data-1f050f5.tar.gz": {keys: 55, repeats: 102, settings: true},
 	"data-6afd216.tar.gz": {keys: 55, repeats: 102, settings: true},
+	"data-be290fd.tar.gz": {keys: 55, repeats: 102, settings: true},
 }
 
 type content struct {
