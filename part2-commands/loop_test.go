@@ -155,6 +155,27 @@ func TestServerClosesConnections(t *testing.T) {
 	})
 }
 
+func TestServerDoesNotLeadAfterShutdown(t *testing.T) {
+	rig.Run(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.lead()
+		f.stop()
+		require.False(t, f.IsLeader(), "a stopped server must not report that it is the leader")
+	})
+}
+
+func TestServerShutdownFreesThePort(t *testing.T) {
+	rig.Run(t, func(t *testing.T) {
+		f := newFixture(t)
+		listener := &rig.SlowListener{Listener: f.incoming}
+		f.listener = listener
+		defer time.Sleep(time.Minute) // lets Close finish even if the test fails
+		f.Serve()
+		f.stop()
+		require.True(t, listener.Closed(), "Shutdown must wait until the listener is closed")
+	})
+}
+
 func TestServerShutdownEndsTheSenders(t *testing.T) {
 	rig.Run(t, func(t *testing.T) {
 		f := newFixture(t)

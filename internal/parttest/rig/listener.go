@@ -3,6 +3,8 @@ package rig
 import (
 	"errors"
 	"net"
+	"sync/atomic"
+	"time"
 )
 
 // Listener is an in-memory [net.Listener]. A nil connection sent on it makes one Accept fail.
@@ -32,3 +34,20 @@ func (l Listener) Dial() net.Conn {
 	l <- there
 	return here
 }
+
+// SlowListener is a Listener whose Close ends Accept immediately, but takes another second to return.
+type SlowListener struct {
+	Listener
+	closed atomic.Bool
+}
+
+// Close must be called at most once.
+func (l *SlowListener) Close() error {
+	err := l.Listener.Close()
+	time.Sleep(time.Second)
+	l.closed.Store(true)
+	return err
+}
+
+// Closed reports whether Close has finished.
+func (l *SlowListener) Closed() bool { return l.closed.Load() }
