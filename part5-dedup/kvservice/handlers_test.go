@@ -52,6 +52,11 @@ func (f *fakeRaft) start(cmd Command) func() (api.ResponseStatus, Result) {
 
 // commit commits the whole log.
 func (f *fakeRaft) commit() {
+	for sub := range f.kvs.commitSubs {
+		if cap(sub.result) == 0 { // a panic also stops the later tests, which would hang
+			panic("the result channel needs a buffer: without one, apply blocks forever, holding kvs.mu, if the request is not receiving")
+		}
+	}
 	for ; f.applied < len(f.entries); f.applied++ {
 		f.kvs.apply(f.entries[f.applied])
 	}
