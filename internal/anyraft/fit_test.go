@@ -37,14 +37,14 @@ func TestWhoIsBlamedForAPanic(t *testing.T) {
 	p := &Program{raft: &Raft{Style: Lab}, dir: "/w"}
 	const own, other = "goroutine 7 [running]:\nraft.f()\n\t/w/copy/raft.go:3", "goroutine 7 [running]:\ndrive.f()\n\t/w/kit/drive/styles.go:3"
 	for _, c := range [][3]string{
-		{"index out of range", own, "No panic"},
+		{"index out of range", own, "Panic"},
 		{"reflect: call on zero Value", other, "A panic outside of your code"},
 		{"time went backwards", own, "Servers share a channel or a timer"},
 		{drive.Misfit + "advice", own, "The interface differs"},
 	} {
-		o := Outcome{Result: drive.Result{Rule: "No panic", Text: c[0], Goroutines: c[1]}}
+		o := Outcome{Result: drive.Result{Rule: "Panic", Text: c[0], Goroutines: c[1]}}
 		p.markLimit(&o)
 		require.Equal(t, c[2], o.Rule)
-		require.Equal(t, c[2] != "No panic", o.Limit)
+		require.Equal(t, c[2] != "Panic", o.Limit)
 	}
 }

@@ -21,7 +21,7 @@ func (p *Program) checkHandlers(o *Outcome) {
 	if o.Rule == "" {
 		o.Runs-- // the process has counted this run as passed
 	}
-	o.Rule, o.Text, o.Goroutines, o.Limit = "No panic", h.Panic.Text, h.Panic.Stack, false
+	o.Rule, o.Text, o.Goroutines, o.Limit = "Panic", h.Panic.Text, h.Panic.Stack, false
 	o.History.Stuck = nil
 	if p.markLimit(o); !o.Limit {
 		o.blame(o.Rule, Request{h.Panic.Call, h.Panic.Call, readPanic}, "the handler of %s panics: %s", h.name(h.Panic.Call), o.Text)

@@ -91,7 +91,7 @@ func TestOwnPrintsAndFiles(t *testing.T) {
 	require.Positive(t, votes)
 
 	bad = firstBad(outcomes(t, p, "fatal", Options{}))
-	require.Equal(t, "No exit", bad.Rule)
+	require.Equal(t, "Exit", bad.Rule)
 	require.Contains(t, bad.Text, "printed: panic: gives up")
 	require.Contains(t, bad.Goroutines, filepath.Join("core", "habits.go")+":31  core.voted\n")
 	require.False(t, bad.HasPrints(), "only a repeated run shows prints")
@@ -101,7 +101,7 @@ func TestOwnPrintsAndFiles(t *testing.T) {
 	require.Regexp(t, `outside\.txt.*runs a copy of your module`, bad.Text)
 
 	bad = firstBad(outcomes(t, p, "flood", calm))
-	require.Equal(t, []string{"No panic", "after the flood"}, []string{bad.Rule, bad.Text})
+	require.Equal(t, []string{"Panic", "after the flood"}, []string{bad.Rule, bad.Text})
 	all := strings.Join(bad.Steps(true), "\n")
 	require.Contains(t, all[:100], "has printed more than 8 MB")
 	// The latest OutputLimit bytes end with the runtime's report of the panic, which is not shown as a print.

@@ -234,7 +234,7 @@ func (p *Program) run(ctx context.Context, story drive.Story, job drive.Job, tra
 		out.Status = Fail
 	}
 	if out.Status != OK || trace {
-		out.Events, out.printsLeftOut = withPrints(readEvents(filepath.Join(dir, drive.JournalFile)), printed, !out.Done && out.Rule != "No exit")
+		out.Events, out.printsLeftOut = withPrints(readEvents(filepath.Join(dir, drive.JournalFile)), printed, !out.Done && out.Rule != "Exit")
 		out.Events = slices.DeleteFunc(out.Events, func(e drive.Event) bool { return e.At > out.Request.end() })
 		out.Goroutines = p.ownFrames(out.Goroutines)
 	}
@@ -265,10 +265,10 @@ func (o *Outcome) explainDeath(printed, exitStack string, ended error) error {
 	failed := errors.As(ended, &exit)
 	// The runtime exits with 2 after a panic.
 	if m := panicReport.FindStringSubmatch(printed[crashDump(printed):]); m != nil && failed && exit.ExitCode() == 2 {
-		o.Rule, o.Text, o.Goroutines = "No panic", m[1], m[2]
+		o.Rule, o.Text, o.Goroutines = "Panic", m[1], m[2]
 		return nil
 	}
-	o.Rule, o.Text, o.Goroutines = "No exit", "your code has ended the process", exitStack
+	o.Rule, o.Text, o.Goroutines = "Exit", "your code has ended the process", exitStack
 	if failed && !exit.Exited() {
 		o.Rule, o.Text, o.Limit = "Too much time or memory", "the process was ended", true
 	}
@@ -294,7 +294,7 @@ func (p *Program) markLimit(o *Outcome) {
 	if missingFile.MatchString(o.Text) {
 		o.Rule, o.Text, o.Limit = "A file is missing", o.Text+"; "+whichFilesAreCopied, true
 	}
-	if o.Rule != "No panic" {
+	if o.Rule != "Panic" {
 		return
 	}
 	switch advice, misfit := strings.CutPrefix(o.Text, drive.Misfit); {

@@ -33,7 +33,7 @@ func TestFailureLeadsToTheLine(t *testing.T) {
 	// A stack names a file by its path from the current folder if that is shorter than the absolute path.
 	t.Chdir(dir)
 	bad = firstBad(outcomes(t, p, "panic", Options{Only: "old-log"}))
-	require.Equal(t, "No panic", bad.Rule)
+	require.Equal(t, "Panic", bad.Rule)
 	require.Contains(t, bad.Text, "index out of range")
 	require.Contains(t, bad.Goroutines, "\n  "+filepath.Join("core", "log.go")+":")
 	require.Contains(t, bad.Steps(false)[len(bad.Steps(false))-1], "AppendEntries{")
