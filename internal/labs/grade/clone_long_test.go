@@ -3,10 +3,12 @@
 package grade
 
 import (
+	"bytes"
 	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -49,6 +51,10 @@ func TestWholeClone(t *testing.T) {
 				require.NoError(t, err, c.name)
 				require.Contains(t, w.remarks[0], "the files in "+strings.TrimSuffix(c.folder, "/"), c.name)
 				require.Equal(t, c.files, tree(w.files), c.name)
+				if c.folder == "raftkv/"+dir && maps.EqualFunc(c.files, mine, bytes.Equal) { // it could be our solution with a comment
+					require.Contains(t, w.remarks[1], "began as our solution", c.name)
+					w.remarks = slices.Delete(w.remarks, 1, 2)
+				}
 				require.NotRegexp(t, "a guess|testdata", w.remarks, c.name)
 			}
 		})
@@ -89,6 +95,29 @@ func TestWorkInACloneBeatsASkeleton(t *testing.T) {
 	w, err := takeOnly(t, tk, clone.in("ada/"))
 	require.NoError(t, err)
 	require.Equal(t, mine, tree(w.files))
+}
+
+// The chapters invite readers to edit the parts, so a clone's part can differ from ours without being the work.
+func TestLabFolderBesideAnEditedPart(t *testing.T) {
+	repository := repositoryFiles(t, takerOf(t, "part1").root)
+	for _, part := range labs.Parts() {
+		t.Run(part, func(t *testing.T) {
+			tk := takerOf(t, part)
+			mine, dir := signed(tk, "mine"), tk.lab.Dir+"/"
+			clone := repository.and(signed(tk, "an experiment").in(dir))
+
+			w, err := takeOnly(t, tk, clone.and(mine.in("mine/"+dir)).in("ada/"))
+			require.NoError(t, err)
+			require.Equal(t, mine, tree(w.files))
+			require.NotRegexp(t, "a guess", w.remarks)
+
+			w, err = takeOnly(t, tk, clone.and(tree(tk.given).in("mine/"+dir)).in("ada/"))
+			require.NoError(t, err)
+			var result strings.Builder
+			require.NoError(t, Mark{Remarks: w.remarks}.WriteGradescope(&result))
+			require.Regexp(t, `"output": .*a guess: \S+ began as our solution; hand in your `+part, result.String())
+		})
+	}
 }
 
 func TestOwnLabsFolderIsNotAClone(t *testing.T) {
