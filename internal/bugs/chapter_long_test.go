@@ -27,20 +27,23 @@ func TestChapterWorks(t *testing.T) {
 	require.Contains(t, out, "unexpected command {Kind:incr Key:visits")
 }
 
+// invitedChanges are the changes that the chapters invite the reader to make.
+var invitedChanges = []struct{ chapter, file, from, to, part, fails string }{
+	{
+		"03-commands.md", "part2-commands/commit.go", " && cm.log[n].Term == cm.currentTerm", "",
+		"./part2-commands", "TestEntryOfAnOlderTermIsNotCommittedByCounting",
+	},
+	{
+		"05-a-key-value-service.md", "part4-kvservice/kvservice/kvservice.go", " && sub.term == entry.Term", "",
+		"./part4-kvservice/...", "TestResultOfOverwrittenEntryIsUnknown|TestOlderEntryInThePlaceOfTheRequest",
+	},
+}
+
 // Where a chapter invites the reader to change a part, and says which of its tests fail, exactly those fail.
 func TestChaptersNameTheTestsThatFail(t *testing.T) {
 	root, err := Root(".")
 	require.NoError(t, err)
-	for _, tc := range []struct{ chapter, file, from, to, part, fails string }{
-		{
-			"03-commands.md", "part2-commands/commit.go", " && cm.log[n].Term == cm.currentTerm", "",
-			"./part2-commands", "TestEntryOfAnOlderTermIsNotCommittedByCounting",
-		},
-		{
-			"05-a-key-value-service.md", "part4-kvservice/kvservice/kvservice.go", " && sub.term == entry.Term", "",
-			"./part4-kvservice/...", "TestResultOfOverwrittenEntryIsUnknown|TestOlderEntryInThePlaceOfTheRequest",
-		},
-	} {
+	for _, tc := range invitedChanges {
 		t.Run(tc.chapter, func(t *testing.T) {
 			page, err := os.ReadFile(filepath.Join(root, "docs", "chapters", tc.chapter))
 			require.NoError(t, err)

@@ -130,3 +130,32 @@ func (c *checker) parse(name string) (file *ast.File, err error) {
 	}
 	return c.parsed[name], err
 }
+
+// The long tests contain patches that quote our code. They would notice a stale one too, but only hours later.
+func TestPatchesInLongTestsApply(t *testing.T) {
+	root, err := Root(".")
+	require.NoError(t, err)
+	for _, dir := range []string{".", "../labs/judge", "../labs/grade"} {
+		patches := patchesInLongTests(t, dir)
+		require.NotEmpty(t, patches, dir)
+		for _, p := range patches {
+			// Some constants are only the beginning of a patch. An added line makes them whole.
+			change, err := ParseChange(p.text + "+\n")
+			require.NoError(t, err, "%v", p.position)
+			change = slices.DeleteFunc(change, func(h Hunk) bool { return h.Before == "" })
+			if _, err := change.Apply(root); err != nil {
+				t.Errorf("update the patch at %v: %v", p.position, err)
+			}
+		}
+	}
+}
+
+func TestInvitedChangesQuoteCurrentCode(t *testing.T) {
+	root, err := Root(".")
+	require.NoError(t, err)
+	for _, c := range invitedChanges {
+		source, err := os.ReadFile(filepath.Join(root, c.file))
+		require.NoError(t, err)
+		require.Equal(t, 1, strings.Count(string(source), c.from), "%s must contain %q once; update chapter_long_test.go", c.file, c.from)
+	}
+}

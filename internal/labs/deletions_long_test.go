@@ -148,26 +148,30 @@ func runPartTests(t *testing.T, binary string, i int) (outcome, text string, too
 	return explained, text, took
 }
 
+const (
+	restart, remember = "cm.restartTimer(ElectionTimer)     // FOL-2", "kvs.lastRequestIDPerClient[cmd.ClientID] = cmd.RequestID"
+	twice             = `: Exactly once: request \d of client A \(append x (foo|bar)\) was executed twice`
+)
+
+// brokenParts has mistakes, and what the tests of the part must say about each.
+var brokenParts = []struct{ part, line, instead, want string }{
+	{"part1", restart, "", `Heartbeats prevent elections`},
+	{"part1", restart, "for cm.state == Follower {}", `Termination: .* at \w+\.go:\d+, in handleAppendEntries`},
+	{"part1", restart, "_ = cm.peerIDs[99]", `The panic is at \w+\.go:\d+, in handleAppendEntries`},
+	{"part1", "term > cm.currentTerm {", "term >= cm.currentTerm {", `AppendEntriesArgs.*without its vote for \d`},
+	{"part2", "cm.log[prev+1:]", "cm.log[prev:]", `The run had no faults`},
+	{"part2", "e := cm.log[cm.lastApplied]", "e := cm.log[cm.lastApplied-1]", `applies no command \(term 0\) as entry 1, but its own log has`},
+	{"part3", "cm.savedIndex >= n", "cm.savedIndex <= n", `A majority is enough`},
+	{"part5", remember, "", twice},
+	{"part5", "cmd.RequestID <= kvs.last", "cmd.RequestID < kvs.last", twice},
+	{"part5", "cmd.RequestID <= kvs.last", "cmd.RequestID == kvs.last", twice},
+	{"part5", "cmd.RequestID <= kvs.last", "cmd.RequestID >= kvs.last", `request 1 of client A \(put x 1\) was never executed`},
+	{"part5", "sub.term < term", "sub.term <= term", `A leader's own entries are not lost(.|\n)*The run had no faults`},
+}
+
 // The first thing that the tests of a broken part print is the rule, or the reader's line.
 func TestBrokenPartExplainsItself(t *testing.T) {
-	const (
-		restart, remember = "cm.restartTimer(ElectionTimer)     // FOL-2", "kvs.lastRequestIDPerClient[cmd.ClientID] = cmd.RequestID"
-		twice             = `: Exactly once: request \d of client A \(append x (foo|bar)\) was executed twice`
-	)
-	for _, c := range []struct{ part, line, instead, want string }{
-		{"part1", restart, "", `Heartbeats prevent elections`},
-		{"part1", restart, "for cm.state == Follower {}", `Termination: .* at \w+\.go:\d+, in handleAppendEntries`},
-		{"part1", restart, "_ = cm.peerIDs[99]", `The panic is at \w+\.go:\d+, in handleAppendEntries`},
-		{"part1", "term > cm.currentTerm {", "term >= cm.currentTerm {", `AppendEntriesArgs.*without its vote for \d`},
-		{"part2", "cm.log[prev+1:]", "cm.log[prev:]", `The run had no faults`},
-		{"part2", "e := cm.log[cm.lastApplied]", "e := cm.log[cm.lastApplied-1]", `applies no command \(term 0\) as entry 1, but its own log has`},
-		{"part3", "cm.savedIndex >= n", "cm.savedIndex <= n", `A majority is enough`},
-		{"part5", remember, "", twice},
-		{"part5", "cmd.RequestID <= kvs.last", "cmd.RequestID < kvs.last", twice},
-		{"part5", "cmd.RequestID <= kvs.last", "cmd.RequestID == kvs.last", twice},
-		{"part5", "cmd.RequestID <= kvs.last", "cmd.RequestID >= kvs.last", `request 1 of client A \(put x 1\) was never executed`},
-		{"part5", "sub.term < term", "sub.term <= term", `A leader's own entries are not lost(.|\n)*The run had no faults`},
-	} {
+	for _, c := range brokenParts {
 		outcome, text, _ := runPartTests(t, buildChanged(t, c.part, c.line, c.instead), -1)
 		require.Equal(t, explained, outcome, text)
 		require.Regexp(t, c.want, text)

@@ -25,6 +25,16 @@ func runRaceTest(t *testing.T, l Lab, dir string) (printed string, err error) {
 	return string(out), err
 }
 
+// withRace returns the files that one of a lab's races changes.
+func withRace(t *testing.T, l Lab, file string) bugs.Files {
+	_, patch, _ := strings.Cut(readFile(t, ".", file), "\n\n")
+	change, err := bugs.ParseChange(patch)
+	require.NoError(t, err, file)
+	changed, err := change.Apply(l.root)
+	require.NoError(t, err, file)
+	return changed
+}
+
 // Each file in a lab's folder races has a title, an empty line, and a [bugs.Change] that misuses the service's lock.
 func TestRaceTestsShowMistakes(t *testing.T) {
 	for _, part := range []string{"part4", "part5", "part6", "part7"} {
@@ -34,11 +44,7 @@ func TestRaceTestsShowMistakes(t *testing.T) {
 		require.NotEmpty(t, files, part)
 		for _, file := range files {
 			t.Run(part+"/"+filepath.Base(file), func(t *testing.T) {
-				_, patch, _ := strings.Cut(readFile(t, ".", file), "\n\n")
-				change, err := bugs.ParseChange(patch)
-				require.NoError(t, err)
-				changed, err := change.Apply(l.root)
-				require.NoError(t, err)
+				changed := withRace(t, l, file)
 				dir := solved(t, part)
 				for name, text := range changed {
 					require.NoError(t, module{name: []byte(text)}.write(dir))
@@ -51,13 +57,17 @@ func TestRaceTestsShowMistakes(t *testing.T) {
 	}
 }
 
+// ownField gives the service a field of the student's.
+var ownField = []partEdit{
+	{"part4-kvservice/kvservice/kvservice.go", "\tds         *DataStore\n", "\tds         *DataStore\n\tseen map[string]int\n"},
+	{"part4-kvservice/kvservice/kvservice.go", "\tkvs.ctx, kvs.quit =", "\tkvs.seen = map[string]int{}\n\tkvs.ctx, kvs.quit ="},
+	{"part4-kvservice/kvservice/kvservice.go", "\tswitch cmd.Kind {", "\tkvs.seen[cmd.Key]++\n\tswitch cmd.Kind {"},
+}
+
 // A student's names, fields and tests must not keep the race test from passing, in lab 4 or after a carry.
 func TestRaceTestsPassOnCarriedCode(t *testing.T) {
 	dir := solved(t, "part4")
-	const service = "part4-kvservice/kvservice/kvservice.go"
-	edit(t, dir, service, "\tds         *DataStore\n", "\tds         *DataStore\n\tseen map[string]int\n")
-	edit(t, dir, service, "\tkvs.ctx, kvs.quit =", "\tkvs.seen = map[string]int{}\n\tkvs.ctx, kvs.quit =")
-	edit(t, dir, service, "\tswitch cmd.Kind {", "\tkvs.seen[cmd.Key]++\n\tswitch cmd.Kind {")
+	applyEdits(t, dir, ownField)
 	require.NoError(t, module{
 		"part4-kvservice/kvservice/mine.go":      []byte("package kvservice\n\nconst debug, clients = false, 1\n\ntype raceTestPeerRaft int\n"),
 		"part4-kvservice/kvservice/mine_test.go": []byte("package kvservice\n\ntype fakeRaft struct{}\n"),

@@ -12,9 +12,15 @@ import (
 	"raftkv/internal/labs/judge"
 )
 
+// usesAHelper hands the decision whether a vote counts to a function of the student's.
+var usesAHelper = []partEdit{
+	{"part1-election/election.go", "reply.AskedTerm == cm.currentTerm && reply.VoteGranted", "counts(reply)"},
+}
+
 // The student has other names, a helper, a changed signature, and a field with which some of our functions do not compile.
 func TestSuspectsInCodeUnlikeOurs(t *testing.T) {
 	l, dir := load(t, "part1"), solved(t, "part1")
+	applyEdits(t, dir, usesAHelper)
 	restyle(t, l, dir)
 	unlike := strings.NewReplacer(
 		"votesReceived", "ballots",
@@ -23,7 +29,6 @@ func TestSuspectsInCodeUnlikeOurs(t *testing.T) {
 	for _, file := range l.Files {
 		require.NoError(t, module{l.Dir + "/" + file: []byte(unlike.Replace(readFile(t, dir, l.Dir+"/"+file)))}.write(dir))
 	}
-	edit(t, dir, l.Dir+"/election.go", "reply.AskedTerm == node.currentTerm && reply.VoteGranted", "counts(reply)")
 	require.NoError(t, module{l.Dir + "/mine.go": []byte("package raft\n\nfunc counts(r RequestVoteReply) bool { return r.VoteGranted }\n")}.write(dir))
 	before := snapshotOf(t, dir)
 
@@ -36,11 +41,16 @@ func TestSuspectsInCodeUnlikeOurs(t *testing.T) {
 	require.Equal(t, before, snapshotOf(t, dir))
 }
 
+// twoMistakes breaks handleMatch and appendAfter.
+var twoMistakes = []partEdit{
+	{"part2-commands/replication.go", "if match <= cm.matchIndex[from] {", "if false {"},
+	{"part2-commands/log.go", "entries []LogEntry) Index {\n", "entries []LogEntry) Index {\n*l = (*l)[: prev+1 : prev+1]\n"},
+}
+
 // The run needs two of our functions, but only one of them is behind the failure that the student sees.
 func TestSuspectsBeginWithTheFailureShown(t *testing.T) {
 	l, dir := load(t, "part2"), solved(t, "part2")
-	edit(t, dir, l.Dir+"/replication.go", "if match <= cm.matchIndex[from] {", "if false {")
-	edit(t, dir, l.Dir+"/log.go", "entries []LogEntry) Index {\n", "entries []LogEntry) Index {\n*l = (*l)[: prev+1 : prev+1]\n")
+	applyEdits(t, dir, twoMistakes)
 	l.Checks = []Check{{ID: "replication/4", Seeds: 1}}
 	v, err := l.check(dir)
 	require.NoError(t, err)

@@ -29,15 +29,23 @@ const (
 // change replaces a piece of code in a file of a package.
 type change struct{ file, old, new string }
 
-// compile returns the test program of a package of the repository, with some changes.
-func compile(t *testing.T, dir string, changes ...change) string {
+// changedFiles returns the files of a package that the changes affect.
+func changedFiles(t *testing.T, dir string, changes ...change) bugs.Files {
 	files := bugs.Files{}
 	for _, c := range changes {
 		text, err := os.ReadFile(filepath.Join(repository, dir, c.file))
 		require.NoError(t, err)
-		require.Contains(t, string(text), c.old)
+		if !strings.Contains(string(text), c.old) {
+			t.Fatalf("%s/%s does not contain %q; update the test that quotes it", dir, c.file, c.old)
+		}
 		files[dir+"/"+c.file] = strings.Replace(string(text), c.old, c.new, 1)
 	}
+	return files
+}
+
+// compile returns the test program of a package of the repository, with some changes.
+func compile(t *testing.T, dir string, changes ...change) string {
+	files := changedFiles(t, dir, changes...)
 	root, err := filepath.Abs(repository)
 	require.NoError(t, err)
 	binary := filepath.Join(t.TempDir(), "test.exe")

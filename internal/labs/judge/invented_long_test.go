@@ -37,12 +37,13 @@ func TestALeaderMayIgnoreTheInventedReplyForAnotherReason(t *testing.T) {
 +		cm.nextIndex[id] = cm.log.lastIndex() + 1
 +	}
 `
+	const dropsOurTest = replication2 + "-\tif cm.state != Leader || reply.AskedTerm != cm.currentTerm {\n"
 	for guard, style := range map[string]string{
 		"reply.PrevLogIndex != cm.nextIndex[from]-1": startsAfterTheEmptyEntry,
 		"reply.MatchIndex > cm.sentUpTo[from]":       repeatsItsBatch,
 	} {
 		t.Run(guard, func(t *testing.T) {
-			change := style + replication2 + "-\tif cm.state != Leader || reply.AskedTerm != cm.currentTerm {\n" +
+			change := style + dropsOurTest +
 				"+\tif cm.state != Leader || reply.Term != cm.currentTerm || " + guard + " {\n"
 			v, err := Run(t.Context(), []string{buildChanged(t, "part2", change)}, "part2", []Check{{ID: "commit/1", Points: 1, Seeds: 1}}, Options{})
 			require.NoError(t, err)

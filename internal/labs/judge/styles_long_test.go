@@ -21,18 +21,17 @@ import (
 // in our own style. The tests in this file put the two together, because a style can hide a bug: a leader that
 // ignores every reply that does not fit its latest request also ignores most stale replies.
 
-// classicBugs are changes that apply on top of every variant of labs 2 and 3. DIR stands for the part's folder, and
-// SEND for the method that sends a leader's requests.
+// classicBugs are changes that apply on top of every variant of labs 2 and 3. They are written for lab 2.
 var classicBugs = map[string]string{
-	"no-term-check": `--- DIR/replication.go
+	"no-term-check": `--- part2-commands/replication.go
 -	if cm.state != Leader || reply.AskedTerm != cm.currentTerm {
 +	if cm.state != Leader {
 `,
-	"compares-the-replys-terms": `--- DIR/replication.go
+	"compares-the-replys-terms": `--- part2-commands/replication.go
 -	if cm.state != Leader || reply.AskedTerm != cm.currentTerm {
 +	if cm.state != Leader || reply.Term != reply.AskedTerm {
 `,
-	"match-index-never-reset": `--- DIR/election.go
+	"match-index-never-reset": `--- part2-commands/election.go
 -	cm.matchIndex = make(map[ServerID]Index, len(cm.peerIDs))
 +	if cm.matchIndex == nil {
 +		cm.matchIndex = map[ServerID]Index{}
@@ -43,8 +42,8 @@ var classicBugs = map[string]string{
 -		cm.nextIndex, cm.matchIndex = nil, nil
 +		cm.nextIndex = nil
 `,
-	"split-backlog-keeps-the-first-term": `--- DIR/replication.go
--	cm.SEND(to, AppendEntriesArgs{
+	"split-backlog-keeps-the-first-term": `--- part2-commands/replication.go
+-	cm.send(to, AppendEntriesArgs{
 +	cm.sendInParts(to, AppendEntriesArgs{
 @@
  package raft
@@ -57,7 +56,7 @@ var classicBugs = map[string]string{
 +			n++
 +		}
 +		args.Entries, rest = rest[:n], rest[n:]
-+		cm.SEND(to, args)
++		cm.send(to, args)
 +		if len(rest) == 0 {
 +			return
 +		}
@@ -74,8 +73,8 @@ var harmlessPairs = map[string]string{
 
 func TestSearchFindsClassicBugsInEveryStyle(t *testing.T) {
 	for lab, names := range map[int]*strings.Replacer{
-		2: strings.NewReplacer("DIR", "part2-commands", "SEND", "send"),
-		3: strings.NewReplacer("DIR", "part3-persistence", "SEND", "sendNow"),
+		2: strings.NewReplacer(),
+		3: strings.NewReplacer("part2-commands", "part3-persistence", "cm.send(", "cm.sendNow("),
 	} {
 		part := fmt.Sprint("part", lab)
 		variants, err := filepath.Glob(filepath.Join("..", part, "variants", "*.txt"))
