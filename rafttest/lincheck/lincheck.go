@@ -173,7 +173,9 @@ func (v *Violation) Error() string {
 
 // Check returns nil if the history is linearizable, and a *Violation if it is not. If
 // the search for a key takes more than limit steps, Check returns ErrUndecided. The
-// limit counts steps, not time, so the result is the same on every machine.
+// limit counts steps, not time, so the result is the same on every machine. It also bounds
+// the memory: however long the values are, a step keeps at most a few hundred bytes, plus
+// one bit for each operation on the key.
 //
 // Check looks at each key alone, because linearizability is local.
 func Check(history []Operation, limit int) error {
@@ -264,8 +266,16 @@ func explain(key string, history []Operation, operations []porcupine.Operation) 
 // The version of a key that is there can be 0, which means unknown.
 type value struct {
 	found   bool
-	text    string
+	text    rope
 	version uint64
+}
+
+func (v value) equal(other value) bool {
+	return v.found == other.found && v.version == other.version && v.text.equal(other.text)
+}
+
+func (v value) hash(seed maphash.Seed) uint64 {
+	return maphash.Comparable(seed, [2]uint64{uint64(v.text.checksum), v.version})
 }
 
 // register returns the model of one key. It calls step before each step. When step
@@ -285,8 +295,8 @@ func register(step func() bool) porcupine.Model {
 			}
 			return true, after
 		},
-		Equal: func(a, b any) bool { return a.(value) == b.(value) },
-		Hash:  func(state any) uint64 { return maphash.Comparable(seed, state.(value)) },
+		Equal: func(a, b any) bool { return a.(value).equal(b.(value)) },
+		Hash:  func(state any) uint64 { return state.(value).hash(seed) },
 	}
 }
 
@@ -303,7 +313,7 @@ func possible(before value, op *Operation) bool {
 	case !op.Answered:
 		return true
 	}
-	return op.KeyFound == before.found && op.Before == before.text &&
+	return op.KeyFound == before.found && before.text.is(op.Before) &&
 		(op.Kind != CAS || op.Swapped == swaps(before, op)) && versionFits(before, op)
 }
 
@@ -335,7 +345,7 @@ func swaps(before value, op *Operation) bool {
 	if op.ExpectAbsent {
 		return !before.found
 	}
-	return before.found && before.text == op.Expect
+	return before.found && before.text.is(op.Expect)
 }
 
 func next(before value, op *Operation) value {
@@ -344,12 +354,12 @@ func next(before value, op *Operation) value {
 	}
 	switch op.Kind {
 	case Put:
-		return value{true, op.Value, op.Version}
+		return value{true, newRope(op.Value), op.Version}
 	case Append:
-		return value{true, before.text + op.Value, op.Version}
+		return value{true, before.text.append(op.Value), op.Version}
 	case CAS:
 		if swaps(before, op) {
-			return value{true, op.Value, op.Version}
+			return value{true, newRope(op.Value), op.Version}
 		}
 	case Delete:
 		return value{}
