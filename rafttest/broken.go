@@ -44,7 +44,7 @@ func (c *Cluster) failLiveness(s stall, limit string) {
 				want("the entry survives the restart"))
 		}
 	}
-	c.failRule(broke("Liveness: "+s.missing+" "+limit, "%s", s.got).wantBelow("%s", s.want))
+	c.failRule(s.violation(limit))
 }
 
 // mostSaves limits the saves of one step. A step of a correct server needs two or three.
@@ -52,7 +52,7 @@ const mostSaves = 1000
 
 // A Raft that schedules more than stormEvents in stormWindow would keep its test busy for minutes. A test
 // can cause many messages by itself, so each of its commands raises that limit by inputEvents for each
-// server. With [Strict] it does not, and one wait can have only waitEvents.
+// server. With [Strict] it does not, and one wait can have only waitEvents, unless functions started by Go are running.
 const (
 	stormEvents = 20_000
 	stormWindow = 100 * time.Millisecond
@@ -63,7 +63,7 @@ const (
 // checkStorm fails the test of a Raft whose messages multiply.
 func (c *Cluster) checkStorm() {
 	limit := stormEvents
-	if !c.strict {
+	if !c.strict || len(c.tasks) > 0 {
 		limit += inputEvents * len(c.servers) * (c.inputs + len(c.servers))
 	}
 	if c.Now() > c.window.At+stormWindow {

@@ -183,6 +183,9 @@ func (c *Cluster) checkPartLogsAreShort() {
 	c.t.Helper()
 	c.RunFor(moment)
 	for _, s := range c.members() {
+		if s.compacting && len(c.tasks) > 0 {
+			continue // other clients have written since, and the server is about to compact their entries
+		}
 		if _, ok := s.Node().(CompactNode); ok && c.strict && len(s.bulk().applied)-s.snapshot >= longestLog {
 			c.fail("Snapshots keep the log short: %v has applied %d entries, but its snapshot covers only %d", s, len(s.bulk().applied), s.snapshot)
 		}

@@ -93,10 +93,16 @@ func (sub *Submission) misplaced() *violation {
 	return nil
 }
 
+// describeLoss says what has replaced a lost command.
+func (sub *Submission) describeLoss() string {
+	return fmt.Sprintf("%s is lost: %v took it as entry %d of term %d, but the entry of term %d was committed there",
+		sub.Command, sub.Server, sub.Index, sub.Term, sub.Server.cluster().check.committed[sub.Index].Term)
+}
+
 // stalled explains why a command is not committed, or only seems not to be.
 func (sub *Submission) stalled(what string) stall {
 	if v := sub.misplaced(); v != nil {
-		return stall{"no entry was committed at the index and term that Submit returned", v.Got, v.Want}
+		return stall{missing: "no entry was committed at the index and term that Submit returned", got: v.Got, want: v.Want}
 	}
 	return sub.Server.cluster().notCommitted(what)
 }

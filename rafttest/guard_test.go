@@ -44,6 +44,13 @@ func TestOverlappingGoroutinesAreToldAboutGo(t *testing.T) {
 		"a client":        func(c *rafttest.KV) { c.Client().Append("x", "a") },
 		"its own crash":   func(c *rafttest.KV) { c.Crash(c.Leader()) },
 		"a crash":         func(c *rafttest.KV) { c.CrashLeader() },
+		"its own crash after a restart": func(c *rafttest.KV) {
+			leader := c.Leader()
+			follower := c.Others(leader)[0]
+			c.Crash(follower)
+			c.Restart(follower)
+			c.Crash(leader)
+		},
 	} {
 		var second any
 		r := new(recorder)

@@ -56,11 +56,29 @@ func (c *Cluster) configurations() string {
 	})
 }
 
-// stall explains a wait that has timed out. missing is completed by the time limit, as in "no leader within 20s".
-type stall struct{ missing, got, want string }
+// stall explains a wait that has timed out.
+type stall struct {
+	missing   string // is completed by the time limit, as in "no leader within 20s"
+	obstacle  string // what would hold up even a correct Raft, such as a partition; "" if nothing would
+	got, want string
+}
+
+// violation reports the stall. The obstacle is in the first sentence, so that nobody looks for a bug that is not there.
+func (s stall) violation(limit string) *violation {
+	rule := "Liveness: " + s.missing + " " + limit
+	if s.obstacle != "" {
+		rule += ": " + s.obstacle
+	}
+	return broke(rule, "%s", s.got).wantBelow("%s", s.want)
+}
 
 func (c *Cluster) noLeader() stall {
-	return stall{"no leader", c.roles(), "one server wins an election, and a majority is in its term"}
+	return stall{
+		missing:  "no leader",
+		obstacle: c.splitMajority(),
+		got:      c.roles(),
+		want:     "one server wins an election, and a majority is in its term",
+	}
 }
 
 func (c *Cluster) notCommitted(what string) stall {
@@ -73,7 +91,12 @@ func (c *Cluster) notApplied(s *Server, commands ...string) stall {
 	if lag, _ := s.lagBehind(c.Leader()); lag != "" {
 		got += "; " + lag
 	}
-	return stall{s.String() + " did not apply the expected commands", got, "it has applied " + list(commands)}
+	return stall{
+		missing:  s.String() + " did not apply the expected commands",
+		obstacle: cmp.Or(c.extraCommands(s, commands), c.partitioned(s)),
+		got:      got,
+		want:     "it has applied " + list(commands),
+	}
 }
 
 // diagnose follows an entry from the leader's log to every state machine, and reports the first stage that it has not
@@ -82,17 +105,17 @@ func (c *Cluster) diagnose(missing, goal string) stall {
 	l := c.Leader()
 	if l == nil {
 		election := c.noLeader()
-		return stall{missing, "no leader has a majority; " + election.got, election.want}
+		return stall{missing: missing, obstacle: election.obstacle, got: "no leader has a majority; " + election.got, want: election.want}
 	}
 	if got, want := c.uncommitted(l); got != "" {
-		return stall{missing, got, want}
+		return stall{missing: missing, got: got, want: want}
 	}
 	for _, s := range c.members() {
 		if got, want := s.lagBehind(l); got != "" {
-			return stall{missing, got, want}
+			return stall{missing: missing, got: got, want: want}
 		}
 	}
-	return stall{missing, c.progress(), goal}
+	return stall{missing: missing, got: c.progress(), want: goal}
 }
 
 // uncommitted describes the last entry that the leader l could commit but has not. got is "" if there is none.
@@ -117,7 +140,7 @@ func (s *Server) lagBehind(l *Server) (got, want string) {
 	switch {
 	case l == nil || s.Node() == nil:
 		return "", ""
-	case s != l && len(s.bulk().applied) < len(l.Log()) && (!s.cluster().Connected(l, s) || !s.cluster().Connected(s, l)):
+	case s != l && len(s.bulk().applied) < len(l.Log()) && !s.reaches(l):
 		return fmt.Sprintf("%v is partitioned from the leader (%v)", s, l), "it catches up once the partition has healed"
 	case s.sharedWith(l) < len(l.Log()):
 		return fmt.Sprintf("the leader's log ends at index %d, but %v's matches it only up to index %d", len(l.Log()), s, s.sharedWith(l)),

@@ -189,7 +189,7 @@ func (w *swarm) checkElection(s *Server) {
 	}
 	w.connectOnly(group...)
 	w.runUntil(func() bool { return w.Leader() != nil }, func() stall {
-		return stall{"the connected majority elected no leader", w.roles(), "one of the connected servers wins an election"}
+		return stall{missing: "the connected majority elected no leader", got: w.roles(), want: "one of the connected servers wins an election"}
 	})
 }
 

@@ -47,12 +47,12 @@ func (kv *KV) Swarm(o SwarmOptions) {
 	}
 	w.waitForAnswers()
 	kv.checkPartLogsAreShort()
-	first := 0
-	if o.AtLeastOnce {
-		first = len(kv.calls) // only the calls without faults have no retries
+	last := w.callEachOp()
+	calls := slices.Clone(kv.calls)
+	if o.AtLeastOnce { // only the calls without faults have no retries
+		calls = slices.DeleteFunc(calls, func(call *Call) bool { return call.client != last })
 	}
-	w.callEachOp()
-	kv.checkLinearizable(kv.calls[first:])
+	kv.checkLinearizable(calls)
 	if letters != "" {
 		w.writeLetters(letters)
 	}
@@ -79,8 +79,8 @@ func (w *kvSwarm) writeLetters(letters string) {
 	w.kv.WaitDataEqual()
 }
 
-// callEachOp lets a new client try each kind of request on a new key, one call after the other.
-func (w *kvSwarm) callEachOp() {
+// callEachOp lets a new client try each kind of request on a new key, one call after the other. It returns the client.
+func (w *kvSwarm) callEachOp() *Client {
 	w.t.Helper()
 	a, key := w.kv.Client(), "last"
 	a.AskFirst(w.WaitForLeader())
@@ -90,6 +90,7 @@ func (w *kvSwarm) callEachOp() {
 	a.CAS(key, "2", "4")
 	a.Append(key, "5")
 	a.Get(key)
+	return a
 }
 
 type kvSwarm struct {
