@@ -9,9 +9,11 @@
 //	frames.go     a frame for each event
 //	sentences.go  what has happened in a frame
 //	tally.go      a candidate's votes, and a leader's nextIndex and matchIndex
+//	timers.go     election timers
 //	snapshots.go reads.go members.go   what parts 6, 7 and 8 add
 //	lessons.go    the lessons; lessons_later.go has those on parts 6 to 8
 //	checks.go     what lessons ask about the state of a run; events.go has the same for its steps
+//	observer.go   the events that the cluster's state does not show
 //	inside.go     the fields and the prints of a student's servers
 //	play.go       the same game in a terminal
 //

@@ -87,7 +87,7 @@ func TestExploreRefusesLinks(t *testing.T) {
 		"do=9:fly":                      "help lists all",
 		"part=part1&do=9:fly":           `"fly"? help lists what there is`,
 		"part=part7&do=9:voters+1,2":    "cannot change its members",
-		"part=part8&do=1:voters+1,2":    "no server leads",
+		"part=part8&do=1:voters+1,2":    "there is no leader",
 		"part=part8&do=30:voters+1,6":   "the servers are 1 to 5",
 		"part=part8&do=30:voters":       "voters 1,2,4",
 		"part=part7&do=30:A+get+x+to+4": "the servers are 1 to 3",

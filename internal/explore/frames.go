@@ -23,15 +23,17 @@ const (
 // explorer runs a link and notes its frames.
 type explorer struct {
 	*game
-	story    page.Story
-	world    page.World
-	frames   []page.Frame
-	boxes    []figure.Row   // that the frames alone do not show
-	messages map[int]flight // on their way
-	memories map[int]memory // by server
-	tallies  Tallies
-	probes   figure.Probes
-	stale    bool // a stale read has been told
+	observer  *observer
+	story     page.Story
+	world     page.World
+	frames    []page.Frame
+	boxes     []figure.Row   // that the frames alone do not show
+	messages  map[int]flight // on their way
+	memories  map[int]memory // by server
+	tallies   Tallies
+	probes    figure.Probes
+	stale     bool // a stale read has been told
+	toldReset bool // so has a heartbeat that resets an election timer
 
 	duplicating bool // the current order duplicates a message
 	timedOut    int  // the server whose election timer the current order fires, or 0
@@ -46,12 +48,10 @@ type flight struct {
 
 // start returns an explorer that has the first frame of a link.
 func (l link) start() (*explorer, error) {
-	g := &game{part: l.part, seed: l.seed, servers: l.servers, referee: referee{}}
-	if l.inspector != nil {
-		g.referee = l.inspector
-	}
+	o := &observer{inspector: l.inspector}
+	g := &game{part: l.part, seed: l.seed, servers: l.servers, referee: o}
 	g.restart()
-	e := &explorer{game: g, story: page.NewStory(l.servers), messages: map[int]flight{}, memories: map[int]memory{}, probes: figure.Probes{}}
+	e := &explorer{game: g, observer: o, story: page.NewStory(l.servers), messages: map[int]flight{}, memories: map[int]memory{}, probes: figure.Probes{}}
 	if e.broken != "" {
 		return nil, errors.New(e.broken)
 	}
@@ -140,11 +140,14 @@ func (e *explorer) event() bool {
 		line = e.tellCall(before, m)
 	case next.Kind == "message" && m.Arrived != 0:
 		line, decision = e.hears(before.Servers[m.To-1], m)
-	case next.Kind == "client" && strings.Contains(next.Text, "has not answered"): // the rest is a part of the next request
-		line = e.tellRetry(int(next.Text[len("client ")]-'A') + 1)
+	case e.observer.gaveUp != 0:
+		line = e.tellRetry(e.observer.gaveUp)
 	}
 	if line == nil {
 		line = e.answerLeaves()
+	}
+	if line == nil {
+		line = e.tellReset(before, m.Message)
 	}
 	line = e.consequence(before, line)
 	if decision != "" && e.broken == "" { // a server first adopts a newer term, and then decides
@@ -162,9 +165,7 @@ func (e *explorer) frame(line *page.Line) {
 	}
 	e.frames = append(e.frames, page.Frame{World: e.world, Line: line})
 	e.world.Messages = nil
-	if in, ok := e.referee.(*inspector); ok {
-		in.frame = len(e.frames)
-	}
+	e.observer.beginFrame(len(e.frames))
 }
 
 func millis(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
@@ -185,7 +186,7 @@ func (e *explorer) look() {
 	}
 	still := map[int]bool{}
 	for _, w := range e.c.Waiting() {
-		if w.Kind == "timer" && strings.Contains(w.Text, "election") && figure.IsVoter(e.world.Servers[w.From-1], w.From) {
+		if isElectionTimer(w) && figure.IsVoter(e.world.Servers[w.From-1], w.From) {
 			e.world.Servers[w.From-1].Timeout = millis(w.At)
 		}
 		if w.Kind != "message" && w.Kind != "request" && w.Kind != "answer" {
@@ -228,7 +229,7 @@ func (e *explorer) server(s *rafttest.Server, was page.Server) page.Server {
 		} else if c := e.configurationIn(s, logged); c != "" {
 			entry.Text = "voters " + c
 		}
-		entry.Repeated = entry.By != "" && done[entry.By] && i < now.CommitIndex && !strings.HasPrefix(entry.Text, "read ") // a server repeats a read
+		entry.Repeated = entry.By != "" && done[entry.By] && i < now.CommitIndex && !isGet(logged.Command) // a server repeats a read
 		done[entry.By] = true
 		shown.Log = append(shown.Log, entry)
 	}

@@ -325,7 +325,7 @@ func (g *game) submit(args []string) error {
 	case len(args) != 1:
 		return errors.New("submit x=1, or submit x=1 to 2: a command without blanks")
 	case to == nil:
-		return errors.New("no server leads; to ask one all the same: submit x=1 to 2")
+		return errors.New("there is no leader; to try a server anyway, name it: submit x=1 to 2")
 	case !to.Running():
 		return fmt.Errorf("%v is down", to)
 	}

@@ -27,33 +27,30 @@ func Inspect(text string, prints func() []string) Run {
 	return run
 }
 
-// inspector is a referee that also looks into the servers.
+// inspector looks into the servers.
 type inspector struct {
-	referee
 	prints  func() []string
 	frame   int // the number of the next frame
 	insides map[int][]Inside
 	groups  map[int][]trace.Group // the latest of each server
 }
 
-func (in *inspector) Observe(*rafttest.Cluster) func(rafttest.Event) {
-	return func(e rafttest.Event) {
-		if e.Kind != "step" && e.Kind != "crash" {
-			return
-		}
-		id := e.Server.ID()
-		groups := Groups(fields.Of(e.Server.Node()))
-		if disk, ok := fields.OfDisk(e.Server.Node()); ok {
-			groups = append(Groups([]fields.Group{{Name: trace.Disk, Fields: disk}}), groups...)
-		} else if before := in.groups[id]; len(before) > 0 && before[0].Name == trace.Disk { // it has crashed
-			groups = before[:1]
-		}
-		step := Inside{Server: id, What: e.Text, Inside: trace.Inside{Prints: in.prints()}}
-		if !reflect.DeepEqual(groups, in.groups[id]) {
-			in.groups[id], step.Groups = groups, groups
-		}
-		in.insides[in.frame] = append(in.insides[in.frame], step)
+func (in *inspector) take(e rafttest.Event) {
+	if e.Kind != "step" && e.Kind != "crash" {
+		return
 	}
+	id := e.Server.ID()
+	groups := Groups(fields.Of(e.Server.Node()))
+	if disk, ok := fields.OfDisk(e.Server.Node()); ok {
+		groups = append(Groups([]fields.Group{{Name: trace.Disk, Fields: disk}}), groups...)
+	} else if before := in.groups[id]; len(before) > 0 && before[0].Name == trace.Disk { // it has crashed
+		groups = before[:1]
+	}
+	step := Inside{Server: id, What: e.Text, Inside: trace.Inside{Prints: in.prints()}}
+	if !reflect.DeepEqual(groups, in.groups[id]) {
+		in.groups[id], step.Groups = groups, groups
+	}
+	in.insides[in.frame] = append(in.insides[in.frame], step)
 }
 
 // Groups converts the fields of a student's server for the page. The result is never nil.

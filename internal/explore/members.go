@@ -55,7 +55,7 @@ func (g *game) changeVoters(args []string) error {
 		}
 	}
 	if leader == nil {
-		return errors.New("no server leads; wait for a leader, and then change the voters")
+		return errors.New("there is no leader; wait for one, and then change the voters")
 	}
 	g.said = fmt.Sprintf("%v is asked to change the voters to %s", leader, list(voters))
 	if err := leader.ChangeConfiguration(voters...); err != nil {

@@ -70,7 +70,7 @@ func TestPlayRefuses(t *testing.T) {
 		"run fast":     "run 300ms: a duration up to 1m",
 		"next x":       "next 5: a number up to 10000",
 		"submit":       "a command without blanks",
-		"submit x=1":   "no server leads",
+		"submit x=1":   "there is no leader",
 		"back":         "this is the beginning",
 		"fly":          `"fly"? help lists what there is`,
 		"put x 1":      `"put"? help lists what there is`,

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"raftkv/cmd/raftkv/page"
@@ -35,6 +36,7 @@ type step struct {
 	labels      []string        // the true ones for got
 	votes       []raft.ServerID // of the others, in this term
 	round       raft.Round      // the latest that it has seen in this term since its start
+	resets      bool            // it has restarted the election timer
 	words       []string        // the groups of a claim's pattern, from 1
 }
 
@@ -70,6 +72,37 @@ func (s step) rejects(index int) bool {
 
 func (s step) gotTerm() int  { return int(raft.Message{Body: as[raft.Body](s.got.Body)}.Term()) }
 func (s step) ignores() bool { return s.reply() == nil && s.now.Term == s.was.Term }
+
+// counted returns how many of a candidate's votes, including its own, come from voters.
+func (s step) counted() (n int) {
+	for _, id := range append(slices.Clone(s.votes), s.now.Server) {
+		if s.now.Configuration.IsVoter(id) {
+			n++
+		}
+	}
+	return n
+}
+
+// removes reports whether a message has made the server remove an entry that no snapshot covers.
+func (s step) removes() bool {
+	first := max(int(s.now.First)-1, 0)
+	if s.got.Body == nil || first >= len(s.oldLog) {
+		return false
+	}
+	return len(s.log) < len(s.oldLog) || !slices.Equal(s.log[first:len(s.oldLog)], s.oldLog[first:])
+}
+
+// omission returns what a step's sentences must mention but do not, or "".
+func (s step) omission(line *page.Line) string {
+	says := func(words string) bool { return !line.Dull && strings.Contains(line.Text, words) }
+	switch {
+	case s.refuses() && !says("refuses"), s.grants() && !says("votes for"):
+		return "the voter's decision"
+	case s.removes() && !says("overwrites") && !says("discards"):
+		return "the removed entries"
+	}
+	return ""
+}
 
 func becomes(state string) func(step) bool {
 	return func(s step) bool {
@@ -108,7 +141,7 @@ var stepClaims = map[string]func(s step) bool{
 	"votes for server #":                         func(s step) bool { return s.grants() && int(s.got.From) == s.n(1) },
 	"reloads its vote for server #":              func(s step) bool { return restarts(s) && int(s.now.VotedFor) == s.n(1) },
 	"forgets its vote for server #":              func(s step) bool { return int(s.was.VotedFor) == s.n(1) && s.now.VotedFor == 0 },
-	"That makes # votes so far":                  func(s step) bool { return s.now.State == "candidate" && len(s.votes)+1 == s.n(1) },
+	"That makes # votes so far":                  func(s step) bool { return s.now.State == "candidate" && s.counted() == s.n(1) },
 	"refuses":                                    step.refuses,
 	"refuses: it has already voted for itself":   func(s step) bool { return s.refuses() && s.now.VotedFor == s.now.Server },
 	"refuses: it has already voted for server #": func(s step) bool { return s.refuses() && int(s.now.VotedFor) == s.n(1) },
@@ -123,6 +156,16 @@ var stepClaims = map[string]func(s step) bool{
 	"ignores the TimeoutNow":                               step.ignores,
 	"ignores the TimeoutNow: it has already seen round #":  func(s step) bool { return s.ignores() && int(s.round) == s.n(1) },
 	"is no longer a voter, so it transfers its leadership": func(s step) bool { return s.was.State == "leader" },
+
+	"That is its first vote, because it is not a voter itself": func(s step) bool { return s.counted() == 1 && !s.now.Configuration.IsVoter(s.now.Server) },
+	"It needs a majority of both the old and the new voters":   func(s step) bool { return s.now.Configuration.Joint() },
+	"resets its election timer, as it does at every heartbeat": func(s step) bool { return s.resets && s.got.Type == "AppendEntriesArgs" },
+
+	"discards entr* (term*)": func(s step) bool { return s.removes() && s.ends(s.oldLog) },
+	"overwrites entr* (term*) with the leader’s entr* (term*)": func(s step) bool {
+		replacement := step{words: s.words[2:]}
+		return s.removes() && s.ends(s.oldLog) && replacement.ends(s.log)
+	},
 
 	"rejects the request: it has no entry #": func(s step) bool { return s.rejects(s.n(1)) && int(s.now.Last) < s.n(1) },
 	"rejects the request: its entry # is from term #, not #": func(s step) bool {
@@ -195,6 +238,8 @@ func (f *facts) take(line trace.Line) {
 		for _, e := range l.Entries {
 			s.log = append(s.log, int(e.Term))
 		}
+	case trace.Timer:
+		f.latest[l.Server].resets = l.Due != 0
 	case trace.Send:
 		f.sent[l.Message] = l
 		for _, s := range f.senders[fmt.Sprint(l.From, l.To, l.Text)] {
@@ -234,9 +279,16 @@ func (f *facts) takeStep(l trace.Step) {
 // checkRecorded compares the labels of a link's run, and the sentences and boxes of its steps, with the run's trace.
 func checkRecorded(t *testing.T, link string, record func(take func(trace.Line))) (statements, labels int) {
 	f := &facts{latest: map[raft.ServerID]*step{}, senders: map[string][]*step{}, sent: map[uint64]trace.Send{}, labels: map[uint64][]string{}}
-	record(f.take)
+	var lines []trace.Line
+	record(func(line trace.Line) {
+		lines = append(lines, line)
+		f.take(line)
+	})
 	run, err := viewer.Viewer{Root: "../.."}.Follow(t.Context(), link)
 	require.NoError(t, err)
+	assert.Empty(t, earlyReplies(run), link)
+	checkStatements(t, link, run, lines)
+	checkTimers(t, link, run)
 	boxes := map[int][]string{}
 	for _, row := range run.Rows {
 		boxes[row.Frame] = append(boxes[row.Frame], row.Notes...)
@@ -248,7 +300,7 @@ func checkRecorded(t *testing.T, link string, record func(take func(trace.Line))
 			}
 			labels++
 		}
-		if len(frame.World.Servers) == 0 {
+		if len(f.steps) == 0 || frame.Line.Detail != f.steps[0].now.Summary() { // no server takes a step
 			continue
 		}
 		s := f.steps[0]
@@ -260,8 +312,8 @@ func checkRecorded(t *testing.T, link string, record func(take func(trace.Line))
 				t.Errorf("%s&at=%d: %q is false or unknown: %s", link, i, said, frame.Line.Detail)
 			}
 		}
-		if s.refuses() && !strings.Contains(text, "refuses") || s.grants() && !strings.Contains(text, "votes for") {
-			t.Errorf("%s&at=%d: %q omits the voter's decision", link, i, text)
+		if missing := s.omission(frame.Line); missing != "" {
+			t.Errorf("%s&at=%d: %q omits %s", link, i, text, missing)
 		}
 	}
 	require.Empty(t, f.steps, link)

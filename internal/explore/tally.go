@@ -6,13 +6,14 @@ import (
 	"slices"
 
 	"raftkv/cmd/raftkv/page"
+	"raftkv/internal/figure"
 )
 
 // Tally is what a server is counting: a candidate its votes, and a leader its followers' entries.
 type Tally struct {
 	Frame, Server int // it holds from this frame until the server's next tally
 
-	Votes    []int          `json:",omitzero"` // the servers whose votes a candidate has received, including itself
+	Votes    []int          `json:",omitzero"` // the voters whose votes a candidate has received, usually including itself
 	Progress map[int][2]int `json:",omitzero"` // a leader's nextIndex and matchIndex, by follower
 }
 
@@ -29,11 +30,11 @@ func (all *Tallies) Count(frame int, was, now page.Server, got page.Message, pro
 	case now.State != "candidate":
 	case was.State == now.State && was.Term == now.Term:
 		t.Votes = before.Votes
-		if got.Kind == "yes" && got.Term == now.Term && !slices.Contains(t.Votes, got.From) {
+		if got.Kind == "yes" && got.Term == now.Term && figure.IsVoter(now, got.From) && !slices.Contains(t.Votes, got.From) {
 			t.Votes = slices.Concat(t.Votes, []int{got.From})
-			sentence = fmt.Sprintf("That makes %d votes so far.", len(t.Votes))
+			sentence = tellVotes(len(t.Votes), len(now.OldVoters) > 0)
 		}
-	case now.VotedFor == now.ID:
+	case now.VotedFor == now.ID && figure.IsVoter(now, now.ID):
 		t.Votes = []int{now.ID}
 	}
 	if p, known := t.Progress[got.From]; known && got.Kind == "ack" && p[1] > before.Progress[got.From][1] {
@@ -45,6 +46,17 @@ func (all *Tallies) Count(frame int, was, now page.Server, got page.Message, pro
 		*all = append(*all, t)
 	}
 	return sentence
+}
+
+func tellVotes(votes int, joint bool) string {
+	text := fmt.Sprintf("That makes %d votes so far.", votes)
+	if votes == 1 {
+		text = "That is its first vote, because it is not a voter itself."
+	}
+	if joint {
+		text += " It needs a majority of both the old and the new voters."
+	}
+	return text
 }
 
 func (all *Tallies) latest(server int) Tally {

@@ -22,6 +22,7 @@ var (
 func TestManyRunsAreToldTruly(t *testing.T) {
 	// These need a leader that has been removed, a snapshot that conflicts with a longer log, and a planted bug.
 	rare := []string{"Server # is now the leader of term #, with # of # votes.", "Server # discards its entry # (term #, *).", "The rule “*” is broken: $"}
+	rare = append(rare, "That is its first vote, because it is not a voter itself.") // it needs a removed candidate
 	for i, n := range checkNarration(t, *randomRuns) {
 		assert.True(t, n > 0 || slices.Contains(rare, claims[i].sentence), "no run says %q", claims[i].sentence)
 	}

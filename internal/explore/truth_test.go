@@ -116,6 +116,16 @@ func (m moment) electorate(s page.Server) (ids []int) {
 	return ids
 }
 
+// votes returns those supporters of a candidate that are voters in its configuration.
+func (m moment) votes(s page.Server) (ids []int) {
+	for _, id := range m.supporters(s.ID, "yes", s.Term) {
+		if slices.Contains(m.electorate(s), id) || slices.Contains(s.OldVoters, id) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
 func among(ids, voters []int) int {
 	return len(slices.DeleteFunc(slices.Clone(ids), func(id int) bool { return !slices.Contains(voters, id) }))
 }
@@ -190,6 +200,9 @@ var claims = []struct {
 	{"Server # times out without having won term #.", func(m moment) bool {
 		return m.timedOut(m.n(1)) && m.was(m.n(1)).State == "candidate" && m.was(m.n(1)).Term == m.n(2)
 	}},
+	{"Server # resets its election timer, as it does at every heartbeat.", func(m moment) bool {
+		return m.message().Kind == "beat" && m.message().To == m.n(1) && m.now(m.n(1)).Timeout >= m.world().Now+149
+	}},
 	{"You fire server #’s election timer early.", func(m moment) bool { return m.order() == "timeout "+m.words[1] }},
 	{"Server # has won its pre-vote.", func(m moment) bool {
 		was := m.was(m.n(1))
@@ -223,8 +236,12 @@ var claims = []struct {
 	// Decisions.
 	{"That makes # votes so far.", func(m moment) bool {
 		s := m.now(m.message().To)
-		return s.State == "candidate" && len(m.supporters(s.ID, "yes", s.Term)) == m.n(1)
+		return s.State == "candidate" && len(m.votes(s)) == m.n(1)
 	}},
+	{"That is its first vote, because it is not a voter itself.", func(m moment) bool {
+		return slices.Equal(m.votes(m.now(m.message().To)), []int{m.message().From})
+	}},
+	{"It needs a majority of both the old and the new voters.", func(m moment) bool { return len(m.now(m.message().To).OldVoters) > 0 }},
 	{"Server # votes for server #.", func(m moment) bool {
 		return m.now(m.n(1)).VotedFor == m.n(2) && m.now(m.n(1)).Term == m.message().Term && m.message().From == m.n(2)
 	}},
@@ -384,7 +401,7 @@ func checkNarration(t *testing.T, runs int) []int {
 				require.False(t, slices.ContainsFunc(s.Log, func(e page.Entry) bool { return e.Repeated && !strings.Contains(e.Text, "=") }),
 					"only a write is skipped as a duplicate, in %s&at=%d", text, i)
 				if tally := m.tally(s.ID, i); s.State == "candidate" {
-					require.Equal(t, m.supporters(s.ID, "yes", s.Term), tally.Votes, "%s&at=%d", text, i)
+					require.Equal(t, m.votes(s), tally.Votes, "%s&at=%d", text, i)
 				} else {
 					require.True(t, tally.Votes == nil && (s.State == "leader" || len(tally.Progress) == 0), "%s&at=%d", text, i)
 				}

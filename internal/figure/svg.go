@@ -148,7 +148,10 @@ func (s *selection) svg(rows []Row) []byte {
 		} else {
 			above.note(i, r, s.server(r.Frame, r.Column))
 		}
-		heights[r.Frame], ends = above.y, append(ends, above.y)
+		ends = append(ends, above.y)
+		if r.Message == nil || !s.isEffect(r) { // a server has its new role before it sends anything
+			heights[r.Frame] = above.y
+		}
 	}
 	d.y = above.y + 10
 	s.lanes(d, heights, top)

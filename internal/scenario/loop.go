@@ -120,6 +120,7 @@ func (h *host) Send(messages []raft.Message) {
 
 func (h *host) Save(save raft.Save) error {
 	h.disk.save(save)
+	h.tracer.wrote(h.id)
 	return h.checker.AfterSave(h.id, save)
 }
 

@@ -192,8 +192,8 @@ func (p *parser) parseTraffic(words []string, do func(*world, link, selection) e
 	return p.parseLinks(words, func(w *world, l link) error { return do(w, l, what) })
 }
 
-// parseLinks reads links: 1->2, 1<->2 for both directions, 1->* for all other servers.
-func (p *parser) parseLinks(words []string, do func(*world, link) error) (func(*world) error, error) {
+// links reads links: 1->2, 1<->2 for both directions, 1->* for all other servers.
+func (p *parser) links(words []string) ([]link, error) {
 	if len(words) == 0 {
 		return nil, errors.New("between which servers? such as: 1->2, 1<->2, 1->*")
 	}
@@ -220,6 +220,15 @@ func (p *parser) parseLinks(words []string, do func(*world, link) error) (func(*
 				}
 			}
 		}
+	}
+	return links, nil
+}
+
+// parseLinks returns a statement that calls do with each link.
+func (p *parser) parseLinks(words []string, do func(*world, link) error) (func(*world) error, error) {
+	links, err := p.links(words)
+	if err != nil {
+		return nil, err
 	}
 	return func(w *world) error {
 		done := 0

@@ -62,13 +62,21 @@ func (p *parser) parseLine(number int, line string) error {
 	if text == "" {
 		return nil
 	}
-	do, err := p.parseStatement(strings.Fields(text))
+	words := strings.Fields(text)
+	do, err := p.parseStatement(words)
 	if err != nil {
 		return err
 	}
-	p.story.statements = append(p.story.statements, statement{number, text, do, p.above, strings.TrimSpace(beside)})
+	st := statement{line: number, text: text, do: do, above: p.above, beside: strings.TrimSpace(beside)}
+	switch words[0] {
+	case "cut":
+		st.cuts, err = p.links(words[1:])
+	case "heal":
+		st.heals, err = p.links(words[1:])
+	}
+	p.story.statements = append(p.story.statements, st)
 	p.above = ""
-	return nil
+	return err
 }
 
 // parseComment reads a line of the opening comment: first the title, then headers, such as

@@ -58,6 +58,7 @@ type statement struct {
 	do   func(*world) error
 
 	above, beside string // its comments
+	cuts, heals   []link // for the trace
 }
 
 // Play runs the story on servers made by newCore. If a line fails, the error names the line,

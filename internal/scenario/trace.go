@@ -24,14 +24,14 @@ func (s *Story) Trace(take func(trace.Line)) {
 			if !strings.HasPrefix(st.text, "deliver") {
 				t.now += tick
 			}
-			take(trace.Statement{At: t.now, Line: st.line, Text: st.text, Above: st.above, Beside: st.beside})
+			t.statement(st)
 		}
 		if err := w.perform(st); err != nil {
 			take(trace.Verdict{At: t.now, Failure: st.text, Text: err.Error()})
 			return
 		}
 		if isQuestion { // the trace has only what is true
-			take(trace.Statement{At: t.now, Line: st.line, Text: st.text, Above: st.above, Beside: st.beside})
+			t.statement(st)
 		}
 		for _, added := range w.servers[servers:] {
 			w.note(added, "starts")
@@ -46,6 +46,26 @@ type tracer struct {
 	now      time.Duration
 	messages uint64
 	waiting  map[raft.ServerID][]uint64 // the messages in each server's inbox
+}
+
+func (t *tracer) statement(st statement) {
+	t.take(trace.Statement{
+		At: t.now, Line: st.line, Text: st.text, Above: st.above, Beside: st.beside,
+		Cuts: pairs(st.cuts), Heals: pairs(st.heals),
+	})
+}
+
+func pairs(links []link) (all [][2]int) {
+	for _, l := range links {
+		all = append(all, [2]int{int(l.from), int(l.to)})
+	}
+	return all
+}
+
+func (t *tracer) wrote(id raft.ServerID) {
+	if t != nil {
+		t.take(trace.Write{At: t.now, Server: id})
+	}
 }
 
 // sent returns the number of the message.
@@ -78,6 +98,7 @@ func (t *tracer) stepped(r *trace.Record, c core.Core) {
 	}
 	step := trace.NewStep(r, 0, trace.Command)
 	step.At, step.Down, step.Progress = t.now, r.Note == "crash", trace.ProgressOf(c)
+	step.Configuration = trace.ConfigurationOf(c)
 	if _, ok := r.Event.(raft.Message); ok {
 		step.Message, t.waiting[r.Server] = t.waiting[r.Server][0], t.waiting[r.Server][1:]
 	} else if step.Down {

@@ -236,6 +236,7 @@ func (h host) Save(save raft.Save) error {
 	if err := h.n.disk.save(save); err != nil {
 		return err
 	}
+	h.s.tracer.wrote(h.n)
 	if h.n.realDisk == nil {
 		h.s.check(h.s.checker.AfterSave(h.n.id, save))
 	}
@@ -304,7 +305,9 @@ func (s *simulation) diskFailed(n *node, err error) {
 
 func (s *simulation) setTimers(n *node, changes raft.Timers) {
 	n.loop.Timing = s.timers(n)
-	n.loop.SetTimers(s.now(), n.clock.pcg.Uint64(), changes)
+	random := n.clock.pcg.Uint64()
+	n.loop.SetTimers(s.now(), random, changes)
+	s.tracer.setElectionTimer(n, random, changes[raft.ElectionTimer])
 	s.watchTimers(n)
 }
 

@@ -6,6 +6,7 @@ import (
 	"raftkv/internal/trace"
 	"raftkv/kvservice/store"
 	"raftkv/raft"
+	"raftkv/raft/loop"
 	"raftkv/rafttest/lincheck"
 )
 
@@ -61,6 +62,7 @@ func (w *tracer) stepped(n *node, message uint64) {
 	line := trace.NewStep(&w.s.record, message, describeCommand)
 	if line.Down = !n.up; n.up {
 		line.Progress = trace.ProgressOf(n.core)
+		line.Configuration = trace.ConfigurationOf(n.core)
 	}
 	w.take(line)
 	if n.up {
@@ -120,6 +122,27 @@ func (w *tracer) compareLog(n *node) {
 		line.Entries = append(line.Entries, trace.Entry{Term: e.Term, Text: text})
 	}
 	w.logs[n.id] = known
+	w.take(line)
+}
+
+func (w *tracer) wrote(n *node) {
+	if w != nil {
+		w.take(trace.Write{At: w.s.now(), Server: n.id})
+	}
+}
+
+// setElectionTimer writes a change of a server's election timer. random is what the server's loop was given.
+func (w *tracer) setElectionTimer(n *node, random uint64, change raft.TimerChange) {
+	if w == nil || change.Action == raft.LeaveTimer {
+		return
+	}
+	line := trace.Timer{At: w.s.now(), Server: n.id}
+	if change.Action == raft.RestartTimer {
+		// A loop reports only its earliest deadline, so ask one that has no other timer.
+		alone := loop.Loop{Timing: n.loop.Timing}
+		alone.SetTimers(line.At, random, raft.Timers{raft.ElectionTimer: change})
+		line.Due = alone.Due()
+	}
 	w.take(line)
 }
 

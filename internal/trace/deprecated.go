@@ -51,6 +51,10 @@ func unmarshal(text []byte) (Line, error) {
 		return parse[Step](text)
 	case "log":
 		return parse[Log](text)
+	case "write":
+		return parse[Write](text)
+	case "timer":
+		return parse[Timer](text)
 	case "send":
 		return parse[Send](text)
 	case "arrive":

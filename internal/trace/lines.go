@@ -72,6 +72,22 @@ type Step struct {
 	// A file does not have these fields.
 	Sends    []raft.Message `json:"-"` // what the step has decided to send, although it may leave later; nil if that is unknown
 	Progress map[int][2]int `json:"-"` // a leader's nextIndex and matchIndex, by follower
+
+	Configuration raft.Configuration `json:"-"` // of a server of package raft; unlike Voters, it is not drawn
+}
+
+// Write says that a server's term, vote and whole log have reached its disk. The messages that have waited
+// for the write follow, and only then the step in which the server learns of it.
+type Write struct {
+	At     time.Duration
+	Server raft.ServerID
+}
+
+// Timer says that a server has restarted or stopped its election timer.
+type Timer struct {
+	At     time.Duration
+	Server raft.ServerID
+	Due    time.Duration `json:",omitempty"` // when it will fire; 0 if it is stopped
 }
 
 // Log says that the last step has changed a server's log. Entries replace everything from index
@@ -195,7 +211,8 @@ type Statement struct {
 	Line int
 	Text string
 
-	Above, Beside string `json:"-"` // the story's comments on this line
+	Above, Beside string   `json:"-"` // the story's comments on this line
+	Cuts, Heals   [][2]int `json:"-"` // the links that it cuts or heals, each as sender and receiver
 }
 
 // Verdict is the last line: how the run has ended.
@@ -211,6 +228,8 @@ type Verdict struct {
 func (Run) kind() string       { return "run" }
 func (Step) kind() string      { return "step" }
 func (Log) kind() string       { return "log" }
+func (Write) kind() string     { return "write" }
+func (Timer) kind() string     { return "timer" }
 func (Send) kind() string      { return "send" }
 func (Arrive) kind() string    { return "arrive" }
 func (Call) kind() string      { return "call" }
@@ -251,6 +270,14 @@ func ProgressOf(c core.Core) map[int][2]int {
 		}
 	}
 	return progress
+}
+
+// ConfigurationOf returns the value of Step.Configuration.
+func ConfigurationOf(c core.Core) raft.Configuration {
+	if cm, ok := c.(*raft.ConsensusModule); ok {
+		return cm.Configuration()
+	}
+	return raft.Configuration{}
 }
 
 // NewSend returns the line for a message.

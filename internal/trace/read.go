@@ -28,7 +28,7 @@ var readers = map[string]func([]byte) (Line, error){
 	Run{}.kind(): read[Run], Step{}.kind(): read[Step], Log{}.kind(): read[Log], Send{}.kind(): read[Send], Arrive{}.kind(): read[Arrive],
 	Call{}.kind(): read[Call], Attempt{}.kind(): read[Attempt], Effect{}.kind(): read[Effect], Answer{}.kind(): read[Answer],
 	Fault{}.kind(): read[Fault], FaultEnd{}.kind(): read[FaultEnd], Statement{}.kind(): read[Statement], Verdict{}.kind(): read[Verdict],
-	Network{}.kind(): read[Network], Note{}.kind(): read[Note],
+	Network{}.kind(): read[Network], Note{}.kind(): read[Note], Write{}.kind(): read[Write], Timer{}.kind(): read[Timer],
 }
 
 func read[L Line](data []byte) (Line, error) {

@@ -1,6 +1,7 @@
 package viewer
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -89,6 +90,11 @@ func (r *recording) endExchange() {
 		r.Frames[x.frame].Line.Text += fmt.Sprintf(" Server %d votes for server %d.", r.label(x.Was.ID), r.label(x.From))
 	} else if why := x.Rejection(); why != "" {
 		r.Frames[x.frame].Line.Text += fmt.Sprintf(" Server %d %s.", r.label(x.Was.ID), why)
+	}
+	if what := x.Overwrite(); what != "" {
+		line := r.Frames[x.frame].Line
+		line.Text += fmt.Sprintf(" Server %d %s.", r.label(x.Was.ID), what)
+		line.Turn, line.Dull = cmp.Or(line.Turn, "overwritten"), false
 	}
 }
 

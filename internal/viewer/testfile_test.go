@@ -67,7 +67,7 @@ func TestDamagedFilesOfTests(t *testing.T) {
 	const head = `{"Kind":"rafttest","Servers":3}` + "\n"
 	for text, says := range map[string]string{
 		`{"Kind":"rafttest","Servers":-1}`:           "cannot have -1 servers",
-		head:                                         "no step",
+		head:                                         "no server activity",
 		head + `{"Kind":"step","Ser`:                 "event 1",
 		head + `{"Kind":"step","Server":4}`:          "no server 4",
 		head + `{"Kind":"step","Server":1,"Kept":2}`: "with 2 entries",

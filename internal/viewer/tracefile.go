@@ -47,7 +47,7 @@ func (v Viewer) traceFile() (explore.Run, error) {
 		r.take(line)
 	}
 	if len(r.steps) == 0 {
-		return explore.Run{}, fmt.Errorf("%s has no step of a server, so there is nothing to show", v.Trace)
+		return explore.Run{}, fmt.Errorf("%s records no server activity, so there is nothing to show", v.Trace)
 	}
 	return r.finish(), nil
 }

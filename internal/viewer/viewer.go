@@ -7,6 +7,7 @@
 //	recording.go  a story, or a seed of the simulator, as frames
 //	statements.go the lines of a story, as sentences and boxes
 //	exchange.go   what a server refuses or ignores in such a run
+//	cuts.go writes.go timers.go   its cut links, disk writes and election timers
 //	clients.go    the calls of clients in such a run
 //	tracefile.go  the same for the trace of a test or of a check
 //	figures.go    which run each picture of the chapters shows
