@@ -233,9 +233,9 @@ func (v *visitor) end(call page.Call, t *tab, got answer, final bool) {
 			text = fmt.Sprintf("The store has already seen %s, so it did not execute it again.", showRequest(id, r.number))
 		case text != "":
 		case v.recorder.world.Servers[call.Server-1].State == "follower":
-			text = fmt.Sprintf("Done. Server %d forwarded the %s to the leader, and a majority of the servers have it on disk.", call.Server, verb)
+			text = fmt.Sprintf("Done. Server %d forwarded the %s to the leader, and a %s have it on disk.", call.Server, verb, majorityText(v.recorder.world))
 		default:
-			text = fmt.Sprintf("Done. A majority of the servers have the %s on disk, so it is committed.", verb)
+			text = fmt.Sprintf("Done. A %s have the %s on disk, so it is committed.", majorityText(v.recorder.world), verb)
 		}
 		if call.Attempts > 1 && final {
 			text += fmt.Sprintf(" It took %d attempts and %.0f ms.", call.Attempts, now.Ended-now.Began)
