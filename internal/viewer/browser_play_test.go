@@ -12,6 +12,11 @@ import (
 // playThrough presses Play and skips its waits. It returns the frames at which Play has waited, and the
 // least time per letter that it has left for a sentence.
 func (b *browser) playThrough() (frames []any, perLetter float64) {
+	b.playWithoutWaits()
+	return b.run(`waits.map(w => w[0])`).([]any), b.run(`Math.min(...waits.map(w => w[1]))`).(float64)
+}
+
+func (b *browser) playWithoutWaits() {
 	b.run(`window.waits = []; window.realTimeout ??= setTimeout
 		setTimeout = (f, ms) => {
 			if (f === play) waits.push([at(), ms / $(told(mine.frames[at()]) ? 'said' : 'comment').textContent.length])
@@ -19,7 +24,6 @@ func (b *browser) playThrough() (frames []any, perLetter float64) {
 		}; 0`)
 	b.click("#play")
 	b.await(`!playing`)
-	return b.run(`waits.map(w => w[0])`).([]any), b.run(`Math.min(...waits.map(w => w[1]))`).(float64)
 }
 
 func TestBrowserPlayGoesSentenceBySentence(t *testing.T) {
