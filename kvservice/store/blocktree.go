@@ -6,7 +6,7 @@ import (
 )
 
 // You can skip this file and items.go. Together they are an ordered map. A million keys with
-// values of 100 bytes take 128 MiB here, and 173 MiB in a map of package btree.
+// values of 100 bytes take 128 MiB here, and 173 MiB in a map of package tidwall/btree.
 
 // blockTree is an ordered map from keys to blocks: a B+ tree, with all blocks in the
 // lowest nodes. Several trees can share nodes and blocks. Each node and block has an
@@ -19,7 +19,8 @@ type blockTree struct {
 
 // owner is compared by its address.
 type owner struct {
-	large string // of a block that has a large value, see largeBlock
+	large   string   // of a block that has a large value, see largeBlock
+	growing *growing // the memory of large, if an append has made it
 }
 
 // node has children or, in the lowest level, blocks. keys[i] is the lowest key in
