@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	jsonv2 "github.com/go-json-experiment/json"
+	nextjson "github.com/go-json-experiment/json/v1" // behaves like Go 1.27's encoding/json
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
@@ -32,4 +33,35 @@ func TestBinaryWriteSurvivesJSON(t *testing.T) {
 	var loaded kvclient.Write
 	require.NoError(t, jsonv2.Unmarshal(must(jsonv2.Marshal(saved)), &loaded))
 	require.Equal(t, saved, loaded)
+}
+
+func TestNamedFieldsSurviveTheStandardLibrary(t *testing.T) {
+	requireRoundTrip(t, pendingWrite{
+		Identity: kvclient.Identity{ClientID: "ann", RequestID: 2, AckedThrough: 1},
+		Write:    kvclient.Write{Op: kvclient.OpAppend, Key: "k", Value: "v"},
+	})
+}
+
+func TestDecodingIntoAWriteThatHasFields(t *testing.T) {
+	input := []byte(`{"Op":"cas","Key":"k","Value":"v"}`)
+	preset := kvclient.Write{IdempotencyKey: "order-7", CompareValue: "old"}
+	merged := kvclient.Write{Op: kvclient.OpCAS, Key: "k", Value: "v", IdempotencyKey: "order-7", CompareValue: "old"}
+
+	w := preset
+	require.NoError(t, json.Unmarshal(input, &w))
+	require.Equal(t, merged, w)
+
+	w = preset
+	require.NoError(t, nextjson.Unmarshal([]byte(`{"Op":"cas","Key":"k","Value":"dg==","Encoding":"base64"}`), &w))
+	require.Equal(t, merged, w)
+
+	// A loop that reads many writes into one variable must not give one write the key of another.
+	w = preset
+	require.NoError(t, jsonv2.Unmarshal(input, &w))
+	require.Equal(t, kvclient.Write{Op: kvclient.OpCAS, Key: "k", Value: "v"}, w)
+}
+
+func TestEmptyBatchOperationIsAnError(t *testing.T) {
+	_, err := nextjson.Marshal(api.BatchOperation{})
+	require.ErrorContains(t, err, "an operation needs a request")
 }
