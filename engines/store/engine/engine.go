@@ -14,6 +14,7 @@ import (
 	"encoding/gob"
 	"errors"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
@@ -143,7 +144,8 @@ func (b *Base) take() (commands [][]byte, writes []write, reads []func(raft.Answ
 		}
 		commands, size = append(commands, w.command), size+len(w.command)
 	}
-	writes, reads = b.writes[:len(commands)], b.reads
+	writes, reads = slices.Clone(b.writes[:len(commands)]), b.reads
+	clear(b.writes[:len(commands)]) // the rest of the queue would keep these commands in memory
 	b.writes, b.bytes, b.reads = b.writes[len(commands):], b.bytes-size, nil
 	return commands, writes, reads
 }
