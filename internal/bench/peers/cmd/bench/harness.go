@@ -105,6 +105,8 @@ type cluster struct {
 	fleet *fleet.Fleet
 	dir   string
 	distance
+
+	filled bool // every key has a value
 }
 
 // setup is how a cluster differs from the usual one.

@@ -9,7 +9,7 @@ import (
 )
 
 // pageDefaults are the flag defaults of the command `bench page`, which measures the figures for
-// docs/performance.md. They differ from the usual defaults so that the command ends within 25
+// docs/performance.md. They differ from the usual defaults so that the command ends within 30
 // minutes.
 var pageDefaults = map[string]string{
 	"contenders":   "etcd,hashi-wal-calm,dragon,raftkv,raftkv-tls",
@@ -21,7 +21,7 @@ var pageDefaults = map[string]string{
 	"kills":        "3",
 	"after":        "500ms",
 	"scale":        "--seconds 3s --sizes 100000,2000000,10000000 --remembered 250000 large expiry idempotency growth",
-	"limit":        "24m30s",
+	"limit":        "29m30s",
 }
 
 // part is one group of measurements of `bench page`.

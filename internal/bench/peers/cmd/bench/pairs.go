@@ -117,6 +117,9 @@ func (h *harness) pair(ctx context.Context, clusters [2]*cluster, k kind, durati
 		if err != nil {
 			return pair{}, err
 		}
+		if err := h.fillFor(ctx, c, k, leader); err != nil {
+			return pair{}, err
+		}
 		s, err := dial(c, k, leader)
 		if err != nil {
 			return pair{}, err

@@ -54,9 +54,32 @@ func (k kind) op() requests.Op {
 
 // newLoad returns the requests of a kind on a new session.
 func (h *harness) newLoad(s requests.Session, k kind) *requests.Load {
-	l := requests.New(s, k.op(), k.clients, h.options.keys, h.options.valueBytes)
+	op := k.op()
+	if op == requests.Get {
+		op = requests.Find // a get that finds nothing is cheaper, so it must not count
+	}
+	l := requests.New(s, op, k.clients, h.options.keys, h.options.valueBytes)
 	l.Documents = strings.HasSuffix(k.name, documents)
 	return l
+}
+
+// fillFor puts every key before a cluster's first gets.
+func (h *harness) fillFor(ctx context.Context, c *cluster, k kind, leader int) error {
+	if k.op() != requests.Get || c.filled {
+		return nil
+	}
+	op := requests.Batch
+	if h.options.valueBytes*requests.BatchSize > 1<<20 { // too large for one request to etcd
+		op = requests.Put
+	}
+	s, err := c.Dial(c.place, fillClients[op], leader, requestTimeout)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	requests.New(s, op, fillClients[op], h.options.keys, h.options.valueBytes).Fill(ctx)
+	c.filled = true
+	return pause(ctx, time.Second) // the puts can have started a snapshot
 }
 
 // parseKinds reads a list such as put@1/64,get@64.
@@ -174,6 +197,9 @@ func (h *harness) round(ctx context.Context, number int, name string, of race) e
 func (h *harness) rate(ctx context.Context, c *cluster, k kind, duration time.Duration) (rate, error) {
 	leader, err := c.leader(ctx)
 	if err != nil {
+		return rate{}, err
+	}
+	if err := h.fillFor(ctx, c, k, leader); err != nil {
 		return rate{}, err
 	}
 	s, err := dial(c, k, leader)
