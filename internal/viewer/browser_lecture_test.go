@@ -59,7 +59,7 @@ func TestBrowserAHeartbeatRefillsTheArc(t *testing.T) {
 		require.Equal(t, "1", b.run(`String(resets.length)`), link)
 		server := b.run(`resets[0].Line.Text.match(/(Server \d) resets/)[1]`)
 		arc := func() any {
-			return b.run(`parseFloat(document.querySelector('.timer[aria-label^="%s"] .arc').getAttribute('stroke-dasharray'))`, server)
+			return b.run(`parseFloat(document.querySelector('.ring[aria-label^="%s"] .timer').getAttribute('stroke-dasharray'))`, server)
 		}
 		b.run(`jump(resets[0])`)
 		require.InDelta(t, 1, arc(), 0, link)
