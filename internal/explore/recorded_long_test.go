@@ -175,7 +175,13 @@ var stepClaims = map[string]func(s step) bool{
 		return int(as[raft.AppendEntriesReply](s.got.Body).MatchIndex+as[raft.InstallSnapshotReply](s.got.Body).MatchIndex) == s.n(1)
 	},
 	"The leader lowers that follower’s nextIndex to #": func(s step) bool {
-		probe, probes := s.reply().(raft.AppendEntriesArgs)
+		var last raft.Body // a round of heartbeats for a read can precede the probe
+		for _, m := range s.now.Sends {
+			if m.To == s.got.From {
+				last = m.Body
+			}
+		}
+		probe, probes := last.(raft.AppendEntriesArgs)
 		return s.now.Progress[int(s.got.From)][0] == s.n(1) && (!probes || int(probe.PrevLogIndex)+len(probe.Entries) == s.n(1)-1)
 	},
 	"keeps entr* #: nothing in the message conflicts": func(s step) bool { return s.was.Last == s.now.Last && int(s.now.Last) == s.n(2) },

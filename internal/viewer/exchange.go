@@ -38,6 +38,9 @@ func (r *recording) server(id int) page.Server {
 
 // beginExchange notes the message that a step handles. It must be called before the step is recorded.
 func (r *recording) beginExchange(l trace.Step) {
+	if l.Term != r.steps[l.Server].Term { // a timeout can begin a term too
+		delete(r.rounds, int(l.Server))
+	}
 	body, known := r.bodies[l.Message]
 	if !known || r.scripted { // a check's script labels its messages itself
 		return
@@ -46,9 +49,6 @@ func (r *recording) beginExchange(l trace.Step) {
 	r.exchange = &exchange{figure.Exchange{Was: r.server(id), From: r.messages[l.Message].From, Message: body, Round: r.rounds[id]}, len(r.Frames), l.Sends != nil}
 	if i := slices.IndexFunc(l.Sends, func(m raft.Message) bool { return int(m.To) == r.exchange.From }); i >= 0 {
 		r.exchange.Reply = l.Sends[i].Body
-	}
-	if l.Term != r.steps[l.Server].Term {
-		r.rounds[id] = 0
 	}
 	if args, ok := body.(raft.AppendEntriesArgs); ok && args.Term == l.Term {
 		r.rounds[id] = max(r.rounds[id], args.Round)

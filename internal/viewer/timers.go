@@ -13,10 +13,10 @@ type timers struct {
 	toldReset bool                      // a sentence has said that a heartbeat resets the timer
 }
 
-// timeout returns the value of page.Server.Timeout after a step. A leader or a learner starts no election.
+// timeout returns the value of page.Server.Timeout after a step. A new leader's timer is stopped only after
+// its disk write, but it can no longer start an election.
 func (t *timers) timeout(step trace.Step) float64 {
-	hasNoVote := len(step.Configuration.Voters) > 0 && !step.Configuration.IsVoter(step.Server)
-	if step.State == "leader" || hasNoVote {
+	if step.State == "leader" {
 		return 0
 	}
 	return t.due[step.Server]
