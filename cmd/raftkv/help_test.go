@@ -152,6 +152,10 @@ func TestAFirstGuessGetsTheNextStep(t *testing.T) {
 		"get k -o json":        "use -w json",
 		"status --output=json": "use -w json",
 		"serve --json":         "usage: raftkv serve",
+		"GET a":                "did you mean get?",
+		"member LIST":          "did you mean list?",
+		"put k v --tll 5s":     "--tll; see `raftkv put --help`",
+		"put k --oops":         "put -- before it",
 		"put k -oops":          "put -- before it",
 	} {
 		got := runOffline(t, strings.Fields(line)...)

@@ -31,7 +31,7 @@ func (c *Checker) checkSave(s *server, before raft.Status, changed raft.Index, s
 		return s.violates(Durability, "is in term %d with vote %d, but saves term %d with vote %d",
 			now.Term, now.VotedFor, save.CurrentTerm, save.VotedFor)
 	case changed != 0 && save.Reset.Index == 0 && (save.FirstIndex == 0 || save.FirstIndex > changed):
-		return s.violates(Durability, "changed its log from index %d, but saves it from index %d", changed, save.FirstIndex)
+		return s.violates(Durability, "changed its log at index %d, but does not save that change (Save.FirstIndex is %d)", changed, save.FirstIndex)
 	case save.FirstIndex != 0 && save.FirstIndex-1+raft.Index(len(save.Entries)) != s.log.last():
 		return s.violates(Durability, "saves %d entries from index %d, but its log ends at %d", len(save.Entries), save.FirstIndex, s.log.last())
 	}

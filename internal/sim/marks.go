@@ -25,7 +25,7 @@ func (s *simulation) checkMarks(n *node, c *store.Command, answer *replica.Answe
 		switch e := (recordedWrite{answer.At.Index, id}); {
 		case id.RequestID == 0:
 		case a.Result.Duplicate && !recorded:
-			s.fail("answer", "server %d marks the refusal %s as a duplicate, although it is not recorded", n.id, a.Result.Status)
+			s.fail("answer", "server %d refuses a request with %s and sets Duplicate, but the store never records such a refusal, so it cannot be a repeated result", n.id, a.Result.Status)
 		case a.Result.Duplicate || !recorded:
 		case s.toldFirst[e]:
 			s.fail("answer", "server %d tells a second copy of request %d of client %q that it was the first", n.id, id.RequestID, id.ClientID)
