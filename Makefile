@@ -17,10 +17,14 @@ long:
 fuzz:
 	RUNS=1000000 .ci/run fuzz
 
-# The lines of internal/scenario/testdata/breaks.md that turn red, and the tables of docs/.
+# Everything that is generated and safe to overwrite. The list of sources comes first, because the tests do not
+# compile while it names a removed file. The failing lines in breaks.md come last, because they take minutes.
 gen:
-	go test -tags long -count=1 -timeout 30m -run TestBreaks ./internal/scenario -update
+	.ci/sources write
+	go test -count=1 ./kvservice -run TestOpenAPIIsCurrent -update
+	go test -count=1 ./internal/viewer -run TestFigures -update
 	go test -count=1 ./internal/bugs -run TestTable -update
+	go test -tags long -count=1 -timeout 30m -run TestBreaks ./internal/scenario -update
 
 # Archives of both programs for Linux, macOS and Windows, in dist/.
 dist:
