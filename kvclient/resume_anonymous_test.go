@@ -57,7 +57,8 @@ func TestResumeWithoutIdentitySendsOnlyWhatIsSafe(t *testing.T) {
 		plain := kvclient.Write{Op: kvclient.OpAppend, Key: "k", Value: "v"}
 		check := kvclient.Write{Op: kvclient.OpCheck, Key: "lock", IfVersion: held}
 		renew := kvclient.Write{Op: kvclient.OpRenew, Key: "lock", IfVersion: held, TTLMillis: 60_000}
-		for _, w := range []kvclient.Write{plain, txn(plain), txn(check, plain), txn(renew, plain)} {
+		noDelete := kvclient.Write{Op: kvclient.OpDelete, Key: "absent", IfVersion: absent}
+		for _, w := range []kvclient.Write{plain, txn(plain), txn(check, plain), txn(renew, plain), txn(noDelete, plain)} {
 			_, err := kv.Resume(ctx, kvclient.Identity{}, w)
 			requireNotResumed(t, err)
 		}
@@ -66,6 +67,7 @@ func TestResumeWithoutIdentitySendsOnlyWhatIsSafe(t *testing.T) {
 			{Op: kvclient.OpAppend, Key: "a", IdempotencyKey: "order-7"},
 			{Op: kvclient.OpAppend, Key: "b", IfVersion: absent},
 			txn(plain, kvclient.Write{Op: kvclient.OpPut, Key: "c", IfVersion: absent}),
+			{Op: kvclient.OpCAS, Key: "d", ExpectAbsent: true},
 			txn(check), txn(renew), renew,
 		} {
 			_, err := kv.Resume(ctx, kvclient.Identity{}, w)
