@@ -78,6 +78,7 @@ func TestFigure2(t *testing.T) {
 	rows := map[string][]string{} // label: stories
 	zoo := map[string]string{}    // label of a rule: what fails without it, with links into the zoo
 	rule := regexp.MustCompile(`^\| ([A-Z]+-[0-9]+) \|[^|]*\|[^|]*\| ([^|]*) \| ([^|]*) \|$`)
+	storyLink := regexp.MustCompile(`\[([^\]]+)\]\(stories/([^)]+)\)`)
 	pitfall := regexp.MustCompile(`^\| ([A-Z]+-[0-9]+) \|[^|]*\| ([^|]*) \|$`)
 	for _, line := range strings.Split(textOf(t, figure2Page), "\n") {
 		m := rule.FindStringSubmatch(line)
@@ -87,7 +88,12 @@ func TestFigure2(t *testing.T) {
 			continue
 		}
 		require.NotContains(t, rows, m[1], "%s has two rows", m[1])
-		rows[m[1]] = strings.Fields(m[len(m)-1])
+		var stories []string
+		for _, link := range storyLink.FindAllStringSubmatch(m[len(m)-1], -1) {
+			assert.Equal(t, link[1]+".txt", link[2], "%s: a link leads elsewhere than it says", m[1])
+			stories = append(stories, link[2])
+		}
+		rows[m[1]] = stories
 	}
 
 	// Every bug of a rule is in the zoo, and a story of that rule is what catches it.
