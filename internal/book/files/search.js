@@ -68,7 +68,7 @@ function judge (section, query) {
 // words in a row is a search for a substring.
 const spaced = text => ` ${stemsOf(text).join(' ')} `
 
-// stemmed returns the stems of a section. Its names are its heading, and the terms and questions in bold.
+// stemmed returns the stems of a section. Its names are its heading, and the terms in bold.
 const stemmed = section => section.stems ??= {
   page: spaced(section.Page), names: [section.Title, ...section.Terms ?? []].map(spaced), paragraphs: section.Text.split('\n').map(spaced), code: spaced(section.Code ?? '')
 }
