@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"raftkv/api"
 )
 
 func appendToKey(s *DataStore, key, more string) (before string) {
@@ -79,4 +81,15 @@ func TestParseIntegerAgreesWithTheLibrary(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestOnlyAnAppendCountsTheOldValueTowardsTheLimit(t *testing.T) {
+	settings := DefaultSettings()
+	settings.ValueBytes = 4
+	l := newLogWith(t, settings)
+	l.set("k", "1234")
+	l.set("k", "abc")
+	require.Equal(t, api.StatusTooLarge, l.apply(appending("ann", 1, "k", "de")).Status)
+	require.Equal(t, api.StatusOK, l.apply(appending("ann", 2, "k", "d")).Status)
+	require.Equal(t, "abcd", l.get("k"))
 }
