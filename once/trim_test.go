@@ -8,7 +8,8 @@ import (
 
 func TestSessionDoesNotKeepItsLargestArray(t *testing.T) {
 	request := func(table *Table[text], id string, number, acked uint64) {
-		table.Do(&Request{ID: id, Number: number, AckedThrough: acked}, func() text { return "v" })
+		_, verdict := table.Do(&Request{ID: id, Number: number, AckedThrough: acked}, func() text { return "v" })
+		require.Contains(t, []Verdict{First, Repeated}, verdict)
 	}
 	for name, afterwards := range map[string]func(*Table[text]){
 		"another client writes": func(table *Table[text]) { request(table, "other", 2, 1) },
@@ -41,7 +42,10 @@ func TestSteadyBatchesReuseTheirArrays(t *testing.T) {
 		for _, id := range []string{"ann", "bob"} {
 			table.Advance(0)
 			for n := range uint64(batch) {
-				table.Do(&Request{ID: id, Number: acked + n + 1, AckedThrough: acked}, func() text { return "v" })
+				request := Request{ID: id, Number: acked + n + 1, AckedThrough: acked}
+				if _, verdict := table.Do(&request, func() text { return "v" }); verdict != First {
+					t.Fatal(verdict)
+				}
 			}
 		}
 		acked += batch
