@@ -120,6 +120,18 @@ func TestLabFolderBesideAnEditedPart(t *testing.T) {
 	}
 }
 
+// The student may have begun in the lab folder, and finished in the clone.
+func TestUnfinishedLabBesideAnEditedPartIsAGuess(t *testing.T) {
+	tk := takerOf(t, "part1")
+	dir := tk.lab.Dir + "/"
+	clone := repositoryFiles(t, tk.root).and(signed(tk, "finished here").in(dir))
+	begun := tree(tk.given).and(tree{"election.go": signed(tk, "begun here")["election.go"]})
+	w, err := takeOnly(t, tk, clone.and(begun.in("mine/"+dir)).in("ada/"))
+	require.NoError(t, err)
+	require.Equal(t, begun["election.go"], w.files["election.go"])
+	require.Regexp(t, "a guess: part1-election is edited and more complete", w.remarks)
+}
+
 func TestOwnLabsFolderIsNotAClone(t *testing.T) {
 	tk := takerOf(t, "part1")
 	mine := signed(tk, "mine")
