@@ -28,6 +28,9 @@ read_unit() {
 	exec_start=$(printf '%s\n' "$unit" "$drop_ins" | join_continued_lines | grep '^ *ExecStart *=' | tail -n 1)
 	directory=$(flag_value --data)
 	other_directory=''
+	if printf '%s\n' "$unit" "$drop_ins" | join_continued_lines | grep -Eq '/var/lib/raftkv/?:/'; then
+		return 0 # the server sees /var/lib/raftkv under another name, as with BindPaths
+	fi
 	case $directory in
 	*'$'* | *%*) ;; # only systemd knows what this expands to
 	/*) other_directory=$(on "$1" "if_not_data '$directory'") ;;
@@ -66,7 +69,10 @@ check_own_address() {
 # check_other_directory ADDRESS server|cluster ID refuses if $other_directory holds data, except that of the server or
 # cluster that we are setting up. retire does not empty that directory, so the new server could not start.
 check_other_directory() {
-	[ -n "$other_directory" ] || return 0
+	case $other_directory in
+	'') return 0 ;;
+	/var/lib/raftkv/*) return 0 ;; # retire sets a subfolder aside with everything else
+	esac
 	owner=$(on "$1" "identity $2 '$other_directory'")
 	if [ -n "$owner" ] && [ "$owner" != "$3" ]; then
 		refuse "the unit for $1 keeps its data in $other_directory, which holds $2 $owner, but the scripts can only" \

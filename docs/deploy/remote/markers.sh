@@ -40,7 +40,7 @@ RETIRED=/var/lib/raftkv-retired
 describe() {
 	cat "$DATA/identity" "$UNFINISHED" "$RESTORES" "$WAY_BACK" "$MOVED" 2>/dev/null || true
 	echo "retired $(identity server "$RETIRED")"
-	if has_files; then
+	if each_file basename -a | grep -qv '^\.'; then # a hidden file, such as .keep, is not a server's data
 		echo "data present"
 	fi
 	if disk_is_missing; then
