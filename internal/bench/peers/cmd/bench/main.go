@@ -35,7 +35,7 @@ import (
 const usage = `usage: bench MEASURE [flags]
 
   all        disk, rates, watches, failover, syncs and recovery
-  page       the figures of docs/performance.md, in 24 minutes; with other defaults, see page.go
+  page       the figures of docs/performance.md, within 30 minutes; with other defaults, see page.go
   quick      disk and rates, with fewer contenders, in about four minutes
   rates      requests per second, latency, CPU of servers and client
   pairs      the first contender divided by each other one, in quick turns
