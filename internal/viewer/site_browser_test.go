@@ -181,7 +181,7 @@ func testChapter(t *testing.T, b *browser, address string) {
 	require.Regexp(t, `(?s)^func \(cm \*ConsensusModule\) startElection.*\n\t.*}$`, copied(".solution .copy"))
 	b.picture("unfolded")
 	b.visit(address + "docs/cli.html")
-	require.Equal(t, "raftkv put greeting hello\nraftkv get greeting", copied(`[data-copy^="raftkv put greeting"] + .copy`))
+	require.Equal(t, "raftkv put greeting hello\nraftkv append greeting ', world'\nraftkv get greeting", copied(`[data-copy^="raftkv put greeting"] + .copy`))
 	b.window(390, 800)
 	b.run(`document.activeElement.scrollIntoView({ block: 'center' })`)
 	b.picture("copy-phone")
