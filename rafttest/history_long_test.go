@@ -96,4 +96,22 @@ func TestAWrongHistoryCanBeUndecided(t *testing.T) {
 	err := c.Linearizable()
 	require.ErrorIs(t, err, lincheck.ErrUndecided)
 	require.ErrorContains(t, err, "undecided: the order of the log does not explain")
+	require.ErrorContains(t, err, "request 1 of client 61, get(x)\n\tgot:  no such key\n\twant: a value of 90")
+	require.ErrorContains(t, err, "does not prove")
+	require.Less(t, len(err.Error()), 1000)
+}
+
+func TestThirtyThousandCallsOnOneKeyAreLinearizable(t *testing.T) {
+	c := rafttest.NewKV(t, 3, part7.NewService)
+	for i := range 30 {
+		c.Go(func() {
+			client := c.Client()
+			for n := range 500 {
+				client.Get("x")
+				client.Put("x", fmt.Sprint(i, "-", n))
+			}
+		})
+	}
+	c.Wait()
+	require.NoError(t, c.Linearizable())
 }

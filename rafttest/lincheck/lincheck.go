@@ -23,6 +23,8 @@ import (
 	"strings"
 
 	"github.com/anishathalye/porcupine"
+
+	"raftkv/rafttest/internal/register"
 )
 
 // Kind says what an operation does.
@@ -218,7 +220,7 @@ func checkKey(key string, history []Operation, limit int) error {
 		}
 	}
 	steps := 0
-	model := register(func() bool {
+	model := keyModel(func() bool {
 		steps++
 		return steps <= limit
 	})
@@ -234,7 +236,7 @@ func checkKey(key string, history []Operation, limit int) error {
 // explain runs the search again and keeps the orders that it tries.
 func explain(key string, history []Operation, operations []porcupine.Operation) error {
 	v := &Violation{Key: key, Total: len(history)}
-	_, info := porcupine.CheckOperationsVerbose(register(func() bool { return true }), operations, 0)
+	_, info := porcupine.CheckOperationsVerbose(keyModel(func() bool { return true }), operations, 0)
 	ordered := make([]bool, len(history))
 	for _, partial := range info.PartialLinearizationsOperations()[0] {
 		if len(partial) <= v.Ordered {
@@ -265,22 +267,21 @@ func explain(key string, history []Operation, operations []porcupine.Operation) 
 // value is the value of a key. The zero value is an absent key, not an empty text.
 // The version of a key that is there can be 0, which means unknown.
 type value struct {
-	found   bool
-	text    rope
+	register.Value
 	version uint64
 }
 
 func (v value) equal(other value) bool {
-	return v.found == other.found && v.version == other.version && v.text.equal(other.text)
+	return v.version == other.version && v.Equal(other.Value)
 }
 
 func (v value) hash(seed maphash.Seed) uint64 {
-	return maphash.Comparable(seed, [2]uint64{uint64(v.text.checksum), v.version})
+	return maphash.Comparable(seed, [2]uint64{uint64(v.Checksum()), v.version})
 }
 
-// register returns the model of one key. It calls step before each step. When step
+// keyModel returns the model of one key. It calls step before each step. When step
 // returns false, the search ends.
-func register(step func() bool) porcupine.Model {
+func keyModel(step func() bool) porcupine.Model {
 	seed := maphash.MakeSeed()
 	return porcupine.Model{
 		Init: func() any { return value{} },
@@ -307,13 +308,13 @@ func possible(before value, op *Operation) bool {
 	case op.Outcome != Applied:
 		return true
 	case op.Refused:
-		return !holds(before, op) || before.found && before.version == 0
+		return !holds(before, op) || before.Found() && before.version == 0
 	case !holds(before, op):
 		return false
 	case !op.Answered:
 		return true
 	}
-	return op.KeyFound == before.found && before.text.is(op.Before) &&
+	return before.Explains(op.KeyFound, op.Before) &&
 		(op.Kind != CAS || op.Swapped == swaps(before, op)) && versionFits(before, op)
 }
 
@@ -336,16 +337,16 @@ func holds(before value, op *Operation) bool {
 	case op.IfVersion == nil:
 		return true
 	case *op.IfVersion == 0:
-		return !before.found
+		return !before.Found()
 	}
-	return before.found && (before.version == 0 || before.version == *op.IfVersion)
+	return before.Found() && (before.version == 0 || before.version == *op.IfVersion)
 }
 
 func swaps(before value, op *Operation) bool {
 	if op.ExpectAbsent {
-		return !before.found
+		return !before.Found()
 	}
-	return before.found && before.text.is(op.Expect)
+	return before.Holds(op.Expect)
 }
 
 func next(before value, op *Operation) value {
@@ -354,12 +355,12 @@ func next(before value, op *Operation) value {
 	}
 	switch op.Kind {
 	case Put:
-		return value{true, newRope(op.Value), op.Version}
+		return value{register.Of(op.Value), op.Version}
 	case Append:
-		return value{true, before.text.append(op.Value), op.Version}
+		return value{before.Append(op.Value), op.Version}
 	case CAS:
 		if swaps(before, op) {
-			return value{true, newRope(op.Value), op.Version}
+			return value{register.Of(op.Value), op.Version}
 		}
 	case Delete:
 		return value{}

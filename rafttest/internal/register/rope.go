@@ -1,4 +1,4 @@
-package lincheck
+package register
 
 import "hash/crc32"
 
@@ -23,6 +23,14 @@ func (r rope) append(s string) rope {
 		length:   r.length + len(s),
 		checksum: crc32.Update(r.checksum, crc32.IEEETable, []byte(s)),
 	}
+}
+
+func (r rope) String() string {
+	text := make([]byte, r.length)
+	for ; r.length > 0; r = *r.prefix {
+		copy(text[r.prefix.length:], r.last)
+	}
+	return string(text)
 }
 
 // is reports whether r spells s.
