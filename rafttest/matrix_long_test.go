@@ -5,7 +5,6 @@ package rafttest_test
 import (
 	"fmt"
 	"maps"
-	"slices"
 	"testing"
 	"time"
 
@@ -39,19 +38,6 @@ func TestNoMethodBlamesCorrectCode(t *testing.T) {
 			})
 		}
 	}
-}
-
-// failureInWholeTest is like failureOf, but also runs the cleanups, which end the functions started by Go.
-func failureInWholeTest(t *testing.T, test func(rafttest.TB)) string {
-	for _, cache := range []string{"XDG_CACHE_HOME", "HOME", "LocalAppData"} { // a failed test saves its run there
-		t.Setenv(cache, t.TempDir())
-	}
-	w := &wholeTest{recorder: recorder{name: t.Name()}}
-	inGoroutine(func() { test(w) })
-	for _, cleanup := range slices.Backward(w.cleanups) {
-		inGoroutine(cleanup)
-	}
-	return w.failure
 }
 
 // world is a cluster in which every server has applied one write.

@@ -12,12 +12,16 @@ import (
 // Service is one server: part 4's service and part 3's algorithm under it.
 type Service struct {
 	part3.Node
+	entrySource
 	logSource
 	link *link
 	kvs  kvservice.Virtual
 }
 
-type logSource = parttest.LogSource
+type (
+	entrySource = parttest.EntrySource
+	logSource   = parttest.LogSource
+)
 
 // link is the service's Raft, and also receives the lines that it logs.
 type link struct {
@@ -29,8 +33,10 @@ type link struct {
 func NewService(id raft.ServerID, peerIDs []raft.ServerID, disk *raft.MapStorage) (Service, rafttest.Effects) {
 	node, effects := part3.NewNode(id, peerIDs, disk)
 	l := &link{Submitter: part3.Submitter{Node: node}}
-	return Service{node, l.Source(), l, kvservice.NewVirtual(id, l)}, effects
+	return Service{node, parttest.NewEntrySource(Service.entries), l.Source(), l, kvservice.NewVirtual(id, l)}, effects
 }
+
+func (s Service) entries() parttest.EntryAt { return parttest.EntriesOf(s.Node) }
 
 func (s Service) Call(r rafttest.Request) (func() (rafttest.Answer, bool), rafttest.Effects) {
 	answer := s.kvs.Start(kvservice.Command{Kind: kvservice.CommandKind(r.Op), Key: r.Key, CompareValue: r.Compare, Value: r.Value})

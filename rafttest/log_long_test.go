@@ -1,0 +1,50 @@
+//go:build long
+
+package rafttest_test
+
+import (
+	"runtime"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestOverwrittenCommandIsFoundDuringALongRun(t *testing.T) {
+	for part, writesAfter := range map[int]int{2: 1, 5: 1, 6: 3, 8: 3} {
+		failure, ended := failureAfterOverwrite(t, part, 2500, writesAfter)
+		require.Contains(t, failure, `Log matching: entry 3 of term 1 is "!`, "part %d", part)
+		require.False(t, ended, "part %d", part)
+	}
+}
+
+func TestOverwrittenCommandBehindASnapshotIsFoundAtTheEnd(t *testing.T) {
+	foundAtTheEnd := false
+	for writes := 5000; writes < 5003; writes++ { // in some of these runs, no full check is due during the last write
+		failure, ended := failureAfterOverwrite(t, 6, writes, 1)
+		require.Contains(t, failure, `Log matching: entry 3 of term 1 is "!`, "%d writes", writes)
+		foundAtTheEnd = foundAtTheEnd || ended
+	}
+	require.True(t, foundAtTheEnd)
+}
+
+func TestEditedEntryIsFoundInALongRun(t *testing.T) {
+	requireEditsAreFound(t, 1100, newDirectEditor)
+	requireEditsAreFound(t, 1100, newEditor)
+}
+
+func TestLaterWritesAllocateLittleMoreThanEarlyOnes(t *testing.T) {
+	for _, part := range []int{2, 5, 6, 8} {
+		_, write := startPart(t, part)
+		bytesPerWrite := func(writes uint64) uint64 {
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			for range writes {
+				write()
+			}
+			runtime.ReadMemStats(&after)
+			return (after.TotalAlloc - before.TotalAlloc) / writes
+		}
+		early := bytesPerWrite(100)
+		require.Less(t, bytesPerWrite(1000), 2*early, "part %d", part)
+	}
+}
