@@ -19,6 +19,9 @@ import (
 // stuckPrefix begins a line of the standard output that is not an answer, but the place of a slow step.
 const stuckPrefix = "rafttest: this step is in "
 
+// stuckSeparator follows that place if the step is blocked. The rest of the line says what it is waiting for.
+const stuckSeparator = "\t"
+
 // watchdog watches the steps of [Loop].
 type watchdog struct {
 	edges atomic.Int64  // counts the beginnings and ends of steps, so it is odd during a step
@@ -57,9 +60,9 @@ func (w *watchdog) report(out io.Writer, inStep func() bool) {
 		var shared []parttest.Call
 		for i := 0; i < samples && inStep(); i++ {
 			_, others, _ := strings.Cut(string(buffer[:runtime.Stack(buffer, true)]), "\n\n")
-			calls, running := stuckCalls(others)
+			calls, waiting, running := stuckCalls(others)
 			if !running {
-				fmt.Fprintln(out, stuckPrefix+describeCalls(calls))
+				fmt.Fprintln(out, stuckPrefix+describeCalls(calls)+stuckSeparator+waiting)
 				return
 			}
 			shared = sharedCalls(shared, calls)
@@ -78,20 +81,45 @@ var (
 )
 
 // stuckCalls returns the calls of the code under test in the stacks that Go prints, the outermost first.
-// It prefers a goroutine that is not blocked, and reports whether there is such a goroutine.
-func stuckCalls(stacks string) (calls []parttest.Call, running bool) {
+// It prefers a goroutine that is not blocked, and reports whether there is such a goroutine. If there is none,
+// waiting says what the innermost call is waiting for.
+func stuckCalls(stacks string) (calls []parttest.Call, waiting string, running bool) {
 	for stack := range strings.SplitSeq(stacks, "\n\n") {
 		own := slices.DeleteFunc(parttest.Calls(stack), func(c parttest.Call) bool { return harnessCall().MatchString(c.Function) })
 		slices.Reverse(own)
 		if state, _ := parttest.Header(stack); len(own) > 0 && !blockedState().MatchString(state) {
-			return own, true
+			return own, "", true
 		}
 		// In a deadlock, the main goroutine can wait for another goroutine that has the faulty call.
 		if len(calls) == 0 || len(own) > 0 && strings.HasPrefix(calls[len(calls)-1].Function, "main.") {
-			calls = own
+			calls, waiting = own, describeWait(stack)
 		}
 	}
-	return calls, false
+	return calls, waiting, false
+}
+
+// describeWait says what a blocked goroutine is waiting for, and asks about the likely causes. The result follows the
+// word "waiting". It is "" if the goroutine's state is unknown.
+func describeWait(stack string) string {
+	state, _ := parttest.Header(stack)
+	isNil := strings.Contains(stack, state+" (nil chan)")
+	switch {
+	case state == "chan send" && isNil:
+		return "to send on a nil channel. Was the channel never created with make?"
+	case state == "chan send":
+		return "to send on a channel. Is the channel unbuffered, or is it full because of an earlier send?"
+	case state == "chan receive" && isNil:
+		return "to receive from a nil channel. Was the channel never created with make?"
+	case state == "chan receive":
+		return "to receive from a channel. Can the code that sends on it run before this call returns?"
+	case state == "select":
+		return "in a select that has no ready case."
+	case strings.HasSuffix(state, "Lock"):
+		return "for a lock. Does it already hold the lock, or did an earlier call forget to unlock it?"
+	case strings.HasPrefix(state, "sync."):
+		return "in " + state + ". Can the code that ends the wait run before this call returns?"
+	}
+	return ""
 }
 
 // sharedCalls returns the calls with which two stacks begin, or b if a is empty. If the stacks are at

@@ -9,6 +9,7 @@ import (
 )
 
 func main() {
+	raftwire.LimitStack()
 	raftwire.Serve(part1.NewNode, program.FormatOf[struct{}](
 		[]raft.Body{raft.RequestVoteArgs{}, raft.RequestVoteReply{}, raft.AppendEntriesArgs{}, raft.AppendEntriesReply{}},
 		func(m raft.Message) raft.Body { return m.Body },

@@ -11,6 +11,7 @@ import (
 )
 
 func main() {
+	raftwire.LimitStack()
 	format := program.FormatOf[raft.MapStorage](
 		[]raft.Body{raft.RequestVoteArgs{}, raft.RequestVoteReply{}, raft.AppendEntriesArgs{}, raft.AppendEntriesReply{}},
 		func(m raft.Message) raft.Body { return m.Body },

@@ -3,10 +3,12 @@ package main
 
 import (
 	"raftkv/internal/labs/kvwire"
+	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part3-persistence"
 	"raftkv/part5-dedup/kvservice"
 )
 
 func main() {
+	raftwire.LimitStack()
 	kvwire.Serve(func(id raft.ServerID, log *kvwire.Log) kvservice.Virtual { return kvservice.NewVirtual(id, log) })
 }

@@ -13,6 +13,7 @@ import (
 )
 
 func main() {
+	raftwire.LimitStack()
 	if serveAlone() {
 		return
 	}

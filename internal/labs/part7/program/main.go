@@ -16,6 +16,7 @@ import (
 )
 
 func main() {
+	raftwire.LimitStack()
 	if serveAlone() {
 		return
 	}

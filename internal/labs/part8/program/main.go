@@ -14,6 +14,7 @@ import (
 )
 
 func main() {
+	raftwire.LimitStack()
 	if serveAlone() {
 		return
 	}
