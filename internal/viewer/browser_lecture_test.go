@@ -14,26 +14,28 @@ import (
 	"raftkv/internal/explore"
 )
 
-// At each stop of the lecture in teaching.md, the sentence and the diagram are in view, and no banner is empty.
+// At each stop of the lecture in teaching.md, the sentence and the diagram are in view, the headers and the
+// logs fit, and the narration describes the present.
 func TestBrowserFirstLecture(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(repository.Root, "docs", "teaching.md"))
 	require.NoError(t, err)
 	links := regexp.MustCompile(`raftlab explore '([^']+)'`).FindAllStringSubmatch(string(text), -1)
 	require.Len(t, links, 6)
 	b := openExplore(t)
-	for _, size := range [][2]int{{1920, 1080}, {1366, 768}, {390, 740}} {
+	for _, size := range [][2]int{{1920, 1080}, {1536, 864}, {1366, 768}, {1024, 768}, {390, 740}} {
 		b.window(size[0], size[1])
 		for i, link := range links {
 			b.run(`follow(%q)`, link[1])
 			b.picture(fmt.Sprintf("lecture-%d-%d", i+1, size[0]))
 			faults := b.run(`mine.frames.slice(at()).filter(stops).flatMap(frame => {
 				jump(frame)
-				const faults = %s
+				const faults = [...%s, ...%s]
 				if (fields.has('story') && !($('comment').checkVisibility() && $('comment').textContent)) faults.push('no narration')
+				if ($('comment').textContent.startsWith('Earlier:')) faults.push('old narration')
 				if (document.documentElement.scrollWidth > innerWidth) faults.push('the page is too wide')
 				if (innerWidth > 900 && $('logs').scrollWidth > $('logs').clientWidth) faults.push('the logs are cut off')
 				return faults.map(fault => at() + ': ' + fault)
-			})`, hiddenParts)
+			})`, hiddenParts, crampedHeaders)
 			require.Empty(t, faults, "%s at %v", link[1], size)
 		}
 	}
@@ -51,7 +53,7 @@ func TestBrowserLargeWindowHasLargeType(t *testing.T) {
 	}
 }
 
-func TestBrowserAHeartbeatRefillsTheArc(t *testing.T) {
+func TestBrowserAHeartbeatResetsTheArc(t *testing.T) {
 	b := openExplore(t)
 	for _, link := range []string{"part=part1&seed=5", "replay=1"} {
 		b.run(`follow(%q)`, link)
@@ -62,10 +64,27 @@ func TestBrowserAHeartbeatRefillsTheArc(t *testing.T) {
 			return b.run(`parseFloat(document.querySelector('.ring[aria-label^="%s"] .timer').getAttribute('stroke-dasharray'))`, server)
 		}
 		b.run(`jump(resets[0])`)
-		require.InDelta(t, 1, arc(), 0, link)
+		refilled := arc()
+		require.Greater(t, refilled, 0.4, "%s: the shortest timeout is about half of the longest", link)
+		left := b.run(`resets[0].World.Servers.find(s => serverName(s.ID) === %q).Timeout - now`, server)
+		require.InDelta(t, left, b.run(`%v * mine.frames.longestTimer`, refilled), 0.001, link)
 		b.press("k")
-		require.Less(t, arc(), 1.0, link)
+		require.NotEqual(t, refilled, arc(), link) // a new random timeout can be shorter than the rest of the old one
 	}
+}
+
+func TestBrowserRingsShareOneScale(t *testing.T) {
+	b := openExplore(t)
+	b.run(`follow('part=part1&seed=5&do=18:crash+1&at=12')`)
+	b.run(`window.arcs = Object.fromEntries([...document.querySelectorAll('.ring')]
+		.map(ring => [ring.textContent, parseFloat(ring.querySelector('.timer').getAttribute('stroke-dasharray'))]))`)
+	require.InDelta(t, 162.0/295, b.run(`arcs[162] / arcs[295]`), 0.01)
+	require.InDelta(t, 1, b.run(`arcs[295]`), 0.02, "the longest possible timeout is 300 ms")
+}
+
+func TestBrowserOldCommentWithoutASceneIsMarked(t *testing.T) {
+	b := openExplore(t)
+	require.Equal(t, "Earlier: A vote is lost.", b.run(`narrationAt([{ At: 3, Text: 'A vote is lost.' }], 4).text`))
 }
 
 func TestBrowserClickerSteps(t *testing.T) {
