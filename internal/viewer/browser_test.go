@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -70,12 +71,29 @@ func (b *browser) fits(name string) {
 	b.picture(name + "-dark")
 }
 
+// freeBasePort returns a base port at which the demo's three HTTP ports and three Raft ports are free. The demo
+// cannot let the system choose them, so they lie below the range that the system assigns.
+func freeBasePort(t *testing.T) int {
+	isTaken := func(port int) bool {
+		listener, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
+		return err != nil || listener.Close() != nil
+	}
+	for range 100 {
+		base := 16000 + rand.IntN(2000)
+		if !slices.ContainsFunc([]int{base, base + 1, base + 2, base + 1000, base + 1001, base + 1002}, isTaken) {
+			return base
+		}
+	}
+	t.Fatal("found no free ports for the demo")
+	return 0
+}
+
 // startDemo starts real servers, and returns the address of their page.
 func startDemo(t *testing.T) string {
 	program := filepath.Join(t.TempDir(), "raftkv")
 	out, err := bugs.Files{}.Go(t.Context(), repository.Root, "build", "-o", program, "./cmd/raftkv")
 	require.NoError(t, err, out)
-	port := 10000 + rand.IntN(20000)
+	port := freeBasePort(t)
 	demo := exec.Command(program, "demo", "--base-port", fmt.Sprint(port), "--page-port", fmt.Sprint(port+500))
 	demo.Stderr = os.Stderr
 	output, err := demo.StdoutPipe()
