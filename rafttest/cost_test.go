@@ -1,5 +1,3 @@
-//go:build long
-
 package rafttest_test
 
 import (
