@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 
 	"raftkv/api"
@@ -158,6 +159,24 @@ func TestSystemSnapshotOnlyIfItSavesRoom(t *testing.T) {
 	}
 	s.awaitLog("snapshot taken")
 	require.Zero(t, s.log.count("filling up"))
+}
+
+func TestSystemSnapshotRemovesUnfinishedOnes(t *testing.T) {
+	etcd := etcdtest.New(t, 1)
+	s := serve(t, etcd)
+	client, err := dial(etcd.Clients)
+	require.NoError(t, err)
+	defer client.Close()
+	abandoned := "test/" + fmt.Sprintf(snapshotKeys, 1) + "KILLED/00000000"
+	_, err = client.Put(t.Context(), abandoned, "the first piece")
+	require.NoError(t, err)
+
+	_, err = s.TakeSnapshot(t.Context(), s.node.HTTPAddr())
+	require.NoError(t, err)
+	pieces, err := client.Get(t.Context(), "test/snapshot/", clientv3.WithPrefix())
+	require.NoError(t, err)
+	require.Len(t, pieces.Kvs, 1)
+	require.NotEqual(t, abandoned, string(pieces.Kvs[0].Key))
 }
 
 // gRPC limits an answer to 2 GiB, and etcd can hold more. Here the limit is smaller.

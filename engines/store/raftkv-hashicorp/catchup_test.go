@@ -13,27 +13,17 @@ import (
 	"raftkv/kvclient"
 	"raftkv/kvservice"
 	"raftkv/raft"
-	"raftkv/raft/server"
 )
 
 // startAlone starts a cluster of one server, with this limit for its state.
 func startAlone(t *testing.T, memoryBytes uint64) (n *node, client *kvclient.KVClient, address string) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	started, err := kvservice.Start(kvservice.NodeConfig{
-		ID: 1, Data: t.TempDir(), HTTPAddr: "127.0.0.1:0", RaftListener: listener, MemoryBytes: memoryBytes,
+	m := startMember(t, kvservice.NodeConfig{
+		ID: 1, Data: t.TempDir(), RaftListener: listener, MemoryBytes: memoryBytes,
 		Members: map[raft.ServerID]string{1: listener.Addr().String()}, ElectionTimeout: 100 * time.Millisecond,
-		Open: func(c server.NodeConfig, s *kvservice.KVService) (kvservice.Engine, error) {
-			e, err := open(c, s)
-			n, _ = e.(*node)
-			return e, err
-		},
 	})
-	require.NoError(t, err)
-	t.Cleanup(func() { started.StopNow(); require.NoError(t, started.Stop()) })
-	client = kvclient.New([]string{started.HTTPAddr()})
-	t.Cleanup(func() { client.Close() })
-	return n, client, started.HTTPAddr()
+	return m.node, m.client, m.service.HTTPAddr()
 }
 
 func TestSystemLogStaysAsLargeAsTheSnapshot(t *testing.T) {
@@ -50,6 +40,21 @@ func TestSystemLogStaysAsLargeAsTheSnapshot(t *testing.T) {
 	kept := int(n.raft.LastIndex() - first + 1)
 	require.GreaterOrEqual(t, kept, keys)
 	require.Less(t, kept, 2*keys)
+}
+
+func TestSystemLogKeepsItsMinimumOfEntriesHoweverLarge(t *testing.T) {
+	n, client, address := startAlone(t, 0)
+	for range 3 * trailingEntries {
+		_, err := client.Put(t.Context(), "x", strings.Repeat("x", 100_000))
+		require.NoError(t, err)
+	}
+	last := n.raft.LastIndex()
+	_, err := client.TakeSnapshot(t.Context(), address)
+	require.NoError(t, err)
+	first, err := n.bolt.FirstIndex()
+	require.NoError(t, err)
+	require.Greater(t, first, last-trailingEntries)
+	require.GreaterOrEqual(t, n.raft.LastIndex()-first+1, trailingEntries)
 }
 
 func TestSystemRepetitionOnAFullStore(t *testing.T) {
