@@ -22,6 +22,7 @@
 //	configuration.go  which servers vote, and the one function that counts a quorum
 //	snapshot.go       §7: a snapshot in place of the log's beginning
 //	catchup.go        how much log stays for a follower that catches up
+//	abandon.go        when a leader stops keeping it for a follower that is down
 //	membership.go     §6: changing the servers, through a joint configuration
 //
 // Then what the paper's Figure 2 leaves out:

@@ -129,6 +129,7 @@ func (cm *ConsensusModule) checkQuorum() {
 		cm.preVote.heard, cm.preVote.heardBefore = cm.preVote.heardBefore, cm.preVote.heard
 		clear(cm.preVote.heard)
 		cm.restartTimer(QuorumCheckTimer)
+		cm.checkAbsences()
 		return
 	}
 	cm.becomeFollower(cm.currentTerm, None)
