@@ -78,7 +78,7 @@ func (s *KVService) lookAtDisk(now time.Duration) {
 	next := s.disk.next.Load()
 	if int64(now) >= next && s.disk.next.CompareAndSwap(next, int64(now+roomCheck)) {
 		left, known := s.diskLeft()
-		if engine, ok := s.raft.(interface{ ReceivedBytes() uint64 }); ok {
+		if engine, ok := s.raft.(snapshotReceiver); ok {
 			s.disk.received.Store(int64(engine.ReceivedBytes()))
 		}
 		s.disk.left.Store(left + s.disk.snapshotCredit(left, now))

@@ -364,7 +364,7 @@ func (c state) Collect(out chan<- prometheus.Metric) {
 
 // lastContact returns when a server last heard from the leader, or as the leader from a majority.
 func lastContact(r Raft) time.Time {
-	if engine, ok := r.(interface{ LastContact() time.Time }); ok {
+	if engine, ok := r.(contactReporter); ok {
 		return engine.LastContact() // its heartbeats do not say what is committed, so Heard ignores them
 	}
 	at, _ := r.Heard()

@@ -46,6 +46,17 @@ func (s *system) awaitLease(id raft.ServerID) {
 	s.eventually("the leader has a lease", func() bool { return s.hasLease(id) })
 }
 
+// leaseEndsWithin reports whether a leader would lose its lease within d if it heard from no one.
+func (s *system) leaseEndsWithin(id raft.ServerID, d time.Duration) bool {
+	service := s.nodes[id].service
+	engine, ok := service.raft.(viewer)
+	require.True(s.t, ok, "the engine hides View")
+	view, now := engine.View()
+	var valid bool
+	service.locked(func() { _, valid = service.replica.LeaseIndex(view, now+d) })
+	return !valid
+}
+
 // The leader's own election timeout is an hour, but its lease must end with the shorter timeout of
 // server 3.
 func TestSystemLeaseEndsWithTheShortestTimeout(t *testing.T) {
@@ -58,12 +69,7 @@ func TestSystemLeaseEndsWithTheShortestTimeout(t *testing.T) {
 	}
 	s.start(3)
 	s.nodes[2].Cut(3) // so that server 3 wins no election
-	s.eventually("the leader knows the shorter timeout", func() (known bool) {
-		service := s.nodes[1].service
-		view, now := service.raft.(viewer).View()
-		service.locked(func() { _, known = service.replica.LeaseIndex(view, now+time.Second) })
-		return !known
-	})
+	s.eventually("the leader knows the shorter timeout", func() bool { return s.leaseEndsWithin(1, time.Second) })
 	s.cutOff(1)
 	s.eventually("a lease read needs a majority", func() bool {
 		code, _ := s.post(1, api.PathGet, `{"Key":"x","Consistency":"lease"}`)
