@@ -7,6 +7,9 @@ import "github.com/google/btree"
 // them. That rules out github.com/tidwall/btree 1.8, in which the two halves of a split node share an array,
 // so that each half keeps the other's old items alive.
 //
+// github.com/google/btree is archived, so it gets no more fixes. If a bug appears, switch to the fork that
+// Kubernetes maintains, k8s.io/utils/third_party/forked/golang/btree (github.com/kubernetes/utils/pull/336).
+//
 // The trees are behind interfaces, and their constructors are not inlined. Otherwise Go compiles
 // all methods of package btree again in each package that can see a Table.
 
