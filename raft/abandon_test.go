@@ -124,3 +124,15 @@ func TestSlowFollowerFinishesWhileSnapshotsAreTaken(t *testing.T) {
 		})
 	}
 }
+
+// The leader must not compact its log on every election timeout just because a follower is down.
+func TestNothingIsAbandonedUnlessSomethingOldIsKept(t *testing.T) {
+	cm, s := offeringSnapshot(t)
+	passTimeouts(cm, 2*longAbsence)
+	require.False(t, cm.abandonCatchUps(), "server 2 is being offered the newest snapshot")
+
+	stepSaved(cm, wants(cm, 2, s, 0, s.Index))
+	passTimeouts(cm, 2*longAbsence)
+	snapshotOfSize(cm, 10)
+	require.False(t, cm.abandonCatchUps(), "server 2 had caught up before it fell silent")
+}
