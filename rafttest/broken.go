@@ -33,7 +33,7 @@ func (c *Cluster) failLiveness(s stall, limit string) {
 	c.t.Helper()
 	for i := 1; c.check.committed[i].by != nil && !c.forgets; i++ {
 		e := c.check.committed[i]
-		if !slices.ContainsFunc(c.servers, func(s *Server) bool { return i <= len(s.Log()) && s.Log()[i-1].Term == e.Term }) {
+		if !slices.ContainsFunc(c.servers, func(s *Server) bool { return i <= len(s.log()) && s.log()[i-1].Term == e.Term }) {
 			if !slices.ContainsFunc(c.servers, func(s *Server) bool { return s.life > 1 }) {
 				c.failHarm(broke("Committed stays committed", "entry %d (%s, term %d) was committed, but no server has it in its log", i, e.describe(), e.Term).
 					want("a majority keeps the entry"))

@@ -25,7 +25,7 @@ func (c *Cluster) checkPartStep(s *Server, was Status, extended bool, e Effects)
 	if now.State != leader {
 		return
 	}
-	if _, hasLog := s.Node().(LogNode); hasLog && (len(s.Log()) == 0 || s.Log()[len(s.Log())-1].Term != now.Term) {
+	if _, hasLog := s.Node().(LogNode); hasLog && (len(s.log()) == 0 || s.log()[len(s.log())-1].Term != now.Term) {
 		c.t.Helper()
 		c.fail("A leader begins its term with an empty entry: %v leads term %d, but has no entry of that term, so it cannot commit the older entries", s, now.Term)
 	}
@@ -79,12 +79,12 @@ func (c *Cluster) checkPartLeader(s *Server, was Status) {
 	if !ok {
 		return
 	}
-	for n := now.CommitIndex + 1; n <= len(s.Log()); n++ {
+	for n := now.CommitIndex + 1; n <= len(s.log()); n++ {
 		has := func(peer *Server) bool { _, match, _ := node.Progress(peer.id); return peer == s || match >= n }
 		if !c.majority(voters, has) {
 			return
 		}
-		if s.Log()[n-1].Term == now.Term {
+		if s.log()[n-1].Term == now.Term {
 			c.t.Helper()
 			c.fail("A majority is enough (LEAD-4): %v knows that %d of %d servers have entry %d of its own term, but its commitIndex is %d",
 				s, c.count(voters, has), len(voters), n, now.CommitIndex)
@@ -147,7 +147,7 @@ func (c *Cluster) checkPartMayWait(at *attempt) {
 	switch n := len(s.bulk().applied); {
 	case !c.strict:
 	case p.index == 0 && s.status.State == leader:
-		at.readLimit = len(s.Log())
+		at.readLimit = len(s.log())
 	case p.index == 0 && n >= at.readLimit: // until then, a read that the server has confirmed as the leader can wait
 		c.failRule(broke("Only the leader lets a client wait", "%v is a %s, and has not refused the request %q of %v", s, s.status.State, at.call, at.call.client).
 			want("an immediate NotLeader"))

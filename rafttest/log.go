@@ -10,10 +10,15 @@ import (
 // This file keeps the cluster's copy of each server's log up to date. Most steps append an entry or change nothing, so
 // the copy grows in place.
 
+// log returns the cluster's copy of the server's log, which the caller must not change.
+func (s *Server) log() []Entry { return slices.Clip(s.bulk().log) }
+
+func (s *Server) setLog(log []Entry) { s.bulk().log, s.bulk().logForUser = log, nil }
+
 // observeLog reads the log of the server's node.
 func (s *Server) observeLog(node LogNode) {
 	if entryAt := parttest.EntriesOf(node); entryAt != nil {
-		s.replaceLogAfter(changedEntries(s.Log(), entryAt))
+		s.replaceLogAfter(changedEntries(s.log(), entryAt))
 		return
 	}
 	kept, entries := 0, node.Log()
@@ -52,15 +57,15 @@ func (s *Server) replaceLogAfter(kept int, entries []Entry) {
 	old := s.bulk().log
 	log := old[:kept]
 	if kept+commonPrefix(old[kept:], entries) < len(old) {
-		// The log has lost an entry that earlier results of Server.Log must keep, so make append use a new array.
+		// The log has lost an entry that the records of earlier steps must keep, so make append use a new array.
 		log = slices.Clip(log)
 	}
-	s.bulk().log = append(log, entries...)
+	s.setLog(append(log, entries...))
 }
 
 // stillCovered returns how many entries of a snapshot up to index are already known from an earlier step.
 func (s *Server) stillCovered(index int) int {
-	if e := s.cluster().check.committed[s.snapshot]; s.snapshot <= index && e.by != nil && e.Term == s.Log()[s.snapshot-1].Term {
+	if e := s.cluster().check.committed[s.snapshot]; s.snapshot <= index && e.by != nil && e.Term == s.log()[s.snapshot-1].Term {
 		return s.snapshot
 	}
 	return 0
@@ -80,11 +85,11 @@ func (s *Server) coveredEntry(index int) Entry {
 	if e := s.cluster().check.committed[index]; e.by != nil {
 		return e.Entry
 	}
-	if index > len(s.Log()) {
+	if index > len(s.log()) {
 		s.cluster().failHarm(broke("State machine safety", "the snapshot of %v covers entry %d, which no server has applied", s, index).
 			want("a snapshot covers only applied entries"))
 	}
-	return s.Log()[index-1] // applied in this step
+	return s.log()[index-1] // applied in this step
 }
 
 // checkSnapshotTerm checks that a snapshot has the term of its last entry.

@@ -149,3 +149,17 @@ func TestServerLogDoesNotChangeAfterItIsReturned(t *testing.T) {
 		require.Equal(t, copies, logs)
 	}
 }
+
+func TestEditingAResultOfServerLogDoesNotAffectTheCluster(t *testing.T) {
+	for _, c := range []*rafttest.Cluster{rafttest.New(t, 3, part3.NewNode), rafttest.New(t, 3, part6.NewNode)} {
+		leader := c.WaitForLeader()
+		for i := range 12 {
+			earlier := leader.Log()
+			c.Commit(fmt.Sprint("x=", i))
+			want := slices.Clone(leader.Log())
+			require.Greater(t, len(want), len(earlier))
+			clear(earlier)
+			require.Equal(t, want, leader.Log())
+		}
+	}
+}

@@ -55,7 +55,7 @@ func (c *Cluster) extraCommands(s *Server, expected []string) string {
 // Lost until the new leader's log reaches its index.
 func (sub *Submission) superseded() string {
 	l := sub.Server.cluster().Leader()
-	if l == nil || l.status.Term <= sub.Term || len(l.Log()) >= sub.Index {
+	if l == nil || l.status.Term <= sub.Term || len(l.log()) >= sub.Index {
 		return ""
 	}
 	return fmt.Sprintf("%v has become the leader without that entry, which Raft allows after a crash or a partition", l)

@@ -34,7 +34,7 @@ func (c *Cluster) WaitAllEqual() []string {
 
 func (c *Cluster) allEqual() bool {
 	l := c.Leader()
-	return l != nil && !slices.ContainsFunc(c.members(), func(s *Server) bool { return len(s.bulk().applied) != len(l.Log()) })
+	return l != nil && !slices.ContainsFunc(c.members(), func(s *Server) bool { return len(s.bulk().applied) != len(l.log()) })
 }
 
 func (c *Cluster) notEqual() stall {
@@ -66,6 +66,6 @@ func (c *Cluster) givesWay(t *task) bool {
 	if l == nil || c.partitioned(c.members()...) != "" {
 		return false
 	}
-	log := l.Log()
+	log := l.log()
 	return len(log) == 0 || l.status.CommitIndex == len(log) || log[len(log)-1].Term == l.status.Term
 }

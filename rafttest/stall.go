@@ -38,7 +38,7 @@ func (c *Cluster) roles() string {
 // progress says how far replication has come.
 func (c *Cluster) progress() string {
 	return c.survey(func(s *Server) string {
-		text := fmt.Sprintf("%s, last index %d, commitIndex %d", s.status.State, len(s.Log()), s.status.CommitIndex)
+		text := fmt.Sprintf("%s, last index %d, commitIndex %d", s.status.State, len(s.log()), s.status.CommitIndex)
 		if len(s.bulk().applied) != s.status.CommitIndex {
 			text += fmt.Sprint(", applied up to ", len(s.bulk().applied))
 		}
@@ -120,7 +120,7 @@ func (c *Cluster) diagnose(missing, goal string) stall {
 
 // uncommitted describes the last entry that the leader l could commit but has not. got is "" if there is none.
 func (c *Cluster) uncommitted(l *Server) (got, want string) {
-	for i := len(l.Log()); i > max(l.status.CommitIndex, 0) && l.Log()[i-1].Term == l.status.Term; i-- {
+	for i := len(l.log()); i > max(l.status.CommitIndex, 0) && l.log()[i-1].Term == l.status.Term; i-- {
 		has := func(s *Server) bool { return s.sharedWith(l) >= i }
 		if !c.quorum(l.configuration, has) {
 			continue
@@ -140,10 +140,10 @@ func (s *Server) lagBehind(l *Server) (got, want string) {
 	switch {
 	case l == nil || s.Node() == nil:
 		return "", ""
-	case s != l && len(s.bulk().applied) < len(l.Log()) && !s.reaches(l):
+	case s != l && len(s.bulk().applied) < len(l.log()) && !s.reaches(l):
 		return fmt.Sprintf("%v is partitioned from the leader (%v)", s, l), "it catches up once the partition has healed"
-	case s.sharedWith(l) < len(l.Log()):
-		return fmt.Sprintf("the leader's log ends at index %d, but %v's matches it only up to index %d", len(l.Log()), s, s.sharedWith(l)),
+	case s.sharedWith(l) < len(l.log()):
+		return fmt.Sprintf("the leader's log ends at index %d, but %v's matches it only up to index %d", len(l.log()), s, s.sharedWith(l)),
 			fmt.Sprintf("the leader sends the missing entries, and %v stores them", s)
 	case s.status.CommitIndex < l.status.CommitIndex:
 		return fmt.Sprintf("%v has all the entries, but its commitIndex is %d and the leader's is %d", s, s.status.CommitIndex, l.status.CommitIndex),
@@ -157,8 +157,8 @@ func (s *Server) lagBehind(l *Server) (got, want string) {
 
 // sharedWith returns the index up to which two servers' logs match.
 func (s *Server) sharedWith(other *Server) int {
-	n := min(len(s.Log()), len(other.Log()))
-	for n > 0 && s.Log()[n-1].Term != other.Log()[n-1].Term {
+	n := min(len(s.log()), len(other.log()))
+	for n > 0 && s.log()[n-1].Term != other.log()[n-1].Term {
 		n--
 	}
 	return n

@@ -201,7 +201,7 @@ func (s *Server) isBehind(other *Server) bool {
 		}
 		return []int{log[len(log)-1].Term, len(log)}
 	}
-	return slices.Compare(end(s.Log()), end(other.Log())) < 0
+	return slices.Compare(end(s.log()), end(other.log())) < 0
 }
 
 func playSwarmOfElections(start func(n int) *Cluster) { newSwarm(start(5)).run() }
@@ -225,7 +225,7 @@ func playSwarm(start func(n int) *Cluster) {
 	}
 	w.settle = func() {
 		// The paper lets a leader step back one entry at a time.
-		longest := slices.Max(Map(c.servers, func(s *Server) int { return len(s.Log()) }))
+		longest := slices.Max(Map(c.servers, func(s *Server) int { return len(s.log()) }))
 		c.try(time.Second+time.Duration(longest)*4*Heartbeat, func() bool {
 			l := c.Leader()
 			return l != nil && !slices.ContainsFunc(c.members(), func(s *Server) bool { return s.isBehind(l) })
