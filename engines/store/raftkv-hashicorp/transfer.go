@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -40,13 +41,18 @@ func (n *node) TransferLeadership(ctx context.Context, to raft.ServerID) error {
 		return raft.ErrNotVoter
 	case len(responding) == 0:
 		return &api.RequestError{Status: api.StatusBusy, Text: "no other server is responding; this attempt did nothing; try again"}
-	case to == raft.None && len(responding) == len(voters)-1:
-		return await(ctx, n.raft.LeadershipTransfer)
-	case to == raft.None: // the library would choose by the length of the log alone
-		to = responding[0]
+	case to == raft.None: // the library would also consider servers that are down
+		to = n.mostUpToDate(responding)
 	case !slices.Contains(responding, to):
 		return &api.RequestError{Status: api.StatusBusy, Text: fmt.Sprintf(
 			"server %d has not responded to the leader recently; this attempt did nothing; check that server, or choose another", to)}
 	}
 	return await(ctx, func() hraft.Future { return n.raft.LeadershipTransferToServer(hraft.ServerID(name(to)), name(to)) })
+}
+
+// mostUpToDate returns the server that has acknowledged the longest log.
+func (n *node) mostUpToDate(ids []raft.ServerID) raft.ServerID {
+	return slices.MaxFunc(ids, func(a, b raft.ServerID) int {
+		return cmp.Compare(n.followers[a].matchIndex.Load(), n.followers[b].matchIndex.Load())
+	})
 }
