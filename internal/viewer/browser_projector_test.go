@@ -83,6 +83,16 @@ func TestBrowserLogsShowThatEntriesAreOutOfView(t *testing.T) {
 	require.Equal(t, "[]", signs(start, ".rest"))
 }
 
+func TestBrowserNewestEntriesStayInViewWhenTheWindowGrows(t *testing.T) {
+	b := openExplore(t)
+	b.window(1280, 650)
+	b.run(`follow('replay=17&at=600')`)
+	b.window(1536, 864)
+	b.run(`new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))`)
+	require.Positive(t, b.run(`$('logs').scrollLeft`), "the logs must be too long for their panel")
+	require.InDelta(t, 0, b.run(`$('logs').scrollWidth - $('logs').clientWidth - $('logs').scrollLeft`), 1)
+}
+
 func TestBrowserEachTermOfFigure7HasItsOwnColour(t *testing.T) {
 	b := openExplore(t)
 	b.run(`follow('story=figure7')`) // the leader has appended its entry, and nothing is overwritten yet
