@@ -46,19 +46,56 @@ func TestSnapshotsOfAQuietStoreDoNotPileUp(t *testing.T) {
 	})
 }
 
+// leaveBehind partitions a follower, and writes so much that it will need a snapshot.
+func (c *cluster) leaveBehind() (leader *node, away raft.ServerID) {
+	pass(time.Second)
+	id := c.leader()
+	leader, away = c.nodes[id], id%3+1
+	c.cutBoth(away, 1, 2, 3)
+	for range 1030 { // more than can be in flight to one follower, so some entries stay unsent
+		_, _, err := leader.Submit(c.t.Context(), []byte("missed"))
+		require.NoError(c.t, err)
+	}
+	return leader, away
+}
+
+// beginTransfer heals the network just until a follower has replied to the offer of a snapshot.
+func (c *cluster) beginTransfer() {
+	c.mu.Lock()
+	partition := c.cut
+	c.cut = nil
+	c.watch = func(m raft.Message) {
+		if _, ok := m.Body.(raft.InstallSnapshotReply); ok {
+			c.cut, c.watch = partition, nil
+		}
+	}
+	c.mu.Unlock()
+	pass(time.Second)
+}
+
+func TestNoOldSnapshotStaysForAFollowerThatIsDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, mapStores(3)...)
+		leader, away := c.leaveBehind()
+		var taken []raft.Index
+		for range 5 {
+			taken = append(taken, writeAndSnapshot(t, leader))
+		}
+		require.Equal(t, taken[3:], stored(t, leader.storage, taken))
+
+		c.heal()
+		pass(time.Second)
+		require.Equal(t, leader.commands(), c.nodes[away].commands())
+	})
+}
+
 func TestSnapshotStaysWhileAFollowerNeedsIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, mapStores(3)...)
-		pass(time.Second)
-		id := c.leader()
-		leader, away := c.nodes[id], id%3+1
-		c.cutBoth(away, 1, 2, 3)
-		for range 1030 { // more than can be in flight to one follower, so some entries stay unsent and it needs a snapshot
-			_, _, err := leader.Submit(t.Context(), []byte("missed"))
-			require.NoError(t, err)
-		}
-		var taken []raft.Index
-		for range 5 {
+		leader, away := c.leaveBehind()
+		taken := []raft.Index{writeAndSnapshot(t, leader)}
+		c.beginTransfer()
+		for range 4 {
 			taken = append(taken, writeAndSnapshot(t, leader))
 		}
 		require.Equal(t, taken[0], leader.SnapshotProgress()[away].Index)
