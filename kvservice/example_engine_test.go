@@ -27,15 +27,11 @@ func (e countingEngine) Propose(command []byte, done func(raft.Submitted)) error
 
 // This server runs on a wrapper around the usual engine.
 func ExampleEngine() {
-	dir, err := os.MkdirTemp("", "raftkv-example")
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
+	dir := must(os.MkdirTemp("", "raftkv-example"))
 	defer os.RemoveAll(dir)
 
 	var proposals atomic.Int64
-	node, err := kvservice.Start(kvservice.NodeConfig{
+	node := must(kvservice.Start(kvservice.NodeConfig{
 		ID:       1,
 		Data:     dir,
 		HTTPAddr: "127.0.0.1:0",
@@ -48,21 +44,14 @@ func ExampleEngine() {
 			}
 			return countingEngine{inner, &proposals}, nil
 		},
-	})
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	defer node.Stop()
+	}))
+	defer func() { must(0, node.Stop()) }()
 
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	client := kvclient.New([]string{node.HTTPAddr()})
 	defer client.Close()
-	if _, err := client.Put(ctx, "greeting", "hello"); err != nil {
-		fmt.Println(err)
-		return
-	}
+	must(client.Put(ctx, "greeting", "hello"))
 	fmt.Println("the wrapper has seen proposals:", proposals.Load() > 0)
 	// Output: the wrapper has seen proposals: true
 }
