@@ -36,10 +36,13 @@ type flood struct {
 }
 
 func newFlood(t *testing.T, valueBytes int) *flood {
+	// The server's request timeout starts only once it has read the body, which is slow on a busy machine. A client
+	// that gave up before the server's own deadlines would count a request as unanswered too early.
+	timeout := defaultTimeouts.body + 15*time.Second
 	f := &flood{
 		t: t,
 		// No connection is kept: each request stands for a client of its own.
-		client:   &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 15 * time.Second},
+		client:   &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: timeout},
 		filler:   strings.Repeat("x", valueBytes),
 		answers:  map[string]int{},
 		outcomes: map[api.Outcome][]string{},
