@@ -64,6 +64,21 @@ func TestAClueLeadsToAForgottenLine(t *testing.T) {
 	}
 }
 
+// A new leader sends its first entries in the step that handles a vote, so the vote alone would point at the election.
+func TestAClueSaysThatTheServerHasBecomeTheLeader(t *testing.T) {
+	for name, change := range map[string]string{
+		"term":    "-\t\tPrevLogTerm:  cm.log[prev].Term,\n+\t\tPrevLogTerm:  cm.currentTerm,\n",
+		"entries": "-\t\tEntries:      cm.log[prev+1:],\n+\t\tEntries:      cm.log[prev:],\n",
+	} {
+		t.Run(name, func(t *testing.T) {
+			args := []string{buildChanged(t, "part2", replication2+change)}
+			r := failureOf(t, args, "part2", "replication/1", Options{FindClue: true})
+			require.NotNil(t, r.Clue)
+			require.Regexp(t, `RequestVoteReply .*, becomes the leader and sends AppendEntries$`, r.Clue.When)
+		})
+	}
+}
+
 func TestOnlyTheFirstFailureHasAClue(t *testing.T) {
 	checks := []Check{{ID: "replication/1", Seeds: 1}, {ID: "replication/2", Seeds: 1}}
 	v, err := Run(t.Context(), []string{buildChanged(t, "part2", noMatchIndex)}, "part2", checks, Options{FindClue: true})
