@@ -44,7 +44,7 @@ func explainPanic(message, stack string) string {
 	case "runtime error: invalid memory address or nil pointer dereference":
 		return "If that line is not yours, has one of your functions returned or stored nil?"
 	case "sync: unlock of unlocked mutex":
-		return "Is a Lock missing, or does the code both call Unlock and defer it?"
+		return "Has a function released its caller's lock, is Unlock both called and deferred, or is a Lock missing?"
 	}
 	return outsideTheLog(message, stack)
 }

@@ -43,7 +43,7 @@ func TestCrashesInTheServiceNameTheirCause(t *testing.T) {
 		{"select", file, send, "select {}", `waiting in a select` + place},
 		{"wait group", file, send, "kvs.wg.Add(1); kvs.wg.Wait()", `waiting in sync.WaitGroup.Wait` + place},
 		{"lock beside a sender", file, send, "go func() { make(chan int) <- 1 }(); kvs.mu.Lock()", `waiting for a lock` + place},
-		{"second unlock", file, send, "kvs.mu.Unlock()", `unlock of unlocked mutex \(kvservice/kvservice.go:\d+\)\. Is a Lock missing`},
+		{"second unlock", file, send, "kvs.mu.Unlock()", `unlocked mutex \(kvservice/kvservice.go:\d+\)\. .* its caller's lock`},
 		{"unlock during a panic", file, send, `kvs.mu.Unlock(); panic("first")`, `has panicked: first \(`},
 		{"misleading print", file, send, `fmt.Println("panic: no"); sub = nil;` + send, `nil pointer dereference .* returned or stored nil`},
 		{"unfinished print", file, send, `fmt.Print("\there"); panic("real")`, `has panicked: real \(`},
@@ -63,7 +63,8 @@ func TestCrashesInRaftNameTheirCause(t *testing.T) {
 		{"no placeholder", file, deliver, "cm.log.entries = nil; cm.log.lastTerm()", `log.entries is empty`},
 		{"another slice", file, deliver, "_ = cm.peerIDs[s.Index]", `out of range \[4\] with length 2 \([^)]*\) \|`},
 		{"nil map", file, deliver, "cm.nextIndex[2] = 1", `nil map .* never created with make`},
-		{"assertion", file, deliver, `cm.assertf(false, "no")`, `no \(part6-snapshots/snapshot.go:\d+, in deliverSnapshot, called by loadSnapshot`},
+		{"assertion", file, deliver, `cm.assertf(false, "no")`,
+			`no \(part6-snapshots/snapshot.go:\d+, in deliverSnapshot, called by loadSnapshot`},
 		{"recursion", file, deliver, "cm.deliverSnapshot()", `calls itself without end \(part6-snapshots/snapshot.go:\d+\)`},
 	})
 }
