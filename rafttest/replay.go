@@ -103,7 +103,8 @@ func (m *misfit) String() string {
 	if call.request.Op == "get" {
 		want += ", or any other state that the key had during the call"
 	}
-	return fmt.Sprintf("request %d of %v, %s\n\tgot:  %s\n\twant: %s", call.request.RequestID, call.client, call.request.describe(), got, want)
+	return fmt.Sprintf("request %d of %v, %s\n\tgot:  %s\n\twant: %s",
+		call.request.RequestID, call.client, call.request.describe(), got, want)
 }
 
 // describeResult returns a key's value in words. If the text is long, it shows only where it begins to differ from other.

@@ -98,7 +98,8 @@ func (s *Server) checkSnapshotTerm(index, term int) {
 		return
 	}
 	if last := s.coveredEntry(index); last.Term != term {
-		s.cluster().failHarm(broke("State machine safety", "the snapshot of %v covers entry %d of term %d, but there the entry of term %d was committed",
+		s.cluster().failHarm(broke("State machine safety",
+			"the snapshot of %v covers entry %d of term %d, but there the entry of term %d was committed",
 			s, index, term, last.Term).
 			want("a snapshot has the term of its last entry"))
 	}

@@ -50,7 +50,9 @@ func waitForFollowers(c *rafttest.KV) {
 }
 
 // failureBesideAWriter returns the failure of a wait during which a client keeps writing.
-func failureBesideAWriter[S rafttest.Service](t *testing.T, start rafttest.Start[raft.ServerID, raft.MapStorage, S], wait func(*rafttest.KV)) string {
+func failureBesideAWriter[S rafttest.Service](
+	t *testing.T, start rafttest.Start[raft.ServerID, raft.MapStorage, S], wait func(*rafttest.KV),
+) string {
 	return failureInWholeTest(t, func(t rafttest.TB) {
 		c, stop := rafttest.NewKVSeed(t, 1, 3, start), false
 		c.Go(func() {
