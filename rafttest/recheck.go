@@ -33,7 +33,7 @@ const coveredPerCheck = 1000
 // entriesToSkip returns how many entries this check of a server's log may skip: none if a full check is due, and
 // otherwise those that its snapshot already covered at the previous check.
 func (k *checker) entriesToSkip(s *Server, covered int) int {
-	if k.skips[s.id] >= covered/coveredPerCheck {
+	if !k.maySkip || k.skips[s.id] >= covered/coveredPerCheck {
 		k.skips[s.id] = 0
 		return 0
 	}

@@ -17,7 +17,7 @@ func (s *Server) setLog(log []Entry) { s.bulk().log, s.bulk().logForUser = log, 
 
 // observeLog reads the log of the server's node.
 func (s *Server) observeLog(node LogNode) {
-	if entryAt := parttest.EntriesOf(node); entryAt != nil {
+	if entryAt := s.cluster().entriesOf(s.Node()); entryAt != nil {
 		s.replaceLogAfter(changedEntries(s.log(), entryAt))
 		return
 	}
@@ -51,6 +51,10 @@ func changedEntries(old []Entry, entryAt parttest.EntryAt) (kept int, entries []
 
 // replaceLogAfter keeps the first entries of the cluster's copy, and replaces the rest.
 func (s *Server) replaceLogAfter(kept int, entries []Entry) {
+	if kept == 0 && len(entries) == 0 {
+		s.setLog(slices.Clip(entries)) // nil only if the node's log is nil
+		return
+	}
 	for i := range entries {
 		entries[i].Index = kept + i + 1
 	}

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"raftkv/rafttest"
 )
 
 func TestOverwrittenCommandIsFoundDuringALongRun(t *testing.T) {
@@ -25,6 +27,14 @@ func TestOverwrittenCommandBehindASnapshotIsFoundAtTheEnd(t *testing.T) {
 		foundAtTheEnd = foundAtTheEnd || ended
 	}
 	require.True(t, foundAtTheEnd)
+}
+
+// A TB without a Cleanup method gets no check at the end, so no earlier check may skip anything.
+func TestOverwrittenCommandBehindASnapshotIsFoundWithoutCleanup(t *testing.T) {
+	for writes := 5000; writes < 5003; writes++ {
+		failure := failureOf(1, func(t rafttest.TB) { overwriteBetweenWrites(t, 6, writes, 1) })
+		require.Contains(t, failure, `Log matching: entry 3 of term 1 is "!`, "%d writes", writes)
+	}
 }
 
 func TestEditedEntryIsFoundInALongRun(t *testing.T) {

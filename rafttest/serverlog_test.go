@@ -24,18 +24,22 @@ const editedIndex = 3
 // reports whether the test's body ran to its end.
 func failureAfterOverwrite(t *testing.T, part, before, after int) (failure string, ended bool) {
 	failure = failureInWholeTest(t, func(t rafttest.TB) {
-		c, write := startPart(t, part)
-		for range before {
-			write()
-		}
-		c.WaitAllEqual()
-		c.Leader().Log()[editedIndex-1].Command[0] = '!' // these are the server's own bytes
-		for range after {
-			write()
-		}
+		overwriteBetweenWrites(t, part, before, after)
 		ended = true
 	})
 	return failure, ended
+}
+
+func overwriteBetweenWrites(t rafttest.TB, part, before, after int) {
+	c, write := startPart(t, part)
+	for range before {
+		write()
+	}
+	c.WaitAllEqual()
+	c.Leader().Log()[editedIndex-1].Command[0] = '!' // these are the server's own bytes
+	for range after {
+		write()
+	}
 }
 
 // startPart starts a cluster of part 2, 5, 6 or 8. The last two take a snapshot every five entries.
@@ -90,7 +94,7 @@ func (n editor) Log() []rafttest.Entry {
 // directEditor is an editor whose log is read one entry at a time, like that of a part.
 type directEditor struct {
 	editor
-	parttest.EntrySource
+	parttest.EntrySource[directEditor]
 }
 
 func newDirectEditor(id raft.ServerID, peerIDs []raft.ServerID, disk *raft.MapStorage) (directEditor, rafttest.Effects) {
@@ -162,4 +166,25 @@ func TestEditingAResultOfServerLogDoesNotAffectTheCluster(t *testing.T) {
 			require.Equal(t, want, leader.Log())
 		}
 	}
+}
+
+// stub is a wrapper without an adapter. It never sets a timer or sends a message.
+type stub struct{ *part3.Node }
+
+func (stub) Status() rafttest.Status { return rafttest.Status{State: "follower"} }
+func (stub) Log() []rafttest.Entry   { return []rafttest.Entry{} }
+
+func TestAWrapperCanEmbedANilAdapterAndReturnAnEmptyLog(t *testing.T) {
+	c := rafttest.New(t, 1, func(raft.ServerID, []raft.ServerID, *raft.MapStorage) (stub, rafttest.Effects) {
+		return stub{}, rafttest.Effects{}
+	})
+	require.Equal(t, []rafttest.Entry{}, c.Server(1).Log())
+}
+
+func TestAServiceLiteralWorksAsANode(t *testing.T) {
+	c := rafttest.New(t, 1, func(id raft.ServerID, peerIDs []raft.ServerID, disk *raft.MapStorage) (part5.Service, rafttest.Effects) {
+		node, effects := part3.NewNode(id, peerIDs, disk)
+		return part5.Service{Node: node}, effects
+	})
+	require.Empty(t, c.Server(1).Log())
 }

@@ -19,7 +19,7 @@ type Service struct {
 }
 
 type (
-	entrySource = parttest.EntrySource
+	entrySource = parttest.EntrySource[Service]
 	logSource   = parttest.LogSource
 )
 
