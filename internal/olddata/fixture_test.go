@@ -95,6 +95,7 @@ var contents = map[string]content{
 	"data-6afd216.tar.gz": {keys: 55, repeats: 102, settings: true},
 	"data-be290fd.tar.gz": {keys: 55, repeats: 102, settings: true},
 	"data-068f6a0.tar.gz": {keys: 55, repeats: 102, settings: true},
+	"data-3794db8.tar.gz": {keys: 55, repeats: 102, settings: true},
 }
 
 type content struct {
