@@ -68,3 +68,13 @@ func TestCrashesInRaftNameTheirCause(t *testing.T) {
 		{"recursion", file, deliver, "cm.deliverSnapshot()", `calls itself without end \(part6-snapshots/snapshot.go:\d+\)`},
 	})
 }
+
+func TestTipsFitTheDeadlockOfARead(t *testing.T) {
+	const file = "part7-reads/kvservice/read.go"
+	requireExplained(t, "part7", "service/1", []crash{
+		{"lock is kept", file, "\tdefer kvs.mu.Unlock()", "if index > kvs.lastApplied { defer kvs.mu.Unlock() }",
+			`waiting for a lock.* does createReadSubscription still unlock`},
+		{"subscription is kept", file, "\t\t\tdelete(kvs.readSubs, sub)", "",
+			`waiting to send on a channel.* finds the channel full`},
+	})
+}
