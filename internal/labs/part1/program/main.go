@@ -2,6 +2,7 @@
 package main
 
 import (
+	"raftkv/internal/labs/initprints"
 	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part1-election"
 	"raftkv/rafttest/part1"
@@ -9,6 +10,7 @@ import (
 )
 
 func main() {
+	initprints.Done()
 	raftwire.LimitStack()
 	raftwire.Serve(part1.NewNode, program.FormatOf[struct{}](
 		[]raft.Body{raft.RequestVoteArgs{}, raft.RequestVoteReply{}, raft.AppendEntriesArgs{}, raft.AppendEntriesReply{}},

@@ -5,6 +5,7 @@ package main
 import (
 	"encoding/json"
 
+	"raftkv/internal/labs/initprints"
 	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part6-snapshots"
 	"raftkv/rafttest"
@@ -13,6 +14,7 @@ import (
 )
 
 func main() {
+	initprints.Done()
 	raftwire.LimitStack()
 	if serveAlone() {
 		return

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 
+	"raftkv/internal/labs/initprints"
 	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part7-reads"
 	"raftkv/rafttest"
@@ -16,6 +17,7 @@ import (
 )
 
 func main() {
+	initprints.Done()
 	raftwire.LimitStack()
 	if serveAlone() {
 		return

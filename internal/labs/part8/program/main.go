@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 
+	"raftkv/internal/labs/initprints"
 	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part8-membership"
 	"raftkv/rafttest"
@@ -14,6 +15,7 @@ import (
 )
 
 func main() {
+	initprints.Done()
 	raftwire.LimitStack()
 	if serveAlone() {
 		return
