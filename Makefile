@@ -1,7 +1,7 @@
 # `make check` before each commit. The stages are those of CI;
 # .ci/run says what each one does.
 
-.PHONY: check test long fuzz gen dist promise
+.PHONY: check test long fuzz gen guard dist promise
 
 check:
 	.ci/run gofmt sources tests slow vet lint race builds
@@ -25,6 +25,10 @@ gen:
 	go test -count=1 ./internal/viewer -run TestFigures -update
 	go test -count=1 ./internal/bugs -run TestTable -update
 	go test -tags long -count=1 -timeout 30m -run TestBreaks ./internal/scenario -update
+
+# Adds a release to the compatibility tests, as in `make guard COMMIT=1a2b3c4`. CONTRIBUTING.md has all the steps.
+guard:
+	.ci/guard "$(COMMIT)"
 
 # Archives of both programs for Linux, macOS and Windows, in dist/.
 dist:

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -40,4 +41,33 @@ func TestCIRefusesAnUnknownStageBeforeItBegins(t *testing.T) {
 	assert.Equal(t, 2, status)
 	assert.Contains(t, out, `unknown stage "vett"`)
 	assert.NotContains(t, out, "=== vet")
+}
+
+// listReleases runs a copy of .ci/releases beside a changelog with this text.
+func listReleases(t *testing.T, text string) (output string, err error) {
+	clone := t.TempDir()
+	script := filepath.Join(clone, ".ci", "releases")
+	require.NoError(t, os.Mkdir(filepath.Dir(script), 0o700))
+	require.NoError(t, os.WriteFile(script, []byte(read(t, "../.ci/releases")), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(clone, "CHANGELOG.md"), []byte(text), 0o600))
+	out, err := exec.Command("bash", script).CombinedOutput()
+	return string(out), err
+}
+
+func TestScriptsAndTestsSeeTheSameReleases(t *testing.T) {
+	var want strings.Builder
+	for _, release := range finishedReleases(t) {
+		want.WriteString(release.Number + " " + release.Commit + "\n")
+	}
+	for _, lineEnding := range []string{"\n", "\r\n"} {
+		got, err := listReleases(t, strings.ReplaceAll(read(t, changelogPage), "\n", lineEnding))
+		require.NoError(t, err, got)
+		assert.Equal(t, want.String(), got, "with the line ending %q", lineEnding)
+	}
+}
+
+func TestScriptsRefuseAnEmptyListOfReleases(t *testing.T) {
+	out, err := listReleases(t, "| release | commit |\n| --- | --- |\n| 0.1 | the newest |\n")
+	assert.Error(t, err)
+	assert.Contains(t, out, "no finished release")
 }

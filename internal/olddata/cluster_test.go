@@ -94,21 +94,21 @@ func (f *fixture) start(t *testing.T) (addrs []string, stop func()) {
 	return addrs, stop
 }
 
-func TestSystemDirectoriesOfEachRelease(t *testing.T) {
-	eachRelease(t, func(t *testing.T, f *fixture) {
-		addrs, stop := f.start(t)
-		f.verify(t, addrs...)
-		for _, addr := range addrs {
-			status := ask[api.StatusResponse](t, addr, api.PathStatus, "", nil)
-			require.Equal(t, f.Cluster, status.Cluster)
-			require.Equal(t, f.Voters, status.Configuration.Voters)
-			require.Equal(t, "OK", ask[answer](t, addr, api.PathAdminSnapshot, "", []byte(`{}`)).RespStatus)
-		}
+func TestSystemDirectoriesOfEachRelease(t *testing.T) { eachRelease(t, checkDirectories) }
 
-		// The data must also survive a snapshot that the current version writes.
-		stop()
-		addrs, _ = f.start(t)
-		f.verify(t, addrs...)
-		require.Equal(t, f.NextVersion, nextVersion(t, addrs[0]))
-	})
+func checkDirectories(t *testing.T, f *fixture) {
+	addrs, stop := f.start(t)
+	f.verify(t, addrs...)
+	for _, addr := range addrs {
+		status := ask[api.StatusResponse](t, addr, api.PathStatus, "", nil)
+		require.Equal(t, f.Cluster, status.Cluster)
+		require.Equal(t, f.Voters, status.Configuration.Voters)
+		require.Equal(t, "OK", ask[answer](t, addr, api.PathAdminSnapshot, "", []byte(`{}`)).RespStatus)
+	}
+
+	// The data must also survive a snapshot that the current version writes.
+	stop()
+	addrs, _ = f.start(t)
+	f.verify(t, addrs...)
+	require.Equal(t, f.NextVersion, nextVersion(t, addrs[0]))
 }

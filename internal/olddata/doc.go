@@ -8,5 +8,6 @@
 // Server 4 has only a log. From release 0.3 on, an archive also has transactions, adds, TTLs,
 // renewals and raised limits.
 //
-// Add an archive for each release. Never change an existing archive.
+// `make guard` adds a release's archive, with the generator in generate_long_test.go.
+// Never change an existing archive.
 package olddata

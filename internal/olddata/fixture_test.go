@@ -21,6 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
+	"raftkv/internal/changelog"
 )
 
 // fixture is an unpacked archive, with the content of its expected.json.
@@ -32,15 +33,17 @@ type fixture struct {
 	Voters      []uint64
 	NextVersion uint64
 	Settings    *settings // nil before 0.3
-	Keys        []struct {
-		Key, ValueBase64 string
-		Version          uint64
-	}
-	Repeats []struct {
+	Keys        []storedKey
+	Repeats     []struct {
 		Name, Path, IdempotencyKey string
 		Body                       json.RawMessage
 		Answer                     answer
 	}
+}
+
+type storedKey struct {
+	Key, ValueBase64 string
+	Version          uint64
 }
 
 // settings is what a store has beside its keys and sessions.
@@ -77,25 +80,12 @@ func (a *answer) markRecordedRefusals() {
 	}
 }
 
-// contents says what each archive has, so that a test cannot pass by comparing nothing.
-var contents = map[string]content{
-	"data-88035eb.tar.gz": {keys: 43, repeats: 81},
-	"data-d8cf94f.tar.gz": {keys: 43, repeats: 81},
-	"data-99c9d3f.tar.gz": {keys: 55, repeats: 102, settings: true},
-	"data-1b1ac4a.tar.gz": {keys: 55, repeats: 102, settings: true},
-	"data-ff9f6f1.tar.gz": {keys: 55, repeats: 102, settings: true},
-	"data-d79177d.tar.gz": {keys: 55, repeats: 102, settings: true},
-	"data-499b3ee.tar.gz": {keys: 55, repeats: 102, settings: true},
-	"data-936d4f8.tar.gz": {keys: 55, repeats: 102, settings: true},
-	"data-c32ca89.tar.gz": {keys: 55, repeats: 102, settings: true},
-	"data-fac8617.tar.gz": {keys: 55, repeats: 102, settings: true},
-	"data-cf30fb7.tar.gz": {keys: 55, repeats: 102, settings: true},
-	"data-04478af.tar.gz": {keys: 55, repeats: 102, settings: true},
-	"data-1f050f5.tar.gz": {keys: 55, repeats: 102, settings: true},
-	"data-6afd216.tar.gz": {keys: 55, repeats: 102, settings: true},
-	"data-be290fd.tar.gz": {keys: 55, repeats: 102, settings: true},
-	"data-068f6a0.tar.gz": {keys: 55, repeats: 102, settings: true},
-	"data-3794db8.tar.gz": {keys: 55, repeats: 102, settings: true},
+// contentOf says what a release's archive has, so that a test cannot pass by comparing nothing.
+func contentOf(release string) content {
+	if release == "0.1" || release == "0.2" {
+		return content{keys: 43, repeats: 81}
+	}
+	return content{keys: 55, repeats: 102, settings: true}
 }
 
 type content struct {
@@ -105,18 +95,20 @@ type content struct {
 
 // eachRelease runs a test on a new copy of each archive.
 func eachRelease(t *testing.T, test func(*testing.T, *fixture)) {
-	archives, err := filepath.Glob("testdata/data-*.tar.gz")
+	releases, err := changelog.Releases("../../CHANGELOG.md")
 	require.NoError(t, err)
-	require.Len(t, archives, len(contents))
 	// The tests mostly wait for elections. With t.Parallel, only as many would run as there are cores.
 	var tests sync.WaitGroup
-	for _, archive := range archives {
-		tests.Go(func() { t.Run(filepath.Base(archive), func(t *testing.T) { test(t, load(t, archive)) }) })
+	for _, release := range releases {
+		archive := "testdata/data-" + release.Commit + ".tar.gz"
+		tests.Go(func() {
+			t.Run(filepath.Base(archive), func(t *testing.T) { test(t, load(t, archive, release.Number)) })
+		})
 	}
 	tests.Wait()
 }
 
-func load(t *testing.T, archive string) *fixture {
+func load(t *testing.T, archive, release string) *fixture {
 	f := &fixture{dir: t.TempDir()}
 	unpack(t, archive, f.dir)
 	expected, err := os.ReadFile(filepath.Join(f.dir, "expected.json"))
@@ -124,7 +116,7 @@ func load(t *testing.T, archive string) *fixture {
 	fields := json.NewDecoder(bytes.NewReader(expected))
 	fields.DisallowUnknownFields() // an unknown field would be data that no test compares
 	require.NoError(t, fields.Decode(f))
-	require.Equal(t, contents[filepath.Base(archive)], content{len(f.Keys), len(f.Repeats), f.Settings != nil})
+	require.Equal(t, contentOf(release), content{len(f.Keys), len(f.Repeats), f.Settings != nil})
 	return f
 }
 
@@ -180,11 +172,7 @@ func (f *fixture) verify(t *testing.T, addrs ...string) {
 	t.Helper()
 	sameKeys := func() {
 		for _, addr := range addrs {
-			items := ask[api.ScanResponse](t, addr, api.PathScan, "", []byte(`{"Prefix":"","Limit":1000,"Encoding":"base64"}`)).Items
-			require.Len(t, items, len(f.Keys))
-			for i, want := range f.Keys {
-				require.Equal(t, api.Item{Key: want.Key, Value: want.ValueBase64, Version: want.Version, Encoding: items[i].Encoding}, items[i])
-			}
+			require.Equal(t, f.Keys, storedKeys(t, addr))
 		}
 	}
 	sameKeys()
@@ -199,10 +187,23 @@ func (f *fixture) verify(t *testing.T, addrs ...string) {
 	sameKeys()
 	if f.Settings != nil {
 		for _, addr := range addrs {
-			limits := ask[api.SessionsResponse](t, addr, api.PathAdminSessions, "", nil)
-			require.Equal(t, *f.Settings, settings{limits.Places, limits.RetentionMillis, expiringKeys(t, addr)})
+			require.Equal(t, f.Settings, settingsOf(t, addr))
 		}
 	}
+}
+
+func storedKeys(t *testing.T, addr string) (keys []storedKey) {
+	page := ask[api.ScanResponse](t, addr, api.PathScan, "", []byte(`{"Prefix":"","Limit":1000,"Encoding":"base64"}`))
+	for _, item := range page.Items {
+		require.Zero(t, item.TTLMillis, "the scan did not ask for TTLs")
+		keys = append(keys, storedKey{item.Key, item.Value, item.Version})
+	}
+	return keys
+}
+
+func settingsOf(t *testing.T, addr string) *settings {
+	limits := ask[api.SessionsResponse](t, addr, api.PathAdminSessions, "", nil)
+	return &settings{limits.Places, limits.RetentionMillis, expiringKeys(t, addr)}
 }
 
 // expiringKeys returns how many keys of a server have a TTL.

@@ -12,13 +12,13 @@ import (
 // constant, so that a binary knows its release however it was built.
 const Number = "0.18"
 
-// Line returns what a program prints for --version, such as "raftkv 0.18 go1.26.0 linux/amd64".
+// Line returns what a program prints for --version, such as "raftkv 1.2 go1.26.0 linux/amd64".
 func Line(program string) string {
 	return fmt.Sprintf("%s %s %s %s/%s", program, Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }
 
-// Version returns [Number] and the commit as one word: "0.18+1a2b3c4d5e6f", or "0.18+1a2b3c4d5e6f.dirty"
-// if the clone had changes. If the go command has not recorded the commit, it returns only "0.18".
+// Version returns [Number] and the commit as one word: "1.2+1a2b3c4d5e6f", or "1.2+1a2b3c4d5e6f.dirty"
+// if the clone had changes. If the go command has not recorded the commit, it returns only "1.2".
 func Version() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
