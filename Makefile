@@ -1,10 +1,10 @@
 # `make check` before each commit. The stages are those of CI;
 # .ci/run says what each one does.
 
-.PHONY: check test long fuzz gen guard dist promise
+.PHONY: check test long fuzz gen tidy guard dist promise
 
 check:
-	.ci/run gofmt sources tests slow vet lint race builds
+	.ci/run gofmt sources tidy tests slow vet lint race builds
 
 test:
 	go test ./...
@@ -25,6 +25,10 @@ gen:
 	go test -count=1 ./internal/viewer -run TestFigures -update
 	go test -count=1 ./internal/bugs -run TestTable -update
 	go test -tags long -count=1 -timeout 30m -run TestBreaks ./internal/scenario -update
+
+# Updates go.mod and go.sum in every module. Run it after you change a dependency.
+tidy:
+	.ci/tidy write
 
 # Adds a release to the compatibility tests, as in `make guard COMMIT=1a2b3c4`. CONTRIBUTING.md has all the steps.
 guard:
