@@ -1,6 +1,7 @@
 package viewer
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/internal/figure"
+	"raftkv/internal/trace/scene"
 	"raftkv/rafttest"
 	"raftkv/rafttest/part4"
 )
@@ -75,4 +77,40 @@ func TestDamagedFilesOfTests(t *testing.T) {
 		_, err := followFile(t, text)
 		require.ErrorContains(t, err, says)
 	}
+}
+
+func TestResultOfADroppedCallIsNotListed(t *testing.T) {
+	run, err := followFile(t, `{"Kind":"rafttest","Servers":3,"Dropped":true}
+{"Kind":"step","Server":1,"Text":"ticks"}
+{"Kind":"return","Client":1,"Text":"OK"}`)
+	require.NoError(t, err)
+	for _, frame := range run.Frames {
+		require.Empty(t, frame.World.Clients)
+	}
+}
+
+func TestKeptEntryGetsItsVotersLater(t *testing.T) {
+	run, err := followFile(t, `{"Kind":"rafttest","Servers":2}
+{"Kind":"step","Server":1,"Entries":[{"Term":1}]}
+{"Kind":"step","Server":2,"Entries":[{"Term":1}],"State":{"Configuration":{"Index":1,"Voters":[1,2]}}}
+{"Kind":"step","Server":1,"Kept":1}`)
+	require.NoError(t, err)
+	log := run.Frames[3].World.Servers[0].Log
+	require.Len(t, log, 1)
+	require.Equal(t, "voters 1,2", log[0].Text)
+}
+
+// Decoding a command allocates, so the number of allocations shows whether every step decodes the whole log.
+func TestKeptEntriesAreDecodedOnce(t *testing.T) {
+	const steps = 300
+	var text bytes.Buffer
+	text.WriteString(`{"Kind":"rafttest","Servers":1}`)
+	for kept := range steps {
+		fmt.Fprintf(&text, `{"Kind":"step","Server":1,"Kept":%d,"Entries":[{"Term":1,"Command":"eD0x"}]}`, kept)
+	}
+	allocations := testing.AllocsPerRun(1, func() {
+		_, err := scene.ReadTestFile(text.Bytes())
+		require.NoError(t, err)
+	})
+	require.Less(t, int(allocations), 100*steps)
 }

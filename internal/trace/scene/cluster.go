@@ -54,7 +54,9 @@ func (s *Scene) Take(e Event) {
 	case "timeout":
 		s.Add(trace.Note{At: s.Now, Client: e.Client, Text: fmt.Sprint("no answer from server ", e.Server)})
 	case "return":
-		s.Add(trace.Answer{At: s.Now, Client: e.Client, Call: s.open[e.Client], Outcome: e.Text})
+		if call, ok := s.open[e.Client]; ok { // a recording can begin in the middle of a call
+			s.Add(trace.Answer{At: s.Now, Client: e.Client, Call: call, Outcome: e.Text})
+		}
 	case "network":
 		s.Add(trace.Network{At: s.Now, Text: e.Text, Cut: e.Cut})
 	}
