@@ -60,7 +60,7 @@ func run() error {
 		if !strings.Contains(c.name, *only) {
 			continue
 		}
-		r, err := c.test(*seeds)
+		r, err := c.test("TestConformance", *seeds)
 		if err != nil {
 			return err
 		}
@@ -72,7 +72,7 @@ func run() error {
 	for _, bug := range bugs.All {
 		fmt.Fprintf(&red, "| It %s. |", bug[1])
 		for _, c := range all[:2] {
-			r, err := c.test(min(*seeds, 30), "-bug", bug[0])
+			r, err := c.test("TestPlantedBug", min(*seeds, 30), "-bug", bug[0])
 			if err != nil {
 				return err
 			}
@@ -135,15 +135,15 @@ func (r result) summary() string {
 }
 
 var (
-	begins  = regexp.MustCompile(`^=== RUN   TestConformance/([\w-]+)/seed=`)
+	begins  = regexp.MustCompile(`^=== RUN   Test\w+/([\w-]+)/seed=`)
 	failure = regexp.MustCompile(`^ +\w+\.go:\d+: (.*)`)
-	fails   = regexp.MustCompile(`^ +--- FAIL: TestConformance/([\w-]+)/seed=`)
+	fails   = regexp.MustCompile(`^ +--- FAIL: Test\w+/([\w-]+)/seed=`)
 	panics  = regexp.MustCompile(`^(panic: .*|fatal error: .*)`)
 )
 
-// test runs the tests of a candidate.
-func (c candidate) test(seeds int, flags ...string) (r result, err error) {
-	args := append([]string{"test", "-count=1", "-timeout=60m", "-v", "-run=^TestConformance$"}, c.args...)
+// test runs the named test of a candidate.
+func (c candidate) test(name string, seeds int, flags ...string) (r result, err error) {
+	args := append([]string{"test", "-count=1", "-timeout=60m", "-v", "-run=^" + name + "$"}, c.args...)
 	args = append(append(args, "-rafttest.seeds", fmt.Sprint(seeds)), flags...)
 	out, err := exec.Command("go", args...).CombinedOutput()
 	var exit *exec.ExitError

@@ -11,7 +11,6 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"raftkv/internal/others/bugs"
 	"raftkv/rafttest"
 )
 
@@ -47,8 +46,6 @@ func newNode(id uint64, peers []uint64, d *disk) (*node, rafttest.Effects) {
 		if id == 1 { // a new cluster: etcd's random numbers begin again, so that a seed repeats the run
 			crypto.Reader = rand.NewChaCha8([32]byte{})
 		}
-	} else {
-		lose(d)
 	}
 	n := &node{disk: storage{d.MemoryStorage, &pb.ConfState{Voters: append([]uint64{id}, peers...)}}}
 	first, err := d.FirstIndex()
@@ -77,11 +74,6 @@ func (n *node) Tick() rafttest.Effects {
 
 func (n *node) Receive(body any) rafttest.Effects {
 	m := body.(*pb.Message)
-	if bugs.Is("before") && m.GetType() == pb.MsgApp {
-		if term, err := n.disk.Term(m.GetIndex()); err == nil {
-			m.LogTerm = &term
-		}
-	}
 	n.raft.Step(m) // an error says that the message is old
 	return n.effects()
 }
@@ -104,7 +96,6 @@ func (n *node) effects() (e rafttest.Effects) {
 	ready := n.raft.Ready()
 	n.pending = ready.Entries
 	for _, m := range ready.Messages {
-		plant(m)
 		e.SendAfter = append(e.SendAfter, rafttest.Message{To: int(m.GetTo()), Body: m})
 		if m.GetType() == pb.MsgSnap {
 			n.raft.ReportSnapshot(m.GetTo(), raft.SnapshotFinish)
@@ -180,44 +171,5 @@ func (n *node) Status() rafttest.Status {
 func must(err error) {
 	if err != nil {
 		panic(err)
-	}
-}
-
-// lose makes a disk forget, if that is planted.
-func lose(d *disk) {
-	state, _, err := d.InitialState()
-	must(err)
-	if bugs.Is("vote") {
-		must(d.SetHardState(&pb.HardState{Term: state.Term, Commit: state.Commit}))
-	}
-	first, _ := d.FirstIndex()
-	last, _ := d.LastIndex()
-	if bugs.Is("entry") && first < last {
-		entries, err := d.Entries(first, last, 1<<40)
-		must(err)
-		compacted, err := d.Term(first - 1)
-		must(err)
-		index, commit := first-1, min(state.GetCommit(), last-1)
-		d.MemoryStorage = raft.NewMemoryStorage()
-		if index > 0 {
-			must(d.ApplySnapshot(&pb.Snapshot{Metadata: &pb.SnapshotMetadata{Index: &index, Term: &compacted}}))
-		}
-		must(d.Append(entries))
-		must(d.SetHardState(&pb.HardState{Term: state.Term, Vote: state.Vote, Commit: &commit}))
-	}
-}
-
-// plant changes what a server says, if that is planted.
-func plant(m *pb.Message) {
-	no := false
-	switch m.GetType() {
-	case pb.MsgVoteResp, pb.MsgPreVoteResp:
-		if bugs.Is("everyone") {
-			m.Reject = &no
-		}
-	case pb.MsgAppResp:
-		if bugs.Is("confirms") {
-			m.Reject = &no
-		}
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"raftkv/internal/others/bugs"
 	"raftkv/rafttest"
 	"raftkv/rafttest/bubble"
 )
@@ -113,11 +112,6 @@ func (s *server) Stop() { must(s.raft.Shutdown().Error()) }
 
 // Answer gives a request to the server, and waits for its answer.
 func (s *server) Answer(_ int, request any) any {
-	if m, ok := request.(*raft.AppendEntriesRequest); ok && bugs.Is("before") {
-		if last, _ := s.store.LastIndex(); m.PrevLogEntry > 0 && m.PrevLogEntry <= last {
-			m.PrevLogTerm = uint64(s.entry(m.PrevLogEntry).Term)
-		}
-	}
 	answers := make(chan raft.RPCResponse, 1)
 	select {
 	case s.rpcs <- raft.RPC{Command: request, RespChan: answers}:
@@ -129,7 +123,7 @@ func (s *server) Answer(_ int, request any) any {
 		if a.Error != nil {
 			return nil
 		}
-		return planted(a.Response)
+		return a.Response
 	case <-time.After(time.Second):
 		return nil
 	}
@@ -178,24 +172,17 @@ func (s *server) EncodePeer(_ raft.ServerID, a raft.ServerAddress) []byte { retu
 func (s *server) DecodePeer(b []byte) raft.ServerAddress                  { return raft.ServerAddress(b) }
 func (s *server) SetHeartbeatHandler(func(raft.RPC))                      {}
 
-// restored returns a copy of what is on the disk. A planted bug can make it forget.
+// restored returns a copy of what is on the disk.
 func restored(old *raft.InmemStore) *raft.InmemStore {
 	store := raft.NewInmemStore()
 	last, err := old.LastIndex()
 	must(err)
-	if bugs.Is("entry") && last > 1 { // entry 1 has the members
-		last--
-	}
 	for i := uint64(1); i <= last; i++ {
 		var l raft.Log
 		must(old.GetLog(i, &l))
 		must(store.StoreLog(&l))
 	}
-	numbers := []string{"CurrentTerm", "LastVoteTerm"}
-	if bugs.Is("vote") {
-		numbers = numbers[:1]
-	}
-	for _, key := range numbers {
+	for _, key := range []string{"CurrentTerm", "LastVoteTerm"} {
 		if value, err := old.GetUint64([]byte(key)); err == nil {
 			must(store.SetUint64([]byte(key), value))
 		}
@@ -204,17 +191,4 @@ func restored(old *raft.InmemStore) *raft.InmemStore {
 		must(store.Set([]byte("LastVoteCand"), candidate))
 	}
 	return store
-}
-
-// planted changes what a server says, if that is planted.
-func planted(response any) any {
-	switch r := response.(type) {
-	case *raft.RequestVoteResponse:
-		r.Granted = r.Granted || bugs.Is("everyone")
-	case *raft.RequestPreVoteResponse:
-		r.Granted = r.Granted || bugs.Is("everyone")
-	case *raft.AppendEntriesResponse:
-		r.Success = r.Success || bugs.Is("confirms")
-	}
-	return response
 }
