@@ -136,3 +136,51 @@ func TestNothingIsAbandonedUnlessSomethingOldIsKept(t *testing.T) {
 	snapshotOfSize(cm, 10)
 	require.False(t, cm.abandonCatchUps(), "server 2 had caught up before it fell silent")
 }
+
+// loseTransfer lets server 2 ask for the first part and fall silent while the state shrinks. It checks that
+// the leader waits for exactly this many election timeouts.
+func loseTransfer(t *testing.T, cm *ConsensusModule, timeouts int) {
+	t.Helper()
+	old := cm.snapshot
+	heartbeat(cm)
+	stepSaved(cm, wants(cm, 2, old, 0, 0))
+	smaller := snapshotOfSize(cm, old.Size/2)
+	passTimeouts(cm, timeouts)
+	requireKept(t, cm, old)
+	passTimeouts(cm, 1)
+	requireKept(t, cm, smaller)
+}
+
+func TestPatienceDoublesUntilTheFollowerHasCaughtUp(t *testing.T) {
+	cm, _ := offeringSnapshot(t)
+	for lost := range 4 {
+		loseTransfer(t, cm, longAbsence<<lost)
+		requireKept(t, cm, snapshotOfSize(cm, 1000)) // replacing an offer wastes nothing, so it does not count
+	}
+	stepSaved(cm, answered(cm, 2))
+	passTimeouts(cm, 2)
+	snapshotOfSize(cm, 1000)
+	fallBack(cm, 2)
+	loseTransfer(t, cm, longAbsence)
+}
+
+func TestFollowerThatFlapsBeforeItDiesPinsNoDeletedData(t *testing.T) {
+	cm, _ := offeringSnapshot(t)
+	loseTransfer(t, cm, longAbsence)
+	snapshotOfSize(cm, 5000)
+	old := snapshotOfSize(cm, 500)
+	stepSaved(cm, wants(cm, 2, old, 100, 0))
+	snapshotOfSize(cm, old.Size)
+	passTimeouts(cm, 4*longAbsence)
+	requireKept(t, cm, old) // the state shrank before this transfer began, but not since
+
+	stepSaved(cm, wants(cm, 2, old, 200, 0))
+	passTimeouts(cm, longAbsence+1)
+	snapshotOfSize(cm, 9000)
+	smaller := snapshotOfSize(cm, 2000)
+	requireKept(t, cm, old)
+
+	stepSaved(cm, wants(cm, 2, old, 300, 0))
+	passTimeouts(cm, 2*longAbsence+1)
+	requireKept(t, cm, smaller)
+}
