@@ -298,7 +298,7 @@ func TestGivingUpWhileTheAnswerIsRead(t *testing.T) {
 		b, _ := c.takeBatch(t.Context(), s, func() {})
 		sent, _ := s.beginAttempt(b)
 		a := gate.fakeCluster.try(together(sent))
-		s.endAttempt(b, a)
+		s.endAttempt(b, "a", a)
 		require.NoError(t, c.await(ctxThatIsOver(t), s, ps[1]))
 		err := ps[1].verdict.err
 		var unknown *UnknownError

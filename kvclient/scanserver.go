@@ -79,6 +79,7 @@ func (c *KVClient) askAnyExcept(ctx context.Context, silent string, op operation
 // askFor asks one server until its answer is final. It returns neither answer nor error if
 // the server does not answer.
 func (c *KVClient) askFor(ctx context.Context, server string, op operation) (api.Response, error) {
+	var failed failures
 	for attempts := 1; ; attempts++ {
 		attemptCtx, cancel := context.WithTimeout(ctx, retry.DefaultTiming.MaxTimeout)
 		a := c.send(attemptCtx, normalEndpoint(c.scheme, server), op)
@@ -91,8 +92,9 @@ func (c *KVClient) askFor(ctx context.Context, server string, op operation) (api
 		case a.answer == nil && ctx.Err() == nil:
 			return nil, nil
 		}
+		failed.add(server, a)
 		if !sleep(ctx, retry.DefaultTiming.Pause(attempts, rand.Uint64())) {
-			return nil, &GaveUpError{c.causeOf(ctx), a.err}
+			return nil, &GaveUpError{c.causeOf(ctx), failed.err()}
 		}
 	}
 }
