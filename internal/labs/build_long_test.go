@@ -40,28 +40,17 @@ func TestInstrumentationInGOFLAGSDoesNotAffectAChecksResult(t *testing.T) {
 	}
 }
 
-func TestALabCanPrintDuringInitialisation(t *testing.T) {
-	const prints = `
-import "fmt"
-
-var _, _ = fmt.Println("from a variable")
-
-func init() { fmt.Println("from init") }
-`
-	for _, part := range Parts() {
-		t.Run(part, func(t *testing.T) {
-			l, dir := load(t, part), solved(t, part)
-			for _, folder := range l.Folders() {
-				clause := "package raft\n"
-				if folder != "." {
-					clause = "package " + folder + "\n"
-				}
-				require.NoError(t, module{path.Join(l.Dir, folder, "prints.go"): []byte(clause + prints)}.write(dir))
-			}
-			result, trace := firstCheck(t, l, dir)
-			require.Empty(t, result.Property)
-			require.Contains(t, trace, "from a variable")
-			require.Contains(t, trace, "from init")
-		})
+// A lab cannot import os, and fmt.Println is redirected only once main has started.
+func TestAdviceForAPrintInInitWorks(t *testing.T) {
+	l, dir := load(t, "part1"), solved(t, "part1")
+	checkWith := func(code string) (Result, string) {
+		require.NoError(t, module{path.Join(l.Dir, "prints.go"): []byte("package raft\n" + code)}.write(dir))
+		return firstCheck(t, l, dir)
 	}
+	result, _ := checkWith(`import "fmt"; func init() { fmt.Println("from init") }`)
+	require.Contains(t, result.Property, "use the built-in println")
+
+	result, trace := checkWith(`func init() { println("from init") }`)
+	require.Empty(t, result.Property)
+	require.Contains(t, trace, "from init")
 }

@@ -2,7 +2,6 @@
 package main
 
 import (
-	"raftkv/internal/labs/initprints"
 	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part1-election"
 	"raftkv/rafttest/part1"
@@ -10,7 +9,6 @@ import (
 )
 
 func main() {
-	initprints.Done()
 	raftwire.LimitStack()
 	raftwire.Serve(part1.NewNode, program.FormatOf[struct{}](
 		[]raft.Body{raft.RequestVoteArgs{}, raft.RequestVoteReply{}, raft.AppendEntriesArgs{}, raft.AppendEntriesReply{}},

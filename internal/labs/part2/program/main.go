@@ -2,7 +2,6 @@
 package main
 
 import (
-	"raftkv/internal/labs/initprints"
 	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part2-commands"
 	"raftkv/rafttest/part2"
@@ -10,7 +9,6 @@ import (
 )
 
 func main() {
-	initprints.Done()
 	raftwire.LimitStack()
 	format := program.FormatOf[struct{}](
 		[]raft.Body{raft.RequestVoteArgs{}, raft.RequestVoteReply{}, raft.AppendEntriesArgs{}, raft.AppendEntriesReply{}},

@@ -4,7 +4,6 @@ package main
 import (
 	"encoding/json"
 
-	"raftkv/internal/labs/initprints"
 	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part3-persistence"
 	"raftkv/rafttest/part3"
@@ -12,7 +11,6 @@ import (
 )
 
 func main() {
-	initprints.Done()
 	raftwire.LimitStack()
 	format := program.FormatOf[raft.MapStorage](
 		[]raft.Body{raft.RequestVoteArgs{}, raft.RequestVoteReply{}, raft.AppendEntriesArgs{}, raft.AppendEntriesReply{}},

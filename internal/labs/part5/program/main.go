@@ -2,7 +2,6 @@
 package main
 
 import (
-	"raftkv/internal/labs/initprints"
 	"raftkv/internal/labs/kvwire"
 	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part3-persistence"
@@ -10,7 +9,6 @@ import (
 )
 
 func main() {
-	initprints.Done()
 	raftwire.LimitStack()
 	kvwire.Serve(func(id raft.ServerID, log *kvwire.Log) kvservice.Virtual { return kvservice.NewVirtual(id, log) })
 }

@@ -5,7 +5,6 @@ package main
 import (
 	"encoding/json"
 
-	"raftkv/internal/labs/initprints"
 	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part6-snapshots"
 	"raftkv/rafttest"
@@ -14,7 +13,6 @@ import (
 )
 
 func main() {
-	initprints.Done()
 	raftwire.LimitStack()
 	if serveAlone() {
 		return

@@ -8,7 +8,6 @@ import (
 	"os"
 	"slices"
 
-	"raftkv/internal/labs/initprints"
 	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part7-reads"
 	"raftkv/rafttest"
@@ -17,7 +16,6 @@ import (
 )
 
 func main() {
-	initprints.Done()
 	raftwire.LimitStack()
 	if serveAlone() {
 		return

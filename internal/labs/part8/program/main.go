@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 
-	"raftkv/internal/labs/initprints"
 	"raftkv/internal/labs/raftwire"
 	raft "raftkv/part8-membership"
 	"raftkv/rafttest"
@@ -15,7 +14,6 @@ import (
 )
 
 func main() {
-	initprints.Done()
 	raftwire.LimitStack()
 	if serveAlone() {
 		return
