@@ -73,16 +73,23 @@ func (l lazyLog) sendInPieces(
 
 // loadPiece returns as many of the first entries as make one piece, with their data.
 func (l lazyLog) loadPiece(entries []*hraft.Log) (piece []*hraft.Log, err error) {
-	size := 0
 	for _, entry := range entries {
-		if size >= engine.MaxBatchBytes {
+		if isFull(piece) {
 			break
 		}
 		if entry, err = l.withData(entry); err != nil {
 			return nil, err
 		}
 		piece = append(piece, entry)
-		size += len(entry.Data)
 	}
 	return piece, nil
+}
+
+// isFull reports whether a piece must end after these entries. Every piece but the last of a request is full.
+func isFull(piece []*hraft.Log) bool {
+	size := 0
+	for _, entry := range piece {
+		size += len(entry.Data)
+	}
+	return size >= engine.MaxBatchBytes
 }
