@@ -87,6 +87,17 @@ func TestBrowserOldCommentWithoutASceneIsMarked(t *testing.T) {
 	require.Equal(t, "Earlier: A vote is lost.", b.run(`narrationAt([{ At: 3, Text: 'A vote is lost.' }], 4).text`))
 }
 
+func TestBrowserStoryEndsOnItsConclusion(t *testing.T) {
+	b := openExplore(t)
+	for _, story := range []string{"split-vote", "repair", "figure7", "figure8"} {
+		b.run(`follow('story=%s')`, story)
+		b.run(`jump(mine.frames.at(-1))`)
+		b.says("The run ends")
+		b.picture("conclusion-" + story)
+		require.Equal(t, b.run(`mine.comments.at(-1).Text`), b.text("#comment"), story)
+	}
+}
+
 func TestBrowserClickerSteps(t *testing.T) {
 	b := openExplore(t)
 	b.prefer("prefers-reduced-motion", "reduce")
