@@ -3,6 +3,7 @@ package rafttest_test
 import (
 	"encoding/json"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -39,8 +40,21 @@ func TestRecordingAbridgesValuesAnswersAndSnapshots(t *testing.T) {
 	})
 	require.Less(t, slices.Max(rafttest.Map(lines, func(line string) int { return len(line) })), 40*len(word))
 	text, end := strings.Join(lines, ""), strings.Repeat("€", 18)
-	require.Contains(t, text, `"x":"`+end+"…(5892 bytes)…"+end+`"`)
+	require.Contains(t, text, `"x":"`+end+"…"+end+" (6000 bytes, checksum ")
 	require.Contains(t, text, `"LastIncludedIndex":40`)
+}
+
+func TestRecordingKeepsLongValuesApart(t *testing.T) {
+	side := strings.Repeat("a", 600)
+	text := strings.Join(recordedLines(t, func(inner rafttest.TB) {
+		client := rafttest.NewKVSeed(inner, 1, 3, part5.NewService).Client()
+		client.Put("x", side+"old"+side)
+		client.CAS("x", side+"old"+side, side+"new"+side)
+	}), "")
+	values := regexp.MustCompile(`"x":"[^"]*"`).FindAllString(text, -1)
+	slices.Sort(values)
+	require.Len(t, slices.Compact(values), 2)
+	require.Regexp(t, `cas x a+…a+ a+…a+"`, text)
 }
 
 func TestObserverGetsWholeValues(t *testing.T) {
@@ -75,6 +89,7 @@ func TestRecordingKeepsALongMessageOnlyIfItArrives(t *testing.T) {
 		}
 	}
 	require.Equal(t, []int{111}, long, "only the message that brings server 3 up to date")
+	require.Contains(t, strings.Join(lines, ""), `"Omitted":101`)
 }
 
 func TestLogAllocatesOnce(t *testing.T) {

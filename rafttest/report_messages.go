@@ -26,18 +26,19 @@ func (e *recordedEvent) fileMessage(lost bool) fileMessage {
 	if e.Kind != "send" || w.Kind != "message" {
 		return m
 	}
-	described, body := w.Body, courseBody(w.Body)
-	if data := sliceField(body, "Data"); data.IsValid() && data.Type() == reflect.TypeFor[[]byte]() && data.Len() > mostBytes {
-		body = withData(body, []byte(abridge(string(data.Bytes()))))
-		described = body.Interface()
-	}
-	m.Text = Describe(described)
+	m.Text = Describe(w.Body)
 	m.Type, _, _ = strings.Cut(m.Text, " ")
-	if entries := sliceField(body, "Entries"); lost && entries.IsValid() && entries.Len() > mostLostEntries {
-		m.Text = abridge(m.Text)
-	} else if body.IsValid() {
-		m.Fields, _ = json.Marshal(body.Interface()) // without Fields, the picture shows Text
+	body := courseBody(w.Body)
+	if !body.IsValid() {
+		return m
 	}
+	if sliceLength(body, "Data") > mostBytes {
+		body = without(body, "Data") // Text shows how the snapshot begins
+	}
+	if entries := sliceLength(body, "Entries"); lost && entries > mostLostEntries {
+		body, m.Omitted = without(body, "Entries"), entries
+	}
+	m.Fields, _ = json.Marshal(body.Interface()) // without Fields, the picture shows Text
 	return m
 }
 
@@ -51,18 +52,18 @@ func courseBody(message any) reflect.Value {
 	return reflect.Value{}
 }
 
-// sliceField returns the slice with this name in a message's body, or the zero Value if there is none.
-func sliceField(body reflect.Value, name string) reflect.Value {
+// sliceLength returns the length of the slice with this name in a message's body, or 0 if there is none.
+func sliceLength(body reflect.Value, name string) int {
 	if body.Kind() == reflect.Struct && body.FieldByName(name).Kind() == reflect.Slice {
-		return body.FieldByName(name)
+		return body.FieldByName(name).Len()
 	}
-	return reflect.Value{}
+	return 0
 }
 
-// withData returns a copy of an InstallSnapshot request with different data.
-func withData(body reflect.Value, data []byte) reflect.Value {
+// without returns a copy of a message's body in which one field is empty.
+func without(body reflect.Value, name string) reflect.Value {
 	copied := reflect.New(body.Type()).Elem()
 	copied.Set(body)
-	copied.FieldByName("Data").SetBytes(data)
+	copied.FieldByName(name).SetZero()
 	return copied
 }

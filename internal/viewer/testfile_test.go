@@ -2,6 +2,7 @@ package viewer
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"os"
 	"slices"
@@ -87,6 +88,20 @@ func TestResultOfADroppedCallIsNotListed(t *testing.T) {
 	for _, frame := range run.Frames {
 		require.Empty(t, frame.World.Clients)
 	}
+}
+
+func TestLostMessageIsDrawnWithoutItsEntries(t *testing.T) {
+	const step = `
+{"Kind":"step","Server":1,"Entries":[{"Term":1},{"Term":%[1]d},{"Term":%[1]d}]}
+{"Kind":"send","Text":"lost",
+ "Message":{"From":1,"To":2,"Type":"AppendEntriesArgs","Fields":{"Term":9,"PrevLogIndex":1},"Omitted":%[2]d}}`
+	damaged := fmt.Sprintf(step, 4, 1<<30)
+	run, err := followFile(t, `{"Kind":"rafttest","Servers":3}`+fmt.Sprintf(step, 2, 2)+fmt.Sprintf(step, 3, 2)+damaged)
+	require.NoError(t, err)
+	drawn, err := json.Marshal(run)
+	require.NoError(t, err)
+	require.Contains(t, string(drawn), "3 (term 2)")
+	require.Contains(t, string(drawn), "3 (term 3)")
 }
 
 func TestKeptEntryGetsItsVotersLater(t *testing.T) {

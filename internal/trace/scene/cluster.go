@@ -3,10 +3,12 @@ package scene
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"raftkv/internal/trace"
+	"raftkv/raft"
 )
 
 // Event is a rafttest.Event with all that the picture needs of the cluster at that moment.
@@ -26,6 +28,7 @@ type Message struct {
 	Number, From, To int
 	Type, Text       string
 	Fields           json.RawMessage // nil unless it is a message of the course
+	Omitted          int             // how many entries of a lost AppendEntries request Fields leaves out
 }
 
 // Take records one event of a cluster.
@@ -75,10 +78,33 @@ func (s *Scene) sent(w Message, lost string) {
 		m = trace.Send{From: toID(w.From), Client: w.To, Text: said}
 	default:
 		m = w.Line()
+		if args, ok := m.Body.(raft.AppendEntriesArgs); ok && w.Omitted > 0 {
+			args.Entries = s.omittedEntries(w.From, args.PrevLogIndex, w.Omitted)
+			m.Body = args
+		}
 	}
 	m.Lost = lost
 	s.numbers[w.Number] = s.Send(m)
 	if m.Client == 0 {
 		s.texts[s.numbers[w.Number]] = m.Text
 	}
+}
+
+// omittedEntries returns count entries after prev in a sender's log, with only their terms, or nil if the log lacks them.
+// A leader resends ever more entries to an unreachable follower, so the results share one array wherever they agree.
+func (s *Scene) omittedEntries(sender int, prev raft.Index, count int) []raft.LogEntry {
+	log := s.logs[sender]
+	if prev > toIndex(len(log)) || count > len(log[prev:]) {
+		return nil
+	}
+	end := prev + toIndex(count)
+	for i, e := range log[:end] {
+		if i < len(s.omitted) && s.omitted[i].Term != e.Term {
+			s.omitted = slices.Clone(s.omitted[:i]) // earlier messages keep the old array
+		}
+		if i == len(s.omitted) {
+			s.omitted = append(s.omitted, raft.LogEntry{Term: e.Term})
+		}
+	}
+	return s.omitted[prev:end]
 }
