@@ -41,6 +41,25 @@ func TestBrowserFirstLecture(t *testing.T) {
 	}
 }
 
+// The class must be able to see which timer will fire first, both at the start and after the leader's crash.
+func TestBrowserFirstLectureHasDistinctRings(t *testing.T) {
+	text, err := os.ReadFile(filepath.Join(repository.Root, "docs", "teaching.md"))
+	require.NoError(t, err)
+	link := regexp.MustCompile(`raftlab explore '([^']+)'`).FindSubmatch(text)
+	require.NotNil(t, link)
+	b := openExplore(t)
+	b.run(`follow(%q)`, link[1])
+	gap := `{
+		const arcs = [...$('lanes').querySelectorAll('.ring .timer')].map(arc => parseFloat(arc.getAttribute('stroke-dasharray')))
+		const [shortest, second] = arcs.sort((a, b) => a - b)
+		second - shortest
+	}`
+	require.Greater(t, b.run("%s", gap), 0.15)
+	b.run(`jump(mine.frames.find(frame => frame.Line?.Turn === 'fault'))`)
+	b.says("It was the leader")
+	require.Greater(t, b.run("%s", gap), 0.15)
+}
+
 func TestBrowserLargeWindowHasLargeType(t *testing.T) {
 	b := openExplore(t)
 	b.run(`follow('story=figure8&at=92')`)
