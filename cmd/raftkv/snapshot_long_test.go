@@ -137,3 +137,34 @@ func TestSnapshotTakeStaysUnknownIfTheServerGoesDown(t *testing.T) {
 	got := newShell(t, g.URL).run("snapshot", "take", "--timeout", "3s")
 	require.Equal(t, api.ExitUnknown, got.code, got.stdout)
 }
+
+// If each round made two requests, a balancer with two servers would send every download to the same one.
+func TestSnapshotSaveDoesNotFallIntoStepWithABalancer(t *testing.T) {
+	t.Parallel()
+	node := startNode(t)
+	for _, level := range []string{"linearizable", "stale"} {
+		for broken := range 2 {
+			g := newGate(t, node.HTTPAddr())
+			g.set(func(w http.ResponseWriter, _ request, forward func() (int, []byte)) {
+				if g.count("")%2 == broken {
+					badGateway(w)
+				} else {
+					pass(w, forward)
+				}
+			})
+			got := newShell(t, g.URL).run("snapshot", "save", "backup", "--consistency", level)
+			require.Zero(t, got.code, got.stderr)
+		}
+	}
+}
+
+func TestSnapshotSaveFindsALateServerBesideAFrozenOne(t *testing.T) {
+	t.Parallel()
+	node := startNode(t)
+	failing, late := newGate(t, node.HTTPAddr()), newGate(t, node.HTTPAddr())
+	fail := func(w http.ResponseWriter, _ request, _ func() (int, []byte)) { badGateway(w) }
+	failing.spoil(api.PathAdminSnapshot, 1000, fail)
+	late.spoil(api.PathStatus, 2, fail)
+	got := newShell(t, failing.URL, late.URL, silentServer(t)).run("snapshot", "save", "backup", "--timeout", "1m")
+	require.Zero(t, got.code, got.stderr)
+}
