@@ -3,7 +3,9 @@
 package viewer
 
 import (
+	"encoding/json"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -79,4 +81,28 @@ func TestBrowserFramesShareALongLog(t *testing.T) {
 	var heap struct{ UsedSize float64 }
 	b.call("Runtime.getHeapUsage", nil, &heap)
 	require.Less(t, heap.UsedSize, 100e6)
+}
+
+func TestBrowserRestoresUnchangedValues(t *testing.T) {
+	var file string
+	t.Run("record", func(t *testing.T) { file = largeStoreRecording(t) }) // it changes HOME, which the browser uses
+	handler, err := withTrace(t, file).Handler()
+	require.NoError(t, err)
+	b := open(t, serve(t, handler)+"#trace=yes")
+	b.awaitPicture()
+	require.Equal(t, 3, strings.Count(b.text("#logs"), "x = 0123456789"))
+
+	run, err := followFile(t, file)
+	require.NoError(t, err)
+	var want [][3]map[string]string
+	var stores [3]map[string]string
+	for _, frame := range run.Frames {
+		for _, s := range frame.World.Servers {
+			stores[s.ID-1] = s.Data
+		}
+		want = append(want, stores)
+	}
+	text, err := json.Marshal(want)
+	require.NoError(t, err)
+	require.Equal(t, string(text), b.run(`JSON.stringify(mine.frames.map(f => f.World.Servers.map(s => s.Data)))`))
 }

@@ -26,22 +26,29 @@ type failedTest struct {
 func (failedTest) Failed() bool                      { return true }
 func (t failedTest) Logf(format string, args ...any) { *t.output += fmt.Sprintf(format, args...) }
 
-func TestFailedTestShowsTheDoubledAppend(t *testing.T) {
+// recordingOfFailure runs a test and returns the contents of the file that rafttest has saved.
+func recordingOfFailure(t *testing.T, test func(failedTest)) string {
+	t.Helper()
 	for _, name := range []string{"XDG_CACHE_HOME", "HOME", "LocalAppData"} {
 		t.Setenv(name, t.TempDir())
 	}
 	var output string
-	t.Run("inner", func(t *testing.T) {
-		c := rafttest.NewKV(failedTest{t, &output}, 3, part4.NewService)
+	t.Run("inner", func(t *testing.T) { test(failedTest{t, &output}) })
+	_, file, _ := strings.Cut(output, "raftlab explore ")
+	text, err := os.ReadFile(strings.Trim(file, `"`))
+	require.NoError(t, err)
+	return string(text)
+}
+
+func TestFailedTestShowsTheDoubledAppend(t *testing.T) {
+	file := recordingOfFailure(t, func(failed failedTest) {
+		c := rafttest.NewKV(failed, 3, part4.NewService)
 		call := c.Client().StartAppend("x", "bar")
 		c.RunUntil(call.Committed)
 		c.CrashLeader()
 		call.Wait()
 	})
-	_, file, _ := strings.Cut(output, "raftlab explore ")
-	text, err := os.ReadFile(strings.Trim(file, `"`))
-	require.NoError(t, err)
-	run, err := followFile(t, string(text))
+	run, err := followFile(t, file)
 	require.NoError(t, err)
 	told := slices.Concat(rafttest.Map(run.Rows, func(r figure.Row) []string {
 		if r.Message != nil {
@@ -74,6 +81,8 @@ func TestDamagedFilesOfTests(t *testing.T) {
 		head + `{"Kind":"step","Ser`:                 "event 1",
 		head + `{"Kind":"step","Server":4}`:          "no server 4",
 		head + `{"Kind":"step","Server":1,"Kept":2}`: "with 2 entries",
+
+		head + `{"Kind":"step","Server":1,"Changed":{"x":"1"}}`: "no data to change",
 	} {
 		_, err := followFile(t, text)
 		require.ErrorContains(t, err, says)

@@ -91,7 +91,7 @@ func (v Viewer) Handler() (http.Handler, error) {
 		if err != nil {
 			run.Error = err.Error()
 		}
-		sendJSON(w, run)
+		sendJSON(w, newRunResponse(run))
 	})
 	if v.Book {
 		mux.Handle("GET "+bookPath, v.bookHandler())
