@@ -9,14 +9,23 @@ import (
 
 // How a recording shortens long texts.
 const (
-	endBytes  = 56 // how much is kept at each end of a text that is longer than mostBytes
+	endBytes  = 56 // how much is kept at each end of a text that is too long
 	mostWords = 12 // in such a text, the last of these words includes all the rest
 )
 
-// abridge shortens the values in an event's long text. A value grows with every append, so keeping each version whole
-// would make the recording grow with the square of the number of appends.
-func abridge(text string) string {
-	if len(text) <= mostBytes {
+// abridgeEvent shortens the values in an event's long texts. A value grows with every append, so keeping each version
+// whole would make the recording grow with the square of the number of appends.
+func abridgeEvent(e Event) Event {
+	limit := 3 * mostBytes // a call can have a key and two values
+	if e.Kind == "return" || e.Message.Kind == "answer" {
+		limit = mostBytes
+	}
+	e.Text, e.Message.Text = abridge(e.Text, limit), abridge(e.Message.Text, limit)
+	return e
+}
+
+func abridge(text string, limit int) string {
+	if len(text) <= limit {
 		return text
 	}
 	// Shorten each word separately, so that the arguments of a call stay apart.

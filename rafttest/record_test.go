@@ -45,7 +45,7 @@ func TestRecordingAbridgesValuesAnswersAndSnapshots(t *testing.T) {
 }
 
 func TestRecordingKeepsLongValuesApart(t *testing.T) {
-	side := strings.Repeat("a", 600)
+	side := strings.Repeat("a", 900)
 	text := strings.Join(recordedLines(t, func(inner rafttest.TB) {
 		client := rafttest.NewKVSeed(inner, 1, 3, part5.NewService).Client()
 		client.Put("x", side+"old"+side)
@@ -55,6 +55,15 @@ func TestRecordingKeepsLongValuesApart(t *testing.T) {
 	slices.Sort(values)
 	require.Len(t, slices.Compact(values), 2)
 	require.Regexp(t, `cas x a+…a+ a+…a+"`, text)
+}
+
+func TestRecordingKeepsTheShortArgumentsOfALongCall(t *testing.T) {
+	expected, value := strings.Repeat("a", 1000), strings.Repeat("b", 1000)
+	text := strings.Join(recordedLines(t, func(inner rafttest.TB) {
+		rafttest.NewKVSeed(inner, 1, 3, part5.NewService).Client().CAS("x", expected, value)
+	}), "")
+	require.Contains(t, text, `"cas x `+expected+" "+value, "the call")
+	require.Contains(t, text, ": cas x "+expected+" "+value, "the request")
 }
 
 func TestObserverGetsWholeValues(t *testing.T) {

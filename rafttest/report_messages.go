@@ -20,7 +20,9 @@ func (r *recording) lost() map[int]bool {
 	return numbers
 }
 
-func (e *recordedEvent) fileMessage(lost bool) fileMessage {
+// fileMessage returns an event's message as the file holds it. The reader restores omitted entries from senderLog, so a
+// message stays whole if that log lacks some of them, as it does when the sender crashed before it could save them.
+func (e *recordedEvent) fileMessage(lost bool, senderLog []Entry) fileMessage {
 	w := e.Message
 	m := fileMessage{Kind: w.Kind, Number: w.Number, From: w.From, To: w.To, Text: w.Text}
 	if e.Kind != "send" || w.Kind != "message" {
@@ -35,7 +37,7 @@ func (e *recordedEvent) fileMessage(lost bool) fileMessage {
 	if sliceLength(body, "Data") > mostBytes {
 		body = without(body, "Data") // Text shows how the snapshot begins
 	}
-	if entries := sliceLength(body, "Entries"); lost && entries > mostLostEntries {
+	if entries := sliceLength(body, "Entries"); lost && entries > mostLostEntries && endsWithin(body, senderLog) {
 		body, m.Omitted = without(body, "Entries"), entries
 	}
 	m.Fields, _ = json.Marshal(body.Interface()) // without Fields, the picture shows Text
@@ -58,6 +60,12 @@ func sliceLength(body reflect.Value, name string) int {
 		return body.FieldByName(name).Len()
 	}
 	return 0
+}
+
+// endsWithin reports whether a log reaches the last entry of an AppendEntries request.
+func endsWithin(body reflect.Value, log []Entry) bool {
+	prev := body.FieldByName("PrevLogIndex")
+	return prev.CanUint() && int(prev.Uint())+sliceLength(body, "Entries") <= len(log)
 }
 
 // without returns a copy of a message's body in which one field is empty.

@@ -14,6 +14,7 @@ import (
 	"raftkv/internal/figure"
 	"raftkv/internal/trace/scene"
 	"raftkv/rafttest"
+	"raftkv/rafttest/part3"
 	"raftkv/rafttest/part4"
 )
 
@@ -111,6 +112,24 @@ func TestLostMessageIsDrawnWithoutItsEntries(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, string(drawn), "3 (term 2)")
 	require.Contains(t, string(drawn), "3 (term 3)")
+}
+
+func TestLostMessageIsDrawnAlthoughItsSenderHasLostAnEntry(t *testing.T) {
+	run, err := followFile(t, recordingOfFailure(t, func(failed failedTest) {
+		c := rafttest.NewSeed(failed, 1, 3, part3.NewNode)
+		c.Crash(c.Server(3))
+		for range 110 {
+			c.Commit("x")
+		}
+		leader := c.Leader()
+		c.CrashInSave(leader)
+		leader.Submit("last")
+		c.RunFor(rafttest.Heartbeat)
+	}))
+	require.NoError(t, err)
+	require.True(t, slices.ContainsFunc(run.Rows, func(r figure.Row) bool {
+		return r.Message != nil && strings.Contains(r.Message.Text, "entries 1 to 112")
+	}))
 }
 
 func TestKeptEntryGetsItsVotersLater(t *testing.T) {
