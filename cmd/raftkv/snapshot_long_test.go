@@ -138,24 +138,44 @@ func TestSnapshotTakeStaysUnknownIfTheServerGoesDown(t *testing.T) {
 	require.Equal(t, api.ExitUnknown, got.code, got.stdout)
 }
 
-// If each round made two requests, a balancer with two servers would send every download to the same one.
+// If each round made as many requests as a balancer has servers, the one that works might never get a download.
 func TestSnapshotSaveDoesNotFallIntoStepWithABalancer(t *testing.T) {
 	t.Parallel()
 	node := startNode(t)
 	for _, level := range []string{"linearizable", "stale"} {
-		for broken := range 2 {
-			g := newGate(t, node.HTTPAddr())
-			g.set(func(w http.ResponseWriter, _ request, forward func() (int, []byte)) {
-				if g.count("")%2 == broken {
-					badGateway(w)
-				} else {
-					pass(w, forward)
-				}
-			})
-			got := newShell(t, g.URL).run("snapshot", "save", "backup", "--consistency", level)
-			require.Zero(t, got.code, got.stderr)
+		for _, servers := range []int{2, 3, 5} {
+			for working := range servers {
+				g := newGate(t, node.HTTPAddr())
+				g.set(func(w http.ResponseWriter, _ request, forward func() (int, []byte)) {
+					if n := g.count(""); n == 1 || n%servers == working {
+						pass(w, forward)
+					} else {
+						badGateway(w)
+					}
+				})
+				got := newShell(t, g.URL).run("snapshot", "save", "backup", "--consistency", level, "--timeout", "1m")
+				require.Zero(t, got.code, got.stderr)
+			}
 		}
 	}
+}
+
+// The survivor of a cluster that has lost its majority will never catch up, so there is nothing to wait for.
+func TestStaleBackupRetriesABusyServerThatWasAlreadyBehind(t *testing.T) {
+	t.Parallel()
+	g := newGate(t, startNode(t).HTTPAddr())
+	g.set(func(w http.ResponseWriter, req request, forward func() (int, []byte)) {
+		pass(w, func() (int, []byte) {
+			if req.path == api.PathAdminSnapshot && g.count(req.path) <= 5 {
+				return api.HTTPStatus(api.StatusBusy), []byte(`{"RespStatus":"Busy","Outcome":"not_applied"}`)
+			}
+			code, body := forward()
+			return code, regexp.MustCompile(`,"AgeMillis":\d+`).ReplaceAll(body, nil)
+		})
+	})
+	got := newShell(t, g.URL).run("snapshot", "save", "backup", "--consistency", "stale", "--timeout", "1m")
+	require.Zero(t, got.code, got.stderr)
+	require.Contains(t, got.stderr, "may be missing acknowledged writes")
 }
 
 func TestSnapshotSaveFindsALateServerBesideAFrozenOne(t *testing.T) {
