@@ -102,11 +102,15 @@ func openDeaf(t *testing.T, ids ...raft.ServerID) (*Node, *strings.Builder) {
 }
 
 func openDeafAs(t *testing.T, identity Identity) (*Node, *strings.Builder) {
+	return openDeafOn(t, identity, storage.OSFS{})
+}
+
+func openDeafOn(t *testing.T, identity Identity, files FS) (*Node, *strings.Builder) {
 	var listener deafListener
 	listener.closed, listener.close = context.WithCancel(context.Background())
 	log := new(strings.Builder)
 	return openDrained(t, NodeConfig{
-		Identity: identity, Dir: t.TempDir(), Listener: listener, ElectionTimeout: time.Second,
+		Identity: identity, Dir: t.TempDir(), FS: files, Listener: listener, ElectionTimeout: time.Second,
 		Logger: slog.New(slog.NewTextHandler(log, nil)),
 		Dial:   func(ctx context.Context, _, _ string) (net.Conn, error) { return nil, net.ErrClosed },
 	}), log
@@ -114,12 +118,17 @@ func openDeafAs(t *testing.T, identity Identity) (*Node, *strings.Builder) {
 
 // fromLeader delivers entries of server 3, which leads term 1.
 func fromLeader(n *Node, prev, commit raft.Index, entries ...raft.LogEntry) {
+	deliverEntries(n, prev, commit, entries...)
+	synctest.Wait()
+}
+
+// deliverEntries is like fromLeader, but does not wait for the server to handle the message.
+func deliverEntries(n *Node, prev, commit raft.Index, entries ...raft.LogEntry) {
 	args := raft.AppendEntriesArgs{Term: 1, LeaderID: 3, PrevLogIndex: prev, LeaderCommit: commit, Entries: entries}
 	if prev > 0 {
 		args.PrevLogTerm = 1
 	}
 	n.Deliver([]raft.Message{{Cluster: n.config.Raft.Cluster, From: 3, To: n.config.Raft.ID, Body: args}})
-	synctest.Wait()
 }
 
 var emptyEntry = raft.LogEntry{Term: 1, Kind: raft.EntryEmpty}
