@@ -5,6 +5,7 @@ package main
 import (
 	"fmt"
 	"net/http"
+	"os"
 	"regexp"
 	"testing"
 
@@ -70,4 +71,33 @@ func TestStaleBackupWaitsForASurvivorThatHasRestarted(t *testing.T) {
 	saveStale(t, g.URL)
 	require.Equal(t, 4, g.count(api.PathStatus), "the download follows the status that shows index 9 again")
 	require.Equal(t, 2, g.count(api.PathAdminSnapshot))
+}
+
+func TestStaleBackupPrefersARestartedSurvivorToAnOlderOne(t *testing.T) {
+	t.Parallel()
+	node := startNode(t)
+	restarted := survivor{applied: []int{9, 8}, failures: 1, fail: badGateway}.start(t, node.HTTPAddr())
+	older := survivor{applied: []int{4}, failures: 1, fail: respondBusy}.start(t, node.HTTPAddr())
+	saveStale(t, older.URL, restarted.URL)
+	require.Equal(t, 2, restarted.count(api.PathAdminSnapshot))
+	require.Equal(t, 1, older.count(api.PathAdminSnapshot))
+}
+
+// The server restarts just before the download, after it has said that it is up to date.
+func TestStaleBackupWarnsIfItIsOlderThanTheServersStatus(t *testing.T) {
+	t.Parallel()
+	g := newGate(t, startNode(t).HTTPAddr())
+	s := newShell(t, g.URL)
+	require.Zero(t, s.run("put", "k", "old").code)
+	got := s.run("snapshot", "save", "old", "--consistency", "stale")
+	require.Zero(t, got.code, got.stderr)
+	require.Empty(t, got.stderr)
+	old, err := os.ReadFile(s.path("old"))
+	require.NoError(t, err)
+
+	require.Zero(t, s.run("put", "k", "new").code)
+	g.spoil(api.PathAdminSnapshot, 1, func(w http.ResponseWriter, _ request, _ func() (int, []byte)) { _, _ = w.Write(old) })
+	got = s.run("snapshot", "save", "backup", "--consistency", "stale")
+	require.Zero(t, got.code, got.stderr)
+	require.Contains(t, got.stderr, "may be missing acknowledged writes")
 }
