@@ -73,3 +73,17 @@ func TestARefusalUnderAnOutdatedConfigurationIsNotReported(t *testing.T) {
 		})
 	}
 }
+
+// The transport begins to shake hands before Open has stored it in the node.
+func TestSystemAPeerCanBeRefusedWhileTheNodeOpens(t *testing.T) {
+	config := alone(t)
+	config.Identity = NewIdentity("c", 1, []Member{{ID: 1, Addr: config.Listener.Addr().String()}, {ID: 2, Addr: "no address 2"}})
+	config.CommitChan = make(chan raft.CommitEntry)
+	n, err := open(config, func(n *Node) {
+		require.NoError(t, n.files.RememberStore(2, 0, raft.StoreID{2}))
+		_, err := n.checkPeer(2, raft.StoreID{9}, 0)
+		require.ErrorIs(t, err, storage.ErrForeignStore)
+	})
+	require.NoError(t, err)
+	require.NoError(t, n.Stop())
+}
