@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
@@ -100,4 +101,23 @@ func TestStaleBackupWarnsIfItIsOlderThanTheServersStatus(t *testing.T) {
 	got = s.run("snapshot", "save", "backup", "--consistency", "stale")
 	require.Zero(t, got.code, got.stderr)
 	require.Contains(t, got.stderr, "may be missing acknowledged writes")
+}
+
+func TestStaleBackupReportsALocalFailureInAnyAttempt(t *testing.T) {
+	t.Parallel()
+	node := startNode(t)
+	for failures := 1; failures <= 2; failures++ {
+		g := newGate(t, node.HTTPAddr())
+		s := newShell(t, g.URL)
+		require.NoError(t, os.Mkdir(s.path("backups"), 0o700))
+		g.spoil(api.PathAdminSnapshot, failures, func(w http.ResponseWriter, req request, _ func() (int, []byte)) {
+			if g.count(req.path) == failures {
+				assert.NoError(t, os.RemoveAll(s.path("backups")))
+			}
+			badGateway(w)
+		})
+		got := s.run("snapshot", "save", "backups/today", "--consistency", "stale", "--timeout", "1m")
+		require.NotZero(t, got.code)
+		require.Contains(t, got.stderr, "cannot write the snapshot")
+	}
 }
