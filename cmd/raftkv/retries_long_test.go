@@ -105,10 +105,12 @@ func (c retryCase) expect(s *shell, args []string, code int, meanwhile func()) {
 // and a shell that bypasses the proxy.
 func proxiedNode(t *testing.T, address string) (http.Handler, *shell) {
 	t.Helper()
-	own := local(freePorts(t, 1))
+	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	own := listener.Addr().String()
 	node, err := kvservice.Start(kvservice.NodeConfig{
 		ID: 1, Data: t.TempDir(), ClusterName: "test", Members: map[raft.ServerID]string{1: "127.0.0.1:0"},
-		HTTPAddr: own, AdvertiseHTTP: address, RaftAddr: "127.0.0.1:0", ElectionTimeout: 20 * time.Millisecond,
+		HTTPListener: listener, AdvertiseHTTP: address, RaftAddr: "127.0.0.1:0", ElectionTimeout: 20 * time.Millisecond,
 	})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, node.Stop()) })
