@@ -39,9 +39,20 @@ it and run it again. An output folder keeps the whole class's grades in a .raftl
 After updating raftlab, run grade without --only, because the new checks may score the same work
 differently.
 
-You can edit the table in a spreadsheet, and later runs keep the columns that you add. Spreadsheets
-sometimes reformat logins, turning 007 into 7, so grade restores them from the "exact login" column.
-Without that column, such a row is matched to a student only if the match is unambiguous.
+You can edit the table in a spreadsheet and save it as CSV UTF-8, even during a run. A run keeps the
+rows and columns that you add. It overwrites grade's own columns, even if a submission has not
+changed: login, part, points, max, status, each check's column, first failure, property, event,
+seed, same as, remarks, exact login, late upload and safety broken. So put adjustments and comments
+in columns of your own. Keep formulas in a separate workbook, because a CSV file saves only their
+results, which do not follow a regrade.
+
+Before a run overwrites a cell that you have typed, or if the table is not Unicode, it copies the
+table to FILE.old (then FILE.old2, and so on) and tells you. It recognises its own cells by the grades
+that --json or --html has stored; without those, any cell that is not empty counts as typed.
+
+Spreadsheets sometimes reformat logins, turning 007 into 7, so grade restores them from the
+"exact login" column. Without that column, such a row is matched to a student only if the match is
+unambiguous.
 
 Logins in a platform's export (a student's login is the same in every export):
   Canvas        ada_1001_5001_lab2.zip                          ada_1001

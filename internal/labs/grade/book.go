@@ -2,17 +2,16 @@ package grade
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 
-	"raftkv/internal/kv/disk"
 	"raftkv/internal/userfile"
 )
 
@@ -33,22 +32,21 @@ const marksFile = ".raftlab-marks"
 // hold the marks of earlier runs. No run removes a student's mark from an output.
 type Book struct {
 	o           Outputs
-	table       Table
 	stores      map[string][]Mark // the marks in each JSON file, by the file's path
 	interrupted []Mark            // marks from the progress file of an interrupted run
-	toRename    []string          // outputs that do not hold this part's marks; Write renames them
+	otherFiles  map[string][]byte // the contents of each marksFile that does not hold this part's marks; Write keeps a copy
 	progress    *os.File          // gets a line for each mark of this run; nil if there is no JSON file
 }
 
-// OpenBook reads the outputs that already exist.
+// OpenBook reads the stored marks, and checks that the table can be read.
 func OpenBook(o Outputs) (*Book, error) {
-	b := &Book{o: o, stores: map[string][]Mark{}}
-	if err := b.readTable(); err != nil {
+	b := &Book{o: o, stores: map[string][]Mark{}, otherFiles: map[string][]byte{}}
+	if err := b.checkTable(); err != nil {
 		return nil, err
 	}
 	var paths []string
 	for _, dir := range b.folders() {
-		if err := os.MkdirAll(dir, 0o755); err != nil {
+		if err := os.MkdirAll(dir, newFolderMode); err != nil {
 			return nil, err
 		}
 		paths = append(paths, filepath.Join(dir, marksFile))
@@ -67,7 +65,7 @@ func OpenBook(o Outputs) (*Book, error) {
 	if len(paths) == 0 {
 		return b, nil
 	}
-	return b, b.openProgress(paths[0] + ".progress")
+	return b, b.openProgress(paths[0])
 }
 
 func (b *Book) folders() []string {
@@ -78,34 +76,17 @@ func (b *Book) folders() []string {
 	return slices.DeleteFunc(dirs, func(dir string) bool { return dir == "" })
 }
 
-func exists(path string) bool {
-	_, err := os.Lstat(path)
-	return err == nil
-}
-
-func readIfThere(path string) ([]byte, error) {
-	text, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	return text, err
-}
-
-func (b *Book) readTable() error {
+// checkTable reports a missing folder or an unreadable table before the class is marked.
+func (b *Book) checkTable() error {
 	if b.o.CSV == "" {
 		return nil
 	}
-	if _, err := os.Stat(filepath.Dir(b.o.CSV)); err != nil {
-		return err // report a missing folder before the class is marked
-	}
-	text, err := readIfThere(b.o.CSV)
-	if err != nil {
+	dir, _ := filepath.Split(followLinks(b.o.CSV))
+	if _, err := os.Stat(cmp.Or(dir, ".")); err != nil {
 		return err
 	}
-	if b.table, err = ReadTable(text, b.o.Part); err != nil {
-		b.toRename = append(b.toRename, b.o.CSV)
-	}
-	return nil
+	_, err := readIfThere(b.o.CSV)
+	return err
 }
 
 func (b *Book) readStore(path string) error {
@@ -119,7 +100,7 @@ func (b *Book) readStore(path string) error {
 	case err == nil && class.Part == b.o.Part:
 		b.stores[path] = class.Marks
 	case path != b.o.JSON:
-		b.toRename = append(b.toRename, path)
+		b.otherFiles[path] = text
 	case err != nil:
 		return fmt.Errorf("%s was not written by raftlab grade, so choose another file: %w", path, err)
 	default:
@@ -128,7 +109,12 @@ func (b *Book) readStore(path string) error {
 	return nil
 }
 
-func (b *Book) openProgress(path string) error {
+// openProgress reads and opens the progress file that belongs to a JSON file.
+func (b *Book) openProgress(store string) error {
+	path := store + ".progress"
+	if !exists(path) {
+		return b.createProgress(path, store)
+	}
 	text, err := readIfThere(path)
 	if err != nil {
 		return err
@@ -139,8 +125,20 @@ func (b *Book) openProgress(path string) error {
 			b.interrupted = append(b.interrupted, m.Mark)
 		}
 	}
-	b.progress, err = os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
+	b.progress, err = os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
 	return err
+}
+
+// createProgress creates a progress file that is as private as its JSON file, because it holds the same marks.
+func (b *Book) createProgress(path, store string) (err error) {
+	if b.progress, err = createLike(path, store); err != nil {
+		return err
+	}
+	info, err := b.progress.Stat()
+	if err != nil || info.Mode()&0o200 != 0 {
+		return err
+	}
+	return b.progress.Chmod(info.Mode() | 0o200) // the JSON file is read-only, but the next run must be able to append
 }
 
 type progressLine struct {
@@ -149,12 +147,15 @@ type progressLine struct {
 }
 
 // Known returns the marks of earlier runs. A student can appear several times, once for each JSON file.
-func (b *Book) Known() []Mark {
+func (b *Book) Known() []Mark { return append(b.stored(), b.interrupted...) }
+
+// stored returns the marks in the JSON files as they were before this run.
+func (b *Book) stored() []Mark {
 	var all []Mark
 	for _, path := range slices.Sorted(maps.Keys(b.stores)) {
 		all = append(all, b.stores[path]...)
 	}
-	return append(all, b.interrupted...)
+	return all
 }
 
 // Add appends a mark to the progress file, so that the next run can reuse it if this run is interrupted.
@@ -186,33 +187,23 @@ func latestMarks(lists ...[]Mark) []Mark {
 	return marks
 }
 
-// Write adds the marks of a run to all outputs. If an output holds something other than this part's
-// marks, Write renames that file to NAME.old and reports this to log. If the run has marked only a part
-// of the class, Write also reports how many earlier marks it has kept.
+// Write adds the marks of a run to all outputs. If an output holds something other than this part's marks,
+// or if something that the teacher has typed could get lost, Write first copies that file to NAME.old and
+// reports this to log. If the run has marked only a part of the class, Write also reports how many earlier
+// marks it has kept.
 func (b *Book) Write(run Class, log io.Writer) error {
-	for _, path := range b.toRename {
-		old := path + ".old"
-		for n := 2; exists(old); n++ {
-			old = fmt.Sprint(path, ".old", n)
-		}
-		if err := disk.Rename(path, old); err != nil {
-			return err
-		}
-		fmt.Fprintf(log, "%s did not have the grades for %s; it is now %s\n", path, b.o.Part, old)
-	}
 	logins := slices.Compact(slices.Sorted(slices.Values(slices.Concat(b.o.Logins, loginsOf(run.Marks)))))
 	b.rename(logins)
-	b.table.adopt(slices.Concat(logins, without(loginsOf(latestMarks(b.Known())), logins)))
 	all := map[string]Class{}
 	for path, own := range b.stores {
 		class := run
 		class.Marks = latestMarks(b.Known(), own, b.interrupted, run.Marks)
 		all[path] = class
-		if err := replaceFile(path, class.WriteJSON); err != nil {
+		if err := b.writeStore(path, class, log); err != nil {
 			return err
 		}
 	}
-	err := b.writeTable(run)
+	table, err := b.writeTable(run, slices.Concat(logins, without(loginsOf(latestMarks(b.Known())), logins)), log)
 	if b.o.HTML != "" {
 		err = errors.Join(err, all[filepath.Join(b.o.HTML, marksFile)].WriteHTML(b.o.HTML))
 	}
@@ -222,7 +213,7 @@ func (b *Book) Write(run Class, log io.Writer) error {
 		}
 	}
 	if err == nil && b.o.Some {
-		b.reportKept(run, log)
+		b.reportKept(run, table, log)
 	}
 	if err != nil || b.progress == nil {
 		return err
@@ -231,11 +222,27 @@ func (b *Book) Write(run Class, log io.Writer) error {
 	return os.Remove(b.progress.Name())
 }
 
+func (b *Book) writeStore(path string, class Class, log io.Writer) error {
+	previous, ok := b.otherFiles[path]
+	if !ok {
+		return replaceFile(path, class.WriteJSON)
+	}
+	old, err := replaceAndKeep(path, previous, class.WriteJSON)
+	if err == nil {
+		reportOtherFile(log, path, b.o.Part, old)
+	}
+	return err
+}
+
+func reportOtherFile(log io.Writer, path, part, old string) {
+	fmt.Fprintf(log, "%s did not have the grades for %s; it is now %s\n", path, part, old)
+}
+
 // reportKept says how many students the outputs have besides those of this run. Their marks may come from another
-// release, whose checks can give the same work different points. The table must have been updated already.
-func (b *Book) reportKept(run Class, log io.Writer) {
+// release, whose checks can give the same work different points.
+func (b *Book) reportKept(run Class, table Table, log io.Writer) {
 	stored := without(loginsOf(latestMarks(b.Known())), loginsOf(run.Marks))
-	kept := max(len(stored), b.table.students(b.o.Part)-len(run.Marks))
+	kept := max(len(stored), table.students(b.o.Part)-len(run.Marks))
 	if kept == 0 {
 		return
 	}
@@ -258,31 +265,4 @@ func (b *Book) rename(logins []string) {
 			}
 		}
 	}
-}
-
-func (b *Book) writeTable(run Class) error {
-	if b.o.CSV == "" {
-		return nil
-	}
-	missing := slices.DeleteFunc(b.Known(), func(m Mark) bool { return b.table.Has(m.Login) })
-	for _, m := range latestMarks(missing, b.interrupted, run.Marks) {
-		b.table.Set(b.o.Part, m)
-	}
-	return replaceFile(b.o.CSV, b.table.Write)
-}
-
-// replaceFile writes a file atomically: a reader sees either the old file or the new file.
-func replaceFile(path string, write func(io.Writer) error) error {
-	file, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(file.Name()) // the file is gone if the rename has succeeded
-	if err := errors.Join(write(file), file.Chmod(0o644), file.Close()); err != nil {
-		return err
-	}
-	if err = disk.Rename(file.Name(), path); disk.InUse(err) {
-		return fmt.Errorf("%w; if a spreadsheet has the file open, close it and run the command again", err)
-	}
-	return err
 }

@@ -51,7 +51,11 @@ func TestMarkingOneKeepsTheOthers(t *testing.T) {
 		c.o.Part = "part1"
 		require.Empty(t, record(t, c.o, 11, "ada", "bob", "cy"))
 		c.o.Some = true
-		require.Regexp(t, `^kept 2 earlier grades; after updating raftlab, regrade everyone`, record(t, c.o, 22, "bob"), file)
+		log := record(t, c.o, 22, "bob")
+		if c.o.CSV != "" { // without stored marks, bob's 11 points could have been typed
+			_, log, _ = strings.Cut(log, "bob: the points were 11 and are now 22\n")
+		}
+		require.Regexp(t, `^kept 2 earlier grades; after updating raftlab, regrade everyone`, log, file)
 		require.Regexp(t, c.want, contents(t, file))
 	}
 	require.Contains(t, contents(t, "scope", "ada.json"), `"score": 11`)
@@ -76,7 +80,7 @@ func TestTableThatASpreadsheetHasSaved(t *testing.T) {
 	before := contents(t, o.CSV)
 	o.Part = "part2"
 	record(t, o, 5, "bob")
-	require.Equal(t, before, contents(t, o.CSV+".old"))
+	require.Equal(t, before, contents(t, o.CSV+".old2")) // the first copy has the 3 points that bob had
 	require.NotContains(t, contents(t, o.CSV), "ada")
 }
 

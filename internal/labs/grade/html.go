@@ -2,6 +2,7 @@ package grade
 
 import (
 	"bytes"
+	"crypto/sha256"
 	_ "embed"
 	"fmt"
 	"html/template"
@@ -27,6 +28,15 @@ var report = template.Must(template.New("").Funcs(template.FuncMap{
 // plainLogin is a login that can be the name of a file on every system.
 var plainLogin = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_@+-]*(\.[A-Za-z0-9_@+-]+)*$`)
 
+// pageName returns the file name of a student's page. It depends on nothing but the login, so a link that the teacher
+// has sent to one student never leads to another student's page.
+func pageName(login string) string {
+	if plainLogin.MatchString(login) && !strings.EqualFold(login, "index") {
+		return login + ".html"
+	}
+	return fmt.Sprintf("student %.6x.html", sha256.Sum256([]byte(login)))
+}
+
 // row is a student in the matrix.
 type row struct {
 	Mark
@@ -36,7 +46,7 @@ type row struct {
 // WriteHTML writes index.html with a table of the class, and a page for each student. It
 // creates the folder if it is missing, and does not delete old pages.
 func (c Class) WriteHTML(dir string) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := os.MkdirAll(dir, newFolderMode); err != nil {
 		return err
 	}
 	matrix := struct {
@@ -50,11 +60,8 @@ func (c Class) WriteHTML(dir string) error {
 		matrix.Names = c.Marks[0].Checks
 		matrix.Lost = make([]int, len(matrix.Names))
 	}
-	for i, m := range c.Marks {
-		r := row{m, m.Login + ".html"}
-		if !plainLogin.MatchString(m.Login) || strings.EqualFold(m.Login, "index") {
-			r.Page = fmt.Sprintf("student %d.html", i+1)
-		}
+	for _, m := range c.Marks {
+		r := row{m, pageName(m.Login)}
 		matrix.Rows = append(matrix.Rows, r)
 		matrix.AnyLate = matrix.AnyLate || m.Late
 		for n, check := range m.Checks {
@@ -77,5 +84,5 @@ func write(path, name string, data any) error {
 	if err := report.ExecuteTemplate(&page, name, data); err != nil {
 		return err
 	}
-	return os.WriteFile(path, page.Bytes(), 0o644)
+	return os.WriteFile(path, page.Bytes(), newFileMode)
 }

@@ -29,7 +29,7 @@ var litter = regexp.MustCompile(`(?i)^(\.[^ ].*|__MACOSX|Thumbs\.db|desktop\.ini
 
 // Find returns the submissions in a folder, in the order of their logins. Each entry of the
 // folder belongs to one of them, also if it cannot be marked. Find leaves out only what file
-// managers and editors have left there, and the paths in skip.
+// managers and editors have left there, the paths in skip, and the copies of outputs that [Book.Write] has made.
 func Find(dir string, skip ...string) ([]Submission, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -42,6 +42,9 @@ func Find(dir string, skip ...string) ([]Submission, error) {
 		x, exported := parseUpload(e.Name())
 		// A student whose only upload is an editor's backup file still gets a row.
 		if litter.MatchString(cmp.Or(x.login, e.Name())) || slices.ContainsFunc(skip, func(other string) bool { return sameFile(file, other) }) {
+			continue
+		}
+		if isCopyOfOutput(e, skip) {
 			continue
 		}
 		if exported {

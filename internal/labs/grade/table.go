@@ -22,6 +22,7 @@ type Table struct {
 	rows    []map[string]string
 	comma   rune
 	bom     bool                // the file had a byte order mark, without which a spreadsheet on Windows misreads accents
+	guessed bool                // the file was not Unicode, so it was read as Latin-1
 	above   [][]string          // the lines above the header row, such as a title
 	remarks map[string][]string // by login: why an old row was, or was not, assigned to the student
 }
@@ -45,28 +46,41 @@ const longestText = 1000
 // ReadTable reads what [Table.Write] has written, also after a spreadsheet has saved it. It
 // returns an error if the text is not the marks of this part.
 func ReadTable(text []byte, part string) (Table, error) {
-	bom := slices.ContainsFunc([]string{"\ufeff", "\xff\xfe", "\xfe\xff"}, func(mark string) bool { return bytes.HasPrefix(text, []byte(mark)) })
-	bom = bom || !utf8.Valid(text) // Write converts Latin-1 to UTF-8, and the spreadsheet must notice that
+	isUTF16 := bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff"))
+	guessed := !isUTF16 && !utf8.Valid(text)
+	// Write converts any other encoding to UTF-8, and the spreadsheet must notice that.
+	bom := isUTF16 || guessed || bytes.HasPrefix(text, []byte("\ufeff"))
 	text = userfile.Text(text)
 	if len(bytes.TrimSpace(text)) == 0 {
 		return Table{bom: bom}, nil
 	}
-	for _, comma := range ",;\t|" {
+	lines, head, comma := findHeader(text)
+	if head < 0 {
+		return Table{}, errors.New("it has no login column")
+	}
+	t, err := tableOf(lines[head], lines[head+1:], comma, part)
+	if err == nil {
+		t.above, t.bom, t.guessed = lines[:head], bom, guessed
+	}
+	return t, err
+}
+
+// findHeader splits a text into cells, and returns the index of the line that has a login column, or -1. It chooses the
+// separator with which that line comes first, because a comment further down can contain ", login," too.
+func findHeader(text []byte) (lines [][]string, head int, comma rune) {
+	head = -1
+	for _, separator := range ",;\t|" {
 		r := csv.NewReader(bytes.NewReader(text))
-		r.Comma, r.FieldsPerRecord, r.LazyQuotes = comma, -1, true
-		lines, err := r.ReadAll()
-		head := slices.IndexFunc(lines, func(line []string) bool {
+		r.Comma, r.FieldsPerRecord, r.LazyQuotes = separator, -1, true
+		split, err := r.ReadAll()
+		i := slices.IndexFunc(split, func(line []string) bool {
 			return slices.ContainsFunc(line, func(name string) bool { return column(name) == "login" })
 		})
-		if err == nil && head >= 0 {
-			t, err := tableOf(lines[head], lines[head+1:], comma, part)
-			if err == nil {
-				t.above, t.bom = lines[:head], bom
-			}
-			return t, err
+		if err == nil && i >= 0 && (head < 0 || i < head) {
+			lines, head, comma = split, i, separator
 		}
 	}
-	return Table{}, errors.New("it has no login column")
+	return lines, head, comma
 }
 
 func column(name string) string { return strings.ToLower(strings.TrimSpace(name)) }
@@ -75,11 +89,11 @@ func tableOf(head []string, lines [][]string, comma rune, part string) (Table, e
 	t := Table{comma: comma}
 	widen := func(width int) {
 		for n := len(t.columns); n < width; n++ {
-			if n < len(head) && column(head[n]) != "" && !t.has(head[n]) {
-				t.columns = append(t.columns, head[n])
-			} else {
-				t.columns = append(t.columns, fmt.Sprint("column ", n+1))
+			name := fmt.Sprint("column ", n+1)
+			if n < len(head) && column(head[n]) != "" {
+				name = head[n]
 			}
+			t.columns = append(t.columns, t.unusedName(name))
 		}
 	}
 	widen(len(head))
@@ -110,12 +124,30 @@ func (t *Table) has(name string) bool {
 	return slices.ContainsFunc(t.columns, func(other string) bool { return column(other) == column(name) })
 }
 
+// unusedName numbers a column's name if the table already has it. Columns with the same name would share their cells.
+func (t *Table) unusedName(name string) string {
+	unused := name
+	for n := 2; t.has(unused); n++ {
+		unused = fmt.Sprintf("%s (%d)", name, n)
+	}
+	return unused
+}
+
 // find returns the index of a student's row, or -1.
 func (t *Table) find(login string) int {
+	plain, guarded := strings.TrimSpace(login), strings.TrimSpace(cell(login))
 	return slices.IndexFunc(t.rows, func(row map[string]string) bool {
 		name := strings.TrimSpace(row["login"])
-		return name == strings.TrimSpace(login) || name == strings.TrimSpace(cell(login))
+		return name == plain || name == guarded
 	})
+}
+
+// row returns the cells of a student's row by column, or nil if the student has no row.
+func (t *Table) row(login string) map[string]string {
+	if i := t.find(login); i >= 0 {
+		return t.rows[i]
+	}
+	return nil
 }
 
 // adopt finds the rows of students whose login is spelled differently in the table: either a spreadsheet

@@ -1,0 +1,52 @@
+package grade
+
+import (
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestCopyIsNoSubmission(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{
+		"marks.csv.old", "marks.csv.old2", "last week.CSV.old", "cs_101_2027_lab2.txt.old", // copies
+		"bob.old", "cy_1003_5003_notes.csv.old", "dan.csv",
+	} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
+	}
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "ada.csv.old"), 0o700))
+	found, err := Find(dir, filepath.Join(dir, "cs_101_2027_lab2.txt"), "")
+	require.NoError(t, err)
+	var logins []string
+	for _, s := range found {
+		logins = append(logins, s.Login)
+	}
+	require.Equal(t, []string{"ada.csv.old", "bob.old", "cy_1003", "dan.csv"}, logins)
+}
+
+func TestFailedWriteChangesNothing(t *testing.T) {
+	dir := t.TempDir()
+	path, errFull := filepath.Join(dir, "m.csv"), errors.New("the disk is full")
+	require.NoError(t, os.WriteFile(path, []byte("typed"), 0o600))
+	_, err := replaceAndKeep(path, []byte("typed"), func(io.Writer) error { return errFull })
+	require.ErrorIs(t, err, errFull)
+	require.Equal(t, "typed", contents(t, path))
+	files, err := os.ReadDir(dir)
+	require.NoError(t, err)
+	require.Len(t, files, 1)
+}
+
+func TestPageStaysWithItsStudent(t *testing.T) {
+	o := Outputs{Part: "part1", HTML: t.TempDir()}
+	record(t, o, 11, "Eve L_7", "index", "zoe")
+	record(t, o, 11, "Al B_9")
+	for page, login := range map[string]string{
+		"student c0b4ede768d9.html": "Eve L_7", "student 1bc04b5291c2.html": "index", "zoe.html": "zoe",
+	} {
+		require.Contains(t, contents(t, o.HTML, page), "<title>part1: "+login+"</title>")
+	}
+}

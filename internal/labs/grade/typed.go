@@ -1,0 +1,130 @@
+package grade
+
+// A teacher can type into any cell of the table, at any time. This file makes sure that a run never destroys such a
+// cell silently.
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"raftkv/internal/parttest"
+)
+
+// overwrite is a typed cell to which a run gives another value.
+type overwrite struct {
+	login, column string
+	typed, now    string
+}
+
+// writeTable writes the marks of a run into the CSV file, and returns the new table. class has the logins of all
+// students. If anything in the file could get lost, writeTable keeps a copy and reports it to log.
+func (b *Book) writeTable(run Class, class []string, log io.Writer) (Table, error) {
+	path, part := b.o.CSV, b.o.Part
+	if path == "" {
+		return Table{}, nil
+	}
+	// Grading can take an hour, so read the file only now. The teacher may have saved it in the meantime.
+	previous, err := readIfThere(path)
+	if err != nil {
+		return Table{}, err
+	}
+	table, notOurs := ReadTable(previous, part) // if the file holds something else, the run starts with an empty table
+	table.adopt(class)
+	hadPart := table.has("part")
+
+	stored := map[string][]Mark{}
+	for _, m := range b.stored() {
+		stored[m.Login] = append(stored[m.Login], m)
+	}
+	var lost []overwrite
+	missing := slices.DeleteFunc(b.Known(), func(m Mark) bool { return table.Has(m.Login) })
+	for _, m := range latestMarks(missing, b.interrupted, run.Marks) {
+		lost = append(lost, table.update(part, m, stored[m.Login])...)
+	}
+
+	var old string
+	if notOurs != nil || table.guessed || len(lost) > 0 {
+		old, err = replaceAndKeep(path, previous, table.Write)
+	} else {
+		err = replaceFile(path, table.Write)
+	}
+	if err != nil {
+		return Table{}, err
+	}
+
+	if notOurs != nil {
+		reportOtherFile(log, path, part, old)
+	}
+	if table.guessed {
+		fmt.Fprintf(log, "%s was not UTF-8, so its encoding is a guess; the previous table is in %s\n", path, old)
+		fmt.Fprintln(log, `  if any text looks wrong, take it from there; in future, save the table as "CSV UTF-8"`)
+	}
+	if len(lost) > 0 {
+		reportOverwrites(log, path, old, lost)
+	}
+	if !hadPart && table.hasPointsWithoutPart() {
+		fmt.Fprintf(log, "%s had no part column; in the rows whose part is empty, the points may be from another lab\n", path)
+	}
+	return table, nil
+}
+
+// update is like [Table.Set], but returns the typed cells that it has overwritten. stored has the student's earlier
+// mark from each JSON output. A cell counts as typed unless it is empty or those marks account for it.
+func (t *Table) update(part string, m Mark, stored []Mark) (lost []overwrite) {
+	before := maps.Clone(t.row(m.Login))
+	t.Set(part, m)
+	after := t.row(m.Login)
+	for _, name := range t.columns {
+		name = column(name)
+		text := before[name]
+		if strings.TrimSpace(text) != "" && !shows(text, after[name]) && !comesFrom(stored, part, name, text) {
+			lost = append(lost, overwrite{login: m.Login, column: name, typed: text, now: after[name]})
+		}
+	}
+	return lost
+}
+
+// comesFrom reports whether the text in a column is what the stored marks put there. The marks disagree if an
+// earlier run has updated only some of the outputs. It is then unknown which of them the table had, so none counts.
+func comesFrom(stored []Mark, part, name, text string) bool {
+	for _, m := range stored {
+		var written Table
+		written.Set(part, m)
+		if !shows(text, written.row(m.Login)[name]) {
+			return false
+		}
+	}
+	return len(stored) > 0
+}
+
+// shows reports whether a cell's text is value, allowing for a spreadsheet that has saved 50 as 50.00, for example.
+func shows(text, value string) bool {
+	text, value = plainCell(text), plainCell(value)
+	return text == value || number.MatchString(value) && sameNumber(value, text)
+}
+
+// hasPointsWithoutPart reports whether a row has points, but does not say for which part.
+func (t *Table) hasPointsWithoutPart() bool {
+	return slices.ContainsFunc(t.rows, func(row map[string]string) bool { return row["points"] != "" && row["part"] == "" })
+}
+
+// reportOverwrites names the copy, the columns in which typed cells were overwritten, and each change of points.
+func reportOverwrites(log io.Writer, path, old string, lost []overwrite) {
+	var columns []string
+	for _, o := range lost {
+		if !slices.Contains(columns, o.column) {
+			columns = append(columns, o.column)
+		}
+	}
+	fmt.Fprintf(log, "%s: overwrote cells that you may have typed; the previous table is in %s\n", path, old)
+	fmt.Fprintf(log, "  columns: %s\n", strings.Join(columns, ", "))
+	for _, o := range lost {
+		if o.column == "points" {
+			login, typed := parttest.Printable(o.login, longestText), parttest.Printable(o.typed, longestText)
+			fmt.Fprintf(log, "  %s: the points were %s and are now %s\n", login, typed, o.now)
+		}
+	}
+}
