@@ -37,11 +37,7 @@ func laterLabs(lab labs.Lab, solution map[string][]byte) (later []laterLab, err 
 
 // introducedBy returns the declarations of a lab's solution that no earlier lab has, by file. The result
 // has an entry only for the files that an earlier lab has, too.
-func introducedBy(lab labs.Lab, solution map[string][]byte) (map[string][]string, error) {
-	earlier, err := lab.Earlier()
-	if err != nil {
-		return nil, err
-	}
+func introducedBy(solution map[string][]byte, earlier []labs.Lab) (map[string][]string, error) {
 	var known []string
 	for _, l := range earlier {
 		files, err := l.Solution()
@@ -119,20 +115,44 @@ func (t *taker) laterCode(f *folder) (part string) {
 // besideLater reports whether a folder is only a dependency in the module of a later lab. For example,
 // the modules of labs 4 and 5 contain a copy of the Raft of lab 3.
 func (t *taker) besideLater(f *folder, sources []source) bool {
-	root, found := strings.CutSuffix(f.name, t.lab.Dir)
-	return found && slices.ContainsFunc(t.later, func(l laterLab) bool {
-		return l.StandsOn(t.lab) && slices.ContainsFunc(sources, func(s source) bool { return strings.HasPrefix(s.name, root+l.Dir+"/") })
-	})
+	return slices.ContainsFunc(t.later, func(l laterLab) bool { return l.StandsOn(t.lab) && t.isBeside(f, l.Lab, sources) })
 }
 
-// withoutOtherLabs leaves out the folders of other labs. It returns an error if all folders are of later labs.
+// isBeside reports whether f is named after the graded lab, and the other lab's folder is next to it.
+func (t *taker) isBeside(f *folder, other labs.Lab, sources []source) bool {
+	root, found := strings.CutSuffix(strings.ToLower(f.name), t.lab.Dir)
+	return found && slices.ContainsFunc(sources, func(s source) bool { return strings.HasPrefix(strings.ToLower(s.name), root+other.Dir+"/") })
+}
+
+// cameWithLater reports whether a folder is our solution, which labs 4 and 5 provide as their Raft. A student's
+// lab 3 can have the same code and be next to lab 4 as well, so the files around that code tell the two apart.
+func (t *taker) cameWithLater(f *folder, sources []source) bool {
+	if f.ours || f.clonesPart || !t.besideLater(f, sources) || !t.hasOurCode(f) { // markOurs deals with clones
+		return false
+	}
+	// Only lab 3's skeleton has its tests, and --from carries them along with the student's Raft.
+	hasOurTests := slices.ContainsFunc(sources, func(s source) bool {
+		name := strings.ToLower(goName(s))
+		return path.Dir(s.name) == f.name && strings.HasSuffix(name, "_test.go") && t.repositoryFile(t.lab.Dir+"/"+name) != nil
+	})
+	// A student can also collect just the files to hand in, with a folder for each lab of the course.
+	isCollected := len(f.rest) == 0 && slices.ContainsFunc(t.earlier, func(l labs.Lab) bool { return t.isBeside(f, l, sources) })
+	return !hasOurTests && !isCollected
+}
+
+// withoutOtherLabs leaves out the folders of other labs. It returns an error if all folders are of later labs,
+// or came with them.
 func (t *taker) withoutOtherLabs(all []*folder, sources []source) ([]*folder, error) {
 	left := slices.DeleteFunc(slices.Clone(all), func(f *folder) bool { return t.laterCode(f) != "" })
 	if len(left) == 0 {
 		return nil, refusef("%v contains code from %s; hand in your %s folder", all[0], t.laterCode(all[0]), t.lab.Part)
 	}
-	// A dependency of a later lab, or the folder of an earlier lab, is left out only if another folder has
-	// work of the student.
+	first := left[0]
+	if left = slices.DeleteFunc(left, func(f *folder) bool { return t.cameWithLater(f, sources) }); len(left) == 0 {
+		return nil, refusef("%v contains the Raft that came with a later lab; hand in your %s folder", first, t.lab.Part)
+	}
+	// Any other dependency of a later lab, or the folder of an earlier lab, is left out only if another folder
+	// has work of the student.
 	otherLab := func(f *folder) bool { return t.besideLater(f, sources) || t.isEarlierLab(f) }
 	isWork := func(f *folder) bool { return !f.ours && !otherLab(f) && !t.isSkeleton(f.files) && !t.isPublished(f) }
 	if slices.ContainsFunc(left, isWork) {

@@ -37,10 +37,17 @@ func TestNextLabIsNotThisLabsWork(t *testing.T) {
 	}
 }
 
+// rewritten returns our solution of a lab with a declaration at the end of its first file, so that it differs
+// from the published files in more than comments.
+func rewritten(tk *taker, variable string) tree {
+	first := tk.lab.Files[0]
+	return tree(tk.solution).and(tree{first: slices.Concat(tk.solution[first], []byte("var "+variable+" int\n"))})
+}
+
 // Lab 4 has a copy of the student's Raft. It counts for lab 3 only if lab 3 itself is not there.
 func TestRaftInLab4(t *testing.T) {
 	tk := takerOf(t, "part3")
-	mine, copied := signed(tk, "mine"), signed(tk, "copied")
+	mine, copied := signed(tk, "mine"), rewritten(tk, "copied")
 	lab4 := copied.in("part3-persistence/").and(signed(takerOf(t, "part4"), "").in("part4-kvservice/")).in("ada/")
 	w, err := takeOnly(t, tk, lab4.and(mine.in("ada/mine3/part3-persistence/")))
 	require.NoError(t, err)
@@ -48,6 +55,13 @@ func TestRaftInLab4(t *testing.T) {
 	w, err = takeOnly(t, tk, lab4)
 	require.NoError(t, err)
 	require.Equal(t, map[string][]byte(copied), w.files)
+}
+
+func TestOurRaftInLab4IsNotWork(t *testing.T) {
+	tk := takerOf(t, "part3")
+	lab4 := signed(tk, "a note").in("part3-persistence/").and(tree{"part4-kvservice/doc.go": []byte("package part4\n")})
+	_, err := takeOnly(t, tk, lab4.in("ada/lab4/"))
+	require.EqualError(t, err, "lab4/part3-persistence contains the Raft that came with a later lab; hand in your part3 folder")
 }
 
 // A student carries a solved lab 2 into lab 3 and hands it in unchanged. Step and other holes of lab 3
@@ -70,6 +84,13 @@ func TestCarriedCodeIsNoCopy(t *testing.T) {
 	require.Equal(t, form(three, solution), ownForms(three, solution, given), "a copy of this lab is still found")
 }
 
+// begunWork returns a lab's skeleton with one function written.
+func begunWork(tk *taker) tree {
+	hole := []byte(`panic("write me`)
+	name := tk.lab.Files[slices.IndexFunc(tk.lab.Files, func(name string) bool { return bytes.Contains(tk.given[name], hole) })]
+	return tree(tk.given).and(tree{name: bytes.Replace(tk.given[name], hole, []byte(`panic("mine`), 1)})
+}
+
 // Work with a single function written is found beside the skeleton or a solution of any other lab. The
 // folders have names that do not tell the labs apart.
 func TestOtherLabBesideTheWork(t *testing.T) {
@@ -82,9 +103,7 @@ func TestOtherLabBesideTheWork(t *testing.T) {
 		takers[part] = takerOf(t, part)
 	}
 	for part, tk := range takers {
-		mine := tree(maps.Clone(tk.given))
-		first := tk.lab.Files[slices.IndexFunc(tk.lab.Files, func(name string) bool { return bytes.Contains(mine[name], []byte(`panic("write me`)) })]
-		mine[first] = bytes.Replace(mine[first], []byte(`panic("write me`), []byte(`panic("mine`), 1)
+		mine := begunWork(tk)
 		for otherPart, other := range takers {
 			if otherPart == part {
 				continue
