@@ -44,6 +44,21 @@ func TestACommandKeepsTheUsersFlagsAndNeedsNoGit(t *testing.T) {
 	require.Equal(t, "-trimpath -buildvcs=auto -buildvcs=false\n", string(out))
 }
 
+func TestACommandDropsCoverageFlags(t *testing.T) {
+	const flags = `-cover '-ldflags=-s -cover' --coverpkg=./... "-coverprofile=my files/c.out" '-covermode=set' -trimpath -test.coverprofile=c.out`
+	settings := filepath.Join(t.TempDir(), "env") // the file that go env -w writes
+	require.NoError(t, os.WriteFile(settings, []byte("GOFLAGS="+flags+"\n"), 0o600))
+	t.Setenv("GOENV", settings)
+	for _, variable := range []string{flags, ""} {
+		t.Setenv("GOFLAGS", variable)
+		toolchain, err := Find(t.Context())
+		require.NoError(t, err)
+		out, err := toolchain.Command(t.Context(), t.TempDir(), "env", "GOFLAGS").Output()
+		require.NoError(t, err)
+		require.Equal(t, "'-ldflags=-s -cover' -trimpath -buildvcs=false\n", string(out))
+	}
+}
+
 func TestACommandBuildsForThisMachine(t *testing.T) {
 	t.Setenv("GOOS", "js")
 	t.Setenv("GOARCH", "wasm")
