@@ -102,7 +102,8 @@ func newZooTry() *cobra.Command {
 		Long: `Print the patch that plants the bug, then run one test with the patch and print its
 output. By default this is the first test on the bug's page. FOLDER or TEST chooses
 another test from that page. With both FOLDER and TEST you can run any test, such as one
-that you have just written.
+that you have just written. A test that the page does not list finds the bug only if it
+also passes without the bug, so try runs it a second time.
 
 If only the simulator finds the bug, try runs the page's seeds until one fails.
 The exit status is 1 if the test does not find the bug.`,
@@ -169,7 +170,25 @@ func tryBug(ctx context.Context, w io.Writer, root string, b bugs.Bug, test bugs
 	if !testHasRun.MatchString(out) {
 		return fmt.Errorf("the test did not run: %w", err)
 	}
-	return nil
+	if slices.Contains(b.Probes, test) { // zoo run checks that these pass without the bug
+		return nil
+	}
+	return tryWithoutBug(ctx, w, root, test)
+}
+
+// tryWithoutBug returns an error unless a test passes on the unchanged code. A test that always fails would
+// otherwise find every bug.
+func tryWithoutBug(ctx context.Context, w io.Writer, root string, test bugs.Probe) error {
+	out, err := bugs.Files(nil).Go(ctx, root, "test", "-count=1", "-vet=off", "-v", "-run", test.Pattern(), "./"+test.Package)
+	if errors.Is(err, gotool.ErrSetup) {
+		return err
+	}
+	// go test also succeeds if the test is skipped or does not exist. It prints spaces in a name as underscores.
+	if err == nil && strings.Contains(out, "--- PASS: "+strings.ReplaceAll(test.Test, " ", "_")+" (") {
+		return nil
+	}
+	fmt.Fprintf(w, "\nWithout the bug:\n%s", testTime.ReplaceAllString(out, "…s"))
+	return errors.New("the test does not pass without the bug, so it did not find the bug")
 }
 
 // trySeeds runs the simulator with the bug in the code, until a seed fails.
