@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -26,4 +27,26 @@ func TestASaveCancelsTheSearchForSuspects(t *testing.T) {
 	require.NoError(t, ctx.Err())
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "mine.go"), nil, 0o600))
 	<-ctx.Done()
+}
+
+func TestASaveIsNoticedThroughALink(t *testing.T) {
+	const file = "lab/part4-kvservice/kvservice/datastore.go"
+	for _, linked := range []string{"lab", "lab/part4-kvservice", "lab/part4-kvservice/kvservice", file} {
+		t.Run(linked, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o700))
+			require.NoError(t, os.WriteFile(file, nil, 0o600))
+			target := filepath.Join(t.TempDir(), "target")
+			require.NoError(t, os.Rename(linked, target))
+			if err := os.Symlink(target, linked); err != nil {
+				t.Skip("this system does not allow symbolic links:", err)
+			}
+			require.NoError(t, os.Symlink(".", "lab/cycle"))
+
+			before := saved("lab")
+			require.Equal(t, before, saved("lab"))
+			require.NoError(t, os.Chtimes(file, time.Time{}, time.Now().Add(time.Minute)))
+			require.NotEqual(t, before, saved("lab"))
+		})
+	}
 }
