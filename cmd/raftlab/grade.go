@@ -72,8 +72,12 @@ How grade finds the work in a submission:
   - It takes missing files from the usual skeleton, so if you have used --drop, or students
     have used --from, ask for all files.
   - It ignores an untouched skeleton, the published solution, a clone of raftkv and the folders
-    of other labs beside the work, whatever their names are. The Raft in a lab 4 or lab 5 folder
-    counts for lab 3 only if lab 3 itself is missing. A clone with no work in it gets 0 points.
+    of other labs beside the student's own code, whatever their names are. A clone with no work
+    in it gets 0 points.
+  - The Raft that comes with lab 4 or 5 earns no points for lab 3, even with different comments
+    or spacing. A student's own Raft there counts if lab 3 is missing or untouched.
+  - A copy of the published solution beside an untouched skeleton is graded, with two warnings:
+    a remark says "a guess", and "same as" names the published solution.
   - It ignores .DS_Store, __MACOSX, Thumbs.db and editors' backup files.
   - It ignores copies such as "mine - Copy" or "election (1).go". A copied folder counts if it
     has more functions written, and a copied file counts if the original has none written.
