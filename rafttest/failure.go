@@ -10,11 +10,15 @@ import (
 // This file builds the failures of a cluster: the broken rule, what the test got, and what it wanted.
 
 // violation is a failure that has all three parts.
-type violation parttest.Verdict
+type violation struct {
+	parttest.Verdict
+	problem evidence // failRule makes the verdict's Problem from it
+}
 
 // finding is a broken rule and the evidence for it. It becomes a violation once it also says what was wanted.
 type finding struct {
-	rule, got string
+	rule      string
+	got       evidence
 	statement string // what the rule demands; "" if its name says so
 }
 
@@ -36,7 +40,7 @@ var statements = map[string]string{
 }
 
 func broke(rule, format string, args ...any) finding {
-	return finding{rule, fmt.Sprintf(format, args...), statements[rule]}
+	return finding{rule, evidencef(format, args...), statements[rule]}
 }
 
 // stating replaces the statement of a finding's rule with one that fits the evidence better.
@@ -47,7 +51,8 @@ func (f finding) stating(statement string) finding {
 
 // want completes a finding. go test prints the rule and the evidence on one line, which users' tests match.
 func (f finding) want(format string, args ...any) *violation {
-	v := &violation{Problem: f.rule + ": " + f.got, Rule: f.rule, Got: f.got, Want: fmt.Sprintf(format, args...)}
+	v := &violation{problem: evidencef("%s: %s", f.rule, f.got)}
+	v.Rule, v.Got, v.Want = f.rule, f.got.whole, fmt.Sprintf(format, args...)
 	if f.statement != "" {
 		v.Rule += ": " + f.statement
 	}
@@ -57,14 +62,16 @@ func (f finding) want(format string, args ...any) *violation {
 // wantBelow is like want, but go test prints each part on a line of its own.
 func (f finding) wantBelow(format string, args ...any) *violation {
 	v := f.want(format, args...)
-	v.Problem = parttest.Verdict(*v).Lines()
+	brief := parttest.Verdict{Rule: v.Rule, Got: f.got.brief, Want: evidencef(format, args...).brief}
+	v.problem = evidence{v.Lines(), brief.Lines()}
 	return v
 }
 
 // failRule ends the test for a broken rule.
 func (c *Cluster) failRule(v *violation) {
 	c.t.Helper()
-	c.end(parttest.Verdict(*v))
+	v.Problem = v.problem.printed()
+	c.end(v.Verdict)
 }
 
 // failHarm is failRule for a mistake that can lose a write, repeat a write, or give a client a wrong answer.
@@ -125,35 +132,45 @@ func (c *Cluster) addCircumstances(v *parttest.Verdict) {
 }
 
 // describe returns what an entry contains.
-func (e Entry) describe() string {
+func (e Entry) describe() evidence { return e.describeBeside(Entry{}) }
+
+// describeBeside is describe for an entry that the failure compares with another.
+func (e Entry) describeBeside(other Entry) evidence {
 	if e.Command == nil {
-		return "no command"
+		return evidencef("no command")
 	}
-	return fmt.Sprintf("command %q", e.Command)
+	command, _ := contrast(string(e.Command), string(other.Command))
+	return evidencef("command %s", command)
 }
 
 // describe returns a request, written like a function call.
-func (r Request) describe() string {
-	text := r.Op + "(" + r.Key
+func (r Request) describe() string { return r.describeAround(0).whole }
+
+// describeAround is like describe. Its brief form shows long values around an offset.
+func (r Request) describeAround(offset int) evidence {
+	text := evidencef("%s(%s", r.Op, mention(r.Key))
 	if r.Op == "cas" {
-		text += fmt.Sprintf(", compare %q", r.Compare)
+		text = evidencef("%s, compare %s", text, quoteAround(r.Compare, offset))
 	}
 	if r.Op != "get" {
-		text += fmt.Sprintf(", %q", r.Value)
+		text = evidencef("%s, %s", text, quoteAround(r.Value, offset))
 	}
-	return text + ")"
+	return evidencef("%s)", text)
 }
 
 // describe returns a call and its outcome in words.
-func (call *Call) describe() string {
-	text := fmt.Sprintf("%v's %s", call.client, call.request.describe())
+func (call *Call) describe() string { return call.describeAround(0).whole }
+
+// describeAround is like describe. Its brief form shows long values around an offset.
+func (call *Call) describeAround(offset int) evidence {
+	text := evidencef("%v's %s", call.client, call.request.describeAround(offset))
 	switch {
 	case !call.Done():
-		return text + " got no response"
+		return evidencef("%s got no response", text)
 	case call.Duplicate():
-		return text + " was reported as a duplicate"
+		return evidencef("%s was reported as a duplicate", text)
 	case !call.answer.Found:
-		return text + " found no such key"
+		return evidencef("%s found no such key", text)
 	}
-	return text + fmt.Sprintf(" found the value %q", call.answer.Value)
+	return evidencef("%s found the value %s", text, quoteAround(call.answer.Value, offset))
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"unicode/utf8"
 
 	"raftkv/rafttest/internal/register"
 )
@@ -109,22 +108,14 @@ func (m *misfit) String() string {
 
 // describeResult returns a key's value in words. If the text is long, it shows only where it begins to differ from other.
 func describeResult(found bool, text, other string) string {
-	const width = 60
 	switch {
 	case !found && text == "":
 		return "no such key"
 	case !found:
 		return "no such key, but also " + describeResult(true, text, other)
-	case len(text) <= width:
+	case len(text) <= excerptBytes:
 		return "the value " + strconv.Quote(text)
 	}
-	same := 0
-	for same < min(len(text), len(other)) && text[same] == other[same] {
-		same++
-	}
-	from := max(same-width/2, 0)
-	for from > 0 && !utf8.RuneStart(text[from]) {
-		from--
-	}
-	return fmt.Sprintf("a value of %d bytes, with %.*q at offset %d", len(text), width, text[from:], from)
+	from := excerptStart(text, firstDifference(text, other))
+	return fmt.Sprintf("a value of %d bytes, with %.*q at offset %d", len(text), excerptBytes, text[from:], from)
 }

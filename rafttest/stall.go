@@ -61,6 +61,8 @@ type stall struct {
 	missing   string // is completed by the time limit, as in "no leader within 20s"
 	obstacle  string // what would hold up even a correct Raft, such as a partition; "" if nothing would
 	got, want string
+
+	briefGot, briefWant string // their brief forms, if they compare values; see evidence
 }
 
 // violation reports the stall. The obstacle is in the first sentence, so that nobody looks for a bug that is not there.
@@ -69,7 +71,8 @@ func (s stall) violation(limit string) *violation {
 	if s.obstacle != "" {
 		rule += ": " + s.obstacle
 	}
-	return broke(rule, "%s", s.got).wantBelow("%s", s.want)
+	got, want := evidence{s.got, cmp.Or(s.briefGot, s.got)}, evidence{s.want, cmp.Or(s.briefWant, s.want)}
+	return broke(rule, "%s", got).wantBelow("%s", want)
 }
 
 func (c *Cluster) noLeader() stall {
@@ -86,16 +89,18 @@ func (c *Cluster) notCommitted(what string) stall {
 }
 
 func (c *Cluster) notApplied(s *Server, commands ...string) stall {
-	list := func(commands []string) string { return cmp.Or(strings.Join(commands, ", "), "nothing") }
-	got := "it has applied " + list(s.Applied())
+	applied, expected := contrastCommands(s.Applied(), commands)
+	got, want := evidencef("it has applied %s", applied), evidencef("it has applied %s", expected)
 	if lag, _ := s.lagBehind(c.Leader()); lag != "" {
-		got += "; " + lag
+		got = evidencef("%s; %s", got, lag)
 	}
 	return stall{
-		missing:  s.String() + " did not apply the expected commands",
-		obstacle: cmp.Or(c.extraCommands(s, commands), c.partitioned(s)),
-		got:      got,
-		want:     "it has applied " + list(commands),
+		missing:   s.String() + " did not apply the expected commands",
+		obstacle:  cmp.Or(c.extraCommands(s, commands), c.partitioned(s)),
+		got:       got.whole,
+		want:      want.whole,
+		briefGot:  got.brief,
+		briefWant: want.brief,
 	}
 }
 

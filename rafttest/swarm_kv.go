@@ -73,7 +73,8 @@ func (w *kvSwarm) writeLetters(letters string) {
 		w.RestartAll()
 	}
 	if got := a.Get(key); got != want {
-		w.kv.failKey(key, broke("Results", "a value can have any characters, but %s is %q and not %q", key, got, want).
+		actual, expected := contrast(got, want)
+		w.kv.failKey(key, broke("Results", "a value can have any characters, but %s is %s and not %s", key, actual, expected).
 			want("the value comes back unchanged"))
 	}
 	w.kv.WaitDataEqual()

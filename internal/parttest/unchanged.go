@@ -25,10 +25,25 @@ func (u *Unchanged) Hand(what string, b []byte) {
 	}
 	for _, h := range u.latest {
 		if !bytes.Equal(h.bytes, h.copy) {
-			panic(Changed(fmt.Sprintf("%s was %.60q when it was saved, and is now %.60q", h.what, h.copy, h.bytes)))
+			panic(Changed(h.describeChange()))
 		}
 	}
 	u.latest = append(u.latest[max(len(u.latest)-remembered, 0):], handed{what, b, bytes.Clone(b)})
+}
+
+// describeChange quotes the bytes as they were and as they are. It skips their beginning if that would hide the change.
+func (h handed) describeChange() string {
+	const shown = 60
+	same := 0
+	for h.bytes[same] == h.copy[same] {
+		same++
+	}
+	what, from := h.what, 0
+	if same >= shown {
+		from = same - shown/2
+		what = fmt.Sprintf("from offset %d, %s", from, what)
+	}
+	return fmt.Sprintf("%s was %.*q when it was saved, and is now %.*q", what, shown, h.copy[from:], shown, h.bytes[from:])
 }
 
 // Changed is the harm of overwriting saved bytes. how says which bytes they are.
