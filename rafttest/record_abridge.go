@@ -54,6 +54,23 @@ func (known abridgedValues) shorten(data map[string]string) {
 	}
 }
 
+// omissions says what a recording's file leaves out. A shortened text is not listed, because it has an ellipsis.
+type omissions struct{ beginning, data, entries bool }
+
+// String returns a line for each omission.
+func (o omissions) String() (lines string) {
+	if o.beginning {
+		lines += "The recording leaves out the beginning of the run.\n"
+	}
+	if o.data {
+		lines += fmt.Sprintf("The recording leaves out a server's data while it has more than %d keys.\n", mostKeys)
+	}
+	if o.entries {
+		lines += "The recording leaves out the entries of large messages that were lost.\n"
+	}
+	return lines
+}
+
 // ends leaves out the middle of a long text.
 func ends(text string) string {
 	if len(text) <= 2*endBytes {
