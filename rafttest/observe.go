@@ -58,7 +58,9 @@ func (c *Cluster) emitStep(s *Server, what string) {
 
 // emitNetwork reports a change of the network, after the change.
 func (c *Cluster) emitNetwork(format string, args ...any) {
-	c.emit(Event{Kind: "network", Text: fmt.Sprintf(format, args...)})
+	text := fmt.Sprintf(format, args...)
+	c.faults.add(c.Now(), text)
+	c.emit(Event{Kind: "network", Text: text})
 }
 
 // emitArrival reports the message that [Cluster.Step] delivers. The argument is the reason why the

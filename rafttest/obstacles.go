@@ -63,7 +63,7 @@ func (sub *Submission) superseded() string {
 
 // lostAnswers describes why a client can never finish its call.
 func (a *Client) lostAnswers() string {
-	if !a.deaf {
+	if !a.deaf() {
 		return ""
 	}
 	return fmt.Sprintf("%v keeps retrying because of LoseAnswersTo", a)
@@ -72,7 +72,7 @@ func (a *Client) lostAnswers() string {
 // endlessRetries describes a client whose retries keep the log growing.
 func (kv *KV) endlessRetries() string {
 	for _, call := range kv.calls {
-		if !call.Done() && call.client.deaf {
+		if !call.Done() && call.client.deaf() {
 			return call.client.lostAnswers()
 		}
 	}

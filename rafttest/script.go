@@ -152,12 +152,13 @@ func (c *Cluster) release() {
 	if c.holding = nil; len(c.held) == 0 {
 		return
 	}
-	c.noteNetwork("%d held messages arrive", len(c.held))
-	for _, m := range c.held {
+	held := c.held
+	c.held = nil
+	c.noteNetwork("%d held messages arrive", len(held))
+	for _, m := range held {
 		m.released = true
 		c.move(m, c.Now()+time.Millisecond)
 	}
-	c.held = nil
 	c.RunFor(moment)
 }
 

@@ -132,7 +132,7 @@ func (w *kvSwarm) call(n int) {
 
 // loseAnswers makes a client retry its next call until the faults end, while the other clients go on.
 func (w *kvSwarm) loseAnswers() {
-	if a := w.clients[w.turn%len(w.clients)]; len(w.clients) > 1 && !slices.ContainsFunc(w.clients, func(a *Client) bool { return a.deaf }) {
+	if a := w.clients[w.turn%len(w.clients)]; len(w.clients) > 1 && !slices.ContainsFunc(w.clients, (*Client).deaf) {
 		w.kv.LoseAnswersTo(a)
 		w.load(1)
 	}
@@ -158,7 +158,7 @@ func (w *kvSwarm) someVoters() []int {
 func (w *kvSwarm) waitForAnswers() {
 	w.t.Helper()
 	for _, a := range w.clients {
-		if a.deaf {
+		if a.deaf() {
 			w.kv.HearAgain(a)
 		}
 	}
