@@ -4,10 +4,15 @@ import (
 	"encoding/json"
 	"reflect"
 	"strings"
+
+	"raftkv/internal/parttest"
 )
 
 // This file prepares messages for the recording's file. While a follower is unreachable, the leader resends its snapshot
 // or all the missing entries with every write, so saving each message whole could take gigabytes.
+
+// mostLostText limits the text of a message that is saved without its entries. It has room for mostItems short commands.
+const mostLostText = 3 * mostBytes
 
 // lost returns the numbers of the messages that were lost. Those that were lost as they were sent all have the number 0.
 func (r *recording) lost() map[int]bool {
@@ -37,8 +42,9 @@ func (e *recordedEvent) fileMessage(lost bool, senderLog []Entry) fileMessage {
 	if sliceLength(body, "Data") > mostBytes {
 		body = without(body, "Data") // Text shows how the snapshot begins
 	}
-	if entries := sliceLength(body, "Entries"); lost && entries > mostLostEntries && endsWithin(body, senderLog) {
+	if entries := sliceLength(body, "Entries"); lost && hasLargeEntries(body) && endsWithin(body, senderLog) {
 		body, m.Omitted = without(body, "Entries"), entries
+		m.Text = parttest.Printable(m.Text, mostLostText)
 	}
 	m.Fields, _ = json.Marshal(body.Interface()) // without Fields, the picture shows Text
 	return m
@@ -54,12 +60,24 @@ func courseBody(message any) reflect.Value {
 	return reflect.Value{}
 }
 
-// sliceLength returns the length of the slice with this name in a message's body, or 0 if there is none.
+// sliceLength returns the length of the slice with this name in a message's body or in an entry, or 0 if there is none.
 func sliceLength(body reflect.Value, name string) int {
 	if body.Kind() == reflect.Struct && body.FieldByName(name).Kind() == reflect.Slice {
 		return body.FieldByName(name).Len()
 	}
 	return 0
+}
+
+// hasLargeEntries reports whether a message's entries exceed the limits for a lost message, in number or in bytes.
+func hasLargeEntries(body reflect.Value) bool {
+	entries, size := sliceLength(body, "Entries"), 0
+	if entries > mostLostEntries {
+		return true
+	}
+	for i := range entries {
+		size += sliceLength(body.FieldByName("Entries").Index(i), "Command")
+	}
+	return size > mostLostBytes
 }
 
 // endsWithin reports whether a log reaches the last entry of an AppendEntries request.

@@ -10,6 +10,9 @@ import (
 // in Go, such as \x00. Line breaks are written as \n. If the result has more than limit bytes, Printable
 // replaces its middle with an ellipsis.
 func Printable(text string, limit int) string {
+	if keep := max(limit, 2*utf8.UTFMax); len(text)/2 > keep { // escaping the middle of a large value would be wasted work
+		text = text[:keep] + text[len(text)-keep:]
+	}
 	var b strings.Builder
 	for len(text) > 0 {
 		r, size := utf8.DecodeRuneInString(text)
