@@ -1,0 +1,10 @@
+package rafttest
+
+// The limits of a report, for the tests that run on both sides of each.
+const (
+	MostBytes       = mostBytes
+	MostKeys        = mostKeys
+	MostEvents      = mostEvents
+	MostLostEntries = mostLostEntries
+	MostLostBytes   = mostLostBytes
+)
