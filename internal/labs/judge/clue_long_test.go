@@ -36,7 +36,7 @@ func TestAClueLeadsToAForgottenLine(t *testing.T) {
 		{"part2", "replication/1", noMatchIndex, "MatchIndex=0"},
 		{"part2", "replication/1", replication2 + "-\t\tPrevLogTerm:  cm.log[prev].Term,\n", "the PrevLogTerm that it sends is 0"}, // the walk calls this unsafe
 		{"part3", "replication/1", "--- part3-persistence/commit.go\n-\t\t\tcm.commitTo(n)\n", "got: commitIndex is 0 | want: commitIndex is 1"},
-		{"part2", "replication/1", replication2 + "-\t\tEntries:      cm.log[prev+1:],\n+\t\tEntries:      cm.log[prev:],\n", "an entry that it sends"},
+		{"part2", "replication/1", replication2 + "-\t\tEntries:      cm.log[prev+1:],\n+\t\tEntries:      cm.log[prev:],\n", "right after PrevLogIndex"},
 		{"part3", "replication/1", "--- part3-persistence/storage.go\n-\tif s.FirstIndex != 0 {\n+\tif s.FirstIndex > 1 {\n", "the saved log has"}, // the cluster only panics
 		{"part3", "crash/1", "--- part3-persistence/replication.go\n-\t\tcm.handleConflict(from, reply)\n", "nextIndex back after a refusal"},
 		{"part3", "alone/1", "--- part3-persistence/raft.go\n-\t\tcm.receiveVote(cm.id)\n", "it has votes from servers 1"},

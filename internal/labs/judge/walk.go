@@ -26,8 +26,8 @@ import (
 // liveness faults, and mistakes that are harmless as long as all servers run the same code.
 // internal/labs/README.md says where a missed mistake belongs.
 //
-// This file chooses the events of a walk. walk_follower.go and walk_leader.go have the rules for each event,
-// and walk_rules.go has those that hold after all events. walk_swarm.go and walk_cells.go have further walks, of
+// This file chooses the events of a walk. walk_follower.go, walk_leader.go and walk_entries.go have the rules for each
+// event, and walk_rules.go has those that hold after all events. walk_swarm.go and walk_cells.go have further walks, of
 // other shapes. cells_test.go has the table of the situations that the walks together reach.
 
 const (

@@ -163,13 +163,14 @@ func (w *walk) check(d did) {
 
 // hasEntry compares a term, which has the given name, with that of the entry at an index of the walk's log.
 func (w *walk) hasEntry(name string, index int, term raft.Term) *mismatch {
-	switch {
-	case w.has(index, term):
+	if w.has(index, term) {
 		return nil
-	case index < 0 || index >= len(w.terms):
-		return &mismatch{got: phrasef("%s refers to index %d", name, index), want: phrasef("nothing beyond index %d, where the log ends", len(w.terms)-1)}
 	}
-	return &mismatch{got: phrasef("%s is %d, for index %d", name, term, index), want: phrasef("%d, the term of the log's entry at that index", w.terms[index])}
+	got := phrasef("%s is %d, for index %d", name, term, index)
+	if index < 0 || index >= len(w.terms) {
+		return &mismatch{got: got, want: phrasef("nothing beyond index %d, where the log ends", len(w.terms)-1)}
+	}
+	return &mismatch{got: got, want: phrasef("%d, the term of the log's entry at that index", w.terms[index])}
 }
 
 func (w *walk) checkCommand(index int, e rafttest.Entry) {
