@@ -80,6 +80,7 @@ func (f *clientFlags) take(ctx context.Context, stderr io.Writer, client *kvclie
 		}
 		return members
 	}
+	notice := f.noticeSilence(stderr)
 	for round := 1; ; round++ {
 		results = atOnce(append(results, newMembers()...), ask)
 		if slices.ContainsFunc(results[:named], taken.answered) {
@@ -89,7 +90,19 @@ func (f *clientFlags) take(ctx context.Context, stderr io.Writer, client *kvclie
 		if !pauseAfter(ctx, round) {
 			return results, views
 		}
+		notice(distinctErrors(results[:named]))
 	}
+}
+
+// distinctErrors lists why the servers have taken no snapshot, with each reason once.
+func distinctErrors(results []taken) string {
+	var reasons []string
+	for _, t := range results {
+		if !slices.Contains(reasons, t.Error) {
+			reasons = append(reasons, t.Error)
+		}
+	}
+	return strings.Join(reasons, "; ")
 }
 
 // takeAt asks one server for a snapshot, unless it has already answered, and returns its updated result.
