@@ -1,6 +1,6 @@
 // Package api is what the service and its clients say to each other: requests and
-// answers as structs, and how they are written in JSON. It knows nothing of HTTP itself.
-// There are four types to know:
+// answers as structs, and how they are written in JSON. It also defines the HTTP paths,
+// headers and status codes, but does no I/O. There are four types to know:
 //
 //   - [Request]: what a client asks for. A [KeyRequest] is about one key.
 //   - [Response]: the answer. It always has a status and an outcome.
