@@ -2,7 +2,6 @@ package rafttest
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,12 +36,17 @@ func joinEvidence(items []evidence, separator string) evidence {
 	for _, e := range items {
 		whole, brief = append(whole, e.whole), append(brief, e.brief)
 	}
-	return evidence{strings.Join(whole, separator), strings.Join(brief, strings.TrimSpace(separator)+"\n\t\t")}
+	return evidence{strings.Join(whole, separator), strings.Join(brief, strings.TrimSpace(separator)+itemBreak)}
 }
+
+const itemBreak = "\n\t\t"
+
+// briefLine returns the brief form with its lists on one line, for a judge, which wraps lines itself.
+func (e evidence) briefLine() string { return strings.ReplaceAll(e.brief, itemBreak, " ") }
 
 // printed returns the whole form if all its lines fit into a report, and otherwise the brief form.
 func (e evidence) printed() string {
-	if parttest.PrintableLines(e.whole, mostBytes) == parttest.PrintableLines(e.whole, math.MaxInt) {
+	if parttest.Fits(e.whole, mostBytes) {
 		return e.whole
 	}
 	return e.brief

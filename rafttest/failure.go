@@ -52,7 +52,9 @@ func (f finding) stating(statement string) finding {
 // want completes a finding. go test prints the rule and the evidence on one line, which users' tests match.
 func (f finding) want(format string, args ...any) *violation {
 	v := &violation{problem: evidencef("%s: %s", f.rule, f.got)}
-	v.Rule, v.Got, v.Want = f.rule, f.got.whole, fmt.Sprintf(format, args...)
+	want := evidencef(format, args...)
+	v.Rule, v.Got, v.Want = f.rule, f.got.whole, want.whole
+	v.BriefGot, v.BriefWant = f.got.briefLine(), want.briefLine()
 	if f.statement != "" {
 		v.Rule += ": " + f.statement
 	}

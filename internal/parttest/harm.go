@@ -49,6 +49,10 @@ type Verdict struct {
 	// Rule, Got and Want are the parts of Problem. They are empty if it is a single sentence, such as a panic.
 	Rule, Got, Want string
 
+	// BriefGot and BriefWant have only an excerpt of each long value, for a judge that has no room for the whole.
+	// They can be empty.
+	BriefGot, BriefWant string
+
 	Given, When string // the cluster with its faults, and what was happening
 
 	// If the failure happened while a server was handling a message, these identify the two.

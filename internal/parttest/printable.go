@@ -1,6 +1,7 @@
 package parttest
 
 import (
+	"math"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -41,6 +42,11 @@ func PrintableLines(text string, limit int) string {
 		lines[i] = line[:min(len(line)-len(rest), 2)] + Printable(rest, limit)
 	}
 	return strings.Join(lines, "\n")
+}
+
+// Fits reports whether [PrintableLines] leaves each line of a text unshortened.
+func Fits(text string, limit int) bool {
+	return PrintableLines(text, limit) == PrintableLines(text, math.MaxInt)
 }
 
 // wrappedAround matches the numbers just below 2^64.

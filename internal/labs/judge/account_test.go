@@ -2,11 +2,14 @@ package judge
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	raft "raftkv/part8-membership"
+	"raftkv/rafttest"
+	"raftkv/rafttest/part4"
 )
 
 func TestAFailureShowsOnlyTheFirstWrongValue(t *testing.T) {
@@ -33,6 +36,38 @@ func TestLongValuesShowWhereTheyDiffer(t *testing.T) {
 	m = sameData(map[string]string{"a": "1"}, map[string]string{"a": "1", "b": ""})
 	require.Equal(t, "b does not exist", m.got.String())
 	require.Equal(t, `b is ""`, m.want.String())
+}
+
+func TestLongValuesThatDifferInTheMiddle(t *testing.T) {
+	side := strings.Repeat("long", 300)
+	bad, good := side+"<bad>"+side, side+"<ok!>"+side
+	a, b := response{Result: rafttest.OK, Found: true, Value: bad}, response{Result: rafttest.OK, Found: true, Value: good}
+	for name, m := range map[string]*mismatch{
+		"data":     sameData(map[string]string{"x": bad}, map[string]string{"x": good}),
+		"snapshot": carriesSnapshot(raft.InstallSnapshotArgs{Data: []byte(bad)}, raft.Snapshot{Data: []byte(good)}),
+		"response": {got: phrasef("%v", a.beside(b)), want: phrasef("%v", b.beside(a))},
+	} {
+		require.NotNil(t, m, name)
+		require.Contains(t, m.got.String(), "long<bad>long", name)
+		require.Contains(t, m.want.String(), "long<ok!>long", name)
+	}
+}
+
+func TestClusterFailureKeepsTheDifference(t *testing.T) {
+	side := strings.Repeat("long", 300)
+	run := newT(t.Context(), nil, "part4", 1, 0).play(func(t *T) {
+		c := rafttest.NewKV(t, 3, part4.NewService)
+		a := c.Client()
+		a.Put("x", side)
+		call := a.StartAppend("x", "<twice>")
+		c.RunUntil(call.Committed)
+		c.CrashLeader()
+		call.Wait()
+		a.Append("x", side)
+		c.Expect("x", side+"<twice>"+side)
+	})
+	require.Contains(t, run.account.Got, "long<twice><twice>long")
+	require.Contains(t, run.account.Want, "long<twice>long")
 }
 
 func TestAMessageShowsOnlyTheFieldsOfItsLab(t *testing.T) {

@@ -124,7 +124,7 @@ func sameData(got, want map[string]string) *mismatch {
 	if !differs {
 		return nil
 	}
-	return unless(false, stored(got, key), stored(want, key))
+	return unless(false, storedBeside(got, want, key), storedBeside(want, got, key))
 }
 
 // firstDifference returns the lowest key at which two maps differ.
@@ -169,10 +169,11 @@ func sameVoters(verb, got, want string) *mismatch {
 // carriesSnapshot compares an InstallSnapshot with the snapshot that it must carry.
 func carriesSnapshot(args raft.InstallSnapshotArgs, want raft.Snapshot) *mismatch {
 	const message = "its InstallSnapshot"
+	data, wantedData := string(args.Data), string(want.Data)
 	return cmp.Or(
 		field(message, "LastIncludedIndex", args.LastIncludedIndex, want.Index),
 		field(message, "LastIncludedTerm", args.LastIncludedTerm, want.Term),
-		field(message, "Data", quoted(string(args.Data)), quoted(string(want.Data))))
+		field(message, "Data", quotedBeside(data, wantedData), quotedBeside(wantedData, data)))
 }
 
 // stillWaits completes the account of a read that has been allowed too early.

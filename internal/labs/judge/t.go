@@ -104,6 +104,10 @@ func (t *T) showPrints() {
 // Broken makes T a [parttest.Judge]. A cluster calls it when a rule is broken.
 func (t *T) Broken(v parttest.Verdict) {
 	t.inCluster, t.unfinished = true, v.Unfinished
+	// Cutting out the middle of a long line could remove the difference between two values.
+	if !parttest.Fits(v.Got, longestMessage) || !parttest.Fits(v.Want, longestMessage) {
+		v.Got, v.Want = cmp.Or(v.BriefGot, v.Got), cmp.Or(v.BriefWant, v.Want)
+	}
 	a := Account{Given: cmp.Or(t.history, v.Given), When: v.When, Got: v.Got, Want: v.Want}
 	switch m := v.Message.(type) {
 	case program.Packet:

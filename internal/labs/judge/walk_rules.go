@@ -175,10 +175,11 @@ func (w *walk) hasEntry(name string, index int, term raft.Term) *mismatch {
 
 func (w *walk) checkCommand(index int, e rafttest.Entry) {
 	if want := w.entries[place{index, raft.Term(e.Term)}]; !w.has(index, raft.Term(e.Term)) || !hasCommand(want, e.Command) {
+		command, wanted := string(e.Command), string(want.Command)
 		w.wantSafe(keepsCommands, false,
 			w.lastStep.compare(
 				w.hasEntry("an entry's term", index, raft.Term(e.Term)),
-				equal(fmt.Sprintf("entry %d's command", index), quoted(string(e.Command)), quoted(string(want.Command)))))
+				equal(fmt.Sprintf("entry %d's command", index), quotedBeside(command, wanted), quotedBeside(wanted, command))))
 	}
 }
 

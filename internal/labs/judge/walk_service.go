@@ -210,10 +210,12 @@ func (w *serviceWalk) wantAnswer(s *submitted) {
 	isGet, want := s.cmd.Kind == kvservice.CommandGet, w.rightResult(s.cmd, got)
 	needsResult := !repeated || isGet && w.latest[s.cmd.ClientID] == s.cmd
 	dropped := status == rafttest.Duplicate && !repeated && !isGet
-	property, situation, wanted := returnsPrevious, given("%v", stored(w.model, s.cmd.Key)), phrasef("%v", success(want))
+	actual := responseOf(s.answer)
+	expected := success(want).beside(actual)
+	property, situation, wanted := returnsPrevious, given("%v", stored(w.model, s.cmd.Key)), phrasef("%v", expected)
 	if repeated && !isGet {
 		property, situation = duplicateOrOriginal, given("this request has already been carried out once")
-		wanted = phrasef("DuplicateRequest, or the same as the first time: %v", success(want))
+		wanted = phrasef("DuplicateRequest, or the same as the first time: %v", expected)
 	}
 	cause := ""
 	if repeated && w.snapshot.Index > 0 {
@@ -222,7 +224,7 @@ func (w *serviceWalk) wantAnswer(s *submitted) {
 		cause = "This get is a retry, but its client still needs the value"
 	}
 	w.t.wantBoth(!dropped && (status != rafttest.OK || got == want), ok && (status == rafttest.OK || status == rafttest.Duplicate && !needsResult), property,
-		situation.when("the service must respond to %v", words(s.cmd)).got("%v", responseOf(s.answer)).want("%v", wanted).tip(cause).
+		situation.when("the service must respond to %v", words(s.cmd)).got("%v", actual.beside(success(want))).want("%v", wanted).tip(cause).
 			explainedIn(w.hintsOnResponse(s.cmd, status)))
 }
 

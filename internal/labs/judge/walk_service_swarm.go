@@ -303,11 +303,12 @@ func (w *serviceWalk) checkGet(g waitingGet) bool {
 	if due {
 		wanted = success(want)
 	}
+	actual := responseOf(g.answer)
 	w.t.wantBoth(status != rafttest.OK || due && (got == want || g.skipped), ok == due, getIsOnTime,
 		given("%v has the read index %v", words(g.cmd), g.entry.Index).
 			when("the store has applied the entries up to %v", len(w.history)).
-			got("%v", responseOf(g.answer)).
-			want("%v", wanted).
+			got("%v", actual.beside(wanted)).
+			want("%v", wanted.beside(actual)).
 			explainedIn("part7", "service/1"))
 	return ok
 }

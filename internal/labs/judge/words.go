@@ -169,19 +169,43 @@ func keyName(key string) string {
 	return quoted(key)
 }
 
+// endRunes is how much of each end of a long value is shown.
+const endRunes = 30
+
 // quoted returns a value in quotes. Of a long value it keeps both ends, because appends change only the end.
 func quoted(value string) string {
-	const each = 30
-	if runes := []rune(value); len(runes) > 3*each {
-		return fmt.Sprintf("%q…%q (%d bytes)", string(runes[:each]), string(runes[len(runes)-each:]), len(value))
+	if runes := []rune(value); len(runes) > 3*endRunes {
+		return fmt.Sprintf("%q…%q (%d bytes)", string(runes[:endRunes]), string(runes[len(runes)-endRunes:]), len(value))
 	}
 	return strconv.Quote(value)
+}
+
+// quotedBeside is like quoted, for a value that a failure compares with another. If they first differ in the part
+// that quoted leaves out, it shows that place instead of the ends.
+func quotedBeside(value, other string) string {
+	runes, others := []rune(value), []rune(other)
+	same := 0
+	for same < min(len(runes), len(others)) && runes[same] == others[same] {
+		same++
+	}
+	if len(runes) <= 3*endRunes || same < endRunes || same >= len(runes)-endRunes {
+		return quoted(value)
+	}
+	return fmt.Sprintf("…%q… (%d bytes, shown around the first difference)", string(runes[same-endRunes:same+endRunes]), len(value))
 }
 
 // stored says what a store holds for a key.
 func stored(data map[string]string, key string) string {
 	value, found := data[key]
 	return keyState(key, value, found)
+}
+
+// storedBeside is like stored, for a store that a failure compares with another.
+func storedBeside(data, other map[string]string, key string) string {
+	if value, found := data[key]; found {
+		return keyName(key) + " is " + quotedBeside(value, other[key])
+	}
+	return stored(data, key)
 }
 
 func keyState(key, value string, found bool) string {
@@ -211,16 +235,26 @@ func (cmd words) String() string {
 // response is what a client has received. The zero value means that the client is still waiting.
 type response rafttest.Answer
 
-func (r response) String() string {
+func (r response) String() string { return r.beside(r).String() }
+
+// comparedResponse is a response that a failure compares with another one, which has the value other.
+type comparedResponse struct {
+	response
+	other string
+}
+
+func (r response) beside(other response) comparedResponse { return comparedResponse{r, other.Value} }
+
+func (r comparedResponse) String() string {
 	switch {
 	case r.Result == "":
 		return "no response"
 	case r.Result != rafttest.OK:
 		return "the response " + string(r.Result)
 	case r.Found:
-		return "the response OK, with the value " + quoted(r.Value)
+		return "the response OK, with the value " + quotedBeside(r.Value, r.other)
 	case r.Value != "":
-		return "the response OK, with the value " + quoted(r.Value) + " but marked as not found"
+		return "the response OK, with the value " + quotedBeside(r.Value, r.other) + " but marked as not found"
 	}
 	return "the response OK, saying that the key was not found"
 }
