@@ -56,7 +56,17 @@ func (e evidence) printed() string {
 const excerptBytes = 60
 
 // mention is for a text that the failure names but does not compare, such as a key. The brief form keeps its ends.
-func mention(text string) evidence { return evidence{text, parttest.Printable(text, excerptBytes)} }
+func mention(text string) evidence { return evidence{text, parttest.Printable(text, 2*excerptBytes)} }
+
+// quoteEnds quotes a value that the failure does not compare with another. The brief form keeps its ends.
+func quoteEnds(value string) evidence {
+	whole := strconv.Quote(value)
+	if len(value) <= excerptBytes {
+		return evidence{whole, whole}
+	}
+	head, tail := runeStart(value, excerptBytes/2), runeStart(value, len(value)-excerptBytes/2)
+	return evidence{whole, fmt.Sprintf("%q…%q (%d bytes)", value[:head], value[tail:], len(value))}
+}
 
 // contrast quotes two values. Their brief forms show where they first differ.
 func contrast(a, b string) (evidence, evidence) {

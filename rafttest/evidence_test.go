@@ -139,6 +139,35 @@ func TestShortenedFailureShowsTheDifferenceInAnyCharacters(t *testing.T) {
 	}
 }
 
+func TestShortenedFailureShowsWhichAppendIsMissing(t *testing.T) {
+	const key = "tenants/acme-corporation/users/00004711/settings/notifications/email"
+	failure := failureOf(1, func(t rafttest.TB) {
+		c := rafttest.NewKV(t, 3, newHasty)
+		a, record := c.Client(), func(n int) string { return fmt.Sprint("write ", n, strings.Repeat(".", 100)) }
+		for n := range 11 {
+			a.Append(key, record(n))
+		}
+		c.Isolate(c.WaitForLeader())
+		c.Client().Append(key, record(11))
+		a.Get(key)
+		c.Heal()
+		c.Expect("other", "")
+	})
+	require.Contains(t, failure, "append("+key+`, "write 10.`)
+	require.Regexp(t, `In the order of the log, request 12 of client A finds …"\.+write 11\.`, failure)
+}
+
+func TestClientOfAnotherClusterCanLoseItsAnswers(t *testing.T) {
+	c, other := rafttest.NewKV(t, 1, part5.NewService), rafttest.NewKV(t, 1, part5.NewService)
+	a := c.Client()
+	other.LoseAnswersTo(a)
+	call := a.StartPut("x", "1")
+	c.RunFor(10 * rafttest.ElectionTimeout)
+	require.False(t, call.Done())
+	other.HearAgain(a)
+	call.Wait()
+}
+
 // judge is a recorder that also keeps the verdict.
 type judge struct {
 	rafttest.TB

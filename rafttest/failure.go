@@ -154,7 +154,9 @@ func (r Request) describeAround(offset int) evidence {
 	if r.Op == "cas" {
 		text = evidencef("%s, compare %s", text, quoteAround(r.Compare, offset))
 	}
-	if r.Op != "get" {
+	if r.Op == "append" { // the offset is into the key's value, of which an append has only a part
+		text = evidencef("%s, %s", text, quoteEnds(r.Value))
+	} else if r.Op != "get" {
 		text = evidencef("%s, %s", text, quoteAround(r.Value, offset))
 	}
 	return evidencef("%s)", text)
