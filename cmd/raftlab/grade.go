@@ -75,7 +75,8 @@ How grade finds the work in a submission:
     of other labs beside the student's own code, whatever their names are. A clone with no work
     in it gets 0 points.
   - The Raft that comes with lab 4 or 5 earns no points for lab 3, even with different comments
-    or spacing. A student's own Raft there counts if lab 3 is missing or untouched.
+    or spacing. A student's own Raft there counts if lab 3 is missing or untouched. If a lab 3
+    beside lab 4 equals the published solution, grade recognises it by its tests or its layout.
   - A copy of the published solution beside an untouched skeleton is graded, with two warnings:
     a remark says "a guess", and "same as" names the published solution.
   - It ignores .DS_Store, __MACOSX, Thumbs.db and editors' backup files.
@@ -84,7 +85,7 @@ How grade finds the work in a submission:
   - Given two versions, it grades the later upload, or else the version with more functions
     written. If nothing tells them apart, it grades neither, and the row lists both.`,
 		Example: `  raftlab grade submissions --part part2 --csv marks.csv --html marks
-  raftlab grade submissions --part part2 --csv marks.csv --only ada`,
+  raftlab grade submissions --part part2 --csv marks.csv --html marks --only ada`,
 		Args: cobra.ExactArgs(1),
 	}
 	c.Flags().StringVar(&f.part, "part", "", "the `PART` to grade: part1 to part8")

@@ -83,7 +83,7 @@ func (b *Book) checkTable() error {
 	}
 	dir, _ := filepath.Split(followLinks(b.o.CSV))
 	if _, err := os.Stat(cmp.Or(dir, ".")); err != nil {
-		return err
+		return fmt.Errorf("cannot write %s: %w", b.o.CSV, err)
 	}
 	_, err := readIfThere(b.o.CSV)
 	return err

@@ -4,6 +4,7 @@ package grade
 // another folder. The functions in this file write them without changing any of that.
 
 import (
+	"bytes"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -96,15 +97,26 @@ func writeLike(path, model string, write func(io.Writer) error) error {
 }
 
 // replaceFile writes a file atomically: a reader sees either the old file or the new file.
-func replaceFile(path string, write func(io.Writer) error) error {
-	path = followLinks(path)
-	dir, name := filepath.Split(path)
-	temporary := dir + "." + name + "-" + rand.Text()[:10]
-	if err := writeLike(temporary, path, write); err != nil {
+//
+// A link can lead into a shared folder in which the teacher may change that one file, but not create another.
+// replaceFile then has to overwrite the file in place.
+func replaceFile(name string, write func(io.Writer) error) error {
+	path := followLinks(name)
+	dir, base := filepath.Split(path)
+	temporary := dir + "." + base + "-" + rand.Text()[:10]
+	err := writeLike(temporary, path, write)
+	if errors.Is(err, fs.ErrPermission) && path != name {
+		var text bytes.Buffer
+		if err := write(&text); err != nil {
+			return err
+		}
+		return os.WriteFile(path, text.Bytes(), newFileMode)
+	}
+	if err != nil {
 		return err
 	}
 	defer os.Remove(temporary) // the file is gone if the rename has succeeded
-	err := disk.Rename(temporary, path)
+	err = disk.Rename(temporary, path)
 	if disk.InUse(err) {
 		return fmt.Errorf("%w; if a spreadsheet has the file open, close it and run the command again", err)
 	}
@@ -126,7 +138,10 @@ func replaceAndKeep(path string, previous []byte, write func(io.Writer) error) (
 		return "", fmt.Errorf("%s is unchanged, because it cannot be copied first: %w", path, err)
 	}
 	if err := replaceFile(path, write); err != nil {
-		return "", errors.Join(err, os.Remove(old)) // the file is unchanged, so it needs no copy
+		if now, _ := os.ReadFile(path); bytes.Equal(now, previous) {
+			return "", errors.Join(err, os.Remove(old)) // the file is unchanged, so it needs no copy
+		}
+		return "", fmt.Errorf("%w; the previous contents are in %s", err, old)
 	}
 	return old, nil
 }

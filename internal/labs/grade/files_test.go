@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -38,6 +39,39 @@ func TestFailedWriteChangesNothing(t *testing.T) {
 	files, err := os.ReadDir(dir)
 	require.NoError(t, err)
 	require.Len(t, files, 1)
+}
+
+func TestTableThatCannotBeReadAgainIsAnError(t *testing.T) {
+	o := inTempDir(t, false)
+	b, err := OpenBook(o)
+	require.NoError(t, err)
+	defer b.Close()
+	require.NoError(t, os.Mkdir(o.CSV, 0o700))
+	require.ErrorContains(t, b.Write(Class{Part: o.Part}, io.Discard), o.CSV)
+}
+
+func TestFailedRenameLeavesNoTemporaryFile(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "m.json")
+	require.Error(t, replaceFile(path, func(io.Writer) error { return os.Mkdir(path, 0o700) }))
+	files, err := os.ReadDir(dir)
+	require.NoError(t, err)
+	require.Len(t, files, 1)
+}
+
+func TestMarksThatCannotBeSavedAreAnError(t *testing.T) {
+	t.Chdir(t.TempDir())
+	_, err := OpenBook(Outputs{Part: "part1", JSON: filepath.Join("missing", "m.json")})
+	require.ErrorIs(t, err, os.ErrNotExist, "before the class is graded")
+
+	record(t, Outputs{Part: "part1", HTML: "pages"}, 11, "ada")
+	b, err := OpenBook(Outputs{Part: "part2", HTML: "pages"})
+	require.NoError(t, err)
+	b.Close()
+	require.NoError(t, os.RemoveAll("pages"))
+	var log strings.Builder
+	require.ErrorContains(t, b.Write(Class{Part: "part2"}, &log), "cannot be copied")
+	require.Empty(t, log.String())
 }
 
 func TestPageStaysWithItsStudent(t *testing.T) {

@@ -96,6 +96,19 @@ func TestTableStaysBehindItsLink(t *testing.T) {
 	require.Equal(t, contents(t, table), contents(t, o.CSV))
 }
 
+// Only an ordinary user meets the obstacle, because root can create a file in any folder.
+func TestLinkIntoAReadOnlyFolder(t *testing.T) {
+	o := inTempDir(t, false)
+	shared := t.TempDir()
+	table := filepath.Join(shared, "all.csv")
+	require.NoError(t, os.WriteFile(table, nil, 0o600))
+	require.NoError(t, os.Symlink(table, o.CSV))
+	require.NoError(t, os.Chmod(shared, 0o500))
+	t.Cleanup(func() { require.NoError(t, os.Chmod(shared, 0o700)) })
+	record(t, o, 11, "ada")
+	require.Contains(t, contents(t, table), "ada,part1,11,")
+}
+
 func TestUnusableTableIsReportedBeforeGrading(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.Symlink("unmounted/m.csv", "link.csv"))

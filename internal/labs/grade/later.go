@@ -115,13 +115,20 @@ func (t *taker) laterCode(f *folder) (part string) {
 // besideLater reports whether a folder is only a dependency in the module of a later lab. For example,
 // the modules of labs 4 and 5 contain a copy of the Raft of lab 3.
 func (t *taker) besideLater(f *folder, sources []source) bool {
-	return slices.ContainsFunc(t.later, func(l laterLab) bool { return l.StandsOn(t.lab) && t.isBeside(f, l.Lab, sources) })
+	return slices.ContainsFunc(t.later, func(l laterLab) bool {
+		return l.StandsOn(t.lab) && len(t.filesBeside(f, l.Lab, sources)) > 0
+	})
 }
 
-// isBeside reports whether f is named after the graded lab, and the other lab's folder is next to it.
-func (t *taker) isBeside(f *folder, other labs.Lab, sources []source) bool {
+// filesBeside returns the files of another lab, if f is named after the graded lab and the other lab's folder is next to it.
+func (t *taker) filesBeside(f *folder, other labs.Lab, sources []source) (files []source) {
 	root, found := strings.CutSuffix(strings.ToLower(f.name), t.lab.Dir)
-	return found && slices.ContainsFunc(sources, func(s source) bool { return strings.HasPrefix(strings.ToLower(s.name), root+other.Dir+"/") })
+	for _, s := range sources {
+		if found && strings.HasPrefix(strings.ToLower(s.name), root+other.Dir+"/") {
+			files = append(files, s)
+		}
+	}
+	return files
 }
 
 // cameWithLater reports whether a folder is our solution, which labs 4 and 5 provide as their Raft. A student's
@@ -132,13 +139,19 @@ func (t *taker) cameWithLater(f *folder, sources []source) bool {
 	}
 	// Only lab 3's skeleton has its tests, and --from carries them along with the student's Raft.
 	hasOurTests := slices.ContainsFunc(sources, func(s source) bool {
-		name := strings.ToLower(goName(s))
-		return path.Dir(s.name) == f.name && strings.HasSuffix(name, "_test.go") && t.repositoryFile(t.lab.Dir+"/"+name) != nil
+		return path.Dir(s.name) == f.name && isTest(s) && t.repositoryFile(t.lab.Dir+"/"+strings.ToLower(goName(s))) != nil
 	})
-	// A student can also collect just the files to hand in, with a folder for each lab of the course.
-	isCollected := len(f.rest) == 0 && slices.ContainsFunc(t.earlier, func(l labs.Lab) bool { return t.isBeside(f, l, sources) })
+	// A student can also strip the tests and collect the labs side by side. The folder then either lacks the provided
+	// files too, or is next to an earlier lab without tests. No skeleton looks like that.
+	isStripped := func(l labs.Lab) bool {
+		files := t.filesBeside(f, l, sources)
+		return len(files) > 0 && !slices.ContainsFunc(files, isTest)
+	}
+	isCollected := len(f.rest) == 0 || slices.ContainsFunc(t.earlier, isStripped)
 	return !hasOurTests && !isCollected
 }
+
+func isTest(s source) bool { return strings.HasSuffix(strings.ToLower(goName(s)), "_test.go") }
 
 // withoutOtherLabs leaves out the folders of other labs. It returns an error if all folders are of later labs,
 // or came with them.

@@ -138,6 +138,7 @@ func TestOurRaftInALaterLabNeverCounts(t *testing.T) {
 				w, err := takeOnly(t, tk, tree{"ada.zip": files.and(lab3).zip(t)})
 				require.NoError(t, err)
 				require.Equal(t, tk.given, w.files)
+				require.Regexp(t, "came with a later lab, and was left out", w.remarks)
 			})
 		}
 	}
@@ -197,6 +198,7 @@ func TestLab3ThatEqualsOurSolutionCounts(t *testing.T) {
 		"in an archive":            later.and(tree{"lab3.zip": ours.zip(t)}),
 		"in one module with lab 4": lab4.and(solved),
 		"carried into lab 4":       carried4,
+		"the required files":       ours.in(dir).and(tree(takerOf(t, "part4").solution).in("part4-kvservice/")),
 		"the files of all labs":    collected,
 	} {
 		w, err := takeOnly(t, tk, tree{"ada.zip": files.zip(t)})

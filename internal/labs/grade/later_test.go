@@ -59,9 +59,29 @@ func TestRaftInLab4(t *testing.T) {
 
 func TestOurRaftInLab4IsNotWork(t *testing.T) {
 	tk := takerOf(t, "part3")
-	lab4 := signed(tk, "a note").in("part3-persistence/").and(tree{"part4-kvservice/doc.go": []byte("package part4\n")})
+	lab4 := signed(tk, "a note").in("part3-persistence/").and(tree{
+		"part3-persistence/doc.go": []byte("package raft\n"), "part4-kvservice/doc.go": []byte("package part4\n"),
+	})
 	_, err := takeOnly(t, tk, lab4.in("ada/lab4/"))
 	require.EqualError(t, err, "lab4/part3-persistence contains the Raft that came with a later lab; hand in your part3 folder")
+}
+
+func TestOurRaftBesideOtherLabs(t *testing.T) {
+	tk := takerOf(t, "part3")
+	doc := tree{"doc.go": []byte("package raft\n")}
+	required := tree(tk.solution).in("part3-persistence/").and(doc.in("part4-kvservice/"))
+	withLab2 := required.and(doc.in("part3-persistence/")).and(signed(takerOf(t, "part2"), "mine").in("part2-commands/"))
+	for name, files := range map[string]tree{"only the required files": required, "all labs without their tests": withLab2} {
+		w, err := takeOnly(t, tk, files.in("ada/"))
+		require.NoError(t, err, name)
+		require.Equal(t, tk.solution, w.files, name)
+	}
+
+	// Lab 2 has its tests, so a lab 3 would have had them too.
+	w, err := takeOnly(t, tk, withLab2.and(tree{"part2-commands/chaos_test.go": doc["doc.go"]}).in("ada/"))
+	require.NoError(t, err)
+	require.NotEqual(t, tk.solution, w.files)
+	require.Contains(t, w.remarks, "part3-persistence contains the Raft that came with a later lab, and was left out")
 }
 
 // A student carries a solved lab 2 into lab 3 and hands it in unchanged. Step and other holes of lab 3

@@ -52,6 +52,7 @@ func TestTypedCellsAreCopiedAndReported(t *testing.T) {
 		"the new points":      {true, "ada,part1,11", "ada,part1,22", 22, ""},
 		"a cleared cell":      {true, "ada,part1,11", "ada,part1,", 11, ""},
 		"a formatted number":  {true, "ada,part1,11,50", `ada,part1,11.00,"50,0"`, 22, ""},
+		"a number as text":    {true, "ada,part1,11,50", "ada,part1,'11, 50", 22, ""},
 		"an added column":     {true, "graded,,,,,,,", "graded,,,,,,,,good", 22, ""},
 		"only new work":       {true, "", "", 22, ""},
 		"not stored, same":    {false, "", "", 11, ""},
@@ -162,6 +163,18 @@ func TestOutputsOfAnotherPartAreCopied(t *testing.T) {
 		require.Equal(t, text, contents(t, path+".old"))
 		require.NotContains(t, contents(t, path), "ada")
 	}
+}
+
+func TestFileThatIsNoTableIsCopied(t *testing.T) {
+	const roster = "name,student ID\nAda,7\n"
+	o := inTempDir(t, false)
+	require.NoError(t, os.WriteFile(o.CSV, []byte(roster), 0o600))
+	require.Contains(t, record(t, o, 11, "ada"), "it is now m.csv.old\n")
+	require.Equal(t, roster, contents(t, "m.csv.old"))
+
+	require.NoError(t, os.WriteFile(o.CSV, []byte("Lab 2\nlogin,part\nada,part2\n"), 0o600))
+	record(t, o, 11, "ada")
+	require.Regexp(t, "^login,", contents(t, o.CSV), "the other lab's title belongs to its own table")
 }
 
 func TestAddedColumnsKeepTheirCells(t *testing.T) {
