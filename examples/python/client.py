@@ -15,6 +15,10 @@ class Refused(Exception):
     """The request is wrong, or the store needs an upgrade. This call did nothing."""
 
 
+class Unknown(TimeoutError):
+    """The write may have taken effect, so do not simply repeat it."""
+
+
 # What the Idempotency-Key header accepts: 1 to 255 printable ASCII characters. A space, a comma, a quote or a backslash
 # must be inside quotes, and the last two need a backslash before them.
 BARE_KEY = r'(?:(?![ ,"\\])[ -~]){1,255}'
@@ -31,9 +35,23 @@ def idempotency_key(order):
     return hashlib.sha256(f"transfer/{order}".encode(errors="surrogatepass")).hexdigest()
 
 
+def with_identity(path, request, client):
+    """Returns a copy of the request as the first write of a session. In a batch, each write needs its own number."""
+    if path != "/batch":
+        return {**request, "ClientID": client, "RequestID": 1}
+    operations = []
+    for number, operation in enumerate(request["Operations"], 1):
+        [(kind, fields)] = operation.items()
+        if kind != "Get" and "ClientID" not in fields:
+            fields = {**fields, "ClientID": client, "RequestID": number, "AckedThrough": 0}
+        operations.append({kind: fields})
+    return {**request, "Operations": operations}
+
+
 class Store:
     def __init__(self, servers):
         self.servers = list(servers)
+        self.unclosed = set()  # the sessions of earlier writes that we have failed to close
 
     def send(self, server, path, request, headers):
         """One attempt. The server can hold a watch for up to 5 s, so a watch gets a longer timeout."""
@@ -48,8 +66,8 @@ class Store:
     def call(self, path, request, key=None, seconds=30):
         """Sends the same request to one server after the other, until the outcome is known.
 
-        A write that does harm if it is applied twice needs a key. After a TimeoutError the outcome
-        is unknown: call again with the same key.
+        Use it for reads. A write needs the identity that write adds, because a delayed attempt can arrive after
+        a later write, and undo it.
         """
         headers = {"Content-Type": "application/json"}
         if key is not None:
@@ -64,17 +82,47 @@ class Store:
             if outcome == "applied" or answer.get("RespStatus") in ("ConditionFailed", "DuplicateRequest"):
                 return answer
             in_doubt = in_doubt or outcome != "not_applied"
-            # A refusal covers only this attempt, unless it has "Failed" or "Duplicate": the store has recorded such a refusal for all attempts.
+            # A refusal covers only this attempt, unless it has "Failed" or "Duplicate": the store has recorded such
+            # a refusal for all attempts.
             if status < 500 and not answer.get("Damaged") and (not in_doubt or "Failed" in answer or answer.get("Duplicate")):
                 raise Refused(answer["Error"])
-            if time.monotonic() > end:
-                raise TimeoutError(f"{path}: {answer.get('Error')}")
             self.servers = self.servers[1:] + self.servers[:1]
+            if time.monotonic() >= end or answer.get("RespStatus") in ("SessionExpired", "StaleRequest"):
+                raise Unknown(f"{path}: {answer.get('Error')}")
             time.sleep(0.05)
 
+    def call_in_session(self, path, request):
+        """Gives a write a session of its own, so that threads and forked processes need not share request numbers.
+
+        The store executes the write at most once, and refuses every attempt that arrives after the session is closed.
+        """
+        client = self.call("/session", {})["ClientID"]
+        try:
+            return self.call(path, with_identity(path, request, client))
+        finally:
+            try:
+                self.call("/session/close", {"ClientID": client}, seconds=0)  # one attempt, so as not to delay the result
+            except TimeoutError:
+                self.unclosed.add(client)
+
     def write(self, path, request, key=None):
-        """Returns True if the write was applied, and False if its condition has failed."""
-        return self.call(path, request, key)["Outcome"] == "applied"
+        """Returns True if the write was applied, and False if its condition or the comparison of a /cas has failed.
+
+        After Unknown, a write with an idempotency key must be repeated with the same key until it has a result.
+        A write without one takes effect either before the next write of this Store, or never.
+        """
+        for client in self.unclosed.copy():
+            self.call("/session/close", {"ClientID": client})
+            self.unclosed.discard(client)
+        if key is None and "ClientID" not in request:
+            answer = self.call_in_session(path, request)
+        else:
+            answer = self.call(path, request, key)
+        if path != "/cas" or answer["Outcome"] != "applied":
+            return answer["Outcome"] == "applied"
+        if answer["RespStatus"] == "DuplicateRequest":
+            raise Unknown("/cas was executed, but the store has not kept whether it swapped")
+        return answer["Swapped"]
 
     def transfer(self, order, source, target, amount):
         """Moves the amount once for each order. Returns False if the source has too little."""
@@ -89,7 +137,7 @@ class Store:
         me = str(uuid.uuid4())
         while True:
             self.write("/put", {"Key": name, "Value": me, "IfVersion": 0, "TTLMillis": ttl_millis})
-            # If an answer was lost, the retry fails because the first attempt has set the key. So check whose value the key has.
+            # The key may have expired before the answer arrived, so check whose value it has.
             state = self.call("/watch", {"Key": name})
             for holder in state["Items"]:
                 if holder["Value"] != me:
@@ -102,12 +150,12 @@ class Store:
         return self.write("/renew", {"Key": name, "IfVersion": token, "TTLMillis": ttl_millis})
 
     def put_locked(self, name, token, key, value):
-        """Writes only while the lock is held. False means that the lock is lost; an earlier attempt may still have written."""
+        """Writes only while the lock is held. Returns False, having written nothing, if the lock is lost."""
         check = {"Check": {"Key": name, "IfVersion": token}}
         return self.write("/txn", {"Operations": [check, {"Put": {"Key": key, "Value": value}}]})
 
     def unlock(self, name, token):
-        """Releases the lock. IfVersion keeps a retry from deleting the key of the next holder."""
+        """Releases the lock. If it has expired, IfVersion protects the key of the next holder."""
         self.write("/delete", {"Key": name, "IfVersion": token})
 
     def watch(self, prefix):

@@ -19,17 +19,17 @@ import (
 	"raftkv/kvservice/kvtest"
 )
 
-func python(t *testing.T, program string, cluster *kvtest.Cluster) *exec.Cmd {
+func python(t *testing.T, program string, servers []string, args ...string) *exec.Cmd {
 	if _, err := exec.LookPath("python3"); err != nil {
 		t.Skip("python3 is not installed")
 	}
-	cmd := exec.CommandContext(t.Context(), "python3", "-B", program, strings.Join(cluster.Addrs(), ","))
+	cmd := exec.CommandContext(t.Context(), "python3", append([]string{"-B", program, strings.Join(servers, ",")}, args...)...)
 	cmd.Env, cmd.Stderr = append(os.Environ(), "PYTHONPATH=."), t.Output()
 	return cmd
 }
 
 func TestProgramPrintsWhatThePageShows(t *testing.T) {
-	out, err := python(t, "client.py", kvtest.Start(t)).Output()
+	out, err := python(t, "client.py", kvtest.Start(t).Addrs()).Output()
 	require.NoError(t, err)
 	page, err := os.ReadFile("../../docs/clients.md")
 	require.NoError(t, err)
@@ -39,7 +39,7 @@ func TestProgramPrintsWhatThePageShows(t *testing.T) {
 // The script testdata/names.py pays each order twice, and prints how many orders it has.
 func TestAnOrderOfAnyNameIsPaidOnce(t *testing.T) {
 	cluster := kvtest.Start(t)
-	orders, err := python(t, "testdata/names.py", cluster).Output()
+	orders, err := python(t, "testdata/names.py", cluster.Addrs()).Output()
 	require.NoError(t, err)
 	paid, err := cluster.Client().Get(t.Context(), "bob")
 	require.NoError(t, err)
@@ -57,7 +57,7 @@ func TestPythonUnderLeaderKills(t *testing.T) {
 		n, _ := strconv.Atoi(got.Value) // 0 before the first transfer
 		return n
 	}
-	workload := python(t, "testdata/workload.py", cluster)
+	workload := python(t, "testdata/workload.py", cluster.Addrs())
 	var out bytes.Buffer
 	workload.Stdout = &out
 	input, err := workload.StdinPipe()

@@ -1,0 +1,43 @@
+"""Checks what write says if the first answer to each write is lost. The second argument is the store's --duplicates."""
+import sys
+
+from client import Store, Unknown
+
+servers, duplicates = sys.argv[1].split(","), sys.argv[2]
+
+
+class Lossy(Store):
+    """Loses the first answer to each write, and then calls meanwhile with the request."""
+
+    def __init__(self, meanwhile=lambda request: None):
+        super().__init__(servers)
+        self.meanwhile, self.lost = meanwhile, []
+
+    def send(self, server, path, request, headers):
+        status, answer = super().send(server, path, request, headers)
+        if path.startswith("/session") or request in self.lost or status >= 500:
+            return status, answer
+        self.lost.append(request)
+        self.meanwhile(request)
+        raise ConnectionResetError("the answer is lost")
+
+
+def result(store, path, **request):
+    try:
+        return store.write(path, request)
+    except Unknown:
+        return "unknown"
+
+
+plain, lossy = Store(servers), Lossy()
+assert result(lossy, "/put", Key="k", Value="a", IfVersion=0) is True
+assert result(lossy, "/put", Key="k", Value="b", IfVersion=0) is False
+assert result(plain, "/cas", Key="k", CompareValue="a", Value="b") is True
+assert result(plain, "/cas", Key="k", CompareValue="a", Value="c") is False
+for swapped in True, False:
+    assert result(lossy, "/cas", Key="k", CompareValue="b", Value="c") == (swapped if duplicates == "cached" else "unknown")
+
+assert result(lossy, "/batch", Operations=[{"Append": {"Key": "log", "Value": letter}} for letter in "xy"]) is True
+evicted = Lossy(lambda request: plain.call("/session/close", {"ClientID": request["ClientID"]}))
+assert result(evicted, "/append", Key="log", Value="z") == "unknown"
+assert plain.call("/get", {"Key": "log"})["Value"] == "xyz"
