@@ -196,7 +196,7 @@ func tryElection(r trial) error {
 	var leaders, terms atomic.Int64
 	var overlap atomic.Bool
 	r.run(r.t.Context(), func(process context.Context, kv *kvclient.KVClient, name string) error {
-		return lead(process, kv, name, func(leadership context.Context) error {
+		return lead(process, kv, name, func(leadership context.Context, _ *kvclient.Lock) error {
 			if leaders.Add(1) > 1 {
 				overlap.Store(true)
 			}

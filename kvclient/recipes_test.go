@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/kvclient"
 	"raftkv/kvservice/kvtest"
 )
 
@@ -73,13 +74,49 @@ func TestCancelledLeaderStopsWorkingAndReleasesTheLock(t *testing.T) {
 	kvtest.Run(t, func(t *testing.T, c *kvtest.Cluster) {
 		ctx, shutDown := context.WithCancel(t.Context())
 		defer shutDown()
-		err := lead(ctx, c.Client(), "ann", func(work context.Context) error {
+		err := lead(ctx, c.Client(), "ann", func(work context.Context, _ *kvclient.Lock) error {
 			shutDown()
 			synctest.Wait()
 			return work.Err()
 		})
 		require.ErrorIs(t, err, context.Canceled)
 		require.False(t, must(c.Client().Get(t.Context(), "leader")).KeyFound)
+	})
+}
+
+// The network holds back the first attempt of each write, and all attempts of the first leader's last one.
+// It delivers them while the second leader is at work.
+func TestLateAttemptsOfLeadersChangeNothing(t *testing.T) {
+	kvtest.Run(t, func(t *testing.T, c *kvtest.Cluster) {
+		ann, bob := c.Client(), c.Client()
+		for _, kv := range []*kvclient.KVClient{ann, bob} {
+			must(kv.Put(t.Context(), "plan", "")) // opens the session and finds the leader
+		}
+		holdNextAttempt := func(kv *kvclient.KVClient) {
+			c.DelayClient(kv, time.Hour)
+			time.AfterFunc(time.Millisecond, func() { c.DelayClient(kv, 0) })
+		}
+
+		holdNextAttempt(ann)
+		err := lead(t.Context(), ann, "ann", func(ctx context.Context, lock *kvclient.Lock) error {
+			holdNextAttempt(ann)
+			require.NoError(t, publishPlan(ctx, ann, lock, "Ann's draft"))
+			c.DelayClient(ann, time.Hour)
+			return publishPlan(ctx, ann, lock, "Ann's plan")
+		})
+		require.ErrorAs(t, err, new(*kvclient.UnknownError))
+
+		holdNextAttempt(bob)
+		require.NoError(t, lead(t.Context(), bob, "bob", func(ctx context.Context, lock *kvclient.Lock) error {
+			for _, plan := range []string{"Bob's draft", "Bob's plan"} {
+				holdNextAttempt(bob)
+				require.NoError(t, publishPlan(ctx, bob, lock, plan))
+			}
+			c.StopChaos() // delivers the delayed writes, and waits for them
+			require.Equal(t, "Bob's plan", must(bob.Get(ctx, "plan")).Value)
+			require.Equal(t, lock.Token(), must(bob.Get(ctx, "leader")).Version)
+			return nil
+		}))
 	})
 }
 
