@@ -132,15 +132,15 @@ func (r Report) String() string {
 
 // Run harms a cluster while clients use it, heals it, and checks the result. Every
 // acknowledged token must be in the store once, no token can be there twice, and the history
-// of every key must be linearizable, and all servers must have one state. The error is the first
-// violation, or a failure of the run itself.
+// of every key must be linearizable, and all servers must have one state. No server may end by itself,
+// and some write must be applied. The error is the first violation, or a failure of the run itself.
 func Run(ctx context.Context, config Config) (Report, error) {
-	r := newRun(config)
+	r, intact := newRun(ctx, config)
+	defer r.close()
 	if r.config.Kills != 0 && !slices.ContainsFunc(r.config.Faults, Fault.kills) {
 		return r.report, fmt.Errorf("none of the faults %v kills a process, so there will never be %d kills",
 			r.config.Faults, r.config.Kills)
 	}
-	defer r.close()
 	if err := r.start(); err != nil {
 		return r.report, err
 	}
@@ -158,7 +158,7 @@ func Run(ctx context.Context, config Config) (Report, error) {
 		}
 	}
 	clients := startClients(r.endpoints(), kind, r.config.Seed)
-	harmErr := r.harm(ctx)
+	harmErr := r.harm(intact)
 	r.heal()
 	checkErr := clients.check(ctx, &r.report, r.endpoints())
 	if applications != nil {
@@ -169,7 +169,7 @@ func Run(ctx context.Context, config Config) (Report, error) {
 	if checkErr == nil {
 		checkErr = r.compareStates(ctx)
 	}
-	return r.report, errors.Join(harmErr, checkErr, ctx.Err())
+	return r.report, errors.Join(cmp.Or(context.Cause(intact), harmErr), checkErr)
 }
 
 // compareStates demands that all servers have the same hash at a mark. A server that catches up
@@ -209,9 +209,12 @@ type run struct {
 	report   Report
 	began    time.Time
 	capMiB   int // of each server; see Crowd
+	crashed  context.CancelCauseFunc
 }
 
-func newRun(config Config) *run {
+// newRun also returns a context that ends with ctx, or when a server crashes. Its cause then describes the
+// crash. Faults must stop at that moment, because they could restart the server, or wait for it forever.
+func newRun(ctx context.Context, config Config) (_ *run, intact context.Context) {
 	config.Servers = cmp.Or(config.Servers, 3)
 	if config.SharedClient {
 		config.Clients = cmp.Or(config.Clients, 64)
@@ -225,11 +228,13 @@ func newRun(config Config) *run {
 	if config.Log == nil {
 		config.Log = io.Discard
 	}
+	intact, crashed := context.WithCancelCause(ctx)
 	return &run{
-		config: config,
-		random: rand.New(rand.NewPCG(config.Seed, 1)),
-		report: Report{Faults: map[Fault]int{}},
-	}
+		config:  config,
+		random:  rand.New(rand.NewPCG(config.Seed, 1)),
+		report:  Report{Faults: map[Fault]int{}},
+		crashed: crashed,
+	}, intact
 }
 
 func (r *run) start() error {
@@ -265,6 +270,7 @@ func (r *run) close() {
 	for _, s := range r.servers {
 		s.close()
 	}
+	r.crashed(nil) // releases the context
 }
 
 func (r *run) endpoints() (all []string) {

@@ -238,6 +238,9 @@ func (c *clients) check(ctx context.Context, report *Report, endpoints []string)
 	if c.strict && c.failed != nil {
 		return fmt.Errorf("a call failed: %w", c.failed)
 	}
+	if !slices.ContainsFunc(c.history, isAppliedWrite) { // an empty store would pass all the checks below
+		return errors.Join(errors.New("no write was applied, so the run has checked nothing"), c.failed)
+	}
 	if err := checkTokens(c.history, store); err != nil {
 		return err
 	}
@@ -245,6 +248,10 @@ func (c *clients) check(ctx context.Context, report *Report, endpoints []string)
 		return err
 	}
 	return lincheck.Check(c.history, lincheckStep)
+}
+
+func isAppliedWrite(op lincheck.Operation) bool {
+	return op.Kind != lincheck.Get && op.Outcome == lincheck.Applied
 }
 
 // checkTokens counts each token in the store: once if its write was applied, never

@@ -1,7 +1,6 @@
 package chaos
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,8 +10,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
-	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -50,7 +47,7 @@ func (r CrowdReport) String() string {
 // clients of [Run] also run. Every server must survive, the checks of Run must hold, and after
 // deletes the store must accept writes again. Crowd needs Linux.
 func Crowd(ctx context.Context, config Config, capMiB int) (CrowdReport, error) {
-	r := newRun(config)
+	r, intact := newRun(ctx, config)
 	r.capMiB = capMiB
 	defer r.close()
 	if err := r.start(); err != nil {
@@ -69,19 +66,19 @@ func Crowd(ctx context.Context, config Config, capMiB int) (CrowdReport, error) 
 	kind := manyClients(2)
 	kind.pause = 100 * time.Millisecond
 	clients := startClients(r.endpoints(), kind, r.config.Seed)
-	c.push(ctx)
+	c.push(intact)
 
 	report := CrowdReport{Answers: maps.Clone(c.answers)}
+	if err := context.Cause(intact); err != nil {
+		clients.stop()
+		return report, err
+	}
 	for _, s := range r.servers {
-		if !s.running() {
-			clients.stop()
-			return report, fmt.Errorf("server %d has ended: %s", s.id, s.fatalLine())
-		}
 		report.PeakMiB = append(report.PeakMiB, s.peakMiB())
 	}
 	err := errors.Join(c.failed, c.deleteBallast(ctx), clients.check(ctx, &r.report, r.endpoints()), r.compareStates(ctx))
 	report.Report = r.report
-	return report, err
+	return report, errors.Join(context.Cause(intact), err)
 }
 
 type crowd struct {
@@ -125,11 +122,6 @@ func (c *crowd) push(ctx context.Context) {
 	repeat(time.Second, func() { c.rewrite(ctx) })
 	repeat(4*time.Second, func() { c.ask(ctx, c.servers[0], api.PathAdminHash, `{}`) })
 	for _, s := range c.servers {
-		repeat(100*time.Millisecond, func() {
-			if !s.running() {
-				cancel()
-			}
-		})
 		repeat(0, func() { c.scan(ctx, s) })
 		repeat(time.Second, func() { c.stall(ctx, s, slowReaders, api.PathBatch, c.batchOf(8, `{"Get":{"Key":"%s"}}`)) })
 		repeat(time.Second, func() { c.stall(ctx, s, 4*slowReaders, api.PathScan, `{"Prefix":"ballast/"}`) })
@@ -303,13 +295,4 @@ func (s *server) peakMiB() (mib int) {
 	_, rest, _ := strings.Cut(string(status), "VmHWM:")
 	_, _ = fmt.Sscan(rest, &mib)
 	return mib >> 10
-}
-
-var fatal = regexp.MustCompile(`(?m)^(fatal|panic|runtime).*`)
-
-// fatalLine returns the line of the log that says why the process has exited. That is usually not the
-// last line, because Go prints all stacks after it.
-func (s *server) fatalLine() string {
-	log, _ := os.ReadFile(filepath.Join(s.dir, "log"))
-	return cmp.Or(string(fatal.Find(log)), s.lastLine())
 }

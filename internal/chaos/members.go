@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,7 @@ import (
 // removed until one server is left. Leaders are killed in between. Duration and Faults are ignored.
 func ChangeMembers(ctx context.Context, config Config) (Report, error) {
 	config.Servers = 1
-	r := newRun(config)
+	r, intact := newRun(ctx, config)
 	defer r.close()
 	if err := r.start(); err != nil {
 		return r.report, err
@@ -26,9 +27,10 @@ func ChangeMembers(ctx context.Context, config Config) (Report, error) {
 	clients := startClients(r.endpoints(), manyClients(r.config.Clients), r.config.Seed)
 	r.operator = kvclient.New(r.endpoints())
 	defer r.operator.Close()
-	err := memberChanges{r}.allSteps(ctx)
+	err := memberChanges{r}.allSteps(intact)
 	r.heal()
-	return r.report, errors.Join(err, clients.check(ctx, &r.report, r.endpoints()), ctx.Err())
+	checkErr := clients.check(ctx, &r.report, r.endpoints())
+	return r.report, errors.Join(cmp.Or(context.Cause(intact), err), checkErr)
 }
 
 type memberChanges struct{ *run }
@@ -223,7 +225,7 @@ func (r *run) changeMembers(ctx context.Context, victim *server) error {
 }
 
 func (r *run) newServer(id int) (*server, error) {
-	s := &server{id: id, binary: r.config.Binary, capMiB: r.capMiB, dir: filepath.Join(r.config.Dir, fmt.Sprint(id))}
+	s := &server{id: id, binary: r.config.Binary, capMiB: r.capMiB, crashed: r.crashed, dir: filepath.Join(r.config.Dir, fmt.Sprint(id))}
 	var err error
 	if s.raft, err = newProxy(true); err != nil {
 		return nil, err

@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,8 +13,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -30,9 +33,13 @@ type server struct {
 	dir        string
 	capMiB     int // of its memory; 0 for none
 	raft, http *proxy
+	crashed    func(error) // called if a process that has begun to serve ends by itself
 
-	process *exec.Cmd
-	exited  chan struct{}
+	process  *exec.Cmd
+	logStart int64 // where the lines of this process begin in the log, which a restart continues
+	exited   chan struct{}
+	// These are set before the run sends the signal, so that the end of the process is not taken for a crash.
+	killed, terminated atomic.Bool
 }
 
 // startTimeout limits the start of a process.
@@ -52,6 +59,9 @@ func (s *server) start() error {
 		return err
 	}
 	defer log.Close() // the process has its own
+	if s.logStart, err = log.Seek(0, io.SeekEnd); err != nil {
+		return err
+	}
 	process := exec.Command(s.binary, s.args...)
 	if s.capMiB > 0 {
 		capped := fmt.Sprintf(`ulimit -d %d && exec "$0" "$@"`, s.capMiB<<10)
@@ -67,9 +77,12 @@ func (s *server) start() error {
 		return err
 	}
 	s.process, s.exited = process, make(chan struct{})
+	s.killed.Store(false)
+	s.terminated.Store(false)
 	serving := make(chan string, 1)
 	go func() {
 		defer close(s.exited)
+		served := false
 		lines := bufio.NewScanner(stdout)
 		for lines.Scan() {
 			switch line := lines.Text(); {
@@ -77,11 +90,15 @@ func (s *server) start() error {
 				// founding: server 1 at ADDR …: it serves as soon as the others reach it there
 				s.raft.lead(strings.Fields(line)[4])
 			case strings.HasPrefix(line, "serving: "):
+				served = true
 				serving <- line
 			}
 		}
 		io.Copy(io.Discard, stdout)
 		process.Wait()
+		if served && !s.endedAsOrdered() {
+			s.crashed(fmt.Errorf("server %d has crashed (%v): %s", s.id, process.ProcessState, s.fatalLine()))
+		}
 	}()
 	select {
 	case line := <-serving:
@@ -94,17 +111,26 @@ func (s *server) start() error {
 		s.raft.lead(fields[8])
 		return nil
 	case <-s.exited:
-		return fmt.Errorf("server %d ended at its start: %s", s.id, s.lastLine())
+		return fmt.Errorf("server %d ended at its start: %s", s.id, s.fatalLine())
 	case <-time.After(startTimeout):
-		return fmt.Errorf("server %d does not serve after %v: %s", s.id, startTimeout, s.lastLine())
+		return fmt.Errorf("server %d does not serve after %v: %s", s.id, startTimeout, s.fatalLine())
 	}
 }
 
-// lastLine returns the last line that the server logged.
-func (s *server) lastLine() string {
-	data, _ := os.ReadFile(filepath.Join(s.dir, "log"))
-	lines := strings.Split(strings.TrimSpace(string(data)), "\n")
-	return lines[len(lines)-1]
+// endedAsOrdered reports whether the run has ended the process. The exit code counts too, because a
+// process can crash just before the kill reaches it. After SIGTERM, terminate checks the exit code.
+func (s *server) endedAsOrdered() bool {
+	return s.terminated.Load() || s.killed.Load() && s.process.ProcessState.ExitCode() == killedExitCode
+}
+
+var fatal = regexp.MustCompile(`(?m)^(fatal|panic|runtime|SIG[A-Z]+:).*`)
+
+// fatalLine returns the line with which Go's runtime has explained the end of the process, or else the
+// last line that the process has logged. The two differ, because Go prints all stacks after its explanation.
+func (s *server) fatalLine() string {
+	log, _ := os.ReadFile(filepath.Join(s.dir, "log"))
+	text := strings.TrimSpace(string(log[min(s.logStart, int64(len(log))):]))
+	return cmp.Or(fatal.FindString(text), text[strings.LastIndex(text, "\n")+1:])
 }
 
 func (s *server) running() bool {
@@ -124,6 +150,7 @@ func (s *server) kill() {
 	if s.process == nil {
 		return
 	}
+	s.killed.Store(true)
 	s.process.Process.Kill()
 	<-s.exited
 }
@@ -146,6 +173,7 @@ func (s *server) close() {
 
 // terminate sends SIGTERM and waits until the process has stopped with exit code 0.
 func (s *server) terminate() error {
+	s.terminated.Store(true)
 	if err := s.process.Process.Signal(syscall.SIGTERM); err != nil {
 		return err
 	}
@@ -155,7 +183,7 @@ func (s *server) terminate() error {
 		return fmt.Errorf("server %d has not stopped %v after SIGTERM", s.id, stopTimeout)
 	}
 	if code := s.process.ProcessState.ExitCode(); code != 0 {
-		return fmt.Errorf("server %d stopped with exit code %d after SIGTERM: %s", s.id, code, s.lastLine())
+		return fmt.Errorf("server %d stopped with exit code %d after SIGTERM: %s", s.id, code, s.fatalLine())
 	}
 	return nil
 }
