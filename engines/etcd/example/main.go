@@ -19,7 +19,14 @@ import (
 func main() {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{cmp.Or(os.Getenv("ETCD"), "127.0.0.1:2379")}})
+	client, err := clientv3.New(clientv3.Config{
+		Endpoints: []string{cmp.Or(os.Getenv("ETCD"), "127.0.0.1:2379")},
+		// Without pings, the client would keep renewing its leases at a member that hangs, and sessions would expire.
+		DialKeepAliveTime:    10 * time.Second,
+		DialKeepAliveTimeout: 2 * time.Second,
+		// This also limits the wait for a new session's first renewal, so it must be longer than both together.
+		DialTimeout: 15 * time.Second,
+	})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -47,10 +47,11 @@ func Once(ctx context.Context, client *clientv3.Client, key string, lease client
 		stm.Put(record, answer, clientv3.WithLease(lease))
 		return refusal
 	}
-	try(ctx, func(ctx context.Context) (final bool) {
+	kv := anyMember{KV: client.KV, inDoubt: func() { unknown = true }}
+	try(ctx, func(context.Context) (final bool) { // kv limits the time of each call, so the whole attempt needs no limit
 		// The default isolation also compares each key that is written. That halves the number of keys,
 		// and only makes do run again with the same reads.
-		_, err = concurrency.NewSTM(&clientv3.Client{KV: anyMember{client.KV}}, transaction,
+		_, err = concurrency.NewSTM(&clientv3.Client{KV: kv}, transaction,
 			concurrency.WithAbortContext(ctx), concurrency.WithIsolation(concurrency.Serializable))
 		switch {
 		case err == nil, refusal != nil:
@@ -73,18 +74,28 @@ func Once(ctx context.Context, client *clientv3.Client, key string, lease client
 	return answer, nil
 }
 
-// anyMember sends a transaction again if a member refuses it because it has no leader. The client
-// asks the members in turn. So each attempt of Once, with its several calls, would meet the member
-// that is cut off.
-type anyMember struct{ clientv3.KV }
+// anyMember repeats each call of Once until a member answers it. The client asks the members in turn, so if
+// Once repeated only whole attempts, each attempt, with its several calls, would meet the member that hangs or
+// is cut off. Repeating the commit is safe, because it succeeds only while the record is absent.
+type anyMember struct {
+	clientv3.KV
+	inDoubt func() // called when a commit has failed in such a way that it may have been carried out
+}
 
 func (a anyMember) Txn(ctx context.Context) clientv3.Txn { return &txn{kv: a, ctx: ctx} }
 
 func (a anyMember) Do(ctx context.Context, op clientv3.Op) (r clientv3.OpResponse, err error) {
-	for range 5 { // enough for a minority of the members
-		if r, err = a.KV.Do(ctx, op); !errors.Is(err, rpctypes.ErrNoLeader) {
-			break
+	try(ctx, func(ctx context.Context) (final bool) {
+		r, err = a.KV.Do(ctx, op)
+		if err == nil || refused(err) || full(err) {
+			return true
 		}
-	}
+		// A member without a leader has done nothing. But a session may have asked others before that one.
+		leaderless := errors.Is(err, rpctypes.ErrNoLeader) && !errors.Is(err, ErrUnknown)
+		if !readOnly(op) && !leaderless {
+			a.inDoubt()
+		}
+		return false
+	})
 	return r, err
 }
