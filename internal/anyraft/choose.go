@@ -11,7 +11,7 @@ import (
 type Choice struct {
 	Raft    *Raft
 	Service *Raft   // the same Raft with its key/value service; nil if no service is tested
-	Others  []*Raft // the services of the posts that are not tested
+	Others  []*Raft // the services that are not tested
 
 	NearMisses []string // for each package that nearly is a service of the posts: a sentence that says what it lacks
 
@@ -28,6 +28,7 @@ func Choose(dir string) (c Choice, err error) {
 		return c, err
 	}
 	if c.Service != nil { // a service of MIT's course
+		c.Others = otherServices(dir, c.Service)
 		c.Raft, err = Find(c.Service.Dir)
 		return c, err
 	}

@@ -56,12 +56,12 @@ type Raft struct {
 	Start string // the name and the file of the function that starts a server
 
 	Service    string // like Start, but for the key/value service; only [FindService] sets it
+	ServiceDir string // like Dir
 	serviceDir string
 
 	// Only for the service of the posts.
-	Client     string // like Start, but for the client
-	ServiceDir string // like Dir
-	posts      *postsParts
+	Client string // like Start, but for the client
+	posts  *postsParts
 
 	renamed   bool // the constructor was found by its shape, not by its name
 	noSockets bool // the copy cannot open a socket; see [copier.replaceSockets]
@@ -92,8 +92,8 @@ func Find(dir string) (*Raft, error) {
 		p.dir = at
 		if r := recognise(p, typed); r != nil {
 			found = append(found, r)
-		} else if i := slices.IndexFunc(p.files, func(f *file) bool { return f.err != nil }); i >= 0 && syntaxErr == nil {
-			syntaxErr = p.files[i].err
+		} else if syntaxErr == nil {
+			syntaxErr = p.syntaxError()
 		}
 		if r := recogniseRenamed(p, typed); r != nil && (len(renamed) == 0 || !sameFolder(renamed[0].pkg.dir, dir)) {
 			renamed = append(renamed, r)

@@ -58,7 +58,7 @@ func (c *copier) needPostsParts() error {
 		return fmt.Errorf("%s does not listen as in the posts; give it an exported method that takes the port, and calls ListenAndServe of an http.Server", parts.serviceType)
 	}
 	dir := c.r.below(parts.clientDir)
-	if _, err := c.open(dir); err != nil {
+	if err := c.openWhole(dir); err != nil {
 		return err
 	}
 	c.used[c.r.serviceFolder()][parts.newService], c.used[dir][parts.newClient] = true, true

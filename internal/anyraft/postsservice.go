@@ -30,7 +30,7 @@ type postsParts struct {
 func postsServices(dir string) (found []*Raft, nearMisses []string) {
 	var withoutConstructor []string
 	_ = eachFolder(dir, func(typed, at string) error {
-		p, err := readPackage(at)
+		p, err := readDespiteErrors(at)
 		if err != nil {
 			return nil //nolint:nilerr // see above
 		}
@@ -222,7 +222,7 @@ func selects(code ast.Node, fits func(name string) bool) bool {
 func (parts *postsParts) findClient(dir string) (fileName string) {
 	for ; fileName == "" && moduleRoot(dir) == parts.moduleDir; dir = filepath.Dir(dir) {
 		_ = eachFolder(dir, func(_, at string) error { // a folder that cannot be read has no client
-			p, err := readPackage(at)
+			p, err := readDespiteErrors(at)
 			if err != nil || moduleRoot(at) != parts.moduleDir {
 				return err
 			}

@@ -17,9 +17,20 @@ import (
 // Raft that the service uses. [Raft.Build] then compiles the service, too. If there is no service,
 // FindService returns nil.
 func FindService(dir string) (*Raft, error) {
+	// A copy that is too broken for the parser to recognise must not take the place of one that works.
+	if r, err := bestService(dir, readPackage); r != nil || err != nil {
+		return r, err
+	}
+	return bestService(dir, readDespiteErrors)
+}
+
+// packageReader is [readPackage] or [readDespiteErrors].
+type packageReader func(dir string) (*pkg, error)
+
+func bestService(dir string, read packageReader) (*Raft, error) {
 	var best *Raft
 	err := eachFolder(dir, func(typed, at string) error {
-		r, err := serviceIn(typed, at)
+		r, err := serviceIn(typed, at, read)
 		if name := filepath.Base(at); r != nil && (best == nil || name == "kvraft" || name == "kvraft1") {
 			best = r
 		}
@@ -28,10 +39,21 @@ func FindService(dir string) (*Raft, error) {
 	return best, err
 }
 
+// otherServices returns the services of MIT's course in dir, except the chosen one.
+func otherServices(dir string, chosen *Raft) (others []*Raft) {
+	_ = eachFolder(dir, func(typed, at string) error { // FindService has read all these folders
+		if r, _ := serviceIn(typed, at, readDespiteErrors); r != nil && !sameFolder(r.serviceDir, chosen.serviceDir) {
+			others = append(others, r)
+		}
+		return nil
+	})
+	return others
+}
+
 // serviceIn returns the Raft of the service in a folder, or nil. The user would type that folder as dir, and
 // at is its [realPath].
-func serviceIn(dir, at string) (*Raft, error) {
-	p, err := readPackage(at)
+func serviceIn(dir, at string, read packageReader) (*Raft, error) {
+	p, err := read(at)
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +61,7 @@ func serviceIn(dir, at string) (*Raft, error) {
 	if _, clerk := p.method("", "MakeClerk"); f == nil || clerk == nil {
 		return nil, nil
 	}
-	raftDir := raftBelow(p, map[string]bool{})
+	raftDir := raftBelow(p, read, map[string]bool{})
 	if raftDir == "" { // the course also has a single-server service, which uses no Raft
 		return nil, nil
 	}
@@ -50,12 +72,13 @@ func serviceIn(dir, at string) (*Raft, error) {
 	root, err := realPath(r.root)
 	below, _ := filepath.Rel(root, at)
 	r.Service, r.serviceDir = "StartKVServer in "+filepath.Join(dir, f.name), filepath.Join(r.root, below)
+	r.ServiceDir = dir
 	return r, err
 }
 
 // raftBelow returns the folder of the Raft that a package imports, directly or indirectly, or "" if
 // there is none.
-func raftBelow(p *pkg, seen map[string]bool) string {
+func raftBelow(p *pkg, read packageReader, seen map[string]bool) string {
 	if r := recognise(p, p.dir); r != nil && r.Style == Lab {
 		return p.dir
 	}
@@ -66,8 +89,8 @@ func raftBelow(p *pkg, seen map[string]bool) string {
 				continue
 			}
 			seen[imported] = true
-			if next := nearby(p.dir, imported); next != nil {
-				if dir := raftBelow(next, seen); dir != "" {
+			if next := nearby(p.dir, imported, read); next != nil {
+				if dir := raftBelow(next, read, seen); dir != "" {
 					return dir
 				}
 			}
@@ -79,12 +102,12 @@ func raftBelow(p *pkg, seen map[string]bool) string {
 // nearby returns the package that an import path names, or nil. It looks for each suffix of the path in
 // dir and in three folders above it, so it needs no go.mod. If there is one, the package must be in the same
 // module, because a folder beside the module can have the work of another student.
-func nearby(dir, imported string) *pkg {
+func nearby(dir, imported string, read packageReader) *pkg {
 	module := moduleRoot(dir)
 	for rest, more := imported, true; more; _, rest, more = strings.Cut(rest, "/") {
 		for _, up := range []string{".", "..", "../..", "../../.."} {
 			at := filepath.Join(dir, up, rest)
-			if p, err := readPackage(at); err == nil && len(p.files) > 0 && (module == "" || moduleRoot(at) == module) {
+			if p, err := read(at); err == nil && len(p.files) > 0 && (module == "" || moduleRoot(at) == module) {
 				return p
 			}
 		}
@@ -123,7 +146,7 @@ func (r *Raft) serviceMain() string {
 // its Raft through [drive.Watch].
 func (c *copier) needService() error {
 	dir := c.r.serviceFolder()
-	if _, err := c.open(dir); err != nil {
+	if err := c.openWhole(dir); err != nil {
 		return err
 	}
 	if c.r.posts == nil {
@@ -154,6 +177,15 @@ func (c *copier) needService() error {
 	f.edits = append(f.edits, edit{f.syntax.FileEnd, f.syntax.FileEnd,
 		fmt.Sprintf("\n//line raftlab_watch.go:1\nfunc %s(%s) %s { return raftlabWatch(%s, %s).(%[3]s) }\n", start.Name.Name, strings.Join(params, ", "), result, renamedMake, strings.Join(names, ", "))})
 	return nil
+}
+
+// openWhole opens the package of a service or of its client. A syntax error in any of its files is an error,
+// because it can hide the declarations that show whether the file is needed.
+func (c *copier) openWhole(dir string) error {
+	if _, err := c.open(dir); err != nil {
+		return err
+	}
+	return c.pkgs[dir].syntaxError()
 }
 
 // renamedMake is the name of the Raft's own function Make in the copy of a service.
