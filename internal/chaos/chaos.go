@@ -107,7 +107,7 @@ type Report struct {
 
 	Visits // of further clients, which each ask only one server
 
-	LongestGap  time.Duration // between two applied operations
+	LongestGap  time.Duration // without an applied operation
 	SlowestCall time.Duration // of a client
 
 	Applications *ApplicationReport // nil without Config.Applications, or if they have failed

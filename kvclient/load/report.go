@@ -32,7 +32,7 @@ type Report struct {
 
 	Timeline []Second // one for each second of the run
 
-	LongestGap time.Duration // between two applied operations
+	LongestGap time.Duration // the longest time without an applied operation, up to the end of the last operation
 
 	samples []sample
 }
@@ -65,13 +65,13 @@ func (r Report) finish() Report {
 			c := r.samples[0]
 			r.samples = r.samples[1:]
 			r.Calls[c.outcome]++
+			r.LongestGap = max(r.LongestGap, c.ended-last) // a failure counts too, because an outage can outlast the run
 			if c.outcome != Applied {
 				s.Failed++
 				continue
 			}
 			s.Applied++
 			latencies = append(latencies, c.took)
-			r.LongestGap = max(r.LongestGap, c.ended-last)
 			last = c.ended
 		}
 		slices.Sort(latencies)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	mathrand "math/rand/v2"
 	"strings"
+	"sync"
 	"time"
 
 	"raftkv/api"
@@ -81,6 +82,9 @@ func (w Workload) Run(ctx context.Context) (Report, error) {
 	shared := kvclient.New(w.Endpoints, w.Options...)
 	defer shared.Close()
 	callers := make([]caller, w.Clients)
+	if !w.Shared {
+		defer closeAll(callers)
+	}
 	name := rand.Text()[:8] // no other run uses the same tokens
 	value := strings.Repeat("v", w.ValueBytes)
 	for i := range callers {
@@ -91,7 +95,6 @@ func (w Workload) Run(ctx context.Context) (Report, error) {
 		}
 		if !w.Shared {
 			callers[i].client = kvclient.New(w.Endpoints, w.Options...)
-			defer callers[i].client.Close()
 		}
 	}
 	report := Run(ctx, w.Plan, func(ctx context.Context, client, call int) []error {
@@ -108,6 +111,15 @@ func (w Workload) Run(ctx context.Context) (Report, error) {
 		err = checkTokens(ctx, shared, w.CallTimeout, tokens)
 	}
 	return report, err
+}
+
+// closeAll closes the callers' clients concurrently, because each Close waits for a while if the cluster is down.
+func closeAll(callers []caller) {
+	var closing sync.WaitGroup
+	for _, c := range callers {
+		closing.Go(func() { c.client.Close() })
+	}
+	closing.Wait()
 }
 
 // caller is one client of a workload.
