@@ -521,6 +521,9 @@ func TestSessionsBesideAModel(t *testing.T) {
 			})
 		}
 	})
+	if testing.Short() {
+		return // rapid then draws too few samples to reach every rare case
+	}
 	// A run that never reaches a row of the table has said nothing about it.
 	for _, a := range []answered{
 		{api.StatusSessionExpired, false}, {api.StatusBusy, false}, {api.StatusStaleRequest, false}, {api.StatusOK, true}, {api.StatusDuplicateRequest, true},

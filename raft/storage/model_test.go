@@ -391,6 +391,9 @@ func TestStoragesDoWhatTheTwinDoes(t *testing.T) {
 		}
 	}))
 	t.Log(seen)
+	if testing.Short() {
+		return // rapid then draws too few samples to reach every rare case
+	}
 	for _, often := range []string{
 		"the log was reset", "a snapshot was taken", "a snapshot was received",
 		"a save was cut short", "a received snapshot was cut short", "a start was cut short",
