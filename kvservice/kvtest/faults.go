@@ -89,8 +89,10 @@ func (c *Cluster) cut(s *server) {
 }
 
 // Hang makes a server silent until Heal. Clients and other servers can connect to it, but it receives
-// and sends nothing. After Heal it executes the requests that have waited, even if their clients have
-// given up. Unlike those of a paused process, the server's timers keep running.
+// and sends nothing. Unlike those of a paused process, the server's timers keep running, so after an
+// election timeout it knows no leader. After Heal it receives the requests that have waited, but it refuses
+// those that it handles before it has found the leader again, which is most of them. To test a
+// write that is executed late, use [Cluster.DelayRequests].
 func (c *Cluster) Hang(id raft.ServerID) {
 	c.t.Helper()
 	c.hang(c.server(id))
