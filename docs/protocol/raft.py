@@ -122,6 +122,7 @@ for line in sys.stdin:
             saved = event.get("disk")
             if saved:
                 term, voted_for, log = saved
+                log = list(log)  # a copy, or the comparison below would miss a change that is made in place
             answer["electionTimer"] = "restart"
         case "electionTimeout":
             start_election()
