@@ -177,12 +177,13 @@ func writeFailure(w kvclient.Write, err error) *failure {
 		a.failed += fmt.Sprintf(": operation %d, %s", txn.Failed, describe(w.Txn.Operations[txn.Failed]))
 	}
 	a.unknown = func(open *kvclient.UnknownError) *failure {
-		next := "run `raftkv session resume` to find out; any other write abandons this one"
+		next := "run `raftkv session resume` to find out; the next write that uses the session file abandons this one, " +
+			"but import, delete --prefix, lock and --idempotency-key do not use it"
 		switch {
 		case open.IdempotencyKey != "":
 			next = "to find out, repeat the command with the same --idempotency-key"
 		case open.ClientID == "":
-			next = "read the key before you repeat the command"
+			next = "read the key before you repeat the command, but note that this write can still arrive later"
 		}
 		return unknown("unknown whether %s was applied (%s); %s", describe(w), reason(open.Err), next)
 	}
