@@ -18,6 +18,7 @@ type StateMachine[R any] interface {
 	// Apply applies a committed command to the state. It must do the same on every server.
 	Apply(command []byte) R
 	// Snapshot writes the whole state, in at least one byte unless the cluster has one member. No command is applied meanwhile.
+	// If a write fails, the Machine drops the snapshot, even if Snapshot returns nil.
 	Snapshot(io.Writer) error
 	// Restore replaces the whole state by what Snapshot wrote. An error stops the server.
 	Restore(io.Reader) error

@@ -86,7 +86,11 @@ func (m *Machine[R]) awaitBackground() {
 // snapshot stores the state under the index of its last entry. The caller has the turn.
 func (m *Machine[R]) snapshot() error {
 	return m.takeSnapshot(raft.Snapshot{Index: m.applied}, func(w io.Writer) error {
-		return m.state.Snapshot(&untilStop{Writer: w, server: m.Server})
+		out := &untilStop{Writer: w, server: m.Server}
+		if err := m.state.Snapshot(out); err != nil {
+			return err
+		}
+		return out.err // Snapshot may have ignored it. The storage remembers its own errors.
 	})
 }
 
@@ -129,11 +133,13 @@ type untilStop struct {
 	io.Writer
 	server  *Server
 	written int64
+	err     error // ErrStopped once a write has been refused, which leaves the snapshot incomplete
 }
 
 func (w *untilStop) Write(b []byte) (int, error) {
 	if w.written += int64(len(b)); w.written > smallSnapshot && w.server.stopping() {
-		return 0, ErrStopped
+		w.err = ErrStopped
+		return 0, w.err
 	}
 	return w.Writer.Write(b)
 }
