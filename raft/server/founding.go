@@ -41,7 +41,7 @@ const listenAlone = 900 * time.Millisecond
 // AwaitFounding blocks until a server with an empty data directory can begin its new
 // cluster. Call it before Open, and give Open the listener that it returns. If Dir has been
 // used before, or if the server joins a cluster, AwaitFounding returns at once.
-// AwaitFounding needs Identity, TLS, and Addr or a TCP Listener. It asks the other members,
+// AwaitFounding needs Identity, TLS, and Addr or a TCP Listener. It asks the other members, through Dial if that is set,
 // and answers their questions. After each round without success it calls waiting with
 // the address of the listener and the reasons. The error is a *LostDiskError, the cause
 // of ctx, or that Addr is in use. loop.Found says when a server can begin, and why
@@ -93,6 +93,7 @@ func awaitFounding(ctx context.Context, config NodeConfig, listener *net.TCPList
 		New:        len(others) > 0,
 		CheckStore: refuseAndReport(callers), // the transport does not call it if New is set
 		Listener:   lent,
+		Dial:       config.Dial,
 		Deliver:    func([]raft.Message) {},
 	})
 	if err != nil {
