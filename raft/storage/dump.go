@@ -94,11 +94,7 @@ func dump(w *bufio.Writer, dir string, names []string, fsys FS) error {
 
 // dumpState prints the state that a server would start from.
 func dumpState(w *bufio.Writer, dir string, names []string, fsys FS, store raft.StoreID, f *directoryState) error {
-	err := f.readSnapshots(fsys, dir, names, store)
-	if err == nil {
-		err = f.combine(dir)
-	}
-	if err != nil {
+	if err := f.complete(fsys, dir, names, store); err != nil {
 		fmt.Fprintf(w, "DAMAGED: %v\n", err)
 		return err
 	}

@@ -35,11 +35,16 @@ func TestLogMustReachTheIndexOfItsDamagedSnapshot(t *testing.T) {
 			last, warnings := salvaged(t, disk)
 			require.Equal(t, 6, last)
 			require.Equal(t, lost, strings.Contains(warnings, "may be missing"), warnings)
+			var text strings.Builder
+			dumpErr := storage.Dump(&text, dir, disk)
 			if lost { // in the lost part, a later leader can have replaced any entry
 				require.Contains(t, warnings, "after index 0 may be missing")
-				require.ErrorContains(t, requireRefused(t, disk, filepath.Base(snapshotFile(index)), ""),
-					fmt.Sprintf("up to index %d, but the log ends at index 6", index))
+				refusal := requireRefused(t, disk, filepath.Base(snapshotFile(index)), "")
+				require.ErrorContains(t, refusal, fmt.Sprintf("up to index %d, but the log ends at index 6", index))
+				require.EqualError(t, dumpErr, refusal.Error())
+				require.Contains(t, text.String(), "DAMAGED: "+refusal.Error())
 			} else {
+				require.NoError(t, dumpErr)
 				require.Len(t, reopen(t, disk).Entries, 6)
 			}
 		})
@@ -92,6 +97,7 @@ func TestOnlyAnOwnSnapshotProvesALostEnd(t *testing.T) {
 			disk.WriteFile(snapshotFile(8), tc.content)
 			_, warnings := salvaged(t, disk)
 			require.Equal(t, tc.warns, strings.Contains(warnings, "may be missing"), warnings)
+			require.NoError(t, storage.Dump(io.Discard, dir, disk))
 			warnings = strings.Join(open(t, disk).Warnings(), "\n")
 			require.Equal(t, tc.warns, strings.Contains(warnings, "may be missing"), warnings)
 		})

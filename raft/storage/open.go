@@ -185,13 +185,18 @@ func readState(fsys FS, dir string, names []string, store raft.StoreID, onRecord
 		return nil, err
 	}
 	f := &directoryState{log: log, last: last}
+	return f, f.complete(fsys, dir, names, store)
+}
+
+// complete adds the snapshots to the log, or returns why no server can start from them.
+func (f *directoryState) complete(fsys FS, dir string, names []string, store raft.StoreID) error {
 	if err := f.readSnapshots(fsys, dir, names, store); err != nil {
-		return nil, err
+		return err
 	}
 	if err := f.combine(dir); err != nil {
-		return f, err
+		return err
 	}
-	lost, own := lostEnd(fsys, dir, names, store, log.lastIndex())
+	lost, own := lostEnd(fsys, dir, names, store, f.log.lastIndex())
 	if lost != nil {
 		lost.Reason += "; acknowledged writes may be missing"
 		if own {
