@@ -7,6 +7,7 @@ import (
 	"os"
 	"syscall"
 
+	"raftkv/internal/kv/disk"
 	"raftkv/kvservice"
 	"raftkv/kvservice/store"
 	"raftkv/raft"
@@ -109,8 +110,9 @@ func whatIsMissing(dir string) string {
 
 // hasDataFiles reports whether dir has a segment of a log or a snapshot.
 func hasDataFiles(dir string) bool {
-	segments, _ := fs.Glob(os.DirFS(dir), "log-[0-9]*") // the patterns are valid
-	snapshots, _ := fs.Glob(os.DirFS(dir), "snapshot-[0-9]*")
+	files := os.DirFS(disk.CleanDir(dir))
+	segments, _ := fs.Glob(files, "log-[0-9]*") // the patterns are valid
+	snapshots, _ := fs.Glob(files, "snapshot-[0-9]*")
 	return len(segments)+len(snapshots) > 0
 }
 

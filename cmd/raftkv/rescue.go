@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"raftkv/internal/kv/disk"
 	"raftkv/kvservice"
 	"raftkv/kvservice/store"
 	"raftkv/raft"
@@ -44,7 +45,7 @@ func saveDirectory(ctx context.Context, stderr io.Writer, dir, path string) (*co
 func isIn(dir, path string) bool {
 	path, pathErr := plainFile(path)
 	parent, parentErr := os.Stat(filepath.Dir(path))
-	info, err := os.Stat(dir)
+	info, err := os.Stat(disk.CleanDir(dir))
 	return errors.Join(pathErr, parentErr, err) == nil && os.SameFile(parent, info)
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftkv/api"
+	"raftkv/internal/kv/disk"
 	"raftkv/internal/kv/setting"
 	"raftkv/kvservice"
 	"raftkv/kvservice/store"
@@ -121,7 +122,7 @@ func (r *restoreFlags) restore(ctx context.Context, path string) (*content, stri
 	if err := api.CheckAddress(r.raft); err != nil {
 		return nil, "", refused("invalid --raft %q: %v; use host:port", r.raft, err)
 	}
-	before, err := os.ReadDir(r.data)
+	before, err := os.ReadDir(disk.CleanDir(r.data))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, "", refused("nothing was restored: %v; for --data, use a new directory that this user can write to", err)
 	}
@@ -179,17 +180,18 @@ func unusableBackup(path string, err error) error {
 
 // undo removes what a failed restore has made. The directory can be a mount point, or a link.
 func (r *restoreFlags) undo(before []fs.DirEntry, existed bool) error {
-	now, err := os.ReadDir(r.data)
+	dir := disk.CleanDir(r.data)
+	now, err := os.ReadDir(dir)
 	if err != nil {
 		return nil // nothing was made
 	}
 	for _, e := range now {
 		if !slices.ContainsFunc(before, func(b fs.DirEntry) bool { return b.Name() == e.Name() }) {
-			err = errors.Join(err, os.Remove(filepath.Join(r.data, e.Name())))
+			err = errors.Join(err, os.Remove(filepath.Join(dir, e.Name())))
 		}
 	}
 	if !existed {
-		err = errors.Join(err, os.Remove(r.data))
+		err = errors.Join(err, os.Remove(dir))
 	}
 	return err
 }

@@ -141,6 +141,7 @@ func publishText(fsys FS, dir, temp, name string, text []byte) error {
 // If no server was ever started there, the error is fs.ErrNotExist. A nil fsys
 // means OSFS.
 func ReadIdentity(dir string, fsys FS) (Identity, error) {
+	dir = disk.CleanDir(dir)
 	if fsys == nil {
 		fsys = OSFS{}
 	}
@@ -199,6 +200,7 @@ func readPeers(fsys FS, dir string, store raft.StoreID) (map[raft.ServerID]known
 // the snapshot, it is ErrDamagedSnapshot. After an error remove the directory and
 // begin again. No server starts from it.
 func Restore(dir string, o Options, snapshot raft.Snapshot, data io.Reader) error {
+	dir = disk.CleanDir(dir)
 	o, err := o.withDefaults()
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"raftkv/internal/kv/disk"
 	"raftkv/raft"
 )
 
@@ -21,6 +22,7 @@ import (
 // the error of Open. Then Dump has also printed it, and every record that it
 // could still find.
 func Dump(out io.Writer, dir string, fsys FS) error {
+	dir = disk.CleanDir(dir)
 	if fsys == nil {
 		fsys = OSFS{}
 	}
@@ -40,8 +42,12 @@ func Dump(out io.Writer, dir string, fsys FS) error {
 }
 
 // Peek returns what a server would start from with this directory. Like Dump it
-// only reads, and takes no lock.
+// only reads, and takes no lock. A nil fsys means OSFS.
 func Peek(dir string, fsys FS) (raft.PersistentState, error) {
+	dir = disk.CleanDir(dir)
+	if fsys == nil {
+		fsys = OSFS{}
+	}
 	names, err := fsys.ReadDir(dir)
 	if err != nil {
 		return raft.PersistentState{}, err

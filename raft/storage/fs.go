@@ -27,7 +27,7 @@ import (
 // If an FS also has a method like [FileStorage.FreeBytes], FileStorage asks that method
 // for the free space, and not the operating system.
 type FS interface {
-	// Mkdir makes a directory. Its parent must exist.
+	// Mkdir makes a directory. Its parent must exist. If the name is taken, the error is fs.ErrExist.
 	Mkdir(dir string) error
 	// ReadDir returns the names in a directory, sorted.
 	ReadDir(dir string) ([]string, error)
@@ -101,7 +101,7 @@ func (OSFS) Open(name string) (File, error) { return openOS(name, os.O_RDONLY) }
 // The Sync of such a file fails if the name no longer leads to the file. The system would
 // sync a removed file without an error, but the next start would not find its bytes.
 func (OSFS) OpenWrite(name string) (File, error) {
-	path, err := filepath.Abs(name)
+	path, err := physicalPath(name)
 	if err != nil {
 		return nil, err
 	}
@@ -114,6 +114,19 @@ func (OSFS) OpenWrite(name string) (File, error) {
 		return nil, errors.Join(err, f.Close())
 	}
 	return osFile{f, opened, path}, nil
+}
+
+// physicalPath returns an absolute path to the file that the system finds under name. [filepath.Abs] would begin
+// with $PWD, which can lead through a symbolic link, and then "../data" would be another directory.
+func physicalPath(name string) (string, error) {
+	if filepath.IsAbs(name) {
+		return name, nil
+	}
+	working, err := syscall.Getwd()
+	if err != nil {
+		return "", os.NewSyscallError("getwd", err)
+	}
+	return filepath.Join(working, name), nil
 }
 
 // Create is os.Create.
@@ -200,16 +213,23 @@ func makeDir(fsys FS, dir string) error {
 	if parent == dir {
 		return nil
 	}
-	if _, err := fsys.ReadDir(dir); !errors.Is(err, fs.ErrNotExist) {
+	if !isMissing(fsys, dir) {
 		return nil // it exists, or the next operation reports the problem
 	}
 	if err := makeDir(fsys, parent); err != nil {
 		return err
 	}
-	if err := fsys.Mkdir(dir); err != nil {
+	// Another server may have made a common parent in the meantime.
+	if err := fsys.Mkdir(dir); err != nil && (!errors.Is(err, fs.ErrExist) || isMissing(fsys, dir)) {
 		return err
 	}
 	return syncParent(fsys, parent)
+}
+
+// isMissing reports whether dir does not exist, or is a link that leads nowhere.
+func isMissing(fsys FS, dir string) bool {
+	_, err := fsys.ReadDir(dir)
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 // syncParent syncs a directory above the data directory. A sync needs the right to read

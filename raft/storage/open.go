@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"raftkv/internal/kv/disk"
 	"raftkv/raft"
 )
 
@@ -35,11 +36,16 @@ type Options struct {
 // from the beginning of the log. This works only if the log still has all later
 // entries, up to the index of the damaged snapshot at least. Then Warnings says so.
 //
+// Like every function of this package, Open cleans dir with [filepath.Clean], so "link/../data" means
+// "data" wherever the link leads. An empty dir is an error. A relative dir stays relative, so do not
+// call [os.Chdir] before Close: the storage would look for its files in the new working directory.
+//
 // The error is ErrLocked, ErrNotDataDir, ErrIdentity, ErrNewerVersion, a
 // *CorruptError, raft.ErrConfig for an identity that no server can have, or an
 // error of the file system. It is one line that says what to do or where to look.
 // Except after an error of the file system, nothing has changed.
 func Open(dir string, o Options) (*FileStorage, error) {
+	dir = disk.CleanDir(dir)
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
@@ -200,11 +206,11 @@ func (f *directoryState) complete(fsys FS, dir string, names []string, store raf
 	if lost != nil {
 		lost.Reason += "; acknowledged writes may be missing"
 		if own {
-			return f, lost
+			return lost
 		}
 		f.warnings = append(f.warnings, lost)
 	}
-	return f, nil
+	return nil
 }
 
 // readSnapshots finds the newest undamaged snapshot, and the older ones. It reads

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"raftkv/internal/kv/disk"
 	"raftkv/raft"
 )
 
@@ -19,6 +20,7 @@ import (
 // up to which the state has every acknowledged write; the state can have more entries. If the damage leaves
 // nothing to read, it is the error. Salvage uses o as CheckSegmentSizes does.
 func Salvage(dir string, o Options, read func(state raft.PersistentState, snapshot io.Reader) error) (warnings []string, err error) {
+	dir = disk.CleanDir(dir)
 	if o.FS == nil {
 		o.FS = OSFS{}
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+
+	"raftkv/internal/kv/disk"
 )
 
 // CheckSegmentSizes returns a *CorruptError if a segment of the log in dir was cut short. A segment
@@ -14,6 +16,7 @@ import (
 // Call it before Open, but only if the directory never had a smaller SegmentBytes. Open cannot make
 // this check, because a segment does not record its size.
 func CheckSegmentSizes(dir string, o Options) error {
+	dir = disk.CleanDir(dir)
 	if o.FS == nil {
 		o.FS = OSFS{}
 	}

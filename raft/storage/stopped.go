@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"raftkv/internal/kv/disk"
 	"raftkv/raft"
 )
 
@@ -18,6 +19,7 @@ import (
 // If a server uses the directory, the error is ErrLocked. No server can start there until
 // ReadStopped returns. The other errors are those of Open and of read.
 func ReadStopped(dir string, read func(state raft.PersistentState, snapshot io.Reader) error) error {
+	dir = disk.CleanDir(dir)
 	return readLocked(OSFS{}, dir, func(names []string) (*directoryState, error) {
 		_, store, err := readIdentity(OSFS{}, dir)
 		if err != nil {

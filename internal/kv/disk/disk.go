@@ -1,7 +1,7 @@
 // Package disk hides how operating systems differ in their calls about a file system. [Free] returns
 // the free disk space, [SyncDir] makes the entries of a directory durable, and [Unsupported]
 // distinguishes a call that the file system lacks from a call that has failed. [Rename] and
-// [Remove] cope with a file that another program has open.
+// [Remove] cope with a file that another program has open. [CleanDir] gives a data directory one spelling.
 package disk
 
 import (
