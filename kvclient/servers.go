@@ -136,7 +136,7 @@ func (c *KVClient) useMembers(status *api.StatusResponse, endpoints []string, co
 // normalEndpoint returns an address in the form in which the client compares addresses. An
 // address without a scheme, or with http, gets this one: a client with TLS never does without.
 func normalEndpoint(scheme, address string) string {
-	address = strings.TrimPrefix(address, "http://")
+	address = strings.TrimPrefix(strings.TrimSpace(address), "http://")
 	if !strings.Contains(address, "://") {
 		address = scheme + "://" + address
 	}
