@@ -83,3 +83,21 @@ func TestSystemLockPassesItsEndpointsToTheCommand(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), "ann\n")
 }
+
+// The job takes the terminal before its exec fails. A script can read only if raftkv has taken the terminal back.
+func TestSystemLockReturnsTheTerminalIfTheJobCannotStart(t *testing.T) {
+	t.Parallel()
+	s := newShell(t, startNode(t).HTTPAddr())
+	require.NoError(t, os.WriteFile(s.path("job"), []byte("#!/no/such/interpreter\n"), 0o700))
+	script := exec.CommandContext(t.Context(), "sh", "-c", `"$R" lock l -- ./job; read -r line; echo "got $line."`)
+	script.Dir, script.Env = s.dir, append(s.command("version").Env, "R="+binary)
+	screen, err := pty.Start(script)
+	require.NoError(t, err)
+	defer func() { _, _, _ = screen.Close(), script.Process.Kill(), script.Wait() }()
+	defer time.AfterFunc(time.Minute, func() { _ = script.Process.Kill() }).Stop()
+	_, err = io.WriteString(screen, "input\n")
+	require.NoError(t, err)
+	seen, _ := io.ReadAll(screen) // ends with EIO when the script has ended
+	require.Contains(t, string(seen), "no such file")
+	require.Contains(t, string(seen), "got input.")
+}

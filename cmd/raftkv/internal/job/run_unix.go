@@ -84,6 +84,9 @@ func Run(interrupt, held context.Context, child *exec.Cmd, s Options) (Ending, e
 	j.others = adoptDescendants()
 	child.WaitDelay = time.Second
 	if err := child.Start(); err != nil {
+		if child.SysProcAttr.Foreground { // the child takes the terminal before it tries to run the command
+			j.giveTerminal(syscall.Getpgrp())
+		}
 		return Ending{}, err
 	}
 	j.group = child.Process.Pid
