@@ -106,6 +106,9 @@ func isInvalid(status *kvclient.StatusError) bool {
 	return api.ExitCode(api.Refuse(status.Status, "")) == api.ExitRefused
 }
 
+// eofAdvice follows an EOF, because a server with certificates closes a plain connection without a response.
+const eofAdvice = "if the server has certificates, use --certs"
+
 // reason returns a short explanation of an error.
 func reason(err error) string {
 	gaveUp, ok := errors.AsType[*kvclient.GaveUpError](err)
@@ -123,7 +126,7 @@ func reason(err error) string {
 		text += "; last attempt: " + gaveUp.Last.Error()
 	}
 	if errors.Is(gaveUp.Last, io.EOF) {
-		text += "; if the server has certificates, use --certs"
+		text += "; " + eofAdvice
 	}
 	return text
 }

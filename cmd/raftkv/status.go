@@ -137,7 +137,7 @@ func innermost(err error) error {
 	return err
 }
 
-// shortly returns the first cause of an error as text, and "" for nil.
+// shortly returns the first cause of an error as text, and "" for nil. It adds advice to a bare EOF.
 func shortly(err error) string {
 	if err == nil {
 		return ""
@@ -145,7 +145,11 @@ func shortly(err error) string {
 	if gaveUp, ok := errors.AsType[*kvclient.GaveUpError](err); ok && gaveUp.Last != nil {
 		err = gaveUp.Last
 	}
-	return oneLine(innermost(err).Error())
+	text := oneLine(innermost(err).Error())
+	if errors.Is(err, io.EOF) {
+		text += "; " + eofAdvice
+	}
+	return text
 }
 
 // leaderOf returns the leader with the highest term, or 0. A server without connection to the
