@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -31,7 +32,7 @@ func (a *account) Snapshot() (raft.FSMSnapshot, error) { return *a, nil }
 
 func (a account) Persist(s raft.SnapshotSink) error {
 	if err := json.NewEncoder(s).Encode(a); err != nil {
-		return s.Cancel()
+		return errors.Join(err, s.Cancel()) // after nil, hashicorp/raft would delete the log
 	}
 	return s.Close()
 }

@@ -270,10 +270,13 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	}
 	f.since = cmp.Or(f.since, 1) // a snapshot without entries before it
 	inner, err := f.inner.Snapshot()
-	if err != nil || f.requests == nil {
-		return inner, err
+	if err != nil {
+		return nil, err
 	}
-	return snapshot{inner, f.requests.Clone()}, nil
+	if f.requests == nil {
+		return checkedSnapshot{inner}, nil
+	}
+	return checkedSnapshot{snapshot{inner, f.requests.Clone()}}, nil
 }
 
 type snapshot struct {
