@@ -190,6 +190,16 @@ func TestSaveGoesOnWhenTheLinkToTheWorkingDirectoryChanges(t *testing.T) {
 	require.ErrorContains(t, s.Save(saveAt(1, 2, command(1, "y"))), "was removed or replaced")
 }
 
+func TestOpenFileIsNotTakenForRemovedAfterAChdir(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.WriteFile("file", nil, 0o600))
+	f, err := storage.OSFS{}.OpenWrite("file")
+	require.NoError(t, err)
+	defer func() { require.NoError(t, f.Close()) }()
+	t.Chdir("..")
+	require.NoError(t, f.Sync())
+}
+
 // overtaken is a file system on which another server makes each directory a moment earlier.
 type overtaken struct{ unsyncedDirs }
 
