@@ -91,3 +91,24 @@ func TestOtherFilesAreNamed(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 }
+
+// headerOnly is a disk that is full after the first write.
+type headerOnly struct{ full bool }
+
+func (h *headerOnly) Write(b []byte) (int, error) {
+	if h.full {
+		return 0, io.ErrShortWrite
+	}
+	h.full = true
+	return len(b), nil
+}
+
+func TestSnapshotFileReportsAWriteErrorThatItsFunctionIgnores(t *testing.T) {
+	for _, size := range []int{1, 1 << 20} {
+		err := WriteSnapshotFile(new(headerOnly), SnapshotHeader{}, func(w io.Writer) error {
+			_, _ = w.Write(make([]byte, size))
+			return nil
+		})
+		require.ErrorIs(t, err, io.ErrShortWrite, "%d bytes", size)
+	}
+}
