@@ -176,15 +176,17 @@ func TestBecomeFollowerHigherTermResetsVotedFor(t *testing.T) {
 	require.Zero(t, askForVote(voter, raft.RequestVoteArgs{Term: term})) // its log is empty, so it gets no vote
 }
 
-// While half of the messages are late, two leaders after each other are cut off.
+// A candidate receives a vote from its previous election.
 func TestStaleVoteReplyIgnored(t *testing.T) {
-	c := rafttest.New(t, 5, part3.NewNode)
-	c.Delay(0.5)
-	c.Isolate(c.WaitForLeader())
-	c.Isolate(c.WaitForLeader())
-	c.WaitForLeader()
-	c.Heal()
-	c.CheckSingleLeader()
+	c := rafttest.New(t, 3, part3.NewNode)
+	candidate := c.Server(1)
+	c.Isolate(candidate)
+	c.RunUntil(func() bool { return candidate.Status().Term > 0 })
+	old := raft.Term(candidate.Status().Term)
+	c.RunUntil(func() bool { return raft.Term(candidate.Status().Term) > old })
+	vote := raft.RequestVoteReply{Term: old, VoteGranted: true, AskedTerm: old}
+	candidate.Node().Receive(raft.Message{From: 2, To: 1, Body: vote})
+	require.Equal(t, "candidate", candidate.Node().Status().State, "a vote from an earlier election must not count")
 }
 
 func TestSameTermDoubleVotePrevented(t *testing.T) {
@@ -204,10 +206,13 @@ func voterFor(c *rafttest.Cluster, leader *rafttest.Server) *rafttest.Server {
 	panic("no server has voted for the leader")
 }
 
-// askForVote lets another server ask for a vote. It returns the server's vote after that.
+// askForVote makes a server for which s has not voted ask for its vote. It returns the vote of s after that.
 func askForVote(s *rafttest.Server, args raft.RequestVoteArgs) (votedFor int) {
 	id := raft.ServerID(s.ID())
 	args.CandidateID = id%3 + 1
+	if int(args.CandidateID) == s.Status().VotedFor {
+		args.CandidateID = args.CandidateID%3 + 1
+	}
 	s.Node().Receive(raft.Message{From: args.CandidateID, To: id, Body: args})
 	return s.Node().Status().VotedFor
 }

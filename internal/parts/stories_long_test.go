@@ -63,7 +63,7 @@ func play(t *testing.T, binary, test, story, planted string, flags ...string) (s
 }
 
 func TestEachStoryReachesItsSituation(t *testing.T) {
-	const elections, log, disk = "late-votes reply-term", " alone figure8 second-term late-snapshot", " saved-vote votes"
+	const elections, log, disk = "late-votes reply-term", " alone figure8 second-term late-snapshot", " crashes saved-vote votes"
 	for _, style := range []struct{ dir, tests, stories string }{
 		{"part1-election", "TestConformance", elections},
 		{"part2-commands", "TestConformance", elections + log},
@@ -78,8 +78,13 @@ func TestEachStoryReachesItsSituation(t *testing.T) {
 			for story := range strings.FieldsSeq(style.stories) {
 				out, err := play(t, binary, test, story, "", "-test.v")
 				require.NoError(t, err, out)
-				if story != "alone" || style.dir == sample { // in a part, "alone" reaches its end or fails
+				switch {
+				case story == "alone" && style.dir != sample: // in a part, "alone" reaches its end or fails
+				case story == "crashes" && style.dir == sample: // it has no Effects.Save in which it could crash
+					assert.NotContains(t, out, "seeds reach")
+				default:
 					assert.Regexp(t, `: (9|10) of 10 seeds reach`, out, "%s, %s", style.dir, story)
+					assert.NotRegexp(t, `: [0-8] of 10 seeds reach`, out, "%s, %s", style.dir, story)
 				}
 			}
 		}
@@ -108,6 +113,13 @@ func behindFaults(story, rule string, c change) plantedBug {
 	b := inPart("part3-persistence", story, rule, c)
 	b.passesWithout = "commands"
 	return b
+}
+
+// sentBeforeTheSave makes a part send one type of reply without waiting for the disk.
+func sentBeforeTheSave(reply string) change {
+	const send = "func (cm *ConsensusModule) send(to ServerID, body Body) {\n"
+	return change{"raft.go", send, send + "if _, early := body.(" + reply + "); early {\n" +
+		"cm.out.Send = append(cm.out.Send, Message{cm.id, to, body})\nreturn\n}\n"}
 }
 
 func plantedBugs() []plantedBug {
@@ -148,7 +160,9 @@ func plantedBugs() []plantedBug {
 	}
 	// Parts 7 and 8 have pre-votes, which spoil a simpler plan.
 	for _, dir := range []string{part3, "part7-reads", "part8-membership"} {
-		list = append(list, inPart(dir, "late-votes", "Election safety", lateVote), inPart(dir, "saved-vote", "One vote a term", lostVote))
+		list = append(list, inPart(dir, "late-votes", "Election safety", lateVote), inPart(dir, "saved-vote", "One vote a term", lostVote),
+			inPart(dir, "crashes", "A leader needs a majority", sentBeforeTheSave("RequestVoteReply")),
+			inPart(dir, "crashes", "Commit rule", sentBeforeTheSave("AppendEntriesReply")))
 	}
 	return list
 }
