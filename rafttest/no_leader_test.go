@@ -1,0 +1,57 @@
+package rafttest_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/rafttest"
+	"raftkv/rafttest/part1"
+	"raftkv/rafttest/part8"
+)
+
+func isLeader(s *rafttest.Server) bool { return s.Status().State == "leader" }
+
+func TestCheckNoLeaderFindsALeaderThatAMinorityElectedEarlier(t *testing.T) {
+	failure := failureOf(1, func(t rafttest.TB) {
+		c := twoOfFive(t, electionBugs{countsVotesTwice: true})
+		c.RunUntil(func() bool { return slices.ContainsFunc(c.Running(), isLeader) })
+		c.CheckNoLeader()
+	})
+	require.Contains(t, failure, "but no server should lead. It has not heard from a majority")
+}
+
+func TestCheckNoLeaderAllowsALeaderThatIsCutOffAsItWins(t *testing.T) {
+	rafttest.EachSeed(t, 5, func(t *testing.T) {
+		c := rafttest.New(t, 3, part1.NewNode)
+		old := c.WaitForLeader()
+		c.Isolate(c.Servers()...)
+		c.CheckNoLeader()
+		require.True(t, isLeader(old))
+	})
+}
+
+func TestCheckNoLeaderAllowsAWinWithVotesThatWereAlreadySent(t *testing.T) {
+	c := rafttest.New(t, 3, part1.NewNode)
+	candidate, voter := c.Server(1), c.Server(2)
+	c.Crash(c.Server(3))
+	c.TimeOut(candidate)
+	c.RunUntil(func() bool { return voter.Status().VotedFor == candidate.ID() })
+	c.Crash(voter)
+	require.False(t, isLeader(candidate))
+	c.CheckNoLeader()
+	require.True(t, isLeader(candidate))
+}
+
+// The old leader has never heard from a majority of its new voters, but they did not elect it.
+func TestCheckNoLeaderAllowsAnOldLeaderWithNewVoters(t *testing.T) {
+	c := rafttest.New(t, 3, part8.NewNode)
+	c.Crash(c.Server(3))
+	c.Commit("x=1")
+	old := c.WaitForLeader()
+	c.Isolate(c.Servers()...)
+	require.NoError(t, old.ChangeConfiguration(old.ID(), 3))
+	require.Equal(t, []int{old.ID(), 3}, old.Configuration().Voters)
+	c.CheckNoLeader()
+}
