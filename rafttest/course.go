@@ -142,7 +142,7 @@ func (c *Cluster) checkPartContact(l *Server) {
 }
 
 // checkPartMayWait checks a request that its server has not answered yet.
-func (c *Cluster) checkPartMayWait(at *attempt) {
+func (c *Cluster) checkPartMayWait(at *delivery) {
 	s, p := at.server, at.place
 	switch n := len(s.bulk().applied); {
 	case !c.strict:
@@ -160,7 +160,7 @@ func (c *Cluster) checkPartMayWait(at *attempt) {
 }
 
 // checkPartAnswer checks the answer that a server has ready for a request in its log.
-func (c *Cluster) checkPartAnswer(at *attempt, answer Answer) {
+func (c *Cluster) checkPartAnswer(at *delivery, answer Answer) {
 	s, p := at.server, at.place
 	switch {
 	case !c.strict || p.index == 0:
