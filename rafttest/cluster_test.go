@@ -87,7 +87,7 @@ func TestWhatFailuresSay(t *testing.T) {
 			failure := failureOf(7, func(t rafttest.TB) { test.story(rafttest.New(t, 3, part3.NewNode)) })
 			require.Contains(t, failure, test.says)
 			require.Contains(t, failure, "The last steps:\n")
-			require.Contains(t, failure, "Seed 7. To see the same run again:\n  go test raftkv/rafttest -run '^TestX$' -rafttest.seed=7\n")
+			require.Contains(t, failure, "Seed 7. To see the same run again:\n  go test "+rafttest.BuildTags()+"raftkv/rafttest -run '^TestX$' -rafttest.seed=7\n")
 		})
 	}
 }

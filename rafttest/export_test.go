@@ -7,4 +7,8 @@ const (
 	MostEvents      = mostEvents
 	MostLostEntries = mostLostEntries
 	MostLostBytes   = mostLostBytes
+	MostRecent      = mostRecent
 )
+
+// BuildTags lets a test expect a command both with and without -tags long.
+var BuildTags = buildTags

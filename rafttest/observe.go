@@ -39,7 +39,7 @@ func (c *Cluster) emit(e Event) {
 		c.duringStep = append(c.duringStep, e)
 	default:
 		if c.recording != nil {
-			c.recording.add(c, e)
+			c.recording.add(e)
 		}
 		if c.observer != nil {
 			c.observer(e)

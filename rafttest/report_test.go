@@ -70,7 +70,7 @@ func TestFailedTestPrintsItsFaultsAndItsPicture(t *testing.T) {
 	faults, file, _ := strings.Cut(outputOf("TestFails/seed=1", true, earlyFaults), "raftlab explore ")
 	require.Contains(t, faults, "The faults:\n    0.000 s  server 2 crashes\n    0.000 s  server 2 starts\n    0.000 s  10% of the messages get lost\n")
 	require.FileExists(t, strings.Trim(file, "\"\n"))
-	require.Contains(t, outputOf("TestFails/seed=2", true, earlyFaults), "run this seed alone:\n  go test raftkv/rafttest -run '^TestFails$' -rafttest.seed=2")
+	require.Contains(t, outputOf("TestFails/seed=2", true, earlyFaults), "run this seed alone:\n  go test "+rafttest.BuildTags()+"raftkv/rafttest -run '^TestFails$' -rafttest.seed=2")
 }
 
 func TestPassingTestHasAPictureOnlyOnRequest(t *testing.T) {

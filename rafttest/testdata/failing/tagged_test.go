@@ -1,0 +1,7 @@
+//go:build first && second
+
+package failing
+
+import "testing"
+
+func TestTagged(t *testing.T) { fail(t) }
