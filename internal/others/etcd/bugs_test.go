@@ -48,6 +48,9 @@ func (n buggyNode) Receive(body any) rafttest.Effects {
 func lose(d *disk) {
 	state, _, err := d.InitialState()
 	must(err)
+	if state == nil { // the server crashed in its first save, so it has nothing to lose
+		return
+	}
 	if bugs.Is("vote") {
 		must(d.SetHardState(&pb.HardState{Term: state.Term, Commit: state.Commit}))
 	}
