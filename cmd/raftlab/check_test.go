@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 	"time"
 
@@ -38,10 +39,8 @@ func TestASaveIsNoticedThroughALink(t *testing.T) {
 			require.NoError(t, os.WriteFile(file, nil, 0o600))
 			target := filepath.Join(t.TempDir(), "target")
 			require.NoError(t, os.Rename(linked, target))
-			if err := os.Symlink(target, linked); err != nil {
-				t.Skip("this system does not allow symbolic links:", err)
-			}
-			require.NoError(t, os.Symlink(".", "lab/cycle"))
+			symlink(t, target, linked)
+			symlink(t, ".", "lab/cycle")
 
 			before := saved("lab")
 			require.Equal(t, before, saved("lab"))
@@ -49,4 +48,18 @@ func TestASaveIsNoticedThroughALink(t *testing.T) {
 			require.NotEqual(t, before, saved("lab"))
 		})
 	}
+}
+
+// symlink makes a symbolic link to something that exists, or skips the test. Windows can refuse to make the link, and
+// Wine can report success but leave a link that leads nowhere.
+func symlink(t *testing.T, target, link string) {
+	t.Helper()
+	err := os.Symlink(target, link)
+	if err == nil {
+		_, err = os.Stat(link)
+	}
+	if err != nil && runtime.GOOS == "windows" {
+		t.Skip("this system does not allow symbolic links:", err)
+	}
+	require.NoError(t, err)
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"runtime"
 	"syscall"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"raftkv/internal/deprecated/days"
 	"raftkv/internal/deprecated/mutants"
 	"raftkv/internal/deprecated/search"
+	"raftkv/internal/userfile"
 )
 
 func newSearch() *cobra.Command {
@@ -99,7 +99,7 @@ It needs the go command.`,
 		if err != nil {
 			return err
 		}
-		if o.Dir, err = filepath.Abs(args[0]); err != nil {
+		if o.Dir, err = userfile.Abs(args[0]); err != nil {
 			return err
 		}
 		if o.Root, err = bugs.Root("."); err != nil {

@@ -21,6 +21,7 @@ import (
 	"raftkv/internal/kv/disk"
 	"raftkv/internal/kv/release"
 	"raftkv/internal/published"
+	"raftkv/internal/userfile"
 )
 
 // warnOfOtherSources warns if the command c is about to use the sources in a clone of another release, or if a lab is
@@ -123,11 +124,4 @@ func ensureFile(name string, text []byte) error {
 	return nil
 }
 
-func isCurrentFolder(folder string) bool {
-	there, err := os.Stat(folder)
-	if err != nil {
-		return false
-	}
-	here, err := os.Stat(".")
-	return err == nil && os.SameFile(here, there)
-}
+func isCurrentFolder(folder string) bool { return userfile.Same(folder, ".") }

@@ -20,6 +20,7 @@ import (
 	"raftkv/internal/anyraft"
 	"raftkv/internal/bugs"
 	"raftkv/internal/gotool"
+	"raftkv/internal/userfile"
 )
 
 func newZoo() *cobra.Command {
@@ -126,11 +127,15 @@ The exit status is 1 if the test does not find the bug.`,
 
 // testOf returns the test that the arguments of zoo try ask for.
 func testOf(b bugs.Bug, args []string) (bugs.Probe, error) {
+	var folder string
+	if len(args) > 0 {
+		folder = filepath.ToSlash(filepath.Clean(args[0])) // tab completion adds a slash
+	}
 	if len(args) == 2 {
-		return bugs.Probe{Package: filepath.ToSlash(filepath.Clean(args[0])), Test: args[1]}, nil
+		return bugs.Probe{Package: folder, Test: args[1]}, nil
 	}
 	for _, p := range b.Probes {
-		if p.Package != "" && (len(args) == 0 || args[0] == p.Package || args[0] == p.Test || args[0] == testedFolder(b, p)) {
+		if p.Package != "" && (len(args) == 0 || folder == p.Package || args[0] == p.Test || folder == testedFolder(b, p)) {
 			return p, nil
 		}
 	}
@@ -310,7 +315,7 @@ ignores the overlay.`,
 				return err
 			}
 		}
-		if *dir, err = filepath.Abs(*dir); err != nil {
+		if *dir, err = userfile.Abs(*dir); err != nil {
 			return err
 		}
 		if err := os.MkdirAll(*dir, 0o755); err != nil {

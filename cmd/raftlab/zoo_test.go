@@ -1,6 +1,7 @@
 package main
 
 import (
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -24,5 +25,17 @@ func TestEveryBugCanBeTried(t *testing.T) {
 			_, err := sim.ProfileNamed(test.Profile)
 			assert.NoError(t, err, b.Page())
 		}
+	}
+}
+
+func TestZooTryTakesAFolderAsTheShellCompletesIt(t *testing.T) {
+	_, chosen, err := zooBugs([]string{"double-vote"})
+	require.NoError(t, err)
+	want, err := testOf(chosen[0], []string{"part1-election"})
+	require.NoError(t, err)
+	for _, folder := range []string{"part1-election/", "./part1-election", filepath.FromSlash("./part1-election/")} {
+		got, err := testOf(chosen[0], []string{folder})
+		require.NoError(t, err, folder)
+		require.Equal(t, want, got, folder)
 	}
 }
