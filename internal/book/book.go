@@ -179,6 +179,9 @@ func (b *Book) list(d *document, folder string) {
 	body := "<h1>" + html.EscapeString(folder) + "</h1>\n<ul>\n"
 	for _, e := range entries {
 		name := path.Join(folder, e.Name())
+		if !b.exists(name) { // a link that leads nowhere, such as the lock file of Emacs
+			continue
+		}
 		text := "<code>" + html.EscapeString(e.Name()) + "</code>"
 		// Do not link to tests, or to folders without a README.md: following those links would bring
 		// the whole repository into the site.

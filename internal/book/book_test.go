@@ -3,6 +3,7 @@ package book
 import (
 	"encoding/json"
 	"html"
+	"io/fs"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -125,4 +126,18 @@ func TestFirstPageLeadsFromAPostToItsPart(t *testing.T) {
 	require.Contains(t, front, `<a href="part1-a/index.html#beside-the-post"><span>1</span> Votes</a>`)
 	require.NotContains(t, front, "<span>6</span>", "part 6 has no post")
 	require.Contains(t, string(b.Files["readme.html"]), `<li><a href="part6-b/index.html">Part 6: snapshots</a>`)
+}
+
+// While a file has unsaved changes, Emacs keeps a link beside it that leads nowhere.
+func TestAnEditorsLockIsLeftOut(t *testing.T) {
+	b, err := New(fstest.MapFS{
+		"README.md":      {Data: []byte("# Top\n[folder](raft)")},
+		"docs/README.md": {Data: []byte("# All")},
+		"raft/a.go":      {Data: []byte("package raft\n")},
+		"raft/.#a.go":    {Data: []byte("reader@laptop.4242:1"), Mode: fs.ModeSymlink},
+	}, Options{})
+	require.NoError(t, err)
+	require.Contains(t, string(b.Files["raft/index.html"]), "<code>a.go</code>")
+	require.NotContains(t, string(b.Files["raft/index.html"]), "#a.go")
+	require.Empty(t, b.Missing)
 }
