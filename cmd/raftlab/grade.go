@@ -34,8 +34,9 @@ func newGrade() *cobra.Command {
 export from a learning platform. docs/teaching.md explains the results and the limits.
 
 A run updates its outputs and keeps the grades of any students it skips. To start over, delete the
-outputs. With --json or --html, a run grades only what is new or has changed, so you can interrupt
-it and run it again. An output folder keeps the whole class's grades in a .raftlab-marks file.
+outputs. With --json or --html, a run grades only what is new, has changed or did not compile, so you
+can interrupt it and run it again. An output folder keeps the whole class's grades in a
+.raftlab-marks file.
 After updating raftlab, run grade without --only, because the new checks may score the same work
 differently.
 

@@ -34,6 +34,7 @@ package labs
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -78,6 +79,8 @@ type Lab struct {
 	rules []string // what the checks expect, beyond the comments in the skeleton
 
 	comments map[string]string // the skeleton's own doc comments, by function or type
+
+	description module // checks.txt and cut.txt, as Load has read them
 
 	// For a student who carries code from the lab before.
 	carried   []string // those of Files that only earlier labs have holes in; if one is missing, ours counts
@@ -139,6 +142,7 @@ func Load(part string) (Lab, error) {
 	if err := l.parseCut(string(cut)); err != nil {
 		return l, fmt.Errorf("%s/cut.txt: %w", part, err)
 	}
+	l.description = module{"checks.txt": checks, "cut.txt": cut}
 	return l, nil
 }
 
@@ -235,8 +239,9 @@ func (l Lab) Points() (points int) {
 	return points
 }
 
-// Version returns a hash of what marks depend on, besides the student's files: this program,
-// and the sources that are compiled with theirs.
+// Version returns a hash of what marks depend on, besides the student's files: this program, the lab's checks.txt and
+// cut.txt, and the sources that are compiled with theirs. A teacher can edit all but the first without rebuilding
+// raftlab. The version of Go is left out, because every update of Go would otherwise regrade the whole class.
 func (l Lab) Version() (string, error) {
 	h := sha256.New()
 	program, err := os.Executable()
@@ -248,9 +253,23 @@ func (l Lab) Version() (string, error) {
 		return "", err
 	}
 	h.Write(text)
-	m, err := l.published()
+	m, err := l.gradedWith()
 	for _, name := range slices.Sorted(maps.Keys(m)) {
 		fmt.Fprintf(h, "%s %x\n", name, sha256.Sum256(m[name]))
 	}
 	return hex.EncodeToString(h.Sum(nil)), err
+}
+
+// gradedWith returns our files that grading reads: the published part, the packages that make a program of it, and
+// the lab's description.
+func (l Lab) gradedWith() (module, error) {
+	m, err := l.published()
+	for _, folder := range []string{
+		"internal/labs/" + l.Part + "/program", "internal/labs/raftwire", "internal/labs/kvwire", "internal/labs/fields",
+		"internal/labs/search", "internal/ulimit", "rafttest/program", "part3-persistence", // kvwire imports the last
+	} {
+		err = errors.Join(err, l.add(m, folder+"/*.go"))
+	}
+	maps.Copy(m, l.description)
+	return m, err
 }
