@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path"
 	"regexp"
 	"slices"
 
@@ -28,7 +29,10 @@ var (
 	errDamaged   = errors.New("it is damaged")
 )
 
-const magic7z = "7z\xbc\xaf"
+const (
+	magicZip = "PK"
+	magic7z  = "7z\xbc\xaf"
+)
 
 // longestHeader is how many bytes a decoder reads at most to see that no further stream follows.
 const longestHeader = 10
@@ -57,7 +61,7 @@ func eachMember(data []byte, limit func(io.Reader) io.Reader, visit func(member)
 	switch {
 	case len(data) > 262 && string(data[257:262]) == "ustar":
 		return eachOfTar(limit(packed), visit)
-	case begins("PK"):
+	case begins(magicZip):
 		return eachOfZip(packed, visit)
 	case begins(magic7z), begins("\xfd7zXZ"):
 		return eachOfConfined(data, limit, visit)
@@ -117,7 +121,7 @@ func eachOfZip(packed *bytes.Reader, visit func(member) error) error {
 		if f.Flags&1 != 0 {
 			return errPassword
 		}
-		if err := visit(member{f.Name, f.Mode(), f.Open}); err != nil {
+		if err := visit(member{withoutFalseBackslashes(f.Name), f.Mode(), f.Open}); err != nil {
 			return err
 		}
 	}
@@ -150,6 +154,9 @@ func eachOfTar(stream io.Reader, visit func(member) error) error {
 			return nil
 		case err != nil && !errors.Is(err, tar.ErrInsecurePath):
 			return damaged(err)
+		}
+		if h.Typeflag == tar.TypeLink && path.Clean(h.Linkname) == path.Clean(h.Name) {
+			continue // if GNU tar is given a file twice, as by find, it stores the second as a link to the first
 		}
 		mode := h.FileInfo().Mode()
 		if h.Typeflag == tar.TypeLink {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"raftkv/internal/labs"
+	"raftkv/internal/userfile"
 )
 
 // Submission is what one student has handed in.
@@ -27,6 +28,15 @@ type Submission struct {
 // with ". " does not match, because rosters give the first name "." to a student who has only one name.
 var litter = regexp.MustCompile(`(?i)^(\.[^ ].*|__MACOSX|Thumbs\.db|desktop\.ini|~\$.*|#.*#|.*~|Icon\r)$`)
 
+// isLitter reports whether a file or folder with this name is to be ignored. A final "~" marks a backup, unless it can
+// be the second half of a character.
+func isLitter(name string) bool {
+	if rest, ok := strings.CutSuffix(name, "~"); ok && canBeSecondByte(name, len(rest)) {
+		name = rest
+	}
+	return litter.MatchString(name)
+}
+
 // Find returns the submissions in a folder, in the order of their logins. Each entry of the
 // folder belongs to one of them, also if it cannot be marked. Find leaves out only what file
 // managers and editors have left there, the paths in skip, and the copies of outputs that [Book.Write] has made.
@@ -41,7 +51,7 @@ func Find(dir string, skip ...string) ([]Submission, error) {
 		file := filepath.Join(dir, e.Name())
 		x, exported := parseUpload(e.Name())
 		// A student whose only upload is an editor's backup file still gets a row.
-		if litter.MatchString(cmp.Or(x.login, e.Name())) || slices.ContainsFunc(skip, func(other string) bool { return sameFile(file, other) }) {
+		if isLitter(cmp.Or(x.login, e.Name())) || slices.ContainsFunc(skip, func(other string) bool { return userfile.Same(file, other) }) {
 			continue
 		}
 		if isCopyOfOutput(e, skip) {
@@ -142,12 +152,6 @@ func (s Submission) Is(name string) bool { return name == s.Login || isFormerLog
 
 // stem returns a name without the ending of an archive.
 func stem(name string) string { return archiveEnding.ReplaceAllString(name, "") }
-
-func sameFile(a, b string) bool {
-	first, errFirst := os.Stat(a)
-	second, errSecond := os.Stat(b)
-	return errFirst == nil && errSecond == nil && os.SameFile(first, second)
-}
 
 func refusef(format string, args ...any) error {
 	return labs.ProblemError(fmt.Sprintf(format, args...))

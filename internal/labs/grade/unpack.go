@@ -1,6 +1,7 @@
 package grade
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -44,6 +45,8 @@ type source struct {
 	when  int64  // orders the uploads: greater for a later upload; 0 if the order is unknown
 	text  []byte
 	err   error // why there is no text
+
+	stored string // its path in its own archive; unlike name, it keeps any bytes that are not UTF-8
 
 	upload upload // parsed from the first element of the path that a learning platform has named; can be zero
 }
@@ -132,7 +135,7 @@ func (u *unpacker) folder(as, dir string) error {
 		for _, e := range entries {
 			name := path.Join(folder, e.Name())
 			switch {
-			case litter.MatchString(e.Name()):
+			case isLitter(e.Name()):
 			case e.IsDir():
 				err = walk(name)
 			default:
@@ -168,7 +171,29 @@ func (u *unpacker) archive(folder string, depth int, open func() (io.ReadCloser,
 	if err = eachMember(data, u.limit, func(m member) error { return u.add(folder, depth, m) }); err != nil {
 		u.sources = u.sources[:before]
 	}
+	if !bytes.HasPrefix(data, []byte(magicZip)) { // if a zip has a name twice, nothing says which file counts
+		u.sources = append(u.sources[:before], withoutReplaced(u.sources[before:], depth)...)
+	}
 	return err
+}
+
+// withoutReplaced returns the sources of the archive at this depth without those that a later version replaces.
+// tar --update appends the new version of a file, and unpacking such an archive leaves only that version.
+func withoutReplaced(sources []source, depth int) (left []source) {
+	// An archive without folders can have two files named snapshot.go, which belong to different packages.
+	key := func(s source) string { return packageOf(s.text) + " " + s.stored }
+	last := map[string]int{}
+	for i, s := range sources {
+		if s.depth == depth && s.err == nil {
+			last[key(s)] = i
+		}
+	}
+	for i, s := range sources {
+		if s.depth != depth || i >= last[key(s)] {
+			left = append(left, s)
+		}
+	}
+	return left
 }
 
 // add records one file of a folder or archive. It reads Go files, unpacks nested archives, and keeps
@@ -177,7 +202,8 @@ func (u *unpacker) add(folder string, depth int, m member) error {
 	if u.entries++; u.entries > maxEntries {
 		return errTooMany
 	}
-	name := strings.ToValidUTF8(strings.ReplaceAll(m.name, `\`, "/"), "?")
+	stored := strings.ReplaceAll(m.name, `\`, "/")
+	name := strings.ToValidUTF8(stored, "?")
 	if m.mode.IsDir() || strings.HasSuffix(name, "/") {
 		return nil
 	}
@@ -186,9 +212,9 @@ func (u *unpacker) add(folder string, depth int, m member) error {
 	}
 	name = path.Join(folder, name)
 	switch {
-	case slices.ContainsFunc(strings.Split(name, "/"), litter.MatchString), ourTestData.MatchString(name):
+	case slices.ContainsFunc(strings.Split(stored, "/"), isLitter), ourTestData.MatchString(name):
 	case goEnding.MatchString(name):
-		s := source{name: name, depth: depth, err: errors.New("it is not a regular file")}
+		s := source{name: name, stored: path.Clean(m.name), depth: depth, err: errors.New("it is not a regular file")}
 		if e, ok := parseUpload(path.Base(name)); ok && goEnding.MatchString(e.own) {
 			s.own = e.originalName()
 		}
