@@ -41,6 +41,12 @@ type Book struct {
 // OpenBook reads the stored marks, and checks that the table can be read.
 func OpenBook(o Outputs) (*Book, error) {
 	b := &Book{o: o, stores: map[string][]Mark{}, otherFiles: map[string][]byte{}}
+	for _, path := range []string{o.CSV, o.JSON} {
+		// Reading a pipe or a terminal would never end, and replaceFile would replace a device.
+		if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() && !info.IsDir() {
+			return nil, fmt.Errorf("%s is not a regular file; specify a file, because grade reads the earlier grades from it", path)
+		}
+	}
 	if err := b.checkTable(); err != nil {
 		return nil, err
 	}

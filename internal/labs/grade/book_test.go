@@ -137,7 +137,7 @@ func TestNoFormulaAtAnySeparator(t *testing.T) {
 	}
 	require.Equal(t, "101-5001 - Ada L", cell("101-5001 - Ada L"))
 	table := markInto(t, markInto(t, "", "a;=1"), "a;=1", "b")
-	require.Regexp(t, `^.*\na;'=1,.*,id:a%3B%3D1,\nb,.*\n$`, markInto(t, table, "b"))
+	require.Regexp(t, `^.*\n"a;'=1",.*,id:a%3B%3D1,\nb,.*\n$`, markInto(t, table, "b"))
 }
 
 // A broken safety rule is in each output. A table of an earlier run keeps the positions of its columns.

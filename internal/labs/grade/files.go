@@ -85,15 +85,20 @@ func writeLike(path, model string, write func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
-	if err = write(file); err == nil {
+	if err = finish(file, write(file)); err != nil {
+		return errors.Join(err, os.Remove(path))
+	}
+	return nil
+}
+
+// finish closes a file that has been written with the result err. If err is nil, it first syncs the file.
+func finish(file *os.File, err error) error {
+	if err == nil {
 		if err = file.Sync(); disk.Unsupported(err) {
 			err = nil
 		}
 	}
-	if err = errors.Join(err, file.Close()); err != nil {
-		return errors.Join(err, os.Remove(path))
-	}
-	return nil
+	return errors.Join(err, file.Close())
 }
 
 // replaceFile writes a file atomically: a reader sees either the old file or the new file.
@@ -106,11 +111,7 @@ func replaceFile(name string, write func(io.Writer) error) error {
 	temporary := dir + "." + base + "-" + rand.Text()[:10]
 	err := writeLike(temporary, path, write)
 	if errors.Is(err, fs.ErrPermission) && path != name {
-		var text bytes.Buffer
-		if err := write(&text); err != nil {
-			return err
-		}
-		return os.WriteFile(path, text.Bytes(), newFileMode)
+		return overwriteFile(name, write)
 	}
 	if err != nil {
 		return err
@@ -123,12 +124,66 @@ func replaceFile(name string, write func(io.Writer) error) error {
 	return err
 }
 
-// replaceAndKeep is like replaceFile, but first copies the file's previous contents to the next free name among
-// PATH.old, PATH.old2 and so on. It returns that name.
+// overwriteFile writes the file behind a link in place. That can fail halfway, so it keeps a copy until it is done.
+func overwriteFile(link string, write func(io.Writer) error) error {
+	var text bytes.Buffer
+	if err := write(&text); err != nil {
+		return err
+	}
+	previous, err := os.ReadFile(link)
+	if errors.Is(err, fs.ErrNotExist) {
+		return os.WriteFile(link, text.Bytes(), newFileMode) // there is nothing to lose
+	}
+	if err != nil {
+		return err
+	}
+	old, err := keepCopy(link, link, previous)
+	if errors.Is(err, fs.ErrPermission) { // the link is in a read-only folder too
+		if private, errTemp := os.MkdirTemp("", "raftlab-"); errTemp == nil {
+			defer os.Remove(private) // this fails if the copy is still needed
+			old, err = keepCopy(filepath.Join(private, filepath.Base(link)), link, previous)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if err := writeInPlace(link, text.Bytes()); err != nil {
+		_ = writeInPlace(link, previous) // afterFailure finds out whether this has restored the file
+		return afterFailure(err, link, old, previous)
+	}
+	return os.Remove(old)
+}
+
+// writeInPlace replaces the contents of a file. It truncates the file last, so that on a full disk the previous
+// contents still fit.
+func writeInPlace(path string, text []byte) error {
+	file, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	if _, err = file.Write(text); err == nil {
+		err = file.Truncate(int64(len(text)))
+	}
+	return finish(file, err)
+}
+
+// replaceAndKeep is like replaceFile, but first copies the file's previous contents. It returns the name of the copy.
 func replaceAndKeep(path string, previous []byte, write func(io.Writer) error) (old string, err error) {
-	old = path + ".old"
+	if old, err = keepCopy(path, path, previous); err != nil {
+		return "", err
+	}
+	if err := replaceFile(path, write); err != nil {
+		return "", afterFailure(err, path, old, previous)
+	}
+	return old, nil
+}
+
+// keepCopy writes the previous contents of the file path to the next free name among NAME.old, NAME.old2 and so on,
+// and returns that name.
+func keepCopy(name, path string, previous []byte) (old string, err error) {
+	old = name + ".old"
 	for n := 2; exists(old); n++ {
-		old = fmt.Sprint(path, ".old", n)
+		old = fmt.Sprint(name, ".old", n)
 	}
 	err = writeLike(old, path, func(w io.Writer) error {
 		_, err := w.Write(previous)
@@ -137,18 +192,21 @@ func replaceAndKeep(path string, previous []byte, write func(io.Writer) error) (
 	if err != nil {
 		return "", fmt.Errorf("%s is unchanged, because it cannot be copied first: %w", path, err)
 	}
-	if err := replaceFile(path, write); err != nil {
-		if now, _ := os.ReadFile(path); bytes.Equal(now, previous) {
-			return "", errors.Join(err, os.Remove(old)) // the file is unchanged, so it needs no copy
-		}
-		return "", fmt.Errorf("%w; the previous contents are in %s", err, old)
-	}
 	return old, nil
+}
+
+// afterFailure returns the error for a failed write to path. If the file is unchanged, it removes the copy old.
+// Otherwise the error names that copy.
+func afterFailure(err error, path, old string, previous []byte) error {
+	if now, _ := os.ReadFile(path); bytes.Equal(now, previous) {
+		return errors.Join(err, os.Remove(old))
+	}
+	return fmt.Errorf("%w; the previous contents are in %s", err, old)
 }
 
 var oldEnding = regexp.MustCompile(`\.old\d*$`)
 
-// isCopyOfOutput reports whether a file is named like a copy that replaceAndKeep has made, either of one of the
+// isCopyOfOutput reports whether a file is named like a copy that keepCopy has made, either of one of the
 // outputs or of another table, such as last week's.
 func isCopyOfOutput(file fs.DirEntry, outputs []string) bool {
 	original := oldEnding.ReplaceAllString(file.Name(), "")

@@ -2,6 +2,7 @@ package grade
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/csv"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"raftkv/internal/parttest"
@@ -39,6 +41,9 @@ const lateUpload = "late upload"
 // safetyBroken is the column with the checks that have found a broken safety rule. It is added after the
 // other columns, so that a formula that names a column by its position keeps working.
 const safetyBroken = "safety broken"
+
+// textColumns are those of our columns in which a cell can contain a separator.
+var textColumns = []string{"login", "property", "event", "same as", "remarks"}
 
 // longestText is how many bytes a line of a message can have in the table.
 const longestText = 1000
@@ -234,11 +239,12 @@ func (t *Table) Set(part string, m Mark) {
 		first, property, event, seed = f.ID, f.Property, f.Event, strconv.FormatUint(f.Seed, 10)
 	}
 	set("first failure", first)
-	text := func(s string) string { return cell(parttest.PrintableLines(s, longestText)) } // a student's files can cause any text
+	// A student's files can cause any text.
+	text := func(s string) string { return cell(keptWhole(parttest.PrintableLines(s, longestText))) }
 	set("property", text(property))
 	set("event", text(event))
 	set("seed", seed)
-	set("same as", cell(m.SameAs))
+	set("same as", cell(keptWhole(m.SameAs)))
 	set("remarks", text(strings.Join(slices.Concat(m.Remarks, t.remarks[m.Login]), "; ")))
 	t.rows[i][safetyBroken] = m.Unsafe() // Write adds the column
 	delete(t.rows[i], lateUpload)
@@ -252,6 +258,16 @@ func (t *Table) Set(part string, m Mark) {
 	}
 }
 
+// keptWhole returns a text that stays in one cell, even after LibreOffice has saved the table and opened it again. By
+// default, LibreOffice splits a line at both commas and semicolons, but when it saves, it quotes a cell only for a
+// comma. So if a text has no comma, commas replace its semicolons.
+func keptWhole(text string) string {
+	if strings.Contains(text, ",") {
+		return text
+	}
+	return strings.ReplaceAll(text, ";", ",")
+}
+
 // Write writes the table as CSV. Each student has a line, and each check has a column.
 func (t *Table) Write(w io.Writer) error {
 	if !t.has(lateUpload) && slices.ContainsFunc(t.rows, func(row map[string]string) bool { return row[lateUpload] != "" }) {
@@ -260,22 +276,37 @@ func (t *Table) Write(w io.Writer) error {
 	if !t.has(safetyBroken) && len(t.rows) > 0 {
 		t.columns = append(t.columns, safetyBroken)
 	}
-	lines := append(slices.Clone(t.above), t.columns)
-	for _, row := range t.rows {
-		var line []string
-		for _, name := range t.columns {
-			line = append(line, row[column(name)])
-		}
-		lines = append(lines, line)
-	}
+	var text strings.Builder
 	if t.bom {
-		if _, err := io.WriteString(w, "\ufeff"); err != nil {
-			return err
+		text.WriteString("\ufeff")
+	}
+	separator := string(cmp.Or(t.comma, ','))
+	for _, line := range append(slices.Clone(t.above), t.columns) {
+		var cells []string
+		for _, value := range line {
+			cells = append(cells, quote(value, separator))
 		}
+		text.WriteString(strings.Join(cells, separator) + "\n")
 	}
-	out := csv.NewWriter(w)
-	if t.comma != 0 {
-		out.Comma = t.comma
+	for _, row := range t.rows {
+		var cells []string
+		for _, name := range t.columns {
+			separators := separator
+			if slices.Contains(textColumns, column(name)) {
+				separators += ",;\t" // by default, LibreOffice splits a line at all of these
+			}
+			cells = append(cells, quote(row[column(name)], separators))
+		}
+		text.WriteString(strings.Join(cells, separator) + "\n")
 	}
-	return out.WriteAll(lines)
+	_, err := io.WriteString(w, text.String())
+	return err
+}
+
+// quote returns a cell as a CSV file has it. It is like [csv.Writer], which knows only one separator.
+func quote(text, separators string) string {
+	if strings.ContainsAny(text, separators+"\"\r\n") || strings.TrimLeftFunc(text, unicode.IsSpace) != text {
+		return `"` + strings.ReplaceAll(text, `"`, `""`) + `"`
+	}
+	return text
 }
