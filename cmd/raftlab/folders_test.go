@@ -27,7 +27,7 @@ func inNewLab(t *testing.T, parts ...string) {
 	}
 }
 
-func textOf(t *testing.T, name string) string {
+func contentsOf(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.FromSlash(name))
 	require.NoError(t, err)
@@ -46,7 +46,7 @@ func requireChosen(t *testing.T, dir, part, want string) {
 // The syntax error shows which code is checked, and spares the test the compiler.
 func TestACopyOfThePartCountsByItself(t *testing.T) {
 	inNewLab(t, "part1")
-	original := textOf(t, "mine/part1-election/election.go")
+	original := contentsOf(t, "mine/part1-election/election.go")
 	for _, copied := range []string{"mine/part1-election-v2", "mine/part1-old", "mine/backup"} {
 		require.NoError(t, os.CopyFS(copied, os.DirFS("mine/part1-election")))
 		requireChosen(t, copied+"/serve", "part1", copied)
@@ -54,8 +54,8 @@ func TestACopyOfThePartCountsByItself(t *testing.T) {
 			t.Chdir(copied)
 			_, err := lab(t, "hint", "--take", "startElection")
 			require.NoError(t, err)
-			require.Contains(t, textOf(t, "election.go"), "cm.currentTerm++")
-			require.Equal(t, original, textOf(t, "../part1-election/election.go"))
+			require.Contains(t, contentsOf(t, "election.go"), "cm.currentTerm++")
+			require.Equal(t, original, contentsOf(t, "../part1-election/election.go"))
 		})
 
 		_, err := lab(t, "skeleton", "part2", "--from", copied, "--out", "mine2")
@@ -81,12 +81,16 @@ func TestAnotherPartIsNoCopy(t *testing.T) {
 	require.NoError(t, os.CopyFS("mine/part2-commands-v2", os.DirFS("mine/part2-commands")))
 	requireChosen(t, "mine/part2-commands-v2", "part2", "mine/part2-commands-v2")
 
-	t.Chdir("mine/part2-commands")
-	second := textOf(t, "election.go")
-	_, err := lab(t, "hint", "--part", "part1", "--take", "startElection")
-	require.NoError(t, err)
-	require.Equal(t, second, textOf(t, "election.go"))
-	require.Contains(t, textOf(t, "../part1-election/election.go"), "cm.currentTerm++")
+	for folder, function := range map[string]string{"mine/part2-commands": "startElection", "mine/part2-commands-v2": "handleRequestVote"} {
+		t.Run(folder, func(t *testing.T) {
+			t.Chdir(folder)
+			first, second := contentsOf(t, "../part1-election/election.go"), contentsOf(t, "election.go")
+			_, err := lab(t, "hint", "--part", "part1", "--take", function)
+			require.NoError(t, err)
+			require.NotEqual(t, first, contentsOf(t, "../part1-election/election.go"))
+			require.Equal(t, second, contentsOf(t, "election.go"))
+		})
+	}
 }
 
 func TestCopiesInALabWithTwoParts(t *testing.T) {
@@ -147,7 +151,7 @@ func TestLinksInALab(t *testing.T) {
 	t.Chdir(link) // with an absolute path, $PWD keeps the link, as in a shell
 	_, err = lab(t, "hint", "--take", "startElection")
 	require.NoError(t, err)
-	require.Contains(t, textOf(t, "election.go"), "cm.currentTerm++")
+	require.Contains(t, contentsOf(t, "election.go"), "cm.currentTerm++")
 }
 
 func TestOutMustBeNewOrEmptyHoweverItIsSpelt(t *testing.T) {
@@ -164,6 +168,6 @@ func TestOutMustBeNewOrEmptyHoweverItIsSpelt(t *testing.T) {
 	} {
 		_, err := lab(t, args...)
 		require.ErrorContains(t, err, "is not empty", args)
-		require.Equal(t, "my work", textOf(t, work), args)
+		require.Equal(t, "my work", contentsOf(t, work), args)
 	}
 }

@@ -22,7 +22,7 @@ func TestCtrlCEndsTheServersOfAProgram(t *testing.T) {
 		var printed strings.Builder
 		cmd.Stderr = &printed
 		require.NoError(t, cmd.Start())
-		server, err := strconv.Atoi(strings.TrimSpace(textOf(t, pipe))) // this waits for the server
+		server, err := strconv.Atoi(strings.TrimSpace(contentsOf(t, pipe))) // this waits for the server
 		require.NoError(t, err)
 
 		require.NoError(t, cmd.Process.Signal(os.Interrupt))

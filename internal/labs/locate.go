@@ -99,7 +99,7 @@ func (l Lab) placeOf(full string) (p place) {
 // copies, although they share file names: every Raft has an election.go, and kvservice has a snapshot.go of its own.
 func (l Lab) isCopy(folder string) bool {
 	name := filepath.Base(folder)
-	if slices.Contains(l.Folders(), name) || isPartFolder(name) {
+	if slices.Contains(l.Folders(), name) || name == l.Dir || l.isOfAnotherPart(name) {
 		return false
 	}
 	if l.isNamedIn(folder) {
@@ -124,11 +124,12 @@ func (l Lab) isWholeCopy(p place) bool {
 	return errCopy == nil && errModule == nil
 }
 
-// isPartFolder reports whether name is exactly the name of a part's folder.
-func isPartFolder(name string) bool {
+// isOfAnotherPart reports whether name begins with the whole name of another part's folder, as in lab 1 both
+// part2-commands and its copy part2-commands-v2 do.
+func (l Lab) isOfAnotherPart(name string) bool {
 	part, _, _ := strings.Cut(name, "-")
-	lab, err := Load(part)
-	return err == nil && lab.Dir == name
+	other, err := Load(part)
+	return err == nil && part != l.Part && strings.HasPrefix(name, other.Dir)
 }
 
 func exists(elem ...string) bool {
