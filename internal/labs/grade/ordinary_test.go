@@ -81,13 +81,14 @@ func TestATarThatListsAFileTwice(t *testing.T) {
 func TestFilesThatOnlyShareTheirNameAreKept(t *testing.T) {
 	inner := tarOf(t, tarEntry{name: "snapshot.go", text: "package raft // inner"})
 	sources, err := unpackBytes(tarOf(t,
-		tarEntry{name: "inner.tar", text: string(inner)},
+		tarEntry{name: "before.tar", text: string(inner)},
 		tarEntry{name: "snapshot.go", text: "package raft"},
 		tarEntry{name: "snapshot.go", text: "package kvservice"},
 		tarEntry{name: "\xa4\xa4/raft.go"}, tarEntry{name: "\xa4\xe5/raft.go"},
+		tarEntry{name: "after.tar", text: string(inner)},
 	))
 	require.NoError(t, err)
-	require.Len(t, sources, 5)
+	require.Len(t, sources, 6)
 }
 
 // The stored grade stands for one from an older Go. The syntax error spares the test the compiler.

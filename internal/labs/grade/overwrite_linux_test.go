@@ -2,6 +2,7 @@ package grade
 
 import (
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -94,6 +95,22 @@ func TestAFailedWriteThroughALinkLosesNothing(t *testing.T) {
 		require.NoError(t, err)
 		require.Empty(t, left)
 	}
+
+	nothing := func(io.Writer) error { return nil }
+	require.NoError(t, os.Chmod(table, 0o200))
+	require.ErrorIs(t, replaceFile(links[0], nothing), fs.ErrPermission, "a table that cannot be read cannot be copied")
+	missing := filepath.Join(own, "new.csv")
+	require.NoError(t, os.Symlink(filepath.Join(shared, "new.csv"), missing))
+	require.ErrorIs(t, replaceFile(missing, nothing), fs.ErrPermission)
+}
+
+func TestAnUnchangedTableNeedsNoCopy(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.WriteFile("m.csv", []byte("whole"), 0o600))
+	_, err := replaceAndKeep("m.csv", []byte("whole"), func(io.Writer) error { return syscall.ENOSPC })
+	require.ErrorIs(t, err, syscall.ENOSPC)
+	require.Equal(t, "whole", contents(t, "m.csv"))
+	require.Empty(t, copiesOfTable(t))
 }
 
 func TestTheCopyOfADamagedTableStays(t *testing.T) {
