@@ -136,6 +136,11 @@ func TestTheParentOfALinkedFolder(t *testing.T) {
 	_, err = lab(t, "zoo", "overlay", "double-vote", "--out", "../overlay")
 	require.NoError(t, err)
 	require.DirExists(t, "../overlay")
+
+	symlink(t, filepath.Join(work, "..", "mine"), link+"2")
+	t.Chdir(filepath.Join(link+"2", "part1-election"))
+	_, err = lab(t, "skeleton", "part2", "--from", "..", "--out", "next")
+	require.ErrorContains(t, err, "is inside", "if the link is further up, both paths must keep it")
 }
 
 func TestLinksInALab(t *testing.T) {
