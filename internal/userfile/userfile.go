@@ -1,5 +1,6 @@
 // Package userfile finds and reads the files that a reader keeps or writes, such as stories and scripts. Their
-// folders can have any name, and their editors can save them in any common encoding.
+// folders can have any name, and their editors can save them in any common encoding. It also checks
+// that a command which writes a folder will not overwrite such files.
 package userfile
 
 import (
