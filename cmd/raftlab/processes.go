@@ -15,6 +15,7 @@ import (
 
 	"raftkv/internal/bugs"
 	"raftkv/internal/chaos"
+	"raftkv/internal/userfile"
 )
 
 // processFlags are the flags of chaos for real processes.
@@ -118,7 +119,7 @@ func (f *processFlags) run(c *cobra.Command, seed uint64) error {
 // buildProgram builds a main package of the sources into dir, and returns the program.
 func buildProgram(mainPackage, dir string) (string, error) {
 	name := path.Base(mainPackage)
-	program, err := filepath.Abs(filepath.Join(dir, name))
+	program, err := userfile.Abs(filepath.Join(dir, name))
 	if err != nil {
 		return "", err
 	}

@@ -54,7 +54,7 @@ func Root(dir string) (string, error) {
 		if from == "" {
 			continue
 		}
-		if from, err = filepath.Abs(from); err != nil {
+		if from, err = userfile.Abs(from); err != nil {
 			return "", err
 		}
 		for {

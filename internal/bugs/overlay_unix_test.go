@@ -24,3 +24,17 @@ func TestGoReadsTheFilesBehindASymbolicLink(t *testing.T) {
 	}, link, "build", "./a")
 	require.NoError(t, err, out)
 }
+
+func TestRootIsFoundBesideAFolderThatWasEnteredThroughALink(t *testing.T) {
+	home, err := filepath.EvalSymlinks(t.TempDir())
+	require.NoError(t, err)
+	require.NoError(t, os.MkdirAll(filepath.Join(home, "clone", Folder), 0o700))
+	require.NoError(t, os.Mkdir(filepath.Join(home, "lab"), 0o700))
+	link := filepath.Join(t.TempDir(), "link")
+	require.NoError(t, os.Symlink(filepath.Join(home, "lab"), link))
+	t.Chdir(link)
+	t.Setenv("RAFTKV", "../clone")
+	root, err := Root(".")
+	require.NoError(t, err)
+	require.Equal(t, filepath.Join(home, "clone"), root)
+}
