@@ -28,7 +28,7 @@ func Choose(dir string) (c Choice, err error) {
 		return c, err
 	}
 	if c.Service != nil { // a service of MIT's course
-		c.Others = otherServices(dir, c.Service)
+		c.Others = slices.DeleteFunc(allServices(dir), func(r *Raft) bool { return sameFolder(r.serviceDir, c.Service.serviceDir) })
 		c.Raft, err = Find(c.Service.Dir)
 		return c, err
 	}

@@ -27,7 +27,10 @@ type postsParts struct {
 // postsServices returns each service of the posts in dir and below it, as [FindService] would. It skips
 // what it cannot read, because the Raft in that folder must be tested all the same. It also returns
 // a sentence for each package that nearly has the shape of a service.
+//
+// The services that a syntax error hides come first, so that [Choose] prefers one that works to a broken copy.
 func postsServices(dir string) (found []*Raft, nearMisses []string) {
+	var hidden []*Raft
 	var withoutConstructor []string
 	_ = eachFolder(dir, func(typed, at string) error {
 		p, err := readDespiteErrors(at)
@@ -36,6 +39,8 @@ func postsServices(dir string) (found []*Raft, nearMisses []string) {
 		}
 		r, lacks := postsServiceIn(p, typed, at)
 		switch sentence := typed + " handles HTTP, but was not tested as a service. If it is a key/value service, it needs " + lacks + "."; {
+		case r != nil && p.syntaxError() != nil && !isPlainService(typed, at):
+			hidden = append(hidden, r)
 		case r != nil:
 			found = append(found, r)
 		case !p.handlesHTTP():
@@ -46,6 +51,7 @@ func postsServices(dir string) (found []*Raft, nearMisses []string) {
 		}
 		return nil
 	})
+	found = slices.Concat(hidden, found)
 	if found == nil && nearMisses == nil { // beside a service, such a package is more likely its main program
 		nearMisses = withoutConstructor
 	}
@@ -55,6 +61,16 @@ func postsServices(dir string) (found []*Raft, nearMisses []string) {
 			return other.posts.startsRaft && sameFolder(other.pkg.dir, r.pkg.dir)
 		})
 	}), nearMisses
+}
+
+// isPlainService reports whether a folder has a service that can be recognised without [readDespiteErrors].
+func isPlainService(dir, at string) bool {
+	p, err := readPackage(at)
+	if err != nil {
+		return false
+	}
+	r, _ := postsServiceIn(p, dir, at)
+	return r != nil
 }
 
 // What a package can lack to be tested as a service.
@@ -221,24 +237,32 @@ func selects(code ast.Node, fits func(name string) bool) bool {
 // name of the file with the client's constructor, or "" if there is no client.
 func (parts *postsParts) findClient(dir string) (fileName string) {
 	for ; fileName == "" && moduleRoot(dir) == parts.moduleDir; dir = filepath.Dir(dir) {
-		_ = eachFolder(dir, func(_, at string) error { // a folder that cannot be read has no client
-			p, err := readDespiteErrors(at)
-			if err != nil || moduleRoot(at) != parts.moduleDir {
-				return err
-			}
-			f, constructor := p.bestConstructor(func(fn *ast.FuncDecl) int {
-				if _, put := p.method(resultType(fn), "Put"); put != nil && isPostsPut(put) && slices.Contains(parameters(fn), "[]string") {
-					return 1
-				}
-				return 0
-			})
-			if constructor == nil {
-				return nil
-			}
-			fileName, parts.clientDir, parts.newClient = f.name, at, constructor.Name.Name
-			return filepath.SkipAll
-		})
+		if fileName = parts.clientIn(dir, readPackage); fileName == "" { // a broken copy must not replace a client that works
+			fileName = parts.clientIn(dir, readDespiteErrors)
+		}
 	}
+	return fileName
+}
+
+// clientIn is like findClient, but looks only in dir and below it.
+func (parts *postsParts) clientIn(dir string, read packageReader) (fileName string) {
+	_ = eachFolder(dir, func(_, at string) error { // a folder that cannot be read has no client
+		p, err := read(at)
+		if err != nil || moduleRoot(at) != parts.moduleDir {
+			return err
+		}
+		f, constructor := p.bestConstructor(func(fn *ast.FuncDecl) int {
+			if _, put := p.method(resultType(fn), "Put"); put != nil && isPostsPut(put) && slices.Contains(parameters(fn), "[]string") {
+				return 1
+			}
+			return 0
+		})
+		if constructor == nil {
+			return nil
+		}
+		fileName, parts.clientDir, parts.newClient = f.name, at, constructor.Name.Name
+		return filepath.SkipAll
+	})
 	return fileName
 }
 

@@ -21,7 +21,16 @@ func FindService(dir string) (*Raft, error) {
 	if r, err := bestService(dir, readPackage); r != nil || err != nil {
 		return r, err
 	}
-	return bestService(dir, readDespiteErrors)
+	own, err := Find(dir)
+	if err != nil {
+		return bestService(dir, readDespiteErrors)
+	}
+	for _, r := range allServices(dir) { // nor must it bring its own Raft in place of the folder's
+		if sameFolder(r.pkg.dir, own.pkg.dir) {
+			return r, nil
+		}
+	}
+	return nil, nil
 }
 
 // packageReader is [readPackage] or [readDespiteErrors].
@@ -39,15 +48,15 @@ func bestService(dir string, read packageReader) (*Raft, error) {
 	return best, err
 }
 
-// otherServices returns the services of MIT's course in dir, except the chosen one.
-func otherServices(dir string, chosen *Raft) (others []*Raft) {
+// allServices returns the services of MIT's course in dir, including those with a syntax error.
+func allServices(dir string) (found []*Raft) {
 	_ = eachFolder(dir, func(typed, at string) error { // FindService has read all these folders
-		if r, _ := serviceIn(typed, at, readDespiteErrors); r != nil && !sameFolder(r.serviceDir, chosen.serviceDir) {
-			others = append(others, r)
+		if r, _ := serviceIn(typed, at, readDespiteErrors); r != nil {
+			found = append(found, r)
 		}
 		return nil
 	})
-	return others
+	return found
 }
 
 // serviceIn returns the Raft of the service in a folder, or nil. The user would type that folder as dir, and

@@ -65,3 +65,37 @@ func TestAnUntestedServiceIsNamed(t *testing.T) {
 	expect(course, backup)
 	require.Empty(t, chosen(t, course).Others)
 }
+
+// brokenCopy copies a folder, and gives one file of the copy a syntax error that hides its functions.
+func brokenCopy(t *testing.T, from, to, file string) {
+	t.Helper()
+	require.NoError(t, os.CopyFS(to, os.DirFS(from)))
+	breakFile(t, filepath.Join(to, file), missingBrace)
+}
+
+func TestABrokenCopyDoesNotReplaceWhatWorks(t *testing.T) {
+	t.Run("service of the posts", func(t *testing.T) {
+		dir := postsOnly(t)
+		brokenCopy(t, filepath.Join(dir, "web"), filepath.Join(dir, "web-old"), "web.go")
+		c := chosen(t, dir)
+		require.Equal(t, filepath.Join(dir, "web"), c.Service.ServiceDir)
+		require.Len(t, c.Others, 1)
+	})
+	t.Run("client of the posts", func(t *testing.T) {
+		dir := postsOnly(t)
+		brokenCopy(t, filepath.Join(dir, "webclient"), filepath.Join(dir, "oldclient"), "webclient.go")
+		require.Equal(t, "Connect in "+filepath.Join(dir, "webclient", "webclient.go"), chosen(t, dir, "web").Service.Client)
+	})
+	t.Run("Raft below a service", func(t *testing.T) {
+		dir := ours(t)
+		for _, folder := range []string{"posts", "kv1"} {
+			require.NoError(t, os.RemoveAll(filepath.Join(dir, folder)))
+		}
+		both := t.TempDir()
+		require.NoError(t, os.CopyFS(filepath.Join(both, "old"), os.DirFS(dir)))
+		breakFile(t, filepath.Join(both, "old", "lab", "lab.go"), "/*")
+		require.NoError(t, os.RemoveAll(filepath.Join(dir, "kv")))
+		require.NoError(t, os.Rename(dir, filepath.Join(both, "new")))
+		require.Equal(t, filepath.Join(both, "new", "lab"), chosen(t, both).Raft.Dir)
+	})
+}
