@@ -2,8 +2,10 @@
 
     python3 examples/python/client.py [HOST:PORT,HOST:PORT,...]
 """
+import contextlib
 import hashlib
 import http.client
+import itertools
 import json
 import re
 import sys
@@ -39,13 +41,12 @@ def with_identity(path, request, client):
     """Returns a copy of the request as the first write of a session. In a batch, each write needs its own number."""
     if path != "/batch":
         return {**request, "ClientID": client, "RequestID": 1}
-    operations = []
-    for number, operation in enumerate(request["Operations"], 1):
-        [(kind, fields)] = operation.items()
-        if kind != "Get" and "ClientID" not in fields:
-            fields = {**fields, "ClientID": client, "RequestID": number, "AckedThrough": 0}
-        operations.append({kind: fields})
-    return {**request, "Operations": operations}
+    batch = json.loads(json.dumps(request))  # a copy in which no two operations are the same object
+    for number, operation in enumerate(batch.get("Operations", []), 1):
+        for kind, fields in operation.items():
+            if kind != "Get" and "ClientID" not in fields:
+                fields.update(ClientID=client, RequestID=number, AckedThrough=0)
+    return batch
 
 
 class Store:
@@ -91,14 +92,15 @@ class Store:
                 raise Unknown(f"{path}: {answer.get('Error')}")
             time.sleep(0.05)
 
-    def call_in_session(self, path, request):
-        """Gives a write a session of its own, so that threads and forked processes need not share request numbers.
+    @contextlib.contextmanager
+    def session(self):
+        """Provides a ClientID for the caller alone, so that threads and forked processes need not share request numbers.
 
-        The store executes the write at most once, and refuses every attempt that arrives after the session is closed.
+        The store executes each of its requests at most once, and refuses every attempt that arrives after the close.
         """
         client = self.call("/session", {})["ClientID"]
         try:
-            return self.call(path, with_identity(path, request, client))
+            yield client
         finally:
             try:
                 self.call("/session/close", {"ClientID": client}, seconds=0)  # one attempt, so as not to delay the result
@@ -108,14 +110,16 @@ class Store:
     def write(self, path, request, key=None):
         """Returns True if the write was applied, and False if its condition or the comparison of a /cas has failed.
 
+        With --duplicates report, a retry does not learn why a write was refused, so any such refusal is False too.
         After Unknown, a write with an idempotency key must be repeated with the same key until it has a result.
         A write without one takes effect either before the next write of this Store, or never.
         """
         for client in self.unclosed.copy():
             self.call("/session/close", {"ClientID": client})
             self.unclosed.discard(client)
-        if key is None and "ClientID" not in request:
-            answer = self.call_in_session(path, request)
+        if key is None and "ClientID" not in request and not path.startswith(("/admin/", "/session")):
+            with self.session() as client:
+                answer = self.call(path, with_identity(path, request, client))
         else:
             answer = self.call(path, request, key)
         if path != "/cas" or answer["Outcome"] != "applied":
@@ -135,15 +139,18 @@ class Store:
     def lock(self, name, ttl_millis=10_000):
         """Waits for the lock, and returns its fencing token. Renew the lock after each third of the TTL."""
         me = str(uuid.uuid4())
-        while True:
-            self.write("/put", {"Key": name, "Value": me, "IfVersion": 0, "TTLMillis": ttl_millis})
-            # The key may have expired before the answer arrived, so check whose value it has.
-            state = self.call("/watch", {"Key": name})
-            for holder in state["Items"]:
-                if holder["Value"] != me:
-                    self.call("/watch", {"Key": name, "Tag": state["Tag"]})
-                elif self.renew(name, holder["Version"], ttl_millis):  # part of the TTL can have passed since the put
-                    return holder["Version"]
+        with self.session() as client:  # one session for all tries, because opening another would use up part of the TTL
+            identities = ({"ClientID": client, "RequestID": number} for number in itertools.count(1))
+            while True:
+                self.write("/put", {"Key": name, "Value": me, "IfVersion": 0, "TTLMillis": ttl_millis, **next(identities)})
+                # The key may have expired before the answer arrived, so check whose value it has.
+                state = self.call("/watch", {"Key": name})
+                for holder in state["Items"]:
+                    renewal = {"Key": name, "IfVersion": holder["Version"], "TTLMillis": ttl_millis}
+                    if holder["Value"] != me:
+                        self.call("/watch", {"Key": name, "Tag": state["Tag"]})
+                    elif self.write("/renew", {**renewal, **next(identities)}):  # part of the TTL has passed since the put
+                        return holder["Version"]
 
     def renew(self, name, token, ttl_millis=10_000):
         """Returns False if the lock is lost. The new TTL counts from the start of this call."""

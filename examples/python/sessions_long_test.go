@@ -34,6 +34,10 @@ func TestLateAttemptsChangeNothing(t *testing.T) {
 	require.NoError(t, python(t, "testdata/late.py", kvtest.Start(t).Addrs()).Run())
 }
 
+func TestALockIsRenewedRightAfterItsPut(t *testing.T) {
+	require.NoError(t, python(t, "testdata/slow.py", startAlone(t, kvservice.NodeConfig{})).Run())
+}
+
 func TestWriteTellsTheResultOfARetry(t *testing.T) {
 	for _, duplicates := range []api.Duplicates{api.DuplicatesCached, api.DuplicatesReport} {
 		t.Run(string(duplicates), func(t *testing.T) {

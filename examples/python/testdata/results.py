@@ -38,6 +38,9 @@ for swapped in True, False:
     assert result(lossy, "/cas", Key="k", CompareValue="b", Value="c") == (swapped if duplicates == "cached" else "unknown")
 
 assert result(lossy, "/batch", Operations=[{"Append": {"Key": "log", "Value": letter}} for letter in "xy"]) is True
+assert result(lossy, "/batch", Operations=2 * [{"Add": {"Key": "n", "Amount": 1}}]) is True
+assert plain.call("/get", {"Key": "n"})["Value"] == "2"
+assert result(plain, "/admin/snapshot") is True, "a request that takes no identity"
 evicted = Lossy(lambda request: plain.call("/session/close", {"ClientID": request["ClientID"]}))
 assert result(evicted, "/append", Key="log", Value="z") == "unknown"
 assert plain.call("/get", {"Key": "log"})["Value"] == "xyz"
