@@ -46,6 +46,9 @@ func (c *Cluster) restartAfterCrash(s, sender *Server) bool {
 	if !c.try(time.Second, func() bool { return !s.Running() }) {
 		return false
 	}
+	// A Raft that defers its saves has shown its vote in an earlier step. It may forget a vote that it has not sent.
+	// If it has sent the vote, the term gets two leaders, which fails the test anyway.
+	delete(c.check.voteOf, ballot{s.id, s.status.Term})
 	c.CutOneWay(sender, s)
 	c.Restart(s)
 	return true

@@ -69,7 +69,7 @@ func saveAHintLater(e rafttest.Effects) rafttest.Effects {
 }
 
 // failureOfCrashes plays the story "crashes". It also returns how many clusters the story has started.
-func failureOfCrashes(seed int, start rafttest.Start[raft.ServerID, raft.MapStorage, reordered]) (failure string, clusters int) {
+func failureOfCrashes[N rafttest.Node](seed int, start rafttest.Start[raft.ServerID, raft.MapStorage, N]) (failure string, clusters int) {
 	i := slices.IndexFunc(rafttest.Stories, func(s rafttest.Story) bool { return s.Name == "crashes" })
 	failure = failureOf(seed, func(t rafttest.TB) {
 		rafttest.Stories[i].Play(func(n int) *rafttest.Cluster {
@@ -112,5 +112,46 @@ func TestEveryCorrectWayToSavePasses(t *testing.T) {
 				require.Equal(t, way.clusters, clusters, "the last scenes need an Effects.Save")
 			}
 		})
+	}
+}
+
+// deferring is the example adapter, but saves a vote only when its heartbeat timer fires. Until then, it holds the
+// reply back and ignores all messages, although its Status already shows the vote.
+type deferring struct {
+	example.Node
+	pending *rafttest.Effects
+}
+
+func newDeferring(id raft.ServerID, peers []raft.ServerID, disk *raft.MapStorage) (deferring, rafttest.Effects) {
+	n, effects := example.NewNode(id, peers, disk)
+	return deferring{n, new(rafttest.Effects)}, effects
+}
+
+func (n deferring) Receive(body any) rafttest.Effects {
+	if n.pending.Save != nil {
+		return rafttest.Effects{}
+	}
+	e := n.Node.Receive(body)
+	if _, asked := body.(raft.Message).Body.(raft.RequestVoteArgs); !asked || e.Save == nil || n.Status().VotedFor == 0 {
+		return e
+	}
+	*n.pending = e
+	return rafttest.Effects{ElectionTimer: e.ElectionTimer, HeartbeatTimer: rafttest.RestartTimer}
+}
+
+func (n deferring) HeartbeatTimeout() rafttest.Effects {
+	e := *n.pending
+	if e.Save == nil {
+		return n.Node.HeartbeatTimeout()
+	}
+	*n.pending = rafttest.Effects{}
+	return e
+}
+
+func TestAVoteThatWasNeitherSavedNorSentMayBeForgotten(t *testing.T) {
+	for seed := 1; seed <= 5; seed++ {
+		failure, clusters := failureOfCrashes(seed, newDeferring)
+		require.Empty(t, failure, "seed %d", seed)
+		require.Equal(t, 3, clusters)
 	}
 }
