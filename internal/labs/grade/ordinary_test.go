@@ -44,6 +44,13 @@ func TestNamesInOtherCodePages(t *testing.T) {
 	}
 }
 
+func TestABackupAmongTheUploadsIsIgnored(t *testing.T) {
+	work, old := tree{"raft.go": []byte("work")}, tree{"raft.go": []byte("old")}
+	w, err := takeOnly(t, &taker{lab: small(t)}, tree{"ada_LATE_1001_50001_lab.zip": work.zip(t), "ada_LATE_1001_50002_lab.zip~": old.zip(t)})
+	require.NoError(t, err)
+	require.Equal(t, "work", string(w.files["raft.go"]))
+}
+
 // tarEntry is a file in a tar archive, or a hard link if link is set.
 type tarEntry struct{ name, text, link string }
 

@@ -91,6 +91,9 @@ func (s Submission) unpack() *unpacker {
 				u.others, err = append(u.others, name), nil
 			}
 		}
+		if isLitter(folder) { // a backup among several uploads
+			u.sources = u.sources[:before]
+		}
 		u.note(name, err)
 		if e, ok := parseUpload(name); ok {
 			u.late = u.late || e.late
