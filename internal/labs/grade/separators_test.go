@@ -22,8 +22,12 @@ func TestOurCellsHaveNoSeparatorOutsideQuotes(t *testing.T) {
 		var written strings.Builder
 		require.NoError(t, table.Write(&written))
 		require.True(t, strings.HasPrefix(written.String(), title), written.String())
-		require.Contains(t, written.String(), "\n"+line(`"Doe, Ada"`, `"one, two"`, `"a, b; c"`, `"x,y"`, typed, "part1"))
-		require.Contains(t, written.String(), line("", `"got 1, want 2"`, ""))
+		remarks, sameAs, event := `"one, two"`, `"x,y"`, `"got 1, want 2"`
+		if separator == ";" { // a spreadsheet keeps the quotes only if the cell has the table's separator
+			remarks, sameAs, event = `"one; two"`, `"x;y"`, `"got 1; want 2"`
+		}
+		require.Contains(t, written.String(), "\n"+line(`"Doe, Ada"`, remarks, `"a, b; c"`, sameAs, typed, "part1"))
+		require.Contains(t, written.String(), line("", event, ""))
 	}
 }
 
@@ -47,5 +51,10 @@ func TestSemicolonsOfAnEarlierReleaseNeedNoCopy(t *testing.T) {
 		require.Empty(t, grade(remarks...))
 		require.Empty(t, copiesOfTable(t))
 		require.Contains(t, contents(t, o.CSV), `ada,part1,"one, two`)
+
+		saved := "login;part;remarks\nada;part1;" + strings.Join(remarks, ", ") + "\n"
+		require.NoError(t, os.WriteFile(o.CSV, []byte(saved), 0o600))
+		require.Empty(t, grade(remarks...), "nor do our commas, after a spreadsheet has saved the table with semicolons")
+		require.Contains(t, contents(t, o.CSV), `ada;part1;"one; two`)
 	}
 }

@@ -240,11 +240,11 @@ func (t *Table) Set(part string, m Mark) {
 	}
 	set("first failure", first)
 	// A student's files can cause any text.
-	text := func(s string) string { return cell(keptWhole(parttest.PrintableLines(s, longestText))) }
+	text := func(s string) string { return cell(t.keptWhole(parttest.PrintableLines(s, longestText))) }
 	set("property", text(property))
 	set("event", text(event))
 	set("seed", seed)
-	set("same as", cell(keptWhole(m.SameAs)))
+	set("same as", cell(t.keptWhole(m.SameAs)))
 	set("remarks", text(strings.Join(slices.Concat(m.Remarks, t.remarks[m.Login]), "; ")))
 	t.rows[i][safetyBroken] = m.Unsafe() // Write adds the column
 	delete(t.rows[i], lateUpload)
@@ -259,14 +259,16 @@ func (t *Table) Set(part string, m Mark) {
 }
 
 // keptWhole returns a text that stays in one cell, even after LibreOffice has saved the table and opened it again. By
-// default, LibreOffice splits a line at both commas and semicolons, but when it saves, it quotes a cell only for a
-// comma. So if a text has no comma, commas replace its semicolons.
-func keptWhole(text string) string {
-	if strings.Contains(text, ",") {
+// default, LibreOffice splits a line at both commas and semicolons, but when it saves, it quotes a cell only for the
+// table's own separator. So unless that is a semicolon, commas replace the semicolons of a text that has no comma.
+func (t *Table) keptWhole(text string) string {
+	if t.comma == ';' || strings.Contains(text, ",") {
 		return text
 	}
-	return strings.ReplaceAll(text, ";", ",")
+	return withCommas(text)
 }
+
+func withCommas(text string) string { return strings.ReplaceAll(text, ";", ",") }
 
 // Write writes the table as CSV. Each student has a line, and each check has a column.
 func (t *Table) Write(w io.Writer) error {

@@ -101,10 +101,10 @@ func comesFrom(stored []Mark, part, name, text string) bool {
 }
 
 // shows reports whether a cell's text is value, allowing for a spreadsheet that has saved 50 as 50.00, for example.
-// A table from release 0.19 or earlier has semicolons where [keptWhole] puts commas.
+// Commas and semicolons count as the same, because which of them grade writes depends on the table; see [Table.keptWhole].
 func shows(text, value string) bool {
 	text, value = plainCell(text), plainCell(value)
-	return text == value || keptWhole(text) == value || number.MatchString(value) && sameNumber(value, text)
+	return withCommas(text) == withCommas(value) || number.MatchString(value) && sameNumber(value, text)
 }
 
 // hasPointsWithoutPart reports whether a row has points, but does not say for which part.
