@@ -71,6 +71,12 @@ func (l Lab) Locate(dir string) string {
 	return dir
 }
 
+// IsInCopy reports whether dir is in a copy of the part's folder, in a module that also has the original.
+func (l Lab) IsInCopy(dir string) bool {
+	full, err := userfile.Abs(dir)
+	return err == nil && l.hasOriginal(l.placeOf(full))
+}
+
 // place says where a folder lies. Its fields are the absolute paths of that folder or of folders above it, or "".
 type place struct {
 	module string // the student's module, which has the part's folder
@@ -112,6 +118,12 @@ func (l Lab) isCopy(folder string) bool {
 // isNamedIn reports whether a folder is named after the lab, as part1-election-v2 and part1-old are.
 func (l Lab) isNamedIn(folder string) bool {
 	return strings.HasPrefix(filepath.Base(folder), l.Part+"-")
+}
+
+// hasOriginal reports whether p has both a copy and the module's own folder for the part. The copy must be whole or named
+// after the lab, because the labs share file names.
+func (l Lab) hasOriginal(p place) bool {
+	return p.module != "" && l.isNamedIn(p.copy) || l.isWholeCopy(p)
 }
 
 // isWholeCopy reports whether both the copy and the module around it have all of the student's files.

@@ -32,6 +32,9 @@ func (s Screen) Next(r Report, next labs.Next) {
 	case r.Only:
 		s.nextLine(v, "run all the checks:")
 		s.command(r.Command)
+	case r.Lab.IsInCopy(r.Dir): // the race test and skeleton --from would use the original
+		s.leftovers(r.Tasks)
+		s.nextLine(v, "this folder is a copy of "+r.Lab.Dir+". To continue with it, swap the two folders' names, and check "+r.Lab.Dir+".")
 	default:
 		s.leftovers(r.Tasks)
 		s.raceAdvice(r)

@@ -149,6 +149,21 @@ func TestAFinishedLabLeadsToTheRaceTestAndTheNextLab(t *testing.T) {
 	require.Contains(t, shown(Pipe, raft), "Next: continue with part4")
 }
 
+func TestAFinishedCopyMustReplaceTheOriginalFirst(t *testing.T) {
+	r := report(t, "part4", judge.OK)
+	module := t.TempDir()
+	require.NoError(t, r.Lab.Skeleton(module, nil))
+	r.Dir = filepath.Join(module, "part4-v2")
+	require.NoError(t, os.CopyFS(r.Dir, os.DirFS(filepath.Join(module, r.Lab.Dir))))
+	text := strings.Join(strings.Fields(shown(Pipe, r)), " ")
+	require.Contains(t, text, "Next: this folder is a copy of part4-kvservice. To continue with it, swap the two folders' names")
+	require.NotContains(t, text, "raftlab skeleton", "without --from, the next lab would lack the student's code")
+	require.NotContains(t, text, "lacks the test")
+
+	require.NoError(t, os.RemoveAll(filepath.Join(module, r.Lab.Dir)))
+	require.Contains(t, shown(Pipe, r), "raftlab skeleton part5 --out", "loose files have no original")
+}
+
 func TestANarrowTerminalKeepsCommandsAndValuesIntact(t *testing.T) {
 	var out strings.Builder
 	s := Screen{out: &out, control: &out, width: 24}
