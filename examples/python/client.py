@@ -37,14 +37,19 @@ def idempotency_key(order):
     return hashlib.sha256(f"transfer/{order}".encode(errors="surrogatepass")).hexdigest()
 
 
+def field(request, name):
+    """Returns the value of a field, or None. Like the store, it ignores the case of the name."""
+    return next((value for given, value in request.items() if given.lower() == name.lower()), None)
+
+
 def with_identity(path, request, client):
     """Returns a copy of the request as the first write of a session. In a batch, each write needs its own number."""
     if path != "/batch":
         return {**request, "ClientID": client, "RequestID": 1}
     batch = json.loads(json.dumps(request))  # a copy in which no two operations are the same object
-    for number, operation in enumerate(batch.get("Operations", []), 1):
+    for number, operation in enumerate(field(batch, "Operations") or [], 1):
         for kind, fields in operation.items():
-            if kind != "Get" and "ClientID" not in fields:
+            if kind.lower() != "get" and field(fields, "ClientID") is None:
                 fields.update(ClientID=client, RequestID=number, AckedThrough=0)
     return batch
 
@@ -117,7 +122,7 @@ class Store:
         for client in self.unclosed.copy():
             self.call("/session/close", {"ClientID": client})
             self.unclosed.discard(client)
-        if key is None and "ClientID" not in request and not path.startswith(("/admin/", "/session")):
+        if key is None and field(request, "ClientID") is None and not path.startswith(("/admin/", "/session")):
             with self.session() as client:
                 answer = self.call(path, with_identity(path, request, client))
         else:

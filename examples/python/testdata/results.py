@@ -40,6 +40,13 @@ for swapped in True, False:
 assert result(lossy, "/batch", Operations=[{"Append": {"Key": "log", "Value": letter}} for letter in "xy"]) is True
 assert result(lossy, "/batch", Operations=2 * [{"Add": {"Key": "n", "Amount": 1}}]) is True
 assert plain.call("/get", {"Key": "n"})["Value"] == "2"
+# The store ignores the case of field names.
+assert result(plain, "/batch", Operations=[{"get": {"key": "n"}}]) is True
+assert result(lossy, "/batch", operations=[{"add": {"key": "n", "amount": 1}}]) is True
+for _ in range(2):
+    assert result(plain, "/add", key="n", amount=1, clientId=7, requestId=1) is True
+    assert result(plain, "/batch", operations=[{"add": {"key": "n", "amount": 1, "clientId": 8, "requestId": 1}}]) is True
+assert plain.call("/get", {"Key": "n"})["Value"] == "5"
 assert result(plain, "/admin/snapshot") is True, "a request that takes no identity"
 evicted = Lossy(lambda request: plain.call("/session/close", {"ClientID": request["ClientID"]}))
 assert result(evicted, "/append", Key="log", Value="z") == "unknown"
