@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	election "raftkv/part1-election"
 	"raftkv/rafttest"
 	"raftkv/rafttest/part1"
 	"raftkv/rafttest/part8"
@@ -54,4 +55,38 @@ func TestCheckNoLeaderAllowsAnOldLeaderWithNewVoters(t *testing.T) {
 	require.NoError(t, old.ChangeConfiguration(old.ID(), 3))
 	require.Equal(t, []int{old.ID(), 3}, old.Configuration().Voters)
 	c.CheckNoLeader()
+}
+
+// tolerant is part 1, but a leader ignores the election timer. That timer keeps running if the test itself has
+// delivered the last vote, because the cluster never gets the effects of that step.
+type tolerant struct{ part1.Node }
+
+func newTolerant(id election.ServerID, peers []election.ServerID, disk *struct{}) (tolerant, rafttest.Effects) {
+	node, effects := part1.NewNode(id, peers, disk)
+	return tolerant{node}, effects
+}
+
+func (n tolerant) ElectionTimeout() rafttest.Effects {
+	if n.Status().State == "leader" {
+		return rafttest.Effects{}
+	}
+	return n.Node.ElectionTimeout()
+}
+
+// The cluster does not see the messages that a test passes to a node itself, but it has seen the votes.
+func TestCheckNoLeaderAllowsAWinWithVotesThatTheTestDelivers(t *testing.T) {
+	c := rafttest.New(t, 3, newTolerant)
+	candidate, voter := c.Server(1), c.Server(2)
+	c.Crash(c.Server(3))
+	var lost []rafttest.Waiting
+	c.OnLost = func(message rafttest.Waiting) { lost = append(lost, message) }
+	c.CutOneWay(voter, candidate)
+	c.TimeOut(candidate)
+	c.RunUntil(func() bool { return voter.Status().VotedFor == candidate.ID() })
+	c.Crash(voter)
+	require.Len(t, lost, 1)
+
+	candidate.Node().Receive(lost[0].Body)
+	c.CheckNoLeader()
+	require.True(t, isLeader(candidate))
 }
