@@ -93,6 +93,28 @@ func TestAnotherPartIsNoCopy(t *testing.T) {
 	}
 }
 
+// Labs 1 and 2 have the same file names, so the module around a copy does not show which of the two it is.
+func TestACopyOfAnEarlierPartIsNotTakenForThisLab(t *testing.T) {
+	inNewLab(t, "part2")
+	_, err := lab(t, "skeleton", "part1", "--out", "first")
+	require.NoError(t, err)
+	for copied, original := range map[string]string{
+		"old": "first/part1-election", "part2-mine": "first/part1-election", "backup": "mine/part2-commands",
+	} {
+		require.NoError(t, os.CopyFS("mine/"+copied, os.DirFS(original)))
+	}
+	requireChosen(t, "mine/old", "part1", "mine/old")
+	requireChosen(t, "mine/old/serve", "part1", "mine/old")
+	requireChosen(t, "mine/backup", "part2", "mine/backup")
+	requireChosen(t, "mine/part2-mine", "part2", "mine/part2-mine") // the student's choice of a name comes first
+
+	require.NoError(t, os.Remove("mine/backup/doc.go"))
+	requireChosen(t, "mine/backup", "part2", "mine/backup")
+
+	symlink(t, filepath.FromSlash("../first/part1-election"), "mine/lab1")
+	requireChosen(t, "mine/lab1", "part1", "mine/lab1")
+}
+
 func TestCopiesInALabWithTwoParts(t *testing.T) {
 	inNewLab(t, "part5")
 	for copied, original := range map[string]string{"raft-v2": "part3-persistence", "service-v2": "part5-dedup", "part5-dedup/kvservice-v2": "part5-dedup/kvservice"} {

@@ -16,13 +16,13 @@ import (
 )
 
 // In returns the lab to which the folder dir belongs. A part's folder, or a copy that is named after a part, belongs to
-// that part. Otherwise the parts in the surrounding module decide.
+// that part. Any other copy belongs to the part whose doc.go it has. Otherwise the parts in the surrounding module decide.
 func In(dir string) (Lab, error) {
 	full, err := userfile.Abs(dir)
 	if err != nil {
 		return Lab{}, err
 	}
-	var inModule, copied []Lab
+	var inModule, copied, described []Lab
 	for _, part := range Parts() {
 		lab, err := Load(part)
 		if err != nil {
@@ -38,9 +38,14 @@ func In(dir string) (Lab, error) {
 		if lab.isWholeCopy(place) {
 			copied = append(copied, lab)
 		}
+		if place.copy != "" && lab.isDescribedIn(place.copy) {
+			described = append(described, lab)
+		}
 	}
 	found := inModule
-	if len(copied) > 0 {
+	if len(described) > 0 {
+		found = described
+	} else if len(copied) > 0 {
 		found = copied
 	}
 	if n := len(found); n > 1 && !slices.ContainsFunc(found[:n-1], func(l Lab) bool { return !found[n-1].StandsOn(l) }) {
@@ -118,6 +123,18 @@ func (l Lab) isCopy(folder string) bool {
 // isNamedIn reports whether a folder is named after the lab, as part1-election-v2 and part1-old are.
 func (l Lab) isNamedIn(folder string) bool {
 	return strings.HasPrefix(filepath.Base(folder), l.Part+"-")
+}
+
+// isDescribedIn reports whether a folder has the doc.go that we hand out with the lab. That tells labs apart whose
+// files have the same names, as those of labs 1 and 2 do.
+func (l Lab) isDescribedIn(folder string) bool {
+	const doc = "doc.go"
+	text, err := os.ReadFile(filepath.Join(folder, doc))
+	if err != nil {
+		return false
+	}
+	ours, err := os.ReadFile(filepath.Join(l.root, l.Dir, doc))
+	return err == nil && !isEdited(path.Join(l.Dir, doc), text, ours)
 }
 
 // hasOriginal reports whether p has both a copy and the module's own folder for the part. The copy must be whole or named
