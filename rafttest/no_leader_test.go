@@ -73,20 +73,33 @@ func (n tolerant) ElectionTimeout() rafttest.Effects {
 	return n.Node.ElectionTimeout()
 }
 
-// The cluster does not see the messages that a test passes to a node itself, but it has seen the votes.
+// The cluster does not see the messages that a test passes from one node to another itself.
 func TestCheckNoLeaderAllowsAWinWithVotesThatTheTestDelivers(t *testing.T) {
 	c := rafttest.New(t, 3, newTolerant)
-	candidate, voter := c.Server(1), c.Server(2)
-	c.Crash(c.Server(3))
-	var lost []rafttest.Waiting
-	c.OnLost = func(message rafttest.Waiting) { lost = append(lost, message) }
-	c.CutOneWay(voter, candidate)
-	c.TimeOut(candidate)
-	c.RunUntil(func() bool { return voter.Status().VotedFor == candidate.ID() })
-	c.Crash(voter)
-	require.Len(t, lost, 1)
-
-	candidate.Node().Receive(lost[0].Body)
+	c.Isolate(c.Servers()...)
+	candidate := c.Server(1)
+	for _, request := range candidate.Node().ElectionTimeout().Send {
+		for _, reply := range c.Server(request.To).Node().Receive(request.Body).Send {
+			candidate.Node().Receive(reply.Body)
+		}
+	}
 	c.CheckNoLeader()
 	require.True(t, isLeader(candidate))
+}
+
+// A majority votes for the leader, but the leader cannot know that.
+func TestCheckNoLeaderDoesNotCountLostVotes(t *testing.T) {
+	failure := failureOf(1, func(t rafttest.TB) {
+		c := rafttest.New(t, 5, electionBugs{countsVotesTwice: true}.start)
+		for _, mute := range c.Servers()[2:] {
+			for _, other := range c.Servers() {
+				if other != mute {
+					c.CutOneWay(mute, other)
+				}
+			}
+		}
+		c.TimeOut(c.Server(1))
+		c.CheckNoLeader()
+	})
+	require.Contains(t, failure, "but no server should lead. It has not heard from a majority")
 }
