@@ -93,7 +93,7 @@ func TestAnotherPartIsNoCopy(t *testing.T) {
 	}
 }
 
-// Labs 1 and 2 have the same file names, so the module around a copy does not show which of the two it is.
+// Labs 1 and 2 share file names, so the module around a copy does not show which of the two it is.
 func TestACopyOfAnEarlierPartIsNotTakenForThisLab(t *testing.T) {
 	inNewLab(t, "part2")
 	_, err := lab(t, "skeleton", "part1", "--out", "first")
@@ -113,6 +113,16 @@ func TestACopyOfAnEarlierPartIsNotTakenForThisLab(t *testing.T) {
 
 	symlink(t, filepath.FromSlash("../first/part1-election"), "mine/lab1")
 	requireChosen(t, "mine/lab1", "part1", "mine/lab1")
+}
+
+func TestStrayFilesOfAnEarlierPartDoNotChangeTheLab(t *testing.T) {
+	inNewLab(t, "part2")
+	_, err := lab(t, "skeleton", "part1", "--out", "first")
+	require.NoError(t, err)
+	require.NoError(t, os.CopyFS("mine", os.DirFS("first/part1-election")))
+	for _, dir := range []string{"mine", "mine/rafttest", "mine/part2-commands/serve"} {
+		requireChosen(t, dir, "part2", "mine")
+	}
 }
 
 func TestCopiesInALabWithTwoParts(t *testing.T) {

@@ -22,7 +22,9 @@ func In(dir string) (Lab, error) {
 	if err != nil {
 		return Lab{}, err
 	}
-	var inModule, copied, described []Lab
+	var inModule, copied []Lab
+	var described Lab
+	var describedCopy, nearestModule string // both are full or lie above it, so the longer one is nearer
 	for _, part := range Parts() {
 		lab, err := Load(part)
 		if err != nil {
@@ -35,17 +37,21 @@ func In(dir string) (Lab, error) {
 		if place.module != "" {
 			inModule = append(inModule, lab)
 		}
+		if len(place.module) > len(nearestModule) {
+			nearestModule = place.module
+		}
 		if lab.isWholeCopy(place) {
 			copied = append(copied, lab)
 		}
-		if place.copy != "" && lab.isDescribedIn(place.copy) {
-			described = append(described, lab)
+		if len(place.copy) > len(describedCopy) && lab.isDescribedIn(place.copy) {
+			described, describedCopy = lab, place.copy
 		}
 	}
+	if len(describedCopy) > len(nearestModule) { // stray files in a module's root do not make it a copy
+		return described, nil
+	}
 	found := inModule
-	if len(described) > 0 {
-		found = described
-	} else if len(copied) > 0 {
+	if len(copied) > 0 {
 		found = copied
 	}
 	if n := len(found); n > 1 && !slices.ContainsFunc(found[:n-1], func(l Lab) bool { return !found[n-1].StandsOn(l) }) {
@@ -125,8 +131,8 @@ func (l Lab) isNamedIn(folder string) bool {
 	return strings.HasPrefix(filepath.Base(folder), l.Part+"-")
 }
 
-// isDescribedIn reports whether a folder has the doc.go that we hand out with the lab. That tells labs apart whose
-// files have the same names, as those of labs 1 and 2 do.
+// isDescribedIn reports whether a folder has the doc.go that we hand out with the lab. That distinguishes labs
+// that share file names, such as labs 1 and 2.
 func (l Lab) isDescribedIn(folder string) bool {
 	const doc = "doc.go"
 	text, err := os.ReadFile(filepath.Join(folder, doc))
