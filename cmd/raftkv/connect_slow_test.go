@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// On a slow link or a busy machine, the time runs out before a running server can accept the connection.
+// On a slow link or a busy machine, the time can run out before a running server can accept the connection.
 func TestASlowConnectionIsNotTakenForAMissingServer(t *testing.T) {
 	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	require.NoError(t, err)
