@@ -87,7 +87,24 @@ func TestCheckNoLeaderAllowsAWinWithVotesThatTheTestDelivers(t *testing.T) {
 	require.True(t, isLeader(candidate))
 }
 
-// A majority votes for the leader, but the leader cannot know that.
+func TestCheckNoLeaderAllowsAWinWithOneVoteThatTheTestDelivers(t *testing.T) {
+	c := rafttest.New(t, 5, part1.NewNode)
+	candidate, voter := c.Server(1), c.Server(3)
+	c.Isolate(c.Servers()[2:]...)
+	var request rafttest.Waiting
+	c.OnLost = func(message rafttest.Waiting) {
+		if message.To == voter.ID() {
+			request = message
+		}
+	}
+	c.TimeOut(candidate)
+	c.RunUntil(func() bool { return request.Body != nil })
+	candidate.Node().Receive(voter.Node().Receive(request.Body).Send[0].Body)
+	c.RunUntil(func() bool { return isLeader(candidate) }) // with the vote of server 2
+	c.CheckNoLeader()
+}
+
+// A majority grants its votes, but most of the replies are lost.
 func TestCheckNoLeaderDoesNotCountLostVotes(t *testing.T) {
 	failure := failureOf(1, func(t rafttest.TB) {
 		c := rafttest.New(t, 5, electionBugs{countsVotesTwice: true}.start)
