@@ -125,6 +125,17 @@ func TestStrayFilesOfAnEarlierPartDoNotChangeTheLab(t *testing.T) {
 	}
 }
 
+// The folder has all the files of lab 2, but the doc.go of lab 1.
+func TestAMixtureOfTwoPartsIsNotGuessed(t *testing.T) {
+	inNewLab(t, "part2")
+	require.NoError(t, os.CopyFS("mine/work", os.DirFS("mine/part2-commands")))
+	_, err := lab(t, "skeleton", "part1", "--out", "first")
+	require.NoError(t, err)
+	require.NoError(t, os.Rename("first/part1-election/doc.go", "mine/work/doc.go"))
+	_, err = lab(t, "check", "mine/work")
+	require.ErrorContains(t, err, "cannot tell which part is in mine/work")
+}
+
 func TestCopiesInALabWithTwoParts(t *testing.T) {
 	inNewLab(t, "part5")
 	for copied, original := range map[string]string{"raft-v2": "part3-persistence", "service-v2": "part5-dedup", "part5-dedup/kvservice-v2": "part5-dedup/kvservice"} {

@@ -16,7 +16,8 @@ import (
 )
 
 // In returns the lab to which the folder dir belongs. A part's folder, or a copy that is named after a part, belongs to
-// that part. Any other copy belongs to the part whose doc.go it has. Otherwise the parts in the surrounding module decide.
+// that part. Any other copy belongs to the part whose unedited doc.go it contains, unless it is a lab's root or lies
+// above one. Otherwise the parts in the surrounding module decide.
 func In(dir string) (Lab, error) {
 	full, err := userfile.Abs(dir)
 	if err != nil {
@@ -24,7 +25,7 @@ func In(dir string) (Lab, error) {
 	}
 	var inModule, copied []Lab
 	var described Lab
-	var describedCopy, nearestModule string // both are full or lie above it, so the longer one is nearer
+	var describedCopy, nearestModule string // each is dir or one of its ancestors, so the longer path is nearer
 	for _, part := range Parts() {
 		lab, err := Load(part)
 		if err != nil {
@@ -47,12 +48,15 @@ func In(dir string) (Lab, error) {
 			described, describedCopy = lab, place.copy
 		}
 	}
-	if len(describedCopy) > len(nearestModule) { // stray files in a module's root do not make it a copy
-		return described, nil
-	}
 	found := inModule
 	if len(copied) > 0 {
 		found = copied
+	}
+	if len(describedCopy) > len(nearestModule) {
+		if len(copied) == 0 || slices.ContainsFunc(copied, func(l Lab) bool { return l.Part == described.Part }) {
+			return described, nil
+		}
+		found = nil // the file names suggest one part, and doc.go another
 	}
 	if n := len(found); n > 1 && !slices.ContainsFunc(found[:n-1], func(l Lab) bool { return !found[n-1].StandsOn(l) }) {
 		found = found[n-1:]
