@@ -88,20 +88,28 @@ func TestCheckNoLeaderAllowsAWinWithVotesThatTheTestDelivers(t *testing.T) {
 }
 
 func TestCheckNoLeaderAllowsAWinWithOneVoteThatTheTestDelivers(t *testing.T) {
-	c := rafttest.New(t, 5, part1.NewNode)
-	candidate, voter := c.Server(1), c.Server(3)
-	c.Isolate(c.Servers()[2:]...)
-	var request rafttest.Waiting
-	c.OnLost = func(message rafttest.Waiting) {
-		if message.To == voter.ID() {
-			request = message
-		}
+	for name, afterVote := range map[string]func(*rafttest.Cluster, *rafttest.Server){
+		"the voter keeps running": func(*rafttest.Cluster, *rafttest.Server) {},
+		"the voter crashes":       (*rafttest.Cluster).Crash,
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := rafttest.New(t, 5, part1.NewNode)
+			candidate, voter := c.Server(1), c.Server(3)
+			c.Isolate(c.Servers()[2:]...)
+			var request rafttest.Waiting
+			c.OnLost = func(message rafttest.Waiting) {
+				if message.To == voter.ID() {
+					request = message
+				}
+			}
+			c.TimeOut(candidate)
+			c.RunUntil(func() bool { return request.Body != nil })
+			candidate.Node().Receive(voter.Node().Receive(request.Body).Send[0].Body)
+			afterVote(c, voter)
+			c.RunUntil(func() bool { return isLeader(candidate) }) // with the vote of server 2
+			c.CheckNoLeader()
+		})
 	}
-	c.TimeOut(candidate)
-	c.RunUntil(func() bool { return request.Body != nil })
-	candidate.Node().Receive(voter.Node().Receive(request.Body).Send[0].Body)
-	c.RunUntil(func() bool { return isLeader(candidate) }) // with the vote of server 2
-	c.CheckNoLeader()
 }
 
 // A majority grants its votes, but most of the replies are lost.
