@@ -156,7 +156,7 @@ func freePorts(t *testing.T, nodes int) int {
 	for range 100 {
 		n := 20 * (firstBlock + int(takenBlocks.Add(1))) % 10000
 		base := 10000 + n + n/raftPortStep*raftPortStep // every second thousand is for raft ports
-		if checkPorts(nodes, base) == nil {
+		if claimBlock(t, base) && checkPorts(nodes, base) == nil {
 			return base
 		}
 	}
