@@ -33,6 +33,12 @@ func ExampleNode_StopNow() {
 			ID: id, Data: dir, HTTPAddr: "127.0.0.1:0", RaftListener: listeners[id], Members: members,
 			ElectionTimeout: 100 * time.Millisecond,
 		}))
+		// An idle connection keeps a port reserved after the crash. Without it, the system could give the
+		// port to another test, while our client and the other servers are still calling that address.
+		for _, address := range []string{nodes[id].HTTPAddr(), members[id]} {
+			idle := must(net.Dial("tcp", address))
+			defer idle.Close()
+		}
 		defer crash(id)
 		endpoints = append(endpoints, nodes[id].HTTPAddr())
 	}
