@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
+	"raftkv/internal/kv/ports"
 )
 
 // serve starts an HTTP server and a client for it. Both end with the test.
@@ -196,7 +197,7 @@ func TestOneGoodEndpointIsEnough(t *testing.T) {
 	defer nonsense.Close()
 	hanging, stop := hangingServer(t)
 	defer stop()
-	dead := deadAddress(t)
+	dead := ports.Reserve(t)
 
 	all := []string{good.URL, nonsense.URL, hanging, dead}
 	want := ""
@@ -217,7 +218,7 @@ func TestDetourIsSaved(t *testing.T) {
 	f := newFakeCluster()
 	leader := httptest.NewServer(f)
 	defer leader.Close()
-	for name, where := range map[string]string{"leader": leader.URL, "out of reach": "http://" + deadAddress(t)} {
+	for name, where := range map[string]string{"leader": leader.URL, "out of reach": "http://" + ports.Reserve(t)} {
 		t.Run(name, func(t *testing.T) {
 			served := 0
 			follower := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -272,15 +273,6 @@ func hangingServer(t *testing.T) (address string, stop func()) {
 		l.Close()
 		wg.Wait()
 	}
-}
-
-// deadAddress returns an address without a listener.
-func deadAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer l.Close()
-	return l.Addr().String()
 }
 
 // Nothing was ever sent, so the write was not applied.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
@@ -20,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
+	"raftkv/internal/kv/ports"
 	"raftkv/kvservice/replica"
 	"raftkv/kvservice/store"
 	"raftkv/raft"
@@ -392,15 +392,14 @@ func TestSavedSnapshotIsNotStaleUnasked(t *testing.T) {
 // join starts a node that waits to be added.
 func (s *system) join(id raft.ServerID) {
 	s.t.Helper()
-	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	require.NoError(s.t, err)
+	l := ports.Listen(s.t)
 	s.logs[id] = &logBuffer{}
 	var cluster uint64
 	for other := range s.nodes {
 		fmt.Sscanf(s.status(other).Cluster, "%x", &cluster)
 	}
 	n, err := Start(NodeConfig{
-		ID: id, Data: filepath.Join(s.dir, fmt.Sprint(id)), HTTPAddr: "127.0.0.1:0",
+		ID: id, Data: filepath.Join(s.dir, fmt.Sprint(id)), HTTPListener: ports.Listen(s.t),
 		RaftAddr: l.Addr().String(), RaftListener: l, Join: raft.ClusterID(cluster),
 		Duplicates: s.duplicates[id], Open: s.open, RequestTimeout: s.timeout,
 		Logger: slog.New(slog.NewTextHandler(s.logs[id], nil)),

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/kv/ports"
 	"raftkv/raft"
 )
 
@@ -42,7 +43,7 @@ func newLone(t *testing.T, timeouts timeouts, capacity ...*capacity) *lone {
 func (l *lone) launch(timeouts timeouts, capacity ...*capacity) {
 	l.t.Helper()
 	n, err := Start(NodeConfig{
-		ID: 1, Data: filepath.Join(l.dir, "1"), HTTPAddr: "127.0.0.1:0", RaftAddr: "127.0.0.1:0",
+		ID: 1, Data: filepath.Join(l.dir, "1"), HTTPListener: ports.Listen(l.t), RaftAddr: "127.0.0.1:0",
 		Members:  map[raft.ServerID]string{1: "127.0.0.1:1"},
 		timeouts: timeouts,
 		files:    l.disk,

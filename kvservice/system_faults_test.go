@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
+	"raftkv/internal/kv/ports"
 	"raftkv/raft"
 	"raftkv/raft/server"
 )
@@ -241,12 +242,11 @@ func TestSystemKeyExpiresWhileLeadersChange(t *testing.T) {
 
 func TestSystemHealthChecksAnswerWhileTheLogIsRead(t *testing.T) {
 	t.Parallel()
-	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	listener := ports.Listen(t)
 	s := &system{t: t, client: &http.Client{Transport: &http.Transport{}, Timeout: 5 * time.Second}}
 	defer s.client.CloseIdleConnections()
 	s.nodes = map[raft.ServerID]*Node{1: {addr: listener.Addr().String()}}
-	_, err = Start(NodeConfig{
+	_, err := Start(NodeConfig{
 		ID: 1, Data: t.TempDir(), HTTPListener: listener, Members: map[raft.ServerID]string{1: "127.0.0.1:1"},
 		Open: func(server.NodeConfig, *KVService) (Engine, error) {
 			_, live := s.send(1, http.MethodGet, pathLive, "")

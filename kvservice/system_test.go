@@ -22,6 +22,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
+	"raftkv/internal/kv/ports"
 	"raftkv/kvservice/store"
 	"raftkv/raft"
 	"raftkv/raft/server"
@@ -187,7 +188,7 @@ func (s *system) config(id raft.ServerID) NodeConfig {
 func (s *system) start(id raft.ServerID) {
 	s.t.Helper()
 	config := s.config(id)
-	config.RaftListener = s.lend(id)
+	config.HTTPListener, config.RaftListener = ports.Listen(s.t), s.lend(id)
 	if s.capacity != nil {
 		config.capacity = s.capacity()
 	}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/fortytw2/leaktest"
 	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/parttest/rig"
 )
 
 // cluster is n real servers on loopback TCP.
@@ -28,8 +30,7 @@ func newCluster(t *testing.T, n int) *cluster {
 	}
 	listeners := map[ServerID]net.Listener{}
 	for id := ServerID(1); int(id) <= n; id++ {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
+		listener := rig.Listen(t)
 		listeners[id], c.addrs[id], c.storage[id] = listener, listener.Addr().String(), NewMapStorage()
 	}
 	for id, listener := range listeners {

@@ -12,6 +12,7 @@ import (
 	"github.com/fortytw2/leaktest"
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/parttest/rig"
 	"raftkv/part5-dedup/kvclient"
 	raft "raftkv/part7-reads"
 	"raftkv/part7-reads/kvservice"
@@ -39,11 +40,11 @@ func newSystem(t *testing.T, n int) *system {
 	}
 	listeners := map[raft.ServerID]net.Listener{}
 	for id := raft.ServerID(1); int(id) <= n; id++ {
-		listeners[id] = s.listen("127.0.0.1:0")
+		listeners[id] = rig.Listen(t)
 		s.rafts[id], s.storage[id] = listeners[id].Addr().String(), raft.NewMapStorage()
 	}
 	for id, listener := range listeners {
-		http := s.listen("127.0.0.1:0")
+		http := rig.Listen(t)
 		s.https[id] = http.Addr().String()
 		s.start(id, listener, http)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
+	"raftkv/internal/kv/ports"
 )
 
 // pretenders are servers with the given hashes. "" has no hash at the first mark, and "down"
@@ -43,11 +44,12 @@ func pretenders(t *testing.T, hashes ...string) *shell {
 			w.Write(body)
 		}))
 		t.Cleanup(server.Close)
+		address := hostPort(server.URL)
 		if hash == "down" {
-			server.Close()
+			address = ports.Reserve(t)
 		}
 		mu.Lock() // a client of an earlier test may still look for its servers, and find these
-		members = append(members, api.Member{ID: uint64(i + 1), HTTP: strings.TrimPrefix(server.URL, "http://")})
+		members = append(members, api.Member{ID: uint64(i + 1), HTTP: address})
 		mu.Unlock()
 	}
 	return newShell(t, members[0].HTTP)

@@ -17,6 +17,7 @@ import (
 	"raftkv/raft/certs"
 
 	"raftkv/api"
+	"raftkv/internal/kv/ports"
 	"raftkv/raft/server"
 )
 
@@ -92,18 +93,17 @@ func TestSnapshotTakeFindsTheOtherMembers(t *testing.T) {
 	t.Parallel()
 	node := startNode(t).HTTPAddr()
 	second, stranger := reporting(t, node, refusing(2)), reporting(t, node, ofCluster(refusing(3), "d"))
-	down := newGate(t, node)
-	down.Close()
+	down := ports.Reserve(t)
 	own := refusing(1)
 	own.Status.Members = []api.Member{
-		{ID: 2, HTTP: hostPort(second.URL)}, {ID: 3, HTTP: hostPort(stranger.URL)}, {ID: 4, HTTP: hostPort(down.URL)},
+		{ID: 2, HTTP: hostPort(second.URL)}, {ID: 3, HTTP: hostPort(stranger.URL)}, {ID: 4, HTTP: down},
 	}
 	s := newShell(t, reporting(t, node, own).URL)
 	// On a busy machine the search for the members can take too long.
 	require.Eventually(t, func() bool {
 		got := s.run("snapshot", "take")
 		return got.code == 0 && strings.Contains(got.stdout, hostPort(second.URL)+": snapshot of index") &&
-			strings.Contains(got.stderr, "the member at "+hostPort(down.URL)+" did not take a snapshot")
+			strings.Contains(got.stderr, "the member at "+down+" did not take a snapshot")
 	}, 30*time.Second, time.Millisecond)
 	require.Zero(t, stranger.count(api.PathAdminSnapshot))
 }

@@ -4,7 +4,6 @@ package main
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/kv/ports"
 	"raftkv/kvservice/kvtest"
 )
 
@@ -36,13 +36,11 @@ func TestCommandsOfTheRecipesPage(t *testing.T) {
 	require.NoError(t, err)
 	require.NotContains(t, string(help), "(default "+start[2]+")")
 
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	free := ports.Reserve(t)
 	store := kvtest.Start(t).Addrs()
-	require.NoError(t, free.Close())
 	script = strings.NewReplacer(
-		start[0], fmt.Sprintf("%q --http %s --endpoints %s", os.Args[0], free.Addr(), store[0]),
-		start[1], free.Addr().String(),
+		start[0], fmt.Sprintf("%q --http %s --endpoints %s", os.Args[0], free, store[0]),
+		start[1], free,
 		"127.0.0.1:8080", store[0],
 	).Replace(script)
 	shell := exec.CommandContext(t.Context(), "sh", "-ec", "trap 'kill $!' EXIT\n"+script)

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/parttest/rig"
 )
 
 // cluster runs the program of a part as real processes.
@@ -83,9 +85,8 @@ func newCluster(t *testing.T, part int) *cluster {
 	}
 	var ports []string
 	for range 2 * servers {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		defer listener.Close() // only at the end, so that all ports differ
+		listener := rig.Listen(t)
+		require.NoError(t, listener.Close())
 		ports = append(ports, strconv.Itoa(listener.Addr().(*net.TCPAddr).Port))
 	}
 	c.ports, c.http = ports[:servers], ports[servers:]

@@ -10,6 +10,7 @@ import (
 	"github.com/fortytw2/leaktest"
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/kv/ports"
 	"raftkv/raft"
 	"raftkv/raft/transport"
 )
@@ -24,10 +25,7 @@ type founders struct {
 func newFounders(t *testing.T) *founders {
 	f := &founders{T: t, dirs: map[raft.ServerID]string{}}
 	for id := raft.ServerID(1); id <= 3; id++ {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		defer l.Close()
-		f.members, f.dirs[id] = append(f.members, Member{ID: id, Addr: l.Addr().String()}), t.TempDir()
+		f.members, f.dirs[id] = append(f.members, Member{ID: id, Addr: ports.Reserve(t)}), t.TempDir()
 	}
 	return f
 }

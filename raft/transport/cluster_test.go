@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/kv/ports"
 	"raftkv/raft"
 )
 
@@ -99,8 +100,7 @@ func startNodes(t testing.TB, n int, change func(*Config)) []*tcpNode {
 	var listeners []net.Listener
 	peers := map[raft.ServerID]string{}
 	for i := range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
+		l := ports.Listen(t)
 		listeners = append(listeners, l)
 		peers[raft.ServerID(i+1)] = l.Addr().String()
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/kv/ports"
 	"raftkv/kvclient"
 	"raftkv/kvservice"
 	"raftkv/raft"
@@ -77,8 +78,7 @@ func (m *member) write(t *testing.T) {
 func startThree(t *testing.T) (leader, second, third *member) {
 	addresses, listeners := map[raft.ServerID]string{}, map[raft.ServerID]net.Listener{}
 	for id := raft.ServerID(1); id <= 3; id++ {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
+		l := ports.Listen(t)
 		addresses[id], listeners[id] = l.Addr().String(), l
 	}
 	start := func(id raft.ServerID, timeout time.Duration) *member {

@@ -12,6 +12,7 @@ import (
 
 	"raftkv/api"
 	"raftkv/internal/chaos"
+	"raftkv/internal/kv/ports"
 	"raftkv/kvclient"
 	"raftkv/kvservice"
 	"raftkv/kvservice/replica"
@@ -45,14 +46,13 @@ func TestSystemSnapshotInstalledUnderLoad(t *testing.T) {
 	defer cancel()
 	members, listeners := map[raft.ServerID]string{}, map[raft.ServerID]net.Listener{}
 	for id := raft.ServerID(1); id <= 3; id++ {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
+		l := ports.Listen(t)
 		members[id], listeners[id] = l.Addr().String(), l
 	}
 	var last *node
 	start := func(id raft.ServerID) string {
 		n, err := kvservice.Start(kvservice.NodeConfig{
-			ID: id, Data: t.TempDir(), HTTPAddr: "127.0.0.1:0", RaftListener: listeners[id], Members: members,
+			ID: id, Data: t.TempDir(), HTTPListener: ports.Listen(t), RaftListener: listeners[id], Members: members,
 			ElectionTimeout: 500 * time.Millisecond,
 			Open: func(c server.NodeConfig, s *kvservice.KVService) (kvservice.Engine, error) {
 				e, err := open(c, s)

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/engines/store/internal/recipes"
+	"raftkv/internal/kv/ports"
 	"raftkv/kvclient"
 	"raftkv/kvservice"
 	"raftkv/raft"
@@ -17,15 +18,14 @@ import (
 func TestSystemRecipes(t *testing.T) {
 	members, listeners := map[raft.ServerID]string{}, map[raft.ServerID]net.Listener{}
 	for id := raft.ServerID(1); id <= 3; id++ {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
+		l := ports.Listen(t)
 		members[id], listeners[id] = l.Addr().String(), l
 	}
 	var nodes []*kvservice.Node
 	var addresses []string
 	for id := raft.ServerID(1); id <= 3; id++ {
 		n, err := kvservice.Start(kvservice.NodeConfig{
-			ID: id, Data: t.TempDir(), HTTPAddr: "127.0.0.1:0", RaftListener: listeners[id], Members: members,
+			ID: id, Data: t.TempDir(), HTTPListener: ports.Listen(t), RaftListener: listeners[id], Members: members,
 			ElectionTimeout: 500 * time.Millisecond, Open: open,
 		})
 		require.NoError(t, err)

@@ -5,7 +5,6 @@ package main
 import (
 	"bufio"
 	"encoding/json"
-	"net"
 	"os"
 	"os/exec"
 	"slices"
@@ -13,22 +12,16 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/kv/ports"
 )
 
 func TestSystemSupervised(t *testing.T) {
-	var addresses []string
-	for range 3 {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		defer l.Close()
-		addresses = append(addresses, l.Addr().String())
-		if len(addresses) < 3 { // the third is a peer that never answers
-			require.NoError(t, l.Close())
-		}
-	}
+	forClients, forMetrics := ports.Reserve(t), ports.Reserve(t)
+	silentPeer := ports.Listen(t).Addr().String() // it never answers
 	variables := []string{
-		"RAFTKV_ID=010", "RAFTKV_DATA=" + t.TempDir(), "RAFTKV_HTTP=" + addresses[0], "RAFTKV_METRICS_HTTP=" + addresses[1],
-		"RAFTKV_RAFT=127.0.0.1:0", "RAFTKV_CLUSTER=10=127.0.0.1:1,11=" + addresses[2], "RAFTKV_LOG_FORMAT=json",
+		"RAFTKV_ID=010", "RAFTKV_DATA=" + t.TempDir(), "RAFTKV_HTTP=" + forClients, "RAFTKV_METRICS_HTTP=" + forMetrics,
+		"RAFTKV_RAFT=127.0.0.1:0", "RAFTKV_CLUSTER=10=127.0.0.1:1,11=" + silentPeer, "RAFTKV_LOG_FORMAT=json",
 	}
 	command := func(variable string, args ...string) *exec.Cmd {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], args...)

@@ -1,5 +1,6 @@
 // Package rig tests the parts' real servers in virtual time, so that broken code fails with an explanation
 // instead of hanging. Start a test with [Run], and wrap each call that can block in [Wait].
+// The tests that use real sockets get their ports from [Listen].
 package rig
 
 import (
