@@ -22,7 +22,16 @@ func pretenders(t *testing.T, hashes ...string) *shell {
 	var mu sync.Mutex
 	marks := uint64(0)
 	var members []api.Member
-	for i, hash := range hashes {
+	add := func(address string) {
+		mu.Lock() // a client of an earlier test may still look for its servers, and find these
+		defer mu.Unlock()
+		members = append(members, api.Member{ID: uint64(len(members) + 1), HTTP: address})
+	}
+	for _, hash := range hashes {
+		if hash == "down" {
+			add(ports.Reserve(t))
+			continue
+		}
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 			mu.Lock()
 			defer mu.Unlock()
@@ -44,13 +53,7 @@ func pretenders(t *testing.T, hashes ...string) *shell {
 			w.Write(body)
 		}))
 		t.Cleanup(server.Close)
-		address := hostPort(server.URL)
-		if hash == "down" {
-			address = ports.Reserve(t)
-		}
-		mu.Lock() // a client of an earlier test may still look for its servers, and find these
-		members = append(members, api.Member{ID: uint64(i + 1), HTTP: address})
-		mu.Unlock()
+		add(hostPort(server.URL))
 	}
 	return newShell(t, members[0].HTTP)
 }

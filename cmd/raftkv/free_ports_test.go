@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// claimBlock reserves a block of ports until the test ends, and reports whether it was free. The claim keeps other runs
-// on this machine away even while no server is listening. It is a UDP socket, so all the TCP ports remain available.
+// claimBlock reserves a block of ports until the test ends, and reports whether it was free. The claim keeps other runs of
+// these tests away even while no server is listening. It is a UDP socket, so all the TCP ports remain available.
 func claimBlock(t *testing.T, base int) bool {
 	t.Helper()
 	claim, err := new(net.ListenConfig).ListenPacket(t.Context(), "udp", local(base))

@@ -22,6 +22,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
+	"raftkv/internal/kv/ports"
 	"raftkv/kvclient"
 	"raftkv/kvclient/retry"
 	"raftkv/kvservice"
@@ -238,7 +239,8 @@ type hook func(w http.ResponseWriter, r request, forward func() (int, []byte))
 
 func newGate(t *testing.T, target string) *gate {
 	g := &gate{t: t, target: target}
-	g.Server = httptest.NewServer(http.HandlerFunc(g.serve))
+	g.Server = &httptest.Server{Listener: ports.Listen(t), Config: &http.Server{Handler: http.HandlerFunc(g.serve)}}
+	g.Start()
 	t.Cleanup(g.Server.Close)
 	return g
 }

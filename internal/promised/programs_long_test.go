@@ -65,10 +65,10 @@ var fixedPort = regexp.MustCompile(`\b217[01]\d\b`)
 
 // withFreePorts replaces the ports 21700 to 21719 in a program with a range of free ports. Port 0
 // would not work, because the programs compute one port from another. The new ports are below the
-// range from which the system assigns ephemeral ports.
+// range from which the system assigns ephemeral ports, and above those that the tests of cmd/raftkv take.
 func withFreePorts(t *testing.T, program string) string {
 	for range 100 {
-		if first := 10000 + rand.IntN(10000); areFree(first, 20) {
+		if first := 30000 + rand.IntN(2700); areFree(first, 20) {
 			return fixedPort.ReplaceAllStringFunc(program, func(port string) string {
 				n, _ := strconv.Atoi(port) // it has only digits
 				return strconv.Itoa(first + n - 21700)

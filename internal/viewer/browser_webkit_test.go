@@ -18,6 +18,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"raftkv/internal/kv/ports"
 )
 
 // overlaps lists the log entries, labels and headings that cover each other.
@@ -68,21 +70,19 @@ func openWebKit(t *testing.T) webKit {
 	display, err := bufio.NewReader(printed).ReadString('\n')
 	require.NoError(t, err)
 
-	free, err := net.Listen("tcp", "127.0.0.1:0") // the driver cannot choose a port
-	require.NoError(t, err)
-	require.NoError(t, free.Close())
-	_, port, _ := net.SplitHostPort(free.Addr().String())
+	address := ports.Reserve(t) // the driver cannot choose a port
+	_, port, _ := net.SplitHostPort(address)
 	driver := exec.Command("WebKitWebDriver", "--host=127.0.0.1", "--port="+port)
 	driver.Env = append(os.Environ(), "DISPLAY=:"+strings.TrimSpace(display), "HOME="+t.TempDir(), "NO_AT_BRIDGE=1", "WEBKIT_DISABLE_COMPOSITING_MODE=1")
 	runUntilTheEnd(t, driver)
 	require.Eventually(t, func() bool {
-		conn, err := net.Dial("tcp", free.Addr().String())
+		conn, err := net.Dial("tcp", address)
 		return err == nil && conn.Close() == nil
 	}, time.Minute, 50*time.Millisecond, "the driver listens")
 
 	programs, _ := filepath.Glob("/usr/lib/*/webkit2gtk-4.*/MiniBrowser")
 	require.NotEmpty(t, programs, "on Debian: apt-get install webkit2gtk-driver")
-	w := webKit{t, "http://" + free.Addr().String() + "/session"}
+	w := webKit{t, "http://" + address + "/session"}
 	options := object{"webkitgtk:browserOptions": object{"binary": programs[0], "args": []string{"--automation"}}}
 	w.session += "/" + drive[struct{ SessionID string }](w, "", object{"capabilities": object{"alwaysMatch": options}}).SessionID
 	return w

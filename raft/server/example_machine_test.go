@@ -181,6 +181,7 @@ func threeServers(dir string) (configs []server.NodeConfig) {
 	for id := raft.ServerID(1); id <= 3; id++ {
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
 		check(err)
+		reserve(listener)
 		members = append(members, server.Member{ID: id, Addr: listener.Addr().String()})
 		configs = append(configs, server.NodeConfig{Dir: filepath.Join(dir, fmt.Sprint(id)), Listener: listener})
 	}
@@ -188,6 +189,17 @@ func threeServers(dir string) (configs []server.NodeConfig) {
 		configs[i].Identity, configs[i].Addr = server.NewIdentity("bank", m.ID, members), m.Addr
 	}
 	return configs
+}
+
+// reserve keeps the system from giving a listener's port to another test while its server restarts. After a
+// server has closed a connection, its port counts as used for about a minute.
+func reserve(listener net.Listener) {
+	dialled, err := net.Dial("tcp", listener.Addr().String())
+	check(err)
+	accepted, err := listener.Accept()
+	check(err)
+	check(accepted.Close())
+	check(dialled.Close())
 }
 
 func check(err error) {

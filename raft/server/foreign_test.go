@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/kv/ports"
 	"raftkv/raft"
 	"raftkv/raft/storage"
 	"raftkv/raft/transport"
@@ -22,8 +23,7 @@ import (
 
 // alone returns the config of a server that begins a cluster alone, with its listener.
 func alone(t *testing.T) NodeConfig {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	listener := ports.Listen(t)
 	identity := NewIdentity("c", 1, []Member{{ID: 1, Addr: listener.Addr().String()}})
 	return NodeConfig{Identity: identity, Dir: t.TempDir(), Listener: listener, ElectionTimeout: 20 * time.Millisecond}
 }

@@ -18,6 +18,6 @@ func TestNoOtherListenerGetsAReservedPort(t *testing.T) {
 		listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 		require.NoError(t, err)
 		require.NoError(t, listener.Close())
-		require.False(t, reserved[listener.Addr().String()], "another listener has got %s", listener.Addr())
+		require.False(t, reserved[listener.Addr().String()], "another listener was given %s", listener.Addr())
 	}
 }

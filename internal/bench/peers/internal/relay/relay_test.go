@@ -9,24 +9,19 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-)
 
-func listen(t testing.TB) net.Listener {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	t.Cleanup(func() { l.Close() })
-	return l
-}
+	"raftkv/internal/kv/ports"
+)
 
 // relayTo returns the address of a relay that leads to target.
 func relayTo(t testing.TB, target net.Listener, roundTrip time.Duration) string {
-	l := listen(t)
+	l := ports.Listen(t)
 	go func() { _ = Serve(l, target.Addr().String(), roundTrip) }() // ends with the test
 	return l.Addr().String()
 }
 
 func distantEcho(t testing.TB, roundTrip time.Duration) string {
-	echo := listen(t)
+	echo := ports.Listen(t)
 	go Echo(echo)
 	return relayTo(t, echo, roundTrip)
 }
@@ -42,7 +37,7 @@ func TestAllBytesArriveInOrderBeforeTheEnd(t *testing.T) {
 	sent := make([]byte, 4<<20)
 	_, err := rand.NewChaCha8([32]byte{}).Read(sent)
 	require.NoError(t, err)
-	target := listen(t)
+	target := ports.Listen(t)
 	caller, err := net.Dial("tcp", relayTo(t, target, 20*time.Millisecond))
 	require.NoError(t, err)
 	go func() {
@@ -58,7 +53,7 @@ func TestAllBytesArriveInOrderBeforeTheEnd(t *testing.T) {
 }
 
 func TestATargetThatIsDownClosesTheConnection(t *testing.T) {
-	target := listen(t)
+	target := ports.Listen(t)
 	addr := relayTo(t, target, time.Millisecond)
 	target.Close()
 	_, err := Measure(addr)
