@@ -65,7 +65,7 @@ var fixedPort = regexp.MustCompile(`\b217[01]\d\b`)
 
 // withFreePorts replaces the ports 21700 to 21719 in a program with a range of free ports. Port 0
 // would not work, because the programs compute one port from another. The new ports are below the
-// range from which the system assigns ephemeral ports, and above those that the tests of cmd/raftkv take.
+// range from which the system assigns ephemeral ports, and above those used by cmd/raftkv's tests.
 func withFreePorts(t *testing.T, program string) string {
 	for range 100 {
 		if first := 30000 + rand.IntN(2700); areFree(first, 20) {

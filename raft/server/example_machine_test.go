@@ -191,8 +191,8 @@ func threeServers(dir string) (configs []server.NodeConfig) {
 	return configs
 }
 
-// reserve keeps the system from giving a listener's port to another test while its server restarts. After a
-// server has closed a connection, its port counts as used for about a minute.
+// reserve keeps the system from giving a listener's port to another test for about a minute, which is long enough
+// for the example to restart its servers. The accepted end must close first, because that leaves the port in TIME_WAIT.
 func reserve(listener net.Listener) {
 	dialled, err := net.Dial("tcp", listener.Addr().String())
 	check(err)

@@ -1,7 +1,7 @@
 // Package ports keeps a test's loopback ports reserved while its servers are down.
 //
-// The system can hand out a port again as soon as its listener closes, and go test runs several packages at once, so a
-// client that keeps calling a stopped server can reach a server of another test, and disturb both tests. A server that
+// The system can hand out a port again as soon as its listener closes. Because go test runs several packages at once, a
+// client that keeps calling a stopped server can reach another test's server and disturb both tests. A server that
 // restarts can also find its port taken. Use this package wherever a test needs an address after its listener has closed.
 package ports
 
@@ -15,7 +15,7 @@ import (
 // Listen listens on a free port of 127.0.0.1, and reserves that port until the test ends. Once the listener is closed,
 // the port refuses connections, and the test can listen on it again.
 //
-// The reservation is an idle connection: Linux does not assign a port that a connection is still using.
+// The reservation is an idle connection: when Linux picks a free port, it skips any that a connection is using.
 func Listen(tb testing.TB) net.Listener {
 	tb.Helper()
 	listener, err := new(net.ListenConfig).Listen(tb.Context(), "tcp", "127.0.0.1:0")

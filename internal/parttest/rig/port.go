@@ -11,7 +11,7 @@ import (
 // a crashed server's port to another test: our servers and clients would call a stranger, and the crashed server could
 // not restart. Once the listener is closed, the port refuses connections, and the test can listen on it again.
 //
-// The reservation is an idle connection: Linux does not assign a port that a connection is still using.
+// The reservation is an idle connection: when Linux picks a free port, it skips any that a connection is using.
 // The course imports nothing from the store, so this is a copy of the function in internal/kv/ports.
 func Listen(t *testing.T) net.Listener {
 	t.Helper()
