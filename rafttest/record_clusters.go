@@ -41,6 +41,23 @@ func newRecording(t finishingTB, c *Cluster) *recording {
 	return r
 }
 
+// countClusters returns how many clusters have been started with t and with this seed. It does not count those of t's subtests.
+func countClusters(t TB, seed uint64) (count int) {
+	stored, known := recordedTests.Load(t.Name())
+	if !known {
+		return 0
+	}
+	test := stored.(*recordedTest)
+	test.mu.Lock()
+	defer test.mu.Unlock()
+	for _, r := range test.all {
+		if r.c.seed == seed {
+			count++
+		}
+	}
+	return count
+}
+
 // use notes that the cluster of r is running. The cluster that ran before it always keeps its events, so a test can
 // alternate between two. Older ones keep theirs as long as they have at most mostEvents in all.
 func (test *recordedTest) use(r *recording) {

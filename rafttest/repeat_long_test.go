@@ -48,7 +48,7 @@ func TestThePrintedCommandRepeatsTheFailure(t *testing.T) {
 	run := shell(t)
 	out := run(t, "go test -tags=first,second "+failingTests+" -skip TestRarely")
 	names, commands := failedTests(out), printedCommand.FindAllStringSubmatch(out, -1)
-	require.Len(t, names, 13, out)
+	require.Len(t, names, 14, out)
 	require.Len(t, commands, len(names), out)
 	for i, name := range names {
 		again := run(t, commands[i][1])

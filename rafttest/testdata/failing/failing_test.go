@@ -36,6 +36,11 @@ func TestSeedsInSubtest(t *testing.T) {
 	t.Run("(small)", func(t *testing.T) { rafttest.EachSeed(t, 5, failWithSeed3) })
 }
 
+func TestSecondSeeds(t *testing.T) {
+	rafttest.EachSeed(t, 5, func(*testing.T) {})
+	rafttest.EachSeed(t, 5, failWithSeed3)
+}
+
 // byChance is part 1, but claims to depend on chance.
 type byChance struct {
 	part1.Node
