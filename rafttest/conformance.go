@@ -12,6 +12,9 @@ import (
 //
 //	func TestMyRaft(t *testing.T) { rafttest.Conformance(t, newNode) }
 //
+// The type that start returns decides whether the Raft has a log. If that type is the interface [Node] although
+// the servers are [LogNode]s, Conformance leaves out the stories with commands, and prints a note.
+//
 // Some stories steer the servers to a rare situation. A correct Raft can avoid it, so if no seed
 // reaches the situation, Conformance prints a note and does not fail. It does the same if a cluster
 // of one server does not work, unless start is [Strict].
@@ -27,6 +30,7 @@ func Conformance[T interface {
 }, ID ~uint64, D any, N Node](t T, start Start[ID, D, N]) {
 	hasLog, hasDisk := reflect.TypeFor[N]().Implements(reflect.TypeFor[LogNode]()), saves[D]()
 	passed := map[string]bool{"": true}
+	serversHaveLog := false
 	for _, s := range Stories {
 		if s.NeedsLog && !hasLog || s.NeedsDisk && !hasDisk {
 			continue
@@ -42,6 +46,9 @@ func Conformance[T interface {
 				s.Play(func(n int) *Cluster {
 					c := New(t, n, start)
 					c.situations = situations
+					if _, ok := c.servers[0].Node().(LogNode); ok {
+						serversHaveLog = true
+					}
 					return c
 				})
 				seeds++
@@ -57,6 +64,11 @@ func Conformance[T interface {
 				reportReached(t, situation, reached[situation], seeds)
 			}
 		})
+	}
+	if serversHaveLog && !hasLog {
+		t.Helper()
+		printNote(t, fmt.Sprintf("the stories with commands have not run, because the constructor returns %v, which has no log. "+
+			"Make it return your own type, or rafttest.LogNode", reflect.TypeFor[N]()))
 	}
 }
 
