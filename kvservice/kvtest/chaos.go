@@ -96,10 +96,18 @@ func (c *Cluster) StartChaos() {
 		cancel()
 		<-done
 	}
+	// The program's next write can be its only one, so half of the seeds must begin without a pause. The plan
+	// sees to that only in its first step. For a later step the seed decides, because drawing a random number
+	// would change the rest of the plan.
+	skipPause := c.chaos.plan.steps > 0 && c.seed%2 == 0
 	go func() {
 		defer close(done)
 		for ctx.Err() == nil {
-			c.execute(ctx, c.chaos.plan.next())
+			s := c.chaos.plan.next()
+			if skipPause {
+				s.pause.time, skipPause = shortestPause, false
+			}
+			c.execute(ctx, s)
 		}
 	}()
 }

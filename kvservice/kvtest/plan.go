@@ -35,6 +35,9 @@ var (
 // longestFault is longer than the usual timeouts of programs, and than the usual TTL of a lock.
 const longestFault = 15 * time.Second
 
+// shortestPause lets a fault begin before the program's next write has reached a server.
+const shortestPause = time.Microsecond
+
 // period ends after a time, or earlier if a number of writes have succeeded. A program that never sleeps
 // is done in a fraction of a second. So if only time counted, the program would meet one fault at most.
 type period struct {
@@ -61,7 +64,7 @@ func (p *plan) next() step {
 	// The pauses grow. So a short test meets several faults, and a long test still ends soon.
 	s := step{pause: period{p.between(time.Second, 3*time.Second), 1 + p.rnd.IntN(3+p.steps*p.steps)}}
 	if p.steps == 0 && p.rnd.IntN(2) == 0 {
-		s.pause.time = time.Microsecond // the program's first write can be its only one
+		s.pause.time = shortestPause // the program's first write can be its only one
 	}
 	p.steps++
 	s.afterLeader = max(0, p.rnd.IntN(2*clusterSize)-clusterSize) // the leader in 4 of 6 steps
