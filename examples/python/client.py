@@ -42,8 +42,22 @@ def field(request, name):
     return next((value for given, value in request.items() if given.lower() == name.lower()), None)
 
 
+class _Renewal(dict):
+    """A renewal that takes the next of its session's numbers. Unlike any other write, it gets a new number for each attempt.
+
+    With the same number, a retry would get the earlier attempt's cached answer, even if the key has expired since.
+    Renewing twice does no harm, and the store refuses a delayed attempt once it has seen a higher number.
+    """
+
+    def __init__(self, request, numbers):
+        super().__init__(request, RequestID=next(numbers))
+        self.numbers = numbers
+
+
 def with_identity(path, request, client):
     """Returns a copy of the request as the first write of a session. In a batch, each write needs its own number."""
+    if path == "/renew":
+        return _Renewal({**request, "ClientID": client}, itertools.count(1))
     if path != "/batch":
         return {**request, "ClientID": client, "RequestID": 1}
     batch = json.loads(json.dumps(request))  # a copy in which no two operations are the same object
@@ -79,9 +93,13 @@ class Store:
         if key is not None:
             headers["Idempotency-Key"] = key
         end, in_doubt = time.monotonic() + seconds, False
-        while True:
+        last_tried = {}  # by server: the number of this call's latest attempt there
+        for attempt in itertools.count(1):
+            # Other threads rotate the list too, so take the server that this call has left alone for the longest time.
+            server = min(self.servers, key=lambda other: last_tried.get(other, 0))
+            last_tried[server] = attempt
             try:
-                status, answer = self.send(self.servers[0], path, request, headers)
+                status, answer = self.send(server, path, request, headers)
             except (OSError, ValueError, http.client.HTTPException) as error:
                 status, answer = 504, {"Error": str(error)}
             outcome = answer.get("Outcome", "unknown")
@@ -92,9 +110,13 @@ class Store:
             # a refusal for all attempts.
             if status < 500 and not answer.get("Damaged") and (not in_doubt or "Failed" in answer or answer.get("Duplicate")):
                 raise Refused(answer["Error"])
-            self.servers = self.servers[1:] + self.servers[:1]
+            # If every thread that has waited for a hung server rotated the list, three would bring that server back.
+            if self.servers[0] == server:
+                self.servers = self.servers[1:] + self.servers[:1]
             if time.monotonic() >= end or answer.get("RespStatus") in ("SessionExpired", "StaleRequest"):
                 raise Unknown(f"{path}: {answer.get('Error')}")
+            if isinstance(request, _Renewal):
+                request = _Renewal(request, request.numbers)
             time.sleep(0.05)
 
     @contextlib.contextmanager
@@ -115,6 +137,7 @@ class Store:
     def write(self, path, request, key=None):
         """Returns True if the write was applied, and False if its condition or the comparison of a /cas has failed.
 
+        For a /batch, True means only that the batch has run: any of its operations may have failed.
         With --duplicates report, a retry does not learn why a write was refused, so any such refusal is False too.
         After Unknown, a write with an idempotency key must be repeated with the same key until it has a result.
         A write without one takes effect either before the next write of this Store, or never.
@@ -145,16 +168,17 @@ class Store:
         """Waits for the lock, and returns its fencing token. Renew the lock after each third of the TTL."""
         me = str(uuid.uuid4())
         with self.session() as client:  # one session for all tries, because opening another would use up part of the TTL
-            identities = ({"ClientID": client, "RequestID": number} for number in itertools.count(1))
+            numbers = itertools.count(1)
+            common = {"Key": name, "TTLMillis": ttl_millis, "ClientID": client}
             while True:
-                self.write("/put", {"Key": name, "Value": me, "IfVersion": 0, "TTLMillis": ttl_millis, **next(identities)})
+                self.write("/put", {**common, "Value": me, "IfVersion": 0, "RequestID": next(numbers)})
                 # The key may have expired before the answer arrived, so check whose value it has.
                 state = self.call("/watch", {"Key": name})
                 for holder in state["Items"]:
-                    renewal = {"Key": name, "IfVersion": holder["Version"], "TTLMillis": ttl_millis}
+                    renewal = {**common, "IfVersion": holder["Version"]}
                     if holder["Value"] != me:
                         self.call("/watch", {"Key": name, "Tag": state["Tag"]})
-                    elif self.write("/renew", {**renewal, **next(identities)}):  # part of the TTL has passed since the put
+                    elif self.write("/renew", _Renewal(renewal, numbers)):  # part of the TTL has passed since the put
                         return holder["Version"]
 
     def renew(self, name, token, ttl_millis=10_000):

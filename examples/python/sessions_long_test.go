@@ -47,6 +47,19 @@ func TestWriteTellsTheResultOfARetry(t *testing.T) {
 	}
 }
 
+func TestARetriedRenewalTellsWhetherTheLockIsStillHeld(t *testing.T) {
+	for _, duplicates := range []api.Duplicates{api.DuplicatesCached, api.DuplicatesReport} {
+		t.Run(string(duplicates), func(t *testing.T) {
+			servers := startAlone(t, kvservice.NodeConfig{Duplicates: duplicates})
+			require.NoError(t, python(t, "testdata/renewals.py", servers).Run())
+		})
+	}
+}
+
+func TestThreadsLeaveAHungServer(t *testing.T) {
+	require.NoError(t, python(t, "testdata/hung.py", nil).Run())
+}
+
 func TestThreadsAndForksShareAStore(t *testing.T) {
 	cluster := kvtest.Start(t)
 	additions, err := python(t, "testdata/shared.py", cluster.Addrs()).Output()

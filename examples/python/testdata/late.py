@@ -13,6 +13,7 @@ class Late(Store):
     def __init__(self):
         super().__init__(servers)
         self.held = []
+        self.seen = []  # the writes whose first attempt is held
         self.outage = False  # no request arrives in time, and calls give up after one attempt
 
     def call(self, path, request, key=None, seconds=30):
@@ -21,9 +22,13 @@ class Late(Store):
 
     def send(self, server, path, request, headers):
         attempt = path, request, headers
-        if path in READS or attempt in self.held and not self.outage:
+        write = attempt
+        if path == "/renew":  # each attempt of a renewal has its own number
+            write = path, {**request, "RequestID": None}, headers
+        if path in READS or write in self.seen and not self.outage:
             return super().send(server, *attempt)
         self.held.append(attempt)
+        self.seen.append(write)
         raise TimeoutError("the request is still in flight")
 
 

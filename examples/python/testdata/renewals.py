@@ -1,0 +1,65 @@
+"""Loses the answers to renewals. A retry must tell whether the lock is held now, not whether it was held at the first attempt."""
+import itertools
+import sys
+
+from client import Store
+
+HOUR = 3_600_000
+servers = sys.argv[1].split(",")
+plain = Store(servers)
+
+
+def state(key):
+    return plain.call("/get", {"Key": key})
+
+
+class Expiring(Store):
+    """Loses the answer to the first renewal, and deletes its key as an expiry would."""
+
+    def __init__(self):
+        super().__init__(servers)
+        self.numbers = []  # the RequestID of each answered renewal
+
+    def send(self, server, path, request, headers):
+        status, answer = super().send(server, path, request, headers)
+        if path == "/renew" and status < 500:
+            self.numbers.append(request.get("RequestID"))
+            if len(self.numbers) == 1:
+                assert plain.write("/delete", {"Key": request["Key"]})
+                raise ConnectionResetError("the answer is lost")
+        return status, answer
+
+
+token = Expiring().lock("a", HOUR)
+assert state("a")["Version"] == token, "lock has returned an expired lock"
+assert not Expiring().renew("b", plain.lock("b", HOUR), HOUR), "renew has returned True for an expired lock"
+
+# A caller's own identity keeps its number, and so gets the first attempt's result.
+store = Expiring()
+with plain.session() as client:
+    renewal = {"Key": "c", "IfVersion": plain.lock("c", HOUR), "TTLMillis": HOUR}
+    assert store.write("/renew", {**renewal, "ClientID": client, "RequestID": 7})
+assert store.numbers == [7, 7], store.numbers
+assert Expiring().write("/renew", {**renewal, "Key": "d", "IfVersion": plain.lock("d", HOUR)}, key="renewal-1")
+
+
+class Lossy(Store):
+    """Loses every second answer."""
+
+    def __init__(self, first):
+        super().__init__(servers)
+        self.answers = itertools.count(first)
+
+    def send(self, server, path, request, headers):
+        status, answer = super().send(server, path, request, headers)
+        if status < 500:
+            number = next(self.answers)
+            assert number < 60, "the call does not end"
+            if number % 2:
+                raise ConnectionResetError("the answer is lost")
+        return status, answer
+
+
+for first, name in enumerate(["e", "f"]):
+    store = Lossy(first)
+    assert store.renew(name, store.lock(name, HOUR), HOUR)
