@@ -253,6 +253,12 @@ func (e *explorer) tellFault(was page.Server, verb string) string {
 		return page.FaultText(e.world.Servers, now.ID, was.State, "down")
 	case !e.part.hasDisk:
 		return fmt.Sprintf("Server %d restarts. This part has no disk, so the server has forgotten everything.", now.ID)
+	case now.Term < was.Term:
+		return fmt.Sprintf("Server %d restarts in term %d, although it was in term %d before the crash.", now.ID, now.Term, was.Term)
+	case now.Term == was.Term && was.VotedFor != 0 && now.VotedFor != was.VotedFor:
+		return fmt.Sprintf("Server %d restarts, but has lost its vote in term %d.", now.ID, now.Term)
+	case firstRemoved(was, now) > 0:
+		return fmt.Sprintf("Server %d restarts, but has lost its log from entry %d on.", now.ID, firstRemoved(was, now))
 	case now.Snapshot > 0:
 		return fmt.Sprintf("Server %d restarts and loads its snapshot, which is all that it has of entries 1 to %d.", now.ID, now.Snapshot)
 	}

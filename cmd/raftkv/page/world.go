@@ -59,7 +59,7 @@ type Entry struct {
 	Term     int
 	Text     string
 	By       string `json:",omitzero"` // the client's request, such as "A 1"
-	Repeated bool   `json:",omitzero"` // committed, but not executed: it repeats an earlier request
+	Repeated bool   `json:",omitzero"` // committed, but must not be executed: it repeats an earlier request
 	More     int    `json:",omitzero"` // it also stands for so many entries after it, which are like it
 }
 
