@@ -190,6 +190,9 @@ func Meanwhile(f func()) <-chan struct{} {
 	}()
 	for range 1000 {
 		runtime.Gosched()
+		// A goroutine also gives up the thread while it prints, and on a busy machine a print can outlast
+		// this loop. f would then seem to have blocked, so wait until the print has ended.
+		parttest.Nap(0)
 	}
 	return done
 }
