@@ -3,6 +3,7 @@ package rafttest
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 )
 
@@ -41,13 +42,19 @@ func newRecording(t finishingTB, c *Cluster) *recording {
 	return r
 }
 
-// countClusters returns how many clusters have been started with t and with this seed. It does not count those of t's subtests.
+// countClusters returns how many clusters with this seed have been started with t, or with a test that contains t.
 func countClusters(t TB, seed uint64) (count int) {
-	stored, known := recordedTests.Load(t.Name())
-	if !known {
-		return 0
+	levels := strings.Split(t.Name(), "/")
+	for i := range levels {
+		if test, known := recordedTests.Load(strings.Join(levels[:i+1], "/")); known {
+			count += test.(*recordedTest).count(seed)
+		}
 	}
-	test := stored.(*recordedTest)
+	return count
+}
+
+// count returns how many of the test's clusters have this seed.
+func (test *recordedTest) count(seed uint64) (count int) {
 	test.mu.Lock()
 	defer test.mu.Unlock()
 	for _, r := range test.all {

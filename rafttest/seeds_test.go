@@ -62,6 +62,15 @@ func TestClusterWithTheOuterTKeepsSeed1AndGetsANote(t *testing.T) {
 	require.Contains(t, notes[0], "a cluster inside EachSeed was started with the outer t")
 }
 
+func TestClusterWithTheTOfAnEnclosingTestGetsANote(t *testing.T) {
+	notes := notesOf(t, func(outer *innerTest) {
+		outer.Run("three servers", func(middle *innerTest) {
+			rafttest.EachSeed(middle, 3, func(*innerTest) { rafttest.New(outer, 3, part1.NewNode) })
+		})
+	})
+	require.Len(t, notes, 1)
+}
+
 func TestEachSeedPrintsNoNoteIfNoSeedIsLost(t *testing.T) {
 	start := func(t *innerTest) { rafttest.New(t, 3, part1.NewNode) }
 	for name, test := range map[string]func(outer *innerTest){
