@@ -53,11 +53,15 @@ class _Renewal(dict):
         super().__init__(request, RequestID=next(numbers))
         self.numbers = numbers
 
+    def next_attempt(self):
+        """Returns the request to send now, and takes a new number for the attempt after it."""
+        attempt = dict(self)
+        self["RequestID"] = next(self.numbers)
+        return attempt
+
 
 def with_identity(path, request, client):
     """Returns a copy of the request as the first write of a session. In a batch, each write needs its own number."""
-    if path == "/renew":
-        return _Renewal({**request, "ClientID": client}, itertools.count(1))
     if path != "/batch":
         return {**request, "ClientID": client, "RequestID": 1}
     batch = json.loads(json.dumps(request))  # a copy in which no two operations are the same object
@@ -93,13 +97,16 @@ class Store:
         if key is not None:
             headers["Idempotency-Key"] = key
         end, in_doubt = time.monotonic() + seconds, False
-        last_tried = {}  # by server: the number of this call's latest attempt there
-        for attempt in itertools.count(1):
-            # Other threads rotate the list too, so take the server that this call has left alone for the longest time.
-            server = min(self.servers, key=lambda other: last_tried.get(other, 0))
-            last_tried[server] = attempt
+        tried = []  # in this round. Other threads rotate the list too, so its order alone could skip a server.
+        while True:
+            untried = [other for other in self.servers if other not in tried]
+            if not untried:
+                untried, tried = self.servers, []
+            server = untried[0]
+            tried.append(server)
+            attempt = request.next_attempt() if isinstance(request, _Renewal) else request
             try:
-                status, answer = self.send(server, path, request, headers)
+                status, answer = self.send(server, path, attempt, headers)
             except (OSError, ValueError, http.client.HTTPException) as error:
                 status, answer = 504, {"Error": str(error)}
             outcome = answer.get("Outcome", "unknown")
@@ -115,8 +122,6 @@ class Store:
                 self.servers = self.servers[1:] + self.servers[:1]
             if time.monotonic() >= end or answer.get("RespStatus") in ("SessionExpired", "StaleRequest"):
                 raise Unknown(f"{path}: {answer.get('Error')}")
-            if isinstance(request, _Renewal):
-                request = _Renewal(request, request.numbers)
             time.sleep(0.05)
 
     @contextlib.contextmanager
@@ -147,7 +152,10 @@ class Store:
             self.unclosed.discard(client)
         if key is None and field(request, "ClientID") is None and not path.startswith(("/admin/", "/session")):
             with self.session() as client:
-                answer = self.call(path, with_identity(path, request, client))
+                request = with_identity(path, request, client)
+                if path == "/renew":
+                    request = _Renewal(request, itertools.count(1))
+                answer = self.call(path, request)
         else:
             answer = self.call(path, request, key)
         if path != "/cas" or answer["Outcome"] != "applied":

@@ -49,3 +49,15 @@ assert store.asked == ["old", "good"], store.asked
 store = Mock(["hung", "down", "good"], assigns(["hung", "down", "good"]))
 get(store)
 assert store.asked == ["hung", "down", "good"], store.asked
+
+
+def recover_after_two_rounds(store):
+    if len(store.asked) == 4:
+        store.servers = ["good"]
+
+
+# After the last server, a call begins again with the first. A subclass can describe a server with any type.
+down = [{"name": "a"}, {"name": "b"}]
+store = Mock(down, recover_after_two_rounds)
+get(store)
+assert store.asked == down + down + ["good"], store.asked

@@ -2,7 +2,7 @@
 import itertools
 import sys
 
-from client import Store
+from client import Store, with_identity
 
 HOUR = 3_600_000
 servers = sys.argv[1].split(",")
@@ -40,6 +40,10 @@ with plain.session() as client:
     renewal = {"Key": "c", "IfVersion": plain.lock("c", HOUR), "TTLMillis": HOUR}
     assert store.write("/renew", {**renewal, "ClientID": client, "RequestID": 7})
 assert store.numbers == [7, 7], store.numbers
+store = Expiring()
+with plain.session() as client:
+    assert store.write("/renew", with_identity("/renew", {**renewal, "IfVersion": plain.lock("c", HOUR)}, client))
+assert store.numbers == [1, 1], store.numbers
 assert Expiring().write("/renew", {**renewal, "Key": "d", "IfVersion": plain.lock("d", HOUR)}, key="renewal-1")
 
 
@@ -63,3 +67,31 @@ class Lossy(Store):
 for first, name in enumerate(["e", "f"]):
     store = Lossy(first)
     assert store.renew(name, store.lock(name, HOUR), HOUR)
+
+
+class GivenUp(Exception):
+    """Ends a call, as its deadline would."""
+
+
+class Persistent(Store):
+    """Gives up on a renewal after two lost answers, and then calls again with the same request."""
+
+    lost = 0
+
+    def send(self, server, path, request, headers):
+        status, answer = super().send(server, path, request, headers)
+        if path == "/renew" and status < 500 and self.lost < 2:
+            self.lost += 1
+            if self.lost == 2:
+                raise GivenUp()
+            raise ConnectionResetError("the answer is lost")
+        return status, answer
+
+    def call(self, path, request, key=None, seconds=30):
+        try:
+            return super().call(path, request, key, seconds)
+        except GivenUp:
+            return super().call(path, request, key, seconds)
+
+
+assert Persistent(servers).renew("g", Persistent(servers).lock("g", HOUR), HOUR)
