@@ -42,24 +42,6 @@ def field(request, name):
     return next((value for given, value in request.items() if given.lower() == name.lower()), None)
 
 
-class _Renewal(dict):
-    """A renewal that takes the next of its session's numbers. Unlike any other write, it gets a new number for each attempt.
-
-    With the same number, a retry would get the earlier attempt's cached answer, even if the key has expired since.
-    Renewing twice does no harm, and the store refuses a delayed attempt once it has seen a higher number.
-    """
-
-    def __init__(self, request, numbers):
-        super().__init__(request, RequestID=next(numbers))
-        self.numbers = numbers
-
-    def next_attempt(self):
-        """Returns the request to send now, and takes a new number for the attempt after it."""
-        attempt = dict(self)
-        self["RequestID"] = next(self.numbers)
-        return attempt
-
-
 def with_identity(path, request, client):
     """Returns a copy of the request as the first write of a session. In a batch, each write needs its own number."""
     if path != "/batch":
@@ -76,6 +58,7 @@ class Store:
     def __init__(self, servers):
         self.servers = list(servers)
         self.unclosed = set()  # the sessions of earlier writes that we have failed to close
+        self._numbers = {}  # by ClientID: the next request numbers of each session that write or lock is using
 
     def send(self, server, path, request, headers):
         """One attempt. The server can hold a watch for up to 5 s, so a watch gets a longer timeout."""
@@ -92,10 +75,15 @@ class Store:
 
         Use it for reads. A write needs the identity that write adds, because a delayed attempt can arrive after
         a later write, and undo it.
+
+        Only a renewal in a session of write or lock changes between attempts: each gets a new RequestID. With the
+        same number, a retry would get the first attempt's cached response, even if the key has expired since.
+        Renewing twice does no harm, and the store refuses a delayed attempt once it has seen a higher number.
         """
         headers = {"Content-Type": "application/json"}
         if key is not None:
             headers["Idempotency-Key"] = key
+        numbers = self._numbers.get(request.get("ClientID")) if path == "/renew" else None
         end, in_doubt = time.monotonic() + seconds, False
         tried = []  # in this round. Other threads rotate the list too, so its order alone could skip a server.
         while True:
@@ -104,9 +92,10 @@ class Store:
                 untried, tried = self.servers, []
             server = untried[0]
             tried.append(server)
-            attempt = request.next_attempt() if isinstance(request, _Renewal) else request
+            if numbers is not None:
+                request = {**request, "RequestID": next(numbers)}
             try:
-                status, answer = self.send(server, path, attempt, headers)
+                status, answer = self.send(server, path, request, headers)
             except (OSError, ValueError, http.client.HTTPException) as error:
                 status, answer = 504, {"Error": str(error)}
             outcome = answer.get("Outcome", "unknown")
@@ -139,6 +128,16 @@ class Store:
             except TimeoutError:
                 self.unclosed.add(client)
 
+    @contextlib.contextmanager
+    def _own_session(self):
+        """Like session, but also provides the request numbers, and lets call use them for the attempts of a renewal."""
+        with self.session() as client:
+            self._numbers[client] = numbers = itertools.count(1)
+            try:
+                yield client, numbers
+            finally:
+                self._numbers.pop(client, None)
+
     def write(self, path, request, key=None):
         """Returns True if the write was applied, and False if its condition or the comparison of a /cas has failed.
 
@@ -151,11 +150,8 @@ class Store:
             self.call("/session/close", {"ClientID": client})
             self.unclosed.discard(client)
         if key is None and field(request, "ClientID") is None and not path.startswith(("/admin/", "/session")):
-            with self.session() as client:
-                request = with_identity(path, request, client)
-                if path == "/renew":
-                    request = _Renewal(request, itertools.count(1))
-                answer = self.call(path, request)
+            with self._own_session() as (client, _):
+                answer = self.call(path, with_identity(path, request, client))
         else:
             answer = self.call(path, request, key)
         if path != "/cas" or answer["Outcome"] != "applied":
@@ -175,18 +171,18 @@ class Store:
     def lock(self, name, ttl_millis=10_000):
         """Waits for the lock, and returns its fencing token. Renew the lock after each third of the TTL."""
         me = str(uuid.uuid4())
-        with self.session() as client:  # one session for all tries, because opening another would use up part of the TTL
-            numbers = itertools.count(1)
-            common = {"Key": name, "TTLMillis": ttl_millis, "ClientID": client}
+        # One session for all tries, because opening another would use up part of the TTL.
+        with self._own_session() as (client, numbers):
+            identities = ({"ClientID": client, "RequestID": number} for number in numbers)
             while True:
-                self.write("/put", {**common, "Value": me, "IfVersion": 0, "RequestID": next(numbers)})
+                self.write("/put", {"Key": name, "Value": me, "IfVersion": 0, "TTLMillis": ttl_millis, **next(identities)})
                 # The key may have expired before the answer arrived, so check whose value it has.
                 state = self.call("/watch", {"Key": name})
                 for holder in state["Items"]:
-                    renewal = {**common, "IfVersion": holder["Version"]}
+                    renewal = {"Key": name, "IfVersion": holder["Version"], "TTLMillis": ttl_millis}
                     if holder["Value"] != me:
                         self.call("/watch", {"Key": name, "Tag": state["Tag"]})
-                    elif self.write("/renew", _Renewal(renewal, numbers)):  # part of the TTL has passed since the put
+                    elif self.write("/renew", {**renewal, **next(identities)}):  # part of the TTL has passed since the put
                         return holder["Version"]
 
     def renew(self, name, token, ttl_millis=10_000):

@@ -41,7 +41,8 @@ def state():
 plain, store = Store(servers), Late()
 store.unlock("released lock", store.lock("released lock", HOUR))
 token = store.lock("lock", HOUR)
-assert store.renew("lock", token, 5 * HOUR)
+for hours in 3, 5:
+    assert store.renew("lock", token, hours * HOUR)
 for value in "draft", "final":
     assert store.put_locked("lock", token, "put under a lock", value)
     assert store.write("/put", {"Key": "put", "Value": value})

@@ -34,6 +34,17 @@ token = Expiring().lock("a", HOUR)
 assert state("a")["Version"] == token, "lock has returned an expired lock"
 assert not Expiring().renew("b", plain.lock("b", HOUR), HOUR), "renew has returned True for an expired lock"
 
+
+class Copying(Expiring):
+    """Builds each request anew, as a subclass that adds a prefix to its keys would."""
+
+    def call(self, path, request, key=None, seconds=30):
+        return super().call(path, {**request}, key, seconds)
+
+
+token = Copying().lock("a2", HOUR)
+assert state("a2")["Version"] == token, "lock has returned an expired lock to a subclass"
+
 # A caller's own identity keeps its number, and so gets the first attempt's result.
 store = Expiring()
 with plain.session() as client:
