@@ -3,6 +3,7 @@
     python3 examples/python/client.py [HOST:PORT,HOST:PORT,...]
 """
 import contextlib
+import copy
 import hashlib
 import http.client
 import itertools
@@ -42,6 +43,25 @@ def field(request, name):
     return next((value for given, value in request.items() if given.lower() == name.lower()), None)
 
 
+class _Renewal(dict):
+    """A renewal whose identity this client has chosen. Unlike any other write, it gets a new RequestID for each attempt.
+
+    With the same number, a retry would get the first attempt's cached response, even if the key has expired since.
+    Renewing twice does no harm, and the store refuses a delayed attempt once it has seen a higher number.
+    """
+
+    def __init__(self, request, session_numbers):
+        first = next(session_numbers)
+        super().__init__(request, RequestID=first)
+        self.numbers = itertools.chain([first], session_numbers)
+
+    def next_attempt(self):
+        return {**self, "RequestID": next(self.numbers)}
+
+    def __deepcopy__(self, memo):
+        return copy.copy(self)  # a copy must share the numbers, or the session would use one twice
+
+
 def with_identity(path, request, client):
     """Returns a copy of the request as the first write of a session. In a batch, each write needs its own number."""
     if path != "/batch":
@@ -58,7 +78,6 @@ class Store:
     def __init__(self, servers):
         self.servers = list(servers)
         self.unclosed = set()  # the sessions of earlier writes that we have failed to close
-        self._numbers = {}  # by ClientID: the next request numbers of each session that write or lock is using
 
     def send(self, server, path, request, headers):
         """One attempt. The server can hold a watch for up to 5 s, so a watch gets a longer timeout."""
@@ -71,19 +90,14 @@ class Store:
             connection.close()
 
     def call(self, path, request, key=None, seconds=30):
-        """Sends the same request to one server after the other, until the outcome is known.
+        """Sends a request to one server after the other, until the outcome is known.
 
         Use it for reads. A write needs the identity that write adds, because a delayed attempt can arrive after
         a later write, and undo it.
-
-        Only a renewal in a session of write or lock changes between attempts: each gets a new RequestID. With the
-        same number, a retry would get the first attempt's cached response, even if the key has expired since.
-        Renewing twice does no harm, and the store refuses a delayed attempt once it has seen a higher number.
         """
         headers = {"Content-Type": "application/json"}
         if key is not None:
             headers["Idempotency-Key"] = key
-        numbers = self._numbers.get(request.get("ClientID")) if path == "/renew" else None
         end, in_doubt = time.monotonic() + seconds, False
         tried = []  # in this round. Other threads rotate the list too, so its order alone could skip a server.
         while True:
@@ -92,10 +106,9 @@ class Store:
                 untried, tried = self.servers, []
             server = untried[0]
             tried.append(server)
-            if numbers is not None:
-                request = {**request, "RequestID": next(numbers)}
+            attempt = request.next_attempt() if isinstance(request, _Renewal) else request
             try:
-                status, answer = self.send(server, path, request, headers)
+                status, answer = self.send(server, path, attempt, headers)
             except (OSError, ValueError, http.client.HTTPException) as error:
                 status, answer = 504, {"Error": str(error)}
             outcome = answer.get("Outcome", "unknown")
@@ -128,16 +141,6 @@ class Store:
             except TimeoutError:
                 self.unclosed.add(client)
 
-    @contextlib.contextmanager
-    def _own_session(self):
-        """Like session, but also provides the request numbers, and lets call use them for the attempts of a renewal."""
-        with self.session() as client:
-            self._numbers[client] = numbers = itertools.count(1)
-            try:
-                yield client, numbers
-            finally:
-                self._numbers.pop(client, None)
-
     def write(self, path, request, key=None):
         """Returns True if the write was applied, and False if its condition or the comparison of a /cas has failed.
 
@@ -150,8 +153,11 @@ class Store:
             self.call("/session/close", {"ClientID": client})
             self.unclosed.discard(client)
         if key is None and field(request, "ClientID") is None and not path.startswith(("/admin/", "/session")):
-            with self._own_session() as (client, _):
-                answer = self.call(path, with_identity(path, request, client))
+            with self.session() as client:
+                request = with_identity(path, request, client)
+                if path == "/renew":
+                    request = _Renewal(request, itertools.count(1))
+                answer = self.call(path, request)
         else:
             answer = self.call(path, request, key)
         if path != "/cas" or answer["Outcome"] != "applied":
@@ -171,18 +177,18 @@ class Store:
     def lock(self, name, ttl_millis=10_000):
         """Waits for the lock, and returns its fencing token. Renew the lock after each third of the TTL."""
         me = str(uuid.uuid4())
-        # One session for all tries, because opening another would use up part of the TTL.
-        with self._own_session() as (client, numbers):
-            identities = ({"ClientID": client, "RequestID": number} for number in numbers)
+        with self.session() as client:  # one session for all tries, because opening another would use up part of the TTL
+            numbers = itertools.count(1)
+            common = {"Key": name, "TTLMillis": ttl_millis, "ClientID": client}
             while True:
-                self.write("/put", {"Key": name, "Value": me, "IfVersion": 0, "TTLMillis": ttl_millis, **next(identities)})
+                self.write("/put", {**common, "Value": me, "IfVersion": 0, "RequestID": next(numbers)})
                 # The key may have expired before the answer arrived, so check whose value it has.
                 state = self.call("/watch", {"Key": name})
                 for holder in state["Items"]:
-                    renewal = {"Key": name, "IfVersion": holder["Version"], "TTLMillis": ttl_millis}
+                    renewal = {**common, "IfVersion": holder["Version"]}
                     if holder["Value"] != me:
                         self.call("/watch", {"Key": name, "Tag": state["Tag"]})
-                    elif self.write("/renew", {**renewal, **next(identities)}):  # part of the TTL has passed since the put
+                    elif self.write("/renew", _Renewal(renewal, numbers)):  # part of the TTL has passed since the put
                         return holder["Version"]
 
     def renew(self, name, token, ttl_millis=10_000):

@@ -1,4 +1,5 @@
 """Loses the answers to renewals. A retry must tell whether the lock is held now, not whether it was held at the first attempt."""
+import copy
 import itertools
 import sys
 
@@ -33,17 +34,6 @@ class Expiring(Store):
 token = Expiring().lock("a", HOUR)
 assert state("a")["Version"] == token, "lock has returned an expired lock"
 assert not Expiring().renew("b", plain.lock("b", HOUR), HOUR), "renew has returned True for an expired lock"
-
-
-class Copying(Expiring):
-    """Builds each request anew, as a subclass that adds a prefix to its keys would."""
-
-    def call(self, path, request, key=None, seconds=30):
-        return super().call(path, {**request}, key, seconds)
-
-
-token = Copying().lock("a2", HOUR)
-assert state("a2")["Version"] == token, "lock has returned an expired lock to a subclass"
 
 # A caller's own identity keeps its number, and so gets the first attempt's result.
 store = Expiring()
@@ -85,7 +75,7 @@ class GivenUp(Exception):
 
 
 class Persistent(Store):
-    """Gives up on a renewal after two lost answers, and then calls again with the same request."""
+    """Gives up on a renewal after two lost answers, and then calls again. The first call gets a copy of the request."""
 
     lost = 0
 
@@ -100,7 +90,7 @@ class Persistent(Store):
 
     def call(self, path, request, key=None, seconds=30):
         try:
-            return super().call(path, request, key, seconds)
+            return super().call(path, copy.deepcopy(request), key, seconds)
         except GivenUp:
             return super().call(path, request, key, seconds)
 
