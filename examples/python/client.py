@@ -53,9 +53,12 @@ class _Renewal(dict):
     def __init__(self, request, session_numbers):
         first = next(session_numbers)
         super().__init__(request, RequestID=first)
+        self.chosen = self["ClientID"], first
         self.numbers = itertools.chain([first], session_numbers)
 
     def next_attempt(self):
+        if (self.get("ClientID"), self.get("RequestID")) != self.chosen:
+            return self  # a subclass of Store has given the renewal its own identity
         return {**self, "RequestID": next(self.numbers)}
 
     def __deepcopy__(self, memo):

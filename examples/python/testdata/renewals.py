@@ -48,6 +48,20 @@ assert store.numbers == [1, 1], store.numbers
 assert Expiring().write("/renew", {**renewal, "Key": "d", "IfVersion": plain.lock("d", HOUR)}, key="renewal-1")
 
 
+class Numbering(Expiring):
+    """Replaces a renewal's number with its own."""
+
+    def call(self, path, request, key=None, seconds=30):
+        if path == "/renew":
+            request["RequestID"] = 7
+        return super().call(path, request, key, seconds)
+
+
+store = Numbering()
+assert store.renew("own number", plain.lock("own number", HOUR), HOUR)
+assert store.numbers == [7, 7], store.numbers
+
+
 class Lossy(Store):
     """Loses every second answer."""
 
