@@ -20,6 +20,10 @@ var (
 // cannot notice a function that waits forever.
 var longestRun = time.Hour
 
+// mostSkippedPauses limits how many later calls of StartChaos begin with a fault. A fault takes seconds, so a test
+// that calls StartChaos in a long loop would otherwise take hours of virtual time.
+const mostSkippedPauses = 50
+
 // chaosCalls counts the calls of Chaos in each running test.
 var chaosCalls sync.Map // from *testing.T to *atomic.Int64
 
@@ -30,6 +34,7 @@ var chaosCalls sync.Map // from *testing.T to *atomic.Int64
 // The faults are all those that [Cluster] has methods for. Each lasts up to 15 seconds, and any call
 // to the store can fail. So call [Cluster.StopChaos] before you check the result. If test has not
 // returned after an hour of virtual time, the test binary panics and shows where test waits.
+// [Cluster.StartChaos] can restart that hour, but at most 50 times.
 //
 // The seed fixes the plan of faults, but not the order of goroutines, the latencies or the election
 // timeouts. So a seed that has failed can need several runs to fail again.
@@ -83,6 +88,11 @@ func (c *Cluster) Seed() uint64 { return c.seed }
 
 // StartChaos starts the random faults of [Chaos] in the background, unless they already run. Use it
 // with [Start], or after StopChaos. The end of a random fault also ends the faults that the test has caused.
+//
+// With an even seed, each of the first 50 calls that resume the faults begins with a fault, so that even a single
+// write can meet one. Each of these calls also restarts the hour that Chaos allows. Further calls begin with
+// a pause of up to three seconds, so a short round can miss the faults. If your test has more than 50 cases
+// that should each meet a fault, call Chaos for each case.
 func (c *Cluster) StartChaos() {
 	c.chaos.switching.acquire()
 	defer c.chaos.switching.release()
@@ -99,7 +109,14 @@ func (c *Cluster) StartChaos() {
 	// The program's next write can be its only one, so half of the seeds must begin without a pause. The plan
 	// sees to that only in its first step. For a later step the seed decides, because drawing a random number
 	// would change the rest of the plan.
-	skipPause := c.chaos.plan.steps > 0 && c.seed%2 == 0
+	skipPause := c.chaos.plan.steps > 0 && c.seed%2 == 0 && c.chaos.skippedPauses < mostSkippedPauses
+	if skipPause {
+		c.chaos.skippedPauses++
+		// A program that backs off can need minutes to get past this fault, so even 50 rounds could use up the hour.
+		if c.overdue != nil {
+			c.overdue.Reset(longestRun)
+		}
+	}
 	go func() {
 		defer close(done)
 		for ctx.Err() == nil {
@@ -184,8 +201,9 @@ type chaos struct {
 	running atomic.Bool
 	onWrite atomic.Pointer[func()] // see countWrite
 
-	switching lock   // held while the goroutine starts or stops
-	end       func() // ends the goroutine and waits for it; nil if it does not run
+	switching     lock   // held while the goroutine starts or stops
+	end           func() // ends the goroutine and waits for it; nil if it does not run
+	skippedPauses int    // how many calls of StartChaos have skipped the plan's pause
 }
 
 func (ch *chaos) stop() {

@@ -30,7 +30,7 @@ Look for a wait without a deadline, an endless retry, or a killed process that i
 %s
 %s`
 
-// run calls overdue with an explanation if test takes longer than longestRun.
+// run calls overdue with an explanation if test takes longer than longestRun. StartChaos can restart that time.
 func run(t *testing.T, name string, seed uint64, overdue func(text string), test func(*testing.T, *Cluster)) {
 	t.Helper()
 	dog := startWatchdog()
@@ -49,9 +49,10 @@ func run(t *testing.T, name string, seed uint64, overdue func(text string), test
 		}
 		dog.watch(c)
 		c.start()
-		defer time.AfterFunc(longestRun, func() {
+		c.overdue = time.AfterFunc(longestRun, func() {
 			overdue(fmt.Sprintf(endlessText, t.Name(), longestRun, programLines(dog.bubble), c.report()))
-		}).Stop()
+		})
+		defer c.overdue.Stop()
 		defer func() {
 			if p := recover(); p != nil { // a panic that leaves the bubble loses the test's log, with the report
 				t.Errorf("panic: %v\n%s", p, debug.Stack())
