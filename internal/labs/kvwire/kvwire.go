@@ -10,6 +10,7 @@ import (
 	"errors"
 	"reflect"
 	"runtime"
+	"time"
 
 	"raftkv/internal/labs/fields"
 	"raftkv/internal/labs/raftwire"
@@ -183,6 +184,9 @@ func (l *Log) Submit(command []byte) (raft.Index, raft.Term, error) {
 func Meanwhile(f func()) <-chan struct{} {
 	// With one thread, Gosched runs the other goroutine, however busy the machine is.
 	runtime.GOMAXPROCS(1)
+	// The first print of a time reads the time zone from a file. f would give up the thread during that read,
+	// and so seem to have blocked. Asking for the zone's name loads it now.
+	_ = time.Local.String()
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

@@ -8,9 +8,11 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"sync"
 	"testing"
 	"time"
+	_ "time/tzdata" // for machines without zone files
 
 	"github.com/stretchr/testify/require"
 )
@@ -58,4 +60,26 @@ func printThenLock(t *testing.T) {
 	}
 	mu.Unlock()
 	<-done
+}
+
+// A process loads its time zone once, from the TZ variable. So if the function changes TZ and still gets the old zone,
+// the zone was loaded before the function ran. Only a new process is sure not to have loaded it yet.
+func TestMeanwhileLoadsTheTimeZoneFirst(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows ignores TZ")
+	}
+	const variable = "KVWIRE_NEW_PROCESS"
+	if os.Getenv(variable) == "" {
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+		child.Env = append(os.Environ(), variable+"=1", "TZ=Asia/Tokyo")
+		report, err := child.CombinedOutput()
+		require.NoError(t, err, "%s", report)
+		return
+	}
+	var zone string
+	<-Meanwhile(func() {
+		t.Setenv("TZ", "UTC")
+		zone = time.Now().Format("MST")
+	})
+	require.Equal(t, "JST", zone, "the function has had to load the time zone")
 }
