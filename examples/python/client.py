@@ -11,6 +11,7 @@ import json
 import re
 import sys
 import time
+import urllib.parse
 import uuid
 
 
@@ -43,6 +44,11 @@ def field(request, name):
     return next((value for given, value in request.items() if given.lower() == name.lower()), None)
 
 
+def _endpoint(path):
+    """Returns the path as the store reads it: without URL parameters, and without a trailing slash."""
+    return urllib.parse.urlsplit(path).path.rstrip("/")
+
+
 class _Renewal(dict):
     """A renewal whose identity this client has chosen. Unlike any other write, it gets a new RequestID for each attempt.
 
@@ -67,7 +73,7 @@ class _Renewal(dict):
 
 def with_identity(path, request, client):
     """Returns a copy of the request as the first write of a session. In a batch, each write needs its own number."""
-    if path != "/batch":
+    if _endpoint(path) != "/batch":
         return {**request, "ClientID": client, "RequestID": 1}
     batch = json.loads(json.dumps(request))  # a copy in which no two operations are the same object
     for number, operation in enumerate(field(batch, "Operations") or [], 1):
@@ -84,7 +90,7 @@ class Store:
 
     def send(self, server, path, request, headers):
         """One attempt. The server can hold a watch for up to 5 s, so a watch gets a longer timeout."""
-        connection = http.client.HTTPConnection(server, timeout=7 if path == "/watch" else 2)
+        connection = http.client.HTTPConnection(server, timeout=7 if _endpoint(path) == "/watch" else 2)
         try:
             connection.request("POST", path, json.dumps(request), headers)
             response = connection.getresponse()
@@ -155,15 +161,16 @@ class Store:
         for client in self.unclosed.copy():
             self.call("/session/close", {"ClientID": client})
             self.unclosed.discard(client)
-        if key is None and field(request, "ClientID") is None and not path.startswith(("/admin/", "/session")):
+        endpoint = _endpoint(path)
+        if key is None and field(request, "ClientID") is None and not endpoint.startswith(("/admin/", "/session")):
             with self.session() as client:
                 request = with_identity(path, request, client)
-                if path == "/renew":
+                if endpoint == "/renew":
                     request = _Renewal(request, itertools.count(1))
                 answer = self.call(path, request)
         else:
             answer = self.call(path, request, key)
-        if path != "/cas" or answer["Outcome"] != "applied":
+        if endpoint != "/cas" or answer["Outcome"] != "applied":
             return answer["Outcome"] == "applied"
         if answer["RespStatus"] == "DuplicateRequest":
             raise Unknown("/cas was executed, but the store has not kept whether it swapped")

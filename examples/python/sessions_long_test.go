@@ -56,6 +56,10 @@ func TestARetriedRenewalTellsWhetherTheLockIsStillHeld(t *testing.T) {
 	}
 }
 
+func TestEverySpellingOfAPathGivesTheSameResult(t *testing.T) {
+	require.NoError(t, python(t, "testdata/paths.py", startAlone(t, kvservice.NodeConfig{})).Run())
+}
+
 func TestThreadsLeaveAHungServer(t *testing.T) {
 	require.NoError(t, python(t, "testdata/hung.py", nil).Run())
 }
