@@ -25,6 +25,7 @@ type Table struct {
 	comma   rune
 	bom     bool                // the file had a byte order mark, without which a spreadsheet on Windows misreads accents
 	guessed bool                // the file was not Unicode, so it was read as Latin-1
+	stray   []int               // the numbers of the file's lines in which a cell had a stray quote
 	above   [][]string          // the lines above the header row, such as a title
 	remarks map[string][]string // by login: why an old row was, or was not, assigned to the student
 }
@@ -59,33 +60,55 @@ func ReadTable(text []byte, part string) (Table, error) {
 	if len(bytes.TrimSpace(text)) == 0 {
 		return Table{bom: bom}, nil
 	}
-	lines, head, comma := findHeader(text)
+	comma := findSeparator(string(text))
+	mended, stray := mendQuotes(string(text), comma)
+	lines, head := findHeader(mended, comma)
 	if head < 0 {
 		return Table{}, errors.New("it has no login column")
 	}
 	t, err := tableOf(lines[head], lines[head+1:], comma, part)
 	if err == nil {
-		t.above, t.bom, t.guessed = lines[:head], bom, guessed
+		t.above, t.bom, t.guessed, t.stray = lines[:head], bom, guessed, stray
 	}
 	return t, err
 }
 
-// findHeader splits a text into cells, and returns the index of the line that has a login column, or -1. It chooses the
-// separator with which that line comes first, because a comment further down can contain ", login," too.
-func findHeader(text []byte) (lines [][]string, head int, comma rune) {
-	head = -1
-	for _, separator := range ",;\t|" {
-		r := csv.NewReader(bytes.NewReader(text))
-		r.Comma, r.FieldsPerRecord, r.LazyQuotes = separator, -1, true
-		split, err := r.ReadAll()
-		i := slices.IndexFunc(split, func(line []string) bool {
-			return slices.ContainsFunc(line, func(name string) bool { return column(name) == "login" })
-		})
-		if err == nil && i >= 0 && (head < 0 || i < head) {
-			lines, head, comma = split, i, separator
+// findSeparator returns the separator with which the header row comes first, because a comment further down can
+// contain ", login," too.
+//
+// It tries mended quotes only if no separator gives a header row without them, as happens if a stray quote in a title has
+// swallowed that row. With a wrong separator, even a valid title can seem to have a stray quote, and mending that could
+// turn one of the title's lines into a header row.
+func findSeparator(text string) rune {
+	comma, first := ',', -1
+	for _, mend := range []bool{false, true} {
+		for _, separator := range ",;\t|" {
+			candidate := text
+			if mend {
+				candidate, _ = mendQuotes(text, separator)
+			}
+			if _, head := findHeader(candidate, separator); head >= 0 && (first < 0 || head < first) {
+				comma, first = separator, head
+			}
+		}
+		if first >= 0 {
+			break
 		}
 	}
-	return lines, head, comma
+	return comma
+}
+
+// findHeader splits a text into cells, and returns the index of the line that has a login column, or -1.
+func findHeader(text string, comma rune) (lines [][]string, head int) {
+	r := csv.NewReader(strings.NewReader(text))
+	r.Comma, r.FieldsPerRecord, r.LazyQuotes = comma, -1, true
+	lines, err := r.ReadAll()
+	if err != nil {
+		return nil, -1
+	}
+	return lines, slices.IndexFunc(lines, func(line []string) bool {
+		return slices.ContainsFunc(line, func(name string) bool { return column(name) == "login" })
+	})
 }
 
 func column(name string) string { return strings.ToLower(strings.TrimSpace(name)) }

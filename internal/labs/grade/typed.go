@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"raftkv/internal/parttest"
@@ -46,7 +47,7 @@ func (b *Book) writeTable(run Class, class []string, log io.Writer) (Table, erro
 	}
 
 	var old string
-	if notOurs != nil || table.guessed || len(lost) > 0 {
+	if notOurs != nil || table.guessed || len(table.stray) > 0 || len(lost) > 0 {
 		old, err = replaceAndKeep(path, previous, table.Write)
 	} else {
 		err = replaceFile(path, table.Write)
@@ -61,6 +62,9 @@ func (b *Book) writeTable(run Class, class []string, log io.Writer) (Table, erro
 	if table.guessed {
 		fmt.Fprintf(log, "%s was not UTF-8, so its encoding is a guess; the previous table is in %s\n", path, old)
 		fmt.Fprintln(log, `  if any text looks wrong, take it from there; in future, save the table as "CSV UTF-8"`)
+	}
+	if len(table.stray) > 0 {
+		reportStrayQuotes(log, path, old, table.stray)
 	}
 	if len(lost) > 0 {
 		reportOverwrites(log, path, old, lost)
@@ -110,6 +114,16 @@ func shows(text, value string) bool {
 // hasPointsWithoutPart reports whether a row has points, but does not say for which part.
 func (t *Table) hasPointsWithoutPart() bool {
 	return slices.ContainsFunc(t.rows, func(row map[string]string) bool { return row["points"] != "" && row["part"] == "" })
+}
+
+// reportStrayQuotes names the copy, and its lines in which the end of a cell had to be guessed.
+func reportStrayQuotes(log io.Writer, path, old string, lines []int) {
+	var numbers []string
+	for _, line := range lines {
+		numbers = append(numbers, strconv.Itoa(line))
+	}
+	fmt.Fprintf(log, "%s had a stray quote, so the end of a cell is a guess; the previous table is in %s\n", path, old)
+	fmt.Fprintf(log, "  compare these lines of it with the new table: %s\n", strings.Join(numbers, ", "))
 }
 
 // reportOverwrites names the copy, the columns in which typed cells were overwritten, and each change of points.
