@@ -42,7 +42,7 @@ func firstCell(text string, comma rune) (typed, mended string, isStray bool) {
 		return enclosed, enclosed, true // with LazyQuotes, csv.Reader finds this end by itself
 	}
 	typed = untilSeparatorOutsideQuotes(room, comma)
-	return typed, quote(typed, ""), true
+	return typed, quote(typed, string(comma)), true
 }
 
 // validQuotedCell finds a cell such as `"said ""no"" twice"` at the start of text. Only such a cell may span lines.
@@ -59,7 +59,7 @@ func validQuotedCell(text string, comma rune) (typed string, ok bool) {
 func roomForStrayCell(text string, comma rune) string {
 	line, _, _ := strings.Cut(text, "\n")
 	for i, r := range line {
-		if r != comma || strings.HasPrefix(line[i+1:], `" `) { // in `"said "no," twice"`, no cell begins after the comma
+		if r != comma || beginsWithClosingQuote(line[i+1:]) {
 			continue
 		}
 		if _, ok := validQuotedCell(text[i+1:], comma); ok {
@@ -67,6 +67,13 @@ func roomForStrayCell(text string, comma rune) string {
 		}
 	}
 	return line
+}
+
+// beginsWithClosingQuote reports whether text begins with a quote that is followed by a space, punctuation or nothing.
+// Such a quote is unlikely to open a cell, even after a separator, as in `"said "no," twice"`.
+func beginsWithClosingQuote(text string) bool {
+	after, ok := strings.CutPrefix(text, `"`)
+	return ok && (after == "" || strings.ContainsAny(after[:1], " \t|,;.:!?)"))
 }
 
 // enclosedCell finds a cell such as `"said "no" twice"` at the start of text. It ends with a quote, as it should, but

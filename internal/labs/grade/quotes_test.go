@@ -31,13 +31,14 @@ func TestAStrayQuoteSwallowsNoMark(t *testing.T) {
 		{`"works" but "late, sloppy" too`, `"works" but "late, sloppy" too`, true},
 		{`"said "no, never" twice"`, `said "no, never" twice`, true},
 		{`"said "no," twice"`, `said "no," twice`, true},
+		{`"said "no,"!"`, `said "no,"!`, true},
 		{`"calls put(k,"v") twice"`, `calls put(k,"v") twice`, true},
 		{`"a 5" disk, broken"`, `a 5" disk, broken`, true},
 		{`said "no" twice`, `said "no" twice`, false},
 		{`a 5" disk`, `a 5" disk`, false},
 		{`"said ""no"", twice"`, `said "no", twice`, false},
 	} {
-		// Bob's last cell must not end his comment either.
+		// A quote in Bob's last cell must not end his comment.
 		for typedNote, note := range map[string]string{"ok": "ok", `"one, two"`: "one, two", "\"two\nlines\"": "two\nlines"} {
 			for _, comma := range allSeparators {
 				saved := withSeparator("login,comment,oral,note\nada,\"two\nlines\",11\n\n"+
@@ -85,6 +86,37 @@ func TestStrayQuotesAreCopiedAndReported(t *testing.T) {
 			require.Contains(t, contents(t, "m.csv"), withSeparator(begins, comma))
 		}
 	}
+}
+
+func TestASeparatorBeforeTheClosingQuoteOpensNoCell(t *testing.T) {
+	table, err := ReadTable([]byte(`login;comment;oral
+bob;"the "fix" is x++;";12
+cyd;5";13
+dee;11;"the "fix" is x++;"
+eve;5";14
+`), "part1")
+	require.NoError(t, err)
+	require.Equal(t, []map[string]string{
+		{"login": "bob", "comment": `the "fix" is x++;`, "oral": "12"},
+		{"login": "cyd", "comment": `5"`, "oral": "13"},
+		{"login": "dee", "comment": "11", "oral": `the "fix" is x++;`},
+		{"login": "eve", "comment": `5"`, "oral": "14"},
+	}, table.rows)
+}
+
+func TestAPieceOfASplitCommentIsNotAnotherLab(t *testing.T) {
+	saved := []byte(`login,part,comment,oral
+ada,part1,"says "done" but
+no tests, partial credit",11
+bob,part1,,12
+`)
+	table, err := ReadTable(saved, "part1")
+	require.NoError(t, err)
+	require.Equal(t, "12", table.row("bob")["oral"])
+	require.Equal(t, []int{2}, table.stray)
+
+	_, err = ReadTable(saved, "part2")
+	require.EqualError(t, err, "it has the grades for part1")
 }
 
 func TestALineInsideAValidTitleIsNoHeader(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"raftkv/internal/labs"
 	"raftkv/internal/parttest"
 	"raftkv/internal/userfile"
 )
@@ -66,19 +67,20 @@ func ReadTable(text []byte, part string) (Table, error) {
 	if head < 0 {
 		return Table{}, errors.New("it has no login column")
 	}
-	t, err := tableOf(lines[head], lines[head+1:], comma, part)
-	if err == nil {
-		t.above, t.bom, t.guessed, t.stray = lines[:head], bom, guessed, stray
+	t := tableOf(lines[head], lines[head+1:], comma)
+	t.above, t.bom, t.guessed, t.stray = lines[:head], bom, guessed, stray
+	if other := t.otherPart(part); other != "" {
+		return Table{}, fmt.Errorf("it has the grades for %s", other)
 	}
-	return t, err
+	return t, nil
 }
 
 // findSeparator returns the separator with which the header row comes first, because a comment further down can
 // contain ", login," too.
 //
-// It tries mended quotes only if no separator gives a header row without them, as happens if a stray quote in a title has
-// swallowed that row. With a wrong separator, even a valid title can seem to have a stray quote, and mending that could
-// turn one of the title's lines into a header row.
+// It mends the quotes only if it finds no header row otherwise, as happens when a stray quote in a title has swallowed
+// that row. With the wrong separator, even a valid title can seem to have a stray quote, and mending it could turn
+// one of the title's lines into a header row.
 func findSeparator(text string) rune {
 	comma, first := ',', -1
 	for _, mend := range []bool{false, true} {
@@ -113,7 +115,7 @@ func findHeader(text string, comma rune) (lines [][]string, head int) {
 
 func column(name string) string { return strings.ToLower(strings.TrimSpace(name)) }
 
-func tableOf(head []string, lines [][]string, comma rune, part string) (Table, error) {
+func tableOf(head []string, lines [][]string, comma rune) Table {
 	t := Table{comma: comma}
 	widen := func(width int) {
 		for n := len(t.columns); n < width; n++ {
@@ -138,14 +140,26 @@ func tableOf(head []string, lines [][]string, comma rune, part string) (Table, e
 				row[exactLogin] = "" // the teacher has typed another login
 			}
 		}
-		if other := column(row["part"]); other != part && strings.HasPrefix(other, "part") && other != "part" {
-			return Table{}, fmt.Errorf("it has the grades for %s", other)
-		}
 		if strings.TrimSpace(strings.Join(line, "")) != "" {
 			t.rows = append(t.rows, row)
 		}
 	}
-	return t, nil
+	return t
+}
+
+// otherPart returns the first name in the part column that belongs to a different lab, or "".
+func (t *Table) otherPart(part string) string {
+	for _, row := range t.rows {
+		name := column(row["part"])
+		isPart := strings.HasPrefix(name, "part") && name != "part"
+		if len(t.stray) > 0 { // a piece of a split comment, such as "partial credit", can be in any column
+			isPart = slices.Contains(labs.Parts(), name)
+		}
+		if isPart && name != part {
+			return name
+		}
+	}
+	return ""
 }
 
 func (t *Table) has(name string) bool {
