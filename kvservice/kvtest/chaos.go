@@ -20,7 +20,7 @@ var (
 // cannot notice a function that waits forever.
 var longestRun = time.Hour
 
-// mostSkippedPauses limits how many later calls of StartChaos begin with a fault. A fault takes seconds, so a test
+// mostSkippedPauses limits how often StartChaos skips a pause when it resumes the plan. A fault takes seconds, so a test
 // that calls StartChaos in a long loop would otherwise take hours of virtual time.
 const mostSkippedPauses = 50
 
@@ -89,10 +89,12 @@ func (c *Cluster) Seed() uint64 { return c.seed }
 // StartChaos starts the random faults of [Chaos] in the background, unless they already run. Use it
 // with [Start], or after StopChaos. The end of a random fault also ends the faults that the test has caused.
 //
-// With an even seed, each of the first 50 calls that resume the faults begins with a fault, so that even a single
-// write can meet one. Each of these calls also restarts the hour that Chaos allows. Further calls begin with
-// a pause of up to three seconds, so a short round can miss the faults. If your test has more than 50 cases
-// that should each meet a fault, call Chaos for each case.
+// The plan of faults begins without a pause for about half of the seeds, so that even a single write can meet
+// a fault. If the test calls StopChaos before the plan has begun, the next StartChaos begins it.
+//
+// Once the plan has begun, StartChaos resumes it. With an even seed, the first 50 such calls skip their pause, and
+// each of them restarts the hour that Chaos allows. All other such calls begin with a pause of up to three seconds,
+// so a short round can miss the faults. If your test has more than 50 cases, call Chaos for each.
 func (c *Cluster) StartChaos() {
 	c.chaos.switching.acquire()
 	defer c.chaos.switching.release()

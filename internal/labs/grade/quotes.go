@@ -69,8 +69,8 @@ func roomForStrayCell(text string, comma rune) string {
 	return line
 }
 
-// beginsWithClosingQuote reports whether text begins with a quote that is followed by a space, punctuation or nothing.
-// Such a quote is unlikely to open a cell, even after a separator, as in `"said "no," twice"`.
+// beginsWithClosingQuote reports whether text begins with a quote that is followed by a space, a separator, closing
+// punctuation or nothing. Such a quote is unlikely to open a cell, even after a separator, as in `"said "no," twice"`.
 func beginsWithClosingQuote(text string) bool {
 	after, ok := strings.CutPrefix(text, `"`)
 	return ok && (after == "" || strings.ContainsAny(after[:1], " \t|,;.:!?)"))
