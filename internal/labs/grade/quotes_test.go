@@ -117,6 +117,8 @@ bob,part1,,12
 
 	_, err = ReadTable(saved, "part2")
 	require.EqualError(t, err, "it has the grades for part1")
+	_, err = ReadTable([]byte("login,part\nada,Part 1\n"), "part2")
+	require.EqualError(t, err, "it has the grades for part 1", "without a stray quote, a retyped name counts too")
 }
 
 func TestALineInsideAValidTitleIsNoHeader(t *testing.T) {
