@@ -180,7 +180,7 @@ func (l *Log) Submit(command []byte) (raft.Index, raft.Term, error) {
 }
 
 // Meanwhile runs f in another goroutine, until f returns or blocks. The channel is closed when f has
-// returned.
+// returned. If f pauses for more than about [longestPause] in all, it counts as blocked.
 func Meanwhile(f func()) <-chan struct{} {
 	// With one thread, Gosched runs the other goroutine, however busy the machine is.
 	runtime.GOMAXPROCS(1)
@@ -192,6 +192,7 @@ func Meanwhile(f func()) <-chan struct{} {
 		defer close(done)
 		f()
 	}()
+	outwaitPauses(done)
 	for range 1000 {
 		runtime.Gosched()
 		// A goroutine also gives up the thread while it prints, and on a busy machine a print can outlast
@@ -199,4 +200,23 @@ func Meanwhile(f func()) <-chan struct{} {
 		parttest.Nap(0)
 	}
 	return done
+}
+
+// longestPause is how long a function can sleep before [Meanwhile] takes it for blocked. A correct service has to wait
+// that long for its lock, so a larger value could trigger a student's own timeout.
+const longestPause = 20 * time.Millisecond
+
+// outwaitPauses waits until done is closed, but only for about longestPause. A sleep looks like a wait for a lock,
+// except that it ends by itself.
+//
+// It counts short waits instead of making one long wait. If the machine stalls, a long wait and the function's sleep
+// both expire during the stall, and the wait can be the first to resume. A stall uses up only one of the short waits.
+func outwaitPauses(done <-chan struct{}) {
+	for range longestPause / time.Millisecond {
+		select {
+		case <-done:
+			return
+		case <-time.After(time.Millisecond):
+		}
+	}
 }
