@@ -4,6 +4,7 @@ package kvtest
 
 import (
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -42,4 +43,48 @@ func TestOnlyFiftyCallsOfStartChaosRestartTheLimit(t *testing.T) {
 			require.Equal(t, longestRun, (<-overdue).Sub(restarted), "seed %d", seed)
 		})
 	}
+}
+
+func TestStartChaosInACleanupDoesNotRestartTheLimit(t *testing.T) {
+	defer func(before time.Duration) { longestRun = before }(longestRun)
+	longestRun = 30 * time.Second
+	var reports atomic.Int64
+	run(t, t.Name(), 2, func(string) { reports.Add(1) }, func(t *testing.T, c *Cluster) {
+		faultBeginsAtOnce(c)
+		c.StopChaos()
+		t.Cleanup(func() {
+			c.StartChaos()
+			c.StopChaos()
+			require.Equal(t, 1, c.chaos.skippedPauses)
+			time.Sleep(2 * longestRun)
+		})
+	})
+	require.Zero(t, reports.Load(), "the test has returned in time")
+}
+
+func TestAnOverdueTestIsReportedOnlyOnce(t *testing.T) {
+	defer func(before time.Duration) { longestRun = before }(longestRun)
+	longestRun = 30 * time.Second
+	var reports atomic.Int64
+	run(t, t.Name(), 2, func(string) { reports.Add(1) }, func(t *testing.T, c *Cluster) {
+		for range 3 {
+			faultBeginsAtOnce(c)
+			c.StopChaos()
+			time.Sleep(2 * longestRun)
+		}
+	})
+	require.EqualValues(t, 1, reports.Load())
+}
+
+// In real time there is no limit, and so no timer for StartChaos to restart.
+func TestSystemStartChaosResumesWithAnEvenSeed(t *testing.T) {
+	defer func(before uint64) { *seedFlag = before }(*seedFlag)
+	*seedFlag = 2
+	c := Start(t)
+	c.chaos.plan.next() // the plan has begun, so StartChaos resumes it
+	c.StartChaos()
+	c.StopChaos()
+	require.Equal(t, 1, c.chaos.skippedPauses)
+	_, err := c.Client().Put(t.Context(), "x", "1")
+	require.NoError(t, err)
 }

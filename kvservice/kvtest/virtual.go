@@ -30,7 +30,8 @@ Look for a wait without a deadline, an endless retry, or a killed process that i
 %s
 %s`
 
-// run calls overdue with an explanation if test takes longer than longestRun. StartChaos can restart that timer.
+// run calls overdue with an explanation if test takes longer than longestRun. StartChaos can restart that timer
+// while it is running.
 func run(t *testing.T, name string, seed uint64, overdue func(text string), test func(*testing.T, *Cluster)) {
 	t.Helper()
 	dog := startWatchdog()
