@@ -121,8 +121,29 @@ bob,part1,,12
 	require.EqualError(t, err, "it has the grades for part 1", "without a stray quote, a retyped name counts too")
 }
 
+// The first run writes valid CSV, so later runs see the piece of the comment but no stray quote.
+func TestLaterRunsKeepATableWithASplitComment(t *testing.T) {
+	for _, piece := range []string{"partial credit", "part 2 is missing"} {
+		o := inTempDir(t, true)
+		saved := "login,part,comment,oral\nada,part1,\"says \"done\" but\nno tests, " + piece + "\",11\nbob,part1,,12\n"
+		require.NoError(t, os.WriteFile(o.CSV, []byte(saved), 0o600))
+		require.Contains(t, record(t, o, 11, "ada", "bob"), "had a stray quote")
+		first := contents(t, o.CSV)
+		require.Contains(t, first, "\nbob,part1,,12,")
+		for range 2 {
+			require.Empty(t, record(t, o, 11, "ada", "bob"), piece)
+			require.Equal(t, first, contents(t, o.CSV))
+		}
+
+		_, err := ReadTable([]byte(first), "part2")
+		require.EqualError(t, err, "it has the grades for part1")
+	}
+	_, err := ReadTable([]byte("login,part\nada,part1\nbob,part2\n"), "part1")
+	require.EqualError(t, err, "it has the grades for part2", "the exact name of another lab always counts")
+}
+
 func TestALineInsideAValidTitleIsNoHeader(t *testing.T) {
-	table, err := ReadTable([]byte("\"Marks\nby name, login, and lab\";\nlogin;oral\nada;11\n"), "part1")
+	table, err := ReadTable([]byte("\"Marks\nby name, login, and lab\";\nSpring;\nlogin;oral\nada;11\n"), "part1")
 	require.NoError(t, err)
 	require.Equal(t, []map[string]string{{"login": "ada", "oral": "11"}}, table.rows)
 	require.Empty(t, table.stray)
