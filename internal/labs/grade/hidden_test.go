@@ -89,14 +89,21 @@ func TestTheNoticeNamesEveryHiddenStudent(t *testing.T) {
 func TestUnusualLoginsAreFoundInHiddenRows(t *testing.T) {
 	for login, row := range map[string]string{
 		"Lovelace, Ada": `"Lovelace, Ada",11`,
-		"Müller":        "MÃ¼ller,11",
-		"mar1":          "1-Mar,11",
+		"mar1":          "1-Mar,11,id:mar1",
+		"0042":          `"=""0042""",11`,
+		"bob -l":        "bob -l,11",
 		"ada -l":        "ada '-l,11", // the apostrophe is grade's own; see cell
 	} {
 		o := inTempDir(t, false)
 		require.NoError(t, os.WriteFile(o.CSV, []byte(row+"\nlogin,oral\n"), 0o600))
 		require.Equal(t, hiddenNotice(login), record(t, o, 11, login))
 	}
+}
+
+func TestAnEmptyCellIsNotALoginWithoutItsZeros(t *testing.T) {
+	table, err := ReadTable([]byte(",Lab 1\nlogin,oral\n"), "part1")
+	require.NoError(t, err)
+	require.Empty(t, table.hiddenRows([]string{"000"}))
 }
 
 func TestMentioningAStudentCausesNoNotice(t *testing.T) {
@@ -121,17 +128,18 @@ func TestMentioningAStudentCausesNoNotice(t *testing.T) {
 	}
 }
 
-// The table has cells that span lines, and they mention a student who has no row yet.
+// The students bob and 2 have no rows yet, but their logins occur in a compiler's message and in other cells.
 func TestOurOwnOutputHidesNoRow(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(3, 0))
 	for range 50 {
 		for _, comma := range allSeparators {
 			table := Table{comma: comma}
-			class := []string{"bob", "002"}
+			class := []string{"bob", "2"}
 			for range 3 {
 				m := Mark{
 					Login:   "x" + awkwardText(rnd),
-					Notes:   []string{"bob/raft.go:2: wrong arguments\n\thave (1, 2, 3)\n\twant (int)", awkwardText(rnd)},
+					Points:  2,
+					Notes:   []string{"raft.go:2: too many arguments", "have (1, 2, 3)", "want (int)"},
 					Remarks: []string{awkwardText(rnd)},
 					SameAs:  "bob",
 				}

@@ -1,6 +1,7 @@
 package grade
 
 import (
+	"bytes"
 	"encoding/csv"
 	"math/rand/v2"
 	"os"
@@ -119,6 +120,8 @@ bob,part1,,12
 	require.EqualError(t, err, "it has the grades for part1")
 	_, err = ReadTable([]byte("login,part\nada,Part 1\n"), "part2")
 	require.EqualError(t, err, "it has the grades for part 1", "without a stray quote, a retyped name counts too")
+	_, err = ReadTable(bytes.ReplaceAll(saved, []byte("part1"), nil), "part1")
+	require.NoError(t, err, "the table has no row for this lab yet")
 }
 
 // The first run writes valid CSV, so later runs see the piece of the comment but no stray quote.
