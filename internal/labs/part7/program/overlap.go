@@ -14,15 +14,34 @@ import (
 func getOverlapsApply() (overlaps bool) {
 	rs := &stoppingRaft{}
 	kvs := kvservice.NewVirtual(1, rs, 1)
+	put := func() { kvs.Start(kvservice.Command{Kind: kvservice.CommandPut, Key: "x"}) }
+	get := func() { kvs.Start(kvservice.Command{Kind: kvservice.CommandGet, Key: "x"})() }
+	var started []<-chan struct{}
+	start := func(call func()) <-chan struct{} {
+		done := kvwire.Meanwhile(call)
+		started = append(started, done)
+		return done
+	}
 	rs.inCompact = func() {
+		// Each call that blocks prolongs the pause, and a student's lock can have a timeout. So if the get
+		// waits for the lock, as it should, start nothing else.
+		if !closed(start(get)) {
+			return
+		}
 		// A correct service can release its lock before it calls Compact. In that case a put finishes,
-		// too, so only a get that finishes without the put shows the bug.
-		put := kvwire.Meanwhile(func() { kvs.Start(kvservice.Command{Kind: kvservice.CommandPut, Key: "x"}) })
-		get := kvwire.Meanwhile(func() { kvs.Start(kvservice.Command{Kind: kvservice.CommandGet, Key: "x"})() })
-		overlaps = overlaps || closed(get) && !closed(put)
+		// too, so only a get that finishes without the put shows the bug. The put goes first, because
+		// a waiting writer also blocks a get that takes only a read lock.
+		putDone := start(put)
+		getDone := start(get)
+		overlaps = overlaps || closed(getDone) && !closed(putDone)
 	}
 	for index := range raft.Index(3) {
 		kvs.Apply(raft.CommitEntry{Index: index + 1, Term: 1, Kind: raft.EntryEmpty})
+		// Let the blocked calls finish, or the next Apply could overtake them and make them wait again.
+		for _, done := range started {
+			kvwire.Meanwhile(func() { <-done })
+		}
+		started = nil
 	}
 	return overlaps
 }
