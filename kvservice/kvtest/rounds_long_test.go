@@ -59,7 +59,7 @@ func TestStartChaosInACleanupDoesNotRestartTheLimit(t *testing.T) {
 			time.Sleep(2 * longestRun)
 		})
 	})
-	require.Zero(t, reports.Load(), "the test has returned in time")
+	require.Zero(t, reports.Load(), "the test returned in time, so it must not be reported as overdue")
 }
 
 func TestAnOverdueTestIsReportedOnlyOnce(t *testing.T) {

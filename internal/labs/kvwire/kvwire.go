@@ -180,7 +180,7 @@ func (l *Log) Submit(command []byte) (raft.Index, raft.Term, error) {
 }
 
 // Meanwhile runs f in another goroutine, until f returns or blocks. The channel is closed when f has
-// returned. If f pauses for more than about [longestPause] in all, it counts as blocked.
+// returned. If f pauses for more than about [longestPause] in total, it counts as blocked.
 func Meanwhile(f func()) <-chan struct{} {
 	// With one thread, Gosched runs the other goroutine, however busy the machine is.
 	runtime.GOMAXPROCS(1)
@@ -202,7 +202,7 @@ func Meanwhile(f func()) <-chan struct{} {
 	return done
 }
 
-// longestPause is how long a function can sleep before [Meanwhile] takes it for blocked. A correct service has to wait
+// longestPause is how long a function can sleep before [Meanwhile] treats it as blocked. A correct service has to wait
 // that long for its lock, so a larger value could trigger a student's own timeout.
 const longestPause = 20 * time.Millisecond
 

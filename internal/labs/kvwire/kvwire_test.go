@@ -26,7 +26,7 @@ func TestMeanwhileTellsASleepFromALock(t *testing.T) {
 		wasAsleep := !reachedLock.Load()
 		close(lock)
 		<-done
-		require.False(t, wasAsleep, "Meanwhile has returned while its function was asleep")
+		require.False(t, wasAsleep, "Meanwhile returned while its function was asleep")
 	})
 }
 
@@ -43,7 +43,7 @@ func TestMeanwhileReturnsBeforeALockTimesOut(t *testing.T) {
 		})
 		close(lock)
 		<-done
-		require.False(t, timedOut, "Meanwhile has waited until its function gave up on the lock")
+		require.False(t, timedOut, "Meanwhile waited until its function gave up on the lock")
 	})
 }
 
