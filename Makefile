@@ -38,7 +38,7 @@ guard:
 dist:
 	go run ./internal/dist
 
-# Adds today's names, commands, flags, routes and metrics to internal/promised.
+# Writes today's commands, flags, routes and metrics to internal/promised.
 # One after the other, because raftlab embeds the lists while the tests write them.
 promise:
 	for folder in internal/promised cmd/raftkv cmd/raftlab; do go test -tags long -count=1 -run Promised ./$$folder -promise || exit; done

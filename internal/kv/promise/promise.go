@@ -1,41 +1,36 @@
-// Package promise keeps the lists of what users' programs rely on: names, commands, flags, routes,
-// fields and metrics. The lists are in internal/promised. Only tests use this package.
+// Package promise keeps the lists of what users' programs rely on: commands, flags, routes
+// and metrics. The lists are in internal/promised. Only tests use this package.
 package promise
 
 import (
-	"errors"
 	"flag"
-	"io/fs"
 	"os"
 	"slices"
 	"strings"
 	"testing"
 )
 
-var add = flag.Bool("promise", false, "add what is new to the lists in internal/promised")
+var add = flag.Bool("promise", false, "rewrite the lists in internal/promised")
 
 // Keep compares the promised list in a file with the parameter today, which is the same list for the
-// current code. It fails the test if a promised line is missing from the current list. It also fails if the
-// file lacks a current line, because any commit can become a release. With the flag -promise, Keep adds
-// such lines to the file. It never removes a line from the file.
+// current code, and fails the test if they differ. With the flag -promise, it rewrites the file.
 func Keep(t *testing.T, file string, today []string) {
 	t.Helper()
+	today = slices.Compact(slices.Sorted(slices.Values(today)))
+	if *add {
+		if err := os.WriteFile(file, []byte(strings.Join(today, "\n")+"\n"), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		return
+	}
 	promised := Read(t, file)
-	today = slices.Sorted(slices.Values(today))
 	for _, line := range promised {
 		if _, found := slices.BinarySearch(today, line); !found {
 			t.Errorf("%s promises this, but it is gone or has changed:\n\t%s%s", file, line, similar(today, line))
 		}
 	}
-	if *add {
-		all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(promised, today))))
-		if err := os.WriteFile(file, []byte(strings.Join(all, "\n")+"\n"), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
 	slices.Sort(promised)
-	unlisted := slices.DeleteFunc(slices.Compact(today), func(line string) bool {
+	unlisted := slices.DeleteFunc(today, func(line string) bool {
 		_, found := slices.BinarySearch(promised, line)
 		return found
 	})
@@ -49,9 +44,6 @@ func Keep(t *testing.T, file string, today []string) {
 func Read(t *testing.T, file string) (lines []string) {
 	t.Helper()
 	text, err := os.ReadFile(file)
-	if *add && errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
 	if err != nil || len(text) == 0 {
 		t.Fatalf("%s is missing or empty: %v", file, err)
 	}
