@@ -59,8 +59,11 @@ func TestZooTryWithoutGo(t *testing.T) {
 }
 
 func TestZooTrySaysThatABugDoesNotFitAPart(t *testing.T) {
-	_, err := runOld("zoo", "try", "half-a-transaction", "part1-election", "TestLeaderDies")
-	require.ErrorContains(t, err, "does not change any file in part1-election")
+	c := newCommand()
+	c.SetOut(&bytes.Buffer{})
+	c.SetErr(&bytes.Buffer{})
+	c.SetArgs([]string{"zoo", "try", "half-a-transaction", "part1-election", "TestLeaderDies"})
+	require.ErrorContains(t, c.Execute(), "does not change any file in part1-election")
 }
 
 func TestACloneThatDiffersFromThisReleaseIsNamed(t *testing.T) {

@@ -80,7 +80,6 @@ func newCommand() *cobra.Command {
 	addGroup(root, "Write and test your own Raft:", newSkeleton(), newCheck(), newHint(), newTest())
 	addGroup(root, "Teach a class:", newGrade(), newAutograder(), newStarter())
 	addGroup(root, "Test the store in the simulator:", newChaos(), newReplay(), newShrink(), newHash())
-	addDeprecated(root)
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		return fmt.Errorf("%w; %s", err, cmp.Or(commands.FormatAdvice(c, err), "see "+c.CommandPath()+" --help"))
 	})

@@ -269,9 +269,6 @@ does not find its bug, or if a patch does not apply.`,
 		if err != nil {
 			return err
 		}
-		if formatOf(c) == "json" {
-			return printZooResults(c.OutOrStdout(), results)
-		}
 		fmt.Fprint(c.OutOrStdout(), bugs.Table(results))
 		caught := 0
 		for _, r := range results {

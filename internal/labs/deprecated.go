@@ -1,8 +1,6 @@
 package labs
 
 import (
-	"context"
-	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -12,7 +10,6 @@ import (
 	"strings"
 
 	"raftkv/internal/bugs"
-	"raftkv/internal/labs/judge"
 )
 
 // outcomes holds, for parts 4 and 5, the source of a function that solutions for release 88035eb lack
@@ -72,43 +69,4 @@ func declaresOutcome(files bugs.Files) bool {
 		}
 	}
 	return false
-}
-
-// Verify implements `raftlab skeleton --verify`. It checks that each function that the student must write
-// contains only a panic in the skeleton, that the skeleton compiles and gets no points, and that the
-// solution gets all points.
-func (l Lab) Verify(ctx context.Context) error {
-	dir, err := os.MkdirTemp("", "raftlab-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	if err := l.Skeleton(dir, nil); err != nil {
-		return err
-	}
-	files, err := l.Read(dir)
-	if err != nil {
-		return err
-	}
-	for name, body := range l.Written(files) {
-		if !strings.HasPrefix(body, "{\n\tpanic(") || strings.Count(body, "\n") != 2 {
-			return fmt.Errorf("the skeleton has a part of the solution in %s", name)
-		}
-	}
-	for _, code := range []struct {
-		name, dir string
-		points    int
-	}{{"skeleton", dir, 0}, {"solution", l.root, l.Points()}} {
-		err := l.WithProgram(ctx, code.dir, func(binary string) error {
-			v, err := l.Judge(ctx, binary, judge.Options{})
-			if err == nil && v.Points != code.points {
-				return fmt.Errorf("it gets %d points, not %d", v.Points, code.points)
-			}
-			return err
-		})
-		if err != nil {
-			return fmt.Errorf("the %s: %w", code.name, err)
-		}
-	}
-	return nil
 }
