@@ -10,11 +10,6 @@ import (
 
 // You can skip this file. It keeps programs working that were written for an earlier release.
 
-// Hurry is the former name of StopNow.
-//
-// Deprecated: use [Node.StopNow].
-func (n *Node) Hurry() { n.StopNow() }
-
 // This metric is deprecated in favour of raftkv_session_places.
 var gaugeIdempotencyKeys = gauge("raftkv_idempotency_keys",
 	`Idempotency-Keys that are remembered. Deprecated: use raftkv_session_places{kind="key"}.`)

@@ -32,10 +32,3 @@ func TestConfigurationChangedNamesTheLeader(t *testing.T) {
 		require.Contains(t, answer, `"Leader":1,"LeaderHTTP":"one:80"`)
 	})
 }
-
-func TestHurryEndsTheWaitOfStop(t *testing.T) {
-	t.Parallel()
-	l := newLone(t, defaultTimeouts)
-	l.nodes[1].Hurry()
-	require.Error(t, l.nodes[1].stopCtx.Err())
-}
