@@ -272,7 +272,7 @@ var (
 		gaugeForgetful, gaugeLogBytes, gaugeSnapshotBytes, gaugeFreeBytes,
 		gaugeSessions, gaugeSessionPlaces, gaugeResultBytes, gaugeKeys, gaugeWaiters, gaugeWaitingReads, gaugeBusy, gaugeHeard, gaugePeers, gaugePeersConnected,
 		gaugeExpiring, gaugeFormat, gaugeStateBytes, gaugeStateLimit, gaugePlacesLimit,
-		gaugeWatches, gaugeIdempotencyKeys, gaugeCertificate, counterRejected,
+		gaugeWatches, gaugeCertificate, counterRejected,
 	}
 
 	roles = []raft.CMState{raft.Follower, raft.PreCandidate, raft.Candidate, raft.Leader}
@@ -342,7 +342,7 @@ func (c state) Collect(out chan<- prometheus.Metric) {
 	waiting, reads := s.replica.Waiting()
 	expiring, format, stateBytes := state.Deadlines(), state.Format(), state.Bytes()
 	settings, _ := state.Settings()
-	watches, idempotencyKeys := s.watches.Len(), table.Usage(once.Key).Sessions
+	watches := s.watches.Len()
 	s.mu.Unlock()
 	put(gaugeApplied, float64(applied))
 	put(gaugeKeys, float64(keys))
@@ -359,7 +359,6 @@ func (c state) Collect(out chan<- prometheus.Metric) {
 	put(gaugeStateLimit, float64(s.config.MemoryBytes))
 	put(gaugePlacesLimit, float64(settings.Places))
 	put(gaugeWatches, float64(watches))
-	put(gaugeIdempotencyKeys, float64(idempotencyKeys))
 }
 
 // lastContact returns when a server last heard from the leader, or as the leader from a majority.

@@ -32,13 +32,12 @@ const (
 
 // clientFlags are the flags of the commands that ask a cluster.
 type clientFlags struct {
-	endpoints   string
-	timeout     time.Duration
-	format      string
-	session     string
-	certs       certFlags
-	keepPending bool   // see deprecated.go
-	holder      string // of the certificate; "" means certs.Client
+	endpoints string
+	timeout   time.Duration
+	format    string
+	session   string
+	certs     certFlags
+	holder    string // of the certificate; "" means certs.Client
 
 	extra []kvclient.Option // options that only this command gives to its client
 

@@ -23,7 +23,6 @@ func sessionCommand() *cobra.Command {
 	isGroup(cmd)
 	cmd.AddCommand(sessionShowCommand(), sessionResumeCommand(),
 		sessionListCommand(), sessionCloseCommand(), sessionLimitsCommand())
-	addDeprecatedSessionCommands(cmd)
 	return cmd
 }
 

@@ -78,9 +78,6 @@ func (f *clientFlags) writeProtected(ctx context.Context, stderr io.Writer, clie
 	}
 	s := file.sections[cluster]
 	if s != nil && s.Pending != nil {
-		if f.keepPending {
-			return kvclient.WriteResult{}, refuseWhilePending(s)
-		}
 		// Do not send the earlier write again, because it could undo a newer one. When its session
 		// is closed, the cluster refuses every late copy of it.
 		if err := client.CloseSession(ctx, s.ClientID); err != nil {

@@ -12,23 +12,6 @@ import (
 	"raftkv/kvclient"
 )
 
-func TestScriptsFor88035eb(t *testing.T) {
-	t.Parallel()
-	s := newShell(t, startNode(t).HTTPAddr())
-	s.expect(step{args: "put a 1", stdout: "OK\n"})
-	s.leavePending(s.path(sessionName))
-	s.expect(
-		step{args: "put b 2 --keep-pending", code: 5, stderr: "nothing was sent"},
-		step{args: "session drop other", code: 1},
-		step{args: "session drop", stdout: `dropped append "k", request 2 of ` + string(s.section().ClientID) + "; whether it was applied stays unknown\n"},
-		step{args: "put b 2 --keep-pending", stdout: "OK\n"},
-		step{args: "scan  --limit 1 --exit-zero", stdout: "a\t1\n", stderr: "--after a "},
-	)
-	for _, args := range []string{"session --help", "put --help", "scan --help"} {
-		require.NotRegexp(t, "drop|keep-pending|exit-zero", s.run(strings.Fields(args)...).stdout)
-	}
-}
-
 // leavePending adds a pending write to a session file, as if a command had died just before sending it.
 func (s *shell) leavePending(path string) {
 	s.t.Helper()
