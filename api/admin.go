@@ -29,9 +29,9 @@ type StatusResponse struct {
 	Sessions   int        // known to the store, without Idempotency-Keys
 	Keys       int        // in the store
 	Duplicates Duplicates `json:",omitzero"` // "" before the first leader has written it
-	Format     int        `json:",omitzero"` // of the store: FormatFirst or FormatTxn; 0 from an older program
+	Format     int        `json:",omitzero"` // of the store: FormatFirst or FormatTxn
 
-	Limits Limits `json:",omitzero"` // of the answering server; zero from an older program
+	Limits Limits `json:",omitzero"` // of the answering server
 
 	LogBytes      uint64 // on the disk
 	SnapshotBytes uint64
@@ -82,11 +82,11 @@ type Member struct {
 	Connected bool `json:",omitzero"`
 
 	// Silent says that the server has not responded to the leader for two election timeouts.
-	// Only the leader knows it; it is false otherwise, and from a release before 0.5.
+	// Only the leader knows it; it is false otherwise.
 	Silent bool `json:",omitzero"`
 
 	// Snapshot is the snapshot that the server needs before it can take entries. Only the
-	// leader knows it; it is zero otherwise, and from an older program.
+	// leader knows it; it is zero otherwise.
 	Snapshot SnapshotProgress `json:",omitzero"`
 }
 
@@ -125,7 +125,7 @@ type MembersRequest struct {
 
 	// RequireLiveMajority makes the leader answer ConditionFailed unless a majority of the new voters
 	// has responded recently. Without it, a change can stop the cluster until the missing voters are
-	// back. Release 0.5 and older answer BadRequest to this field, and change nothing.
+	// back.
 	RequireLiveMajority bool `json:",omitzero"`
 }
 

@@ -61,8 +61,6 @@ func TestRepetitionThatIsNotSent(t *testing.T) {
 func TestDamagedRequestSaysNothingAboutEarlierCalls(t *testing.T) {
 	for _, refusal := range []api.ErrorResponse{
 		{Damaged: true, Error: "any text"},
-		{Error: "the body was cut off, or it came too slowly"}, // of an older server
-		{Error: "the server cannot read the request, or it came too slowly"},
 	} {
 		refusal.RespStatus, refusal.Outcome = api.StatusBadRequest, api.OutcomeNotApplied
 		c, _ := serve(t, func(w http.ResponseWriter, _ *http.Request) { writeAnswer(w, &refusal) })

@@ -2,7 +2,6 @@ package kvclient
 
 import (
 	"fmt"
-	"regexp"
 
 	"raftkv/api"
 	"raftkv/kvclient/retry"
@@ -82,16 +81,11 @@ func coversEarlierCalls(answer api.Response) bool {
 	case api.StatusRequestMismatch, api.StatusDiskFull:
 		return true // the leader has asked the session table
 	case api.StatusBadRequest, api.StatusTooLarge:
-		return !head.Damaged && !olderDamaged.MatchString(head.Error) // each copy with this content gets the answer
+		return !head.Damaged // each copy with this content gets the answer
 	default:
 		return false
 	}
 }
-
-// olderDamaged matches the texts with which servers before release 0.6 refuse a damaged request. They
-// do not send the field Damaged.
-var olderDamaged = regexp.MustCompile(`^(the body was cut off|the server cannot read the request|` +
-	`the headers do not say clearly|this server is not known as|a web page of)`)
 
 // earlierCall explains why a write is unknown although no attempt of this call was applied.
 func earlierCall(err error) error {

@@ -65,7 +65,6 @@ func TestFollowerOfAnOlderLeader(t *testing.T) {
 		s, r := serve(t)
 		s.follow(r, 2, 2)
 		r.call = func(payload []byte) ([]byte, error) {
-			require.NotContains(t, string(payload), keyedPrefix, "it would take the long key")
 			if strings.HasPrefix(string(payload), readIndexPath) {
 				return []byte("OK\n2"), nil
 			}
@@ -74,22 +73,6 @@ func TestFollowerOfAnOlderLeader(t *testing.T) {
 		for _, path := range []string{api.PathTxn, api.PathAdminUpgrade} {
 			require.Contains(t, requireStatus(t, s, api.StatusNotUpgraded, path, `{}`), "server 2, the leader, is running an older version")
 		}
-		require.Contains(t, postKeyed(s, api.PathDelete, longKey, `{"Key":"x"}`).Body.String(), "NotUpgraded")
-	})
-}
-
-// An older follower does not know the status NotUpgraded, and would tell its client "unknown". So the
-// leader sends it ConditionFailed as the status line, and NotUpgraded in the body.
-func TestOlderFollowerPassesOnNotUpgraded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		leader, _ := newInstant(t, nil)
-		const put = `{"Key":"x","Value":"1","TTLMillis":100}`
-		reply := leader.HandleForwarded(t.Context(), 2, []byte("/put r\n"+put))
-		require.Regexp(t, `^ConditionFailed\n{"RespStatus":"NotUpgraded"`, string(reply))
-
-		s, _ := followerOf(t, leader)
-		requireStatus(t, s, api.StatusNotUpgraded, api.PathPut, put)
-		require.Contains(t, scrape(t, s), `{path="/put",status="NotUpgraded"} 1`)
 	})
 }
 

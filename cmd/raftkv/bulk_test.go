@@ -124,13 +124,6 @@ func TestImportIntoAStoreThatFillsUp(t *testing.T) {
 	s.expect(step{args: "export", stdout: input})
 }
 
-func TestOlderServerLacksNewReads(t *testing.T) {
-	t.Parallel()
-	g := newGate(t, startNode(t).HTTPAddr())
-	g.set(answerAt(t, api.PathScan, api.StatusBadRequest, `"Outcome":"not_applied","Error":"unknown field \"KeysOnly\""`))
-	newShell(t, g.URL).expect(step{args: "delete --prefix a", code: 1, stderr: "older than release 0.4"})
-}
-
 func TestRecordsAsProgramsSaveThem(t *testing.T) {
 	t.Parallel()
 	read := func(text string) ([]records.Put, error) {

@@ -55,7 +55,7 @@ func TestManyEntriesHaveNoLimit(t *testing.T) {
 		require.Less(t, longest, 100)
 	}
 	require.NoError(t, checkLength(6*(defaultLimits.KeyBytes+defaultLimits.ValueBytes)+1000, defaultLimits), "every byte is escaped")
-	require.NoError(t, checkLength(200<<20, unreportedLimits))
+	require.NoError(t, checkLength(200<<20, api.Limits{KeyBytes: 1 << 30, ValueBytes: 1 << 30, BodyBytes: 1 << 30}))
 }
 
 func TestHugeFileIsNotTakenForASmallOne(t *testing.T) {

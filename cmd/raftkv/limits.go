@@ -17,10 +17,6 @@ import (
 // servers for their limits before it refuses the write.
 var defaultLimits = api.Limits{}.WithDefaults()
 
-// unreportedLimits are used for an older server that does not report its limits. They are so high that the
-// write is sent, and the server decides.
-var unreportedLimits = api.Limits{KeyBytes: 1 << 30, ValueBytes: 1 << 30, BodyBytes: 1 << 30}
-
 // withinLimits calls the function check with the default limits. If that function reports that something
 // is too large, withinLimits calls it again with the limits of the servers.
 func (f *clientFlags) withinLimits(cmd *cobra.Command, check func(api.Limits) error) error {
@@ -56,9 +52,6 @@ func (f *clientFlags) askForLimits(cmd *cobra.Command) error {
 	}
 	for _, v := range views {
 		reported := v.Status.Limits
-		if reported == (api.Limits{}) {
-			reported = unreportedLimits
-		}
 		f.limits = api.Limits{
 			KeyBytes:   max(f.limits.KeyBytes, reported.KeyBytes),
 			ValueBytes: max(f.limits.ValueBytes, reported.ValueBytes),

@@ -26,7 +26,6 @@ func TestLimitsAreThoseOfTheServers(t *testing.T) {
 	}{
 		"default": {"$0", api.ExitRefused},
 		"higher":  {`"Limits":{"KeyBytes":2000,"ValueBytes":9000000,"BodyBytes":9000000},`, api.ExitOK},
-		"untold":  {"", api.ExitOK},
 	} {
 		g := newGate(t, startNode(t).HTTPAddr())
 		var writes atomic.Int64
@@ -55,9 +54,7 @@ func TestLimitsAreThoseOfTheServers(t *testing.T) {
 			writes.Store(0)
 			s.expect(step{args: "delete k" + longKey, code: api.ExitRefused, stderr: "the limit is 2000"})
 		}
-		if name != "untold" {
-			require.Zero(t, writes.Load(), name)
-		}
+		require.Zero(t, writes.Load(), name)
 	}
 }
 

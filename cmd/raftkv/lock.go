@@ -127,7 +127,6 @@ func (f *clientFlags) takeLock(ctx context.Context, stderr io.Writer, client *kv
 	}
 	if held.KeyFound {
 		var note string
-		// Servers before release 0.4 refuse this read; then the warning says nothing about the TTL.
 		if now, err := client.Get(readCtx, o.key, kvclient.WithTTL()); err == nil && now.KeyFound && now.TTL == 0 {
 			note = "; the key has no TTL, so it never expires, and the lock is released only when a client deletes the key"
 		}

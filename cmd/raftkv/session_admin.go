@@ -184,9 +184,6 @@ func readLimits(ctx context.Context, client *kvclient.KVClient) (*api.LimitsResp
 func (f *clientFlags) printLimits(out io.Writer, r *api.LimitsResponse) error {
 	retention := (time.Duration(min(r.RetentionMillis, api.MaxRetentionMillis)) * time.Millisecond).String()
 	stays := "an unused session stays for " + retention
-	if r.RetentionMillis == 0 {
-		retention, stays = "-", "a server of release 0.2 does not tell how long an unused session stays"
-	}
 	switch f.format {
 	case formatJSON:
 		return printJSON(out, struct {

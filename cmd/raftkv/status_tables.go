@@ -29,7 +29,7 @@ func clusterTable(views []nodeView) [][]any {
 			committed - min(s.Applied, committed), // entries behind the highest known commit index
 			fmt.Sprintf("%d-%d", s.FirstIndex, s.LastIndex), s.SnapshotIndex,
 			fmt.Sprintf("%s+%s", bytesText(s.LogBytes), bytesText(s.SnapshotBytes)),
-			s.Keys, s.Sessions, s.Configuration.Index, max(s.Format, api.FormatFirst),
+			s.Keys, s.Sessions, s.Configuration.Index, s.Format,
 		})
 	}
 	return rows

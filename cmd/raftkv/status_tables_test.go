@@ -11,7 +11,7 @@ import (
 
 // sees returns the answer of one of three servers.
 func sees(id uint64, role string, term, leader, commit uint64, connected ...uint64) nodeView {
-	s := &api.StatusResponse{Cluster: "c", ID: id, Role: role, Term: term, Leader: leader, Commit: commit, Applied: commit, FirstIndex: 1, LastIndex: commit + 1, LogBytes: 16 << 20, SnapshotBytes: 1536, Keys: 12, Sessions: 3}
+	s := &api.StatusResponse{Cluster: "c", ID: id, Role: role, Term: term, Leader: leader, Commit: commit, Applied: commit, FirstIndex: 1, LastIndex: commit + 1, LogBytes: 16 << 20, SnapshotBytes: 1536, Keys: 12, Sessions: 3, Format: api.FormatFirst}
 	s.Configuration = api.Configuration{Voters: []uint64{1, 2, 3}}
 	for other := range uint64(3) {
 		m := api.Member{ID: other + 1, Role: api.RoleVoter}

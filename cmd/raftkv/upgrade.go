@@ -23,14 +23,10 @@ cannot read the data. A new cluster needs no upgrade. Repeating the command does
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a := repeatable("this command did not upgrade the cluster", "whether the cluster was upgraded")
 			a.refusal = func(status *kvclient.StatusError) *failure {
-				switch status.Status {
-				case api.StatusNotUpgraded:
-					return refused("%s: %s", a.failed, status.Message)
-				case api.StatusNotFound:
-					return refused("%s: a server is running an older version of raftkv; install the new version on all servers first", a.failed)
-				default:
+				if status.Status != api.StatusNotUpgraded {
 					return nil
 				}
+				return refused("%s: %s", a.failed, status.Message)
 			}
 			return call(&f, cmd, a, func(ctx context.Context, client *kvclient.KVClient) (int, error) {
 				return client.Upgrade(ctx)

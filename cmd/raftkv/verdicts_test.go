@@ -71,13 +71,3 @@ func TestCheckThatCannotReadReportsNoLoss(t *testing.T) {
 	g.set(answerAt(t, api.PathGet, api.StatusOK, `"Outcome":"applied","KeyFound":false,"Value":""`))
 	require.Contains(t, s.run("bench", "--check", "--calls", "2", "--clients", "1").stderr, "do not match the acknowledged writes")
 }
-
-func TestLimitsOfAServerThatTellsNoRetention(t *testing.T) {
-	t.Parallel()
-	g := newGate(t, startNode(t).HTTPAddr())
-	g.set(answerAt(t, api.PathAdminSessions, api.StatusOK, `"Outcome":"applied","Places":7`))
-	newShell(t, g.URL).expect(
-		step{args: "session limits", stdout: "7 places for each kind of client; a server of release 0.2 does not tell how long an unused session stays\n"},
-		step{args: "session limits -w json", stdout: `{"Places":7}` + "\n"},
-	)
-}

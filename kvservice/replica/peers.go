@@ -14,9 +14,7 @@ import (
 
 // Raft's replies tell a leader which followers are alive (loop.View.Silent). Two decisions need more
 // information: the length of a lease depends on the election timeouts of the voters, and a write needs
-// free disk space on a majority. So the leader polls each voter for a report with both values. A voter
-// that runs an older release cannot report. The leader then assumes that this voter has the leader's
-// own election timeout, and enough disk space.
+// free disk space on a majority. So the leader polls each voter for a report with both values.
 //
 // All times in this file are read from the clock that comes with the loop.View.
 
@@ -83,7 +81,7 @@ func (r *Replica) PollPeers(view *loop.View, now time.Duration, ask func(id raft
 		r.peers = peers{}
 		return
 	}
-	term, ownTimeout := view.Status.Term, view.ElectionTimeout
+	term := view.Status.Term
 	before := r.peers
 	r.peers = peers{term: term, byID: map[raft.ServerID]*peer{}}
 	for _, id := range view.Configuration.Members() {
@@ -99,7 +97,7 @@ func (r *Replica) PollPeers(view *loop.View, now time.Duration, ask func(id raft
 			p.asking = true
 			ask(id, func(status api.Status, body []byte) {
 				p.asking = false
-				if answer, ok := parseReport(status, body, term, ownTimeout); ok {
+				if answer, ok := parseReport(status, body, term); ok {
 					answer.askedAt = now
 					p.report = answer
 				}
@@ -115,10 +113,7 @@ func (r *Replica) PollPeers(view *loop.View, now time.Duration, ask func(id raft
 // parseReport decodes a voter's answer to the leader of the given term. ok is false for an answer from
 // another term: that voter may have helped to elect another leader, and then restarted with a longer
 // timeout, which would make the lease too long.
-func parseReport(status api.Status, body []byte, term raft.Term, ownTimeout time.Duration) (r report, ok bool) {
-	if status == api.StatusNotFound { // an older release, which cannot report
-		return report{electionTimeout: ownTimeout}, true
-	}
+func parseReport(status api.Status, body []byte, term raft.Term) (r report, ok bool) {
 	var voterTerm raft.Term
 	_, err := fmt.Sscanf(string(body), reportFormat, &voterTerm, &r.electionTimeout, &r.diskKnown, &r.diskBytes)
 	return r, status == api.StatusOK && err == nil && voterTerm == term && r.electionTimeout > 0

@@ -19,7 +19,7 @@ type voter struct {
 	room    Room
 	ahead   raft.Term // how much higher its term is than the leader's
 
-	older  bool // it runs an older release, which cannot report
+	noView bool // its engine has no View, so it cannot report
 	mute   bool // it answers Raft, but its reports are lost
 	silent bool // it answers nothing
 }
@@ -48,7 +48,7 @@ func (r *ticking) poll(c raft.Configuration, others voters) *loop.View {
 			switch {
 			case v.silent || v.mute:
 				done("", nil)
-			case v.older:
+			case v.noView:
 				done(api.StatusNotFound, []byte("there is no path report"))
 			default:
 				done(api.StatusOK, append(Report(&theirs, v.room), " a field of a later release"...))
@@ -72,7 +72,7 @@ func TestLeaderRefusesBeforeAMajorityRunsOutOfDiskSpace(t *testing.T) {
 	}{
 		"one full follower":            {three, voters{2: full}, false},
 		"two full followers":           {three, voters{2: full, 3: full}, true},
-		"one full, one older":          {three, voters{2: full, 3: {older: true}}, false},
+		"one full, one without View":   {three, voters{2: full, 3: {noView: true}}, false},
 		"one full, one without report": {three, voters{2: full, 3: {mute: true}}, false},
 		"one full, one stopped":        {three, voters{2: full, 3: {silent: true}}, true},
 		"one stopped":                  {three, voters{3: {silent: true}}, false},
@@ -128,7 +128,7 @@ func TestLeaseCountsWithTheShortestTimeout(t *testing.T) {
 		"in the old half":   {joint, voters{3: {timeout: time.Second}}, short},
 		"in the new half":   {joint, voters{5: {timeout: time.Second}}, short},
 		"of a learner":      {raft.Configuration{Voters: three.Voters, Learners: []raft.ServerID{4}}, voters{4: {timeout: time.Second}}, own},
-		"an older release":  {three, voters{3: {older: true}}, own},
+		"cannot report":     {three, voters{3: {noView: true}}, 0},
 		"no report":         {three, voters{3: {mute: true}}, 0},
 		"never heard":       {three, voters{3: {silent: true}}, 0},
 		"a higher term":     {three, voters{3: {ahead: 1}}, 0},

@@ -8,7 +8,7 @@ import (
 	"raftkv/api"
 )
 
-// Responds reports whether the leader considers a follower alive. A leader that runs an older release, or
+// Responds reports whether the leader considers a follower alive. A leader that runs
 // another Raft implementation (see engines/), never sets m.Silent; then only the connection counts.
 func Responds(m api.Member) bool { return m.Connected && !m.Silent }
 
