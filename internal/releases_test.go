@@ -32,19 +32,18 @@ func TestEveryReleaseIsGuarded(t *testing.T) {
 	reportMissing := func(release changelog.Release, what string) {
 		t.Errorf("release %s lacks %s; run: make guard COMMIT=%s", release.Number, what, release.Commit)
 	}
-	for _, pattern := range []string{"olddata/testdata/data-*.tar.gz", "labs/testdata/solved-*.zip"} {
-		unlisted, err := fs.Glob(os.DirFS("."), pattern)
-		require.NoError(t, err)
-		for _, release := range releases {
-			fixture := strings.Replace(pattern, "*", release.Commit, 1)
-			if i := slices.Index(unlisted, fixture); i >= 0 {
-				unlisted = slices.Delete(unlisted, i, i+1)
-			} else {
-				reportMissing(release, "internal/"+fixture)
-			}
+	unlisted, err := fs.Glob(os.DirFS("."), "olddata/testdata/data-*.tar.gz")
+	require.NoError(t, err)
+	for _, release := range releases {
+		fixture := "olddata/testdata/data-" + release.Commit + ".tar.gz"
+		if i := slices.Index(unlisted, fixture); i >= 0 {
+			unlisted = slices.Delete(unlisted, i, i+1)
+		} else {
+			reportMissing(release, "internal/"+fixture)
 		}
-		assert.Empty(t, unlisted, "no test opens these fixtures, because the table in CHANGELOG.md lacks their commits")
 	}
+	assert.Empty(t, unlisted, "no test opens these fixtures, because the table in CHANGELOG.md lacks their commits")
+	assert.FileExists(t, "labs/testdata/solved-"+releases[0].Commit+".zip")
 	handedOut := read(t, "labs/released.txt")
 	for _, release := range releases {
 		if !strings.Contains(handedOut, "# "+release.Commit) {

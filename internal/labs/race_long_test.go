@@ -85,13 +85,3 @@ func TestRaceTestsPassOnCarriedCode(t *testing.T) {
 		require.NoError(t, err, "%s: %s", part, printed)
 	}
 }
-
-// An older release's folder has no race test. The advice tells the student to copy it.
-func TestRaceTestPassesInAnOlderFolder(t *testing.T) {
-	l, dir := load(t, "part6"), unpack(t, "testdata/carried-ff9f6f1.zip")
-	name := path.Join(l.Dir, raceTest)
-	require.NoFileExists(t, filepath.Join(dir, name))
-	require.NoError(t, module{name: []byte(readFile(t, l.root, name))}.write(dir))
-	printed, err := runRaceTest(t, l, dir)
-	require.NoError(t, err, printed)
-}

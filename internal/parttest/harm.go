@@ -24,13 +24,10 @@ func NewHarm(rule, did, want string) Harm {
 
 // Of returns the failure of the server that has panicked with h.
 func (h Harm) Of(server string) Verdict {
-	v := Verdict{Harm: true, Unfinished: true}
-	if parts := strings.Split(string(h), harmSeparator); len(parts) == 3 {
-		v.Rule, v.Got, v.Want = parts[0], server+" "+parts[1], parts[2]
-		v.Problem = v.Lines()
-	} else { // a program built from the sources of release 0.12 or older uses the form "rule: did"
-		v.Problem = strings.Replace(string(h), ": ", ": "+server+" ", 1)
-	}
+	rule, rest, _ := strings.Cut(string(h), harmSeparator)
+	did, want, _ := strings.Cut(rest, harmSeparator)
+	v := Verdict{Harm: true, Unfinished: true, Rule: rule, Got: server + " " + did, Want: want}
+	v.Problem = v.Lines()
 	return v
 }
 

@@ -12,7 +12,3 @@ func TestHarmKeepsItsPartsApart(t *testing.T) {
 		Problem: "Durability: save first\n\tgot:  server 2 replies\n\twant: it waits",
 	}, NewHarm("Durability: save first", "replies", "it waits").Of("server 2"))
 }
-
-func TestHarmFromAnOlderReleaseIsStillHarm(t *testing.T) {
-	require.Equal(t, Verdict{Harm: true, Unfinished: true, Problem: "Durability: server 2 replies"}, Harm("Durability: replies").Of("server 2"))
-}

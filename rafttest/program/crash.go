@@ -89,7 +89,7 @@ func repeatedPlace(stack string) string {
 }
 
 // failure matches what Go prints if an adapter has panicked with a [rafttest.Failure] or a [parttest.Harm].
-var failure = parttest.Pattern(`^(rafttest\.Failure|parttest\.Harm|parttest\.Changed)\("(.*)"\)`)
+var failure = parttest.Pattern(`^(rafttest\.Failure|parttest\.Harm)\("(.*)"\)`)
 
 // place returns where a stack that Go prints leaves the runtime, and on request the two callers.
 // An index that is out of range, for example, often comes from a caller. In a lab, place skips

@@ -20,15 +20,12 @@ import (
 func TestOlderSolutionBesideTheWork(t *testing.T) {
 	releases, err := filepath.Glob("../testdata/solved-*.zip")
 	require.NoError(t, err)
+	require.NotEmpty(t, releases)
 	for _, part := range labs.Parts() {
-		tk, tried := takerOf(t, part), 0
+		tk := takerOf(t, part)
 		mine := signed(tk, "mine")
 		for _, release := range releases {
 			ours := solutionIn(t, release, tk.lab)
-			if len(ours) == 0 { // the first releases had only five labs
-				continue
-			}
-			tried++
 			w, err := takeOnly(t, tk, mine.in("ada/work/").and(ours.in("ada/"+tk.lab.Dir+"/")))
 			require.NoError(t, err, "%s of %s", part, release)
 			require.Regexp(t, "^the files in work", w.remarks[0], "%s of %s", part, release)
@@ -37,7 +34,6 @@ func TestOlderSolutionBesideTheWork(t *testing.T) {
 				require.Regexp(t, "a guess: part.* has our solution from an earlier release", w.remarks, "%s of %s", part, release)
 			}
 		}
-		require.Positive(t, tried, part)
 	}
 }
 

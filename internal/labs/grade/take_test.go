@@ -130,7 +130,7 @@ func TestUntouchedFilesOfAReleaseGetNoRemark(t *testing.T) {
 	tk := takerOf(t, "part1")
 	dir := t.TempDir()
 	mine := handInFiles(t, tk.lab, dir, tk.lab.Dir, nil)
-	released, err := zip.OpenReader("../testdata/solved-88035eb.zip")
+	released, err := zip.OpenReader("../testdata/solved-fac8617.zip")
 	require.NoError(t, err)
 	defer released.Close()
 	text, err := fs.ReadFile(released, "part3-persistence/election.go")
