@@ -183,7 +183,7 @@ func TestChaptersOfFailuresExist(t *testing.T) {
 		name, anchor, _ := strings.Cut(link, "#")
 		text, err := os.ReadFile(filepath.Join("..", "..", name))
 		require.NoError(t, err)
-		require.True(t, regexp.MustCompile(`(?im)^#+ `+strings.ReplaceAll(anchor, "-", ":?[ -]")+`$|^<a id="`+anchor+`">`).Match(text), link)
+		require.True(t, regexp.MustCompile(`(?im)^#+ `+strings.ReplaceAll(anchor, "-", ":?[ -]")+`$`).Match(text), link)
 	}
 }
 

@@ -38,14 +38,6 @@ var layout = template.Must(template.ParseFS(assets, "files/page.html", "files/fr
 // Policy is a Content-Security-Policy that lets a page load only what comes from its own server.
 const Policy = "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; img-src 'self' data:; base-uri 'none'; form-action 'none'"
 
-// formerAddresses maps the old address of a renamed page to its current address. The site serves the
-// page at both, so links from other sites, including links to a section, keep working. Both addresses
-// must be in the same folder, because the links in a page are relative.
-var formerAddresses = map[string]string{
-	"docs/chapters/09-membership.html": "docs/chapters/10-membership.html",
-	"docs/chapters/10-reads.html":      "docs/chapters/09-reads.html",
-}
-
 // Options are the inputs of a book other than the files of the repository. Each field can be empty.
 type Options struct {
 	Runs       map[string]string // for each picture of a recorded cluster run, by its path: the link that opens the run in the player
@@ -98,11 +90,6 @@ func New(repository fs.FS, options Options) (*Book, error) {
 	for _, d := range b.documents {
 		if _, copied := b.Files[d.Address]; !copied {
 			b.Files[d.Address] = b.page(d, groups)
-		}
-	}
-	for former, address := range formerAddresses {
-		if page, found := b.Files[address]; found {
-			b.Files[former] = page
 		}
 	}
 	if len(options.Notices) > 0 {

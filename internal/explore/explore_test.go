@@ -175,21 +175,3 @@ func TestLessonsNameTheirPart(t *testing.T) {
 		}
 	}
 }
-
-// releasedWays are the links that solved the lessons on the store in release 0.6, except the one with a bug.
-var releasedWays = map[int]string{
-	1: "seed=5&do=18:timeout+3", 2: "seed=5&do=1:timeout+2;2:timeout+3", 3: "seed=5&do=18:crash+3;19:A+append+x+bar",
-	4: "seed=5&do=18:crash+2;19:crash+3;20:A+put+x+1", 5: "seed=5&do=18:isolate+1;19:A+append+x+bar;60:heal",
-	6: "seed=5&do=18:isolate+3;19:A+append+x+bar;26:heal;27:timeout+3", 7: "seed=5&do=18:A+append+x+bar;25:message+lose+40",
-	9: "seed=5&do=18:isolate+1", 10: "seed=1&servers=5&do=60:crash+4;61:crash+2;62:A+append+x+bar",
-	11: "seed=5&do=1:timeout+3;3:crash+2;4:restart+2",
-}
-
-// TestBrowserReleasedLessonLinks in package viewer shows that the page gives these links to the store.
-func TestReleasedLinksStillSolveTheirLessons(t *testing.T) {
-	for number, way := range releasedWays {
-		run := Follow("part=store&lesson=" + strconv.Itoa(number) + "&" + way)
-		require.NotZero(t, run.Solved, way)
-		require.Empty(t, run.Remarks, way)
-	}
-}

@@ -17,10 +17,6 @@ type Lesson struct {
 	Done        string // what the visitor has seen, when the task is done
 	Begin       string // the link with which it begins
 
-	// WasStore is true if release 0.6 ran the lesson on the store. The links of that release name no part, so
-	// the page runs the store for a link to such a lesson that has do or at, but no part.
-	WasStore bool
-
 	// Both look at a run up to a moment. missed says what has gone another way than the task needs;
 	// "" if nothing has.
 	solved func(run []page.Frame) bool
@@ -143,7 +139,7 @@ var (
 
 // Lessons are all lessons, in the order in which the page offers them: a problem comes before its repair.
 var Lessons = append([]Lesson{{
-	Number: 1, Title: "Elect a new leader", Begin: "part=part1&" + firstLeader, WasStore: true,
+	Number: 1, Title: "Elect a new leader", Begin: "part=part1&" + firstLeader,
 	Task:  "Server 1 is the leader. Make another server the leader without crashing anything or cutting any connections.",
 	Hint:  "A server asks for votes when its election timeout expires. You can make it time out early from its ••• menu.",
 	Steps: []Step{choose(3, "Time out"), untilDone},
@@ -157,7 +153,7 @@ var Lessons = append([]Lesson{{
 	},
 	Way: "part=part1&seed=5&do=18:timeout+3", Wrong: "part=part1&seed=5&do=18:crash+1",
 }, {
-	Number: 2, Title: "A split vote", Begin: "part=part1&" + firstCandidate, WasStore: true,
+	Number: 2, Title: "A split vote", Begin: "part=part1&" + firstCandidate,
 	Task:  "Server 1 has just asked for votes. Arrange for each server to get exactly one vote, so that nobody wins.",
 	Hint:  "Each server has one vote per term, and a candidate always votes for itself.",
 	Steps: []Step{choose(2, "Time out"), choose(3, "Time out"), untilDone},
@@ -172,7 +168,7 @@ var Lessons = append([]Lesson{{
 	},
 	Way: "part=part1&seed=5&do=1:timeout+2;2:timeout+3", Wrong: "part=part1&seed=5&do=1:timeout+2",
 }, {
-	Number: 3, Title: "Two out of three", Begin: "part=part2&" + firstLeader, WasStore: true,
+	Number: 3, Title: "Two out of three", Begin: "part=part2&" + firstLeader,
 	Task:  "Crash a server, then send a command and get it committed.",
 	Hint:  "Two out of three is a majority. If you crash the leader, wait for a new one before sending the command.",
 	Steps: []Step{press(3, "Crash"), pressSend, untilDone},
@@ -197,7 +193,7 @@ var Lessons = append([]Lesson{{
 	},
 	Way: "part=part2&seed=5&do=18:crash+3;19:submit+x=bar", Wrong: "part=part2&seed=5&do=18:submit+x=bar;40:crash+3",
 }, {
-	Number: 4, Title: "One out of three", Begin: "part=part4&" + firstLeader, WasStore: true,
+	Number: 4, Title: "One out of three", Begin: "part=part4&" + firstLeader,
 	Task:  "Crash two servers, then have a client send a request. What does the client hear within a second?",
 	Hint:  "Send the request after both crashes, then let time pass.",
 	Steps: []Step{press(2, "Crash"), press(3, "Crash"), pressSend, untilDone},
@@ -211,7 +207,7 @@ var Lessons = append([]Lesson{{
 	},
 	Way: "part=part4&seed=5&do=18:crash+2;19:crash+3;20:A+put+x+1", Wrong: "part=part4&seed=5&do=18:crash+2;19:A+put+x+1",
 }, {
-	Number: 5, Title: "Written but not committed", Begin: "part=part2&" + firstLeader, WasStore: true,
+	Number: 5, Title: "Written but not committed", Begin: "part=part2&" + firstLeader,
 	Task: "Make an entry disappear from a log.",
 	Hint: "An isolated leader still appends the commands it receives, but cannot commit them.",
 	Steps: []Step{
@@ -237,7 +233,7 @@ var Lessons = append([]Lesson{{
 	},
 	Way: "part=part2&seed=5&do=18:isolate+1;19:submit+x=bar;60:heal", Wrong: "part=part2&seed=5&do=18:isolate+1;60:heal",
 }, {
-	Number: 6, Title: "The election restriction", Begin: "part=part2&" + firstLeader, WasStore: true,
+	Number: 6, Title: "The election restriction", Begin: "part=part2&" + firstLeader,
 	Task: "Make server 3 ask for votes while it is missing a committed entry. Who refuses, and why?",
 	Hint: "Isolate server 3 so that it misses a write. Once reconnected, it must ask before the leader sends it the entry.",
 	Steps: []Step{
@@ -270,7 +266,7 @@ var Lessons = append([]Lesson{{
 	missed: missedTheAnswer,
 	Way:    "part=part4&seed=5&do=14:A+append+x+bar;21:message+lose+35", Wrong: "part=part4&seed=5&do=14:A+append+x+bar;40:A+append+x+bar",
 }, {
-	Number: 7, Title: "A safe retry", Begin: "part=part5&" + firstLeader, WasStore: true,
+	Number: 7, Title: "A safe retry", Begin: "part=part5&" + firstLeader,
 	Task:  "These servers remember the requests they have carried out. Append “bar” to x. Drop the response “OK”. In the end, x must hold one bar, and the client must know it.",
 	Hint:  "Send the request and press Next until the response is in flight. Every message in flight has a Drop button.",
 	Steps: loseTheAnswer,
@@ -282,7 +278,7 @@ var Lessons = append([]Lesson{{
 	missed: missedTheAnswer,
 	Way:    "part=part5&seed=5&do=18:A+append+x+bar;26:message+lose+42", Wrong: "part=part5&seed=5&do=18:A+append+x+bar;19:message+lose+33",
 }, {
-	Number: 9, Title: "Two leaders", Begin: "part=part1&" + firstLeader, WasStore: true,
+	Number: 9, Title: "Two leaders", Begin: "part=part1&" + firstLeader,
 	Task:  "Make two servers believe that they are the leader at the same time. Is that a bug?",
 	Hint:  "In this part, a leader steps down only when it hears of a newer term. Make sure that it hears nothing.",
 	Steps: []Step{choose(1, "Isolate"), untilDone},
@@ -299,7 +295,7 @@ var Lessons = append([]Lesson{{
 	},
 	Way: "part=part1&seed=5&do=18:isolate+1", Wrong: "part=part1&seed=5&do=18:crash+1",
 }, {
-	Number: 10, Title: "Five servers, two failures", Begin: "part=part4&seed=1&servers=5&at=60", WasStore: true,
+	Number: 10, Title: "Five servers, two failures", Begin: "part=part4&seed=1&servers=5&at=60",
 	Task:  "Crash the leader and one more of the five servers. Then show that a client can still get a response.",
 	Hint:  "The three remaining servers must elect a leader before the client can get its response.",
 	Steps: []Step{press(4, "Crash"), press(2, "Crash"), untilLeader, pressSend, untilDone},
@@ -317,7 +313,7 @@ var Lessons = append([]Lesson{{
 	},
 	Way: "part=part4&seed=1&servers=5&do=60:crash+4;61:crash+2;62:A+append+x+bar", Wrong: "part=part4&seed=1&servers=5&do=60:crash+4;61:crash+5;62:crash+1;63:A+append+x+bar",
 }, {
-	Number: 12, Title: "A server that votes twice", Begin: "bug=double-vote&part=part1&" + firstCandidate, WasStore: true,
+	Number: 12, Title: "A server that votes twice", Begin: "bug=double-vote&part=part1&" + firstCandidate,
 	Task:   "This code has a bug: a server does not check whether it has already voted. Use it to break one of Raft’s rules.",
 	Hint:   "Nothing goes wrong with a single candidate. Server 1 has just asked for votes, so add a second candidate right away.",
 	Steps:  []Step{choose(3, "Time out"), untilDone},
@@ -329,7 +325,7 @@ var Lessons = append([]Lesson{{
 	},
 	Way: "bug=double-vote&part=part1&seed=5&do=1:timeout+3", Wrong: "bug=double-vote&part=part1&seed=5&do=1:timeout+1",
 }, {
-	Number: 11, Title: "A vote survives a crash", Begin: "part=part3&" + firstCandidate, WasStore: true,
+	Number: 11, Title: "A vote survives a crash", Begin: "part=part3&" + firstCandidate,
 	Task: "Server 2 votes, crashes and restarts. What does it say when another server asks for its vote in the same term?",
 	Hint: "You need a second candidate in term 1. Crash server 2 after the first request reaches it but before the second does.",
 	Steps: []Step{

@@ -3,7 +3,6 @@
 package viewer
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
@@ -231,28 +230,4 @@ func TestBrowserTraceFile(t *testing.T) {
 	b.awaitPicture()
 	b.says("The run fails")
 	require.Regexp(t, `(?s)^Server 0\s.*Server 1\s`, b.text("#names"))
-}
-
-// A link of release 0.6 names no part. With do or at, it keeps the code that it ran in that release.
-func TestBrowserReleasedLessonLinks(t *testing.T) {
-	b := openExplore(t)
-	ran := map[int]string{8: "part4", 13: "part6", 14: "part6", 15: "part7", 16: "part7", 17: "part8", 18: "part8"}
-	for _, l := range explore.Lessons {
-		for _, rest := range []string{"at=3", "do=20:crash+2"} {
-			b.run(`follow('lesson=%d&bug=&%s')`, l.Number, rest) // without its bug, a lesson needs no compiler
-			require.Equal(t, float64(l.Number), b.run(`lesson().Number`))
-			require.Equal(t, cmp.Or(ran[l.Number], "store"), b.run(`part()`), l.Title)
-		}
-	}
-	b.run(`follow('lesson=7&seed=5&do=18:A+append+x+bar;25:message+lose+40&at=9999')`)
-	require.Contains(t, b.text("#verdict"), "✓")
-
-	b.run(`follow('lesson=1')`)
-	b.await(`location.hash.includes('part=part1') && location.hash.includes('at=')`)
-	b.run(`follow(location.hash)`)
-	require.Equal(t, "part1", b.run(`part()`), "a new link keeps its part")
-	for _, size := range [][2]int{{1366, 768}, {390, 740}} {
-		b.window(size[0], size[1])
-		b.picture(fmt.Sprint("lesson-1-begins-", size[0]))
-	}
 }
