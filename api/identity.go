@@ -134,20 +134,10 @@ func (r *SessionCloseRequest) Validate(Limits) error {
 	return validateIdentity(r.ClientID, 1, nil)
 }
 
-// ParseIdempotencyKey reads the values of HeaderIdempotencyKey. The key is "" if there are
+// ParseLongIdempotencyKey reads the values of HeaderIdempotencyKey. The key is "" if there are
 // none. The error is a *RequestError. It refuses every key that two servers could read in
-// different ways, and keys of more than MaxIdempotencyKeyBytes.
-func ParseIdempotencyKey(values []string) (key string, err error) {
-	return parseIdempotencyKey(values, MaxIdempotencyKeyBytes)
-}
-
-// ParseLongIdempotencyKey is like ParseIdempotencyKey, but accepts up to
-// MaxLongIdempotencyKeyBytes.
+// different ways, and keys of more than MaxLongIdempotencyKeyBytes.
 func ParseLongIdempotencyKey(values []string) (key string, err error) {
-	return parseIdempotencyKey(values, MaxLongIdempotencyKeyBytes)
-}
-
-func parseIdempotencyKey(values []string, maxBytes int) (key string, err error) {
 	switch len(values) {
 	case 0:
 		return "", nil
@@ -166,8 +156,8 @@ func parseIdempotencyKey(values []string, maxBytes int) (key string, err error) 
 		return "", err
 	case key == "":
 		return "", badRequest("Idempotency-Key must not be empty")
-	case len(key) > maxBytes:
-		return "", badRequest("Idempotency-Key has %d bytes; the limit is %d", len(key), maxBytes)
+	case len(key) > MaxLongIdempotencyKeyBytes:
+		return "", badRequest("Idempotency-Key has %d bytes; the limit is %d", len(key), MaxLongIdempotencyKeyBytes)
 	}
 	for _, c := range []byte(key) {
 		if c < ' ' || c > '~' {

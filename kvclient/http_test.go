@@ -563,7 +563,7 @@ func TestIdempotencyKey(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		body, _ := io.ReadAll(r.Body)
-		parsed, err := api.ParseIdempotencyKey(r.Header.Values(api.HeaderIdempotencyKey))
+		parsed, err := api.ParseLongIdempotencyKey(r.Header.Values(api.HeaderIdempotencyKey))
 		got = append(got, fmt.Sprintf("%s %s %s %v", r.URL.Path, body, parsed, err))
 		switch len(got) {
 		case 1:
