@@ -244,8 +244,6 @@ func (c *machineCluster) unusualCall(p *machineProcess) {
 		assert.Error(c.t, c.apply(ctx, p))
 	case 1:
 		_ = p.SaveSnapshot(context.Background()) // fails if the server stops, or is not a member yet
-	case 2:
-		_ = p.TakeSnapshot(raft.Snapshot{Index: p.Status().LastApplied}, p.state.Snapshot)
 	}
 }
 

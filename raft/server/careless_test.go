@@ -70,7 +70,6 @@ func TestStopStoresNoPartOfACarelessSnapshot(t *testing.T) {
 	for name, begin := range map[string]func(*site, *counter){
 		"periodic":     func(s *site, c *counter) { s.write(c, 4) },
 		"SaveSnapshot": func(s *site, c *counter) { require.ErrorIs(s, c.SaveSnapshot(s.Context()), server.ErrStopped) },
-		"TakeSnapshot": func(s *site, c *counter) { require.ErrorIs(s, c.TakeSnapshot(raft.Snapshot{}, nil), server.ErrStopped) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			inSite(t, 1, func(s *site) {
@@ -87,18 +86,6 @@ func TestStopStoresNoPartOfACarelessSnapshot(t *testing.T) {
 func stopHalfway(c *counter) {
 	time.AfterFunc(time.Millisecond, func() { _ = c.Stop() }) // requireNoSnapshot checks the error
 	<-c.Done()
-}
-
-// A program can copy the state in the function of TakeSnapshot, so it must learn that the copy is incomplete.
-func TestTakeSnapshotReportsThatStopHasRefusedAWrite(t *testing.T) {
-	inSite(t, 1, func(s *site) {
-		c := s.openCareless(s.config(1), func(*counter) {})
-		err := c.TakeSnapshot(raft.Snapshot{Index: 6}, func(w io.Writer) error {
-			return writeCarelessly(w, func() { stopHalfway(c) })
-		})
-		require.ErrorIs(s, err, server.ErrStopped)
-		s.requireNoSnapshot(c)
-	})
 }
 
 // brieflyFull is a disk on which one write to a snapshot fails after full has been set. Later writes succeed.

@@ -80,7 +80,7 @@ func (s *Server) deliverCommits() {
 				return
 			}
 		}
-		if s.owner == nil { // a Machine reports each entry when its state has it
+		if !s.inMachine { // a Machine reports each entry when its state has it
 			s.noteApplied(entries[len(entries)-1].Index)
 		}
 	}

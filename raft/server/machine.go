@@ -40,9 +40,8 @@ const handOverTime = time.Second
 // the state has it. To write a large snapshot while commands go on, use [Open] instead.
 type Machine[R any] struct {
 	*Node
-	ended   chan struct{}  // closed when run has returned
-	saving  sync.WaitGroup // the goroutines of saveInBackground; they start under mu, and only before the server stops
-	leading raft.Term      // the term in which this server leads, or 0; only the loop uses it
+	ended   chan struct{} // closed when run has returned
+	leading raft.Term     // the term in which this server leads, or 0; only the loop uses it
 
 	// turn holds a value while a goroutine uses state, and for ever after run has returned. It
 	// is not a mutex, because a caller must stop waiting when its context ends.
@@ -91,13 +90,8 @@ func newMachine[R any](state StateMachine[R]) *Machine[R] {
 	}
 }
 
-// owner is what a Server needs of the Machine that reads its CommitChan.
-type owner interface {
-	requestSnapshot(index raft.Index, write func(io.Writer) error) error
-}
-
 // attach connects m with a node that has not started yet.
-func (m *Machine[R]) attach(n *Node) { m.Node, n.owner = n, m }
+func (m *Machine[R]) attach(n *Node) { m.Node, n.inMachine = n, true }
 
 // Apply submits a command, waits until this server has applied it, and returns its result. The
 // errors are those of [Server.Submit], and ErrLeadershipLost, which comes at the latest four election
@@ -197,7 +191,6 @@ func (m *Machine[R]) Stop() error {
 	}
 	_ = m.Server.Stop() // Node.Stop returns the same error
 	<-m.ended
-	m.awaitBackground()
 	return m.Node.Stop()
 }
 

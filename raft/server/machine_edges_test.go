@@ -203,10 +203,6 @@ func TestMachineReplacesADamagedSnapshotWithoutACommit(t *testing.T) {
 func TestSnapshotOnDemandAppliesNoWriteTwice(t *testing.T) {
 	for name, take := range map[string]func(*counter) error{
 		"SaveSnapshot": func(c *counter) error { return c.SaveSnapshot(context.Background()) },
-		"TakeSnapshot": func(c *counter) error { return c.TakeSnapshot(raft.Snapshot{Index: 3}, counterState{c}.Snapshot) },
-		"Server": func(c *counter) error {
-			return c.Server.TakeSnapshot(raft.Snapshot{Index: 3}, counterState{c}.Snapshot)
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inSite(t, 1, func(s *site) {
@@ -220,18 +216,6 @@ func TestSnapshotOnDemandAppliesNoWriteTwice(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestTakeSnapshotInsideApplyIsNoDeadlock(t *testing.T) {
-	inSite(t, 1, func(s *site) {
-		c := new(counter)
-		c.apply = func() { assert.NoError(s, c.TakeSnapshot(raft.Snapshot{Index: 1}, counterState{c}.Snapshot)) }
-		s.open(s.config(1), c)
-		time.Sleep(time.Second)
-		s.write(c, 1)
-		time.Sleep(time.Second)
-		require.EqualValues(s, 2, c.Status().SnapshotIndex)
-	})
 }
 
 func TestLastAppliedAndReadWaitForTheState(t *testing.T) {

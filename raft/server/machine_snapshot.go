@@ -23,66 +23,6 @@ const (
 // applied meanwhile. ctx limits only the wait for the state. An error changes nothing.
 func (m *Machine[R]) SaveSnapshot(ctx context.Context) error { return m.withState(ctx, m.snapshot) }
 
-// requestSnapshot is what Server.TakeSnapshot does on a Machine. If the state is at the caller's index, it calls
-// write, because programs rely on its side effects and on its error. But it never stores what write writes: even
-// at the right index, that can be an older copy of the state.
-//
-// The caller can be inside Apply, or hold a lock that the state machine needs. So requestSnapshot waits only for a
-// limited time, both for the turn and for the state machine's snapshot.
-func (m *Machine[R]) requestSnapshot(index raft.Index, write func(io.Writer) error) error {
-	ctx, cancel := context.WithTimeout(context.Background(), m.patience())
-	defer cancel()
-	called := false
-	err := m.withState(ctx, func() error {
-		if called = write != nil && index == m.applied; !called {
-			return nil
-		}
-		return write(&untilStop{Writer: io.Discard, server: m.Server})
-	})
-	if called {
-		if err != nil {
-			return err
-		}
-		ctx, cancel = context.WithTimeout(context.Background(), m.patience()) // write can have taken long
-		defer cancel()
-	}
-	return m.saveInBackground(ctx)
-}
-
-// saveInBackground starts SaveSnapshot, and returns its error. If ctx ends first, saveInBackground returns
-// nil, and an error goes to the log.
-func (m *Machine[R]) saveInBackground(ctx context.Context) error {
-	saved := make(chan error)
-	m.mu.Lock()
-	if m.stopping() {
-		m.mu.Unlock()
-		return ErrStopped
-	}
-	m.saving.Go(func() {
-		err := m.SaveSnapshot(context.Background())
-		select {
-		case saved <- err:
-		case <-ctx.Done():
-			m.logFailure("the snapshot that TakeSnapshot has started was not stored", err)
-		}
-	})
-	m.mu.Unlock()
-	select {
-	case err := <-saved:
-		return err
-	case <-ctx.Done():
-		return nil
-	}
-}
-
-// awaitBackground waits until each snapshot of saveInBackground has been stored or reported. The server
-// must have stopped, so that no further snapshot starts.
-func (m *Machine[R]) awaitBackground() {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.saving.Wait()
-}
-
 // snapshot stores the state under the index of its last entry. The caller has the turn.
 func (m *Machine[R]) snapshot() error {
 	return m.takeSnapshot(raft.Snapshot{Index: m.applied}, func(w io.Writer) error {

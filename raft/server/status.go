@@ -21,7 +21,7 @@ func (s *Server) publishEnd() {
 	v.Status.State, v.Status.LeaderID, v.Status.TransferTo = raft.Follower, raft.None, raft.None
 	v.Lease, v.Settled, v.Progress, v.Snapshots = false, false, nil, nil
 	s.view.Store(&v)
-	if s.owner != nil && v.Status != before {
+	if s.inMachine && v.Status != before {
 		s.config.Observe(v.Status)
 	}
 }
