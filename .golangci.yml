@@ -21,7 +21,6 @@ linters:
         - (net.Conn).SetReadDeadline
         - (net.Conn).SetWriteDeadline
         - (*github.com/spf13/pflag.FlagSet).MarkHidden # fails only for a flag that does not exist
-        - (*github.com/spf13/pflag.FlagSet).MarkDeprecated
         - (*github.com/spf13/cobra.Command).MarkFlagRequired
     errorlint:
       errorf: false # %v keeps an inner error out of the API on purpose
@@ -33,10 +32,6 @@ linters:
   exclusions:
     presets:
       - std-error-handling # Close, Flush, Remove and printing
-    rules:
-      # The files that keep old names working use these names, and so do their tests.
-      - path: (^|/)(deprecated|older)
-        text: SA1019
 
 issues:
   max-issues-per-linter: 0

@@ -59,18 +59,14 @@ func TestRepetitionThatIsNotSent(t *testing.T) {
 }
 
 func TestDamagedRequestSaysNothingAboutEarlierCalls(t *testing.T) {
-	for _, refusal := range []api.ErrorResponse{
-		{Damaged: true, Error: "any text"},
+	refusal := api.ErrorResponse{RespStatus: api.StatusBadRequest, Outcome: api.OutcomeNotApplied, Damaged: true, Error: "any text"}
+	c, _ := serve(t, func(w http.ResponseWriter, _ *http.Request) { writeAnswer(w, &refusal) })
+	key := WithIdempotencyKey("order-1")
+	for _, err := range []error{
+		errOf(c.Append(t.Context(), "k", "v", key)),
+		errOf(c.CAS(t.Context(), "k", "v", "w", key)),
+		errOf(c.Txn(t.Context(), []Write{{Op: OpPut, Key: "k"}}, key)),
 	} {
-		refusal.RespStatus, refusal.Outcome = api.StatusBadRequest, api.OutcomeNotApplied
-		c, _ := serve(t, func(w http.ResponseWriter, _ *http.Request) { writeAnswer(w, &refusal) })
-		key := WithIdempotencyKey("order-1")
-		for _, err := range []error{
-			errOf(c.Append(t.Context(), "k", "v", key)),
-			errOf(c.CAS(t.Context(), "k", "v", "w", key)),
-			errOf(c.Txn(t.Context(), []Write{{Op: OpPut, Key: "k"}}, key)),
-		} {
-			require.ErrorAs(t, err, new(*UnknownError), refusal.Error)
-		}
+		require.ErrorAs(t, err, new(*UnknownError))
 	}
 }

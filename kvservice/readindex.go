@@ -23,8 +23,8 @@ const (
 	// refuses, and the follower falls back to readIndexPath.
 	//
 	// The status NotLeader refuses only this request, for example because the leader is new or the
-	// members are changing. The status NotFound means that the leader runs an older release or another
-	// Raft implementation. Each refusal costs a round trip, so after NotFound the follower does not ask
+	// members are changing. The status NotFound means that the leader runs another Raft
+	// implementation. Each refusal costs a round trip, so after NotFound the follower does not ask
 	// again in this term.
 	readIndexNowPath = "read-index-now"
 	readIndexNowBody = "%d %d %d"

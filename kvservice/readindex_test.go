@@ -16,7 +16,7 @@ func TestFollowerFirstAsksForAReadWithoutARound(t *testing.T) {
 		"OK\n1":        {[]string{now}, []string{now}},
 		"NotLeader\n":  {[]string{now, withRound}, []string{now, withRound}}, // for the moment, the leader needs a round of heartbeats
 		"Busy\n{}":     {[]string{now, withRound}, []string{now, withRound}},
-		"NotFound\n{}": {[]string{now, withRound}, []string{withRound}}, // the leader runs an older release
+		"NotFound\n{}": {[]string{now, withRound}, []string{withRound}}, // the leader runs another Raft
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, r := serve(t)

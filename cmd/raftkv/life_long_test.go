@@ -77,7 +77,6 @@ type life struct {
 
 	keys      map[string]string // what the store must have
 	lastWrite kvclient.Identity // of the session that appends to ledgerKey
-	onlyFirst bool              // the cluster has had no member but the one that began it
 }
 
 // machine is what the operator knows about a member.

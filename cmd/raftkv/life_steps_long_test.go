@@ -108,7 +108,6 @@ func (l *life) found(servers int) {
 		l.boot(id, l.servers[id].firstFlags)
 	}
 	l.awaitAll()
-	l.onlyFirst = servers == 1
 }
 
 // install gives a server a place and an empty directory.
@@ -207,7 +206,6 @@ func (l *life) join(id, place int) {
 	l.install(id, place, "--join", l.http(asked), "--join-wait", patience)
 	l.boot(id, l.servers[id].firstFlags)
 	l.awaitServing(id)
-	l.onlyFirst = false
 }
 
 // admit adds servers that have started with --join.
@@ -265,9 +263,6 @@ func (l *life) writeAndDelete() bool {
 
 // compact writes more than the 4 MiB that a log keeps behind a snapshot. So a new server needs that snapshot.
 func (l *life) compact() bool {
-	if l.onlyFirst && l.program != binary {
-		return false // a server of release 0.9 cannot join with such a snapshot
-	}
 	l.say("write 5 MB, delete them, and take snapshots")
 	for range 5 {
 		l.do(strings.Repeat("x", 1_000_000), "put", "large", "-")
@@ -449,7 +444,6 @@ func (l *life) rebuild() bool {
 	l.must("snapshot", "restore", file, "--data", l.servers[id].dir, "--id", strconv.Itoa(id), "--raft", l.raft(id))
 	l.boot(id, nil)
 	l.awaitAll()
-	l.onlyFirst = true
 	if l.coin() {
 		l.add()
 	}

@@ -183,16 +183,15 @@ func readLimits(ctx context.Context, client *kvclient.KVClient) (*api.LimitsResp
 
 func (f *clientFlags) printLimits(out io.Writer, r *api.LimitsResponse) error {
 	retention := (time.Duration(min(r.RetentionMillis, api.MaxRetentionMillis)) * time.Millisecond).String()
-	stays := "an unused session stays for " + retention
 	switch f.format {
 	case formatJSON:
 		return printJSON(out, struct {
 			Places          uint64
-			RetentionMillis uint64 `json:",omitzero"`
+			RetentionMillis uint64
 		}{r.Places, r.RetentionMillis})
 	case formatTable:
 		return printTable(out, []any{"PLACES", "RETENTION"}, []any{r.Places, retention})
 	}
-	_, err := fmt.Fprintf(out, "%d places for each kind of client; %s\n", r.Places, stays)
+	_, err := fmt.Fprintf(out, "%d places for each kind of client; an unused session stays for %s\n", r.Places, retention)
 	return err
 }

@@ -37,13 +37,9 @@ func warnOfOtherSources(c *cobra.Command) {
 	if err != nil {
 		return // the command reports this error, if it needs the sources
 	}
-	theirs := "0.3 or earlier" // these releases do not have the file
 	text, _ := os.ReadFile(filepath.Join(root, "internal", "kv", "release", "release.go"))
-	if m := regexp.MustCompile(`const Number = "(.+)"`).FindSubmatch(text); m != nil {
-		theirs = string(m[1])
-	}
-	if theirs != release.Number {
-		fmt.Fprintf(c.ErrOrStderr(), "warning: this is raftlab %s, but it uses the sources of release %s in %s\n", release.Number, theirs, root)
+	if m := regexp.MustCompile(`const Number = "(.+)"`).FindSubmatch(text); m != nil && string(m[1]) != release.Number {
+		fmt.Fprintf(c.ErrOrStderr(), "warning: this is raftlab %s, but it uses the sources of release %s in %s\n", release.Number, m[1], root)
 	}
 	if what := published.Edits(os.DirFS(root)); what != "" && slices.Contains(usesLabs, words[1]) {
 		fmt.Fprintf(c.ErrOrStderr(), "warning: %s in %s\n"+

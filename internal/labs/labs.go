@@ -225,10 +225,7 @@ func (l *Lab) addStep(function string) {
 
 // OpenChapter returns the command that opens the first chapter of l.Reading.
 func (l Lab) OpenChapter() string {
-	if number := regexp.MustCompile(`\d+`).FindString(l.Reading); number != "" {
-		return "raftlab explore chapter=" + number
-	}
-	return "raftlab explore" // the sources of an early release name no chapter
+	return "raftlab explore chapter=" + regexp.MustCompile(`\d+`).FindString(l.Reading)
 }
 
 // Points returns the points of all checks.

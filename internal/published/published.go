@@ -19,7 +19,7 @@ import (
 const list = "internal/published/parts.txt"
 
 // Edits returns a clause that names the parts' source files that have been edited, added or deleted in a clone.
-// It returns "" if there are none, or if the clone is from a release without the list. Tests and line endings do not count.
+// It returns "" if there are none, or if it cannot read the list. Tests and line endings do not count.
 func Edits(clone fs.FS) string {
 	text, err := fs.ReadFile(clone, list)
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"raftkv/api"
 )
 
-// Responds reports whether the leader considers a follower alive. A leader that runs
-// another Raft implementation (see engines/), never sets m.Silent; then only the connection counts.
+// Responds reports whether the leader considers a follower alive. A leader that runs another Raft
+// implementation (see engines/) never sets m.Silent; then only the connection counts.
 func Responds(m api.Member) bool { return m.Connected && !m.Silent }
 
 // After returns the voters after a change, and those of them that do not respond. ok is false if

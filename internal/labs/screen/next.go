@@ -88,7 +88,7 @@ func (s Screen) raceAdvice(r Report) {
 func (s Screen) nextLab(r Report) {
 	var later []labs.Lab
 	for _, part := range labs.Parts()[slices.Index(labs.Parts(), r.Lab.Part)+1:] {
-		if lab, err := labs.Load(part); err == nil { // the sources of an early release have fewer labs
+		if lab, err := labs.Load(part); err == nil {
 			later = append(later, lab)
 		}
 	}
