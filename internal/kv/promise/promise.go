@@ -23,7 +23,7 @@ func Keep(t *testing.T, file string, today []string) {
 		}
 		return
 	}
-	promised := Read(t, file)
+	promised := read(t, file)
 	for _, line := range promised {
 		if _, found := slices.BinarySearch(today, line); !found {
 			t.Errorf("%s promises this, but it is gone or has changed:\n\t%s%s", file, line, similar(today, line))
@@ -40,8 +40,8 @@ func Keep(t *testing.T, file string, today []string) {
 	}
 }
 
-// Read returns the lines of a list.
-func Read(t *testing.T, file string) (lines []string) {
+// read returns the lines of a list.
+func read(t *testing.T, file string) (lines []string) {
 	t.Helper()
 	text, err := os.ReadFile(file)
 	if err != nil || len(text) == 0 {
