@@ -203,29 +203,6 @@ func TestTailOfGarbage(t *testing.T) {
 	}
 }
 
-// The file ends anywhere within the last record.
-func TestCutAtEveryByteOfTheLastRecord(t *testing.T) {
-	disk, states := threeBatches(t)
-	whole := disk.ReadFile(segmentFile(1))
-	last := spans(whole)[8]
-	for size := last.start; size <= last.end; size++ {
-		disk.WriteFile(segmentFile(1), whole[:size])
-		want := states[3]
-		if size < last.end {
-			want.Entries = want.Entries[:5]
-		}
-		require.Equal(t, want, load(t, restartUnchecked(t, disk)), "size %d", size)
-
-		disk.Kill()
-		next := saveAt(4, raft.Index(len(want.Entries)+1), entries(4, 2, 100)...)
-		save(t, restartUnchecked(t, disk), next)
-		require.Equal(t, apply(want, next), load(t, restartUnchecked(t, disk)), "size %d", size)
-
-		// Back to one segment for the next round.
-		require.NoError(t, disk.Remove(segmentFile(2)))
-	}
-}
-
 // A short batch is written over a long torn one. Were the rest of the
 // torn one still there, it could be read as a part of the new batch.
 func TestTornTailIsRemovedBeforeTheNextAppend(t *testing.T) {

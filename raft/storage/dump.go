@@ -79,7 +79,7 @@ func dump(w *bufio.Writer, dir string, names []string, fsys FS) error {
 	})
 	if logErr == nil {
 		title(seg.file)
-		if log.torn != "" {
+		if log.torn != "" && log.torn != endsWithinRecord { // dumpState reports a file that was cut short
 			fmt.Fprintf(w, "%10d  torn tail: %s; the next start cuts it off\n", log.end, log.torn)
 		}
 		if stateErr := dumpState(w, dir, names, fsys, store, &directoryState{log: log, last: seg}); err == nil {

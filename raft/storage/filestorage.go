@@ -51,6 +51,10 @@ type FileStorage struct {
 	batch    uint64 // the number of the last batch
 	buffer   []byte // memory for the next batch
 
+	// What the last batch says; see Seal.
+	term raft.Term
+	vote raft.ServerID
+
 	// The log's entries begin after index start and end at last. Compact does not
 	// change start, although the log may begin later.
 	start, last raft.Index
@@ -147,7 +151,7 @@ func (s *FileStorage) write(save raft.Save) error {
 	if err := s.append(w.bytes); err != nil {
 		return err
 	}
-	s.batch = w.number
+	s.batch, s.term, s.vote = w.number, save.CurrentTerm, save.VotedFor
 	if save.Reset.Index != 0 {
 		s.start, s.last = save.Reset.Index, save.Reset.Index
 		s.segments.wrote(anyIndex)

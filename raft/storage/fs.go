@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"syscall"
 
@@ -121,6 +122,9 @@ func (OSFS) OpenWrite(name string) (File, error) {
 func physicalPath(name string) (string, error) {
 	if filepath.IsAbs(name) {
 		return name, nil
+	}
+	if runtime.GOOS == "windows" { // it has no $PWD, but it has relative names such as \data and C:data
+		return filepath.Abs(name)
 	}
 	working, err := syscall.Getwd()
 	if err != nil {

@@ -41,7 +41,9 @@ func FuzzRecovery(f *testing.F) {
 
 		dumpErr := storage.Dump(&strings.Builder{}, dir, disk)
 		s, err := storage.Open(dir, options(disk))
-		require.Equal(t, err == nil, dumpErr == nil, "Dump and Open agree")
+		if err == nil || !strings.Contains(err.Error(), "cut short after a record") { // Dump does not know SegmentBytes
+			require.Equal(t, err == nil, dumpErr == nil, "Dump and Open agree")
+		}
 		if err != nil {
 			var corrupt *storage.CorruptError
 			require.True(t, errors.As(err, &corrupt), err)

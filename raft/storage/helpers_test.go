@@ -48,7 +48,8 @@ func openChecked(o storage.Options) (*storage.FileStorage, error) {
 	return storage.Open(dir, o)
 }
 
-// restartUnchecked is for tests that cut a segment short themselves. Open alone accepts any size.
+// restartUnchecked is for tests that cut a segment short themselves. Open alone accepts a short segment
+// that ends with zeros.
 func restartUnchecked(t require.TestingT, disk *simdisk.Disk) *storage.FileStorage {
 	disk.Kill()
 	s, err := storage.Open(dir, options(disk))

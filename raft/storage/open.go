@@ -37,8 +37,8 @@ type Options struct {
 // entries, up to the index of the damaged snapshot at least. Then Warnings says so.
 //
 // Like every function of this package, Open cleans dir with [filepath.Clean], so "link/../data" means
-// "data" wherever the link leads. An empty dir is an error. A relative dir stays relative, so do not
-// call [os.Chdir] before Close: the storage would look for its files in the new working directory.
+// "data" wherever the link leads. An empty dir is an error. On [OSFS], Open also makes dir absolute, so
+// the program can change its working directory afterwards.
 //
 // The error is ErrLocked, ErrNotDataDir, ErrIdentity, ErrNewerVersion, a
 // *CorruptError, raft.ErrConfig for an identity that no server can have, or an
@@ -49,6 +49,11 @@ func Open(dir string, o Options) (*FileStorage, error) {
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
+	}
+	if _, ok := o.FS.(OSFS); ok && dir != "" {
+		if dir, err = physicalPath(dir); err != nil {
+			return nil, err
+		}
 	}
 	// Check the names before the lock, because the lock makes a file.
 	names, err := listDir(o.FS, dir)
@@ -125,6 +130,9 @@ func (s *FileStorage) open(o Options) error {
 	if err != nil {
 		return err
 	}
+	if err := o.checkEnd(s.dir, f); err != nil {
+		return err
+	}
 
 	if err := removeTemps(s.fs, s.dir, names); err != nil {
 		return err
@@ -167,6 +175,7 @@ func (s *FileStorage) TornTail() string { return s.tornTail }
 func (s *FileStorage) resume(f *directoryState) error {
 	state := &f.log.state
 	s.recovered = state
+	s.term, s.vote = state.CurrentTerm, state.VotedFor
 	s.start, s.last = state.Start.Index, f.log.lastIndex()
 	if !f.dropped {
 		return nil
@@ -196,6 +205,9 @@ func readState(fsys FS, dir string, names []string, store raft.StoreID, onRecord
 
 // complete adds the snapshots to the log, or returns why no server can start from them.
 func (f *directoryState) complete(fsys FS, dir string, names []string, store raft.StoreID) error {
+	if f.log.torn == endsWithinRecord { // no crash explains that, because a write never extends a segment
+		return &CorruptError{f.last.file, int64(len(f.last.bytes)), "it was cut short within a record"}
+	}
 	if err := f.readSnapshots(fsys, dir, names, store); err != nil {
 		return err
 	}

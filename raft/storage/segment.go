@@ -225,6 +225,8 @@ func (w *batchWriter) end(at int, kind recordType) {
 	w.bytes = append(w.bytes, make([]byte, padding)...)
 }
 
+const endsWithinRecord = "the file ends within a record"
+
 // read reads the record at the beginning of b. If there is none, damage says why.
 func (c checksum) read(b []byte) (r record, damage string) {
 	r, length, damage := c.readHeader(b)
@@ -245,7 +247,7 @@ func (c checksum) read(b []byte) (r record, damage string) {
 // within b.
 func (c checksum) readHeader(b []byte) (r record, length int, damage string) {
 	if len(b) < recordHeader {
-		return record{}, 0, "the file ends within a record"
+		return record{}, 0, endsWithinRecord
 	}
 	header := b[:recordHeader]
 	if header[8] == 0 {
@@ -256,7 +258,7 @@ func (c checksum) readHeader(b []byte) (r record, length int, damage string) {
 	}
 	n := int64(binary.LittleEndian.Uint32(header[4:]))
 	if n > maxSegmentBytes || recordSize(int(n)) > len(b) {
-		return record{}, 0, "the file ends within a record"
+		return record{}, 0, endsWithinRecord
 	}
 	return record{
 		kind:     recordType(header[8]),

@@ -13,8 +13,9 @@ import (
 // has its full size before it gets its name, so no crash explains a shorter one. Other errors are
 // those of the file system. It uses only o.FS and o.SegmentBytes, changes nothing, and takes no lock.
 //
-// Call it before Open, but only if the directory never had a smaller SegmentBytes. Open cannot make
-// this check, because a segment does not record its size.
+// Open refuses a log that has visibly lost its end. This check is stricter: it also reports a segment that has
+// lost only zeros. Use it only if the directory never had a smaller SegmentBytes, because a segment does not
+// record its size.
 func CheckSegmentSizes(dir string, o Options) error {
 	dir = disk.CleanDir(dir)
 	if o.FS == nil {
@@ -35,6 +36,25 @@ func CheckSegmentSizes(dir string, o Options) error {
 		}
 	}
 	return nil
+}
+
+// checkEnd returns a *CorruptError if the last segment was cut short right after a record. Every other cut
+// that loses a record shows in the log itself: the file ends within a record, or the next segment does not fit.
+//
+// A short file alone proves nothing, because the directory may have had a smaller SegmentBytes. If zeros follow
+// the last record, nothing is lost. Otherwise the segment is either full or was cut, and its size decides.
+func (o Options) checkEnd(dir string, f *directoryState) error {
+	size := len(f.last.bytes)
+	if size-f.log.end >= recordAlign || o.checkSize(dir, f.last.sequence, int64(size)) == nil {
+		return nil
+	}
+	if n := len(f.log.segments); n > 1 {
+		if previous := f.log.segments[n-2]; o.checkSize(dir, previous.sequence, previous.bytes) != nil {
+			return nil // the directory has had a smaller SegmentBytes
+		}
+	}
+	return &CorruptError{f.last.file, int64(size),
+		"it was cut short after a record; or, if it was written with a smaller SegmentBytes, start and stop the server once with that size"}
 }
 
 // checkSize compares the size of a segment with the least that a new segment gets.

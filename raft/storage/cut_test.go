@@ -1,0 +1,125 @@
+package storage_test
+
+import (
+	"fmt"
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/raft"
+	"raftkv/raft/storage"
+	"raftkv/raft/storage/simdisk"
+)
+
+// An interrupted copy can end a file anywhere.
+func TestLogThatWasCutShortIsRefusedUnlessItHasLostOnlyZeros(t *testing.T) {
+	disk, states := threeBatches(t)
+	whole := disk.ReadFile(segmentFile(1))
+	end := spans(whole)[8].end
+	for size := range end + 8 {
+		disk.WriteFile(segmentFile(1), whole[:size])
+		requireRefused(t, disk, segmentName(1), fmt.Sprint("size ", size))
+	}
+	disk.WriteFile(segmentFile(1), whole[:end+32])
+	require.Equal(t, states[3], load(t, restartUnchecked(t, disk)))
+}
+
+// saveOneByOne saves entries of one size, each in a batch of its own, and returns the resulting state.
+func saveOneByOne(t *testing.T, s *storage.FileStorage, count, size int) (state raft.PersistentState) {
+	for i, e := range entries(1, count, size) {
+		next := saveAt(1, raft.Index(i+1), e)
+		save(t, s, next)
+		state = apply(state, next)
+	}
+	return state
+}
+
+func openLarger(disk *simdisk.Disk) (*storage.FileStorage, error) {
+	disk.Kill()
+	o := options(disk)
+	o.SegmentBytes *= 8
+	return storage.Open(dir, o)
+}
+
+func TestLaterSegmentThatWasCutAfterARecordIsRefused(t *testing.T) {
+	disk := newDisk(1)
+	saveOneByOne(t, open(t, disk), 12, 20)
+	whole := disk.ReadFile(segmentFile(2))
+	for _, record := range spans(whole) {
+		disk.WriteFile(segmentFile(2), whole[:record.end])
+		requireRefused(t, disk, segmentName(2), fmt.Sprint("size ", record.end))
+	}
+}
+
+// The sizes make the last segment end in every possible way, including exactly full.
+func TestWholeLogOpensWithALargerSegmentSize(t *testing.T) {
+	for size := 20; size < segmentBytes+50; size += 8 {
+		for count := 1; count <= 3; count++ {
+			disk := newDisk(1)
+			s := open(t, disk)
+			want := saveOneByOne(t, s, count, size)
+			require.NoError(t, s.Seal())
+			s, err := openLarger(disk)
+			require.NoError(t, err, "%d entries of %d bytes", count, size)
+			require.Equal(t, want, load(t, s))
+		}
+	}
+}
+
+// A batch that is larger than a segment gets a segment that it fills exactly.
+func TestFullSegmentsOpenWithALargerSegmentSizeAfterACrash(t *testing.T) {
+	disk := newDisk(1)
+	want := saveOneByOne(t, open(t, disk), 2, 2*segmentBytes)
+	s, err := openLarger(disk)
+	require.NoError(t, err)
+	require.Equal(t, want, load(t, s))
+
+	disk.Kill()
+	require.Equal(t, want, load(t, open(t, disk)))
+}
+
+func TestDamageToTheLastBatchIsRefusedAfterSeal(t *testing.T) {
+	disk, states := threeBatches(t)
+	disk.Kill() // so the storage that seals the log has written nothing itself
+	require.NoError(t, open(t, disk).Seal())
+	require.Equal(t, states[3], reopen(t, disk))
+
+	records := spans(disk.ReadFile(segmentFile(1)))
+	for at := records[6].start; at < records[8].end; at++ {
+		undo := disk.BitFlip(segmentFile(1), int64(at))
+		requireRefused(t, disk, segmentName(1), fmt.Sprint("offset ", at))
+		undo()
+	}
+	disk.BitFlip(segmentFile(1), int64(records[9].start))
+	require.Equal(t, states[3], reopen(t, disk), "the seal itself holds nothing")
+}
+
+func TestSealKeepsTheLatestVoteWithTheSmallestSegments(t *testing.T) {
+	disk := newDisk(1)
+	o := options(disk)
+	o.SegmentBytes = 64
+	s := openWith(t, o)
+	save(t, s, raft.Save{CurrentTerm: 7, VotedFor: 3})
+	require.NoError(t, s.Seal())
+	disk.Kill()
+	require.Equal(t, raft.PersistentState{CurrentTerm: 7, VotedFor: 3}, load(t, openWith(t, o)))
+}
+
+func TestChangingTheWorkingDirectoryLosesNoEntries(t *testing.T) {
+	home, elsewhere := t.TempDir(), t.TempDir()
+	t.Chdir(home)
+	o := storage.Options{Identity: identity, SegmentBytes: segmentBytes}
+	s, err := storage.Open("data", o)
+	require.NoError(t, err)
+	t.Chdir(elsewhere)
+	require.NoError(t, os.Mkdir("data", 0o700))
+	want := saveOneByOne(t, s, 3, segmentBytes)
+	require.NoError(t, s.Close())
+
+	t.Chdir(home)
+	s, err = storage.Open("data", o)
+	require.NoError(t, err)
+	defer s.Close()
+	require.Equal(t, want, load(t, s))
+}
