@@ -64,7 +64,7 @@ func TestRaftConfirmsAReadWithoutTheLock(t *testing.T) {
 // Only a client that asks for a lease gets an answer that relies on clocks.
 func TestDefaultReadsDoNotTrustClocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, r := serve(t)
+		s, r := serveLeasing(t)
 		r.lease, r.readError = true, &raft.NotLeaderError{} // a lease that no majority confirms
 		for _, level := range []string{``, `,"Consistency":"linearizable"`} {
 			_, body := post(s, "/get", `{"Key":"x"`+level+`}`)
@@ -135,7 +135,7 @@ func TestFollowerReads(t *testing.T) {
 // The leader tells its followers an index, by its lease if they ask for that.
 func TestReadIndexForAFollower(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, r := serve(t)
+		s, r := serveLeasing(t)
 		r.readIndex = 2
 		require.Equal(t, "OK\n2", string(s.HandleForwarded(t.Context(), 2, []byte("read-index\n"))))
 		r.readError = &raft.NotLeaderError{}

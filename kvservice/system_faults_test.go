@@ -192,8 +192,7 @@ func TestSystemDeposedLeaderForgets(t *testing.T) {
 	require.Regexp(t, `"NotLeader"|`+newValue, read) // a read that began late has asked the new leader
 	require.Zero(t, old.service.waiting())
 	old.service.locked(func() { require.False(t, old.service.replica.Ready()) })
-	_, leased := old.raft.LeaseIndex()
-	require.False(t, leased)
+	require.False(t, s.hasLease(1))
 	require.Contains(t, s.insist(1, api.PathGet, `{"Key":"lock"}`), `"Value":"ann"`)
 }
 

@@ -244,7 +244,6 @@ func (b *Base) Stop() error           { b.Fail(server.ErrStopped); return b.Err(
 
 // A Log does not tell these.
 
-func (b *Base) LeaseIndex() (raft.Index, bool)         { return 0, false }
 func (b *Base) Progress() map[raft.ServerID]raft.Index { return nil }
 func (b *Base) Busy() time.Duration                    { return 0 }
 func (b *Base) Rejected() uint64                       { return 0 }
