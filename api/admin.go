@@ -123,10 +123,10 @@ type MembersRequest struct {
 	Demote   []uint64    `json:",omitzero"` // voters become learners
 	Remove   []uint64    `json:",omitzero"`
 
-	// RequireLiveMajority makes the leader answer ConditionFailed unless a majority of the new voters
-	// has responded recently. Without it, a change can stop the cluster until the missing voters are
-	// back.
-	RequireLiveMajority bool `json:",omitzero"`
+	// RequireLiveMajority is true if it is omitted. The leader then answers ConditionFailed unless a majority
+	// of the new voters has responded recently. With false, a change can stop the cluster until the missing
+	// voters are back.
+	RequireLiveMajority *bool `json:",omitzero"`
 }
 
 // NewMember is a server that joins.

@@ -43,7 +43,7 @@ func TestForwardedLinesStayTheSame(t *testing.T) {
 			{"POST", api.PathSession, "k", `{}`},
 			{"POST", api.PathSessionClose, "", `{"ClientID":"a"}`},
 			{"GET", api.PathAdminMembers, "", ``},
-			{"POST", api.PathAdminMembers, "", `{"Expected":0,"Remove":[3]}`},
+			{"POST", api.PathAdminMembers, "", `{"Expected":0,"Remove":[3],"RequireLiveMajority":false}`},
 			{"POST", api.PathAdminTransfer, "", `{"To":1}`},
 			{"POST", api.PathAdminHash, "", `{}`},
 		} {

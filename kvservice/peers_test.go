@@ -106,11 +106,11 @@ func TestSystemLeaderReportsASilentVoterAndKeepsItFromLeading(t *testing.T) {
 	_, answer := s.post(2, api.PathAdminTransfer, `{"To":3}`)
 	require.Contains(t, answer, "server 3 has not responded")
 
-	for _, change := range []string{`"Remove":[1]`, `"Demote":[2]`} {
-		_, answer = s.post(2, api.PathAdminMembers, `{"Expected":0,"RequireLiveMajority":true,`+change+`}`)
+	for _, change := range []string{`"Remove":[1]`, `"Demote":[2]`, `"Remove":[1],"RequireLiveMajority":true`} {
+		_, answer = s.post(2, api.PathAdminMembers, `{"Expected":0,`+change+`}`)
 		require.Contains(t, answer, string(api.StatusConditionFailed))
 		require.Contains(t, answer, "no response from [3]")
 	}
 	require.Zero(t, s.status(2).Configuration.Index)
-	s.change(2, `"Demote":[3],"RequireLiveMajority":true}`)
+	s.change(2, `"Demote":[3]}`)
 }

@@ -207,7 +207,7 @@ type memberCall struct {
 	client *kvclient.KVClient
 	flags  *clientFlags
 	notes  io.Writer // progress messages
-	force  bool      // see checkMajority
+	force  bool      // allow a change that leaves no live majority
 
 	changed *api.MembersResponse // the result of this command's last change; nil before the first
 	open    error                // of the first change whose outcome is unknown; later refusals do not settle it
@@ -250,6 +250,8 @@ var memberAction = action{
 		case status.Status == api.StatusConfigurationChanged:
 			return &failure{code: api.ExitNotSwapped, text: "nothing was changed: another command has changed the membership; " +
 				"see `raftkv member list` before you retry"}
+		case status.Status == api.StatusConditionFailed:
+			return refused("nothing was changed: %s, or use --force, which you cannot undo", status.Message)
 		case isInvalid(status):
 			return refused("nothing was changed: %s", status.Message)
 		}
@@ -277,14 +279,9 @@ func unreadableMembers(err error) error {
 
 // change changes the configuration once. now is the configuration that the caller has read.
 func (m *memberCall) change(ctx context.Context, now *api.MembersResponse, r api.MembersRequest) (*api.MembersResponse, error) {
-	if !m.force {
-		if err := m.awaitMajority(ctx, now, r); err != nil {
-			return nil, err
-		}
-	}
 	ctx, cancel := context.WithTimeout(ctx, m.flags.timeout)
 	defer cancel()
-	r.Expected = now.Index
+	r.Expected, r.RequireLiveMajority = now.Index, new(!m.force)
 	next, err := m.client.ChangeMembers(ctx, r)
 	if err == nil {
 		m.changed = next
@@ -307,6 +304,9 @@ func (m *memberCall) add(ctx context.Context, members []api.NewMember) (*api.Mem
 		switch known := memberOf(now, wanted.ID); {
 		case known == nil:
 			missing = append(missing, wanted)
+		case known.Raft != wanted.Raft && !isVoter(known):
+			return nil, refused("server %[1]d is a learner at %[2]s, not at %[3]s; to correct its address, "+
+				"run `raftkv member remove %[1]d`, and repeat this command", wanted.ID, known.Raft, wanted.Raft)
 		case known.Raft != wanted.Raft:
 			return nil, refused("server %d is a member at %s, not at %s; "+
 				"give the server at the new address a different id, and then add it, or swap the two with `raftkv member replace`", wanted.ID, known.Raft, wanted.Raft)

@@ -8,16 +8,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftkv/api"
-	"raftkv/internal/kv/majority"
 	"raftkv/kvclient"
 )
 
 const forceFlag = "force"
 
-const (
-	majorityPoll = 100 * time.Millisecond // the pause between two requests for the members
-	majorityWait = time.Second            // see awaitMajority
-)
+const majorityPoll = 100 * time.Millisecond // the pause between two requests for the members
 
 var errUnconfirmed = errors.New("no majority has confirmed the leader")
 
@@ -40,30 +36,4 @@ func confirmedMembers(ctx context.Context, client *kvclient.KVClient) (*api.Memb
 			return nil, errUnconfirmed
 		}
 	}
-}
-
-// awaitMajority retries checkMajority for a short time, because a new leader has not heard from all its
-// followers yet.
-func (m *memberCall) awaitMajority(ctx context.Context, now *api.MembersResponse, r api.MembersRequest) error {
-	refusal := checkMajority(now, r)
-	for end := time.Now().Add(majorityWait); refusal != nil && time.Now().Before(end); {
-		time.Sleep(majorityPoll)
-		later, err := m.members(ctx)
-		if err != nil || later.Index != now.Index {
-			break
-		}
-		refusal = checkMajority(later, r)
-	}
-	return refusal
-}
-
-// checkMajority refuses a change after which no majority of the voters would be alive. The command does
-// not leave this check to the leader, because an older leader refuses RequireLiveMajority.
-func checkMajority(now *api.MembersResponse, r api.MembersRequest) error {
-	voters, dead, ok := majority.After(now, &r)
-	if ok {
-		return nil
-	}
-	return refused("the voters would be %s, but the leader is getting no response from %s, so the cluster would stop; "+
-		"start or remove those servers first, or use --force, which you cannot undo", numberList(voters), numberList(dead))
 }

@@ -16,26 +16,6 @@ import (
 	"raftkv/kvclient"
 )
 
-func TestChangeNeedsALiveMajority(t *testing.T) {
-	t.Parallel()
-	now := &api.MembersResponse{Leader: 1, Members: []api.Member{{ID: 1}, {ID: 2, Connected: true}, {ID: 3}, {ID: 4, Match: 7}, {ID: 5}}}
-	now.Voters = []uint64{1, 2, 3}
-	for _, r := range []api.MembersRequest{{Remove: []uint64{2}}, {Demote: []uint64{1}}, {Promote: []uint64{4}}} {
-		require.ErrorContains(t, checkMajority(now, r), "--force", "%+v", r)
-	}
-	for _, r := range []api.MembersRequest{{Remove: []uint64{3}}, {Remove: []uint64{2, 3}}, {Remove: []uint64{4}}, {Promote: []uint64{5}}} {
-		require.NoError(t, checkMajority(now, r), "%+v", r)
-	}
-}
-
-func TestHungVoterIsNotAlive(t *testing.T) {
-	t.Parallel()
-	now := &api.MembersResponse{Leader: 1, Members: []api.Member{{ID: 1}, {ID: 2, Connected: true}, {ID: 3, Connected: true, Silent: true}}}
-	now.Voters = []uint64{1, 2, 3}
-	require.ErrorContains(t, checkMajority(now, api.MembersRequest{Remove: []uint64{2}}), "no response from 3")
-	require.NoError(t, checkMajority(now, api.MembersRequest{Remove: []uint64{3}}))
-}
-
 // A deposed leader does not know that server 4 was added, so no decision must rest on its list of members.
 func TestUnconfirmedMembersAreShownButNotBelieved(t *testing.T) {
 	t.Parallel()

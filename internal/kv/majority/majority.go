@@ -1,5 +1,5 @@
 // Package majority says which members are alive, and whether a change leaves a live majority.
-// The leader and the command line both decide with it.
+// The leader decides with it, and `raftkv status` shows the same verdict.
 package majority
 
 import (
