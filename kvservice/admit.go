@@ -20,7 +20,7 @@ func (s *KVService) admit(out *fasthttp.RequestCtx, r *request) (refusal api.Res
 			return refusal
 		}
 	}
-	if refusal := refuseQuery(r); refusal != nil {
+	if refusal := refuseMisplaced(out, r); refusal != nil {
 		return refusal
 	}
 	if free := r.endpoint.pool(s.capacity); free != nil && !r.takeSlot(free) {

@@ -1,0 +1,89 @@
+package kvservice
+
+import (
+	"fmt"
+	"net/url"
+	"reflect"
+	"strings"
+
+	"github.com/valyala/fasthttp"
+
+	"raftkv/api"
+)
+
+// refuseMisplaced refuses a request that has a field or a safeguard in a place where the server does not read it.
+// If the server ignored the parameter in /put?IfVersion=0, or the header If-Match, it would apply the write without
+// its condition. All other parameters and headers are ignored, because they can be meant for a proxy.
+func refuseMisplaced(out *fasthttp.RequestCtx, r *request) api.Response {
+	if r.endpoint.handler.body == nil {
+		return nil
+	}
+	// Some clients separate parameters with semicolons, which package url would drop.
+	isSeparator := func(c rune) bool { return c == '&' || c == ';' }
+	for parameter := range strings.FieldsFuncSeq(string(out.URI().QueryString()), isSeparator) {
+		name, _, _ := strings.Cut(parameter, "=")
+		if advice := parameterAdvice(name, r); advice != "" {
+			return api.Refuse(api.StatusBadRequest, fmt.Sprintf("the URL has the parameter %.100q; %s", name, advice))
+		}
+	}
+	if r.endpoint.who != theLeader { // a read has no safeguards
+		return nil
+	}
+	for name := range out.Request.Header.All() {
+		if advice := headerAdvice(strings.ToLower(string(name)), r); advice != "" {
+			return api.Refuse(api.StatusBadRequest, fmt.Sprintf("the header %.100q is not supported; %s", name, advice))
+		}
+	}
+	return nil
+}
+
+const (
+	useIfVersion      = "put IfVersion in the JSON body"
+	useIdempotencyKey = "send the header " + api.HeaderIdempotencyKey
+)
+
+// foreignParameters has the advice for each safeguard that other stores take from the URL.
+var foreignParameters = map[string]string{
+	"cas": useIfVersion, "nx": useIfVersion, "xx": useIfVersion, "prevexist": useIfVersion, "previndex": useIfVersion,
+	"prevvalue": "send the request to /cas, with CompareValue in the JSON body",
+	"ttl":       "put TTLMillis in the JSON body",
+}
+
+var wordSeparators = strings.NewReplacer("-", "", "_", "")
+
+// parameterAdvice returns what to send instead of a URL parameter, or "" if the server can ignore it.
+func parameterAdvice(name string, r *request) string {
+	name, _ = url.QueryUnescape(name) // a malformed name becomes "", which means nothing
+	name = strings.ToLower(wordSeparators.Replace(name))
+	if name == "idempotencykey" {
+		return useIdempotencyKey
+	}
+	body := r.endpoint.handler.body
+	fields := reflect.VisibleFields(body)
+	if _, has := body.FieldByName("Operations"); has {
+		fields = append(fields, reflect.VisibleFields(reflect.TypeFor[api.Operation]())...)
+	}
+	for _, field := range fields {
+		if field.Name != "Path" && strings.EqualFold(field.Name, name) { // Path is not a JSON field
+			return fmt.Sprintf("put %s in the JSON body", field.Name)
+		}
+	}
+	if r.endpoint.who == theLeader {
+		return foreignParameters[name]
+	}
+	return ""
+}
+
+// headerAdvice returns what to send instead of a write's header, or "" if the server can ignore it. The name
+// is in lower case.
+func headerAdvice(name string, r *request) string {
+	switch {
+	case name == "if-modified-since", name == "if-range": // HTTP gives these no meaning in a POST
+		return ""
+	case strings.HasPrefix(name, "if-"):
+		return useIfVersion
+	case strings.Contains(name, "idempot") && r.key == "": // a gateway can pass on its own header beside ours
+		return useIdempotencyKey
+	}
+	return ""
+}
