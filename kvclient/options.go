@@ -39,22 +39,15 @@ func TTL(d time.Duration) WriteOption {
 	}
 }
 
-// RequireIdempotencyKey is [WithIdempotencyKey], but refuses the write if key is "". Use it for a
-// key that comes from outside, such as a header.
-func RequireIdempotencyKey(key string) WriteOption {
-	return func(w *Write) {
-		if w.IdempotencyKey = key; key == "" {
-			w.badOption = "the Idempotency-Key is missing"
-		}
-	}
-}
+// RequireIdempotencyKey is the same as [WithIdempotencyKey].
+func RequireIdempotencyKey(key string) WriteOption { return WithIdempotencyKey(key) }
 
 // WithIdempotencyKey gives a write an Idempotency-Key that the caller chooses, such as an order number:
 // 1 to api.MaxLongIdempotencyKeyBytes printable ASCII characters, different for each write. Before
 // [KVClient.Upgrade] the limit is api.MaxIdempotencyKeyBytes. Such a write belongs to no session and is
 // not sent in a batch.
 //
-// The key "" means no key: then each call is a new write. [RequireIdempotencyKey] refuses it.
+// If key is "", as when a header is missing, the write is refused and not sent.
 //
 // A call with the same key, from any program, returns the result of the first call, with Duplicate set.
 // So after an [UnknownError] repeat the call. The cluster remembers the key for a day after its last
@@ -70,7 +63,11 @@ func RequireIdempotencyKey(key string) WriteOption {
 // after any later write, and overwrite it. To prevent that, retry the call until it has a result, or
 // use [IfVersion].
 func WithIdempotencyKey(key string) WriteOption {
-	return func(w *Write) { w.IdempotencyKey = key }
+	return func(w *Write) {
+		if w.IdempotencyKey = key; key == "" {
+			w.badOption = "the Idempotency-Key is missing"
+		}
+	}
 }
 
 func (w Write) with(options []WriteOption) Write {
