@@ -14,7 +14,8 @@ import (
 //
 // do reads and writes through stm. It can run several times before etcd takes the result,
 // so it must do nothing else, and decide only by what it has read. If do returns an error,
-// nothing is written, and Once returns the error. The key is remembered as long as the lease
+// nothing is written, and Once returns the error. If an earlier attempt can still be carried out, the error
+// also matches [ErrUnknown]. The key is remembered as long as the lease
 // lives; 0 is for ever. Take the lease from [Leases]: for a user who is not root, etcd checks
 // all keys of a lease at each put, so one lease for all requests makes them slow.
 //
@@ -38,11 +39,9 @@ func Once(ctx context.Context, client *clientv3.Client, key string, lease client
 		case noSpace != nil:
 			refusal = noSpace
 		default:
-			// If do refuses now, then something has changed that it reads. So etcd does not
-			// take the earlier attempts any more.
-			if answer, refusal = do(stm); refusal != nil {
-				unknown = false
-			}
+			// A refusal does not settle an attempt that is in doubt. That attempt compares only what it
+			// has read, so it can still succeed, for example if a key was created and is deleted again.
+			answer, refusal = do(stm)
 		}
 		stm.Put(record, answer, clientv3.WithLease(lease))
 		return refusal
