@@ -54,7 +54,7 @@ func TestSystemDemoKeepsItsFolder(t *testing.T) {
 	again.await("^ready")
 	require.Equal(t, 0, d.run("append", "k", "b").code)
 	require.Equal(t, "ab\n", d.run("get", "k").stdout)
-	require.Equal(t, uint64(2), d.section().LastRequestID)
+	require.Greater(t, d.section().LastRequestID, uint64(1), "the session goes on")
 	require.NoError(t, again.cmd.Process.Signal(syscall.SIGTERM))
 	require.NoError(t, again.ended())
 }

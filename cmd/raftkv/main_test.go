@@ -345,5 +345,5 @@ func cut(w http.ResponseWriter) {
 }
 
 func isWrite(path string) bool {
-	return slices.Contains([]string{api.PathPut, api.PathAppend, api.PathCAS, api.PathDelete}, path)
+	return slices.Contains([]string{api.PathPut, api.PathAppend, api.PathCAS, api.PathDelete, api.PathAdd, api.PathTxn}, path)
 }

@@ -120,8 +120,7 @@ func (f *clientFlags) resume(ctx context.Context, stderr io.Writer, client *kvcl
 			cluster, file.sections.pending()[0])
 	}
 	w := *s.Pending
-	r, err := client.Resume(ctx, s.identity(), w)
-	file.settle(stderr, cluster, err)
+	r, err := file.resume(ctx, stderr, client, cluster)
 	return writtenOrNot(w, r, err)
 }
 

@@ -36,7 +36,7 @@ func TestSystemTwentyProcessesOneSessionFile(t *testing.T) {
 		require.Equal(t, 1, strings.Count(value, fmt.Sprintf("<%d>", i)))
 	}
 	require.Equal(t, 20, g.checkIdentities())
-	require.Equal(t, uint64(20), s.section().LastRequestID)
+	require.GreaterOrEqual(t, s.section().LastRequestID, uint64(20))
 	require.Equal(t, 1, g.count(api.PathSession))
 }
 

@@ -59,88 +59,6 @@ func (f *clientFlags) noticeKey(cmd *cobra.Command) {
 	}
 }
 
-func (f *clientFlags) writeProtected(ctx context.Context, stderr io.Writer, client *kvclient.KVClient, w kvclient.Write) (kvclient.WriteResult, error) {
-	if w.IdempotencyKey != "" || f.session == noSessionFile {
-		return f.writeWithoutSession(ctx, stderr, client, w)
-	}
-	// Hold the lock until the call has ended: the file has room for only one pending write.
-	file, err := openSessionFile(ctx, f.session, f.timeout)
-	if err != nil {
-		return kvclient.WriteResult{}, err
-	}
-	defer file.close()
-	ctx, cancel := context.WithTimeout(ctx, f.timeout)
-	defer cancel()
-
-	cluster, err := client.ClusterID(ctx)
-	if err != nil {
-		return kvclient.WriteResult{}, notSent(w, err)
-	}
-	s := file.sections[cluster]
-	if s != nil && s.Pending != nil {
-		// Do not send the earlier write again, because it could undo a newer one. When its session
-		// is closed, the cluster refuses every late copy of it.
-		if err := client.CloseSession(ctx, s.ClientID); err != nil {
-			return kvclient.WriteResult{}, notSent(w, err)
-		}
-		fmt.Fprintf(stderr, "raftkv: warning: abandoned the earlier %s, whose outcome was unknown: "+
-			"either it has already been applied, or it never will be\n", describe(*s.Pending))
-		s = nil
-	}
-	if s == nil {
-		id, err := client.Register(ctx)
-		if err != nil {
-			return kvclient.WriteResult{}, notSent(w, err)
-		}
-		s = &section{ClientID: id}
-	}
-	result, err := file.send(ctx, stderr, client, cluster, s, w)
-	if sessionExpired(err) {
-		// The session has expired, or this is a new cluster with the same id. No attempt was
-		// applied, so the write can be sent under a new identity. This happens only once: a
-		// cluster that loses all sessions must not get endless requests.
-		id, regErr := client.Register(ctx)
-		if regErr != nil {
-			return kvclient.WriteResult{}, notSent(w, regErr)
-		}
-		result, err = file.send(ctx, stderr, client, cluster, &section{ClientID: id}, w)
-	}
-	return result, err
-}
-
-// send saves the write with the next number in the session file, sends it, and removes it from
-// the file when the outcome is known.
-func (f *sessionFile) send(
-	ctx context.Context, stderr io.Writer, client *kvclient.KVClient, cluster string, s *section, w kvclient.Write,
-) (kvclient.WriteResult, error) {
-	s.LastRequestID++
-	s.Pending = &w
-	f.sections[cluster] = s
-	// Save first: after a crash the next command must know the number and the pending write.
-	if err := f.save(); err != nil {
-		return kvclient.WriteResult{}, refused("nothing was sent: cannot write the session file: %v; "+
-			"choose another file with --session", err)
-	}
-	result, err := client.Send(ctx, s.identity(), w)
-	f.settle(stderr, cluster, err)
-	return result, err
-}
-
-// settle removes the pending write of cluster, unless err says that its outcome is unknown.
-func (f *sessionFile) settle(stderr io.Writer, cluster string, err error) {
-	var open *kvclient.UnknownError
-	if errors.As(err, &open) {
-		return
-	}
-	f.sections[cluster].Pending = nil
-	if err := f.save(); err != nil {
-		// The write has ended, so this is only a warning. `session resume` will return the same
-		// answer.
-		fmt.Fprintf(stderr, "raftkv: warning: cannot write the session file: %s; "+
-			"make it writable and run `raftkv session resume`\n", oneLine(err.Error()))
-	}
-}
-
 func (f *clientFlags) writeWithoutSession(ctx context.Context, stderr io.Writer, client *kvclient.KVClient, w kvclient.Write) (kvclient.WriteResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
@@ -149,14 +67,6 @@ func (f *clientFlags) writeWithoutSession(ctx context.Context, stderr io.Writer,
 			"if the response is lost, you cannot find out whether the write was applied")
 	}
 	return client.Send(ctx, kvclient.Identity{}, w)
-}
-
-// sessionExpired reports whether the write was never applied because its session is unknown to
-// the cluster.
-func sessionExpired(err error) bool {
-	var open *kvclient.UnknownError
-	var status *kvclient.StatusError
-	return !errors.As(err, &open) && errors.As(err, &status) && status.Status == api.StatusSessionExpired
 }
 
 // notSent returns the failure of a write that was never sent.
@@ -174,11 +84,13 @@ func writeFailure(w kvclient.Write, err error) *failure {
 		a.failed += fmt.Sprintf(": operation %d, %s", txn.Failed, describe(w.Txn.Operations[txn.Failed]))
 	}
 	a.unknown = func(open *kvclient.UnknownError) *failure {
-		next := "run `raftkv session resume` to find out; the next write that uses the session file abandons this one, " +
+		next := "run `raftkv session resume` to find out; any other write that uses the session file abandons this one, " +
 			"but import, delete --prefix, lock and --idempotency-key do not use it"
 		switch {
 		case open.IdempotencyKey != "":
 			next = "to find out, repeat the command with the same --idempotency-key"
+		case isForgotten(open):
+			next = "the cluster has forgotten it and will not apply it later, so read the key before you repeat the command"
 		case open.ClientID == "":
 			next = "read the key before you repeat the command, but note that this write can still arrive later"
 		}

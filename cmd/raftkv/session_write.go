@@ -1,0 +1,139 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"reflect"
+
+	"raftkv/api"
+	"raftkv/kvclient"
+)
+
+// writeProtected sends a write so that it is applied at most once, even if the command is interrupted and repeated.
+func (f *clientFlags) writeProtected(ctx context.Context, stderr io.Writer, client *kvclient.KVClient, w kvclient.Write) (kvclient.WriteResult, error) {
+	if w.IdempotencyKey != "" || f.session == noSessionFile {
+		return f.writeWithoutSession(ctx, stderr, client, w)
+	}
+	// Hold the lock until the call has ended: the file has room for only one pending write.
+	file, err := openSessionFile(ctx, f.session, f.timeout)
+	if err != nil {
+		return kvclient.WriteResult{}, err
+	}
+	defer file.close()
+	ctx, cancel := context.WithTimeout(ctx, f.timeout)
+	defer cancel()
+
+	cluster, err := client.ClusterID(ctx)
+	if err != nil {
+		return kvclient.WriteResult{}, notSent(w, err)
+	}
+	s := file.sections[cluster]
+	if s != nil && s.Pending != nil {
+		if wouldDouble(*s.Pending, w) {
+			warn(stderr, "the same %s is pending, so this command finishes that write instead of making a second one", describe(w))
+			return file.resume(ctx, stderr, client, cluster)
+		}
+		// Do not send the earlier write again, because it could undo a newer one. When its session
+		// is closed, the cluster refuses every late copy of it.
+		if err := client.CloseSession(ctx, s.ClientID); err != nil {
+			return kvclient.WriteResult{}, notSent(w, err)
+		}
+		fmt.Fprintf(stderr, "raftkv: warning: abandoned the earlier %s, whose outcome was unknown: "+
+			"either it has already been applied, or it never will be\n", describe(*s.Pending))
+		s = nil
+	}
+	if s == nil {
+		id, err := client.Register(ctx)
+		if err != nil {
+			return kvclient.WriteResult{}, notSent(w, err)
+		}
+		s = &section{ClientID: id}
+	}
+	result, err := file.send(ctx, stderr, client, cluster, s, w)
+	if sessionExpired(err) {
+		// The session has expired, or this is a new cluster with the same id. No attempt was
+		// applied, so the write can be sent under a new identity. This happens only once: a
+		// cluster that loses all sessions must not get endless requests.
+		id, regErr := client.Register(ctx)
+		if regErr != nil {
+			return kvclient.WriteResult{}, notSent(w, regErr)
+		}
+		result, err = file.send(ctx, stderr, client, cluster, &section{ClientID: id}, w)
+	}
+	return result, err
+}
+
+// wouldDouble reports whether w repeats the pending write, and would take effect a second time if it were sent anew.
+func wouldDouble(pending, w kvclient.Write) bool {
+	return (w.Op == kvclient.OpAppend || w.Op == kvclient.OpAdd || w.Op == kvclient.OpTxn) && reflect.DeepEqual(pending, w)
+}
+
+// maxRequestStep limits the random step between two request numbers. A copy of the session file, as in a machine
+// image, has the same ClientID. If both counted up by one, the store would take the copy's write for a retry, and
+// report success without executing it. The clock would not do instead, because it can jump back.
+const maxRequestStep = 1 << 30
+
+// send saves the write with the next number in the session file, sends it, and removes it from
+// the file when the outcome is known.
+func (f *sessionFile) send(
+	ctx context.Context, stderr io.Writer, client *kvclient.KVClient, cluster string, s *section, w kvclient.Write,
+) (kvclient.WriteResult, error) {
+	if s.LastRequestID > 0 { // no copy has a new session
+		s.LastRequestID += rand.Uint64N(maxRequestStep)
+	}
+	s.LastRequestID++
+	s.Pending = &w
+	f.sections[cluster] = s
+	// Save first: after a crash the next command must know the number and the pending write.
+	if err := f.save(); err != nil {
+		return kvclient.WriteResult{}, refused("nothing was sent: cannot write the session file: %v; "+
+			"choose another file with --session", err)
+	}
+	result, err := client.Send(ctx, s.identity(), w)
+	f.settle(ctx, stderr, client, cluster, err)
+	return result, err
+}
+
+// resume sends the pending write of cluster again, with the same identity.
+func (f *sessionFile) resume(ctx context.Context, stderr io.Writer, client *kvclient.KVClient, cluster string) (kvclient.WriteResult, error) {
+	s := f.sections[cluster]
+	result, err := client.Resume(ctx, s.identity(), *s.Pending)
+	f.settle(ctx, stderr, client, cluster, err)
+	return result, err
+}
+
+// settle removes the pending write of cluster, unless err says that a retry can still reveal its outcome.
+func (f *sessionFile) settle(ctx context.Context, stderr io.Writer, client *kvclient.KVClient, cluster string, err error) {
+	if open, ok := errors.AsType[*kvclient.UnknownError](err); ok {
+		if !isForgotten(open) {
+			return
+		}
+		// Either the session has ended, or a copy of this file is using it too. Once the session is closed, each
+		// copy opens its own. If closing fails, the next refusal leads here again.
+		_ = client.CloseSession(ctx, f.sections[cluster].ClientID)
+	}
+	f.sections[cluster].Pending = nil
+	if err := f.save(); err != nil {
+		// The write has ended, so this is only a warning. `session resume` will return the same
+		// answer.
+		fmt.Fprintf(stderr, "raftkv: warning: cannot write the session file: %s; "+
+			"make it writable and run `raftkv session resume`\n", oneLine(err.Error()))
+	}
+}
+
+// sessionExpired reports whether the write was never applied because its session is unknown to
+// the cluster.
+func sessionExpired(err error) bool {
+	var open *kvclient.UnknownError
+	var status *kvclient.StatusError
+	return !errors.As(err, &open) && errors.As(err, &status) && status.Status == api.StatusSessionExpired
+}
+
+// isForgotten reports whether the cluster will never reveal a write's outcome, and refuses all its copies.
+func isForgotten(open *kvclient.UnknownError) bool {
+	status, ok := errors.AsType[*kvclient.StatusError](open.Err)
+	return ok && (status.Status == api.StatusSessionExpired || status.Status == api.StatusStaleRequest)
+}

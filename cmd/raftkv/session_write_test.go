@@ -1,0 +1,82 @@
+package main
+
+import (
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/api"
+)
+
+// loseResponse runs a write that the node applies, but that ends with exit code 5.
+func (s *shell) loseResponse(node, stdin string, args ...string) {
+	s.t.Helper()
+	g := newGate(s.t, node)
+	g.set(loseAnswers)
+	s.endpoints = g.URL
+	require.Equal(s.t, api.ExitUnknown, s.runUntilSent(stdin, args...).code)
+	s.endpoints = newGate(s.t, node).URL
+}
+
+func TestRepeatedCommandFinishesThePendingWrite(t *testing.T) {
+	t.Parallel()
+	node := startNode(t).HTTPAddr()
+	for key, c := range map[string]struct{ args, stdin, once, twice string }{
+		"a": {"append a \xff", "", "\xff", "\xff\xff"},
+		"b": {"add b 5 --min 0", "", "5", "10"},
+		"c": {"txn", `[{"Add":{"Key":"c","Amount":5}},{"Check":{"Key":"absent","IfVersion":0}}]`, "5", "10"},
+	} {
+		t.Run(c.args[:3], func(t *testing.T) {
+			t.Parallel()
+			s, args := newShell(t), strings.Fields(c.args)
+			s.loseResponse(node, c.stdin, args...)
+			got := s.runWith(c.stdin, args...)
+			require.Equal(t, api.ExitOK, got.code, got.stderr)
+			require.Contains(t, got.stderr, "this command finishes that write")
+			require.Equal(t, c.once, s.run("get", key, "--raw").stdout)
+
+			require.Empty(t, s.runWith(c.stdin, args...).stderr)
+			require.Equal(t, c.twice, s.run("get", key, "--raw").stdout)
+		})
+	}
+}
+
+func TestForgottenWriteIsReportedOnce(t *testing.T) {
+	t.Parallel()
+	node := startNode(t).HTTPAddr()
+	for name, retry := range map[string]string{"repeat": "add repeat 1", "resume": "session resume"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newShell(t)
+			s.loseResponse(node, "", "add", name, "1")
+			require.Zero(t, s.run("session", "close", string(s.section().ClientID)).code)
+			s.expect(
+				step{args: retry, code: api.ExitUnknown, stderr: "the cluster has forgotten it"},
+				step{args: "session resume", code: api.ExitRefused, stderr: "nothing to resume"},
+			)
+			require.Zero(t, s.run("add", name, "1").code)
+		})
+	}
+}
+
+// Each job starts from the same copy of the session file, as it would from a machine image.
+func TestCopiedSessionFileLosesNoWrite(t *testing.T) {
+	t.Parallel()
+	s := newShell(t, startNode(t).HTTPAddr())
+	s.expect(step{args: "put n 0", stdout: "OK\n"})
+	image, err := os.ReadFile(s.path(sessionName))
+	require.NoError(t, err)
+	const jobs = 12
+	succeeded := 0
+	for range jobs {
+		require.NoError(t, os.WriteFile(s.path(sessionName), image, 0o600))
+		if s.run("add", "n", "1").code == api.ExitOK {
+			succeeded++
+		}
+	}
+	require.GreaterOrEqual(t, succeeded, jobs-1, "only the job that finds the session in use can fail")
+	s.expect(step{args: "get n", stdout: strconv.Itoa(succeeded) + "\n"})
+}
