@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"raftkv/internal/kv/setting/commands"
 )
 
 // notAFlag matches a negative number, and a word that begins with "-test.". Package pflag would take such a
@@ -39,7 +41,7 @@ func allowNegativeNumbers(root *cobra.Command, line []string) []string {
 			return slices.Concat(flags, args, rest[i+1:])
 		case word == "-" || !strings.HasPrefix(word, "-") || notAFlag.MatchString(word):
 			args = append(args, word)
-		case !needsValue(cmd, word):
+		case !commands.NeedsValue(cmd, word):
 			flags = append(flags, word)
 		case i+1 == len(rest):
 			return append(flags, word) // cobra reports the missing value
@@ -49,13 +51,4 @@ func allowNegativeNumbers(root *cobra.Command, line []string) []string {
 		}
 	}
 	return slices.Concat(flags, args, job)
-}
-
-// needsValue reports whether word is a flag of cmd that takes the next word as its value.
-func needsValue(cmd *cobra.Command, word string) bool {
-	flag := cmd.Flags().Lookup(strings.TrimPrefix(word, "--"))
-	if len(word) == 2 {
-		flag = cmd.Flags().ShorthandLookup(word[1:])
-	}
-	return flag != nil && flag.NoOptDefVal == ""
 }

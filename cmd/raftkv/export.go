@@ -6,8 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"strings"
 	"unicode/utf16"
 
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
 
 	"raftkv/api"
@@ -79,14 +83,12 @@ func (f *clientFlags) export(cmd *cobra.Command, scan kvclient.Scan, file *newFi
 			meter.show(keys)
 			return writeRecords(lines, items)
 		})
-		if status, ok := errors.AsType[*kvclient.StatusError](err); ok && scan.WithTTL && status.Status == api.StatusBadRequest {
-			// The server may be too old to report TTLs. If so, the same scan succeeds without them.
-			if f.answersWithoutTTL(ctx, client, scan) {
-				return 0, refused("cannot export: %s, or use --no-ttl, in which case the imported keys never expire", status.Message)
-			}
-		}
 		if err != nil {
 			return keys, exportStopped(file, keys, err)
+		}
+		if keys == 0 && file != nil && exportsOtherKeys(file.path, scan.Prefix) {
+			return 0, refused("no key begins with %q, so %s, which holds other keys, was not replaced; "+
+				"check the prefix, or remove the file", scan.Prefix, file.path)
 		}
 		return keys, nil
 	}, func(stdout io.Writer, keys int) error {
@@ -118,11 +120,24 @@ func exportStopped(file *newFile, keys int, err error) *failure {
 	return a.failure(err)
 }
 
-func (f *clientFlags) answersWithoutTTL(ctx context.Context, client *kvclient.KVClient, scan kvclient.Scan) bool {
-	ctx, cancel := context.WithTimeout(ctx, f.timeout)
-	defer cancel()
-	_, err := client.Scan(ctx, kvclient.Scan{Prefix: scan.Prefix, Limit: 1})
-	return err == nil
+// exportsOtherKeys reports whether the file at path is an export with a key that lacks the prefix. An earlier
+// export of the same prefix is out of date once its keys are gone, so it must be replaced.
+func exportsOtherKeys(path, prefix string) bool {
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	lines := jsontext.NewDecoder(file)
+	for {
+		var r records.Record
+		if json.UnmarshalDecode(lines, &r) != nil || r.Key == nil {
+			return false
+		}
+		if !strings.HasPrefix(*r.Key, prefix) {
+			return true
+		}
+	}
 }
 
 // writeRecords writes one line for each item.

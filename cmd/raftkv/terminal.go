@@ -21,6 +21,15 @@ func printable(w io.Writer) io.Writer {
 	return w
 }
 
+// onOneLine quotes a text if it has a line break, a tab or another control character. Otherwise a name that
+// a user has chosen could forge a line or a column of the output.
+func onOneLine(text string) string {
+	if strings.ContainsFunc(text, func(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp) }) {
+		return strconv.Quote(text)
+	}
+	return text
+}
+
 type screen struct{ io.Writer }
 
 func (s screen) Write(b []byte) (int, error) {

@@ -45,7 +45,12 @@ var errFound = errors.New("a run has failed")
 func main() {
 	grade.UnpackIfAsked()
 	bugs.Unpack = sync.OnceValues(unpackSources)
-	if err := newCommand().Execute(); err != nil {
+	root := newCommand()
+	err := commands.RefuseSlips(root, os.Args[1:])
+	if err == nil {
+		err = root.Execute()
+	}
+	if err != nil {
 		if errors.Is(err, context.Canceled) { // by Ctrl-C
 			err = errors.New("interrupted")
 		}
@@ -75,6 +80,7 @@ func newCommand() *cobra.Command {
 			warnOfOtherSources(c)
 		},
 	}
+	root.InitDefaultVersionFlag() // otherwise cobra takes the command after -v for that flag's value, and skips it
 	root.SetVersionTemplate("{{.Version}}\n")
 	addGroup(root, "Learn how Raft works:", newExplore(), newPlay(), newScenario(), newZoo())
 	addGroup(root, "Write and test your own Raft:", newSkeleton(), newCheck(), newHint(), newTest())

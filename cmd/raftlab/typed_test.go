@@ -13,3 +13,14 @@ func TestFlagsAreReadAsTyped(t *testing.T) {
 	require.Equal(t, "10", chaos.Flags().Lookup("seeds").Value.String())
 	require.ErrorContains(t, chaos.ParseFlags([]string{"--duration", "-1m"}), "negative")
 }
+
+func TestFlagThatWouldBeIgnoredIsRefused(t *testing.T) {
+	for want, args := range map[string][]string{
+		"only once":              {"grade", "submissions", "--only", "ada", "--only", "bob"},
+		"unknown shorthand flag": {"-v", "zoo", "list"},
+	} {
+		c := newCommand()
+		c.SetArgs(args)
+		require.ErrorContains(t, c.Execute(), want)
+	}
+}

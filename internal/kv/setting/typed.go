@@ -11,6 +11,8 @@ import (
 	"errors"
 	"log/slog"
 	"math"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -44,8 +46,11 @@ var addressFlags = []string{
 	"endpoints", "http", "raft", "advertise-http", "advertise-raft", "metrics-http", "cluster", "join", "pprof",
 }
 
+// dataFlags hold keys, values and names, which can be any text.
+var dataFlags = []string{"prefix", "after", "value", "idempotency-key", "cluster-name"}
+
 // AsTyped wraps v, the value of the flag with this name. The result reads numbers as decimal, refuses a
-// negative duration, and ignores spaces and line ends around numbers, durations and addresses.
+// negative duration and a path with an unexpanded ~, and ignores spaces and line ends around numbers, durations and addresses.
 func AsTyped(name string, v Value) Value {
 	switch kind := v.Type(); {
 	case isInteger(kind):
@@ -60,8 +65,21 @@ func AsTyped(name string, v Value) Value {
 		return cleaned{v, Trim, checkLogLevel}
 	case slices.Contains(addressFlags, name):
 		return cleaned{v, Trim, nil}
+	case kind == "string" && !slices.Contains(dataFlags, name):
+		return cleaned{v, func(s string) string { return s }, checkTilde}
 	}
 	return v
+}
+
+// checkTilde refuses a ~ that no shell has expanded, as in --data=~/x, unless a folder named ~ exists.
+func checkTilde(path string) error {
+	if first, _, _ := strings.Cut(filepath.ToSlash(path), "/"); first != "~" {
+		return nil
+	}
+	if _, err := os.Lstat("~"); err != nil {
+		return errors.New("no shell has expanded the ~; use $HOME, or the whole path")
+	}
+	return nil
 }
 
 func isInteger(kind string) bool {

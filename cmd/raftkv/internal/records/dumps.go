@@ -148,7 +148,16 @@ func (d *dumpReader) findEntry() error {
 // only the opening bracket.
 func (d *dumpReader) etcdField(name string) error {
 	switch name {
-	case "header", "more":
+	case "header":
+		var header struct {
+			Entries jsontext.Value `json:"kvs"`
+		}
+		err := json.UnmarshalDecode(d.json, &header)
+		if err == nil && header.Entries != nil { // skipping them would import nothing, and report success
+			return errors.New(`"kvs" is inside "header"; ` + dumpAdvice)
+		}
+		return err
+	case "more":
 		return d.json.SkipValue()
 	case "count":
 		var count int
