@@ -231,7 +231,7 @@ func TestExitCodes(t *testing.T) {
 				}
 				require.NoError(t, json.Unmarshal([]byte(got.stdout), &answer))
 				want := api.OutcomeNotApplied
-				if test.pending {
+				if test.code == api.ExitUnknown {
 					want = api.OutcomeUnknown
 				}
 				require.Equal(t, want, answer.Outcome)
