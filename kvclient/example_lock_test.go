@@ -2,6 +2,7 @@ package kvclient_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -29,6 +30,9 @@ func signReport(ctx context.Context, kv *kvclient.KVClient, name string) error {
 	}
 	signed := kvclient.Write{Op: kvclient.OpPut, Key: "report", Value: report.Value + line + "\n"}
 	_, err = kv.Txn(lock.Context(), []kvclient.Write{lock.Check(), signed})
+	if failed, ok := errors.AsType[*kvclient.TxnError](err); ok && failed.Failed == 0 {
+		return kvclient.ErrLockLost
+	}
 	return err
 }
 
