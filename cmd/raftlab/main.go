@@ -7,7 +7,7 @@
 //	raftlab scenario run          play the stories; each tests one rule
 //	raftlab hash --seeds 20       print a number for each run, to compare machines
 //	raftlab explore               step through the code, a story or a seed in a browser
-//	raftlab play part3            play a part of the tutorial by hand
+//	raftlab play part3            play a part of the course by hand
 //	raftlab zoo run               famous bugs, and whether the tests catch them
 //	raftlab skeleton part2        a part with holes; --from carries your code into it
 //	raftlab check                 what is right in it and what is not yet
