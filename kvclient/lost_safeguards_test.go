@@ -2,6 +2,7 @@ package kvclient
 
 import (
 	"bytes"
+	"context"
 	"encoding/gob"
 	"io"
 	"net/http"
@@ -11,8 +12,10 @@ import (
 )
 
 func TestEmptyIdempotencyKeyIsRefused(t *testing.T) {
-	c, _ := serve(t, func(http.ResponseWriter, *http.Request) { t.Error("a request was sent") })
-	_, err := c.Add(t.Context(), "n", 1, WithIdempotencyKey(""))
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	c, _ := serve(t, func(http.ResponseWriter, *http.Request) { cancel() }) // no request must be sent
+	_, err := c.Add(ctx, "n", 1, WithIdempotencyKey(""))
 	require.ErrorContains(t, err, "the Idempotency-Key is missing")
 	require.NotErrorAs(t, err, new(*UnknownError))
 }

@@ -19,7 +19,7 @@ func TestLogThatWasCutShortIsRefusedUnlessItHasLostOnlyZeros(t *testing.T) {
 	end := spans(whole)[8].end
 	for size := range end + 8 {
 		disk.WriteFile(segmentFile(1), whole[:size])
-		requireRefused(t, disk, segmentName(1), fmt.Sprint("size ", size))
+		_ = requireRefused(t, disk, segmentName(1), fmt.Sprint("size ", size))
 	}
 	disk.WriteFile(segmentFile(1), whole[:end+32])
 	require.Equal(t, states[3], load(t, restartUnchecked(t, disk)))
@@ -48,7 +48,7 @@ func TestLaterSegmentThatWasCutAfterARecordIsRefused(t *testing.T) {
 	whole := disk.ReadFile(segmentFile(2))
 	for _, record := range spans(whole) {
 		disk.WriteFile(segmentFile(2), whole[:record.end])
-		requireRefused(t, disk, segmentName(2), fmt.Sprint("size ", record.end))
+		_ = requireRefused(t, disk, segmentName(2), fmt.Sprint("size ", record.end))
 	}
 }
 
@@ -88,7 +88,7 @@ func TestDamageToTheLastBatchIsRefusedAfterSeal(t *testing.T) {
 	records := spans(disk.ReadFile(segmentFile(1)))
 	for at := records[6].start; at < records[8].end; at++ {
 		undo := disk.BitFlip(segmentFile(1), int64(at))
-		requireRefused(t, disk, segmentName(1), fmt.Sprint("offset ", at))
+		_ = requireRefused(t, disk, segmentName(1), fmt.Sprint("offset ", at))
 		undo()
 	}
 	disk.BitFlip(segmentFile(1), int64(records[9].start))
