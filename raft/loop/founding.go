@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"maps"
 	"slices"
 
 	"raftkv/raft"
@@ -24,6 +25,8 @@ import (
 type Founder struct {
 	New bool            // its data directory is empty, and it waits like this one
 	Met []raft.ServerID // the servers whose votes or entries it may have counted
+
+	Cluster raft.ClusterID // the ID in its data directory; meaningless if New is set
 }
 
 // Founding says why a new server cannot begin its cluster. If all fields are empty, it
@@ -53,4 +56,27 @@ func Found(self raft.ServerID, others []raft.ServerID, answers map[raft.ServerID
 	}
 	slices.Sort(f.Missing)
 	return f
+}
+
+// ChooseID returns the ID with which self begins its cluster, once Found allows it to begin. drawn is an ID that
+// self has drawn at random. ok is false if self must wait and ask again.
+//
+// Only the founder with the lowest server ID uses its own draw, and the others copy the ID from a founder that
+// has begun. A founder has saved the ID before it reports it. So if the lowest founder crashes earlier, nobody
+// knows its draw, and it can draw again. If it loses its disk later, it copies the ID like any other founder.
+//
+// Founders that have begun with different IDs belong to different clusters, and self cannot know which is wanted.
+func ChooseID(self raft.ServerID, drawn raft.ClusterID, answers map[raft.ServerID]Founder) (id raft.ClusterID, ok bool) {
+	lowest := true
+	var begun []raft.ClusterID
+	for _, server := range slices.Sorted(maps.Keys(answers)) {
+		lowest = lowest && self < server
+		if answer := answers[server]; !answer.New {
+			begun = append(begun, answer.Cluster)
+		}
+	}
+	if len(begun) == 0 {
+		return drawn, lowest
+	}
+	return begun[0], len(slices.Compact(begun)) == 1
 }

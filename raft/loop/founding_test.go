@@ -122,3 +122,27 @@ func (s founders) canBegin(i int, silent uint8) bool {
 	f := Found(raft.ServerID(i+1), others, answers)
 	return len(f.Missing) == 0 && f.Lost == raft.None
 }
+
+func TestWhichIDANewClusterGets(t *testing.T) {
+	const drawn, waits = 7, 0
+	isNew := Founder{New: true, Cluster: 9}
+	for name, test := range map[string]struct {
+		self    raft.ServerID
+		answers map[raft.ServerID]Founder
+		want    raft.ClusterID
+	}{
+		"the only founder draws":          {5, nil, drawn},
+		"the lowest founder draws":        {2, map[raft.ServerID]Founder{3: isNew, 4: isNew}, drawn},
+		"the others wait for it":          {3, map[raft.ServerID]Founder{2: isNew, 4: isNew}, waits},
+		"and then copy its ID":            {3, map[raft.ServerID]Founder{2: {Cluster: 8}, 4: isNew}, 8},
+		"the lowest founder copies too":   {2, map[raft.ServerID]Founder{3: isNew, 4: {Cluster: 8}}, 8},
+		"two have begun one cluster":      {4, map[raft.ServerID]Founder{2: {Cluster: 8}, 3: {Cluster: 8}}, 8},
+		"two have begun one cluster each": {2, map[raft.ServerID]Founder{3: {Cluster: 8}, 4: {Cluster: 6}}, waits},
+	} {
+		id, ok := ChooseID(test.self, drawn, test.answers)
+		require.Equal(t, test.want != waits, ok, name)
+		if ok {
+			require.Equal(t, test.want, id, name)
+		}
+	}
+}

@@ -58,7 +58,7 @@ func TestSystemTheOnlyFounderDoesNotBeginItsClusterTwice(t *testing.T) {
 func TestSystemTheOnlyFounderBeginsBesideAnotherCluster(t *testing.T) {
 	t.Parallel()
 	config := alone(t)
-	callFrom(t, 2, config.Identity.Cluster+1, config)
+	callFrom(t, 2, config.Identity.Cluster+1<<32, config)
 	listener, err := AwaitFounding(t.Context(), config, nil)
 	require.NoError(t, err)
 	require.NoError(t, listener.Close())

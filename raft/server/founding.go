@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"math"
+	"math/rand/v2"
 	"net"
 	"slices"
 	"strings"
@@ -51,6 +53,34 @@ const listenAlone = 900 * time.Millisecond
 // a second, and returns a *LostDiskError if a server that has joined this cluster calls. It cannot
 // notice such servers if they are down or cut off; [Node.Foreign] reports them later.
 func AwaitFounding(ctx context.Context, config NodeConfig, waiting func(listens net.Addr, reasons string)) (net.Listener, error) {
+	return found(ctx, config, func(map[raft.ServerID]loop.Founder) bool { return true }, waiting)
+}
+
+// AwaitFoundingWithNewID is like [AwaitFounding], but the founders also agree on an ID that tells their cluster
+// from earlier ones with the same name and members. All founders must call it, with an Identity from [NewIdentity].
+//
+// Put the returned ID into Identity.Cluster before you call Open. It is 0 if there was nothing to found. A
+// restarted server gets the ID from [StoredIdentity], and a server that joins must be told it.
+func AwaitFoundingWithNewID(
+	ctx context.Context, config NodeConfig, waiting func(listens net.Addr, reasons string),
+) (net.Listener, raft.ClusterID, error) {
+	drawn := config.Identity.Cluster ^ raft.ClusterID(1+rand.Uint32N(math.MaxUint32)) // changes only the lower half
+	var chosen raft.ClusterID
+	listener, err := found(ctx, config, func(answers map[raft.ServerID]loop.Founder) (ok bool) {
+		chosen, ok = loop.ChooseID(config.Identity.Server, drawn, answers)
+		return ok
+	}, waiting)
+	if err != nil {
+		return nil, 0, err
+	}
+	return listener, chosen, nil
+}
+
+// hasID is asked once the other founders' answers allow a server to begin. It reports whether the server also
+// knows its cluster's ID.
+type hasID func(answers map[raft.ServerID]loop.Founder) bool
+
+func found(ctx context.Context, config NodeConfig, hasID hasID, waiting func(listens net.Addr, reasons string)) (net.Listener, error) {
 	listener, err := config.listen()
 	if err != nil {
 		return nil, err
@@ -70,14 +100,14 @@ func AwaitFounding(ctx context.Context, config NodeConfig, waiting func(listens 
 			waiting(listener.Addr(), reasons)
 		}
 	}
-	if err := awaitFounding(ctx, config, tcp, report); err != nil {
+	if err := awaitFounding(ctx, config, hasID, tcp, report); err != nil {
 		listener.Close()
 		return nil, err
 	}
 	return listener, nil
 }
 
-func awaitFounding(ctx context.Context, config NodeConfig, listener *net.TCPListener, waiting func(reasons string)) error {
+func awaitFounding(ctx context.Context, config NodeConfig, hasID hasID, listener *net.TCPListener, waiting func(reasons string)) error {
 	identity := config.Identity
 	others := addresses(FirstConfiguration(identity.Members))
 	delete(others, identity.Server)
@@ -87,14 +117,19 @@ func awaitFounding(ctx context.Context, config NodeConfig, listener *net.TCPList
 	lent := lentListener{listener}
 	callers := make(chan raft.ServerID, 1)
 	tcp, err := transport.ListenTCP(transport.Config{
-		Cluster:    identity.Cluster,
-		ID:         identity.Server,
-		TLS:        config.TLS,
-		New:        len(others) > 0,
-		CheckStore: refuseAndReport(callers), // the transport does not call it if New is set
-		Listener:   lent,
-		Dial:       config.Dial,
-		Deliver:    func([]raft.Message) {},
+		Cluster: identity.Cluster,
+		ID:      identity.Server,
+		TLS:     config.TLS,
+		New:     true,
+		Called: func(by raft.ServerID) {
+			select {
+			case callers <- by:
+			default: // one caller is enough
+			}
+		},
+		Listener: lent,
+		Dial:     config.Dial,
+		Deliver:  func([]raft.Message) {},
 	})
 	if err != nil {
 		return err
@@ -102,7 +137,9 @@ func awaitFounding(ctx context.Context, config NodeConfig, listener *net.TCPList
 	defer lent.SetDeadline(time.Time{})
 	defer tcp.Close()
 	if len(others) == 0 {
-		return awaitNoCaller(ctx, identity.Server, callers)
+		if err := awaitNoCaller(ctx, identity.Server, callers); err != nil {
+			return err
+		}
 	}
 	for pause := minAskPause; ; pause = min(2*pause, maxAskPause) {
 		answers, failed := askAll(ctx, tcp, others)
@@ -117,14 +154,16 @@ func awaitFounding(ctx context.Context, config NodeConfig, listener *net.TCPList
 			// That server can also have begun the cluster between its own answer and that of the other.
 			waiting(fmt.Sprintf("server %d says that it is new, but server %d has met it before; if this lasts, it has lost its disk",
 				founding.Lost, founding.MetBy))
-		case len(founding.Missing) == 0:
-			return nil
-		default:
+		case len(founding.Missing) > 0:
 			var reasons []string
 			for _, id := range founding.Missing {
 				reasons = append(reasons, fmt.Sprintf("server %d at %s (%v)", id, others[id], failed[id]))
 			}
 			waiting("no answer from " + strings.Join(reasons, ", "))
+		case hasID(answers):
+			return nil
+		default:
+			waiting(whyNoID(answers))
 		}
 		select {
 		case <-time.After(pause):
@@ -134,8 +173,8 @@ func awaitFounding(ctx context.Context, config NodeConfig, listener *net.TCPList
 }
 
 // awaitNoCaller waits until the only first member of a cluster can begin. A call is proof enough that the
-// cluster has begun before: the caller has the id of this cluster, it takes this server for a member, and
-// only this server can have added it.
+// cluster has begun before: the caller's cluster has this name and this first member, it takes this server for a
+// member, and only this server can have added it.
 func awaitNoCaller(ctx context.Context, self raft.ServerID, callers <-chan raft.ServerID) error {
 	select {
 	case caller := <-callers:
@@ -147,16 +186,19 @@ func awaitNoCaller(ctx context.Context, self raft.ServerID, callers <-chan raft.
 	}
 }
 
-// refuseAndReport returns a CheckStore for the transport, which has already checked the caller's cluster and
-// certificate by then.
-func refuseAndReport(callers chan<- raft.ServerID) func(raft.ServerID, raft.StoreID, raft.Index) (bool, error) {
-	return func(caller raft.ServerID, _ raft.StoreID, _ raft.Index) (bool, error) {
-		select {
-		case callers <- caller:
-		default: // one caller is enough
+// whyNoID explains why loop.ChooseID makes a server wait.
+func whyNoID(answers map[raft.ServerID]loop.Founder) string {
+	servers := slices.Sorted(maps.Keys(answers))
+	var begun []string
+	for _, id := range servers {
+		if !answers[id].New {
+			begun = append(begun, fmt.Sprintf("server %d belongs to cluster %016x", id, uint64(answers[id].Cluster)))
 		}
-		return false, errNeverAdded
 	}
+	if len(begun) == 0 {
+		return fmt.Sprintf("server %d chooses the cluster's id, and has not begun yet", servers[0])
+	}
+	return strings.Join(begun, ", ") + "; one of them runs on a wrong directory, or the founders run different releases"
 }
 
 // askAll asks all servers at the same time.
@@ -166,13 +208,13 @@ func askAll(ctx context.Context, tcp *transport.TCP, others map[raft.ServerID]st
 	var asking sync.WaitGroup
 	for id, addr := range others {
 		asking.Go(func() {
-			isNew, met, err := tcp.AskFounder(ctx, id, addr)
+			isNew, met, cluster, err := tcp.AskFounder(ctx, id, addr)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
 				failed[id] = err
 			} else {
-				answers[id] = loop.Founder{New: isNew, Met: met}
+				answers[id] = loop.Founder{New: isNew, Met: met, Cluster: cluster}
 			}
 		})
 	}

@@ -23,11 +23,12 @@ func TestNewServerOnlyAsksAndAnswers(t *testing.T) {
 		case 2:
 			c.New, c.Peers = true, nil
 		case 3:
-			c.New, c.Peers, c.Cluster = true, nil, 1
+			c.New, c.Peers, c.Cluster = true, nil, 1<<32
 		}
 	})
 	ask := func(from, to int) (bool, []raft.ServerID, error) {
-		return nodes[from-1].AskFounder(t.Context(), raft.ServerID(to), nodes[to-1].Addr().String())
+		isNew, met, _, err := nodes[from-1].AskFounder(t.Context(), raft.ServerID(to), nodes[to-1].Addr().String())
+		return isNew, met, err
 	}
 	isNew, met, err := ask(2, 1)
 	require.NoError(t, err)
@@ -39,9 +40,37 @@ func TestNewServerOnlyAsksAndAnswers(t *testing.T) {
 	require.Empty(t, met)
 	_, _, err = ask(2, 3)
 	require.EqualError(t, err, "it refuses: server 2 belongs to cluster 00000000000000c1, and server 3 does not")
-	_, _, err = nodes[1].AskFounder(t.Context(), 3, nodes[0].Addr().String())
+	_, _, _, err = nodes[1].AskFounder(t.Context(), 3, nodes[0].Addr().String())
 	require.EqualError(t, err, "it refuses: server 2 looks for server 3 and has reached server 1")
 	eventually(t, "server 2 takes no messages", func() bool {
 		return nodes[0].log.count("it refuses: server 2 is new and has not started yet") > 0
+	})
+}
+
+// A new server knows only the half of the ID that comes from its flags.
+func TestNewServerLearnsTheRestOfTheID(t *testing.T) {
+	called := make(chan raft.ServerID, 1)
+	nodes := startNodes(t, 3, func(c *Config) {
+		switch c.ID {
+		case 1:
+			c.Cluster = 0xa1
+		case 2:
+			c.New, c.Peers = true, nil
+			c.Called = func(by raft.ServerID) {
+				if by == 1 && len(called) == 0 {
+					called <- by
+				}
+			}
+		}
+	})
+	for server, want := range map[raft.ServerID]raft.ClusterID{1: 0xa1, 3: 0xc1} {
+		isNew, _, cluster, err := nodes[1].AskFounder(t.Context(), server, nodes[server-1].Addr().String())
+		require.NoError(t, err)
+		require.False(t, isNew)
+		require.Equal(t, want, cluster)
+	}
+	<-called
+	eventually(t, "servers that have begun compare the whole ID", func() bool {
+		return nodes[0].log.count("belongs to cluster")+nodes[2].log.count("belongs to cluster") > 0
 	})
 }

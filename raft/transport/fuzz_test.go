@@ -54,8 +54,8 @@ func FuzzMessage(f *testing.F) {
 				require.Equal(t, payload, appendHello(nil, kind, h)[frameHeader:])
 			}
 		case founderFrame:
-			if isNew, met, err := decodeFounder(rest); err == nil {
-				require.Equal(t, payload, appendFounder(nil, isNew, met)[frameHeader:])
+			if isNew, met, cluster, err := decodeFounder(rest); err == nil {
+				require.Equal(t, payload, appendFounder(nil, isNew, met, cluster)[frameHeader:])
 			}
 		case messageFrame:
 			if m, err := decodeMessage(rest); err == nil {

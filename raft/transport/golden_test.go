@@ -44,7 +44,7 @@ func examples() map[string][]byte {
 		"hello":            appendHello(appendPreamble(nil, protocolVersion), helloFrame, h),
 		"accept":           appendHello(appendPreamble(nil, protocolVersion), acceptFrame, accept),
 		"ask":              appendHello(appendPreamble(nil, protocolVersion), askFrame, hello{Cluster: 0xc1a5, From: 3, To: 1, Run: 0x77}),
-		"founder":          appendFounder(appendPreamble(nil, protocolVersion), false, []raft.ServerID{2, 4}),
+		"founder":          appendFounder(appendPreamble(nil, protocolVersion), false, []raft.ServerID{2, 4}, 0),
 		"refuse":           appendRefusal(appendPreamble(nil, protocolVersion), "no"),
 		"RequestVoteArgs":  message(1, 2, raft.RequestVoteArgs{Term: 5, CandidateID: 1, LastLogIndex: 9, LastLogTerm: 4}),
 		"RequestVoteReply": message(2, 1, raft.RequestVoteReply{Term: 5, VoteGranted: true, AskedTerm: 5}),
