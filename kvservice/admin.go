@@ -28,6 +28,9 @@ var errNoMemoryForCopy = errors.New("the download was cancelled to save memory, 
 func (s *KVService) downloadSnapshot(ctx context.Context, r *request) answerBytes {
 	switch level := api.Consistency(r.query.Get("consistency")); level {
 	case api.ConsistencyStale:
+		if refusal := s.refuseUnlessMember(); refusal != nil {
+			return encode(refusal)
+		}
 	case "", api.ConsistencyLinearizable:
 		if refusal := s.awaitFresh(ctx, level); refusal != nil {
 			return encode(refusal)
