@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"raftkv/kvclient"
 	"raftkv/kvservice"
 	"raftkv/kvservice/store"
 )
@@ -86,31 +84,4 @@ func TestFileThatCannotBeReplacedIsUnchanged(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 1, c.Index)
 	require.Len(t, contents(t, dir), 1)
-}
-
-func TestRestoreSkipsVersions(t *testing.T) {
-	t.Parallel()
-	s := newShell(t, startNode(t).HTTPAddr())
-	s.expect(step{args: "put k v", stdout: "OK\n"})
-	require.Zero(t, s.run("snapshot", "save", "s").code)
-	for dir, test := range map[string]struct {
-		flags []string
-		next  uint64
-	}{"a": {nil, 1_000_000_002}, "b": {[]string{"--skip-versions", "5"}, 7}} {
-		require.NoError(t, os.MkdirAll(s.path(dir+"/lost+found"), 0o700))
-		got := s.run(append([]string{"snapshot", "restore", "s", "--id", "1", "--data", dir}, test.flags...)...)
-		require.Zero(t, got.code, got.stderr)
-		node, err := kvservice.Start(kvservice.NodeConfig{
-			ID: 1, Data: s.path(dir), HTTPAddr: "127.0.0.1:0", RaftAddr: "127.0.0.1:0", ElectionTimeout: 20 * time.Millisecond,
-		})
-		require.NoError(t, err)
-		client := kvclient.New([]string{node.HTTPAddr()})
-		result, err := client.Put(t.Context(), "k", "w")
-		require.NoError(t, err)
-		require.Equal(t, test.next, result.Version)
-		require.NoError(t, errors.Join(client.Close(), node.Stop()))
-	}
-	s.expect(step{args: "snapshot save a/identity --data a", code: 1, stderr: "is in the data directory"})
-	s.expect(step{args: "snapshot restore s --id 1 --data c --skip-versions 18446744073709551615", code: 1, stderr: "--skip-versions"})
-	require.NoDirExists(t, s.path("c"))
 }

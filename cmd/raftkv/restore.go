@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -28,15 +29,12 @@ import (
 
 // restoreFlags are the flags of snapshot restore.
 type restoreFlags struct {
-	id           uint64
-	data         string
-	raft         string
-	clusterName  string
-	skipVersions uint64
+	id          uint64
+	data        string
+	raft        string
+	clusterName string
+	numbers     numbering
 }
-
-// defaultSkipVersions is about a day of 10,000 writes a second.
-const defaultSkipVersions = 1_000_000_000
 
 func snapshotRestoreCommand() *cobra.Command {
 	var f clientFlags
@@ -56,6 +54,9 @@ To rebuild the whole cluster, stop all old servers, and restore on one machine o
 with raftkv serve and the same --data, --id and --raft, but without --cluster. Start the other servers
 with --join on empty directories, and add them with raftkv member add.
 
+Versions and log indexes continue at the current time in microseconds, so that no fencing token
+repeats. This machine's clock must be right.
+
 If FILE is a pipe, restore holds it in memory.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -70,6 +71,10 @@ If FILE is a pipe, restore holds it in memory.`,
 			err = f.printRestored(cmd.OutOrStdout(), r.data, cluster, c)
 			warn(cmd.ErrOrStderr(), "a restore creates a separate cluster: server %d is its only member, and joins neither the old cluster "+
 				"nor another restored server. %s", r.id, restoreAdvice(raft.ServerID(r.id), raft.ServerID(r.id)))
+			if ahead := r.numbers.ahead; ahead != 0 {
+				warn(cmd.ErrOrStderr(), "versions continue after %d, which is ahead of this machine's clock (%d microseconds since 1970). "+
+					"Until the clock has passed them, another restore needs a --skip-versions that leads beyond them", ahead, r.numbers.clock)
+			}
 			if guessed {
 				warn(cmd.ErrOrStderr(), "the directory is permanently tied to the address %s, which no other machine or container can reach. "+
 					"If servers elsewhere need to join, restore again into an empty directory, with --raft HOST:PORT", r.raft)
@@ -85,8 +90,8 @@ If FILE is a pipe, restore holds it in memory.`,
 		"address at which the other servers reach this one, host:port; can also be set with RAFTKV_ADVERTISE_RAFT or RAFTKV_RAFT")
 	flags.StringVar(&r.clusterName, "cluster-name", "",
 		"name of the new cluster; defaults to the old cluster's name")
-	flags.Uint64Var(&r.skipVersions, "skip-versions", defaultSkipVersions,
-		"number of versions to skip; must exceed the number that the old cluster, or any earlier restore, has used since the backup")
+	flags.Uint64Var(&r.numbers.leastSkip, "skip-versions", 0,
+		"skip at least this many versions after the backup's last; needed only if a clock is or was wrong")
 	for _, name := range []string{"id", "data"} {
 		cmd.MarkFlagRequired(name)
 	}
@@ -137,8 +142,9 @@ func (r *restoreFlags) restore(ctx context.Context, path string) (*content, stri
 	if err != nil {
 		return nil, "", unusableBackup(path, err)
 	}
+	r.numbers.clock = uint64(max(time.Now().UnixMicro(), 0))
 	if _, err := r.body(ctx, b); err != nil && ctx.Err() == nil { // the file is good, so it is the number
-		return nil, "", refused("invalid --skip-versions %d: %v; use a smaller number", r.skipVersions, err)
+		return nil, "", refused("invalid --skip-versions %d: %v; use a smaller number", r.numbers.leastSkip, err)
 	}
 	identity := storage.Identity{
 		Cluster:     newClusterID(),
@@ -196,8 +202,8 @@ func (r *restoreFlags) undo(before []fs.DirEntry, existed bool) error {
 	return err
 }
 
-// newClusterID returns a random id. An id from the name and the addresses, as at a first start,
-// could be that of the old cluster. Then its servers could join by mistake.
+// newClusterID returns a random id. At a first start, half of the id comes from the name and the addresses.
+// With such an id, the old cluster's founders could take the restored server for one of them.
 func newClusterID() (id raft.ClusterID) {
 	for id == 0 {
 		var b [8]byte
@@ -249,11 +255,11 @@ func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
 
 // body returns the snapshot with which the new cluster begins.
 func (r *restoreFlags) body(ctx context.Context, b *backup) (io.Reader, error) {
-	_, body, err := kvservice.ReadSnapshotFile(b.read(ctx))
+	h, body, err := kvservice.ReadSnapshotFile(b.read(ctx))
 	if err != nil {
 		return nil, err
 	}
-	return store.SkipVersionsIn(body, r.skipVersions)
+	return store.Renumber(body, r.numbers.index(h.Index), r.numbers.versionsToSkip)
 }
 
 // fill creates a data directory with the backup as its snapshot and an empty log. This server is
@@ -271,7 +277,7 @@ func (r *restoreFlags) fill(ctx context.Context, b *backup, h kvservice.Snapshot
 	if body, err = r.body(ctx, b); err != nil {
 		return err
 	}
-	snapshot := raft.Snapshot{Index: raft.Index(h.Index), Term: raft.Term(h.Term), Size: uint64(size), Checksum: sum.Sum32()}
+	snapshot := raft.Snapshot{Index: r.numbers.index(h.Index), Term: raft.Term(h.Term), Size: uint64(size), Checksum: sum.Sum32()}
 	return storage.Restore(r.data, storage.Options{Identity: identity}, snapshot, body)
 }
 
