@@ -20,11 +20,18 @@ type failures struct {
 	// telling is the attempt that best explains the failure, and server is where it went.
 	telling attempt
 	server  string
+
+	otherCluster *otherClusterError // of the last attempt that has reached one
 }
 
 // add records an attempt. A server's response always replaces its earlier one, which may be out of date.
 func (f *failures) add(server string, a attempt) {
 	f.last = a
+	if a.otherCluster != nil {
+		f.otherCluster = a.otherCluster
+	} else if f.otherCluster != nil && a.cluster == f.otherCluster.theirs { // the client has moved there
+		f.otherCluster = nil
+	}
 	if a.detail() >= f.telling.detail() || server == f.server && a.answer != nil {
 		f.telling, f.server = a, server
 	}
@@ -32,7 +39,16 @@ func (f *failures) add(server string, a attempt) {
 
 // err returns the error of the last attempt. If that attempt got no valid response, the text also quotes a
 // more telling one. The quote is not wrapped, because callers take what errors.As finds to be the last attempt's.
+// If an attempt has reached another cluster, the text always says so, because waiting may not cure that.
 func (f *failures) err() error {
+	err := f.lastAndTelling()
+	if f.otherCluster != nil && err != nil && !strings.Contains(err.Error(), f.otherCluster.Error()) {
+		return fmt.Errorf("%w; %s", err, f.otherCluster.Error())
+	}
+	return err
+}
+
+func (f *failures) lastAndTelling() error {
 	switch {
 	case f.last.answer != nil || f.last.detail() >= f.telling.detail():
 		return f.last.err

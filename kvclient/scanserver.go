@@ -14,23 +14,28 @@ import (
 // give up on that server after a short timeout, as it does for a get. Instead it keeps waiting, and asks
 // the others as well if the server shows no sign of life.
 
-// askForPage returns a page and the server that has sent it. keeper is the server that has the scan's state,
+// scanPage is a response to a scan, with the server and the cluster that have sent it.
+type scanPage struct {
+	answer          api.Response // nil if there is none
+	server, cluster string
+}
+
+// askForPage returns a page. keeper is the server that has the scan's state,
 // or "" if there is none.
-func (c *KVClient) askForPage(ctx context.Context, keeper string, op operation) (api.Response, string, error) {
+func (c *KVClient) askForPage(ctx context.Context, keeper string, op operation) (scanPage, error) {
 	if keeper == "" {
 		return c.askAnyExcept(ctx, "", op)
 	}
 	waiting, stopWaiting := context.WithCancel(ctx)
 	var others struct {
 		asking sync.WaitGroup
-		page   api.Response
-		server string
+		page   scanPage
 	}
 	others.asking.Go(func() {
 		endpoint := normalEndpoint(c.scheme, keeper)
 		c.awaitSilence(waiting, endpoint)
-		if page, server, err := c.askAnyExcept(waiting, endpoint, op); err == nil {
-			others.page, others.server = page, server
+		if page, err := c.askAnyExcept(waiting, endpoint, op); err == nil {
+			others.page = page
 			stopWaiting()
 		}
 	})
@@ -39,12 +44,12 @@ func (c *KVClient) askForPage(ctx context.Context, keeper string, op operation) 
 	others.asking.Wait()
 
 	switch {
-	case page != nil:
-		return page, keeper, nil
-	case others.page != nil:
-		return others.page, others.server, nil
+	case page.answer != nil:
+		return page, nil
+	case others.page.answer != nil:
+		return others.page, nil
 	case err != nil:
-		return nil, "", err
+		return scanPage{}, err
 	}
 	return c.askAnyExcept(ctx, "", op) // the keeper can be back by now
 }
@@ -63,22 +68,22 @@ func (c *KVClient) awaitSilence(ctx context.Context, endpoint string) {
 	}
 }
 
-// askAnyExcept asks one server after another, but not the silent one. It also returns the last server that it asked.
-func (c *KVClient) askAnyExcept(ctx context.Context, silent string, op operation) (api.Response, string, error) {
-	var server string
-	answer, err := c.retry(ctx, false, func(ctx context.Context, endpoint string) attempt {
+// askAnyExcept asks one server after another, but not the silent one.
+func (c *KVClient) askAnyExcept(ctx context.Context, silent string, op operation) (page scanPage, err error) {
+	page.answer, err = c.retry(ctx, false, func(ctx context.Context, endpoint string) attempt {
 		if endpoint == silent {
 			return attempt{outcome: api.OutcomeNotApplied, err: errNoAnswer}
 		}
-		server = endpoint
-		return c.send(ctx, endpoint, op)
+		a := c.send(ctx, endpoint, op)
+		page.server, page.cluster = endpoint, a.cluster
+		return a
 	})
-	return answer, server, err
+	return page, err
 }
 
 // askFor asks one server until its answer is final. It returns neither answer nor error if
-// the server does not answer.
-func (c *KVClient) askFor(ctx context.Context, server string, op operation) (api.Response, error) {
+// the server does not answer, or if another cluster answers in its place.
+func (c *KVClient) askFor(ctx context.Context, server string, op operation) (scanPage, error) {
 	var failed failures
 	for attempts := 1; ; attempts++ {
 		attemptCtx, cancel := context.WithTimeout(ctx, retry.DefaultTiming.MaxTimeout)
@@ -86,15 +91,15 @@ func (c *KVClient) askFor(ctx context.Context, server string, op operation) (api
 		cancel()
 		switch {
 		case a.final() && a.err != nil:
-			return nil, a.err
+			return scanPage{}, a.err
 		case a.final():
-			return a.answer, nil
-		case a.answer == nil && ctx.Err() == nil:
-			return nil, nil
+			return scanPage{a.answer, server, a.cluster}, nil
+		case a.otherCluster != nil, a.answer == nil && ctx.Err() == nil:
+			return scanPage{}, nil
 		}
 		failed.add(server, a)
 		if !sleep(ctx, retry.DefaultTiming.Pause(attempts, rand.Uint64())) {
-			return nil, &GaveUpError{c.causeOf(ctx), failed.err()}
+			return scanPage{}, &GaveUpError{c.causeOf(ctx), failed.err()}
 		}
 	}
 }

@@ -124,6 +124,12 @@ func (c *KVClient) belongsTo(ctx context.Context, cluster, endpoint string) bool
 func (c *KVClient) useMembers(status *api.StatusResponse, endpoints []string, complete bool) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if h := c.home.Load(); status != nil && h.id != "" {
+		if status.Cluster != h.id { // the client has moved during the search
+			return 0
+		}
+		c.home.Store(h.with(h.id, endpoints...))
+	}
 	c.servers.SetMembers(endpoints, complete)
 	if complete {
 		c.search.known, c.search.pause = status.Configuration.Index+1, 0
