@@ -2,6 +2,7 @@
 
     python3 examples/python/client.py [HOST:PORT,HOST:PORT,...]
 """
+import base64
 import contextlib
 import copy
 import hashlib
@@ -22,6 +23,25 @@ class Refused(Exception):
 class Unknown(TimeoutError):
     """The write may have taken effect, so do not simply repeat it."""
 
+
+class Partial(Exception):
+    """Not every operation of a batch is known to have succeeded. Those that have remain applied."""
+
+    def __init__(self, results):
+        super().__init__(results)
+        self.results = results  # the response to each operation
+
+
+class Token(int):
+    """A fencing token. A request that contains it goes only to the cluster that has granted the lock.
+
+    In any other cluster, such as one that has replaced it, the same number can be another holder's token.
+    """
+
+    cluster = None
+
+
+CLUSTER = "Raft-Cluster"  # the header in which a server names its cluster, and a request the cluster that it is for
 
 # What the Idempotency-Key header accepts: 1 to 255 printable ASCII characters. A space, a comma, a quote or a backslash
 # must be inside quotes, and the last two need a backslash before them.
@@ -47,6 +67,28 @@ def field(request, name):
 def _endpoint(path):
     """Returns the path as the store reads it: without URL parameters, and without a trailing slash."""
     return urllib.parse.urlsplit(path).path.rstrip("/")
+
+
+def _cluster_of(part):
+    """Returns the cluster of a Token anywhere in a request, or None."""
+    if isinstance(part, (dict, list, tuple)):
+        parts = part.values() if isinstance(part, dict) else part
+        return next(filter(None, map(_cluster_of, parts)), None)
+    return part.cluster if isinstance(part, Token) else None
+
+
+def _value(item):
+    """Returns the value of an item as text, or as bytes if it is not valid UTF-8."""
+    return base64.b64decode(item["Value"]) if item.get("Encoding") == "base64" else item["Value"]
+
+
+def _check_batch(request, answer):
+    """Raises an exception unless each operation of a batch that has run has succeeded."""
+    if "Results" not in answer:
+        raise Unknown("/batch has run, but the store has not kept its results")
+    for operation, result in zip(field(request, "Operations"), answer["Results"]):
+        if result["Outcome"] != "applied" or field(operation, "CAS") is not None and not result.get("Swapped"):
+            raise Partial(answer["Results"])
 
 
 class _Renewal(dict):
@@ -75,12 +117,12 @@ def with_identity(path, request, client):
     """Returns a copy of the request as the first write of a session. In a batch, each write needs its own number."""
     if _endpoint(path) != "/batch":
         return {**request, "ClientID": client, "RequestID": 1}
-    batch = json.loads(json.dumps(request))  # a copy in which no two operations are the same object
-    for number, operation in enumerate(field(batch, "Operations") or [], 1):
+    operations = [copy.deepcopy(operation) for operation in field(request, "Operations") or []]  # no two are the same object
+    for number, operation in enumerate(operations, 1):
         for kind, fields in operation.items():
             if kind.lower() != "get" and field(fields, "ClientID") is None:
                 fields.update(ClientID=client, RequestID=number, AckedThrough=0)
-    return batch
+    return {name: operations if name.lower() == "operations" else value for name, value in request.items()}
 
 
 class Store:
@@ -94,7 +136,10 @@ class Store:
         try:
             connection.request("POST", path, json.dumps(request), headers)
             response = connection.getresponse()
-            return response.status, json.load(response)
+            answer = json.load(response)
+            if response.getheader(CLUSTER):
+                answer[CLUSTER] = response.getheader(CLUSTER)
+            return response.status, answer
         finally:
             connection.close()
 
@@ -107,19 +152,32 @@ class Store:
         headers = {"Content-Type": "application/json"}
         if key is not None:
             headers["Idempotency-Key"] = key
+        cluster = _cluster_of(request)
+        if cluster:
+            headers[CLUSTER] = cluster
         end, in_doubt = time.monotonic() + seconds, False
         tried = []  # in this round. Other threads rotate the list too, so its order alone could skip a server.
+        clusters = set()  # that have answered in this round
         while True:
             untried = [other for other in self.servers if other not in tried]
             if not untried:
-                untried, tried = self.servers, []
+                if cluster and clusters and cluster not in clusters:
+                    lost = f"the lock belongs to cluster {cluster}, but only cluster {min(clusters)} answers"
+                    if in_doubt and _endpoint(path) != "/renew":
+                        raise Unknown(f"{path}: {lost}")
+                    return {"RespStatus": "ConditionFailed", "Outcome": "not_applied", "Error": lost}
+                untried, tried, clusters = self.servers, [], set()
             server = untried[0]
             tried.append(server)
             attempt = request.next_attempt() if isinstance(request, _Renewal) else request
             try:
                 status, answer = self.send(server, path, attempt, headers)
+            except ConnectionRefusedError as error:
+                status, answer = 503, {"Outcome": "not_applied", "Error": str(error)}
             except (OSError, ValueError, http.client.HTTPException) as error:
                 status, answer = 504, {"Error": str(error)}
+            if CLUSTER in answer:
+                clusters.add(answer[CLUSTER])
             outcome = answer.get("Outcome", "unknown")
             if outcome == "applied" or answer.get("RespStatus") in ("ConditionFailed", "DuplicateRequest"):
                 return answer
@@ -153,7 +211,7 @@ class Store:
     def write(self, path, request, key=None):
         """Returns True if the write was applied, and False if its condition or the comparison of a /cas has failed.
 
-        For a /batch, True means only that the batch has run: any of its operations may have failed.
+        For a /batch, True means that every operation has succeeded. If one has not, write raises Partial.
         With --duplicates report, a retry does not learn why a write was refused, so any such refusal is False too.
         After Unknown, a write with an idempotency key must be repeated with the same key until it has a result.
         A write without one takes effect either before the next write of this Store, or never.
@@ -170,6 +228,8 @@ class Store:
                 answer = self.call(path, request)
         else:
             answer = self.call(path, request, key)
+        if endpoint == "/batch" and answer["Outcome"] == "applied":
+            _check_batch(request, answer)
         if endpoint != "/cas" or answer["Outcome"] != "applied":
             return answer["Outcome"] == "applied"
         if answer["RespStatus"] == "DuplicateRequest":
@@ -195,11 +255,13 @@ class Store:
                 # The key may have expired before the answer arrived, so check whose value it has.
                 state = self.call("/watch", {"Key": name})
                 for holder in state["Items"]:
-                    renewal = {**common, "IfVersion": holder["Version"]}
+                    token = Token(holder["Version"])
+                    token.cluster = state.get(CLUSTER)
+                    renewal = {**common, "IfVersion": token}
                     if holder["Value"] != me:
                         self.call("/watch", {"Key": name, "Tag": state["Tag"]})
                     elif self.write("/renew", _Renewal(renewal, numbers)):  # part of the TTL has passed since the put
-                        return holder["Version"]
+                        return token
 
     def renew(self, name, token, ttl_millis=10_000):
         """Returns False if the lock is lost. The new TTL counts from the start of this call."""
@@ -215,13 +277,13 @@ class Store:
         self.write("/delete", {"Key": name, "IfVersion": token})
 
     def watch(self, prefix):
-        """Yields the keys and values under the prefix: at once, and then after each change."""
+        """Yields the keys and values under the prefix: at once, and then after each change. A value that is not text is bytes."""
         request = {"Prefix": prefix}
         while True:
             state = self.call("/watch", request)
             if state["Tag"] != request.get("Tag"):
                 request["Tag"] = state["Tag"]
-                yield {item["Key"]: item["Value"] for item in state["Items"]}
+                yield {item["Key"]: _value(item) for item in state["Items"]}
 
 
 def main(servers="127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082"):

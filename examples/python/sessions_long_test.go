@@ -102,3 +102,12 @@ func TestALockIsRenewedOnAFullStore(t *testing.T) {
 		})
 	})
 }
+
+func TestALockStaysWithItsCluster(t *testing.T) {
+	servers := append(startAlone(t, kvservice.NodeConfig{}), startAlone(t, kvservice.NodeConfig{})...)
+	require.NoError(t, python(t, "testdata/replaced.py", servers).Run())
+}
+
+func TestAWatchYieldsBytesThatAreNotText(t *testing.T) {
+	require.NoError(t, python(t, "testdata/binary.py", startAlone(t, kvservice.NodeConfig{})).Run())
+}

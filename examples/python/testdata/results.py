@@ -1,7 +1,7 @@
 """Checks what write says if the first answer to each write is lost. The second argument is the store's --duplicates."""
 import sys
 
-from client import Store, Unknown
+from client import Partial, Store, Unknown
 
 servers, duplicates = sys.argv[1].split(","), sys.argv[2]
 
@@ -27,6 +27,8 @@ def result(store, path, **request):
         return store.write(path, request)
     except Unknown:
         return "unknown"
+    except Partial as partial:
+        return [result["Outcome"] for result in partial.results]
 
 
 plain, lossy = Store(servers), Lossy()
@@ -40,6 +42,10 @@ for swapped in True, False:
 assert result(lossy, "/batch", Operations=[{"Append": {"Key": "log", "Value": letter}} for letter in "xy"]) is True
 assert result(lossy, "/batch", Operations=2 * [{"Add": {"Key": "n", "Amount": 1}}]) is True
 assert plain.call("/get", {"Key": "n"})["Value"] == "2"
+taken, free = ({"Put": {"Key": key, "Value": "v", "IfVersion": 0}} for key in ("k", "free"))
+assert result(lossy, "/batch", Operations=[taken, free]) == ["not_applied", "applied"]
+assert result(plain, "/batch", Operations=[{"cas": {"Key": "free", "CompareValue": "w", "Value": "x"}}]) == ["applied"]
+assert result(plain, "/batch", Operations=[{"CAS": {"Key": "free", "CompareValue": "v", "Value": "x"}}]) is True
 # The store ignores the case of field names.
 assert result(plain, "/batch", Operations=[{"get": {"key": "n"}}]) is True
 assert result(lossy, "/batch", operations=[{"add": {"key": "n", "amount": 1}}]) is True
