@@ -1,7 +1,7 @@
 package main
 
 import (
-	"cmp"
+	"math"
 
 	"raftkv/raft"
 )
@@ -39,7 +39,7 @@ func (n *numbering) versionsToSkip(last uint64) uint64 {
 
 func (n *numbering) skip(last, least uint64) uint64 {
 	if last >= n.clock {
-		return cmp.Or(least, skipAboveClock)
+		return skipAboveClock + min(least, math.MaxInt64) // the store refuses such a number, but it must not wrap around
 	}
 	return max(least, n.clock-last)
 }

@@ -82,9 +82,11 @@ func TestRestoreSkipsVersions(t *testing.T) {
 	require.Contains(t, ahead.warnings, "versions continue after 8000000000000001, which is ahead of this machine's clock")
 	require.Zero(t, s.run("snapshot", "save", "ahead", "--endpoints", ahead.addr).code)
 	require.Equal(t, ahead.version+1e9+1, restoreAndStart(t, s, "ahead", "c").version)
-	require.Equal(t, ahead.version+2e9+1, restoreAndStart(t, s, "ahead", "d", "--skip-versions", "2000000000").version)
+	require.Equal(t, ahead.version+3e9+1, restoreAndStart(t, s, "ahead", "d", "--skip-versions", "2000000000").version)
 
 	s.expect(step{args: "snapshot save a/identity --data a", code: 1, stderr: "is in the data directory"})
-	s.expect(step{args: "snapshot restore s --id 1 --data e --skip-versions 18446744073709551615", code: 1, stderr: "--skip-versions"})
+	for _, backup := range []string{"s", "ahead"} {
+		s.expect(step{args: "snapshot restore " + backup + " --id 1 --data e --skip-versions 18446744073709551615", code: 1, stderr: "--skip-versions"})
+	}
 	require.NoDirExists(t, s.path("e"))
 }

@@ -84,15 +84,14 @@ versions_skipped() {
 		END { printf "%.0f\n", sum }'
 }
 
-# check_versions keeps the new cluster from repeating another cluster's fencing tokens.
-check_versions() {
+# check_second_restore keeps a repeated command, or the wrong backup, from discarding a cluster's writes.
+check_second_restore() {
+	how="To do it, pass --skip-versions $((skipped + STEP))."
 	if ! $resumed && [ "$skipped" -gt 0 ] && [ "$skip" -le "$skipped" ]; then
-		refuse "cluster $origin has already been restored on these machines. Restoring it again loses all writes since then," \
-			"and must not repeat their fencing tokens. To do it, pass --skip-versions $((skipped + BILLION)) or more."
+		refuse "cluster $origin has already been restored on these machines. Restoring it again loses all writes since then." "$how"
 	fi
 	if [ -n "$foreign" ] && ! $skip_given; then
-		refuse "$foreign. A restore loses that cluster's writes, and can repeat its fencing tokens." \
-			"To do it, choose a --skip-versions as \"Restore a backup\" in docs/operate.md explains."
+		refuse "$foreign. A restore loses that cluster's writes." "$how"
 	fi
 }
 
