@@ -13,9 +13,7 @@ const namePrefix = "raftkv-demo-"
 
 // clusterName returns the name of the cluster in folder, or a random one if the folder is new.
 //
-// A cluster's ID is a hash of its name and its first addresses, and all demos use the same addresses. If they had
-// the same name too, a client that reaches a remote demo through a tunnel would take the local demo's servers
-// for members of that cluster, and send its writes there.
+// A folder keeps its name, because the servers refuse a directory whose cluster has another.
 func clusterName(folder string) string {
 	for id := 1; id <= maxDemoNodes; id++ {
 		if stored, err := server.StoredIdentity(dataDir(folder, id)); err == nil { // a server reports its own damage
