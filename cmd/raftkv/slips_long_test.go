@@ -16,7 +16,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
+	"raftkv/raft"
 	"raftkv/raft/server"
+	"raftkv/raft/storage"
 )
 
 // beginning is how a cluster of three servers began.
@@ -36,8 +38,8 @@ const (
 	anotherServer  finding = "another server's data"
 	restoredBackup finding = "a restored backup"
 
-	// An earlier cluster at the same addresses, which began in the same way. So it has the id of the
-	// real cluster, unless it began with a restore.
+	// An earlier cluster at the same addresses, which began in the same way. It has the id of the
+	// real cluster (see keepHashAsID), unless it began with a restore.
 	earlierCluster finding = "an earlier cluster"
 	earlierAlone   finding = "an earlier cluster before the joins"
 )
@@ -175,11 +177,14 @@ func (s *site) restore(id int, dir string) {
 // found begins a cluster, and stops it when its servers have met each other.
 func (s *site) found(name string, beforeJoins func()) {
 	if s.began == threeFounders {
+		s.keepHashAsID(3)
 		s.begin(3)
 		s.must("put", "cluster", name, "--session", noSessionFile)
 	} else {
 		if s.began == aRestore {
 			s.restore(1, "node-1")
+		} else {
+			s.keepHashAsID(1)
 		}
 		s.start(1, s.flags(1, unchanged)...)
 		s.knows(1)
@@ -193,6 +198,20 @@ func (s *site) found(name string, beforeJoins func()) {
 	s.awaitConnections()
 	s.must("check")
 	s.kill(1, 2, 3)
+}
+
+// keepHashAsID creates the founders' directories as release 0.23 did. Such clusters have one id if they have the same
+// flags, which makes a slip harder to notice.
+func (s *site) keepHashAsID(founders int) {
+	var members []server.Member
+	for id := 1; id <= founders; id++ {
+		members = append(members, server.Member{ID: raft.ServerID(id), Addr: s.raft(id)})
+	}
+	for _, m := range members {
+		files, err := storage.Open(s.path(nodeDir(int(m.ID))), storage.Options{Identity: server.NewIdentity(defaultClusterName, m.ID, members)})
+		require.NoError(s.t, err)
+		require.NoError(s.t, files.Close())
+	}
 }
 
 // repair restarts servers on their real directories. Whatever the slip was, the real cluster must be whole again.
