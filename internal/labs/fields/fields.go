@@ -92,5 +92,5 @@ func isPlumbing(t reflect.Type) bool {
 	}
 	return t.Kind() == reflect.Func || t.Kind() == reflect.Chan && t.ChanDir() == reflect.RecvDir ||
 		t.Kind() == reflect.Interface && t.NumMethod() > 0 && t.Name() != "error" && t.Name() != "Body" ||
-		t.Name() == "Effects" || slices.Contains([]string{"sync", "net/http"}, t.PkgPath())
+		t.Name() == "Effects" || slices.Contains([]string{"sync", "raftkv/internal/labs/sync", "net/http"}, t.PkgPath())
 }

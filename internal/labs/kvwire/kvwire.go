@@ -9,11 +9,10 @@ import (
 	"encoding/json"
 	"errors"
 	"reflect"
-	"runtime"
-	"time"
 
 	"raftkv/internal/labs/fields"
 	"raftkv/internal/labs/raftwire"
+	"raftkv/internal/labs/turns"
 	"raftkv/internal/parttest"
 	raft "raftkv/part3-persistence"
 	"raftkv/rafttest/program"
@@ -173,50 +172,8 @@ func (l *Log) Submit(command []byte) (raft.Index, raft.Term, error) {
 	l.keep(command)
 	if l.request.Early {
 		// If the service holds its lock, apply waits. Otherwise it ends now.
-		done := Meanwhile(func() { l.apply(e) })
+		done := turns.Meanwhile(func() { l.apply(e) })
 		l.applied = func() { <-done }
 	}
 	return e.Index, e.Term, nil
-}
-
-// Meanwhile runs f in another goroutine, until f returns or blocks. The channel is closed when f has
-// returned. If f pauses for more than about [longestPause] in total, it counts as blocked.
-func Meanwhile(f func()) <-chan struct{} {
-	// With one thread, Gosched runs the other goroutine, however busy the machine is.
-	runtime.GOMAXPROCS(1)
-	// The first print of a time reads the time zone from a file. f would give up the thread during that read,
-	// and so seem to have blocked. Asking for the zone's name loads it now.
-	_ = time.Local.String()
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		f()
-	}()
-	outwaitPauses(done)
-	for range 1000 {
-		runtime.Gosched()
-		// A goroutine also gives up the thread while it prints, and on a busy machine a print can outlast
-		// this loop. f would then seem to have blocked, so wait until the print has ended.
-		parttest.Nap(0)
-	}
-	return done
-}
-
-// longestPause is how long a function can sleep before [Meanwhile] treats it as blocked. A correct service has to wait
-// that long for its lock, so a larger value could trigger a student's own timeout.
-const longestPause = 20 * time.Millisecond
-
-// outwaitPauses waits until done is closed, but only for about longestPause. A sleep looks like a wait for a lock,
-// except that it ends by itself.
-//
-// It counts short waits instead of making one long wait. If the machine stalls, a long wait and the function's sleep
-// both expire during the stall, and the wait can be the first to resume. A stall uses up only one of the short waits.
-func outwaitPauses(done <-chan struct{}) {
-	for range longestPause / time.Millisecond {
-		select {
-		case <-done:
-			return
-		case <-time.After(time.Millisecond):
-		}
-	}
 }

@@ -3,7 +3,7 @@ package main
 import (
 	"errors"
 
-	"raftkv/internal/labs/kvwire"
+	"raftkv/internal/labs/turns"
 	raft "raftkv/part7-reads"
 	"raftkv/part7-reads/kvservice"
 )
@@ -16,32 +16,21 @@ func getOverlapsApply() (overlaps bool) {
 	kvs := kvservice.NewVirtual(1, rs, 1)
 	put := func() { kvs.Start(kvservice.Command{Kind: kvservice.CommandPut, Key: "x"}) }
 	get := func() { kvs.Start(kvservice.Command{Kind: kvservice.CommandGet, Key: "x"})() }
-	var started []<-chan struct{}
-	start := func(call func()) <-chan struct{} {
-		done := kvwire.Meanwhile(call)
-		started = append(started, done)
-		return done
-	}
 	rs.inCompact = func() {
-		// Each call that blocks prolongs the pause, and a student's lock can have a timeout. So if the get
-		// waits for the lock, as it should, start nothing else.
-		if !closed(start(get)) {
-			return
+		if !closed(turns.Meanwhile(get)) {
+			return // the get is waiting for the lock, as it should
 		}
 		// A correct service can release its lock before it calls Compact. In that case a put finishes,
 		// too, so only a get that finishes without the put shows the bug. The put goes first, because
 		// a waiting writer also blocks a get that takes only a read lock.
-		putDone := start(put)
-		getDone := start(get)
+		putDone := turns.Meanwhile(put)
+		getDone := turns.Meanwhile(get)
 		overlaps = overlaps || closed(getDone) && !closed(putDone)
 	}
 	for index := range raft.Index(3) {
 		kvs.Apply(raft.CommitEntry{Index: index + 1, Term: 1, Kind: raft.EntryEmpty})
 		// Let the blocked calls finish, or the next Apply could overtake them and make them wait again.
-		for _, done := range started {
-			kvwire.Meanwhile(func() { <-done })
-		}
-		started = nil
+		turns.Settle()
 	}
 	return overlaps
 }
