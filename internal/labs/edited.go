@@ -4,13 +4,13 @@ import (
 	"bytes"
 	_ "embed"
 	"maps"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"raftkv/internal/published"
+	"raftkv/internal/userfile"
 )
 
 //go:embed released.txt
@@ -57,7 +57,7 @@ func (l Lab) IgnoredEdits(dir string) (edited []string, err error) {
 			file = "../" + name
 		}
 		// A submission does not need the given files, so a missing file is no error.
-		if text, err := os.ReadFile(filepath.Join(dir, filepath.FromSlash(file))); err == nil && isEdited(name, text, given[name]) {
+		if text, err := userfile.Read(filepath.Join(dir, filepath.FromSlash(file))); err == nil && isEdited(name, text, given[name]) {
 			edited = append(edited, name)
 		}
 	}
