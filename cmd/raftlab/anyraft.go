@@ -34,8 +34,7 @@ type folderTest struct {
 	out         io.Writer
 	outcomes    map[anyraft.Status]int
 	clusters    int
-	uncounted   int             // the failures and limits of a service that are only notes; see [anyraft.Choice]
-	raftBlamed  bool            // a story of the service has found the Raft at fault
+	excused     bool            // an optional service is unfinished or cannot be run; see [anyraft.Choice]
 	untested    []string        // sentences that say what the run has left out
 	late        bool            // a service must also pass the stories with late requests
 	calm        anyraft.Outcome // the outcome of the first story, which finds out what the Raft can do
@@ -80,11 +79,8 @@ func (f *folderTest) run(ctx context.Context) error {
 		fmt.Fprintln(f.out, "a rule is broken.")
 	case f.outcomes[anyraft.Limit] > 0:
 		fmt.Fprintln(f.out, "no verdict, because of a limitation in raftlab.")
-	case f.raftBlamed:
-		fmt.Fprintln(f.out, "one of the service's stories points to a bug in the Raft. This is only a note, and does not affect the exit code.")
-		return nil
-	case f.uncounted > 0:
-		fmt.Fprintln(f.out, "the Raft broke no rules in its own stories. The notes on the service do not affect this folder's verdict.")
+	case f.excused:
+		fmt.Fprintln(f.out, "the Raft broke no rules in its own stories. The service is unfinished or cannot be tested, so it has no verdict.")
 		return nil
 	default:
 		fmt.Fprintln(f.out, "no rule was broken.")

@@ -68,7 +68,7 @@ func TestTraceOfAProgramHasItsPrints(t *testing.T) {
 	require.Regexp(t, `s  server 1: the election timer fires.*\n +0\.\d+ s    server 1 prints \| my own line\n`, out)
 }
 
-// A failure of the posts' service counts in the service's own folder, but not in a folder that has the Raft.
+// A bug in the posts' service always counts. An unfinished service counts only in its own folder.
 func TestExitCodeForThePostsService(t *testing.T) {
 	dir := postsFolder(t)
 	replace := func(file, old, replacement string) {
@@ -88,10 +88,23 @@ func TestExitCodeForThePostsService(t *testing.T) {
 		require.ErrorIs(t, err, errNotAll, out)
 		require.Regexp(t, `(?s)\n  `+status+` +kv-.*`+says, out)
 	}
-	t.Setenv("PLANTED", "reads-without-the-log")
-	both("FAIL", "Raft +is not at fault")
+	for bug, story := range map[string]string{"reads-without-the-log": "kv-old-leader", "no-table": "kv-lost-answer", "answers-before-the-commit": "kv-calm"} {
+		t.Setenv("PLANTED", bug)
+		for _, folder := range []string{dir, service} {
+			out, err := lab(t, "test", folder, "--only", story, "--out", t.TempDir())
+			require.ErrorIs(t, err, errNotAll, out)
+			require.Regexp(t, `(?s)\n  FAIL +kv-.*Raft +is not at fault.*a rule is broken`, out)
+			require.NotContains(t, out, "verdict  raftlab")
+		}
+	}
 
 	t.Setenv("PLANTED", "")
+	const submit = "(order webapi.Order) chan webapi.Answer {"
+	for stub, says := range map[string]string{`panic("write me")`: "write me", "return nil": "Raft +"} {
+		replace("web/web.go", submit, submit+stub+";")
+		both("FAIL", says)
+		replace("web/web.go", submit+stub+";", submit)
+	}
 	for _, file := range []string{"web/web.go", "webapi/webapi.go", "webclient/webclient.go"} {
 		replace(file, "StatusFailedCommit", "Lost")
 	}
@@ -110,10 +123,9 @@ func TestExitCodeForThePostsService(t *testing.T) {
 	require.Regexp(t, `web handles HTTP, but was not tested as a service.* Put\(context.*\n\n.*no rule was broken`, out)
 }
 
-func TestSummaryDoesNotClearARaftThatANoteBlames(t *testing.T) {
+func TestRaftThatAServicesStoryBlamesFails(t *testing.T) {
 	t.Setenv("PLANTED", "entries-not-saved")
 	out, err := lab(t, "test", postsFolder(t), "--only", "kv-restart", "--out", t.TempDir())
-	require.NoError(t, err, out)
-	require.Regexp(t, `(?s)Raft +is at fault.*clusters in \S+: one of the service's stories points to a bug in the Raft`, out)
-	require.NotContains(t, out, "no rule")
+	require.ErrorIs(t, err, errNotAll, out)
+	require.Regexp(t, `(?s)Raft +is at fault.*clusters in \S+: a rule is broken`, out)
 }

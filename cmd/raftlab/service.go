@@ -52,7 +52,7 @@ func (f *folderTest) testService(ctx context.Context, choice anyraft.Choice) err
 		}
 		f.printService(o, choice, raftFails, told)
 	}), program.Close())
-	if err != nil && ctx.Err() == nil && choice.OnlyNotes {
+	if err != nil && ctx.Err() == nil && choice.ServiceIsOptional {
 		f.cannotTest(choice, "the service cannot be run", err)
 		return nil
 	}
@@ -69,9 +69,6 @@ func (f *folderTest) announceService(choice anyraft.Choice) {
 		fmt.Fprintf(f.out, "\nA key/value service on this Raft: %s\nNo other service, such as a sharded one, is tested.\n", service.Service)
 	default:
 		fmt.Fprintf(f.out, "\nA key/value service on this Raft: %s\nIts client: %s\n", service.Service, service.Client)
-		if choice.OnlyNotes {
-			fmt.Fprintln(f.out, "The exit code for this folder is the verdict on the Raft, so a failure of the service is only a note.")
-		}
 	}
 	for _, other := range choice.Others {
 		f.noteUntested("Another service was found; test it with: raftlab test " + anyraft.Quote(other.ServiceDir))
@@ -89,33 +86,43 @@ func (f *folderTest) noteUntested(sentence string) {
 }
 
 // printStatus prints and counts the first line of a story's outcome.
-func (f *folderTest) printStatus(choice anyraft.Choice, status anyraft.Status, story, title string) {
-	if choice.OnlyNotes && (status == anyraft.Fail || status == anyraft.Limit) {
-		status = anyraft.Remark
-		f.uncounted++
+func (f *folderTest) printStatus(choice anyraft.Choice, o anyraft.Outcome, title string) {
+	status := o.Status
+	switch {
+	case isExcused(choice, o):
+		status, f.excused = anyraft.Remark, true
+	case status == anyraft.Remark && !o.Limit && raftFault(o) != "": // a note spares the service, but not its Raft
+		status = anyraft.Fail
 	}
 	f.outcomes[status]++
-	fmt.Fprintf(f.out, "  %-5s %-16s %s\n", status, story, title)
+	fmt.Fprintf(f.out, "  %-5s %-16s %s\n", status, o.Story.Name, title)
 }
 
-// offerVerdict prints the command with which a note about the service counts. There is no such command if the
+// isExcused reports whether a failure is only a note because the service is optional, and has shown no bug.
+func isExcused(choice anyraft.Choice, o anyraft.Outcome) bool {
+	raftIsUnsafe := raftFault(o) != "" && o.Rule != "Liveness" // an unfinished service may never start its Raft
+	return choice.ServiceIsOptional && (o.Status == anyraft.Limit || o.Status == anyraft.Fail && o.LooksUnfinished() && !raftIsUnsafe)
+}
+
+// offerVerdict prints the command with which an excused failure counts. There is no such command if the
 // service's own folder contains the Raft.
-func (f *folderTest) offerVerdict(choice anyraft.Choice) {
-	if !choice.OnlyNotes {
+func (f *folderTest) offerVerdict(choice anyraft.Choice, o anyraft.Outcome) {
+	if !isExcused(choice, o) {
 		return
 	}
-	if own, err := anyraft.Choose(choice.Service.ServiceDir); err == nil && !own.OnlyNotes {
+	if own, err := anyraft.Choose(choice.Service.ServiceDir); err == nil && !own.ServiceIsOptional {
 		f.indent("verdict  raftlab test " + anyraft.Quote(choice.Service.ServiceDir))
 	}
 }
 
 func (f *folderTest) cannotTest(choice anyraft.Choice, title string, err error) {
-	f.printStatus(choice, anyraft.Limit, drive.ServiceCalm, title)
+	o := anyraft.Outcome{Status: anyraft.Limit, Story: drive.Story{Name: drive.ServiceCalm}}
+	f.printStatus(choice, o, title)
 	f.indent(err.Error())
 	if own, err := anyraft.Choose(choice.Service.Dir); err == nil && own.Service == nil { // the Raft's folder can contain the service
 		f.indent("To test only the Raft: raftlab test " + anyraft.Quote(choice.Service.Dir))
 	}
-	f.offerVerdict(choice)
+	f.offerVerdict(choice, o)
 }
 
 // printService prints the outcome of a service's story. One bug often fails several stories, so it
@@ -130,7 +137,7 @@ func (f *folderTest) printService(o anyraft.Outcome, choice anyraft.Choice, raft
 	case o.Status == anyraft.OK && o.Reached == 0:
 		title += " (this service never reached the situation that the story tests)"
 	}
-	f.printStatus(choice, o.Status, o.Story.Name, title)
+	f.printStatus(choice, o, title)
 	if h := o.History; h.Posts && !h.HasStatus && o.Status == anyraft.OK {
 		f.noteUntested(noStatus)
 	}
@@ -157,7 +164,6 @@ func (f *folderTest) printService(o anyraft.Outcome, choice anyraft.Choice, raft
 	}
 	told[o.Rule] = true
 	if !o.Limit {
-		f.raftBlamed = f.raftBlamed || raftFault(o) != ""
 		f.indent("Raft     " + whoseFault(o, raftFails))
 	}
 	repeat := fmt.Sprintf("raftlab test %s --only %s --seed %d", anyraft.Quote(f.dir), o.Story.Name, o.Seed)
@@ -165,9 +171,7 @@ func (f *folderTest) printService(o anyraft.Outcome, choice anyraft.Choice, raft
 		repeat += " --late"
 	}
 	f.offer(o, repeat)
-	if o.Status != anyraft.Remark {
-		f.offerVerdict(choice)
-	}
+	f.offerVerdict(choice, o)
 }
 
 // raftFault describes the fault that the Raft has shown in a service's story. It returns "" if there is none.

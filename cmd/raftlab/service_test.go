@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -59,4 +60,28 @@ func TestCommandForTheRaftAloneTestsNoService(t *testing.T) {
 
 	require.NoError(t, os.Rename(filepath.Join(dir, "web"), filepath.Join(dir, "posts", "web")))
 	require.NotContains(t, advice(), "To test only the Raft")
+}
+
+func TestOnlyAnUnfinishedServiceIsExcused(t *testing.T) {
+	outcome := func(status anyraft.Status, story, rule, below string) (o anyraft.Outcome) {
+		o.Status, o.Story.Name, o.Rule, o.History.Below = status, story, rule, below
+		o.History.Calls = []*drive.Call{{Returned: 2}, {}}
+		return o
+	}
+	for name, c := range map[string]struct {
+		anyraft.Outcome
+		want anyraft.Status
+	}{
+		"a stub":                  {outcome(anyraft.Fail, drive.ServiceCalm, "Panic", ""), anyraft.Remark},
+		"a Raft that never began": {outcome(anyraft.Fail, drive.ServiceCalm, "Liveness", ""), anyraft.Remark},
+		"a limit":                 {outcome(anyraft.Limit, "kv-restart", "A file is missing", ""), anyraft.Remark},
+		"a note":                  {outcome(anyraft.Remark, "kv-restart", "Exactly once", ""), anyraft.Remark},
+		"a panic after a fault":   {outcome(anyraft.Fail, "kv-restart", "Panic", ""), anyraft.Fail},
+		"a stub on a wrong Raft":  {outcome(anyraft.Fail, drive.ServiceCalm, "Panic", "a gap"), anyraft.Fail},
+		"a note on a wrong Raft":  {outcome(anyraft.Remark, "kv-restart", "Exactly once", "a gap"), anyraft.Fail},
+	} {
+		f := folderTest{out: io.Discard, outcomes: map[anyraft.Status]int{}}
+		f.printStatus(anyraft.Choice{ServiceIsOptional: true}, c.Outcome, "")
+		require.Equal(t, map[anyraft.Status]int{c.want: 1}, f.outcomes, name)
+	}
 }

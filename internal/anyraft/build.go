@@ -6,7 +6,6 @@ import (
 	"embed"
 	"errors"
 	"fmt"
-	"go/version"
 	"io/fs"
 	"os"
 	"path"
@@ -14,7 +13,10 @@ import (
 	"regexp"
 	"strings"
 
+	"golang.org/x/mod/modfile"
+
 	"raftkv/internal/gotool"
+	"raftkv/internal/userfile"
 )
 
 //go:embed drive/*.go drive/locks/locks.go
@@ -41,11 +43,6 @@ import (
 func main() { drive.Main(raft.RaftlabParts) }
 `
 
-var (
-	goLine   = regexp.MustCompile(`(?m)^\s*go\s+(1\.\d+)`)
-	requires = regexp.MustCompile(`(?m)^\s*require\s*(\([^)]*\)|.*)`)
-)
-
 // Build compiles the Raft. It changes none of its files, and downloads nothing that they name.
 func (r *Raft) Build(ctx context.Context) (*Program, error) {
 	toolchain, err := gotool.Find(ctx)
@@ -69,26 +66,17 @@ func (r *Raft) Build(ctx context.Context) (*Program, error) {
 	return p, nil
 }
 
-// workspace returns the files of a Go workspace with three modules: the copy of the Raft, package
-// drive, and package main. The copy keeps its Go version, because the scope of loop variables
-// depends on that version. But no version is newer than newest, which is the toolchain's. The import
-// path of package main is below the Raft's, so that main can import the Raft even if it is an
-// internal package.
+// workspace returns the files of a Go workspace with the copy of the Raft, package drive, and package
+// main. newest is the toolchain's Go version. The import path of package main is below the Raft's,
+// so that main can import the Raft even if it is an internal package.
 func (r *Raft) workspace(newest string) (map[string]string, error) {
 	sources, needsModules, err := r.sources()
 	if err != nil {
 		return nil, err
 	}
-	imported := path.Join(r.module, r.below(r.pkg.dir))
-	goMod, newestLine := "module "+r.module+"\n", "go "+strings.TrimPrefix(newest, "go")+"\n"
-	switch line := goLine.FindStringSubmatch(r.goMod); {
-	case line != nil && version.Compare("go"+line[1], newest) < 0:
-		goMod += "go " + line[1] + "\n"
-	case line != nil || r.goMod == "":
-		goMod += newestLine
-	}
+	imported := r.importPath(r.below(r.pkg.dir))
 	files := map[string]string{
-		"go.work":      newestLine + "use ./main\nuse ./kit\nuse ./copy\n",
+		"go.work":      "go " + strings.TrimPrefix(newest, "go") + "\nuse ./main\nuse ./kit\n",
 		"kit/go.mod":   "module " + path.Dir(drivePath) + "\ngo 1.26\n",
 		"main/go.mod":  "module " + imported + "/raftlabmain\ngo 1.26\n",
 		"main/main.go": fmt.Sprintf(mainText, imported, drivePath),
@@ -99,12 +87,15 @@ func (r *Raft) workspace(newest string) (map[string]string, error) {
 	if r.noSockets {
 		files["kit/drive/posts_init.go"] = transportText
 	}
-	if needsModules {
-		goMod += strings.Join(requires.FindAllString(r.goMod, -1), "\n") + "\n"
-		sums, _ := os.ReadFile(filepath.Join(r.moduleDir(), "go.sum")) // if go.sum is missing, the go command reports that later
-		files["copy/go.sum"] = string(sums)
+	sums, _ := userfile.Read(filepath.Join(r.moduleDir(), "go.sum")) // if go.sum is needed and missing, the go command reports that
+	for module, folder := range r.modules() {
+		folder = path.Join("copy", folder)
+		files["go.work"] += "use " + modfile.AutoQuote("./"+folder) + "\n"
+		files[folder+"/go.mod"] = r.copyOfGoMod(module, newest, needsModules)
+		if needsModules {
+			files[folder+"/go.sum"] = string(sums)
+		}
 	}
-	files["copy/go.mod"] = goMod
 	for name, text := range sources {
 		files["copy/"+name] = text
 	}

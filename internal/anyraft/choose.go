@@ -15,10 +15,10 @@ type Choice struct {
 
 	NearMisses []string // for each package that nearly is a service of the posts: a sentence that says what it lacks
 
-	// OnlyNotes is true if the service's failures do not count. That holds for the posts' service in a folder
-	// whose Raft has the posts' own constructor. Scripts rely on the exit code for such a folder as the
-	// verdict on its Raft.
-	OnlyNotes bool
+	// ServiceIsOptional is true if a service that is unfinished, or that raftlab cannot run, does not fail the test.
+	// That holds for the posts' service in a folder whose Raft has the posts' own constructor, because readers
+	// test such a folder long before they finish the service.
+	ServiceIsOptional bool
 }
 
 // Choose finds the Raft and the key/value service to test in dir. If several services of the posts use
@@ -34,11 +34,11 @@ func Choose(dir string) (c Choice, err error) {
 	}
 	c.Others, c.NearMisses = postsServices(dir)
 	if c.Raft, err = Find(dir); err == nil {
-		c.OnlyNotes = !c.Raft.renamed
+		c.ServiceIsOptional = !c.Raft.renamed
 	} else if c.Raft, err = c.raftOutside(err); err != nil {
 		return c, err
 	}
-	c.Raft.noSockets = !c.OnlyNotes
+	c.Raft.noSockets = !c.ServiceIsOptional
 	c.takeLastService()
 	return c, nil
 }

@@ -6,6 +6,7 @@
 //
 //	find.go       which package is the Raft, and its style
 //	folders.go    symbolic links, and the top of a module
+//	gomod.go      go.mod, and the modules of the copy
 //	gopath.go     source trees without go.mod
 //	sources.go    which Go files are copied, and what changes in the copy
 //	resolve.go    whether a name in the copy refers to the user's own code
@@ -31,13 +32,14 @@ import (
 	"go/ast"
 	"go/types"
 	"io/fs"
-	"os"
 	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"golang.org/x/mod/modfile"
 )
 
 // Style is the interface that a Raft has.
@@ -66,8 +68,8 @@ type Raft struct {
 	renamed   bool // the constructor was found by its shape, not by its name
 	noSockets bool // the copy cannot open a socket; see [copier.replaceSockets]
 
-	root, module string // the folder and the import path of its module
-	goMod        string // the content of go.mod; "" if there is none
+	root, module string        // the folder and the import path of its module
+	goMod        *modfile.File // nil if there is none
 	pkg          *pkg
 	start        *ast.FuncDecl
 	startFile    *file
@@ -247,8 +249,6 @@ func (r *Raft) storage() (string, error) {
 	return "NewMapStorage", nil
 }
 
-var moduleLine = regexp.MustCompile(`(?m)^\s*module\s+"?([^\s"]+)`)
-
 // findModule looks for go.mod in the Raft's folder and above it. If there is none, it guesses the top
 // of the source tree, and the copy becomes a module.
 func (r *Raft) findModule() error {
@@ -256,22 +256,17 @@ func (r *Raft) findModule() error {
 		r.root, r.module = r.pkg.dir, "student"
 		r.guessRoot()
 	} else {
-		text, err := os.ReadFile(filepath.Join(r.root, "go.mod"))
+		goMod, err := readGoMod(r.root)
 		if err != nil {
 			return err
 		}
-		r.goMod = strings.TrimPrefix(string(text), "\ufeff")
+		r.goMod, r.module = goMod, goMod.Module.Mod.Path
 	}
 	// The search has followed symbolic links, but messages must have the path that the user knows.
 	below := r.below(r.pkg.dir)
 	up, _ := filepath.Rel(r.pkg.dir, r.root)
 	if typed, err := filepath.Abs(filepath.Join(r.Dir, up)); err == nil && sameFolder(typed, r.root) {
 		r.root, r.pkg.dir = typed, filepath.Join(typed, below)
-	}
-	if m := moduleLine.FindStringSubmatch(r.goMod); m != nil {
-		r.module = m[1]
-	} else if r.module == "" {
-		return fmt.Errorf("%s names no module", filepath.Join(r.root, "go.mod"))
 	}
 	return nil
 }

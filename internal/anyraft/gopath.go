@@ -57,15 +57,10 @@ func inTree(root, imported string) bool {
 // modulePath translates an import path of a file in the folder dir to the path that the copy must
 // use. The copy is always a module, so it cannot have relative or GOPATH imports.
 func (r *Raft) modulePath(dir, imported string) string {
-	if r.posts != nil {
-		if module := moduleOf(imported, r.posts.merged); module != "" {
-			return path.Join(r.module, r.posts.merged[module], imported[len(module):])
-		}
-	}
 	switch below := path.Join(dir, imported); {
 	case build.IsLocalImport(imported) && !build.IsLocalImport(below):
-		return path.Join(r.module, below)
-	case r.goMod == "" && !build.IsLocalImport(imported) && inTree(r.root, imported):
+		return r.importPath(below)
+	case r.goMod == nil && !build.IsLocalImport(imported) && inTree(r.root, imported):
 		return path.Join(r.module, imported)
 	}
 	return imported

@@ -114,10 +114,19 @@ func (o *Outcome) checkLinearizable(h history) {
 	case err != nil:
 		o.Rule, o.Text, o.Limit = "The history is too hard to check", err.Error()+"; try another seed", true
 	case witness != nil && h.Posts:
+		o.wrongResult = true
 		o.explainRetries(h, witness)
 	case witness != nil:
+		o.wrongResult = true
 		o.explain(h, witness)
 	}
+}
+
+// LooksUnfinished reports whether a service has failed as one with unwritten parts would. It has given no wrong
+// result, but it cannot answer the calls of the story without faults, or has answered no call at all.
+func (o Outcome) LooksUnfinished() bool {
+	succeeded := func(c *drive.Call) bool { return c.Returned != 0 && c.Err == "" }
+	return !o.wrongResult && (o.Story.Name == drive.ServiceCalm || !slices.ContainsFunc(o.History.Calls, succeeded))
 }
 
 // violation returns the first call that fits into no order, or nil if the history is linearizable. The

@@ -47,8 +47,8 @@ func init() { http.DefaultTransport = transport{} }
 
 func (r *Raft) postsMain() string {
 	p := r.posts
-	return fmt.Sprintf(postsMainText, path.Join(r.module, r.below(r.pkg.dir)), path.Join(r.module, r.serviceFolder()),
-		path.Join(r.module, r.below(p.clientDir)), p.newService, p.serviceType, p.serve, p.newClient)
+	return fmt.Sprintf(postsMainText, r.importPath(r.below(r.pkg.dir)), r.importPath(r.serviceFolder()),
+		r.importPath(r.below(p.clientDir)), p.newService, p.serviceType, p.serve, p.newClient)
 }
 
 // needPostsParts adds the constructors of the service and of the client to the copy.

@@ -1,12 +1,11 @@
 package anyraft
 
 import (
+	"fmt"
 	"go/ast"
 	"go/types"
-	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,7 +20,7 @@ type postsParts struct {
 	startsRaft              bool // the service's constructor starts the Raft
 
 	moduleDir string            // the top of the service's module
-	merged    map[string]string // if the Raft has another module: the folder of each module in the copy, by module path
+	modules   map[string]string // nil unless the Raft has another module; see [Raft.modules]
 }
 
 // postsServices returns each service of the posts in dir and below it, as [FindService] would. It skips
@@ -89,13 +88,14 @@ func postsServiceIn(p *pkg, dir, at string) (service *Raft, lacks string) {
 		return nil, ""
 	}
 	f, constructor := p.bestConstructor(p.serviceRank)
-	goMod, _ := os.ReadFile(filepath.Join(parts.moduleDir, "go.mod"))
-	text := strings.TrimPrefix(string(goMod), "\ufeff")
-	module := moduleLine.FindStringSubmatch(text)
-	if constructor == nil && !p.handlesHTTP() || module == nil {
+	if constructor == nil && !p.handlesHTTP() {
 		return nil, ""
 	}
-	r, raftModule, raftRoot := p.importedRaft(localModules(text, module[1], parts.moduleDir))
+	goMod, err := readGoMod(parts.moduleDir)
+	if err != nil {
+		return nil, fmt.Sprintf("a valid go.mod (%v)", err)
+	}
+	r, raftModule, raftRoot := p.importedRaft(localModules(goMod, parts.moduleDir))
 	if r == nil {
 		return nil, ""
 	}
@@ -118,9 +118,9 @@ func postsServiceIn(p *pkg, dir, at string) (service *Raft, lacks string) {
 	r.Service = parts.newService + " in " + filepath.Join(dir, f.name)
 	r.Client = parts.newClient + " in " + filepath.Join(typedPath(dir, at, parts.clientDir), clientFile)
 	r.ServiceDir, r.serviceDir, r.posts, r.noSockets = dir, at, parts, true
-	r.root, r.module, r.goMod = parts.moduleDir, module[1], text
+	r.root, r.module, r.goMod = parts.moduleDir, goMod.Module.Mod.Path, goMod
 	if raftModule != r.module {
-		r.mergeModule(raftModule, raftRoot)
+		r.addModule(raftModule, raftRoot)
 	}
 	return r, ""
 }
@@ -271,22 +271,6 @@ func isPostsPut(put *ast.FuncDecl) bool {
 		slices.Equal(typesOf(put.Type.Results), []string{"string", "bool", "error"})
 }
 
-var localReplace = regexp.MustCompile(`(?m)^\s*(?:replace\s+)?(\S+)(?:\s+v\S+)?\s+=>\s+(\S+)\s*(?://.*)?$`)
-
-// localModules returns the folders of a module and of the modules that its go.mod replaces, by module path.
-func localModules(goMod, module, root string) map[string]string {
-	folders := map[string]string{module: root}
-	for _, m := range localReplace.FindAllStringSubmatch(goMod, -1) {
-		if !filepath.IsAbs(m[2]) {
-			m[2] = filepath.Join(root, m[2])
-		}
-		if folder, err := realPath(m[2]); err == nil {
-			folders[m[1]] = folder
-		}
-	}
-	return folders
-}
-
 // moduleOf returns the module that has an imported package, or "". The longest module path wins.
 func moduleOf(imported string, modules map[string]string) string {
 	for module := imported; module != "." && module != "/"; module = path.Dir(module) {
@@ -322,13 +306,12 @@ func (p *pkg) importedRaft(modules map[string]string) (r *Raft, module, root str
 	return nil, "", ""
 }
 
-// mergeModule makes the copy one module that contains both the service's module and the Raft's. It keeps the
-// service's go.mod, which also lists what the Raft needs.
-func (r *Raft) mergeModule(raftModule, raftRoot string) {
-	serviceModule, serviceRoot := r.module, r.root
-	r.module, r.root = "student", commonFolder(serviceRoot, raftRoot)
-	r.posts.merged = map[string]string{serviceModule: r.below(serviceRoot), raftModule: r.below(raftRoot)}
-	r.goMod = withoutRequirement(r.goMod, raftModule)
+// addModule extends the copy from the service's module to the Raft's. Both get their Go version and their
+// requirements from the service's go.mod, which also lists what the Raft needs.
+func (r *Raft) addModule(raftModule, raftRoot string) {
+	serviceRoot := r.root
+	r.root = commonFolder(serviceRoot, raftRoot)
+	r.posts.modules = map[string]string{r.module: r.below(serviceRoot), raftModule: r.below(raftRoot)}
 }
 
 // commonFolder returns the innermost folder that contains both a and b.
@@ -338,9 +321,4 @@ func commonFolder(a, b string) string {
 		a = filepath.Dir(a)
 	}
 	return a
-}
-
-// withoutRequirement returns the text of a go.mod without the line that requires the module.
-func withoutRequirement(goMod, module string) string {
-	return regexp.MustCompile(`(?m)^\s*(require\s+)?`+regexp.QuoteMeta(module)+`\s+v.*`).ReplaceAllString(goMod, "")
 }

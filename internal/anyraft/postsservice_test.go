@@ -45,9 +45,9 @@ func chosen(t *testing.T, dir ...string) Choice {
 
 func TestPostsServiceIsFoundByItsShape(t *testing.T) {
 	dir := behindLink(t, postsOnly(t))
-	for folder, onlyNotes := range map[string]bool{".": true, "web": false} {
+	for folder, optional := range map[string]bool{".": true, "web": false} {
 		c := chosen(t, dir, folder)
-		require.Equal(t, onlyNotes, c.OnlyNotes, folder)
+		require.Equal(t, optional, c.ServiceIsOptional, folder)
 		require.Equal(t, filepath.Join(dir, "posts"), c.Raft.Dir)
 		require.Equal(t, "Open in "+filepath.Join(dir, "web", "web.go"), c.Service.Service)
 		require.Equal(t, "Connect in "+filepath.Join(dir, "webclient", "webclient.go"), c.Service.Client)
@@ -56,9 +56,9 @@ func TestPostsServiceIsFoundByItsShape(t *testing.T) {
 	require.Contains(t, chosen(t, ours(t)).Service.Service, "StartKVServer", "the course's service comes first")
 
 	c := chosen(t, inTwoModules(t))
-	require.False(t, c.OnlyNotes)
+	require.False(t, c.ServiceIsOptional)
 	require.Equal(t, "ours", c.Raft.module)
-	require.NotContains(t, c.Service.goMod, "require")
+	require.NotContains(t, c.Service.copyOfGoMod(c.Service.module, "go1.26", true), "require")
 }
 
 func TestRenamedConstructor(t *testing.T) {
@@ -66,7 +66,7 @@ func TestRenamedConstructor(t *testing.T) {
 	c := chosen(t, dir)
 	require.Equal(t, "Make in "+filepath.Join(dir, "posts", "posts.go"), c.Raft.Start)
 	require.Equal(t, Posts, c.Raft.Style)
-	require.False(t, c.OnlyNotes)
+	require.False(t, c.ServiceIsOptional)
 	require.True(t, c.Raft.noSockets)
 
 	// A Raft with the posts' name wins, even over one at the top of the folder.

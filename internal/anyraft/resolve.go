@@ -6,9 +6,7 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
-	"path"
 	"path/filepath"
-	"strings"
 )
 
 // ownObject returns what a name in a file refers to, if the user's module declares it. Otherwise it returns nil.
@@ -47,7 +45,7 @@ func (c *ownChecker) check(dir string, p *pkg, info *types.Info) {
 		}
 	}
 	config := types.Config{Importer: ownImporter{c, dir}, Error: func(error) {}}
-	c.checked[dir], _ = config.Check(path.Join(c.r.module, dir), c.positions, files, info)
+	c.checked[dir], _ = config.Check(c.r.importPath(dir), c.positions, files, info)
 }
 
 // ownImporter imports packages for the package in the folder from.
@@ -58,8 +56,7 @@ type ownImporter struct {
 
 // Import implements [types.Importer].
 func (c ownImporter) Import(imported string) (*types.Package, error) {
-	rest, inside := strings.CutPrefix(c.r.modulePath(c.from, imported)+"/", c.r.module+"/")
-	dir := path.Clean(rest)
+	dir, inside := c.r.folderOf(c.r.modulePath(c.from, imported))
 	if _, seen := c.checked[dir]; inside && !seen {
 		if p, err := readPackage(filepath.Join(c.r.root, filepath.FromSlash(dir))); err == nil {
 			c.check(dir, p, nil)

@@ -43,6 +43,7 @@ type Outcome struct {
 
 	Request Request // for a service: the clerk's call that the failure is about
 
+	wrongResult   bool   // the failure is a history that is not linearizable
 	onlyNote      bool   // the failure is the repeated write of a part 4, or a handler that has missed its entry
 	printsLeftOut int64  // bytes at the beginning of the tested code's output that Events lacks
 	logField      string // Found.Log of the first story; a service's stories read that field only to draw the logs

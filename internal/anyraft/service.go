@@ -148,7 +148,7 @@ func (r *Raft) serviceMain() string {
 	if r.posts != nil {
 		return r.postsMain()
 	}
-	return fmt.Sprintf(serviceMainText, path.Join(r.module, r.below(r.pkg.dir)), path.Join(r.module, r.serviceFolder()))
+	return fmt.Sprintf(serviceMainText, r.importPath(r.below(r.pkg.dir)), r.importPath(r.serviceFolder()))
 }
 
 // needService adds the service to the copy. It also wraps the Raft's Make, so that the service starts

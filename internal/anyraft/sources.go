@@ -15,6 +15,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"raftkv/internal/userfile"
 )
 
 // pkg is the files of a folder, without tests.
@@ -52,7 +54,7 @@ func readPackage(dir string) (*pkg, error) {
 			continue
 		}
 		f := &file{name: e.Name()}
-		if f.text, err = os.ReadFile(filepath.Join(dir, f.name)); err != nil {
+		if f.text, err = userfile.Read(filepath.Join(dir, f.name)); err != nil {
 			return nil, err
 		}
 		f.syntax, f.err = parser.ParseFile(token.NewFileSet(), filepath.Join(dir, f.name), string(f.text), parser.SkipObjectResolution)
@@ -266,7 +268,7 @@ func (c *copier) take(dir string, f *file) error {
 			f.replace(spec.Path, strconv.Quote(imported))
 		}
 		first, _, _ := strings.Cut(imported, "/")
-		rest, inside := strings.CutPrefix(imported+"/", c.r.module+"/")
+		folder, inside := c.r.folderOf(imported)
 		switch {
 		case imported == "time" && spec.Name == nil:
 			f.replaceClock("time")
@@ -281,14 +283,14 @@ func (c *copier) take(dir string, f *file) error {
 		case imported == watchedLocks && spec.Name != nil && spec.Name.Name != "." && spec.Name.Name != "_" && f.onlyLocks(spec.Name.Name):
 			f.replace(spec.Path, strconv.Quote(drivePath+"/locks"))
 		case inside:
-			name, err := c.open(path.Clean(rest))
+			name, err := c.open(folder)
 			if err != nil {
 				return err
 			}
 			if spec.Name != nil {
 				name = spec.Name.Name
 			}
-			local[name] = path.Clean(rest)
+			local[name] = folder
 		case first == ".." || first == ".":
 			return fmt.Errorf("%s imports %s; run go mod init in the folder above, and import it by the name of that module", filepath.Join(c.r.root, dir, f.name), imported)
 		case strings.Contains(first, "."):
@@ -315,10 +317,10 @@ func (c *copier) open(dir string) (string, error) {
 	if c.pkgs[dir] == nil {
 		p, err := readPackage(filepath.Join(c.r.root, filepath.FromSlash(dir)))
 		if err != nil {
-			return "", fmt.Errorf("the %s imports %s: %w", c.r.subject(), path.Join(c.r.module, dir), err)
+			return "", fmt.Errorf("the %s imports %s: %w", c.r.subject(), c.r.importPath(dir), err)
 		}
 		if len(p.files) == 0 {
-			return "", fmt.Errorf("the %s imports %s, but %s has no Go files", c.r.subject(), path.Join(c.r.module, dir), p.dir)
+			return "", fmt.Errorf("the %s imports %s, but %s has no Go files", c.r.subject(), c.r.importPath(dir), p.dir)
 		}
 		if c.r.Service != "" {
 			p.splitTester()

@@ -1,0 +1,98 @@
+package anyraft
+
+// This file reads the user's go.mod, and divides the copy of their code into modules.
+
+import (
+	"fmt"
+	"go/version"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/mod/modfile"
+
+	"raftkv/internal/userfile"
+)
+
+// readGoMod reads the go.mod in a folder. The result always names a module.
+func readGoMod(dir string) (*modfile.File, error) {
+	name := filepath.Join(dir, "go.mod")
+	text, err := userfile.ReadText(name)
+	if err != nil {
+		return nil, err
+	}
+	goMod, err := modfile.Parse(name, text, nil)
+	if err == nil && goMod.Module == nil {
+		return nil, fmt.Errorf("%s names no module", name)
+	}
+	return goMod, err
+}
+
+// localModules returns the folders of the module at root and of the modules that its go.mod replaces, by module path.
+func localModules(goMod *modfile.File, root string) map[string]string {
+	folders := map[string]string{goMod.Module.Mod.Path: root}
+	for _, replace := range goMod.Replace {
+		folder := replace.New.Path
+		if !filepath.IsAbs(folder) {
+			folder = filepath.Join(root, folder)
+		}
+		if folder, err := realPath(folder); err == nil {
+			folders[replace.Old.Path] = folder
+		}
+	}
+	return folders
+}
+
+// modules returns the folders of the modules in the copy, relative to r.root, by module path. There are two if a
+// service imports its Raft from another module. Each keeps its path, because a folder's name, such as "my raft",
+// need not be valid in an import.
+func (r *Raft) modules() map[string]string {
+	if r.posts != nil && r.posts.modules != nil {
+		return r.posts.modules
+	}
+	return map[string]string{r.module: "."}
+}
+
+// importPath returns the import path of a folder in the copy. The innermost module wins.
+func (r *Raft) importPath(dir string) string {
+	for top := dir; ; top = path.Dir(top) {
+		for module, folder := range r.modules() {
+			if folder == top {
+				rest, _ := filepath.Rel(top, dir) // both are relative to r.root
+				return path.Join(module, filepath.ToSlash(rest))
+			}
+		}
+		if top == "." {
+			return dir
+		}
+	}
+}
+
+// folderOf is the inverse of [Raft.importPath]. It reports false for a package that is not in the copy's modules.
+func (r *Raft) folderOf(imported string) (dir string, inside bool) {
+	module := moduleOf(imported, r.modules())
+	return path.Join(r.modules()[module], imported[len(module):]), module != ""
+}
+
+// copyOfGoMod returns the go.mod for a module of the copy. It keeps the user's Go version, because the scope of loop
+// variables depends on it, unless that version is newer than newest.
+func (r *Raft) copyOfGoMod(module, newest string, needsModules bool) string {
+	text := "module " + modfile.AutoQuote(module) + "\n"
+	language := newest
+	if r.goMod != nil {
+		if r.goMod.Go == nil {
+			language = "go1.16" // what the go command assumes
+		} else if theirs := version.Lang("go" + r.goMod.Go.Version); version.Compare(theirs, newest) < 0 {
+			language = theirs
+		}
+	}
+	text += "go " + strings.TrimPrefix(language, "go") + "\n"
+	if needsModules && r.goMod != nil {
+		for _, require := range r.goMod.Require {
+			if _, isCopied := r.modules()[require.Mod.Path]; !isCopied {
+				text += fmt.Sprintf("require %s %s\n", modfile.AutoQuote(require.Mod.Path), require.Mod.Version)
+			}
+		}
+	}
+	return text
+}
