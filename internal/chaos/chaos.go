@@ -132,8 +132,8 @@ func (r Report) String() string {
 
 // Run harms a cluster while clients use it, heals it, and checks the result. Every
 // acknowledged token must be in the store once, no token can be there twice, and the history
-// of every key must be linearizable, and all servers must have one state. No server may end by itself,
-// and some write must be applied. The error is the first violation, or a failure of the run itself.
+// of every key must be linearizable, and all servers must have one state. No server may end by itself
+// or panic, and some write must be applied. The error is the first violation, or a failure of the run itself.
 func Run(ctx context.Context, config Config) (Report, error) {
 	r, intact := newRun(ctx, config)
 	defer r.close()
@@ -169,7 +169,7 @@ func Run(ctx context.Context, config Config) (Report, error) {
 	if checkErr == nil {
 		checkErr = r.compareStates(ctx)
 	}
-	return r.report, errors.Join(cmp.Or(context.Cause(intact), harmErr), checkErr)
+	return r.report, errors.Join(cmp.Or(r.finish(intact), harmErr), checkErr)
 }
 
 // compareStates demands that all servers have the same hash at a mark. A server that catches up
@@ -265,6 +265,15 @@ func (r *run) start() error {
 	return failed
 }
 
+// finish kills the servers, and returns why intact has ended, or nil. A panic that a server has survived comes to
+// light only when its process ends.
+func (r *run) finish(intact context.Context) error {
+	for _, s := range r.servers {
+		s.kill()
+	}
+	return context.Cause(intact)
+}
+
 // close stops all processes.
 func (r *run) close() {
 	for _, s := range r.servers {
@@ -301,12 +310,23 @@ func (r *run) harm(ctx context.Context) error {
 		if n >= len(r.config.Faults) {
 			fault = r.config.Faults[r.random.IntN(len(r.config.Faults))]
 		}
-		if err := r.do(ctx, fault); err != nil {
+		if err := r.doInTime(ctx, fault); err != nil {
 			return fmt.Errorf("%s: %w", fault, err)
 		}
 		r.report.Faults[fault]++
 	}
 	return nil
+}
+
+// doInTime limits a fault to changeTimeout, because it can wait for a leader, which deadlocked servers never provide.
+func (r *run) doInTime(ctx context.Context, fault Fault) error {
+	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	defer cancel()
+	err := r.do(ctx, fault)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("the servers are stuck after %v: %w", changeTimeout, err)
+	}
+	return err
 }
 
 func (r *run) do(ctx context.Context, fault Fault) error {

@@ -78,7 +78,7 @@ func Crowd(ctx context.Context, config Config, capMiB int) (CrowdReport, error) 
 	}
 	err := errors.Join(c.failed, c.deleteBallast(ctx), clients.check(ctx, &r.report, r.endpoints()), r.compareStates(ctx))
 	report.Report = r.report
-	return report, errors.Join(context.Cause(intact), err)
+	return report, errors.Join(r.finish(intact), err)
 }
 
 type crowd struct {

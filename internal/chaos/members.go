@@ -30,7 +30,7 @@ func ChangeMembers(ctx context.Context, config Config) (Report, error) {
 	err := memberChanges{r}.allSteps(intact)
 	r.heal()
 	checkErr := clients.check(ctx, &r.report, r.endpoints())
-	return r.report, errors.Join(cmp.Or(context.Cause(intact), err), checkErr)
+	return r.report, errors.Join(cmp.Or(r.finish(intact), err), checkErr)
 }
 
 type memberChanges struct{ *run }
@@ -189,8 +189,6 @@ func (mc memberChanges) snapshots(ctx context.Context) error {
 // changeMembers makes a server a learner and a voter again. Every second time it removes the
 // server and its disk, and adds it again with the same id.
 func (r *run) changeMembers(ctx context.Context, victim *server) error {
-	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
-	defer cancel()
 	id := []uint64{uint64(victim.id)}
 	if r.report.Faults[Members]%2 == 0 {
 		err := r.change(ctx, "demote", func(m *api.MembersRequest) { m.Demote = id })

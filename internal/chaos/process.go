@@ -33,7 +33,7 @@ type server struct {
 	dir        string
 	capMiB     int // of its memory; 0 for none
 	raft, http *proxy
-	crashed    func(error) // called if a process that has begun to serve ends by itself
+	crashed    func(error) // called when a process ends, if it has served and ended by itself, or has survived a panic
 
 	process  *exec.Cmd
 	logStart int64 // where the lines of this process begin in the log, which a restart continues
@@ -98,6 +98,8 @@ func (s *server) start() error {
 		process.Wait()
 		if served && !s.endedAsOrdered() {
 			s.crashed(fmt.Errorf("server %d has crashed (%v): %s", s.id, process.ProcessState, s.fatalLine()))
+		} else if line := recovered.FindString(s.logged()); line != "" {
+			s.crashed(fmt.Errorf("server %d has recovered from a panic: %.400s", s.id, line))
 		}
 	}()
 	select {
@@ -128,9 +130,17 @@ var fatal = regexp.MustCompile(`(?m)^(fatal|panic|runtime|SIG[A-Z]+:).*`)
 // fatalLine returns the line with which Go's runtime has explained the end of the process, or else the
 // last line that the process has logged. The two differ, because Go prints all stacks after its explanation.
 func (s *server) fatalLine() string {
-	log, _ := os.ReadFile(filepath.Join(s.dir, "log"))
-	text := strings.TrimSpace(string(log[min(s.logStart, int64(len(log))):]))
+	text := s.logged()
 	return cmp.Or(fatal.FindString(text), text[strings.LastIndex(text, "\n")+1:])
+}
+
+// recovered matches what kvservice and net/http log when they survive a handler's panic.
+var recovered = regexp.MustCompile(`(a request has failed because of a bug|http: panic serving).*`)
+
+// logged returns what the latest process has logged.
+func (s *server) logged() string {
+	log, _ := os.ReadFile(filepath.Join(s.dir, "log"))
+	return strings.TrimSpace(string(log[min(s.logStart, int64(len(log))):]))
 }
 
 func (s *server) running() bool {

@@ -5,6 +5,8 @@ package chaos
 import (
 	"context"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -37,4 +39,15 @@ func TestOnlyAnUnorderedEndIsACrash(t *testing.T) {
 	_ = start(serve + panics) // start may or may not see the end of the process
 	<-s.exited
 	require.EqualError(t, context.Cause(intact), "server 1 has crashed (exit status 2): panic: planted")
+}
+
+func TestFaultGivesUpOnServersThatNeverAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+		defer cancel()
+		r, intact := newRun(ctx, Config{Faults: []Fault{KillLeader}})
+		r.servers = []*server{{http: &proxy{}}, {http: &proxy{}}} // without an address, each request fails at once
+		require.ErrorContains(t, r.harm(intact), "kill-leader: the servers are stuck after 1m0s")
+		require.NoError(t, ctx.Err())
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/internal/bugs"
 	"raftkv/kvservice/kvtest"
 	"raftkv/raft"
 )
@@ -52,6 +54,23 @@ func TestSystemACrashFailsTheRun(t *testing.T) {
 			require.ErrorContains(t, err, "server 2 has crashed (exit status 2): SIGABRT")
 		})
 	}
+}
+
+// The server is the real one, so the test also notices if it changes the words with which it logs a panic.
+func TestSystemARecoveredPanicFailsTheRun(t *testing.T) {
+	const root, file = "../..", "kvservice/admin.go"
+	text, err := os.ReadFile(filepath.Join(root, file))
+	require.NoError(t, err)
+	handler := regexp.MustCompile(`func \(s \*KVService\) answerTransfer\(.*\{\n`)
+	require.Regexp(t, handler, string(text))
+	planted := bugs.Files{file: handler.ReplaceAllString(string(text), `$0 panic("planted");`)}
+	binary := filepath.Join(t.TempDir(), "raftkv")
+	out, err := planted.Go(t.Context(), root, "build", "-ldflags=-s -w", "-o", binary, "./cmd/raftkv")
+	require.NoError(t, err, out)
+
+	_, err = Run(t.Context(), Config{Binary: binary, Dir: t.TempDir(), Faults: []Fault{Transfer}, Duration: time.Second})
+	require.Error(t, err)
+	require.Regexp(t, `server \d has recovered from a panic: .*planted`, err.Error())
 }
 
 // abort crashes the process whose ID is in the file, and waits until it is gone.
