@@ -103,8 +103,8 @@ func newZooTry() *cobra.Command {
 		Long: `Print the patch that plants the bug, then run one test with the patch and print its
 output. By default this is the first test on the bug's page. FOLDER or TEST chooses
 another test from that page. With both FOLDER and TEST you can run any test, such as one
-that you have just written. A test that the page does not list finds the bug only if it
-also passes without the bug, so try runs it a second time.
+that you have just written. Such a test finds the bug only if it also passes 20 times
+in a row without the bug.
 
 If only the simulator finds the bug, try runs the page's seeds until one fails.
 The exit status is 1 if the test does not find the bug.`,
@@ -120,7 +120,7 @@ The exit status is 1 if the test does not find the bug.`,
 			if err != nil {
 				return err
 			}
-			return tryBug(c.Context(), c.OutOrStdout(), root, chosen[0], test)
+			return tryBug(c.Context(), c.OutOrStdout(), root, chosen[0], test, len(args) == 3)
 		},
 	}
 }
@@ -150,7 +150,9 @@ var testTime = regexp.MustCompile(`\d+\.\d+s`)
 // testHasRun matches the line of a failed package. A package that does not compile has no time there.
 var testHasRun = regexp.MustCompile(`(?m)^FAIL\s+\S+\s+\d+\.\d+s`)
 
-func tryBug(ctx context.Context, w io.Writer, root string, b bugs.Bug, test bugs.Probe) error {
+// tryBug runs a test with the bug. isOwn says that the user has named the test freely, so it can be theirs even if the
+// bug's page lists that name.
+func tryBug(ctx context.Context, w io.Writer, root string, b bugs.Bug, test bugs.Probe, isOwn bool) error {
 	changed, err := b.Apply(root)
 	if err != nil {
 		return err
@@ -175,25 +177,29 @@ func tryBug(ctx context.Context, w io.Writer, root string, b bugs.Bug, test bugs
 	if !testHasRun.MatchString(out) {
 		return fmt.Errorf("the test did not run: %w", err)
 	}
-	if slices.Contains(b.Probes, test) { // zoo run checks that these pass without the bug
+	if !isOwn { // zoo run checks that the page's tests pass without the bug
 		return nil
 	}
 	return tryWithoutBug(ctx, w, root, test)
 }
 
-// tryWithoutBug returns an error unless a test passes on the unchanged code. A test that always fails would
-// otherwise find every bug.
+// healthyRuns is how often a user's test must pass without the bug.
+const healthyRuns = 20
+
+// tryWithoutBug returns an error unless a test passes in every run on the unchanged code. A test that always fails,
+// or fails by chance, would otherwise find every bug.
 func tryWithoutBug(ctx context.Context, w io.Writer, root string, test bugs.Probe) error {
-	out, err := bugs.Files(nil).Go(ctx, root, "test", "-count=1", "-vet=off", "-v", "-run", test.Pattern(), "./"+test.Package)
+	out, err := bugs.Files(nil).Go(ctx, root, "test", fmt.Sprint("-count=", healthyRuns), "-failfast", "-vet=off", "-v", "-run", test.Pattern(), "./"+test.Package)
 	if errors.Is(err, gotool.ErrSetup) {
 		return err
 	}
 	// go test also succeeds if the test is skipped or does not exist. It prints spaces in a name as underscores.
-	if err == nil && strings.Contains(out, "--- PASS: "+strings.ReplaceAll(test.Test, " ", "_")+" (") {
+	passes := strings.Count(out, "--- PASS: "+strings.ReplaceAll(test.Test, " ", "_")+" (")
+	if err == nil && passes >= healthyRuns {
 		return nil
 	}
 	fmt.Fprintf(w, "\nWithout the bug:\n%s", testTime.ReplaceAllString(out, "…s"))
-	return errors.New("the test does not pass without the bug, so it did not find the bug")
+	return fmt.Errorf("the test does not pass without the bug %d times in a row, so it did not find the bug", healthyRuns)
 }
 
 // trySeeds runs the simulator with the bug in the code, until a seed fails.
@@ -293,8 +299,8 @@ func newZooOverlay() *cobra.Command {
 		Short: "Write a build overlay, to run any command with a bug planted",
 		Long: `Write the files that a bug changes to a folder, together with the list that go build -overlay reads.
 Then print three commands: they find a simulator seed that fails with the bug, shrink its run, and
-replay it. Their -modfile flag names a file that only the overlay has, so the go command stops if it
-ignores the overlay.`,
+replay it. The go command stops if it ignores the overlay, as it does when it measures the
+coverage of a changed package.`,
 		Args: cobra.ExactArgs(1),
 	}
 	dir := c.Flags().StringP("out", "o", "", "write the files to this `DIR` (default: a temporary folder)")
@@ -318,7 +324,7 @@ ignores the overlay.`,
 		if err := os.MkdirAll(*dir, 0o755); err != nil {
 			return err
 		}
-		flags, err := changed.WriteOverlay(root, *dir)
+		flags, err := changed.RefusingCoverage().WriteOverlay(root, *dir)
 		if err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -40,6 +41,15 @@ func TestHangs(t *testing.T)        { time.Sleep(time.Hour) }
 func TestSkipped(t *testing.T)      { t.Skip() }
 func TestSkippedLater(t *testing.T) { check(t); t.Skip() }
 func TestTable(t *testing.T)        { t.Run("small numbers", check) }
+
+var runs int
+
+func TestFlaky(t *testing.T) {
+	check(t)
+	if runs++; runs == 20 {
+		t.Fatal("bad luck")
+	}
+}
 `
 
 func TestTryCreditsOnlyATestThatPassesWithoutTheBug(t *testing.T) {
@@ -61,6 +71,7 @@ func TestTryCreditsOnlyATestThatPassesWithoutTheBug(t *testing.T) {
 		"TestSum":                 "",
 		"TestTable/small numbers": "",
 		"TestSumAlwaysFails":      failsAnyway,
+		"TestFlaky":               failsAnyway,
 		"TestPanics":              failsAnyway,
 		"TestHangs":               failsAnyway,
 		"TestSkippedLater":        failsAnyway,
@@ -71,7 +82,8 @@ func TestTryCreditsOnlyATestThatPassesWithoutTheBug(t *testing.T) {
 	} {
 		t.Run(test, func(t *testing.T) {
 			var out strings.Builder
-			err := tryBug(t.Context(), &out, root, bugs.Bug{Change: change}, bugs.Probe{Package: "sum", Test: test})
+			probe := bugs.Probe{Package: "sum", Test: test} // a name from the bug's page earns no trust
+			err := tryBug(t.Context(), &out, root, bugs.Bug{Change: change, Probes: []bugs.Probe{probe}}, probe, true)
 			if want == "" {
 				require.NoError(t, err, out.String())
 			} else {
@@ -87,5 +99,18 @@ func TestTryPlantsTheBugDespiteCoverageFlags(t *testing.T) {
 		out, err := lab(t, "zoo", "try", "double-vote", "part1-election")
 		require.NoError(t, err, out)
 		require.Contains(t, out, "--- FAIL", flag)
+	}
+}
+
+func TestOverlayNeverBuildsTheHealthyCode(t *testing.T) {
+	dir := t.TempDir()
+	out, err := lab(t, "zoo", "overlay", "double-vote", "--out", dir)
+	require.NoError(t, err, out)
+	for flag, want := range map[string]string{"-cover=false": "--- FAIL", "-cover": "an-overlay-does-not-work-with-cover.go"} {
+		test := exec.CommandContext(t.Context(), "go", "test", "-C", "../..", flag, "-modfile", "overlay.mod",
+			"-overlay", filepath.Join(dir, "overlay.json"), "./part1-election")
+		printed, err := test.CombinedOutput()
+		require.Error(t, err, "%s", printed)
+		require.Contains(t, string(printed), want)
 	}
 }

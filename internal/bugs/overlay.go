@@ -4,8 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"go/parser"
+	"go/token"
+	"maps"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -82,6 +86,19 @@ func (f Files) Named(messages string) string {
 }
 
 func copyName(file string) string { return strings.ReplaceAll(file, "/", "+") }
+
+// RefusingCoverage returns f with one more file in each package that f changes. Go's coverage tool reads a package from
+// the disk, so it would silently build the unchanged code. It cannot find the added file there, and stops.
+func (f Files) RefusingCoverage() Files {
+	all := maps.Clone(f)
+	for file, text := range f {
+		parsed, err := parser.ParseFile(token.NewFileSet(), file, text, parser.PackageClauseOnly)
+		if err == nil && !strings.HasSuffix(file, "_test.go") {
+			all[path.Join(path.Dir(file), "an-overlay-does-not-work-with-cover.go")] = "package " + parsed.Name.Name + "\n"
+		}
+	}
+	return all
+}
 
 // WriteOverlay writes the files to dir, with the list that the flag -overlay of the go command wants. It
 // returns the flags for a go command that runs in root.
