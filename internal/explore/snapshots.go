@@ -36,9 +36,8 @@ type memory struct {
 	twice          map[int]bool    // by index: the entries that the server has executed although they are duplicates
 }
 
-// showSnapshot adds a server's snapshot and its deduplication table to shown. The page draws a
-// duplicate entry as skipped. But if a snapshot has lost the table, the server executes the
-// duplicate, so showSnapshot removes that mark.
+// showSnapshot adds a server's snapshot and its deduplication table to shown. If a snapshot has lost
+// the table, the server takes a duplicate for a new request, so showSnapshot removes the entry's mark.
 func (e *explorer) showSnapshot(s *rafttest.Server, was page.Server, shown *page.Server) {
 	shown.Snapshot = e.snapshotIndex(s)
 	before := e.memories[s.ID()]

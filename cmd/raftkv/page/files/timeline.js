@@ -72,11 +72,11 @@ function drawLanes (svg, frames, t0, now) {
   for (const [id, spans] of rolesIn(frames, t0, now)) {
     for (const s of spans) {
       const x0 = x(s.from); const x1 = Math.max(x(s.to), x0 + 1.5)
-      out.push(`<path class="lane ${s.state} ${color(s.term)}" d="M${x0} ${y(id)}H${x1}"/>`)
+      out.push(`<path class="lane ${safe(s.state)} ${color(s.term)}" d="M${x0} ${y(id)}H${x1}"/>`)
       const text = s.state === 'follower' ? '' : s.state === 'leader' ? 'leader, term ' + s.term : stateName(s.state)
       const last = s === spans.at(-1); const fits = x0 < width - 115
       if (!text || (!last && x1 - x0 < text.length * 8)) continue
-      above.push(`<text class="role ${['down', 'paused', 'starting'].includes(s.state) ? 't0' : color(s.term)}" x="${fits ? Math.max(3, x0 + 2) : width - 16}" ${fits ? '' : 'text-anchor="end"'} y="${y(id) - 13}">${text}</text>`)
+      above.push(`<text class="role ${['down', 'paused', 'starting'].includes(s.state) ? 't0' : color(s.term)}" x="${fits ? Math.max(3, x0 + 2) : width - 16}" ${fits ? '' : 'text-anchor="end"'} y="${y(id) - 13}">${safe(text)}</text>`)
     }
   }
 
