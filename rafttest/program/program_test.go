@@ -148,7 +148,7 @@ func TestPrograms(t *testing.T) {
 		{"writes too much", limits, "server 1 writes an answer of more than 64 kB"},
 		{"panics", limits, "server 1 has panicked: write me: RV-1"},
 		{"exits", limits, "server 1 has ended (exit status 3)"},
-		{"sleeps", slow, "server 1 does not answer: does a step never return?"},
+		{"sleeps", slow, "server 1 does not answer: does a step never return? Or does it not flush its output"},
 		{"sends to nobody", limits, "server 1 sends a message to server 9; there are 1 to 3"},
 		{"has a snapshot of nothing", limits, "the snapshot of server 1 covers entry 1, which no server has applied"},
 		{"answers without end", limits, "server 1 gets more than 200 events: do the servers answer messages with messages, without end?"},
