@@ -1,18 +1,17 @@
 // Package userfile finds and reads the files that a reader keeps or writes, such as stories and scripts. Their
-// folders can have any name, and their editors can save them in any common encoding. It also checks
+// folders can have any name, and their editors can save them as UTF-8 or UTF-16. It also checks
 // that a command which writes a folder will not overwrite such files.
 package userfile
 
 import (
 	"bytes"
-	"encoding/binary"
 	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
+
+	"raftkv/internal/kv/bom"
 )
 
 // Glob returns the sorted paths of the files below dir that match a pattern with slashes. Unlike [filepath.Glob], it
@@ -34,27 +33,13 @@ func ReadText(name string) ([]byte, error) {
 	return Text(data), err
 }
 
-// Text converts a text to UTF-8 with Unix line endings and no byte order mark. It decodes UTF-16 if
-// the text begins with a byte order mark, and treats any other invalid UTF-8 as Latin-1.
+// Text converts a text to valid UTF-8 with Unix line endings; see package [bom]. Invalid bytes become U+FFFD, so that a
+// comment in Windows-1252 does no harm. The result must therefore never replace the user's file.
 func Text(data []byte) []byte {
-	var runes []rune
-	switch little := bytes.HasPrefix(data, []byte("\xff\xfe")); {
-	case little, bytes.HasPrefix(data, []byte("\xfe\xff")):
-		var order binary.ByteOrder = binary.BigEndian
-		if little {
-			order = binary.LittleEndian
-		}
-		var units []uint16
-		for i := 0; i+1 < len(data); i += 2 {
-			units = append(units, order.Uint16(data[i:]))
-		}
-		data = []byte(string(utf16.Decode(units)))
-	case !utf8.Valid(data):
-		for _, b := range data {
-			runes = append(runes, rune(b))
-		}
-		data = []byte(string(runes))
-	}
-	data = bytes.ReplaceAll(bytes.TrimPrefix(data, []byte("\ufeff")), []byte("\r\n"), []byte("\n"))
-	return bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
+	return UnixLines(bytes.ToValidUTF8(bom.Decode(data), []byte("\uFFFD")))
+}
+
+// UnixLines replaces each CR LF, and each CR alone, with LF.
+func UnixLines(text []byte) []byte {
+	return bytes.ReplaceAll(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
 }

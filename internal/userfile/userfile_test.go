@@ -24,10 +24,16 @@ func TestTextAsEditorsSaveIt(t *testing.T) {
 		"UTF-8":           "é\nb\n",
 		"byte order mark": "\ufeffé\r\nb\r\n",
 		"CR alone":        "é\rb\r",
-		"Latin-1":         "\xe9\nb\n",
 		"UTF-16 LE":       "\xff\xfe\xe9\x00\r\x00\n\x00b\x00\n\x00",
 		"UTF-16 BE":       "\xfe\xff\x00\xe9\x00\n\x00b\x00\n",
 	} {
 		require.Equal(t, "é\nb\n", string(Text([]byte(saved))), name)
+	}
+}
+
+// The Go compiler refuses a file with an invalid byte, even in a comment.
+func TestTextReplacesInvalidBytesWithoutAGuess(t *testing.T) {
+	for _, saved := range []string{"// é caf\xe9\r\n", "\ufeff// é caf\xe9\r\n"} {
+		require.Equal(t, "// é caf\uFFFD\n", string(Text([]byte(saved))), "%q", saved)
 	}
 }
