@@ -2,13 +2,13 @@ package labs
 
 import (
 	"fmt"
-	"os"
+	"io"
 	"path"
 	"path/filepath"
 	"regexp"
 	"strings"
 
-	"raftkv/internal/kv/disk"
+	"raftkv/internal/userfile"
 )
 
 // Take puts our version of one function into the student's folder. The student's version stays above it
@@ -64,7 +64,10 @@ func (l Lab) Take(dir, function string) (file string, err error) {
 		return "", err
 	}
 	file = filepath.Join(l.folderIn(dir), filepath.FromSlash(file))
-	return file, replaceFile(file, text)
+	return file, userfile.Replace(file, func(w io.Writer) error {
+		_, err := w.Write(text)
+		return err
+	})
 }
 
 // withoutTodo returns d's doc comment without the TODO that [Lab.Carry] wrote. A question that the student has edited,
@@ -77,16 +80,4 @@ func (l Lab) withoutTodo(d *decl) string {
 		doc = regexp.MustCompile(`// `+regexp.QuoteMeta(l.todo())+`.*\n(//(\t.*)?\n)+`).ReplaceAllString(doc, "")
 	}
 	return strings.ReplaceAll(doc, l.todo(), "")
-}
-
-// replaceFile replaces the contents of a file. If the write fails, the old file is unchanged.
-func replaceFile(name string, text []byte) error {
-	info, err := os.Stat(name)
-	if err != nil {
-		return err
-	}
-	if err := os.WriteFile(name+".new", text, info.Mode().Perm()); err != nil {
-		return err
-	}
-	return disk.Rename(name+".new", name)
 }

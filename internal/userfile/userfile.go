@@ -1,6 +1,6 @@
 // Package userfile finds and reads the files that a reader keeps or writes, such as stories and scripts. Their
-// folders can have any name, and their editors can save them as UTF-8 or UTF-16. It also checks
-// that a command which writes a folder will not overwrite such files.
+// folders can have any name, and their editors can save them as UTF-8 or UTF-16. It also replaces
+// such files safely, and checks that a command which writes a folder will not overwrite them.
 package userfile
 
 import (

@@ -42,7 +42,7 @@ type Book struct {
 func OpenBook(o Outputs) (*Book, error) {
 	b := &Book{o: o, stores: map[string][]Mark{}, otherFiles: map[string][]byte{}}
 	for _, path := range []string{o.CSV, o.JSON} {
-		// Reading a pipe or a terminal would never end, and replaceFile would replace a device.
+		// Reading a pipe or a terminal would never end, and userfile.Replace would replace a device.
 		if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() && !info.IsDir() {
 			return nil, fmt.Errorf("%s is not a regular file; specify a file, because grade reads the earlier grades from it", path)
 		}
@@ -65,7 +65,7 @@ func OpenBook(o Outputs) (*Book, error) {
 			return nil, err
 		}
 	}
-	if index := filepath.Join(o.HTML, "index.html"); o.HTML != "" && o.Some && len(b.Known()) == 0 && exists(index) {
+	if index := filepath.Join(o.HTML, "index.html"); o.HTML != "" && o.Some && len(b.Known()) == 0 && userfile.Exists(index) {
 		return nil, fmt.Errorf("%s would lose the other students, because %s does not have their grades; run once without --only", index, o.HTML)
 	}
 	if len(paths) == 0 {
@@ -87,7 +87,7 @@ func (b *Book) checkTable() error {
 	if b.o.CSV == "" {
 		return nil
 	}
-	dir, _ := filepath.Split(followLinks(b.o.CSV))
+	dir, _ := filepath.Split(userfile.FollowLinks(b.o.CSV))
 	if _, err := os.Stat(cmp.Or(dir, ".")); err != nil {
 		return fmt.Errorf("cannot write %s: %w", b.o.CSV, err)
 	}
@@ -118,7 +118,7 @@ func (b *Book) readStore(path string) error {
 // openProgress reads and opens the progress file that belongs to a JSON file.
 func (b *Book) openProgress(store string) error {
 	path := store + ".progress"
-	if !exists(path) {
+	if !userfile.Exists(path) {
 		return b.createProgress(path, store)
 	}
 	text, err := readIfThere(path)
@@ -137,7 +137,7 @@ func (b *Book) openProgress(store string) error {
 
 // createProgress creates a progress file that is as private as its JSON file, because it holds the same marks.
 func (b *Book) createProgress(path, store string) (err error) {
-	if b.progress, err = createLike(path, store); err != nil {
+	if b.progress, err = userfile.CreateLike(path, store); err != nil {
 		return err
 	}
 	info, err := b.progress.Stat()
@@ -215,7 +215,7 @@ func (b *Book) Write(run Class, log io.Writer) error {
 	}
 	if b.o.Gradescope && b.o.JSON != "" {
 		for _, m := range latestMarks(b.interrupted, run.Marks) {
-			err = errors.Join(err, replaceFile(filepath.Join(b.o.JSON, m.Login+".json"), m.WriteGradescope))
+			err = errors.Join(err, userfile.Replace(filepath.Join(b.o.JSON, m.Login+".json"), m.WriteGradescope))
 		}
 	}
 	if err == nil && b.o.Some {
@@ -231,9 +231,9 @@ func (b *Book) Write(run Class, log io.Writer) error {
 func (b *Book) writeStore(path string, class Class, log io.Writer) error {
 	previous, ok := b.otherFiles[path]
 	if !ok {
-		return replaceFile(path, class.WriteJSON)
+		return userfile.Replace(path, class.WriteJSON)
 	}
-	old, err := replaceAndKeep(path, previous, class.WriteJSON)
+	old, err := userfile.ReplaceAndKeep(path, previous, class.WriteJSON)
 	if err == nil {
 		reportOtherFile(log, path, b.o.Part, old)
 	}

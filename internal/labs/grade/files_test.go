@@ -1,7 +1,6 @@
 package grade
 
 import (
-	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -29,18 +28,6 @@ func TestCopyIsNoSubmission(t *testing.T) {
 	require.Equal(t, []string{"ada.csv.old", "bob.old", "cy_1003", "dan.csv"}, logins)
 }
 
-func TestFailedWriteChangesNothing(t *testing.T) {
-	dir := t.TempDir()
-	path, errFull := filepath.Join(dir, "m.csv"), errors.New("the disk is full")
-	require.NoError(t, os.WriteFile(path, []byte("typed"), 0o600))
-	_, err := replaceAndKeep(path, []byte("typed"), func(io.Writer) error { return errFull })
-	require.ErrorIs(t, err, errFull)
-	require.Equal(t, "typed", contents(t, path))
-	files, err := os.ReadDir(dir)
-	require.NoError(t, err)
-	require.Len(t, files, 1)
-}
-
 func TestTableThatCannotBeReadAgainIsAnError(t *testing.T) {
 	o := inTempDir(t, false)
 	b, err := OpenBook(o)
@@ -48,15 +35,6 @@ func TestTableThatCannotBeReadAgainIsAnError(t *testing.T) {
 	defer b.Close()
 	require.NoError(t, os.Mkdir(o.CSV, 0o700))
 	require.ErrorContains(t, b.Write(Class{Part: o.Part}, io.Discard), o.CSV)
-}
-
-func TestFailedRenameLeavesNoTemporaryFile(t *testing.T) {
-	dir := t.TempDir()
-	path := filepath.Join(dir, "m.json")
-	require.Error(t, replaceFile(path, func(io.Writer) error { return os.Mkdir(path, 0o700) }))
-	files, err := os.ReadDir(dir)
-	require.NoError(t, err)
-	require.Len(t, files, 1)
 }
 
 func TestMarksThatCannotBeSavedAreAnError(t *testing.T) {

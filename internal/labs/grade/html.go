@@ -13,6 +13,7 @@ import (
 
 	"raftkv/internal/labs"
 	"raftkv/internal/labs/judge"
+	"raftkv/internal/userfile"
 )
 
 //go:embed report.html
@@ -84,5 +85,5 @@ func write(path, name string, data any) error {
 	if err := report.ExecuteTemplate(&page, name, data); err != nil {
 		return err
 	}
-	return os.WriteFile(path, page.Bytes(), newFileMode)
+	return os.WriteFile(path, page.Bytes(), userfile.NewFileMode)
 }

@@ -1,6 +1,6 @@
 //go:build unix
 
-package grade
+package userfile
 
 import (
 	"io/fs"

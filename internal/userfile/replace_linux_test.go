@@ -1,4 +1,4 @@
-package grade
+package userfile
 
 import (
 	"io"
@@ -13,21 +13,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAPipeIsRefused(t *testing.T) {
-	t.Chdir(t.TempDir())
-	require.NoError(t, syscall.Mkfifo("pipe", 0o600))
-	require.NoError(t, os.Symlink("pipe", "stdout"))
-	for _, o := range []Outputs{{CSV: "stdout"}, {JSON: "stdout"}} {
-		_, err := OpenBook(o)
-		require.ErrorContains(t, err, "stdout is not a regular file")
-	}
-}
-
 // inOwnProcess runs the current test in a new process, so that the test can change the limits of that process. It
 // reports whether this is the new process. That process must obey permissions, so root starts it as the user nobody.
 func inOwnProcess(t *testing.T) bool {
 	t.Helper()
-	const marker = "GRADE_TEST_IN_OWN_PROCESS"
+	const marker = "USERFILE_TEST_IN_OWN_PROCESS"
 	if os.Getenv(marker) != "" {
 		return true
 	}
@@ -75,7 +65,7 @@ func TestAFailedWriteThroughALinkLosesNothing(t *testing.T) {
 	for _, link := range links {
 		require.NoError(t, os.WriteFile(table, []byte(typed), 0o600))
 		replace := func(text string) error {
-			return replaceFile(link, func(w io.Writer) error {
+			return Replace(link, func(w io.Writer) error {
 				_, err := io.WriteString(w, text)
 				return err
 			})
@@ -85,7 +75,7 @@ func TestAFailedWriteThroughALinkLosesNothing(t *testing.T) {
 			require.ErrorIs(t, err, syscall.EFBIG)
 			require.Equal(t, typed, contents(t, table))
 		}
-		require.ErrorIs(t, replaceFile(link, func(io.Writer) error { return io.ErrShortWrite }), io.ErrShortWrite)
+		require.ErrorIs(t, Replace(link, func(io.Writer) error { return io.ErrShortWrite }), io.ErrShortWrite)
 		require.Equal(t, typed, contents(t, table))
 
 		require.NoError(t, replace("login\n"))
@@ -98,19 +88,19 @@ func TestAFailedWriteThroughALinkLosesNothing(t *testing.T) {
 
 	nothing := func(io.Writer) error { return nil }
 	require.NoError(t, os.Chmod(table, 0o200))
-	require.ErrorIs(t, replaceFile(links[0], nothing), fs.ErrPermission, "a table that cannot be read cannot be copied")
+	require.ErrorIs(t, Replace(links[0], nothing), fs.ErrPermission, "a table that cannot be read cannot be copied")
 	missing := filepath.Join(own, "new.csv")
 	require.NoError(t, os.Symlink(filepath.Join(shared, "new.csv"), missing))
-	require.ErrorIs(t, replaceFile(missing, nothing), fs.ErrPermission)
+	require.ErrorIs(t, Replace(missing, nothing), fs.ErrPermission)
 }
 
 func TestAnUnchangedTableNeedsNoCopy(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("m.csv", []byte("whole"), 0o600))
-	_, err := replaceAndKeep("m.csv", []byte("whole"), func(io.Writer) error { return syscall.ENOSPC })
+	_, err := ReplaceAndKeep("m.csv", []byte("whole"), func(io.Writer) error { return syscall.ENOSPC })
 	require.ErrorIs(t, err, syscall.ENOSPC)
 	require.Equal(t, "whole", contents(t, "m.csv"))
-	require.Empty(t, copiesOfTable(t))
+	require.NoFileExists(t, "m.csv.old")
 }
 
 func TestTheCopyOfADamagedTableStays(t *testing.T) {
