@@ -75,9 +75,8 @@ How grade finds the work in a submission:
   - It ignores an untouched skeleton, the published solution, a clone of raftkv and the folders
     of other labs beside the student's own code, whatever their names are. A clone with no work
     in it gets 0 points.
-  - The Raft that comes with lab 4 or 5 earns no points for lab 3, even with different comments
-    or spacing. A student's own Raft there counts if lab 3 is missing or untouched. If a lab 3
-    beside lab 4 equals the published solution, grade recognises it by its tests or its layout.
+  - The published Raft in the folder of lab 4 or 5 earns no points for lab 3, even with different
+    comments or spacing. A student's own Raft there counts if lab 3 is missing or untouched.
   - A copy of the published solution beside an untouched skeleton is graded, with two warnings:
     a remark says "a guess", and "same as" names the published solution.
   - It ignores .DS_Store, __MACOSX, Thumbs.db and editors' backup files.

@@ -57,6 +57,25 @@ func TestEverySkeletonAgainstEveryLab(t *testing.T) {
 	}
 }
 
+func TestOneSkeletonUnpackedOverAnother(t *testing.T) {
+	skeletons := map[string]tree{}
+	for _, part := range labs.Parts() {
+		skeletons[part] = skeletonOf(t, part)
+	}
+	for _, part := range labs.Parts() {
+		tk := takerOf(t, part)
+		for other, files := range skeletons {
+			for _, both := range []tree{skeletons[part].and(files), files.and(skeletons[part])} {
+				w, err := takeOnly(t, tk, both.in("ada/"))
+				if err != nil {
+					require.ErrorAs(t, err, new(labs.ProblemError))
+				}
+				assert.Empty(t, solvedHoles(t, tk, w.files), "%s and %s", part, other)
+			}
+		}
+	}
+}
+
 // solvedHoles returns the holes that the files fill with our solution of the lab. It omits a function that is
 // the same in an earlier lab, because students are meant to have that code.
 func solvedHoles(t *testing.T, tk *taker, files tree) (names []string) {
@@ -179,27 +198,18 @@ func TestOwnRaftInALaterLabCounts(t *testing.T) {
 	}
 }
 
-// The solutions are public. The column "same as" reports a copy, but the points stay.
+// The solutions are public. If lab 3 is not in the same folder as a later lab, the column "same as" reports a copy,
+// but the points stay.
 func TestLab3ThatEqualsOurSolutionCounts(t *testing.T) {
 	tk := takerOf(t, "part3")
 	ours, dir := tree(tk.solution), tk.lab.Dir+"/"
 	lab3, lab4 := skeletonOf(t, "part3"), skeletonOf(t, "part4")
 	solved, later := lab3.and(ours.in(dir)), lab4.in("lab4/").and(skeletonOf(t, "part5").in("lab5/"))
-	carried4, _ := carried(t, ours)
-	collected := tree{}
-	for _, part := range labs.Parts() {
-		other := takerOf(t, part)
-		collected = collected.and(tree(other.solution).in(other.lab.Dir + "/"))
-	}
 	for name, files := range map[string]tree{
-		"beside labs 4 and 5":      later.and(solved.in("lab3/")),
-		"around labs 4 and 5":      later.and(solved),
-		"loose files":              later.and(ours),
-		"in an archive":            later.and(tree{"lab3.zip": ours.zip(t)}),
-		"in one module with lab 4": lab4.and(solved),
-		"carried into lab 4":       carried4,
-		"the required files":       ours.in(dir).and(tree(takerOf(t, "part4").solution).in("part4-kvservice/")),
-		"the files of all labs":    collected,
+		"beside labs 4 and 5": later.and(solved.in("lab3/")),
+		"around labs 4 and 5": later.and(solved),
+		"loose files":         later.and(ours),
+		"in an archive":       later.and(tree{"lab3.zip": ours.zip(t)}),
 	} {
 		w, err := takeOnly(t, tk, tree{"ada.zip": files.zip(t)})
 		require.NoError(t, err, name)

@@ -69,16 +69,14 @@ func TestOurRaftInLab4IsNotWork(t *testing.T) {
 func TestOurRaftBesideOtherLabs(t *testing.T) {
 	tk := takerOf(t, "part3")
 	doc := tree{"doc.go": []byte("package raft\n")}
-	required := tree(tk.solution).in("part3-persistence/").and(doc.in("part4-kvservice/"))
-	withLab2 := required.and(doc.in("part3-persistence/")).and(signed(takerOf(t, "part2"), "mine").in("part2-commands/"))
-	for name, files := range map[string]tree{"only the required files": required, "all labs without their tests": withLab2} {
-		w, err := takeOnly(t, tk, files.in("ada/"))
-		require.NoError(t, err, name)
-		require.Equal(t, tk.solution, w.files, name)
+	lab4 := tree(tk.solution).in("part3-persistence/").and(doc.in("part4-kvservice/"))
+	overLab3 := lab4.and(tree{"part3-persistence/chaos_test.go": doc["doc.go"]})
+	for name, files := range map[string]tree{"only the required files": lab4, "unpacked over lab 3": overLab3} {
+		_, err := takeOnly(t, tk, files.in("ada/"))
+		require.ErrorContains(t, err, "contains the Raft that came with a later lab", name)
 	}
 
-	// Lab 2 has its tests, so a lab 3 would have had them too.
-	w, err := takeOnly(t, tk, withLab2.and(tree{"part2-commands/chaos_test.go": doc["doc.go"]}).in("ada/"))
+	w, err := takeOnly(t, tk, lab4.and(signed(takerOf(t, "part2"), "mine").in("part2-commands/")).in("ada/"))
 	require.NoError(t, err)
 	require.NotEqual(t, tk.solution, w.files)
 	require.Contains(t, w.remarks, "part3-persistence contains the Raft that came with a later lab, and was left out")
