@@ -78,7 +78,7 @@ func eachMember(data []byte, limit func(io.Reader) io.Reader, visit func(member)
 		isPadding = func(error) bool {
 			return padded.Len() > 0 && padded.Size()-int64(padded.Len()) >= int64(len(bytes.TrimRight(data, "\x00")))
 		}
-	case begins("\x28\xb5\x2f\xfd"):
+	case begins("\x28\xb5\x2f\xfd"), beginsWithSkippableFrame(data):
 		decoder, err := zstd.NewReader(padded, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxUnpacked))
 		if err != nil {
 			return err
@@ -96,6 +96,12 @@ func eachMember(data []byte, limit func(io.Reader) io.Reader, visit func(member)
 		return damaged(err)
 	}
 	return nil
+}
+
+// beginsWithSkippableFrame recognises a zstd file that has metadata before its first compressed frame, as pzstd writes it.
+func beginsWithSkippableFrame(data []byte) bool {
+	var first zstd.Header
+	return first.Decode(data) == nil && first.Skippable
 }
 
 // damaged explains an error of an archive's reader. It returns nil if err is nil.

@@ -83,3 +83,12 @@ func TestTheErrorOfAMemberEndsTheArchive(t *testing.T) {
 		require.ErrorIs(t, err, refused, name)
 	}
 }
+
+func TestZstdCanBeginWithASkippableFrame(t *testing.T) {
+	for _, frame := range []string{"\x50\x2a\x4d\x18\x04\x00\x00\x00size", "\x5f\x2a\x4d\x18\x00\x00\x00\x00"} {
+		sources, err := unpackBytes(append([]byte(frame), sampleArchives(t)["lab.tar.zst"]...))
+		require.NoError(t, err)
+		require.Len(t, sources, 1)
+		require.Equal(t, archivedText, string(sources[0].text))
+	}
+}
