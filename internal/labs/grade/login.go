@@ -130,7 +130,11 @@ func matchLogins(logins, names []string, fits func(login, name string) bool) (lo
 
 // without returns the names that are not among the others.
 func without(names, others []string) []string {
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
+	isOther := map[string]bool{}
+	for _, name := range others {
+		isOther[name] = true
+	}
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return isOther[name] })
 }
 
 func loginsOf(marks []Mark) (logins []string) {

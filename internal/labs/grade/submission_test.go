@@ -129,7 +129,7 @@ func TestTakeNewFiles(t *testing.T) {
 		files[fmt.Sprintf("lab/%d.go", i)] = ""
 	}
 	_, err = takeFolder(t, files)
-	require.ErrorContains(t, err, "there are 21 new source files")
+	require.ErrorContains(t, err, "there are more than 20 new source files")
 }
 
 func TestTakeRefusesWhatLeadsOut(t *testing.T) {

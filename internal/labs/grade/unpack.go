@@ -25,6 +25,8 @@ const (
 	maxUnpacked = 256 << 20 // bytes that are unpacked in all
 	maxDepth    = 4         // archives in archives
 	maxEntries  = 20000     // files in one submission
+	maxFolders  = 100       // folders around a file
+	maxPath     = 4096      // bytes of a file's path
 	maxAdded    = 20        // source files that a student has added
 )
 
@@ -32,6 +34,7 @@ var (
 	errTooLarge = errors.New("it is too large")
 	errTooMuch  = fmt.Errorf("it unpacks to more than %d MB", maxUnpacked>>20)
 	errTooMany  = fmt.Errorf("it has more than %d files", maxEntries)
+	errTooDeep  = fmt.Errorf("it has a path with more than %d folders or %d bytes", maxFolders, maxPath)
 )
 
 // goEnding matches the end of the name of a source file. Notepad and mail programs add ".txt".
@@ -126,6 +129,9 @@ func (u *unpacker) folder(as, dir string) error {
 	defer root.Close()
 	var walk func(folder string) error // fs.WalkDir refuses names that are not UTF-8
 	walk = func(folder string) error {
+		if isTooDeep(folder) {
+			return errTooDeep
+		}
 		f, err := root.Open(cmp.Or(folder, "."))
 		if err != nil {
 			return err
@@ -213,7 +219,9 @@ func (u *unpacker) add(folder string, depth int, m member) error {
 	if name == "" || name[0] == '/' || slices.Contains(strings.Split(name, "/"), "..") {
 		return fmt.Errorf("it contains a path that is not allowed: %q", m.name)
 	}
-	name = path.Join(folder, name)
+	if name = path.Join(folder, name); isTooDeep(name) || len(m.name) > maxPath {
+		return errTooDeep
+	}
 	switch {
 	case slices.ContainsFunc(strings.Split(stored, "/"), isLitter), ourTestData.MatchString(name):
 	case goEnding.MatchString(name):
@@ -231,8 +239,10 @@ func (u *unpacker) add(folder string, depth int, m member) error {
 			}
 		}
 		if m.mode.IsRegular() {
-			s.text, s.err = u.read(m.open, maxFile)
-			s.text = userfile.Text(s.text)
+			var saved []byte
+			saved, s.err = u.read(m.open, maxFile)
+			s.text = userfile.Text(saved)
+			u.unpacked += int64(max(0, len(s.text)-len(saved))) // a text can take more memory as UTF-8
 			if depth > 0 && s.err != nil && !errors.Is(s.err, errTooLarge) {
 				return damaged(s.err)
 			}
@@ -248,6 +258,8 @@ func (u *unpacker) add(folder string, depth int, m member) error {
 	}
 	return nil
 }
+
+func isTooDeep(name string) bool { return len(name) > maxPath || strings.Count(name, "/") > maxFolders }
 
 // read reads a file of at most maxBytes bytes. It counts the bytes itself, because the size that an
 // archive declares can be false.
