@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"go/scanner"
 	"go/token"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -85,25 +86,83 @@ func ownForms(lab labs.Lab, files map[string][]byte, given map[string]bool) map[
 	return forms
 }
 
-// sameAs says whose functions a student's are like, if that is more than half of them. forms
-// has the functions of all students, by login. If they are the published ones, it names no
-// other student.
-func sameAs(login string, forms map[string]map[string]string) string {
-	var found []string
-	for _, other := range append([]string{published}, slices.Sorted(maps.Keys(forms))...) {
-		same := 0
+// mostNamed is how many other students [copies.sameAs] names. If a whole class shares its code, naming everyone in each
+// row would make the outputs grow with the square of the class's size.
+const mostNamed = 10
+
+// function is one way of writing one of the lab's functions.
+type function struct{ name, form string }
+
+// copies finds the students who have the same functions.
+type copies struct {
+	forms   map[string]map[string]string // the functions of all students, by login
+	authors map[function][]string        // the sorted logins of those who have the function
+}
+
+func findCopies(forms map[string]map[string]string) copies {
+	c := copies{forms: forms, authors: map[function][]string{}}
+	for _, login := range slices.Sorted(maps.Keys(forms)) {
 		for name, text := range forms[login] {
-			if forms[other][name] == text {
-				same++
-			}
-		}
-		if other == login || same*2 <= len(forms[login]) {
-			continue
-		}
-		found = append(found, fmt.Sprintf("%s (%d of %d functions)", other, same, len(forms[login])))
-		if other == published {
-			break
+			c.authors[function{name, text}] = append(c.authors[function{name, text}], login)
 		}
 	}
-	return strings.Join(found, ", ")
+	return c
+}
+
+// sameAs says who has more than half of a student's functions. If the published solution does, it names no other student.
+func (c copies) sameAs(login string) string {
+	if match, ok := c.match(login, published); ok {
+		return match
+	}
+	found := map[string]string{} // by login
+	end := ""
+	for other := range c.candidates(login) {
+		match, ok := c.match(login, other)
+		if !ok || found[other] != "" {
+			continue
+		}
+		if len(found) == mostNamed {
+			end = " and others"
+			break
+		}
+		found[other] = match
+	}
+	var matches []string
+	for _, other := range slices.Sorted(maps.Keys(found)) {
+		matches = append(matches, found[other])
+	}
+	return strings.Join(matches, ", ") + end
+}
+
+// candidates yields everyone who could match a student, possibly more than once. Whoever has more than half of the
+// student's functions has one from the rarer half, so the functions that the whole class writes alike cost no time.
+func (c copies) candidates(login string) iter.Seq[string] {
+	var groups [][]string
+	for _, name := range slices.Sorted(maps.Keys(c.forms[login])) {
+		groups = append(groups, c.authors[function{name, c.forms[login][name]}])
+	}
+	slices.SortStableFunc(groups, func(a, b []string) int { return len(a) - len(b) })
+	return func(yield func(string) bool) {
+		for _, group := range groups[:(len(groups)+1)/2] {
+			for _, other := range group {
+				if !yield(other) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// match says how many of a student's functions someone else has, and reports whether that is more than half.
+func (c copies) match(login, other string) (string, bool) {
+	same := 0
+	for name, text := range c.forms[login] {
+		if c.forms[other][name] == text {
+			same++
+		}
+	}
+	if other == login || same*2 <= len(c.forms[login]) {
+		return "", false
+	}
+	return fmt.Sprintf("%s (%d of %d functions)", other, same, len(c.forms[login])), true
 }

@@ -1,6 +1,9 @@
 package grade
 
 import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -22,8 +25,8 @@ func TestCopies(t *testing.T) {
 		own[name] = []byte(strings.NewReplacer("cm.restartTimer(", "cm.send(1, nil)\ncm.restartTimer(", "cm.state = ", "cm.state += 0; cm.state = ").Replace(string(text)))
 	}
 	forms["ada"], forms["bob"] = form(lab, renamed), form(lab, own)
-	require.Regexp(t, `^the published solution \((\d) of \d functions\)$`, sameAs("ada", forms))
-	require.Empty(t, sameAs("bob", forms))
+	require.Regexp(t, `^the published solution \((\d) of \d functions\)$`, findCopies(forms).sameAs("ada"))
+	require.Empty(t, findCopies(forms).sameAs("bob"))
 }
 
 func TestLogLinesDoNotHideACopy(t *testing.T) {
@@ -52,11 +55,53 @@ func TestLogLinesDoNotMakeShortFunctionsACopy(t *testing.T) {
 		forms[login] = form(lab, map[string][]byte{"kvservice/kvservice.go": []byte(code)})
 		require.Len(t, forms[login], 1)
 	}
-	require.Empty(t, sameAs("ann", forms))
+	require.Empty(t, findCopies(forms).sameAs("ann"))
 }
 
 func TestWordsOf(t *testing.T) {
 	const body = `{ logf("%d", len(a), b); a = min(a, "z") } // done`
 	require.Equal(t, "{ name1 ( name2 = name3 ( name2 , STRING ) }", strings.Join(wordsOf(body, true), " "))
 	require.Equal(t, "{ name1 ( STRING , name2 ( name3 ) , name4 ) name3 = name5 ( name3 , STRING ) }", strings.Join(wordsOf(body, false), " "))
+}
+
+func TestSameAsNamesAtMostTen(t *testing.T) {
+	forms := map[string]map[string]string{}
+	for i := range 11 {
+		forms[fmt.Sprint("s", i)] = map[string]string{"f": "shared", "g": "shared", "h": "shared"}
+	}
+	require.Regexp(t, `^(s\d+ \(3 of 3 functions\)(, |$)){10}$`, findCopies(forms).sameAs("s0"))
+	forms["s11"] = forms["s0"]
+	require.Regexp(t, `^(s\d+ \(3 of 3 functions\)(, )?){10} and others$`, findCopies(forms).sameAs("s0"))
+}
+
+func TestFunctionsThatEveryoneSharesMakeNoCandidates(t *testing.T) {
+	forms := map[string]map[string]string{}
+	for _, login := range []string{"ada", "bob", "cy"} {
+		forms[login] = map[string]string{"f": "shared", "g": "shared", "h": login, "i": login}
+	}
+	require.Equal(t, []string{"ada", "ada"}, slices.Collect(findCopies(forms).candidates("ada")))
+}
+
+func TestSameAsAgreesWithComparingEveryPair(t *testing.T) {
+	rnd := rand.New(rand.NewPCG(1, 0))
+	logins := strings.Fields("a b c d e f g h")
+	for range 100 {
+		forms := map[string]map[string]string{}
+		for _, login := range logins {
+			forms[login] = map[string]string{}
+			for name := range rnd.IntN(7) {
+				forms[login][fmt.Sprint(name)] = fmt.Sprint(rnd.IntN(3))
+			}
+		}
+		c := findCopies(forms)
+		for _, login := range logins {
+			var want []string
+			for _, other := range logins {
+				if match, ok := c.match(login, other); ok {
+					want = append(want, match)
+				}
+			}
+			require.Equal(t, strings.Join(want, ", "), c.sameAs(login))
+		}
+	}
 }

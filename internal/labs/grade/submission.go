@@ -65,10 +65,13 @@ func Find(dir string, skip ...string) ([]Submission, error) {
 		}
 	}
 	doubtful, fromCanvas := doubtfulGroups(groups)
-	for group, files := range groups {
+	for group := range groups {
 		if group.platform == brightspace { // its list of the submissions
 			found = slices.DeleteFunc(found, func(s Submission) bool { return s.Login == "index.html" })
+			break
 		}
+	}
+	for group, files := range groups {
 		if !doubtful[group] || fromCanvas {
 			s := Submission{Login: group.login, Path: files[0], More: files[1:]}
 			if doubtful[group] {
