@@ -214,8 +214,9 @@ func (b *Book) Write(run Class, log io.Writer) error {
 		err = errors.Join(err, all[filepath.Join(b.o.HTML, marksFile)].WriteHTML(b.o.HTML))
 	}
 	if b.o.Gradescope && b.o.JSON != "" {
-		for _, m := range latestMarks(b.interrupted, run.Marks) {
-			err = errors.Join(err, userfile.Replace(filepath.Join(b.o.JSON, m.Login+".json"), m.WriteGradescope))
+		for _, m := range latestMarks(b.interrupted, run.Marks) { // Gradescope shows each file to its student
+			path := filepath.Join(b.o.JSON, m.Login+".json")
+			err = errors.Join(err, userfile.Replace(path, m.withoutOwnSeeds(run.checks).WriteGradescope))
 		}
 	}
 	if err == nil && b.o.Some {

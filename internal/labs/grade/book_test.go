@@ -2,6 +2,7 @@ package grade
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -183,4 +184,23 @@ func TestTableKeepsItsAccentsReadable(t *testing.T) {
 		require.NoError(t, table.Write(&written))
 		require.Equal(t, mark+"login,Name,safety broken\nada,Übung,\n", written.String())
 	}
+}
+
+func TestGradescopeHidesTheTeachersOwnSeeds(t *testing.T) {
+	failure := func(seed uint64) []labs.Result {
+		return []labs.Result{{
+			ID: "chaos/1", Status: labs.Fail, Property: "Election safety", Event: "two leaders", Seed: seed,
+			Replay: fmt.Sprint("raftlab check --seed ", seed), Note: "Before the search, chaos/1 failed with seed 730012: Progress",
+		}}
+	}
+	o := Outputs{Part: "part2", JSON: t.TempDir(), Gradescope: true}
+	b, err := OpenBook(o)
+	require.NoError(t, err)
+	require.NoError(t, b.Write(Class{Part: o.Part, checks: takerOf(t, o.Part).lab.Checks, Marks: []Mark{
+		{Login: "ada", Checks: failure(730011), Remarks: withNotes(nil, failure(730011))}, {Login: "bob", Checks: failure(1)},
+	}}, io.Discard))
+	require.NotContains(t, contents(t, o.JSON, "ada.json"), "7300")
+	require.Regexp(t, `(?s)chaos/1 failed: Progress.*Election safety.*two leaders`, contents(t, o.JSON, "ada.json"))
+	require.Contains(t, contents(t, o.JSON, "bob.json"), "raftlab check --seed 1", "a published seed is no secret")
+	require.Regexp(t, `(?s)730012.*730011.*730012`, contents(t, o.JSON, marksFile), "the teacher still needs the seeds")
 }

@@ -101,6 +101,26 @@ func (m Mark) WriteGradescope(w io.Writer) error {
 	return writeJSON(w, g)
 }
 
+// seedInNote matches the seed of a failure that the search's failure has replaced.
+var seedInNote = regexp.MustCompile(` with seed \d+`)
+
+// withoutOwnSeeds returns a mark that does not reveal a teacher's own seeds. It decides for each check, because the
+// mark can come from an interrupted run with other seeds than this run's.
+func (m Mark) withoutOwnSeeds(checks []judge.Check) Mark {
+	m.Checks, m.Remarks = slices.Clone(m.Checks), slices.Clone(m.Remarks)
+	for i, r := range m.Checks {
+		isPublished := func(c judge.Check) bool { return c.ID == r.ID && r.Seed <= uint64(c.Seeds) }
+		if !slices.ContainsFunc(checks, isPublished) {
+			m.Checks[i].Seed, m.Checks[i].Replay = 0, ""
+		}
+		m.Checks[i].Note = seedInNote.ReplaceAllString(r.Note, "")
+	}
+	for i, remark := range m.Remarks { // they repeat the notes
+		m.Remarks[i] = seedInNote.ReplaceAllString(remark, "")
+	}
+	return m
+}
+
 // words returns what a student reads about a check that has not passed.
 func words(r labs.Result) []string {
 	var lines []string
