@@ -38,22 +38,22 @@ outputs. With --json or --html, a run grades only what is new, has changed or di
 can interrupt it and run it again. An output folder keeps the whole class's grades in a
 .raftlab-marks file.
 After updating raftlab, run grade without --only, because the new checks may score the same work
-differently.
+differently. Only one run at a time can use an output.
 
-You can edit the table in a spreadsheet and save it as CSV UTF-8, even during a run. A run keeps the
+You can edit the table in a spreadsheet and save it as CSV UTF-8, even during a run. If it is invalid
+or ambiguous, or is for another lab, grade leaves it unchanged and names the line. A run keeps the
 rows and columns that you add. It overwrites grade's own columns, even if a submission has not
 changed: login, part, points, max, status, each check's column, first failure, property, event,
 seed, same as, remarks, exact login, late upload and safety broken. So put adjustments and comments
 in columns of your own. Keep formulas in a separate workbook, because a CSV file saves only their
 results, which do not follow a regrade.
 
-Before a run overwrites a cell that you have typed, or if the table is not Unicode, it copies the
-table to FILE.old (then FILE.old2, and so on) and tells you. It recognises its own cells by the grades
-that --json or --html has stored; without those, any cell that is not empty counts as typed.
+Before a run overwrites a cell that you have typed, it copies the table to FILE.old (then FILE.old2,
+and so on) and tells you. It recognises its own cells by the grades that --json or --html has stored;
+without those, any cell that is not empty counts as typed.
 
 Spreadsheets sometimes reformat logins, turning 007 into 7, so grade restores them from the
-"exact login" column. Without that column, such a row is matched to a student only if the match is
-unambiguous.
+"exact login" column. Without that column, such a row must fit only one student.
 
 Logins in a platform's export (a student's login is the same in every export):
   Canvas        ada_1001_5001_lab2.zip                          ada_1001
@@ -117,7 +117,7 @@ func (f gradeFlags) run(ctx context.Context, dir string, out, progress io.Writer
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
 		return fmt.Errorf("%s is a file, but grade needs a folder; unpack an export into a folder, or put one student's archive into a folder", dir)
 	}
-	submissions, err := grade.Find(dir, f.csv, f.json, f.json+".progress", f.html, f.seeds)
+	submissions, err := grade.Find(dir, f.csv, f.json, grade.ProgressFile(f.csv), grade.ProgressFile(f.json), f.html, f.seeds)
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package grade
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -35,43 +34,96 @@ type Book struct {
 	stores      map[string][]Mark // the marks in each JSON file, by the file's path
 	interrupted []Mark            // marks from the progress file of an interrupted run
 	otherFiles  map[string][]byte // the contents of each marksFile that does not hold this part's marks; Write keeps a copy
-	progress    *os.File          // gets a line for each mark of this run; nil if there is no JSON file
+	locks       locks
+
+	progress      *os.File // gets a line for each mark of this run; nil if there is no JSON file
+	progressFiles []string // the paths of all progress files; Write removes them
 }
 
-// OpenBook reads the stored marks, and checks that the table can be read.
+// OpenBook locks the outputs and reads the stored marks. It refuses a table that [Book.Write] could not update, so that
+// the teacher learns of it before the class is marked. After an error, the outputs are as they were.
 func OpenBook(o Outputs) (*Book, error) {
 	b := &Book{o: o, stores: map[string][]Mark{}, otherFiles: map[string][]byte{}}
-	for _, path := range []string{o.CSV, o.JSON} {
-		// Reading a pipe or a terminal would never end, and userfile.Replace would replace a device.
-		if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() && !info.IsDir() {
-			return nil, fmt.Errorf("%s is not a regular file; specify a file, because grade reads the earlier grades from it", path)
+	newFolders := slices.DeleteFunc(b.folders(), userfile.Exists)
+	if err := b.open(); err != nil {
+		b.Close()
+		for _, dir := range newFolders {
+			_ = os.Remove(dir) // this fails if another run has begun to use the folder
 		}
-	}
-	if err := b.checkTable(); err != nil {
 		return nil, err
 	}
-	var paths []string
+	return b, nil
+}
+
+func (b *Book) open() error {
+	o := b.o
+	var stores []string
+	if o.JSON != "" && !o.Gradescope {
+		stores = append(stores, o.JSON)
+	}
 	for _, dir := range b.folders() {
 		if err := os.MkdirAll(dir, newFolderMode); err != nil {
-			return nil, err
+			return err
 		}
-		paths = append(paths, filepath.Join(dir, marksFile))
+		stores = append(stores, filepath.Join(dir, marksFile))
 	}
-	if o.JSON != "" && !o.Gradescope {
-		paths = slices.Insert(paths, 0, o.JSON)
-	}
-	for _, path := range paths {
-		if err := b.readStore(path); err != nil {
-			return nil, err
+	for _, path := range append([]string{o.CSV}, stores...) {
+		if path == "" {
+			continue
 		}
+		if err := b.locks.add(path); err != nil {
+			return err
+		}
+	}
+	if err := b.readEarlierMarks(stores); err != nil {
+		return err
 	}
 	if index := filepath.Join(o.HTML, "index.html"); o.HTML != "" && o.Some && len(b.Known()) == 0 && userfile.Exists(index) {
-		return nil, fmt.Errorf("%s would lose the other students, because %s does not have their grades; run once without --only", index, o.HTML)
+		return fmt.Errorf("%s would lose the other students, because %s does not have their grades; run once without --only", index, o.HTML)
 	}
-	if len(paths) == 0 {
-		return b, nil
+	b.rename(o.Logins)
+	if err := b.checkTable(); err != nil || len(stores) == 0 {
+		return err
 	}
-	return b, b.openProgress(paths[0])
+	return b.openProgress(stores[0])
+}
+
+// readEarlierMarks reads the JSON files, and the progress files that the table and the first JSON file can have.
+func (b *Book) readEarlierMarks(stores []string) (err error) {
+	if b.o.CSV != "" {
+		err = b.readProgress(b.o.CSV)
+	}
+	if len(stores) > 0 {
+		err = errors.Join(err, b.readProgress(stores[0]))
+	}
+	for _, path := range stores {
+		err = errors.Join(err, b.readStore(path))
+	}
+	return err
+}
+
+// checkTable reports a missing folder, or a table that cannot be read.
+func (b *Book) checkTable() error {
+	if b.o.CSV == "" {
+		return nil
+	}
+	dir, _ := filepath.Split(userfile.FollowLinks(b.o.CSV))
+	if _, err := os.Stat(cmp.Or(dir, ".")); err != nil {
+		return fmt.Errorf("cannot write %s: %w", b.o.CSV, err)
+	}
+	_, _, err := b.readTable(b.class(b.o.Logins))
+	return err
+}
+
+// class returns these logins, and those of the students who only have a mark from an earlier run.
+func (b *Book) class(logins []string) []string {
+	return slices.Concat(logins, without(loginsOf(latestMarks(b.Known())), logins))
+}
+
+// Close unlocks the outputs. It writes none of them.
+func (b *Book) Close() {
+	b.closeProgress()
+	b.locks.release()
 }
 
 func (b *Book) folders() []string {
@@ -82,22 +134,9 @@ func (b *Book) folders() []string {
 	return slices.DeleteFunc(dirs, func(dir string) bool { return dir == "" })
 }
 
-// checkTable reports a missing folder or an unreadable table before the class is marked.
-func (b *Book) checkTable() error {
-	if b.o.CSV == "" {
-		return nil
-	}
-	dir, _ := filepath.Split(userfile.FollowLinks(b.o.CSV))
-	if _, err := os.Stat(cmp.Or(dir, ".")); err != nil {
-		return fmt.Errorf("cannot write %s: %w", b.o.CSV, err)
-	}
-	_, err := readIfThere(b.o.CSV)
-	return err
-}
-
 func (b *Book) readStore(path string) error {
 	b.stores[path] = nil
-	text, err := readIfThere(path)
+	text, err := readIfThere(path, maxMarks)
 	if err != nil || text == nil {
 		return err
 	}
@@ -115,43 +154,6 @@ func (b *Book) readStore(path string) error {
 	return nil
 }
 
-// openProgress reads and opens the progress file that belongs to a JSON file.
-func (b *Book) openProgress(store string) error {
-	path := store + ".progress"
-	if !userfile.Exists(path) {
-		return b.createProgress(path, store)
-	}
-	text, err := readIfThere(path)
-	if err != nil {
-		return err
-	}
-	for line := range bytes.Lines(text) {
-		var m progressLine
-		if json.Unmarshal(line, &m) == nil && (m.Part == "" || m.Part == b.o.Part) { // the last line can be incomplete
-			b.interrupted = append(b.interrupted, m.Mark)
-		}
-	}
-	b.progress, err = os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
-	return err
-}
-
-// createProgress creates a progress file that is as private as its JSON file, because it holds the same marks.
-func (b *Book) createProgress(path, store string) (err error) {
-	if b.progress, err = userfile.CreateLike(path, store); err != nil {
-		return err
-	}
-	info, err := b.progress.Stat()
-	if err != nil || info.Mode()&0o200 != 0 {
-		return err
-	}
-	return b.progress.Chmod(info.Mode() | 0o200) // the JSON file is read-only, but the next run must be able to append
-}
-
-type progressLine struct {
-	Mark
-	Part string `json:"part"`
-}
-
 // Known returns the marks of earlier runs. A student can appear several times, once for each JSON file.
 func (b *Book) Known() []Mark { return append(b.stored(), b.interrupted...) }
 
@@ -162,21 +164,6 @@ func (b *Book) stored() []Mark {
 		all = append(all, b.stores[path]...)
 	}
 	return all
-}
-
-// Add appends a mark to the progress file, so that the next run can reuse it if this run is interrupted.
-func (b *Book) Add(m Mark) error {
-	if b.progress == nil {
-		return nil
-	}
-	return json.NewEncoder(b.progress).Encode(progressLine{m, b.o.Part})
-}
-
-// Close closes the book. It writes no output.
-func (b *Book) Close() {
-	if b.progress != nil {
-		_ = b.progress.Close() // Write may have closed it already
-	}
 }
 
 // latestMarks returns one mark for each student, sorted by login. A mark in a later list replaces a mark
@@ -193,11 +180,12 @@ func latestMarks(lists ...[]Mark) []Mark {
 	return marks
 }
 
-// Write adds the marks of a run to all outputs. If an output holds something other than this part's marks,
-// or if something that the teacher has typed could get lost, Write first copies that file to NAME.old and
-// reports this to log. If the run has marked only a part of the class, Write also reports how many earlier
-// marks it has kept.
+// Write adds the marks of a run to all outputs. If a folder holds another part's marks, or if something
+// that the teacher has typed could get lost, Write first copies that file to NAME.old and reports this to log.
+// If the run has marked only a part of the class, Write also reports how many earlier marks it has kept.
+// Write closes the book.
 func (b *Book) Write(run Class, log io.Writer) error {
+	defer b.Close()
 	logins := slices.Compact(slices.Sorted(slices.Values(slices.Concat(b.o.Logins, loginsOf(run.Marks)))))
 	b.rename(logins)
 	all := map[string]Class{}
@@ -209,7 +197,10 @@ func (b *Book) Write(run Class, log io.Writer) error {
 			return err
 		}
 	}
-	table, err := b.writeTable(run, slices.Concat(logins, without(loginsOf(latestMarks(b.Known())), logins)), log)
+	table, err := b.writeTable(run, b.class(logins), log)
+	if err != nil {
+		err = b.keepMarks(run.Marks, err)
+	}
 	if b.o.HTML != "" {
 		err = errors.Join(err, all[filepath.Join(b.o.HTML, marksFile)].WriteHTML(b.o.HTML))
 	}
@@ -222,11 +213,10 @@ func (b *Book) Write(run Class, log io.Writer) error {
 	if err == nil && b.o.Some {
 		b.reportKept(run, table, log)
 	}
-	if err != nil || b.progress == nil {
+	if err != nil {
 		return err
 	}
-	b.Close() // Windows does not remove an open file
-	return os.Remove(b.progress.Name())
+	return b.removeProgress()
 }
 
 func (b *Book) writeStore(path string, class Class, log io.Writer) error {
@@ -236,13 +226,9 @@ func (b *Book) writeStore(path string, class Class, log io.Writer) error {
 	}
 	old, err := userfile.ReplaceAndKeep(path, previous, class.WriteJSON)
 	if err == nil {
-		reportOtherFile(log, path, b.o.Part, old)
+		fmt.Fprintf(log, "%s did not have the grades for %s; it is now %s\n", path, b.o.Part, old)
 	}
 	return err
-}
-
-func reportOtherFile(log io.Writer, path, part, old string) {
-	fmt.Fprintf(log, "%s did not have the grades for %s; it is now %s\n", path, part, old)
 }
 
 // reportKept says how many students the outputs have besides those of this run. Their marks may come from another
@@ -260,16 +246,12 @@ func (b *Book) reportKept(run Class, table Table, log io.Writer) {
 	fmt.Fprintf(log, "kept %s; after updating raftlab, regrade everyone by running grade without --only\n", grades)
 }
 
-// rename updates the logins of marks that release 0.3 has stored. That release used the file name of an
-// upload as the login; rename replaces it with the student's current login.
+// rename gives the marks of earlier releases their students' current logins.
 func (b *Book) rename(logins []string) {
-	old := without(loginsOf(latestMarks(b.Known())), logins)
-	loginOf, _ := matchLogins(logins, old, func(login, name string) bool { return isFormerLogin(name, login) })
+	current := currentLogins(loginsOf(latestMarks(b.Known())), logins)
 	for _, marks := range append(slices.Collect(maps.Values(b.stores)), b.interrupted) {
 		for i, m := range marks {
-			if login, ok := loginOf[m.Login]; ok {
-				marks[i].Login = login
-			}
+			marks[i].Login = cmp.Or(current[m.Login], m.Login)
 		}
 	}
 }

@@ -77,12 +77,6 @@ func TestTableThatASpreadsheetHasSaved(t *testing.T) {
 	require.NoError(t, os.WriteFile(o.CSV, []byte("\ufeffLogin;part;points;oral\r\nada;part1;47,5;good\r\nbob;part1;3;late\r\n;;;\r\n"), 0o644))
 	record(t, o, 22, "bob")
 	require.Regexp(t, `^\x{FEFF}Login;part;points;oral;max.*\nada;part1;47,5;good;+\nbob;part1;22;late;50;graded;+\n$`, contents(t, o.CSV))
-
-	before := contents(t, o.CSV)
-	o.Part = "part2"
-	record(t, o, 5, "bob")
-	require.Equal(t, before, contents(t, o.CSV+".old2")) // the first copy has the 3 points that bob had
-	require.NotContains(t, contents(t, o.CSV), "ada")
 }
 
 func TestPagesWithoutTheirMarksAreNotReplaced(t *testing.T) {
@@ -148,7 +142,7 @@ func TestEachOutputShowsABrokenSafetyRule(t *testing.T) {
 		{ID: "chaos/1", Status: labs.Fail, Property: "Exactly once", Safety: true},
 	}}
 	const columns = "login,part,points,max,status,timers/1,chaos/1,first failure,property,event,seed,same as,remarks,mine"
-	table, err := ReadTable([]byte(columns+"\nada,part5,,,,,,,,,,,,good\n"), "part5")
+	table, err := ReadTable([]byte(columns+"\nada,part5,,,,,,,,,,,,good\n"), "part5", nil)
 	require.NoError(t, err)
 	table.Set("part5", m)
 	var csv, json, results strings.Builder
@@ -176,9 +170,9 @@ func TestEachOutputShowsABrokenSafetyRule(t *testing.T) {
 // A spreadsheet on Windows reads UTF-8 only after a byte order mark.
 func TestTableKeepsItsAccentsReadable(t *testing.T) {
 	for saved, mark := range map[string]string{
-		"login,Name\nada,Übung\n": "", "\ufefflogin,Name\nada,Übung\n": "\ufeff", "login,Name\nada,\xdcbung\n": "\ufeff",
+		"login,Name\nada,Übung\n": "", "\ufefflogin,Name\nada,Übung\n": "\ufeff", asUTF16(t, "login,Name\nada,Übung\n"): "\ufeff",
 	} {
-		table, err := ReadTable([]byte(saved), "part1")
+		table, err := ReadTable([]byte(saved), "part1", nil)
 		require.NoError(t, err)
 		var written bytes.Buffer
 		require.NoError(t, table.Write(&written))

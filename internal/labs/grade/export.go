@@ -122,11 +122,14 @@ func sortedIndexes(times []int64) (indexes []int) {
 
 var lateLogin = regexp.MustCompile(`_(?i:late)(_\d{3,})$`)
 
-// isFormerLogin reports whether old is the name of one of the student's uploads. Tables that release 0.3
+// formerLogin returns the login of the student who has an upload named old, or "". Tables that release 0.3
 // wrote have such names as logins.
-func isFormerLogin(old, login string) bool {
+func formerLogin(old string) string {
 	if u, ok := parseUpload(old); ok {
-		return u.login == login
+		return u.login
 	}
-	return old != login && lateLogin.ReplaceAllString(strings.TrimSpace(old), "$1") == login
+	if name := strings.TrimSpace(old); lateLogin.MatchString(name) {
+		return lateLogin.ReplaceAllString(name, "$1")
+	}
+	return ""
 }

@@ -2,6 +2,7 @@ package grade
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -13,12 +14,26 @@ import (
 // newFolderMode is the permissions of a new folder, before the umask removes some.
 const newFolderMode = 0o777
 
-func readIfThere(path string) ([]byte, error) {
-	text, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
+// The sizes in bytes of the largest files that grade reads back. A student takes less than 1 KB in a table, and about
+// 5 KB in JSON.
+const (
+	maxTable = 32 << 20
+	maxMarks = 256 << 20
+)
+
+// readIfThere returns the contents of an output, or nil if it does not exist yet.
+func readIfThere(path string, limit int64) ([]byte, error) {
+	switch info, err := os.Stat(path); {
+	case errors.Is(err, fs.ErrNotExist):
 		return nil, nil
+	case err != nil:
+		return nil, err
+	case !info.Mode().IsRegular(): // reading a pipe or a terminal would never end, and a device must not be replaced
+		return nil, fmt.Errorf("%s is not a regular file; specify a file, because grade reads the earlier grades from it", path)
+	case info.Size() > limit:
+		return nil, fmt.Errorf("%s is larger than the limit of %d MB; check that it is the right file", path, limit>>20)
 	}
-	return text, err
+	return os.ReadFile(path)
 }
 
 var oldEnding = regexp.MustCompile(`\.old\d*$`)

@@ -90,9 +90,6 @@ func TestTableStaysBehindItsLink(t *testing.T) {
 	record(t, o, 22, "ada")
 	require.Contains(t, contents(t, table), "ada,part1,22,")
 	require.Contains(t, contents(t, "now/m.csv.old"), "ada,part1,11,")
-	o.Part = "part2"
-	record(t, o, 33, "ada")
-	require.Contains(t, contents(t, table), "ada,part2,33,")
 	require.Equal(t, contents(t, table), contents(t, o.CSV))
 }
 

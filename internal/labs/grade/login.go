@@ -5,127 +5,85 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"golang.org/x/text/unicode/norm"
+	"unicode"
+	"unicode/utf8"
 )
 
-const month = `(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*`
-
-var (
-	word       = regexp.MustCompile(`^[A-Za-z][\w.@ -]*$`)
-	date       = regexp.MustCompile(`(?i)^(?:\d+[-/. ]*` + month + `(?:[-/. ]+\d+)?|` + month + `[-/. ]*\d+|\d{1,4}(?:[-/]\d{1,4}){1,2}|\d\d?\.\d\d?\.\d*)$`)
-	truth      = regexp.MustCompile(`(?i)^(true|false)$`)
-	number     = regexp.MustCompile(`^[-+]?\d+(?:\.\d+)?(?:[eE][-+]?\d+)?$`)
-	thousands  = regexp.MustCompile(`^(\d{1,3}(?:[,.' ]\d{3})+)(?:[.,]0{1,2})?$`)
-	scientific = regexp.MustCompile(`^\d(?:\.(\d+))?[eE]\+?\d+$`)
-	notASCII   = regexp.MustCompile(`[^ -~]|\?`)
-	garbled    = regexp.MustCompile(`[?\x{FFFD}\x{80}-\x{BF}]|[ÃÄÅÐÑ][^ -~]`)
-)
-
-// spreadsheetCanChange reports whether a spreadsheet could change a login when it saves the table, for
-// example by reading the login as a number or a date.
-func spreadsheetCanChange(login string) bool {
-	return !word.MatchString(login) || date.MatchString(login) || truth.MatchString(login)
-}
-
-// plainCell returns the text of a cell without the markers that make a spreadsheet treat it as text: a
-// leading apostrophe, or ="...". It also normalises spaces and Unicode.
-func plainCell(text string) string {
-	text = strings.TrimSpace(strings.NewReplacer("\u00a0", " ", "\u202f", " ", "\u200b", "", "’", "'").Replace(text))
-	if inner, ok := strings.CutPrefix(text, `="`); ok {
-		text = strings.TrimSuffix(inner, `"`)
-	}
-	return norm.NFC.String(strings.TrimPrefix(text, "'"))
-}
-
-// canBecome reports whether a spreadsheet could have turned login into text, as it turns 007 into 7,
-// mar1 into 1-Mar, or Müller into MÃ¼ller.
-func canBecome(login, text string) bool {
-	guarded := plainCell(cell(login))
-	login, text = plainCell(login), plainCell(text)
-	switch {
-	case text == login, text == guarded:
-		return true
-	case truth.MatchString(login):
-		return strings.EqualFold(login, text)
-	case number.MatchString(login):
-		return sameNumber(login, text)
-	case date.MatchString(login):
-		return date.MatchString(text) && sameDate(login, text)
-	}
-	return notASCII.MatchString(login) && garbled.MatchString(text) && notASCII.ReplaceAllString(login, "") == notASCII.ReplaceAllString(text, "")
-}
-
-var digits = regexp.MustCompile(`\d+`)
-
-// sameDate reports whether text contains every part (day, month, year) that login has, in any order.
-func sameDate(login, text string) bool {
-	left := dateParts(text)
-	for _, part := range dateParts(login) {
-		i := slices.Index(left, part)
-		if i < 0 {
-			return false
+// escaped returns a login with its control characters and invalid bytes written as in Go, such as \x1b. Unlike
+// [parttest.Printable], it keeps the unusual spaces and joiners that are part of names in many languages.
+func escaped(login string) string {
+	var b strings.Builder
+	for login != "" {
+		r, size := utf8.DecodeRuneInString(login)
+		char := login[:size]
+		if unicode.IsControl(r) || !utf8.ValidString(char) {
+			char = strings.Trim(strconv.Quote(char), `"`)
 		}
-		left = slices.Delete(left, i, i+1)
+		b.WriteString(char)
+		login = login[size:]
 	}
-	return true
+	return b.String()
 }
 
-// dateParts returns the day, month and year that a text has, as numbers below 100.
-func dateParts(text string) (parts []string) {
-	for i, name := range strings.Fields("jan feb mar apr may jun jul aug sep oct nov dec") {
-		if strings.Contains(strings.ToLower(text), name) {
-			parts = append(parts, strconv.Itoa(i+1))
-		}
-	}
-	for _, n := range digits.FindAllString(text, -1) {
-		parts = append(parts, strings.TrimLeft(n[max(0, len(n)-2):], "0"))
-	}
-	return parts
-}
+// roster finds the students whom a cell can stand for, without comparing the cell with each login.
+type roster map[spelling][]string
 
-// sameNumber reports whether text is the number login as a spreadsheet can display it: with thousands
-// separators, or rounded in scientific notation.
-func sameNumber(login, text string) bool {
-	if m := thousands.FindStringSubmatch(text); m != nil {
-		text = strings.Join(digits.FindAllString(m[1], -1), "")
-	}
-	text = strings.Replace(text, ",", ".", 1)
-	a, errA := strconv.ParseFloat(login, 64)
-	b, errB := strconv.ParseFloat(text, 64)
-	if errA != nil || errB != nil {
-		return false
-	}
-	if m := scientific.FindStringSubmatch(text); m != nil {
-		return strconv.FormatFloat(a, 'e', len(m[1]), 64) == strconv.FormatFloat(b, 'e', len(m[1]), 64)
-	}
-	if whole := strings.TrimLeft(login, "0"); len(whole) > 15 { // a spreadsheet keeps 15 digits
-		return text == whole || text == whole[:15]+strings.Repeat("0", len(whole)-15)
-	}
-	return a == b
-}
-
-// matchLogins matches logins with the names that they had in an earlier table. It matches a login and a
-// name only if neither fits anything else. The result loginOf maps each matched name to its login. The
-// result unsure maps each login with an ambiguous match to the names that fit it.
-func matchLogins(logins, names []string, fits func(login, name string) bool) (loginOf map[string]string, unsure map[string][]string) {
-	loginOf, unsure = map[string]string{}, map[string][]string{}
-	claims := map[string]int{}
+func newRoster(logins []string) roster {
+	r := roster{}
 	for _, login := range logins {
-		for _, name := range names {
-			if fits(login, name) {
-				unsure[login] = append(unsure[login], name)
-				claims[name]++
+		for _, s := range spellingsOf(login) {
+			r[s] = append(r[s], login)
+		}
+	}
+	return r
+}
+
+// find returns the students who fit one of a cell's readings. It stops at two, which makes the cell ambiguous.
+func (r roster) find(readings []spelling) (logins []string) {
+	for _, reading := range readings {
+		for _, login := range r[reading] {
+			if !slices.Contains(logins, login) {
+				logins = append(logins, login)
+			}
+			if len(logins) == 2 {
+				return logins
 			}
 		}
 	}
-	for login, fitting := range unsure {
-		if len(fitting) == 1 && claims[fitting[0]] == 1 {
-			loginOf[fitting[0]] = login
-			delete(unsure, login)
+	return logins
+}
+
+// has reports whether a cell can stand for any of the students.
+func (r roster) has(text string) bool { return len(r.find(readingsOf(text))) > 0 }
+
+// canBecome reports whether a spreadsheet could have turned login into text.
+func canBecome(login, text string) bool { return newRoster([]string{login}).has(text) }
+
+// escapedByte matches what [escaped] makes of an invalid byte.
+var escapedByte = regexp.MustCompile(`\\x[89a-f][0-9a-f]`)
+
+// currentLogins maps the logins of stored marks to the logins that their students have in this release. Release 0.3 used the
+// name of an upload as the login, and releases up to 0.23 stored U+FFFD for an invalid byte. A stored login is left
+// out if it fits several students, or if another one fits the same student.
+func currentLogins(stored, logins []string) map[string]string {
+	byJSON := map[string][]string{}
+	for _, login := range logins {
+		name := escapedByte.ReplaceAllString(login, "\uFFFD")
+		byJSON[name] = append(byJSON[name], login)
+	}
+	earlier := map[string][]string{} // by current login
+	for _, old := range without(stored, logins) {
+		if fitting := slices.Concat(byJSON[escaped(old)], byJSON[formerLogin(old)]); len(fitting) == 1 {
+			earlier[fitting[0]] = append(earlier[fitting[0]], old)
 		}
 	}
-	return loginOf, unsure
+	current := map[string]string{}
+	for login, names := range earlier {
+		if len(names) == 1 {
+			current[names[0]] = login
+		}
+	}
+	return current
 }
 
 // without returns the names that are not among the others.

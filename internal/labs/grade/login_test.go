@@ -1,8 +1,10 @@
 package grade
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -45,11 +47,13 @@ func TestStudentKeepsTheRow(t *testing.T) {
 
 func TestNoRowGoesToAnotherStudent(t *testing.T) {
 	for text, logins := range map[string][]string{
-		"2.03E+11": {"202612345678", "202612345679"},
-		"feb1":     {"jan1"},
-		"Möller":   {"Müller"},
-		"Ada":      {"ada"},
-		"ada_1002": {"ada_1001"},
+		"2021-0142":         {"2021-0042"},
+		"阿依·古丽":             {"王芳"},
+		"12345678901234568": {"12345678901234567"},
+		"feb1":              {"jan1"},
+		"Möller":            {"Müller"},
+		"Ada":               {"ada"},
+		"ada_1002":          {"ada_1001"},
 	} {
 		assert.Contains(t, markInto(t, "login;oral\n"+text+";good\n", logins...), "\n"+text+";good;;")
 	}
@@ -72,4 +76,29 @@ func TestMarksNamedAfterAnUploadAreRenamed(t *testing.T) {
 	record(t, o, 22, "ada_1001")
 	require.Equal(t, 1, strings.Count(contents(t, o.JSON), `"login"`))
 	require.Regexp(t, `^.*\nada_1001,part1,22,.*\n$`, contents(t, o.CSV))
+}
+
+func TestALoginIsPlainText(t *testing.T) {
+	require.Equal(t, `m\xfcller e\x1b[1m\n`, escaped("m\xfcller e\x1b[1m\n"))
+	const ordinary = "山田\u3000太郎\u00a0علی\u200cرضا"
+	require.Equal(t, ordinary, escaped(ordinary))
+	if runtime.GOOS == "linux" { // other systems refuse such names
+		found := findIn(t, tree{"m\xfcller/a.go": nil, " /a.go": nil})
+		require.Equal(t, []string{"( )", `m\xfcller`}, []string{found[0].Login, found[1].Login})
+		require.True(t, found[1].Is("m\xfcller"))
+	}
+}
+
+// Counting allocations measures the work without a clock.
+func TestTenTimesTheRowsAreTenTimesTheWork(t *testing.T) {
+	work := func(students int) float64 {
+		var class []string
+		table := "login,comment\n"
+		for i := range students {
+			class = append(class, fmt.Sprint(1000+i))
+			table += fmt.Sprintf("other%d,x\n", i)
+		}
+		return testing.AllocsPerRun(1, func() { markInto(t, table, class...) })
+	}
+	require.Less(t, work(100), 12*work(10))
 }

@@ -15,7 +15,7 @@ func TestOurCellsHaveNoSeparatorOutsideQuotes(t *testing.T) {
 		line := func(cells ...string) string { return strings.Join(cells, separator) }
 		title := line("Lab 1", typed) + "\n"
 		saved := title + line("login", "remarks", "property", "same as", "oral") + "\n" + line(`"Doe, Ada"`, "", "", "", typed)
-		table, err := ReadTable([]byte(saved), "part1")
+		table, err := ReadTable([]byte(saved), "part1", nil)
 		require.NoError(t, err)
 		table.Set("part1", Mark{Login: "Doe, Ada", Remarks: []string{"one", "two"}, Notes: []string{"a, b", "c"}, SameAs: "x;y"})
 		table.Set("part1", Mark{Login: "bob", Checks: []labs.Result{{Status: labs.Fail, Event: "got 1; want 2"}}})

@@ -15,7 +15,7 @@ import (
 
 // Submission is what one student has handed in.
 type Submission struct {
-	Login string // the name of the folder, or of the archive without its ending
+	Login string // the name of the folder, or of the archive without its ending; see escaped
 	Path  string
 
 	// More are further files of the same student. Learning platforms put them side by side.
@@ -86,18 +86,19 @@ func Find(dir string, skip ...string) ([]Submission, error) {
 			found = append(found, s)
 		}
 	}
-	count := map[string]int{}
+	count := map[string]int{"": 1} // a table's totals and notes have an empty login
 	for _, s := range found {
-		count[strings.TrimSpace(s.Login)]++ // a table does not tell "ada" from "ada "
+		count[rowKey(s.Login)]++ // a table does not tell "ada" from "ada "
 	}
 	for i, s := range found {
-		if count[strings.TrimSpace(s.Login)] > 1 { // such as ada and ada.zip
+		if count[rowKey(s.Login)] > 1 { // such as ada and ada.zip
 			name := filepath.Base(s.Path)
 			if name != strings.TrimSpace(name) {
 				name = "(" + name + ")"
 			}
 			found[i].Login = name
 		}
+		found[i].Login = escaped(found[i].Login)
 	}
 	slices.SortFunc(found, func(a, b Submission) int { return strings.Compare(a.Login, b.Login) })
 	return found, nil
@@ -151,7 +152,9 @@ func oneStudent(files []string) bool {
 }
 
 // Is reports whether a name stands for this student: the login, or the name of an upload.
-func (s Submission) Is(name string) bool { return name == s.Login || isFormerLogin(name, s.Login) }
+func (s Submission) Is(name string) bool {
+	return escaped(name) == s.Login || escaped(formerLogin(name)) == s.Login
+}
 
 // stem returns a name without the ending of an archive.
 func stem(name string) string { return archiveEnding.ReplaceAllString(name, "") }

@@ -53,7 +53,7 @@ func TestTypedCellsAreCopiedAndReported(t *testing.T) {
 		"a cleared cell":      {true, "ada,part1,11", "ada,part1,", 11, ""},
 		"a formatted number":  {true, "ada,part1,11,50", `ada,part1,11.00,"50,0"`, 22, ""},
 		"a number as text":    {true, "ada,part1,11,50", "ada,part1,'11, 50", 22, ""},
-		"an added column":     {true, "graded,,,,,,,", "graded,,,,,,,,good", 22, ""},
+		"an added column":     {true, "broken\nada,part1,11,50,graded,,,,,,,", "broken,oral\nada,part1,11,50,graded,,,,,,,,good", 22, ""},
 		"only new work":       {true, "", "", 22, ""},
 		"not stored, same":    {false, "", "", 11, ""},
 		"not stored, changed": {false, "bob,part1,11", "bob,part1,22", 22, "  columns: points\n  ada: the points were 11 and are now 22\n"},
@@ -114,27 +114,6 @@ func TestEditsSavedDuringARunSurvive(t *testing.T) {
 	require.Contains(t, log.String(), "ada: the points were 12 and are now 22")
 }
 
-func TestGuessedEncodingLeavesACopy(t *testing.T) {
-	for saved, guessed := range map[string]bool{
-		"login,comment\r\nada,\x9cwietna\r\n":     true, // świetna in Windows-1250
-		"login,comment\r\nada,świetna\r\n":        false,
-		"\xff\xfel\x00o\x00g\x00i\x00n\x00\n\x00": false, // UTF-16
-		"\xfe\xff\x00l\x00o\x00g\x00i\x00n\x00\n": false,
-	} {
-		o := inTempDir(t, false)
-		require.NoError(t, os.WriteFile(o.CSV, []byte(saved), 0o600))
-		log := record(t, o, 11, "ada")
-		if !guessed {
-			require.Empty(t, log, saved)
-			require.Empty(t, copiesOfTable(t), saved)
-			continue
-		}
-		require.Regexp(t, `is in m.csv.old\n.*"CSV UTF-8"\n$`, log)
-		require.Equal(t, saved, contents(t, "m.csv.old"))
-		require.Empty(t, record(t, o, 11, "ada"))
-	}
-}
-
 func TestNextLabInATableWithoutItsPartColumn(t *testing.T) {
 	const tidied = "login,points,oral\nada,50,good\nbob,40,fine\n"
 	o := inTempDir(t, true)
@@ -150,31 +129,15 @@ func TestNextLabInATableWithoutItsPartColumn(t *testing.T) {
 	require.Empty(t, record(t, o, 23, "ada"), "this table was only tidied")
 }
 
-func TestOutputsOfAnotherPartAreCopied(t *testing.T) {
-	o := inTempDir(t, false)
-	o.HTML = "pages"
+func TestMarksOfAnotherPartInAFolderAreCopied(t *testing.T) {
+	o := Outputs{Part: "part1", HTML: t.TempDir()}
 	record(t, o, 11, "ada")
 	marks := filepath.Join(o.HTML, marksFile)
-	before := map[string]string{o.CSV: contents(t, o.CSV), marks: contents(t, marks)}
+	before := contents(t, marks)
 	o.Part = "part2"
-	log := record(t, o, 22, "bob")
-	for path, text := range before {
-		require.Contains(t, log, path+" did not have the grades for part2; it is now "+path+".old\n")
-		require.Equal(t, text, contents(t, path+".old"))
-		require.NotContains(t, contents(t, path), "ada")
-	}
-}
-
-func TestFileThatIsNoTableIsCopied(t *testing.T) {
-	const roster = "name,student ID\nAda,7\n"
-	o := inTempDir(t, false)
-	require.NoError(t, os.WriteFile(o.CSV, []byte(roster), 0o600))
-	require.Contains(t, record(t, o, 11, "ada"), "it is now m.csv.old\n")
-	require.Equal(t, roster, contents(t, "m.csv.old"))
-
-	require.NoError(t, os.WriteFile(o.CSV, []byte("Lab 2\nlogin,part\nada,part2\n"), 0o600))
-	record(t, o, 11, "ada")
-	require.Regexp(t, "^login,", contents(t, o.CSV), "the other lab's title belongs to its own table")
+	require.Equal(t, marks+" did not have the grades for part2; it is now "+marks+".old\n", record(t, o, 22, "bob"))
+	require.Equal(t, before, contents(t, marks+".old"))
+	require.NotContains(t, contents(t, marks), "ada")
 }
 
 func TestAddedColumnsKeepTheirCells(t *testing.T) {
