@@ -103,8 +103,8 @@ func (s sheet) restoreLogin(r csvRow, students roster) {
 	switch {
 	case text == "":
 	case exact != "" && (text == cell(exact) || utf8.ValidString(text) && canBecome(exact, text)):
-		r.cells[s.login] = loginCell(exact)
-	case !utf8.ValidString(text) && students.has(escaped(text)):
+		r.cells[s.login], r.cells[s.exactLogin] = loginCell(exact), exactLoginCell(exact)
+	case escaped(text) != text && students.has(escaped(text)):
 		r.cells[s.login] = escaped(text)
 	}
 	if exact != "" && r.cell(s.login) != loginCell(exact) {

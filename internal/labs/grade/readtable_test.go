@@ -198,14 +198,14 @@ func TestLoginsThatAnEarlierReleaseWroteAsRawBytes(t *testing.T) {
 		require.NoError(t, os.WriteFile(o.CSV, []byte(saved), 0o600))
 		require.NoError(t, os.WriteFile(o.JSON, []byte(stored), 0o600))
 		for range 3 {
-			record(t, o, 22, o.Logins...)
+			require.NotContains(t, record(t, o, 22, o.Logins...), "login")
 			require.Regexp(t, `^login.*\ne\\x1b\[1m,11,.*part1,22,.*\nm\\xfcller,12,.*part1,22,.*\n$`, contents(t, o.CSV))
 			require.Equal(t, 2, strings.Count(contents(t, o.JSON), `"login"`))
 		}
 	}
 
 	table := markInto(t, "login,same as,exact login\nm\xfcller,e\x1b,id:m%FCller\n", "ada")
-	require.Contains(t, table, "\n"+`m\xfcller,e\x1b,id:m%FCller,`, "also for a student who is not graded again")
+	require.Contains(t, table, "\n"+`m\xfcller,e\x1b,id:m%5Cxfcller,`, "also for a student who is not graded again")
 }
 
 func TestATableDamagedDuringARunLosesNoGrade(t *testing.T) {
