@@ -136,7 +136,7 @@ func (b *Book) folders() []string {
 
 func (b *Book) readStore(path string) error {
 	b.stores[path] = nil
-	text, err := readIfThere(path, maxMarks)
+	text, err := readIfThere(path)
 	if err != nil || text == nil {
 		return err
 	}

@@ -50,13 +50,12 @@ func TestTheGraderLeavesMemoryForTheCompiler(t *testing.T) {
 func TestAHugeFileIsRefusedWithoutReadingIt(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("big", nil, 0o600))
-	require.NoError(t, os.Truncate("big", 32<<20+1))
-	_, err := OpenBook(Outputs{Part: "part1", CSV: "big"})
-	require.ErrorContains(t, err, "big is larger than the limit of 32 MB")
 	require.NoError(t, os.Truncate("big", 256<<20+1))
-	_, err = OpenBook(Outputs{Part: "part1", JSON: "big"})
-	require.ErrorContains(t, err, "big is larger than the limit of 256 MB")
+	for _, o := range []Outputs{{CSV: "big"}, {JSON: "big"}} {
+		_, err := OpenBook(o)
+		require.ErrorContains(t, err, "big is larger than the limit of 256 MB")
+	}
 
-	_, err = ReadSeeds(strings.NewReader("1" + strings.Repeat(" ", 1<<20)))
+	_, err := ReadSeeds(strings.NewReader("1" + strings.Repeat(" ", 1<<20)))
 	require.ErrorContains(t, err, "larger than the limit of 1 MB")
 }

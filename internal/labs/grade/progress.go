@@ -27,7 +27,7 @@ func (b *Book) readProgress(output string) error {
 	if !userfile.Exists(path) {
 		return nil
 	}
-	text, err := readIfThere(path, maxMarks)
+	text, err := readIfThere(path)
 	for line := range bytes.Lines(text) {
 		var m progressLine
 		if json.Unmarshal(line, &m) == nil && (m.Part == "" || m.Part == b.o.Part) { // the last line can be incomplete
