@@ -41,5 +41,8 @@ func Text(data []byte) []byte {
 
 // UnixLines replaces each CR LF, and each CR alone, with LF.
 func UnixLines(text []byte) []byte {
+	if !bytes.ContainsRune(text, '\r') { // ReplaceAll would copy the text anyway
+		return text
+	}
 	return bytes.ReplaceAll(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
 }

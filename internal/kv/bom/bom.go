@@ -4,7 +4,6 @@
 package bom
 
 import (
-	"bytes"
 	"io"
 
 	"golang.org/x/text/encoding/unicode"
@@ -12,12 +11,12 @@ import (
 )
 
 // NewReader returns a reader of r's text in UTF-8, without the byte order mark.
-func NewReader(r io.Reader) io.Reader {
-	return transform.NewReader(r, unicode.BOMOverride(transform.Nop))
-}
+func NewReader(r io.Reader) io.Reader { return transform.NewReader(r, decoder()) }
 
 // Decode is like [NewReader] for a text that is already in memory.
 func Decode(data []byte) []byte {
-	text, _ := io.ReadAll(NewReader(bytes.NewReader(data))) // neither the reader nor the decoder can fail
+	text, _, _ := transform.Bytes(decoder(), data) // this decoder never fails
 	return text
 }
+
+func decoder() transform.Transformer { return unicode.BOMOverride(transform.Nop) }

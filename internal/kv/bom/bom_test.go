@@ -1,7 +1,9 @@
 package bom
 
 import (
+	"strings"
 	"testing"
+	"testing/iotest"
 
 	"github.com/stretchr/testify/require"
 )
@@ -20,5 +22,6 @@ func TestOnlyAByteOrderMarkChoosesTheEncoding(t *testing.T) {
 		"a\x00b\x00, with no mark": "a\x00b\x00, with no mark",
 	} {
 		require.Equal(t, want, string(Decode([]byte(saved))), "%q", saved)
+		require.NoError(t, iotest.TestReader(NewReader(iotest.OneByteReader(strings.NewReader(saved))), []byte(want)), "%q", saved)
 	}
 }
