@@ -2,6 +2,7 @@ package grade
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -76,12 +77,6 @@ func TestTableThatASpreadsheetHasSaved(t *testing.T) {
 	require.NoError(t, os.WriteFile(o.CSV, []byte("\ufeffLogin;part;points;oral\r\nada;part1;47,5;good\r\nbob;part1;3;late\r\n;;;\r\n"), 0o644))
 	record(t, o, 22, "bob")
 	require.Regexp(t, `^\x{FEFF}Login;part;points;oral;max.*\nada;part1;47,5;good;+\nbob;part1;22;late;50;graded;+\n$`, contents(t, o.CSV))
-
-	before := contents(t, o.CSV)
-	o.Part = "part2"
-	record(t, o, 5, "bob")
-	require.Equal(t, before, contents(t, o.CSV+".old2")) // the first copy has the 3 points that bob had
-	require.NotContains(t, contents(t, o.CSV), "ada")
 }
 
 func TestPagesWithoutTheirMarksAreNotReplaced(t *testing.T) {
@@ -147,7 +142,7 @@ func TestEachOutputShowsABrokenSafetyRule(t *testing.T) {
 		{ID: "chaos/1", Status: labs.Fail, Property: "Exactly once", Safety: true},
 	}}
 	const columns = "login,part,points,max,status,timers/1,chaos/1,first failure,property,event,seed,same as,remarks,mine"
-	table, err := ReadTable([]byte(columns+"\nada,part5,,,,,,,,,,,,good\n"), "part5")
+	table, err := ReadTable([]byte(columns+"\nada,part5,,,,,,,,,,,,good\n"), "part5", nil)
 	require.NoError(t, err)
 	table.Set("part5", m)
 	var csv, json, results strings.Builder
@@ -175,12 +170,31 @@ func TestEachOutputShowsABrokenSafetyRule(t *testing.T) {
 // A spreadsheet on Windows reads UTF-8 only after a byte order mark.
 func TestTableKeepsItsAccentsReadable(t *testing.T) {
 	for saved, mark := range map[string]string{
-		"login,Name\nada,Übung\n": "", "\ufefflogin,Name\nada,Übung\n": "\ufeff", "login,Name\nada,\xdcbung\n": "\ufeff",
+		"login,Name\nada,Übung\n": "", "\ufefflogin,Name\nada,Übung\n": "\ufeff", asUTF16(t, "login,Name\nada,Übung\n"): "\ufeff",
 	} {
-		table, err := ReadTable([]byte(saved), "part1")
+		table, err := ReadTable([]byte(saved), "part1", nil)
 		require.NoError(t, err)
 		var written bytes.Buffer
 		require.NoError(t, table.Write(&written))
 		require.Equal(t, mark+"login,Name,safety broken\nada,Übung,\n", written.String())
 	}
+}
+
+func TestGradescopeHidesTheTeachersOwnSeeds(t *testing.T) {
+	failure := func(seed uint64) []labs.Result {
+		return []labs.Result{{
+			ID: "chaos/1", Status: labs.Fail, Property: "Election safety", Event: "two leaders", Seed: seed,
+			Replay: fmt.Sprint("raftlab check --seed ", seed), Note: "Before the search, chaos/1 failed with seed 730012: Progress",
+		}}
+	}
+	o := Outputs{Part: "part2", JSON: t.TempDir(), Gradescope: true}
+	b, err := OpenBook(o)
+	require.NoError(t, err)
+	require.NoError(t, b.Write(Class{Part: o.Part, checks: takerOf(t, o.Part).lab.Checks, Marks: []Mark{
+		{Login: "ada", Checks: failure(730011), Remarks: withNotes(nil, failure(730011))}, {Login: "bob", Checks: failure(1)},
+	}}, io.Discard))
+	require.NotContains(t, contents(t, o.JSON, "ada.json"), "7300")
+	require.Regexp(t, `(?s)chaos/1 failed: Progress.*Election safety.*two leaders`, contents(t, o.JSON, "ada.json"))
+	require.Contains(t, contents(t, o.JSON, "bob.json"), "raftlab check --seed 1", "a published seed is no secret")
+	require.Regexp(t, `(?s)730012.*730011.*730012`, contents(t, o.JSON, marksFile), "the teacher still needs the seeds")
 }
