@@ -2,7 +2,6 @@ package kvclient
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"strconv"
 	"testing"
@@ -52,25 +51,6 @@ func TestWatchLetsAServerWait(t *testing.T) {
 			}
 		}
 		require.Equal(t, []time.Duration{time.Second, 7 * time.Second}, patience)
-	})
-}
-
-func TestWatchSkipsOldServers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		first := func(c *KVClient) (err error) {
-			for _, err = range c.Watch(t.Context(), Watch{Key: "k"}) {
-				break
-			}
-			return err
-		}
-		old := refuse(api.StatusNotFound)
-		c, _ := replying(t, old, old, watched("x"))
-		require.NoError(t, first(c))
-
-		c, r := replying(t, old)
-		refused, _ := errors.AsType[*StatusError](first(c))
-		require.Equal(t, api.StatusNotFound, refused.Status)
-		require.Len(t, r.got, 3, "each server is asked once")
 	})
 }
 

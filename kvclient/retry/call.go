@@ -57,9 +57,6 @@ type Call struct {
 
 	failed    bool   // an attempt of this round has failed
 	successes uint64 // Servers.successes when the first one failed
-
-	skipsOld bool     // see NewWatchCall
-	old      []string // the servers that do not know the request
 }
 
 // NewCall returns a call that has no attempt yet. With once, the call ends after an attempt with
@@ -142,10 +139,6 @@ func (c *Call) Answered(now time.Duration, a Answer, servers *Servers) (ended bo
 		c.timeout = min(2*c.timeout, c.timing.MaxTimeout)
 	}
 	servers.learn(now, c.server, a)
-	if c.othersCanBeNewer(a, servers) {
-		c.round.learn(a)
-		return false
-	}
 	if a.Final() || c.once && a.Outcome == api.OutcomeUnknown {
 		return true
 	}
