@@ -15,6 +15,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"raftkv/api"
+	"raftkv/internal/kv/bom"
 	"raftkv/internal/kv/disk"
 	"raftkv/kvclient"
 )
@@ -79,10 +80,7 @@ func (s *section) identity() kvclient.Identity {
 
 // parseSections reads a session file.
 func parseSections(data []byte) (sections, error) {
-	data, err := withoutMark(data)
-	if err != nil {
-		return nil, err
-	}
+	data = bom.Decode(data)
 	if len(bytes.TrimSpace(data)) == 0 { // as mktemp makes it; a crash leaves no empty file
 		return sections{}, nil
 	}

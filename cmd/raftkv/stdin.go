@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"raftkv/api"
+	"raftkv/internal/kv/bom"
 )
 
 // readInput reads standard input, up to the size limit of a request. The argument what names the input in
@@ -47,7 +48,7 @@ func (o *writeOptions) readValue(f *clientFlags, cmd *cobra.Command) (string, er
 	if o.stdin == stdinRaw || o.stdin == "" && !o.base64 {
 		return value, nil
 	}
-	decoded, err := decodeBase64(value)
+	decoded, err := decodeBase64(string(bom.Decode(input)))
 	switch {
 	case o.stdin == stdinBase64 && err != nil:
 		return "", refused("nothing was sent: standard input is not valid padded base64; encode it, or omit --stdin base64")

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+	"unicode/utf16"
 
 	"github.com/stretchr/testify/require"
 
@@ -37,6 +38,15 @@ func (s *shell) expect(steps ...step) {
 	}
 }
 
+// powerShell returns a line as Windows PowerShell writes it to a file.
+func powerShell(line string) string {
+	var text []byte
+	for _, unit := range utf16.Encode([]rune("\uFEFF" + line + "\r\n")) {
+		text = append(text, byte(unit), byte(unit>>8))
+	}
+	return string(text)
+}
+
 func TestAddAndTxn(t *testing.T) {
 	t.Parallel()
 	newShell(t, startNode(t).HTTPAddr()).expect(
@@ -51,7 +61,10 @@ func TestAddAndTxn(t *testing.T) {
 		step{args: "get b", stdout: "\x00\xff\n"},
 		step{args: "add b 1", code: 1},
 		step{args: "txn", code: 1, stderr: "it is empty"},
-		step{args: "txn", stdin: "\xff\xfe[\x00", code: 1, stderr: "UTF-16"},
+		step{args: "txn", stdin: powerShell(`[{"Put":{"Key":"b","Value":"né"}}]`), stdout: "OK\n"},
+		step{args: "get b", stdout: "né\n"},
+		step{args: "put b - --stdin base64", stdin: powerShell("AP8="), stdout: "OK\n"},
+		step{args: "get b", stdout: "\x00\xff\n"},
 		step{args: "txn", stdin: `[{"Delete":{"Key":"b"}},{"Delete":{"Key":"b"}}]`, code: 1, stderr: "same key"},
 		step{args: "txn", stdin: `{"ClientID":"c","RequestID":1,"Operations":` + transfer + "}", code: 1, stderr: "ClientID"},
 		step{args: "upgrade", stdout: fmt.Sprintf("OK: the cluster has format %d\n", store.NewestFormat)},

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -17,15 +15,6 @@ const byteOrderMark = '\uFEFF'
 func trimmed(s string) string { return setting.Trim(s) }
 
 func splitList(list string) []string { return setting.List(list) }
-
-// withoutMark removes the UTF-8 byte order mark from the content of a text file. For UTF-16, which Windows
-// PowerShell writes by default, it returns an error that says so.
-func withoutMark(text []byte) ([]byte, error) {
-	if bytes.HasPrefix(text, []byte{0xff, 0xfe}) || bytes.HasPrefix(text, []byte{0xfe, 0xff}) {
-		return nil, errors.New("it is UTF-16 text; save it as UTF-8")
-	}
-	return bytes.TrimPrefix(text, []byte(string(byteOrderMark))), nil
-}
 
 var plainWord = regexp.MustCompile(`^[\w./:@,+-]+$`)
 

@@ -14,10 +14,9 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
 	"raftkv/api"
+	"raftkv/internal/kv/bom"
 	"raftkv/kvclient"
 )
 
@@ -65,7 +64,7 @@ type Reader struct {
 // or an entry of a dump is incomplete, the Reader calls checkLength with the number of bytes that it has
 // at least, and stops at an error too. That limits the memory for input that never ends its entry.
 func NewReader(in io.Reader, check func(kvclient.Write) error, checkLength func(int) error) *Reader {
-	text := bufio.NewReader(transform.NewReader(in, unicode.BOMOverride(transform.Nop)))
+	text := bufio.NewReader(bom.NewReader(in))
 	return &Reader{text: text, entry: &entryLimit{in: text, check: checkLength}, check: check}
 }
 
