@@ -28,6 +28,7 @@ func main() {
 	flag.StringVar(&config.RaftAddr, "raft", "127.0.0.1:9080", "address for the other servers, host:port")
 	flag.StringVar(&config.ClusterName, "cluster-name", "raftkv-hashicorp", "name that distinguishes clusters with the same addresses")
 	flag.DurationVar(&config.ElectionTimeout, "election-timeout", 500*time.Millisecond, "shortest time without a leader before an election")
+	flag.BoolVar(&config.UnsafeNoDirSync, "unsafe-no-dir-sync", false, daemon.UnsafeNoDirSyncUsage)
 	data := flag.String("data", "", "data directory; created at the first start")
 	cluster := flag.String("cluster", "", "raft addresses of all servers: 1=ADDR,2=ADDR,…")
 	join := flag.String("join", "", "not supported, because the members cannot change on this engine")

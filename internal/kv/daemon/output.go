@@ -29,6 +29,10 @@ const (
 The flag takes precedence.`
 )
 
+// UnsafeNoDirSyncUsage describes the flag of the servers that have a data directory.
+const UnsafeNoDirSyncUsage = "start even if the file system of --data cannot sync directories, " +
+	"so that a power failure can lose acknowledged writes"
+
 // DefaultHTTP is where a server listens for clients without --http.
 const DefaultHTTP = "127.0.0.1:8080"
 

@@ -209,6 +209,7 @@ func (d *demo) addChildren(nodes, basePort int, folder string) {
 				"--raft", local(basePort + raftPortStep + n),
 				"--cluster", strings.Join(members, ","),
 				"--cluster-name", name,
+				"--unsafe-no-dir-sync", // a demo also runs in a virtual machine's shared folder
 			},
 			log: filepath.Join(folder, fmt.Sprintf("node-%d.log", n+1)),
 		})
