@@ -139,7 +139,7 @@ func (l Lab) isNamedIn(folder string) bool {
 // that share file names, such as labs 1 and 2.
 func (l Lab) isDescribedIn(folder string) bool {
 	const doc = "doc.go"
-	text, err := os.ReadFile(filepath.Join(folder, doc))
+	text, err := userfile.Read(filepath.Join(folder, doc))
 	if err != nil {
 		return false
 	}

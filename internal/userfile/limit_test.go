@@ -23,4 +23,6 @@ func TestReadRefusesOnlyAFilePastTheLimit(t *testing.T) {
 	_, err = Read(name)
 	require.ErrorIs(t, err, ErrTooLarge)
 	require.ErrorContains(t, err, "run.jsonl: the file is larger than raftlab's limit of 256 MiB")
+	_, err = ReadText(name)
+	require.ErrorIs(t, err, ErrTooLarge)
 }

@@ -29,7 +29,7 @@ func Glob(dir, pattern string) (paths []string, err error) {
 
 // ReadText returns the [Text] of a file.
 func ReadText(name string) ([]byte, error) {
-	data, err := os.ReadFile(name)
+	data, err := Read(name)
 	return Text(data), err
 }
 

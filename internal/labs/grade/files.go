@@ -9,14 +9,12 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"raftkv/internal/userfile"
 )
 
 // newFolderMode is the permissions of a new folder, before the umask removes some.
 const newFolderMode = 0o777
-
-// maxOutput is the size in bytes of the largest output that grade reads back. A student takes about 1 KB in a table,
-// and 4 KB in JSON.
-const maxOutput = 256 << 20
 
 // readIfThere returns the contents of an output, or nil if it does not exist yet.
 func readIfThere(path string) ([]byte, error) {
@@ -27,10 +25,8 @@ func readIfThere(path string) ([]byte, error) {
 		return nil, err
 	case !info.Mode().IsRegular(): // reading a pipe or a terminal would never end, and a device must not be replaced
 		return nil, fmt.Errorf("%s is not a regular file; specify a file, because grade reads the earlier grades from it", path)
-	case info.Size() > maxOutput:
-		return nil, fmt.Errorf("%s is larger than the limit of %d MB; check that it is the right file", path, maxOutput>>20)
 	}
-	return os.ReadFile(path)
+	return userfile.Read(path)
 }
 
 var oldEnding = regexp.MustCompile(`\.old\d*$`)

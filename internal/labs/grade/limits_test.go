@@ -53,7 +53,7 @@ func TestAHugeFileIsRefusedWithoutReadingIt(t *testing.T) {
 	require.NoError(t, os.Truncate("big", 256<<20+1))
 	for _, o := range []Outputs{{CSV: "big"}, {JSON: "big"}} {
 		_, err := OpenBook(o)
-		require.ErrorContains(t, err, "big is larger than the limit of 256 MB")
+		require.ErrorContains(t, err, "big: the file is larger than raftlab's limit of 256 MiB")
 	}
 
 	_, err := ReadSeeds(strings.NewReader("1" + strings.Repeat(" ", 1<<20)))
