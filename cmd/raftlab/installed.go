@@ -37,9 +37,13 @@ func warnOfOtherSources(c *cobra.Command) {
 	if err != nil {
 		return // the command reports this error, if it needs the sources
 	}
+	theirs := "an unknown release"
 	text, _ := os.ReadFile(filepath.Join(root, "internal", "kv", "release", "release.go"))
-	if m := regexp.MustCompile(`const Number = "(.+)"`).FindSubmatch(text); m != nil && string(m[1]) != release.Number {
-		fmt.Fprintf(c.ErrOrStderr(), "warning: this is raftlab %s, but it uses the sources of release %s in %s\n", release.Number, m[1], root)
+	if m := regexp.MustCompile(`const Number = "(.+)"`).FindSubmatch(text); m != nil {
+		theirs = "release " + string(m[1])
+	}
+	if theirs != "release "+release.Number {
+		fmt.Fprintf(c.ErrOrStderr(), "warning: this is raftlab %s, but it uses the sources of %s in %s\n", release.Number, theirs, root)
 	}
 	if what := published.Edits(os.DirFS(root)); what != "" && slices.Contains(usesLabs, words[1]) {
 		fmt.Fprintf(c.ErrOrStderr(), "warning: %s in %s\n"+

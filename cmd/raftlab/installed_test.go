@@ -92,4 +92,7 @@ func TestACloneThatDiffersFromThisReleaseIsNamed(t *testing.T) {
 		"part1-election/raft.go":       {Data: []byte("an experiment")},
 	}))
 	require.Contains(t, warning("hint", "--take", "quorum"), "has been edited (part1-election/raft.go)")
+
+	require.NoError(t, os.RemoveAll(filepath.Join(clone, "internal")))
+	require.Regexp(t, `^warning: this is raftlab `+release.Number+`, but it uses the sources of an unknown release in .*\n$`, warning("check"))
 }
