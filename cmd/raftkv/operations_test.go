@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"testing"
 
@@ -39,22 +40,21 @@ func TestSessionFileHoldsEveryWrite(t *testing.T) {
 			w.IfVersion = new(uint64(1))
 		}
 		format := cmp.Or(released[w.Op], next) // with a released format, an older raftkv would call the file damaged
-		require.Equal(t, format, sessionFormats[w.Op], "give %s the format %d in sessionFormats in cmd/raftkv/sessionfile.go", w.Op, format)
 		require.LessOrEqual(t, format, sessionFormat, "raise sessionFormat in cmd/raftkv/sessionfile.go")
-		requireReadBack(t, w, format)
+		requireReadBack(t, w)
 		txn := kvclient.Write{Op: kvclient.OpTxn, Txn: &kvclient.Txn{Operations: []kvclient.Write{w}}}
-		requireReadBack(t, txn, max(format, released[txn.Op]))
+		requireReadBack(t, txn)
 	}
 	require.False(t, validWrite(kvclient.Write{Op: kvclient.OpCheck, Key: "k", IfVersion: new(uint64(1))}), "a check is never alone")
 }
 
-// requireReadBack checks that a session file with this pending write has the format, and can be read.
-func requireReadBack(t *testing.T, pending kvclient.Write, format int) {
+// requireReadBack checks that a session file with this pending write has the newest format, and can be read.
+func requireReadBack(t *testing.T, pending kvclient.Write) {
 	t.Helper()
 	saved := sections{"a": {ClientID: "c", LastRequestID: 1, Pending: &pending}}
-	require.Equal(t, format, saved.format(), pending.Op)
 	data, err := saved.bytes()
 	require.NoError(t, err)
+	require.Contains(t, string(data), fmt.Sprintf(`"Format": %d,`, sessionFormat), pending.Op)
 	read, err := parseSections(data)
 	require.NoError(t, err, "see validWrite in cmd/raftkv/sessionfile.go: %s", data)
 	require.Equal(t, saved, read)

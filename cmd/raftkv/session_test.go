@@ -362,7 +362,8 @@ func TestDamagedSessionFile(t *testing.T) {
 }
 
 // The session file of format 1, with a pending write of each kind. A newer program must read it,
-// because a write can be pending during an upgrade. This program must write the same format.
+// because a write can be pending during an upgrade. This program must write it back with only
+// the format's number changed.
 func TestGoldenSessionFile(t *testing.T) {
 	golden, err := os.ReadFile("testdata/session-1.json")
 	require.NoError(t, err)
@@ -377,7 +378,7 @@ func TestGoldenSessionFile(t *testing.T) {
 	require.Equal(t, kvclient.Write{Op: kvclient.OpDelete, Key: "k"}, *got["0000000000000006"].Pending)
 	today, err := got.bytes()
 	require.NoError(t, err)
-	require.Equal(t, string(golden), string(today)+"\n")
+	require.Equal(t, strings.Replace(string(golden), `"Format": 1`, `"Format": 2`, 1), string(today)+"\n")
 }
 
 // A file with a newer format is not damaged: it can contain a pending write.

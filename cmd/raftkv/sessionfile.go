@@ -21,19 +21,11 @@ import (
 )
 
 // The versions of the session file. Every version must keep the field Format, so that an older
-// program can report it. The file has the lowest version that can hold its pending writes, so an
-// older program can share it.
+// program can report it.
 const (
 	firstSessionFormat = 1
-	ttlSessionFormat   = 2 // the first in which a write can have a TTL
-	sessionFormat      = 2 // the newest
+	sessionFormat      = 2 // the newest, and the only one that this program writes
 )
-
-// sessionFormats has each write that can be pending, with the first version that can hold it.
-var sessionFormats = map[kvclient.Op]int{
-	kvclient.OpPut: 1, kvclient.OpAppend: 1, kvclient.OpCAS: 1, kvclient.OpDelete: 1,
-	kvclient.OpAdd: 2, kvclient.OpRenew: 2, kvclient.OpTxn: 2,
-}
 
 // userSessionFile returns the session file of this user. A user without a home directory, such as
 // a system service, has one in each working directory.
@@ -127,33 +119,10 @@ func validWrite(w kvclient.Write) bool {
 		return w.Key != "" && w.IfVersion != nil
 	case kvclient.OpTxn:
 		return w.Txn != nil && len(w.Txn.Operations) > 0
+	case kvclient.OpPut, kvclient.OpAppend, kvclient.OpDelete, kvclient.OpAdd:
+		return w.Key != "" && !w.ExpectAbsent
 	}
-	return sessionFormats[w.Op] != 0 && w.Key != "" && !w.ExpectAbsent
-}
-
-// format returns the lowest version that can hold the sections.
-func (s sections) format() int {
-	format := firstSessionFormat
-	for _, one := range s {
-		if one.Pending != nil {
-			format = max(format, sessionFormatOf(*one.Pending))
-		}
-	}
-	return format
-}
-
-// sessionFormatOf returns the lowest version that can hold w.
-func sessionFormatOf(w kvclient.Write) int {
-	format := sessionFormats[w.Op]
-	if w.TTLMillis != 0 {
-		format = max(format, ttlSessionFormat)
-	}
-	if w.Txn != nil {
-		for _, operation := range w.Txn.Operations {
-			format = max(format, sessionFormatOf(operation))
-		}
-	}
-	return format
+	return false
 }
 
 // bytes returns the content of the session file.
@@ -161,7 +130,7 @@ func (s sections) bytes() ([]byte, error) {
 	return json.Marshal(struct {
 		Format   int
 		Clusters sections
-	}{s.format(), s}, json.Deterministic(true), jsontext.WithIndent("  "))
+	}{sessionFormat, s}, json.Deterministic(true), jsontext.WithIndent("  "))
 }
 
 // readSections reads the session file. A missing file is empty. Reading needs no lock, because

@@ -115,9 +115,8 @@ func TestWatchSeesALifetimeEnd(t *testing.T) {
 	newShell(t, "127.0.0.1:1").expect(step{args: "watch k --timeout 100ms", code: 4})
 }
 
-// An older release can use the session file, except while the pending write is of a kind that it does not
-// know.
-func TestSessionFileHasFormat2OnlyForNewWrites(t *testing.T) {
+// A transaction, an add and a write with a TTL can each be resumed from the session file.
+func TestSessionFileResumesTheWritesOfFormat2(t *testing.T) {
 	t.Parallel()
 	for _, write := range []step{{args: "txn", stdin: `[{"Add":{"Key":"k","Amount":1}}]`}, {args: "add k 1"}, {args: "put k 1 --ttl 1h"}} {
 		t.Run(write.args, func(t *testing.T) {
@@ -148,7 +147,7 @@ func TestSessionFileHasFormat2OnlyForNewWrites(t *testing.T) {
 			hasFormat(2)
 			g.set(nil)
 			require.Contains(t, s.run("session", "resume", "-w", "json").stdout, `"Duplicate":true`)
-			hasFormat(1)
+			hasFormat(2)
 			s.expect(step{args: "get k", stdout: "1\n"})
 		})
 	}
