@@ -58,5 +58,19 @@ func (g group) markdown(bugs []Bug) string {
 	if g.chapter != "" {
 		read = fmt.Sprintf("Read [the chapter](../chapters/%s) first.\n\n", g.chapter)
 	}
-	return fmt.Sprintf("\n### %s\n\n%s%s\n", g.heading, read, Markdown(own))
+	return fmt.Sprintf("\n### %s\n\n%s%s\n", g.heading, read, markdownTable(own))
+}
+
+// markdownTable returns the bugs as one table in Markdown.
+func markdownTable(bugs []Bug) string {
+	var b strings.Builder
+	b.WriteString("| bug | area | what the code does wrong | what breaks | found by |\n|---|---|---|---|---|\n")
+	for _, bug := range bugs {
+		breaks := bug.Property
+		if bug.Harmless {
+			breaks = "nothing: " + breaks
+		}
+		fmt.Fprintf(&b, "| [%s](%s.md) | %s | %s | %s | %s |\n", bug.Name, bug.Name, bug.Area, bug.Title, breaks, bug.Layer())
+	}
+	return b.String()
 }

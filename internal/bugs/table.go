@@ -7,20 +7,6 @@ import (
 	"time"
 )
 
-// Markdown returns the bugs as one table in Markdown.
-func Markdown(bugs []Bug) string {
-	var b strings.Builder
-	b.WriteString("| bug | area | what the code does wrong | what breaks | found by |\n|---|---|---|---|---|\n")
-	for _, bug := range bugs {
-		breaks := bug.Property
-		if bug.Harmless {
-			breaks = "nothing: " + breaks
-		}
-		fmt.Fprintf(&b, "| [%s](%s.md) | %s | %s | %s | %s |\n", bug.Name, bug.Name, bug.Area, bug.Title, breaks, bug.Layer())
-	}
-	return b.String()
-}
-
 // List returns the bugs as a table for a terminal.
 func List(bugs []Bug) string {
 	return columns(func(w *tabwriter.Writer) {
