@@ -147,7 +147,7 @@ func TestSystemTerminateUnderLoad(t *testing.T) {
 	load.check(f)
 }
 
-// hangingNode stops only after Hurry.
+// hangingNode stops only after StopNow.
 type hangingNode struct {
 	hurried chan struct{}
 	err     error
