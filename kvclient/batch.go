@@ -104,8 +104,10 @@ func (w Write) mustGoAlone() bool {
 // batchOperation returns one request with many writes.
 func batchOperation(writes []operation) operation {
 	room := 32
+	var pins []pin
 	for _, w := range writes {
 		room += len(w.body) + 16
+		pins = append(pins, w.pins...)
 	}
 	body := append(make([]byte, 0, room), `{"Operations":[`...)
 	for i, w := range writes {
@@ -122,6 +124,7 @@ func batchOperation(writes []operation) operation {
 		method: http.MethodPost,
 		path:   api.PathBatch,
 		body:   append(body, `]}`...),
+		pins:   pins,
 		answer: func() api.Response { return new(api.BatchResponse) },
 	}
 }

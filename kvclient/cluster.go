@@ -1,6 +1,7 @@
 package kvclient
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -130,6 +131,18 @@ func (c *KVClient) askEverywhere(ctx context.Context, h *home) {
 	asking.Wait()
 }
 
+// greetStrangers asks each address given to New that has not yet answered for the client's cluster. noticeCluster sees
+// the responses. No list of members names a port mapping, so only this tells the client that a restore can appear there.
+func (c *KVClient) greetStrangers(ctx context.Context) {
+	var asking sync.WaitGroup
+	for _, endpoint := range c.seeds {
+		if h := c.home.Load(); h.id != "" && !slices.Contains(h.addresses, endpoint) {
+			asking.Go(func() { c.belongsTo(ctx, h.id, endpoint) })
+		}
+	}
+	asking.Wait()
+}
+
 // endInquiry moves the client to the next cluster, unless its own has answered.
 func (c *KVClient) endInquiry(q *inquiry, next *home) {
 	c.mu.Lock()
@@ -157,11 +170,26 @@ func (c *KVClient) awaitMove(ctx context.Context, from string) bool {
 
 // pin ties an operation to one cluster, because it has a version or a log index that means something else in any other.
 type pin struct {
-	cluster string                              // "" for none
-	refuse  func(why string) *api.ErrorResponse // returns the operation's final answer if the client uses another cluster
+	cluster string
+	refuse  func(why string) attempt // returns the operation's final answer if the client uses another cluster
 }
 
-// refusal returns the result of an attempt that is not sent, because the client uses the cluster own.
-func (p pin) refusal(own string) attempt {
-	return judged(p.refuse(fmt.Sprintf("it belongs to cluster %s, but this client uses cluster %s", p.cluster, own)))
+// pinnedTo returns the pins of an operation that belongs to a cluster. There are none if the cluster is "".
+func pinnedTo(cluster string, refuse func(why string) attempt) []pin {
+	if cluster == "" {
+		return nil
+	}
+	return []pin{{cluster, refuse}}
+}
+
+// clusterFor returns the cluster that op is meant for, or "" if any will do. If op belongs to a cluster that the client
+// does not use, clusterFor returns a refusal instead, and op must not be sent.
+func (c *KVClient) clusterFor(op operation) (cluster string, refusal *attempt) {
+	cluster = c.home.Load().id
+	for _, p := range op.pins {
+		if cluster = cmp.Or(cluster, p.cluster); cluster != p.cluster {
+			return "", new(p.refuse(fmt.Sprintf("it belongs to cluster %s, but this client uses cluster %s", p.cluster, cluster)))
+		}
+	}
+	return cluster, nil
 }

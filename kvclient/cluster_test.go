@@ -137,6 +137,18 @@ func TestClientMovesAfterARestore(t *testing.T) {
 	}
 }
 
+func TestClientMovesToAPortMappingThatItHasNotNeededSoFar(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, c := newSite(t, map[string]string{"a:1": "old", "b:1": "old"}, "a:1", "b:1")
+		s.members["old"] = []string{"dead:1", "silent:1"} // the servers' own addresses mean nothing here
+		requireUses(t, c, "old")
+		time.Sleep(membersTimeout)
+		s.put("a:1", isDown)
+		s.put("b:1", "new")
+		requireUses(t, c, "new")
+	})
+}
+
 func TestCallsWithShortDeadlinesStillMoveTheClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, c := newSite(t, map[string]string{"a:1": "old", "b:1": isHung}, "a:1", "b:1")

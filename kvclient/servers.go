@@ -67,6 +67,7 @@ func (c *KVClient) findMembers(endpoint string) {
 	}
 	pause := c.useMembers(status, endpoints, complete)
 	if !complete {
+		c.greetStrangers(c.life)
 		sleep(c.life, pause)
 	}
 	c.mu.Lock()
