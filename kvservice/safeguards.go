@@ -9,6 +9,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"raftkv/api"
+	"raftkv/kvservice/store"
 )
 
 // refuseMisplaced refuses a request that has a field or a safeguard in a place where the server does not read it.
@@ -26,7 +27,7 @@ func refuseMisplaced(out *fasthttp.RequestCtx, r *request) api.Response {
 			return api.Refuse(api.StatusBadRequest, fmt.Sprintf("the URL has the parameter %.100q; %s", name, advice))
 		}
 	}
-	if r.endpoint.who != theLeader { // a read has no safeguards
+	if !writesKeys(r.endpoint) {
 		return nil
 	}
 	for name := range out.Request.Header.All() {
@@ -35,6 +36,11 @@ func refuseMisplaced(out *fasthttp.RequestCtx, r *request) api.Response {
 		}
 	}
 	return nil
+}
+
+// writesKeys reports whether requests to e can change keys. Only those have safeguards.
+func writesKeys(e *endpoint) bool {
+	return e.kind != 0 && e.kind != store.KindGet || e.path == api.PathBatch || e.path == api.PathTxn
 }
 
 const (
@@ -54,8 +60,11 @@ var wordSeparators = strings.NewReplacer("-", "", "_", "")
 // parameterAdvice returns what to send instead of a URL parameter, or "" if the server can ignore it.
 func parameterAdvice(name string, r *request) string {
 	name, _ = url.QueryUnescape(name) // a malformed name becomes "", which means nothing
-	name = strings.ToLower(wordSeparators.Replace(name))
-	if name == "idempotencykey" {
+	name = strings.ToLower(name)
+	if writesKeys(r.endpoint) { // elsewhere a gateway's client_id cannot be a lost safeguard
+		name = wordSeparators.Replace(name)
+	}
+	if name == "idempotencykey" || name == "idempotency-key" {
 		return useIdempotencyKey
 	}
 	body := r.endpoint.handler.body
@@ -68,7 +77,7 @@ func parameterAdvice(name string, r *request) string {
 			return fmt.Sprintf("put %s in the JSON body", field.Name)
 		}
 	}
-	if r.endpoint.who == theLeader {
+	if writesKeys(r.endpoint) {
 		return foreignParameters[name]
 	}
 	return ""

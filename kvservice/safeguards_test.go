@@ -51,6 +51,8 @@ func TestWhatAGatewayAddsStillPasses(t *testing.T) {
 		postWith(s, "/put?api_key=secret&expires=1&%zz&", plainPut),
 		postWith(s, api.PathPut, plainPut, "If-Modified-Since: Mon, 26 Jul 1997 05:00:00 GMT", `If-Range: "x"`),
 		postWith(s, api.PathPut, plainPut, "X-Idempotency-Key: k", "Idempotency-Key: k"),
+		postWith(s, "/get?client_id=shop&request_id=7", `{"Key":"x"}`),
+		postWith(s, "/session?ttl=60", `{}`, "X-Idempotency-Key: k", `If-Match: "x"`),
 		postWith(s, "/get?ttl=60", `{"Key":"x"}`, `If-None-Match: "x"`, "X-Idempotency-Key: k"),
 	} {
 		require.Equal(t, http.StatusOK, response.Code, response.Body.String())
