@@ -77,6 +77,18 @@ func TestTypedCellsAreCopiedAndReported(t *testing.T) {
 	}
 }
 
+func TestACommentThatSpansLinesIsNotReportedAsOverwritten(t *testing.T) {
+	for _, stored := range []bool{false, true} {
+		o := inTempDir(t, stored)
+		require.NoError(t, os.WriteFile(o.CSV, []byte("login,comment\nada,\"good;\nbut late\"\n"), 0o600))
+		for range 3 {
+			require.Empty(t, record(t, o, 11, "ada"))
+			require.Contains(t, contents(t, o.CSV), "\nada,\"good;\nbut late\",part1,11,")
+		}
+		require.Empty(t, copiesOfTable(t))
+	}
+}
+
 func TestEachCopyGetsANewName(t *testing.T) {
 	o := inTempDir(t, true)
 	record(t, o, 11, "ada")
