@@ -1,6 +1,7 @@
 package grade
 
 import (
+	"fmt"
 	"os"
 	"testing"
 
@@ -97,6 +98,38 @@ func TestMentioningAStudentHidesNoRow(t *testing.T) {
 			b, err := OpenBook(o)
 			require.NoError(t, err, "%s: %q", name, saved)
 			b.Close()
+		}
+	}
+}
+
+// requireKept checks that a table is graded in three runs in a row, and that it keeps a typed text.
+func requireKept(t *testing.T, o Outputs, saved, typed string) {
+	t.Helper()
+	require.NoError(t, os.WriteFile(o.CSV, []byte(saved), 0o600))
+	for range 3 {
+		b, err := OpenBook(o)
+		require.NoError(t, err, "%q", saved)
+		b.Close()
+		require.Empty(t, record(t, o, 22, o.Logins...), "%q", saved)
+		require.Contains(t, contents(t, o.CSV), typed)
+	}
+}
+
+func TestSeparatorsInACellThatSpansLinesHideNoRow(t *testing.T) {
+	o := inTempDir(t, false)
+	o.Logins = []string{"20270001", "Ada Lovelace_7", "ada", "s123"}
+	for _, table := range []string{
+		"login,comment\nada,%s\n",
+		"login,comment,oral\nada,%s,11\ncyd,fine\n,,11\n",
+		"comment,login\n%s,ada\n",
+	} {
+		for _, comment := range []string{
+			"Q1 gets 1,5\nQ2 gets 2,5", "Q1,5\nQ2,5", "1,5\n2,5", "1,5\nin all", "1,000 puts\nand 2,000 gets", "\nQ1 gets 1,5\n",
+		} {
+			for _, comma := range allSeparators {
+				typed := withSeparator(enclosed(comment), comma)
+				requireKept(t, o, fmt.Sprintf(withSeparator(table, comma), typed), typed)
+			}
 		}
 	}
 }
