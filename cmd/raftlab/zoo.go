@@ -180,7 +180,11 @@ func tryBug(ctx context.Context, w io.Writer, root string, b bugs.Bug, test bugs
 	if !isOwn { // zoo run checks that the page's tests pass without the bug
 		return nil
 	}
-	return tryWithoutBug(ctx, w, root, test)
+	if err := tryWithoutBug(ctx, w, root, test); err != nil {
+		return err
+	}
+	fmt.Fprintf(w, "\n%s finds the bug %s: it fails with the bug, and passes %d times in a row without it.\n", test.Test, b.Name, healthyRuns)
+	return nil
 }
 
 // healthyRuns is how often a user's test must pass without the bug.

@@ -83,7 +83,9 @@ func TestTryCreditsOnlyATestThatPassesWithoutTheBug(t *testing.T) {
 		t.Run(test, func(t *testing.T) {
 			var out strings.Builder
 			probe := bugs.Probe{Package: "sum", Test: test} // a name from the bug's page earns no trust
-			err := tryBug(t.Context(), &out, root, bugs.Bug{Change: change, Probes: []bugs.Probe{probe}}, probe, true)
+			err := tryBug(t.Context(), &out, root, bugs.Bug{Name: "minus", Change: change, Probes: []bugs.Probe{probe}}, probe, true)
+			require.Equal(t, want == "", strings.HasSuffix(out.String(),
+				"\n"+test+" finds the bug minus: it fails with the bug, and passes 20 times in a row without it.\n"), out.String())
 			if want == "" {
 				require.NoError(t, err, out.String())
 			} else {
