@@ -133,3 +133,32 @@ func TestSeparatorsInACellThatSpansLinesHideNoRow(t *testing.T) {
 		}
 	}
 }
+
+// No row matches a submission, but the column "login" has logins, so the header is not in doubt.
+func TestARosterWithoutSubmissionsIsAccepted(t *testing.T) {
+	o := inTempDir(t, false)
+	o.Logins = []string{"101", "102", "ada", "bob"}
+	for _, table := range []string{
+		"login,partner\ncyd,ada\ndee,bob\n",
+		"login,name,oral\ns1,ada,11\ns2,bob,12\n,,23\n",
+		"Room,login\n101,cyd\n102,dee\n",
+		"tutor,login\nada,cyd\nada,dee\n",
+		"tutor,ada\nlogin,tutor\ncyd,ada\ndee,ada\n",
+		"login,team\ncyd,\"with\nada\nbob\nand others\"\n",
+	} {
+		for _, saved := range inEachForm(t, table) {
+			requireKept(t, o, saved, "login")
+		}
+	}
+}
+
+func TestACommentDoesNotReplaceALostHeader(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, table := range []string{
+		"login,cyd,11\ngood,ada,12\n,bob,13\n",
+		"login,cyd,11\nwhy?,ada,12\ngood,bob,13\n",
+		"cyd;name, login, date\nada;good\nbob;late\n",
+	} {
+		requireRefused(t, table, "line 3 has a student in column", fourStudents...)
+	}
+}
