@@ -31,6 +31,20 @@ func TestGoModIsReadAsTheGoCommandReadsIt(t *testing.T) {
 	require.Contains(t, files["main/main.go"], `"ours/posts"`)
 }
 
+func TestGoModMayHaveQueriesAndNewerDirectives(t *testing.T) {
+	kv := withRaftIn(t, "../raft")
+	for _, lines := range []string{
+		"require ours latest\nreplace ours => ../raft",
+		"require ours v0.0.0\nreplace ours master => ../raft",
+		"require (\na.invalid/b/v2 1a2b3c4\ngopkg.in/c.v3 latest\n)\nreplace (\nours => ../raft\na.invalid/d => a.invalid/e main\n)",
+		"exclude a.invalid/b latest\nreplace \"ours\" => \"../raft\"",
+		"future on\nlater (\nours => ../elsewhere\n)\nreplace ours => ../raft",
+	} {
+		require.NoError(t, writeFiles(kv, map[string]string{"go.mod": "module example.invalid/kv\ngo 1.22\n" + lines + "\n"}))
+		require.NotNil(t, chosen(t, kv, "web").Service, lines)
+	}
+}
+
 func TestMistakeInGoModIsNamed(t *testing.T) {
 	kv := inTwoModules(t)
 	raft := chosen(t, kv).Raft.Dir
