@@ -60,8 +60,18 @@ func (l *ledger) use(usual, longest time.Duration) (done func()) {
 	return func() { l.inUse.Store(false) }
 }
 
+// useInStep is use, but takes no time while the server replays a long log. A replay with all the pauses could
+// outlast machinePatience, although the server is healthy.
+func (l *ledger) useInStep(usual, longest time.Duration) (done func()) {
+	const longLog = 30
+	if l.now.Load().Count+longLog < l.cluster.committed() {
+		usual, longest = 1, 1
+	}
+	return l.use(usual, longest)
+}
+
 func (l *ledger) Apply(encoded []byte) ledgerState {
-	defer l.use(20*time.Millisecond, 200*time.Millisecond)()
+	defer l.useInStep(20*time.Millisecond, 200*time.Millisecond)()
 	command := binary.BigEndian.Uint64(encoded)
 	next := l.now.Load().after(command)
 	l.cluster.noteApplied(command, next)
@@ -70,7 +80,7 @@ func (l *ledger) Apply(encoded []byte) ledgerState {
 }
 
 func (l *ledger) Snapshot(w io.Writer) error {
-	defer l.use(50*time.Millisecond, 300*time.Millisecond)()
+	defer l.useInStep(50*time.Millisecond, 300*time.Millisecond)()
 	return binary.Write(w, binary.BigEndian, l.now.Load())
 }
 
