@@ -59,7 +59,7 @@ func TestFormat4ForwardsLongKeys(t *testing.T) {
 func TestFormat4TakesOnlyVotersThatReadIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, r := serveFormat4(t)
-		r.call = func([]byte) ([]byte, error) { return []byte(notFound), nil }
+		r.call = func([]byte) ([]byte, error) { return []byte(readsFormat1), nil }
 		require.NotNil(t, s.refuseOlderVoters(t.Context(), []uint64{4}), "a program of format 1")
 		r.call = func([]byte) ([]byte, error) { return []byte("OK\n4"), nil }
 		require.Nil(t, s.refuseOlderVoters(t.Context(), []uint64{4}), "a program of format 4")

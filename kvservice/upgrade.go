@@ -20,8 +20,7 @@ import (
 // stops at that entry or at the snapshot, with an error that says why.
 
 // formatPath names the call with which the leader asks a member for the newest format that it can read.
-// A version that knows only the first format answers NotFound. The periodic report (peers.go) cannot
-// replace this call: older releases report no format, and an upgrade needs a fresh answer, also from learners.
+// The periodic report (peers.go) cannot replace this call: an upgrade needs a fresh answer, also from learners.
 const formatPath = "format"
 
 func (s *KVService) answerFormat(context.Context, *request) answerBytes {
@@ -95,9 +94,6 @@ func (s *KVService) askFormat(ctx context.Context, id raft.ServerID) int {
 		return store.NewestFormat
 	}
 	status, body := s.askPeer(ctx, id, formatPath)
-	if status == api.StatusNotFound {
-		return api.FormatFirst
-	}
 	if format, err := strconv.Atoi(string(body)); err == nil && status == api.StatusOK {
 		return format
 	}

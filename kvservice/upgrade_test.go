@@ -21,6 +21,9 @@ import (
 // notFound is how a server that knows only the first format replies to an unknown call.
 const notFound = "NotFound\n" + `{"RespStatus":"NotFound","Outcome":"not_applied"}`
 
+// readsFormat1 is the reply to formatPath of a server that cannot read the newest format.
+const readsFormat1 = "OK\n1"
+
 var longKey = strings.Repeat("k", api.MaxLongIdempotencyKeyBytes)
 
 func TestNothingNewIsWrittenBeforeTheUpgrade(t *testing.T) {
@@ -97,7 +100,7 @@ func (s *system) withOlder(older *atomic.Uint64) {
 		handle := config.Handle
 		config.Handle = func(ctx context.Context, from raft.ServerID, payload []byte) []byte {
 			if uint64(config.Identity.Server) == older.Load() && strings.HasPrefix(string(payload), formatPath) {
-				return []byte(notFound)
+				return []byte(readsFormat1)
 			}
 			return handle(ctx, from, payload)
 		}
@@ -166,7 +169,7 @@ func TestNewClusterWithAnOlderMemberKeepsItsFormat(t *testing.T) {
 		s.founding.enabled = true
 		r := &scriptedRaft{commits: make(chan raft.CommitEntry)}
 		var reply atomic.Value
-		reply.Store(notFound)
+		reply.Store(readsFormat1)
 		r.call = func([]byte) ([]byte, error) { return []byte(reply.Load().(string)), nil }
 		go func() { require.NoError(t, s.Run(r, r.commits)) }()
 		defer close(r.commits)
