@@ -40,6 +40,7 @@ func TestARowBetweenTwoStrayQuotesIsRefused(t *testing.T) {
 	for table, lastLine := range map[string]string{
 		"login,comment,oral\nada,\",11\nbob,\",12\nzoe,,13\n":                "3",
 		"oral,comment,login\n11,\",ada\n12,\",bob\n13,,zoe\n":                "3",
+		"comment|note|login\n\"late| indented|bob\n5\"|good|cyd\n":           "3",
 		"login,comment\nada,\"\nbob,\"\n":                                    "3",
 		"login,comment,oral\nada,\",11\nbob,good,12\nzoe,\",13\n":            "4",
 		"login,comment,oral\nada,\"\ncyd,\",12\n":                            "3",
