@@ -8,8 +8,6 @@ import (
 	"go/version"
 	"path"
 	"path/filepath"
-	"slices"
-	"strconv"
 	"strings"
 
 	"golang.org/x/mod/modfile"
@@ -18,22 +16,17 @@ import (
 	"raftkv/internal/userfile"
 )
 
-// readGoMod reads the go.mod in a folder. The result always names a module. It ignores unknown directives, because the
-// user's Go can be newer than raftlab's.
+// readGoMod reads the go.mod in a folder. The result always names a module.
 func readGoMod(dir string) (*modfile.File, error) {
 	name := filepath.Join(dir, "go.mod")
 	text, err := userfile.ReadText(name)
 	if err != nil {
 		return nil, err
 	}
-	goMod, err := modfile.ParseLax(name, text, fixVersion)
-	if err != nil {
-		return nil, err
-	}
-	if goMod.Module == nil {
+	goMod, err := modfile.Parse(name, text, fixVersion)
+	if err == nil && goMod.Module == nil {
 		return nil, fmt.Errorf("%s names no module", name)
 	}
-	goMod.Replace, err = localReplacements(goMod.Syntax)
 	return goMod, err
 }
 
@@ -42,40 +35,6 @@ func readGoMod(dir string) (*modfile.File, error) {
 func fixVersion(modulePath, query string) (string, error) {
 	_, major, _ := module.SplitPathVersion(modulePath)
 	return cmp.Or(module.CanonicalVersion(query), cmp.Or(module.PathMajorPrefix(major), "v0")+".0.0"), nil
-}
-
-// localReplacements returns the directives that replace a module with a folder. [modfile.ParseLax] only splits them into words.
-func localReplacements(file *modfile.FileSyntax) (all []*modfile.Replace, err error) {
-	for _, statement := range file.Stmt {
-		var prefix []string
-		var lines []*modfile.Line
-		switch s := statement.(type) {
-		case *modfile.Line:
-			lines = []*modfile.Line{s}
-		case *modfile.LineBlock:
-			prefix, lines = s.Token, s.Line
-		}
-		for _, line := range lines {
-			words := slices.Concat(prefix, line.Token)
-			target := words[slices.Index(words, "=>")+1:]
-			if words[0] != "replace" || len(target) == 0 || !modfile.IsDirectoryPath(unquoted(target[0])) {
-				continue
-			}
-			if len(target) > 1 {
-				return nil, fmt.Errorf("%s:%d: the folder %s is followed by %s; put quotes around a name with spaces",
-					file.Name, line.Start.Line, target[0], target[1])
-			}
-			all = append(all, &modfile.Replace{Old: module.Version{Path: unquoted(words[1])}, New: module.Version{Path: unquoted(target[0])}})
-		}
-	}
-	return all, nil
-}
-
-func unquoted(word string) string {
-	if text, err := strconv.Unquote(word); err == nil {
-		return text
-	}
-	return word
 }
 
 // localModules returns the folders of the module at root and of the modules that its go.mod replaces, by module path.

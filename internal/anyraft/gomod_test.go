@@ -31,14 +31,13 @@ func TestGoModIsReadAsTheGoCommandReadsIt(t *testing.T) {
 	require.Contains(t, files["main/main.go"], `"ours/posts"`)
 }
 
-func TestGoModMayHaveQueriesAndNewerDirectives(t *testing.T) {
+func TestGoModMayHaveQueries(t *testing.T) {
 	kv := withRaftIn(t, "../raft")
 	for _, lines := range []string{
 		"require ours latest\nreplace ours => ../raft",
 		"require ours v0.0.0\nreplace ours master => ../raft",
 		"require (\na.invalid/b/v2 1a2b3c4\ngopkg.in/c.v3 latest\n)\nreplace (\nours => ../raft\na.invalid/d => a.invalid/e main\n)",
 		"exclude a.invalid/b latest\nreplace \"ours\" => \"../raft\"",
-		"future on\nlater (\nours => ../elsewhere\n)\nreplace ours => ../raft",
 	} {
 		require.NoError(t, writeFiles(kv, map[string]string{"go.mod": "module example.invalid/kv\ngo 1.22\n" + lines + "\n"}))
 		require.NotNil(t, chosen(t, kv, "web").Service, lines)
@@ -48,7 +47,11 @@ func TestGoModMayHaveQueriesAndNewerDirectives(t *testing.T) {
 func TestMistakeInGoModIsNamed(t *testing.T) {
 	kv := inTwoModules(t)
 	raft := chosen(t, kv).Raft.Dir
-	for text, want := range map[string]string{"module ours\nreplace a => ../my raft\n": "go.mod:2", "go 1.22\n": "names no module"} {
+	for text, want := range map[string]string{
+		"module ours\nreplace a => ../my raft\n": "go.mod:2",
+		"module ours\nfuture on\n":               "unknown directive: future",
+		"go 1.22\n":                              "names no module",
+	} {
 		for folder, module := range map[string]string{kv: kv, raft: filepath.Dir(raft)} {
 			require.NoError(t, writeFiles(module, map[string]string{"go.mod": text}))
 			_, err := Choose(folder)
