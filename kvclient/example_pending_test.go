@@ -1,6 +1,7 @@
 package kvclient_test
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/go-json-experiment/json"
@@ -15,6 +16,28 @@ type pendingWrite struct {
 	Write    kvclient.Write
 }
 
+// saveAndSend sends a write only after save has stored it durably.
+func saveAndSend(ctx context.Context, kv *kvclient.KVClient, p pendingWrite, save func([]byte) error) error {
+	saved, err := json.Marshal(p)
+	if err != nil {
+		return err
+	}
+	if err := save(saved); err != nil {
+		return err
+	}
+	_, err = kv.Send(ctx, p.Identity, p.Write)
+	return err
+}
+
+// finishSaved runs after a restart, when the program cannot know whether the write was sent.
+func finishSaved(ctx context.Context, kv *kvclient.KVClient, saved []byte) (kvclient.WriteResult, error) {
+	var p pendingWrite
+	if err := json.Unmarshal(saved, &p); err != nil {
+		return kvclient.WriteResult{}, err
+	}
+	return kv.Resume(ctx, p.Identity, p.Write)
+}
+
 // A program that saves a write before sending it can finish that write after a crash.
 func ExampleWrite() {
 	ctx, kv, stop := connect()
@@ -24,13 +47,13 @@ func ExampleWrite() {
 		Identity: kvclient.Identity{ClientID: must(kv.Register(ctx)), RequestID: 1},
 		Write:    kvclient.Write{Op: kvclient.OpAppend, Key: "journal", Value: "\xff;"},
 	}
-	saved := must(json.Marshal(pending)) // a real program writes this to a file, and syncs it
-	must(kv.Send(ctx, pending.Identity, pending.Write))
+	var file []byte // a real program writes to a file, and syncs it
+	must(0, saveAndSend(ctx, kv, pending, func(saved []byte) error {
+		file = saved
+		return nil
+	}))
 
-	// After a restart, the program cannot know whether the write was sent.
-	var loaded pendingWrite
-	must(0, json.Unmarshal(saved, &loaded))
-	result := must(kv.Resume(ctx, loaded.Identity, loaded.Write))
+	result := must(finishSaved(ctx, kv, file))
 	fmt.Printf("%q %v\n", must(kv.Get(ctx, "journal")).Value, result.Duplicate)
 	// Output: "\xff;" true
 }

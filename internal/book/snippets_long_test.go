@@ -30,7 +30,8 @@ func snippetsOf(t *testing.T, page string) (snippets []string) {
 func asFile(name, code string) string {
 	file := "package " + name + "\n"
 	for imported := range strings.FieldsSeq(`bufio bytes context crypto/sha256 encoding/binary encoding/gob errors fmt io slices
-		strconv strings sync/atomic time raftkv/api raftkv/kvclient raftkv/once raftkv/raft raftkv/raft/server`) {
+		strconv strings sync/atomic time raftkv/api raftkv/kvclient raftkv/once raftkv/raft raftkv/raft/server
+		github.com/go-json-experiment/json`) {
 		if regexp.MustCompile(`\b` + path.Base(imported) + `\.[A-Z]`).MatchString(code) {
 			file += fmt.Sprintf("import %q\n", imported)
 		}
