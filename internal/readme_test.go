@@ -37,9 +37,9 @@ func TestReadmeListsEveryFolder(t *testing.T) {
 func TestReadmeCountsLinesToWithinATenth(t *testing.T) {
 	project, readme := pages.Project(t, ".."), read(t, "../README.md")
 	for sentence, patterns := range map[string][]string{
-		"in `part5-dedup`: %s lines":         {"part5-dedup/kvservice/kvservice.go", "part5-dedup/kvclient/kvclient.go"},
-		"`part3-persistence`, have %s lines": {"part[35]-*/*.go", "part[35]-*/*/*.go"},
-		"whose Raft has %s lines":            {"raft/*.go"},
+		"kvclient.go\\): %s lines":            {"part5-dedup/kvservice/kvservice.go", "part5-dedup/kvclient/kvclient.go"},
+		"`part3-persistence`, total %s lines": {"part[35]-*/*.go", "part[35]-*/*/*.go"},
+		"whose Raft has %s lines":             {"raft/*.go"},
 	} {
 		stated := regexp.MustCompile(fmt.Sprintf(sentence, `([\d,]+)`)).FindStringSubmatch(readme)
 		require.NotNil(t, stated, sentence)
