@@ -126,6 +126,7 @@ func TestSeparatorsInACellThatSpansLinesHideNoRow(t *testing.T) {
 	} {
 		for _, comment := range []string{
 			"Q1 gets 1,5\nQ2 gets 2,5", "Q1,5\nQ2,5", "1,5\n2,5", "1,5\nin all", "1,000 puts\nand 2,000 gets", "\nQ1 gets 1,5\n",
+			"ran 1,000 seeds\nslow, but correct",
 		} {
 			for _, comma := range allSeparators {
 				typed := withSeparator(enclosed(comment), comma)
