@@ -43,6 +43,20 @@ func TestChangeMembersIsRepeated(t *testing.T) {
 	})
 }
 
+func TestChangeMembersWaitsForALateRefusal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := scripted(t, func(ctx context.Context, _ string, _ operation) attempt {
+			if !sleep(ctx, 1900*time.Millisecond) { // the leader's wait for a live majority, and a slow link
+				return lost()
+			}
+			return refuse(api.StatusConditionFailed)
+		})
+		_, err := c.ChangeMembers(t.Context(), api.MembersRequest{Remove: []uint64{2}})
+		require.ErrorIs(t, err, ErrConditionFailed)
+		require.NotErrorAs(t, err, new(*UnknownError))
+	})
+}
+
 func TestChangeMembersTellsTheTruth(t *testing.T) {
 	for _, tc := range []struct {
 		name     string

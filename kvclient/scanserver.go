@@ -70,7 +70,7 @@ func (c *KVClient) awaitSilence(ctx context.Context, endpoint string) {
 
 // askAnyExcept asks one server after another, but not the silent one.
 func (c *KVClient) askAnyExcept(ctx context.Context, silent string, op operation) (page scanPage, err error) {
-	page.answer, err = c.retry(ctx, false, func(ctx context.Context, endpoint string) attempt {
+	page.answer, err = c.retry(ctx, func(ctx context.Context, endpoint string) attempt {
 		if endpoint == silent {
 			return attempt{outcome: api.OutcomeNotApplied, err: errNoAnswer}
 		}

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
-	"raftkv/kvclient/retry"
 	"raftkv/raft"
 	"raftkv/raft/loop"
 	"raftkv/raft/server"
@@ -112,7 +111,6 @@ func TestSystemLeaderReportsASilentVoterAndKeepsItFromLeading(t *testing.T) {
 		require.Contains(t, answer, string(api.StatusConditionFailed))
 		require.Contains(t, answer, "no response from [3]")
 	}
-	require.LessOrEqual(t, 2*liveMajorityTime, retry.DefaultTiming.FirstTimeout, "a client must see this refusal at its first attempt")
 	require.Zero(t, s.status(2).Configuration.Index)
 	s.change(2, `"Demote":[3]}`)
 }
