@@ -32,7 +32,7 @@ func TestErrorIsAboutItsOwnCall(t *testing.T) {
 		"Lock":    func(ctx context.Context, c *KVClient) error { return errOf(c.Lock(ctx, "k", "", time.Minute)) },
 		"TryLock": func(ctx context.Context, c *KVClient) error { return errOf(c.TryLock(ctx, "k", "", time.Minute)) },
 		"Unlock": func(ctx context.Context, c *KVClient) error {
-			return (&Lock{client: c, key: "k", token: 1, ctx: context.Background(), end: func(error) {}}).Unlock(ctx)
+			return (&Lock{client: c, left: context.Background(), key: "k", token: 1, ctx: context.Background(), end: func(error) {}}).Unlock(ctx)
 		},
 	}
 	reads := map[string]call{

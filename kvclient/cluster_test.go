@@ -138,15 +138,20 @@ func TestClientMovesAfterARestore(t *testing.T) {
 }
 
 func TestClientMovesToAPortMappingThatItHasNotNeededSoFar(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, c := newSite(t, map[string]string{"a:1": "old", "b:1": "old"}, "a:1", "b:1")
-		s.members["old"] = []string{"dead:1", "silent:1"} // the servers' own addresses mean nothing here
-		requireUses(t, c, "old")
-		time.Sleep(membersTimeout)
-		s.put("a:1", isDown)
-		s.put("b:1", "new")
-		requireUses(t, c, "new")
-	})
+	for name, members := range map[string][]string{"members out of reach": {"dead:1", "silent:1"}, "members in reach": {"own:1"}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s, c := newSite(t, map[string]string{"a:1": "old", "b:1": "old", "own:1": "old"}, "a:1", "b:1")
+				s.members["old"] = members
+				requireUses(t, c, "old")
+				time.Sleep(membersTimeout)
+				s.put("a:1", isDown)
+				s.put("own:1", isDown)
+				s.put("b:1", "new")
+				requireUses(t, c, "new")
+			})
+		})
+	}
 }
 
 func TestCallsWithShortDeadlinesStillMoveTheClient(t *testing.T) {

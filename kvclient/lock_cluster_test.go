@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/go-json-experiment/json"
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
@@ -95,6 +96,14 @@ func TestLockDoesNotReachAnotherCluster(t *testing.T) {
 		},
 		"check with an idempotency key": func(ctx context.Context, c *KVClient, l *Lock) error {
 			_, err := c.Txn(ctx, []Write{l.Check(), put}, WithIdempotencyKey("once"))
+			return err
+		},
+		"check that was saved as JSON": func(ctx context.Context, c *KVClient, l *Lock) error {
+			saved, err := json.Marshal([]Write{l.Check(), put})
+			require.NoError(t, err)
+			var loaded []Write
+			require.NoError(t, json.Unmarshal(saved, &loaded))
+			_, err = c.Txn(ctx, loaded)
 			return err
 		},
 		"unlock": func(ctx context.Context, _ *KVClient, l *Lock) error { return l.Unlock(ctx) },

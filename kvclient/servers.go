@@ -66,8 +66,8 @@ func (c *KVClient) findMembers(endpoint string) {
 		}
 	}
 	pause := c.useMembers(status, endpoints, complete)
+	c.greetStrangers(c.life)
 	if !complete {
-		c.greetStrangers(c.life)
 		sleep(c.life, pause)
 	}
 	c.mu.Lock()
