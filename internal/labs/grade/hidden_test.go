@@ -41,6 +41,7 @@ func TestARowBetweenTwoStrayQuotesIsRefused(t *testing.T) {
 		"login,comment,oral\nada,\",11\nbob,\",12\nzoe,,13\n":                "3",
 		"oral,comment,login\n11,\",ada\n12,\",bob\n13,,zoe\n":                "3",
 		"comment|note|login\n\"late| indented|bob\n5\"|good|cyd\n":           "3",
+		"login,comment,oral\nada,\"late,11\ncyd, a 5\",12\n":                 "3",
 		"login,comment\nada,\"\nbob,\"\n":                                    "3",
 		"login,comment,oral\nada,\",11\nbob,good,12\nzoe,\",13\n":            "4",
 		"login,comment,oral\nada,\"\ncyd,\",12\n":                            "3",
@@ -77,6 +78,7 @@ func TestMentioningAStudentHidesNoRow(t *testing.T) {
 		"a tutor who has a row":     "tutor,ada\noral,login\n11,ada\n",
 		"a number in a title":       "week,7\nlogin,oral\nada,11\n",
 		"an empty cell in a title":  ",Lab 1\nlogin,oral\nada,11\n",
+		"commas in two lines":       "login,comment\nada,\"ran 1,000 seeds\nslow, but correct\"\n",
 		"a sentence in a comment":   "login,comment\nada,\"good, but late\nworked with bob, I think\"\n",
 		"a login that starts it":    "login,comment\nada,\"worked with:\nbob, zoe,\nand others\"\n",
 		"a login that ends it":      "login,comment,oral\nada,\"1,000 lines by\nbob\",11\n",
@@ -126,7 +128,6 @@ func TestSeparatorsInACellThatSpansLinesHideNoRow(t *testing.T) {
 	} {
 		for _, comment := range []string{
 			"Q1 gets 1,5\nQ2 gets 2,5", "Q1,5\nQ2,5", "1,5\n2,5", "1,5\nin all", "1,000 puts\nand 2,000 gets", "\nQ1 gets 1,5\n",
-			"ran 1,000 seeds\nslow, but correct",
 		} {
 			for _, comma := range allSeparators {
 				typed := withSeparator(enclosed(comment), comma)
