@@ -263,7 +263,8 @@ func (l Lab) gradedWith() (module, error) {
 	m, err := l.published()
 	for _, folder := range []string{
 		"internal/labs/" + l.Part + "/program", "internal/labs/raftwire", "internal/labs/kvwire", "internal/labs/fields",
-		"internal/labs/search", "internal/ulimit", "rafttest/program", "part3-persistence", // kvwire imports the last
+		"internal/labs/search", "internal/labs/sync", "internal/labs/turns", "internal/ulimit", "rafttest/program",
+		"part3-persistence", // kvwire imports the last
 	} {
 		err = errors.Join(err, l.add(m, folder+"/*.go"))
 	}
