@@ -2,6 +2,7 @@ package kvclient
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"sync"
@@ -154,6 +155,17 @@ func TestClientMovesToAPortMappingThatItHasNotNeededSoFar(t *testing.T) {
 	}
 }
 
+func TestClientMovesToAMemberThatItHasNeverReached(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, c := newSite(t, map[string]string{"a:1": "old", "b:1": isDown}, "a:1", "b:1")
+		s.members["old"] = []string{"a:1", "b:1"}
+		requireUses(t, c, "old")
+		s.put("a:1", isDown)
+		s.put("b:1", "new")
+		requireUses(t, c, "new")
+	})
+}
+
 func TestCallsWithShortDeadlinesStillMoveTheClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, c := newSite(t, map[string]string{"a:1": "old", "b:1": isHung}, "a:1", "b:1")
@@ -225,5 +237,19 @@ func TestConcurrentFirstCallsUseOneCluster(t *testing.T) {
 		first := <-answers
 		require.NotEmpty(t, first)
 		require.Equal(t, first, <-answers)
+	})
+}
+
+// A client's first requests name no cluster, so another cluster can apply one of them.
+func TestFirstWriteThatAnotherClusterHasAppliedIsUnknown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, c := newSite(t, nil, "proxy:1")
+		s.put("proxy:1", "one", "other")
+		s.delay["proxy:1"] = time.Millisecond
+		errs := make(chan error)
+		for range 2 {
+			go func() { errs <- errOf(c.Send(t.Context(), Identity{}, Write{Op: OpAppend, Key: "k"})) }()
+		}
+		require.ErrorAs(t, errors.Join(<-errs, <-errs), new(*UnknownError))
 	})
 }

@@ -80,6 +80,7 @@ func TestLockEndsAsSoonAsTheClientMoves(t *testing.T) {
 		synctest.Wait()
 		require.ErrorIs(t, context.Cause(l.Context()), ErrLockLost)
 		require.ErrorContains(t, context.Cause(l.Context()), "belongs to cluster old")
+		require.EqualError(t, l.Unlock(t.Context()), context.Cause(l.Context()).Error())
 	})
 }
 

@@ -106,6 +106,17 @@ func TestSealKeepsTheLatestVoteWithTheSmallestSegments(t *testing.T) {
 	require.Equal(t, raft.PersistentState{CurrentTerm: 7, VotedFor: 3}, load(t, openWith(t, o)))
 }
 
+func TestErrorOfSealIsFinal(t *testing.T) {
+	disk, _ := threeBatches(t)
+	disk.Kill()
+	s := open(t, disk)
+	disk.FailAfter(0, os.ErrPermission)
+	require.ErrorIs(t, s.Seal(), os.ErrPermission)
+	before := disk.Counters()
+	require.ErrorIs(t, s.Seal(), os.ErrPermission)
+	require.Equal(t, before, disk.Counters())
+}
+
 func TestChangingTheWorkingDirectoryLosesNoEntries(t *testing.T) {
 	home, elsewhere := t.TempDir(), t.TempDir()
 	t.Chdir(home)
