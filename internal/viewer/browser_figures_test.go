@@ -65,7 +65,7 @@ func TestBrowserPlayerDrawsAsTheFigures(t *testing.T) {
 	b.run(`follow(%q)`, links["docs/figures/duplicate.svg"])
 	b.run(`jump(mine.frames[83])`)
 	require.Contains(t, b.text("#logs"), "Duplicate")
-	require.Contains(t, b.run(`$('logs').querySelector('.entry:has(s)').title`), "a duplicate, which a server must skip")
-	require.Equal(t, true, b.run(`$('logs').querySelector('.entry:has(s)').getBoundingClientRect().left >= $('logs').querySelector('th.who').getBoundingClientRect().right`),
+	require.Contains(t, b.run(`$('logs').querySelector('.entry:has(em)').title`), "a duplicate, which a server must skip")
+	require.Equal(t, true, b.run(`$('logs').querySelector('.entry:has(em)').getBoundingClientRect().left >= $('logs').querySelector('th.who').getBoundingClientRect().right`),
 		"the client's sentence pushes the last entry out of view")
 }
