@@ -2,6 +2,7 @@ package kvclient
 
 import (
 	"context"
+	stdjson "encoding/json"
 	"io"
 	"net/http"
 	"sync"
@@ -107,6 +108,14 @@ func TestLockDoesNotReachAnotherCluster(t *testing.T) {
 			_, err = c.Txn(ctx, loaded)
 			return err
 		},
+		"check that was saved with encoding/json": func(ctx context.Context, c *KVClient, l *Lock) error {
+			saved, err := stdjson.Marshal([]Write{l.Check(), put})
+			require.NoError(t, err)
+			var loaded []Write
+			require.NoError(t, stdjson.Unmarshal(saved, &loaded))
+			_, err = c.Txn(ctx, loaded)
+			return err
+		},
 		"unlock": func(ctx context.Context, _ *KVClient, l *Lock) error { return l.Unlock(ctx) },
 	}
 	for name, use := range uses {
@@ -126,7 +135,7 @@ func TestLockDoesNotReachAnotherCluster(t *testing.T) {
 func TestUnlockDoesNotReachAnotherClusterInABatch(t *testing.T) {
 	withWipedServer(t, func(t *testing.T, s *wipedServer, c *KVClient) {
 		unlockIn := func(cluster string) Write {
-			return Write{Op: OpDelete, Key: "lock", IfVersion: new(uint64(1)), cluster: cluster}
+			return Write{Op: OpDelete, Key: "lock", IfVersion: new(uint64(1)), LockCluster: cluster}
 		}
 		s.wipe()
 		results := c.Batch(t.Context(), []Write{{Op: OpPut, Key: "k"}, unlockIn("new"), unlockIn("old")})
