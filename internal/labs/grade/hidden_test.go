@@ -56,7 +56,7 @@ func TestARowBetweenTwoStrayQuotesIsRefused(t *testing.T) {
 		"Spring\nlogin,\"oral\nada,5\"\n":                                    "3",
 	} {
 		for _, saved := range inEachForm(t, table) {
-			requireRefused(t, saved, "line 2 has a quote that joins cells or rows, up to the quote on line "+lastLine, fourStudents...)
+			requireRefused(t, saved, "line 2 has a quote that may join cells or rows, up to the quote on line "+lastLine, fourStudents...)
 		}
 	}
 }
