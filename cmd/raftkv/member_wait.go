@@ -48,7 +48,7 @@ func (m *memberCall) settle(ctx context.Context, ids, removed []uint64) (*api.Me
 				addresses = append(addresses, memberOf(now, id).Raft)
 			}
 			return nil, unavailable("no progress for %v: %s; check whether raftkv serve --join is running there with the Raft address %s, "+
-				"and repeat the command; if the address is wrong, remove the server first",
+				"and repeat the command; if the address is wrong, remove the new server first",
 				m.flags.timeout, describeCatchUp(now, still), strings.Join(addresses, " and "))
 		}
 		select {
