@@ -39,7 +39,7 @@ func (h *harness) parts() []part {
 		{"pairs", h.libraries},
 		{"1ms", h.apart(time.Millisecond)},
 		{"20ms", h.apart(20 * time.Millisecond)},
-		{"watches", func(ctx context.Context) error { return h.watchesOn(ctx, list("etcd,raftkv"), 2*h.options.seconds) }},
+		{"watches", func(ctx context.Context) error { return h.watchesOn(ctx, list("etcd,raftkv"), 20*h.options.seconds) }},
 		{"failover", h.failover},
 		{"scale", h.scale},
 	}
