@@ -85,9 +85,28 @@ func TestLockEndsAsSoonAsTheClientMoves(t *testing.T) {
 	})
 }
 
+// lockUse does something that is only safe while l is held.
+type lockUse func(ctx context.Context, c *KVClient, l *Lock) error
+
+// savedCheck saves a transaction with the lock's check, loads it again and sends it.
+func savedCheck(save func([]Write) ([]byte, error), load func([]byte, *[]Write) error) lockUse {
+	return func(ctx context.Context, c *KVClient, l *Lock) error {
+		saved, err := save([]Write{l.Check(), {Op: OpPut, Key: "k"}})
+		if err != nil {
+			return err
+		}
+		var loaded []Write
+		if err := load(saved, &loaded); err != nil {
+			return err
+		}
+		_, err = c.Txn(ctx, loaded)
+		return err
+	}
+}
+
 func TestLockDoesNotReachAnotherCluster(t *testing.T) {
 	put := Write{Op: OpPut, Key: "k"}
-	uses := map[string]func(ctx context.Context, c *KVClient, l *Lock) error{
+	uses := map[string]lockUse{
 		"renewal": func(_ context.Context, _ *KVClient, l *Lock) error {
 			time.Sleep(lockTTL)
 			return context.Cause(l.Context())
@@ -100,22 +119,14 @@ func TestLockDoesNotReachAnotherCluster(t *testing.T) {
 			_, err := c.Txn(ctx, []Write{l.Check(), put}, WithIdempotencyKey("once"))
 			return err
 		},
-		"check that was saved as JSON": func(ctx context.Context, c *KVClient, l *Lock) error {
-			saved, err := json.Marshal([]Write{l.Check(), put})
-			require.NoError(t, err)
-			var loaded []Write
-			require.NoError(t, json.Unmarshal(saved, &loaded))
-			_, err = c.Txn(ctx, loaded)
-			return err
-		},
-		"check that was saved with encoding/json": func(ctx context.Context, c *KVClient, l *Lock) error {
-			saved, err := stdjson.Marshal([]Write{l.Check(), put})
-			require.NoError(t, err)
-			var loaded []Write
-			require.NoError(t, stdjson.Unmarshal(saved, &loaded))
-			_, err = c.Txn(ctx, loaded)
-			return err
-		},
+		"check that was saved as JSON": savedCheck(
+			func(writes []Write) ([]byte, error) { return json.Marshal(writes) },
+			func(saved []byte, writes *[]Write) error { return json.Unmarshal(saved, writes) },
+		),
+		"check that was saved with encoding/json": savedCheck(
+			func(writes []Write) ([]byte, error) { return stdjson.Marshal(writes) },
+			func(saved []byte, writes *[]Write) error { return stdjson.Unmarshal(saved, writes) },
+		),
 		"unlock": func(ctx context.Context, _ *KVClient, l *Lock) error { return l.Unlock(ctx) },
 	}
 	for name, use := range uses {

@@ -79,7 +79,8 @@ func wrongDirectory(stored storage.Identity, config kvservice.NodeConfig) error 
 // isRestored reports whether snapshot restore has made the directory. Only then does the id of a cluster
 // not begin with the hash of its name and its first members; see newClusterID.
 func isRestored(stored storage.Identity) bool {
-	return len(stored.Members) > 0 && !stored.Cluster.FoundedLike(storage.NewIdentity(stored.ClusterName, stored.Server, stored.Members).Cluster)
+	return len(stored.Members) > 0 &&
+		!stored.Cluster.FoundedLike(storage.NewIdentity(stored.ClusterName, stored.Server, stored.Members).Cluster)
 }
 
 // restoreAdvice names the two repairs for which an operator restores a backup. Only the second needs a

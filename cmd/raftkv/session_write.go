@@ -13,7 +13,9 @@ import (
 )
 
 // writeProtected sends a write so that it is applied at most once, even if the command is interrupted and repeated.
-func (f *clientFlags) writeProtected(ctx context.Context, stderr io.Writer, client *kvclient.KVClient, w kvclient.Write) (kvclient.WriteResult, error) {
+func (f *clientFlags) writeProtected(
+	ctx context.Context, stderr io.Writer, client *kvclient.KVClient, w kvclient.Write,
+) (kvclient.WriteResult, error) {
 	if w.IdempotencyKey != "" || f.session == noSessionFile {
 		return f.writeWithoutSession(ctx, stderr, client, w)
 	}
@@ -98,7 +100,9 @@ func (f *sessionFile) send(
 }
 
 // resume sends the pending write of cluster again, with the same identity.
-func (f *sessionFile) resume(ctx context.Context, stderr io.Writer, client *kvclient.KVClient, cluster string) (kvclient.WriteResult, error) {
+func (f *sessionFile) resume(
+	ctx context.Context, stderr io.Writer, client *kvclient.KVClient, cluster string,
+) (kvclient.WriteResult, error) {
 	s := f.sections[cluster]
 	result, err := client.Resume(ctx, s.identity(), *s.Pending)
 	f.settle(ctx, stderr, client, cluster, err)

@@ -193,7 +193,8 @@ const healthyRuns = 20
 // tryWithoutBug returns an error unless a test passes in every run on the unchanged code. A test that always fails,
 // or fails by chance, would otherwise find every bug.
 func tryWithoutBug(ctx context.Context, w io.Writer, root string, test bugs.Probe) error {
-	out, err := bugs.Files(nil).Go(ctx, root, "test", fmt.Sprint("-count=", healthyRuns), "-failfast", "-vet=off", "-v", "-run", test.Pattern(), "./"+test.Package)
+	out, err := bugs.Files(nil).Go(ctx, root, "test", fmt.Sprint("-count=", healthyRuns), "-failfast", "-vet=off", "-v",
+		"-run", test.Pattern(), "./"+test.Package)
 	if errors.Is(err, gotool.ErrSetup) {
 		return err
 	}

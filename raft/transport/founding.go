@@ -15,7 +15,9 @@ import (
 // ID its cluster has. A new server needs this before it begins its cluster (loop.Found).
 // The other server does not remember the question. The error is a reason for people,
 // without the address.
-func (e *endpoint) AskFounder(ctx context.Context, to raft.ServerID, addr string) (isNew bool, met []raft.ServerID, cluster raft.ClusterID, err error) {
+func (e *endpoint) AskFounder(
+	ctx context.Context, to raft.ServerID, addr string,
+) (isNew bool, met []raft.ServerID, cluster raft.ClusterID, err error) {
 	dialCtx, cancel := context.WithTimeout(ctx, e.cfg.DialTimeout)
 	conn, err := e.dial(dialCtx, to, addr)
 	cancel()
