@@ -39,7 +39,7 @@ func (h *harness) parts() []part {
 		{"pairs", h.libraries},
 		{"1ms", h.apart(time.Millisecond)},
 		{"20ms", h.apart(20 * time.Millisecond)},
-		// The watched key gets one put every 100 ms, so a round of the usual length has too few for a steady median.
+		// The watched key gets one put every 100 ms, so a run of the usual length has too few puts for a steady median.
 		{"watches", func(ctx context.Context) error { return h.watchesOn(ctx, list("etcd,raftkv"), 20*h.options.seconds) }},
 		{"failover", h.failover},
 		{"scale", h.scale},
