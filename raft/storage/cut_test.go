@@ -79,6 +79,23 @@ func TestFullSegmentsOpenWithALargerSegmentSizeAfterACrash(t *testing.T) {
 	require.Equal(t, want, load(t, open(t, disk)))
 }
 
+// One of the sizes would fill the old, smaller segment exactly, so that it would seem to have been cut short.
+func TestLogOpensAfterACrashInTheFirstRunWithALargerSegmentSize(t *testing.T) {
+	for size := 20; size < segmentBytes; size += 8 {
+		disk := newDisk(1)
+		want := saveOneByOne(t, open(t, disk), 1, 20)
+		s, err := openLarger(disk)
+		require.NoError(t, err)
+		next := saveAt(1, 2, entries(1, 1, size)...)
+		save(t, s, next)
+
+		disk.Crash()
+		s, err = openLarger(disk)
+		require.NoError(t, err, "an entry of %d bytes", size)
+		require.Equal(t, apply(want, next), load(t, s))
+	}
+}
+
 func TestDamageToTheLastBatchIsRefusedAfterSeal(t *testing.T) {
 	disk, states := threeBatches(t)
 	disk.Kill() // so the storage that seals the log has written nothing itself

@@ -46,7 +46,7 @@ type FileStorage struct {
 	// The segment that is written to. After end it has only zeros.
 	file     File
 	segments logSegments // the last one is file
-	size     int64       // of file, in bytes
+	size     int64       // how many bytes of file can be used
 	end      int64
 	batch    uint64 // the number of the last batch
 	buffer   []byte // memory for the next batch

@@ -148,6 +148,10 @@ func (s *FileStorage) open(o Options) error {
 	}
 	if err == nil {
 		s.segments, s.size, s.end = f.log.segments, int64(len(f.last.bytes)), int64(f.log.end)
+		if o.checkSize(s.dir, f.last.sequence, s.size) != nil {
+			// Once a short segment is full, it looks as if it was cut (see checkEnd), so continue in a new one.
+			s.size = s.end
+		}
 		s.batch = f.log.batch
 		s.snapshots.stored = f.snapshots
 		s.countBytes()
