@@ -96,6 +96,21 @@ func TestLogOpensAfterACrashInTheFirstRunWithALargerSegmentSize(t *testing.T) {
 	}
 }
 
+func TestCutIsRefusedInTheFirstRunWithALargerSegmentSize(t *testing.T) {
+	disk := newDisk(1)
+	saveOneByOne(t, open(t, disk), 1, 20)
+	s, err := openLarger(disk)
+	require.NoError(t, err)
+	save(t, s, saveAt(1, 2, entries(1, 2, 20)...))
+
+	whole := disk.ReadFile(segmentFile(1))
+	records := spans(whole)
+	require.Len(t, records, 5, "a batch that fits stays in the old segment")
+	disk.WriteFile(segmentFile(1), whole[:records[1].end])
+	_, err = openLarger(disk)
+	require.ErrorContains(t, err, "cut short after a record")
+}
+
 func TestDamageToTheLastBatchIsRefusedAfterSeal(t *testing.T) {
 	disk, states := threeBatches(t)
 	disk.Kill() // so the storage that seals the log has written nothing itself
