@@ -128,14 +128,17 @@ func TestDamageToTheLastBatchIsRefusedAfterSeal(t *testing.T) {
 }
 
 func TestSealKeepsTheLatestVoteWithTheSmallestSegments(t *testing.T) {
-	disk := newDisk(1)
-	o := options(disk)
-	o.SegmentBytes = 64
-	s := openWith(t, o)
-	save(t, s, raft.Save{CurrentTerm: 7, VotedFor: 3})
-	require.NoError(t, s.Seal())
-	disk.Kill()
-	require.Equal(t, raft.PersistentState{CurrentTerm: 7, VotedFor: 3}, load(t, openWith(t, o)))
+	for size := 64; size <= 128; size++ {
+		disk := newDisk(1)
+		o := options(disk)
+		o.SegmentBytes = size
+		s := openWith(t, o)
+		save(t, s, raft.Save{CurrentTerm: 7, VotedFor: 3})
+		disk.SetLimit(disk.Used() + 1024) // so that a Seal that never ends fails
+		require.NoError(t, s.Seal(), "segments of %d bytes", size)
+		disk.Kill()
+		require.Equal(t, raft.PersistentState{CurrentTerm: 7, VotedFor: 3}, load(t, openWith(t, o)))
+	}
 }
 
 func TestErrorOfSealIsFinal(t *testing.T) {

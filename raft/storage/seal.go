@@ -18,7 +18,7 @@ func (s *FileStorage) Seal() error {
 		}
 		// A segment that is exactly full could also have been cut there (see checkEnd), so continue in the
 		// next one, unless that would be full too.
-		if s.size-s.end >= recordAlign || s.size == segmentHeader+int64(len(s.buffer)) {
+		if s.size-s.end >= recordAlign || s.end == segmentHeader+int64(len(s.buffer)) {
 			return nil
 		}
 	}
