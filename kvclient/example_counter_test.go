@@ -16,7 +16,7 @@ func countVisit(ctx context.Context, kv *kvclient.KVClient, visit string) (int64
 		return 0, errors.New("a visit needs a name")
 	}
 	key := fmt.Sprintf("%x", sha256.Sum256([]byte("visit/"+visit)))
-	number, err := kv.Add(ctx, "visits", 1, kvclient.RequireIdempotencyKey(key))
+	number, err := kv.Add(ctx, "visits", 1, kvclient.WithIdempotencyKey(key))
 	if errors.Is(err, kvclient.ErrDuplicate) {
 		return 0, nil // the visit is counted, but its number is unknown
 	}

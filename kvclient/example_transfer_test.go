@@ -18,7 +18,7 @@ func transfer(ctx context.Context, kv *kvclient.KVClient, order, from, to string
 	_, err = kv.Txn(ctx, []kvclient.Write{
 		{Op: kvclient.OpAdd, Key: from, Amount: -amount, Min: new(int64(0))},
 		{Op: kvclient.OpAdd, Key: to, Amount: amount},
-	}, kvclient.RequireIdempotencyKey(key))
+	}, kvclient.WithIdempotencyKey(key))
 	if errors.Is(err, kvclient.ErrConditionFailed) {
 		return false, nil
 	}

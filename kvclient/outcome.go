@@ -28,7 +28,11 @@ func (v verdict) mustSendAnew() bool { return retry.SendAnew(v.refusal.RespStatu
 func (w Write) conclude(id Identity, answer api.Response, err error, known *retry.Known) verdict {
 	head := headOf(answer)
 	if head.RespStatus == api.StatusOK {
-		return verdict{outcome: api.OutcomeApplied, result: resultOf(answer)}
+		result := resultOf(answer)
+		if w.DiscardPrevValue {
+			result.PrevValue = ""
+		}
+		return verdict{outcome: api.OutcomeApplied, result: result}
 	}
 	if (id.ClientID != "" || w.IdempotencyKey != "") && isRecorded(answer) {
 		known.Recorded()

@@ -94,7 +94,7 @@ func (c *KVClient) askFor(ctx context.Context, server string, op operation) (sca
 			return scanPage{}, a.err
 		case a.final():
 			return scanPage{a.answer, server, a.cluster}, nil
-		case a.otherCluster != nil, a.answer == nil && ctx.Err() == nil:
+		case a.answer == nil && ctx.Err() == nil:
 			return scanPage{}, nil
 		}
 		failed.add(server, a)

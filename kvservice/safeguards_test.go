@@ -58,3 +58,33 @@ func TestWhatAGatewayAddsStillPasses(t *testing.T) {
 		require.Equal(t, http.StatusOK, response.Code, response.Body.String())
 	}
 }
+
+func TestGatewaysKeyIsRefusedOnlyForAWriteWithoutAnIdentity(t *testing.T) {
+	s, _ := newInstant(t, nil)
+	const numbered, get = `{"Key":"x","Value":"1","ClientID":"app","RequestID":1}`, `{"Get":{"Key":"x"}}`
+	for _, c := range []struct {
+		path, body string
+		refused    bool
+	}{
+		{api.PathPut, numbered, false},
+		{api.PathTxn, `{"Operations":[{"Put":` + plainPut + `}],"ClientID":"app","RequestID":2}`, false},
+		{api.PathTxn, `{"Operations":[{"Put":` + plainPut + `}]}`, true},
+		{api.PathBatch, `{"Operations":[{"Put":` + numbered + `},` + get + `]}`, false},
+		{api.PathBatch, `{"Operations":[{"Put":` + numbered + `},{"Put":` + plainPut + `}]}`, true},
+		{api.PathPut, `{"Value":"the handler says what is missing"}`, false},
+	} {
+		response := postWith(s, c.path, c.body, "X-Idempotency-Key: k").Body.String()
+		if c.refused {
+			require.Contains(t, response, "give each write a ClientID", c.body)
+		} else {
+			require.NotContains(t, response, "is not supported", c.body)
+		}
+	}
+}
+
+func TestRefusalOfAnotherClustersRequestClosesTheConnection(t *testing.T) {
+	s, _ := newInstant(t, nil)
+	response := postWith(s, api.PathPut, plainPut, api.HeaderCluster+": another")
+	require.Equal(t, http.StatusServiceUnavailable, response.Code)
+	require.Equal(t, "close", response.Header().Get("Connection"))
+}
