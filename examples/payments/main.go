@@ -93,10 +93,12 @@ func (s service) charge(ctx context.Context, key string, q request) (first recor
 	if err == nil || errors.Is(err, kvclient.ErrDuplicate) { // ErrDuplicate: an earlier attempt of this call was applied
 		return first, false, nil
 	}
+	exitIfReplaced(err)
 	// The record can exist whatever the error is: a full store refuses the transaction before it checks
 	// the key. So read the record after every error.
 	stored, readErr := s.kv.Get(ctx, key)
 	if readErr != nil {
+		exitIfReplaced(readErr)
 		return first, false, fmt.Errorf("%v; then: %v", err, readErr)
 	}
 	if !stored.KeyFound {
@@ -104,6 +106,14 @@ func (s service) charge(ctx context.Context, key string, q request) (first recor
 	}
 	err = json.Unmarshal([]byte(stored.Value), &first)
 	return first, true, err
+}
+
+// exitIfReplaced ends the program if another cluster answers in place of the store, as after a restore. The client
+// never uses that cluster, so every later request would fail too. Whoever restarts the program accepts the new cluster.
+func exitIfReplaced(err error) {
+	if errors.Is(err, kvclient.ErrOtherCluster) {
+		log.Fatal(err)
+	}
 }
 
 // explain returns the HTTP response for an error from the method charge. Only the status 503 asks the

@@ -22,8 +22,10 @@ for name in names:
     for _ in range(2):
         assert store.transfer(name, "ann", "bob", 1), name
 
-try:
-    store.transfer("", "ann", "bob", 1)
-    sys.exit("an order without a name was paid")
-except Refused:
-    print(len(names))
+for missing in ["", None]:
+    try:
+        store.transfer(missing, "ann", "bob", 1)
+        sys.exit(f"the order {missing!r} was paid")
+    except Refused:
+        pass
+print(len(names))
