@@ -32,6 +32,9 @@ The keys that bench writes, bench000000000 and so on, stay in the store.`,
 			if !cmd.Flags().Changed("duration") && w.Calls > 0 {
 				w.Duration = 0
 			}
+			if err := f.withinLimits(cmd, func(l api.Limits) error { return checkValueBytes(w.ValueBytes, l) }); err != nil {
+				return f.explain(cmd, err)
+			}
 			return call(&f, cmd, action{inSteps: true}, func(ctx context.Context, _ *kvclient.KVClient) (run benchRun, err error) {
 				w.Endpoints = f.list() // call can have left a foreign server out
 				if w.Options, err = f.options(io.Discard); err != nil {
@@ -78,6 +81,13 @@ The keys that bench writes, bench000000000 and so on, stay in the store.`,
 	return cmd
 }
 
+func checkValueBytes(n int, l api.Limits) error {
+	if n > l.ValueBytes {
+		return tooLarge("--value-bytes is %d, and the limit for a value is %d", n, l.ValueBytes)
+	}
+	return nil
+}
+
 func firstError(r load.Report) string {
 	for _, o := range load.Outcomes {
 		if err := r.Errors[o]; err != nil {
@@ -90,7 +100,7 @@ func firstError(r load.Report) string {
 // benchRun is a workload that has ended.
 type benchRun struct {
 	report load.Report
-	lost   error // of --check
+	lost   error // of --check, or why the run has ended early
 }
 
 // endBench prints the report and writes the page. What the store did counts more for the exit code
@@ -103,6 +113,8 @@ func (f *clientFlags) endBench(cmd *cobra.Command, run benchRun, html string) er
 		}
 	}
 	switch {
+	case errors.Is(run.lost, kvclient.ErrOtherCluster):
+		return unknown("stopped halfway: %s; %s", reason(run.lost), otherClusterAdvice)
 	case errors.Is(run.lost, context.Canceled):
 		return unknown("interrupted before the check was complete")
 	case errors.Is(run.lost, load.ErrNotChecked) && run.report.Calls[load.Applied] > 0:

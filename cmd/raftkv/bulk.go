@@ -52,14 +52,19 @@ func (b *bulkWrites) stopped(done string, err error) error {
 		} else if b.uncertain {
 			count = "at least " + count
 		}
-		if timedOut(err) {
+		switch {
+		case errors.Is(err, kvclient.ErrOtherCluster):
+			next = otherClusterAdvice
+		case timedOut(err):
 			next = "repeat the command to finish, " + timeoutAdvice(err)
-		} else if temporary && !isFull(err) {
+		case temporary && !isFull(err):
 			next = "repeat the command to finish"
 		}
 		// A server's "nothing was done" is about one request, and would be read as being about the command.
 		why := strings.ReplaceAll(message("%s", err), "nothing was done", "this request did nothing")
 		return unknown("stopped halfway, with %s %s: %s; %s", count, done, why, next)
+	case errors.Is(err, kvclient.ErrOtherCluster):
+		return unavailable("nothing was %s (%s); %s", done, err, otherClusterAdvice)
 	case timedOut(err):
 		return unavailable("nothing was %s (%s); try again later, %s", done, err, timeoutAdvice(err))
 	case temporary:

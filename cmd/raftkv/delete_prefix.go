@@ -70,7 +70,7 @@ func (f *clientFlags) deletePages(ctx context.Context, client *kvclient.KVClient
 		}
 		writes := make([]kvclient.Write, len(page.Items))
 		for i, item := range page.Items {
-			writes[i] = kvclient.Write{Op: kvclient.OpDelete, Key: item.Key}
+			writes[i] = kvclient.Write{Op: kvclient.OpDelete, Key: item.Key, DiscardPrevValue: true}
 		}
 		for _, result := range f.batch(ctx, client, writes) {
 			wasGone := result.Err == nil && !result.KeyFound

@@ -27,11 +27,16 @@ func TestCommandLineThatWouldBeMisreadIsRefused(t *testing.T) {
 		step{args: "export --out=~/x.json", code: 1, stderr: "no shell has expanded the ~"},
 		step{args: "export --endpoints " + node + ", " + node, code: 1, stderr: "put no space after a comma"},
 		step{args: "put user:42 --endpoints " + node + ", node2:8080", code: 1, stderr: "put no space after a comma"},
+		step{args: "put user:42 --endpoints " + node + ", node2", code: 1, stderr: "put no space after a comma"},
+		step{args: "get --endpoints=" + node + ", user:42", code: 1, stderr: "remove the comma"},
+		step{args: "bench --calls 1 --value-bytes 1048577", code: 1, stderr: "the limit for a value is 1048576"},
+		step{args: "bench --calls 1 --batch 1025", code: 1, stderr: "the limit is 1024"},
+		step{args: "bench --calls 1 --shared-client --clients 100001", code: 1, stderr: "the limit is 100000"},
 		step{args: "snapshot save backup --data=", code: 1, stderr: "--data is empty"},
 		step{args: "import -", stdin: `{"header":{"revision":2,"kvs":[{"key":"aw==","value":"dg=="}]}}`, code: 1, stderr: `inside "header"`},
 
 		// These mean what they say.
-		step{args: "get --endpoints " + node + ", user:42", stdout: "v\n"},
+		step{args: "get --endpoints " + node + ", --timeout 1m user:42", stdout: "v\n"},
 		step{args: "put leader " + node + " --endpoints " + node + ",", stdout: "OK\n"},
 		step{args: "put ~/key v --if-version 0 --if-version 00 --timeout 1ms --timeout 1m", stdout: "OK\n"},
 		step{args: "scan --prefix ~/ --prefix ~/", stdout: "~/key\tv\n"},

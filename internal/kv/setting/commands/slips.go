@@ -2,7 +2,6 @@ package commands
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -31,9 +30,6 @@ func (v *single) Set(text string) error {
 	return nil
 }
 
-// address matches host:port, but not a key such as user:42.
-var address = regexp.MustCompile(`^(https?://.*|[\w.-]*:\d{4,5}|(localhost|[\w-]+\.[\w.-]+|\[.*\]):\d+)/?(,|$)`)
-
 // RefuseSlips returns an error for a command line that cobra would accept, but not read as it was meant.
 func RefuseSlips(root *cobra.Command, line []string) error {
 	cmd, words, err := root.Find(line)
@@ -51,9 +47,11 @@ func RefuseSlips(root *cobra.Command, line []string) error {
 		if NeedsValue(cmd, word) {
 			i++
 		}
-		// In "--endpoints A, B", the shell makes B an argument, which would be taken for a key or a prefix.
-		if strings.HasPrefix(word, "--endpoints") && i+1 < len(words) && strings.HasSuffix(words[i], ",") && address.MatchString(words[i+1]) {
-			return fmt.Errorf("--endpoints ends in a comma, and %q looks like its next address; put no space after a comma", words[i+1])
+		// In "--endpoints A, B", the shell makes B an argument. Nothing tells such an address from a key or a prefix.
+		argumentFollows := i+1 < len(words) && !strings.HasPrefix(words[i+1], "-")
+		if strings.HasPrefix(word, "--endpoints") && argumentFollows && strings.HasSuffix(words[i], ",") {
+			return fmt.Errorf("--endpoints ends in a comma, so %q could be its next address; if it is, put no space after a comma, "+
+				"and otherwise remove the comma", words[i+1])
 		}
 	}
 	return nil
