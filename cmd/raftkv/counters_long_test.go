@@ -70,7 +70,7 @@ func (l *lossyLink) loseAResponse(f *fleet) {
 	f.eventually("a response is lost", func() bool { return l.lost.Load() > before })
 }
 
-// Three scripts share a session file. Each repeats its command until it exits with 0, and counts that as one add.
+// Three scripts share a session file. Each repeats its command until it exits with 0, and counts that as one add to its own counter.
 func TestSystemScriptsThatRetryCountExactly(t *testing.T) {
 	t.Parallel()
 	for name, flags := range map[string]func(script, add int) []string{
@@ -85,12 +85,14 @@ func TestSystemScriptsThatRetryCountExactly(t *testing.T) {
 			advertise := link.beginBehind(f, 3)
 			var scripts sync.WaitGroup
 			var adds atomic.Int64
+			var counted [3]int
 			var done atomic.Bool
 			finish := func() { done.Store(true); scripts.Wait() }
 			t.Cleanup(finish)
-			for script := range 3 {
+			for script := range counted {
 				scripts.Go(func() {
-					for add := 0; !done.Load() && repeatUntilDone(f, append([]string{"add", "n", "1"}, flags(script, add)...)); add++ {
+					for !done.Load() && repeatUntilDone(f, append([]string{"add", strconv.Itoa(script), "1"}, flags(script, counted[script])...)) {
+						counted[script]++
 						adds.Add(1)
 					}
 				})
@@ -120,7 +122,9 @@ func TestSystemScriptsThatRetryCountExactly(t *testing.T) {
 			}
 			awaitAdds()
 			finish()
-			require.Equal(t, strconv.FormatInt(adds.Load(), 10)+"\n", f.must("get", "n"))
+			for script, want := range counted {
+				require.Equal(t, fmt.Sprintln(want), f.must("get", strconv.Itoa(script)), "the counter of script %d", script)
+			}
 			t.Logf("%d adds, %d lost responses", adds.Load(), link.lost.Load())
 		})
 	}
