@@ -128,8 +128,9 @@ func headersWith(comma rune, text string, students roster) (headers []header, st
 	return headers, stray
 }
 
-// quote returns a cell as a CSV file has it. It is like [csv.Writer], which knows only one separator.
-func quote(text, separators string) string {
+// quote returns a cell as a CSV file has it. Unlike [csv.Writer], it encloses a cell that has any of the separators,
+// because by default LibreOffice splits a line at commas, semicolons and tabs alike.
+func quote(text string) string {
 	if strings.ContainsAny(text, separators+"\"\r\n") || strings.TrimLeftFunc(text, unicode.IsSpace) != text {
 		return enclosed(text)
 	}
