@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"go/version"
+	"maps"
 	"path"
 	"path/filepath"
 	"strings"
@@ -52,14 +53,19 @@ func localModules(goMod *modfile.File, root string) map[string]string {
 	return folders
 }
 
-// modules returns the folders of the modules in the copy, relative to r.root, by module path. There are two if a
-// service imports its Raft from another module. Each keeps its path, because a folder's name, such as "my raft",
-// need not be valid in an import.
+// modules returns the folders of the modules in the copy, relative to r.root, by module path. Each keeps its path,
+// because a folder's name, such as "my raft", need not be valid in an import.
 func (r *Raft) modules() map[string]string {
-	if r.posts != nil && r.posts.modules != nil {
-		return r.posts.modules
+	folders := map[string]string{r.module: "."}
+	for module, other := range r.others {
+		if other.folder != "" {
+			folders[module] = other.folder
+		}
 	}
-	return map[string]string{r.module: "."}
+	if r.posts != nil {
+		maps.Copy(folders, r.posts.modules)
+	}
+	return folders
 }
 
 // importPath returns the import path of a folder in the copy. The innermost module wins.
@@ -87,17 +93,17 @@ func (r *Raft) folderOf(imported string) (dir string, inside bool) {
 // variables depends on it, unless that version is newer than newest.
 func (r *Raft) copyOfGoMod(module, newest string, needsModules bool) string {
 	text := "module " + modfile.AutoQuote(module) + "\n"
-	language := newest
-	if r.goMod != nil {
-		if r.goMod.Go == nil {
+	goMod, language := cmp.Or(r.others[module].goMod, r.goMod), newest
+	if goMod != nil {
+		if goMod.Go == nil {
 			language = "go1.16" // what the go command assumes
-		} else if theirs := version.Lang("go" + r.goMod.Go.Version); version.Compare(theirs, newest) < 0 {
+		} else if theirs := version.Lang("go" + goMod.Go.Version); version.Compare(theirs, newest) < 0 {
 			language = theirs
 		}
 	}
 	text += "go " + strings.TrimPrefix(language, "go") + "\n"
-	if needsModules && r.goMod != nil {
-		for _, require := range r.goMod.Require {
+	if needsModules && goMod != nil {
+		for _, require := range goMod.Require {
 			if _, isCopied := r.modules()[require.Mod.Path]; !isCopied {
 				text += fmt.Sprintf("require %s %s\n", modfile.AutoQuote(require.Mod.Path), require.Mod.Version)
 			}

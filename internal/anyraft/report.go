@@ -148,7 +148,7 @@ func (p *Program) ownFrames(stacks string) string {
 		var lines []string
 		for _, m := range frame.FindAllStringSubmatch(stack, -1) {
 			if file, ok := strings.CutPrefix(m[2], copied); ok && !strings.Contains(file, "raftlab_") && len(lines) < 4 {
-				lines = append(lines, fmt.Sprintf("  %s  %s", filepath.Join(root, file), m[1][strings.LastIndex(m[1], "/")+1:]))
+				lines = append(lines, fmt.Sprintf("  %s  %s", original(root, file), m[1][strings.LastIndex(m[1], "/")+1:]))
 			}
 		}
 		state, _ := parttest.Header(stack)
