@@ -42,7 +42,8 @@ func CheckSegmentSizes(dir string, o Options) error {
 // that loses a record shows in the log itself: the file ends within a record, or the next segment does not fit.
 //
 // A short file alone proves nothing, because the directory may have had a smaller SegmentBytes. If zeros follow
-// the last record, nothing is lost. Otherwise the segment is either full or was cut, and its size decides.
+// the last record, nothing is lost. Otherwise the segment was cut, or a release up to 0.24 filled it
+// exactly, and its size decides.
 func (o Options) checkEnd(dir string, f *directoryState) error {
 	size := len(f.last.bytes)
 	if size-f.log.end >= recordAlign || o.checkSize(dir, f.last.sequence, int64(size)) == nil {
