@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/raft"
+	"raftkv/raft/storage"
 	"raftkv/raft/storage/simdisk"
 )
 
@@ -114,6 +115,39 @@ func TestPowerLossAtEveryOperation(t *testing.T) {
 		lost += disk.Counters().LostSectors
 	})
 	require.Greater(t, lost, 100, "the test must lose something")
+}
+
+// After a loss of power, any operation of the next start may fail too. The supervisor then restarts
+// the server, which finds the failed writes in the cache.
+func TestFailedStartAfterAPowerLossAtEveryOperation(t *testing.T) {
+	t.Parallel()
+	atEveryOperation(t, saveTruncation, 20, func(t *testing.T, disk *simdisk.Disk, n int) {
+		disk.CrashAfter(n)
+		_, possible, err := run(disk, truncation)
+		require.ErrorIs(t, err, simdisk.ErrPowerOff)
+		disk.Crash()
+		s := startThroughFailures(t, disk)
+		found := load(t, s)
+		require.Contains(t, possible, found)
+		next := saveAt(9, raft.Index(len(found.Entries)+1), entries(9, 1, segmentBytes)...)
+		save(t, s, next)
+		disk.Crash()
+		require.Equal(t, apply(found, next), load(t, open(t, disk)))
+	})
+}
+
+// startThroughFailures fails one operation of each start, a later one each time, until a start succeeds.
+func startThroughFailures(t *testing.T, disk *simdisk.Disk) *storage.FileStorage {
+	for n := 0; ; n++ {
+		disk.FailAfter(n, errDisk)
+		s, err := openChecked(options(disk))
+		if err == nil {
+			disk.FailAfter(-1, nil)
+			return s
+		}
+		require.ErrorIs(t, err, errDisk)
+		disk.Kill()
+	}
 }
 
 // The process may die after any operation. The next one finds names and bytes

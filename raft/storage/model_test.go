@@ -177,7 +177,12 @@ func (u *user) restart(t require.TestingT, possible ...twin) {
 			var corrupt *storage.CorruptError
 			require.NotErrorAs(t, err, &corrupt)
 			u.seen["a start was cut short"]++
-			u.disk.Crash()
+			if errors.Is(err, errDisk) {
+				u.seen["a start failed, and the next one found the same cache"]++
+				u.disk.Kill()
+			} else {
+				u.disk.Crash()
+			}
 		}
 	}
 	u.model = requireFound(t, u.s, possible)
@@ -188,6 +193,9 @@ func (u *user) failed(t *rapid.T, err error, possible ...twin) {
 	require.Equal(t, err, u.s.Save(raft.Save{CurrentTerm: 99}), "every later Save returns the first error")
 	if rapid.Bool().Draw(t, "power") {
 		u.disk.Crash()
+	}
+	if rapid.Bool().Draw(t, "the start fails too") {
+		u.disk.FailAfter(rapid.IntRange(0, 4).Draw(t, "operations"), errDisk)
 	}
 	u.restart(t, possible...)
 }
@@ -397,6 +405,7 @@ func TestStoragesDoWhatTheTwinDoes(t *testing.T) {
 	for _, often := range []string{
 		"the log was reset", "a snapshot was taken", "a snapshot was received",
 		"a save was cut short", "a received snapshot was cut short", "a start was cut short",
+		"a start failed, and the next one found the same cache",
 	} {
 		require.NotZero(t, seen[often], often)
 	}

@@ -80,7 +80,7 @@ func (d *Disk) Counters() Counters {
 // FailAfter lets n more operations succeed. The next one fails with err, and
 // later ones succeed again. A write that fails has written some of its sectors. A
 // sync that fails has made some sectors durable. As on Linux, later syncs do not
-// write the others.
+// write the others. A negative n cancels a failure that has not happened yet.
 func (d *Disk) FailAfter(n int, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
