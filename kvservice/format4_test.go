@@ -20,7 +20,7 @@ import (
 // serveFormat4 is like serve, but the store has format 4. The other members say that they can read the
 // newest format.
 func serveFormat4(t *testing.T) (*KVService, *scriptedRaft) {
-	s, r := serve(t)
+	s, r := serveFormat1(t)
 	r.call = func([]byte) ([]byte, error) { return fmt.Append(nil, "OK\n", store.NewestFormat), nil }
 	_, _, err := r.append(store.Command{Kind: store.KindAdd, Key: "n"}.Encode())
 	require.NoError(t, err)
@@ -31,7 +31,7 @@ func serveFormat4(t *testing.T) (*KVService, *scriptedRaft) {
 }
 
 func TestUpgradeReachesTheNewestFormat(t *testing.T) {
-	for _, start := range []func(*testing.T) (*KVService, *scriptedRaft){serve, serveFormat4} {
+	for _, start := range []func(*testing.T) (*KVService, *scriptedRaft){serveFormat1, serveFormat4} {
 		synctest.Test(t, func(t *testing.T) {
 			s, r := start(t)
 			r.call = func([]byte) ([]byte, error) { return fmt.Append(nil, "OK\n", store.NewestFormat), nil }

@@ -60,7 +60,7 @@ func (l *lone) start(timeouts timeouts, capacity ...*capacity) {
 		code, _ := l.post(1, "/get", `{"Key":"x","Consistency":"log"}`)
 		return code == 200
 	})
-	l.awaitUpgrade()
+	l.awaitNewestFormat()
 }
 
 // goPost sends a request and gives its answer, or an error.

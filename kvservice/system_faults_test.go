@@ -200,7 +200,7 @@ func TestSystemDeposedLeaderForgets(t *testing.T) {
 // retry still gets the first answer, even if that was a refusal.
 func TestSystemTransactionIsExecutedOnce(t *testing.T) {
 	s := newSystemWith(t, func(s *system) { s.trailing = 1 })
-	s.awaitUpgrade()
+	s.awaitNewestFormat()
 	transfer := func(client string) string {
 		return `{"Operations":[{"Add":{"Key":"bob","Amount":10}},{"Add":{"Key":"ann","Amount":-10,"Min":0}}],"ClientID":"` + client + `","RequestID":1}`
 	}
@@ -220,7 +220,7 @@ func TestSystemTransactionIsExecutedOnce(t *testing.T) {
 // expires on all servers alike.
 func TestSystemKeyExpiresWhileLeadersChange(t *testing.T) {
 	s := newSystem(t)
-	s.awaitUpgrade()
+	s.awaitNewestFormat()
 	const ttl = time.Second
 	sent := time.Now()
 	s.insist(1, api.PathPut, fmt.Sprintf(`{"Key":"lock","Value":"ann","TTLMillis":%d,"ClientID":"c","RequestID":1}`, ttl.Milliseconds()))

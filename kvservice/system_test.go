@@ -58,14 +58,13 @@ type system struct {
 	ports   map[raft.ServerID]*net.TCPListener
 	client  *http.Client
 
-	trailing   int       // NodeConfig.TrailingBytes
-	files      server.FS // NodeConfig's
-	election   time.Duration
-	timeout    time.Duration    // NodeConfig.RequestTimeout
-	keepFormat bool             // NodeConfig's
-	capacity   func() *capacity // NodeConfig's; nil means the usual one
-	tls        func(raft.ServerID) *tls.Config
-	open       func(server.NodeConfig, *KVService) (Engine, error) // NodeConfig's
+	trailing int       // NodeConfig.TrailingBytes
+	files    server.FS // NodeConfig's
+	election time.Duration
+	timeout  time.Duration    // NodeConfig.RequestTimeout
+	capacity func() *capacity // NodeConfig's; nil means the usual one
+	tls      func(raft.ServerID) *tls.Config
+	open     func(server.NodeConfig, *KVService) (Engine, error) // NodeConfig's
 
 	duplicates map[raft.ServerID]api.Duplicates // NodeConfig.Duplicates
 }
@@ -106,18 +105,16 @@ func newSteadySystemWith(t *testing.T, prepare func(s *system)) *system {
 		{Cluster: cluster, From: 2, To: 1, Body: raft.AppendEntriesArgs{Term: 1, LeaderID: 2}},
 		{Cluster: cluster, From: 2, To: 1, Body: raft.TimeoutNowArgs{Term: 1, LeaderID: 2}},
 	})
-	if !s.keepFormat {
-		s.awaitUpgrade()
-	}
+	s.awaitNewestFormat()
 	s.catchUp()
 	return s
 }
 
-// awaitUpgrade waits until all nodes have the newest format.
-func (s *system) awaitUpgrade() {
+// awaitNewestFormat waits until all nodes have the newest format.
+func (s *system) awaitNewestFormat() {
 	s.t.Helper()
 	for id := range s.nodes {
-		s.eventually("the upgrade", func() bool { return s.status(id).Format == store.NewestFormat })
+		s.eventually("the newest format", func() bool { return s.status(id).Format == store.NewestFormat })
 	}
 }
 
@@ -179,7 +176,6 @@ func (s *system) config(id raft.ServerID) NodeConfig {
 		TrailingBytes:   s.trailing,
 		ElectionTimeout: s.election,
 		RequestTimeout:  s.timeout,
-		keepFormat:      s.keepFormat,
 		files:           s.files,
 		Duplicates:      s.duplicates[id],
 	}

@@ -67,11 +67,17 @@ func (p *program) begin(call *clientCall) {
 // transactions can read.
 const oldFormat = 1
 
-// checkFormat checks that the first log entry in a newer format than oldFormat is the entry with
-// which the simulated operator upgrades the cluster.
+// checkFormat checks that a new store begins in the newest format. If an older release has begun it,
+// the first entry in a newer format must be the one with which the simulated operator upgrades it.
 func (s *simulation) checkFormat(e raft.CommitEntry, c *store.Command) {
 	switch {
-	case s.upgradedAt != 0 || e.Command[0] == oldFormat:
+	case s.upgradedAt != 0:
+	case !s.plan.olderFounder:
+		s.upgradedAt = e.Index
+		if e.Command[0] != store.NewestFormat {
+			s.fail("format", "index %d begins a new store in format %d: %s", e.Index, e.Command[0], describe(*c))
+		}
+	case e.Command[0] == oldFormat:
 	case s.upgradeAsked && c.Kind == store.KindTick:
 		s.upgradedAt = e.Index
 	default:

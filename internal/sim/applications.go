@@ -52,12 +52,14 @@ type program struct {
 	watched *watchCall // the current watch, if the application is watches
 }
 
-// startApplications starts a client for each application that was drawn for this run, and a further
-// client that acts as the operator and upgrades the cluster.
+// startApplications starts a client for each application that was drawn for this run. If the store
+// begins in the old format, a further client acts as the operator and upgrades it.
 func (s *simulation) startApplications() {
 	number := s.plan.clients + 2 + len(s.plan.oddClients)
 	operator := &program{client: s.newClient(number, anonymous), s: s}
-	s.after(s.plan.upgradeAt, operator.upgrade)
+	if s.plan.olderFounder {
+		s.after(s.plan.upgradeAt, operator.upgrade)
+	}
 	for _, a := range s.plan.applications {
 		number++
 		kind, width := pick(s.ids, issuedSession, issuedSession, chosenID, idempotencyKeys, sessionFile), 1

@@ -26,7 +26,8 @@
 //     Both expiry checks run only in seeds in which all clocks have the same speed.
 //   - lock: fencing tokens grow, and no holder writes after a later holder has written.
 //   - watch: a watch answers with the model's state, and does not keep waiting after a change.
-//   - format: before the upgrade, commands and snapshots have the old format.
+//   - format: a new store begins in the newest format. In one that an older release has begun,
+//     commands and snapshots have the old format until the upgrade.
 //   - honest refusal (Limits): if a write gets DiskFull and not_applied, no attempt of that write
 //     that reached a leader earlier is ever applied.
 //   - room (Limits): a leader refuses exactly those writes for which it, or a majority, lacks memory

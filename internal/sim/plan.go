@@ -152,10 +152,12 @@ type plan struct {
 	closing    int   // after how many of 1000 calls the client closes its session
 	clockSpeed []int // of each server: how fast the clock of its stamps runs, 1000 is true
 
+	olderFounder bool // a release without transactions writes the settings, so the store begins in oldFormat
+
 	// Profile.Coordination.
 	applications     []application
 	applicationPause time.Duration // the mean, between two rounds
-	upgradeAt        time.Duration
+	upgradeAt        time.Duration // only with olderFounder
 	watchWait        time.Duration // then a server says that nothing has changed
 	watchDelay       time.Duration // the mean, between two steps of a watch
 
@@ -200,6 +202,9 @@ func (d plan) String() string {
 	if d.commitDelay > 0 {
 		fmt.Fprintf(&b, "a leader tells of a commit after %v\n", d.commitDelay)
 	}
+	if d.olderFounder {
+		fmt.Fprintf(&b, "the store begins in format %d\n", oldFormat)
+	}
 	d.describeFeatures(&b)
 	d.describeSessions(&b)
 	d.describeApplications(&b)
@@ -241,8 +246,11 @@ func (d *plan) describeApplications(b *strings.Builder) {
 	if d.applications == nil {
 		return
 	}
-	fmt.Fprintf(b, "upgrade at %v; watches wait %v, with %v between their steps; a round every %v of:",
-		d.upgradeAt, d.watchWait, d.watchDelay, d.applicationPause)
+	if d.olderFounder {
+		fmt.Fprintf(b, "upgrade at %v; ", d.upgradeAt)
+	}
+	fmt.Fprintf(b, "watches wait %v, with %v between their steps; a round every %v of:",
+		d.watchWait, d.watchDelay, d.applicationPause)
 	for _, a := range d.applications {
 		fmt.Fprintf(b, " %s", applicationNames[a])
 	}

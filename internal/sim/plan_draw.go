@@ -115,6 +115,7 @@ func drawPlan(p Profile, seed uint64) plan {
 		d.drawPart(newRNG(seed, "part"), p.Part)
 	}
 
+	d.olderFounder = newRNG(seed, "founder").oneIn(4)
 	d.healAt = s.span(20*time.Second, 25*time.Second)
 	d.mustRecoverIn = 100*timeout + time.Duration(d.operations)*20*ms
 	if p.Coordination {

@@ -24,6 +24,7 @@ type ticking struct {
 
 func newTicking(t *testing.T) *ticking { return newTickingWith(t, store.DefaultSettings()) }
 
+// newTickingWith returns the leader of a store that an older release has begun in the first format.
 func newTickingWith(t *testing.T, settings store.Settings) *ticking {
 	r := &ticking{t: t}
 	r.Replica = New(Config{
@@ -36,6 +37,7 @@ func newTickingWith(t *testing.T, settings store.Settings) *ticking {
 		},
 	})
 	r.elect()
+	r.submitted[0][0] = api.FormatFirst // the settings
 	r.commit()
 	return r
 }

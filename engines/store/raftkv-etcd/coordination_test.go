@@ -8,11 +8,15 @@ import (
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"raftkv/api"
 	"raftkv/engines/etcd/etcdtest"
 	"raftkv/engines/store/engine"
 	"raftkv/engines/store/internal/recipes"
 	"raftkv/kvclient"
+	"raftkv/kvservice"
 	"raftkv/kvservice/store"
+	"raftkv/raft"
+	"raftkv/raft/server"
 )
 
 // set changes a variable of the program for one test.
@@ -51,18 +55,54 @@ func TestSystemLifetimeWithDifferentClocks(t *testing.T) {
 	}
 }
 
+// beginInFormat1 writes the first two entries of a log as the gateway of an older release did.
+func beginInFormat1(t *testing.T, etcd *etcdtest.Cluster) {
+	settings := store.Command{Kind: store.KindSettings, Settings: store.DefaultSettings()}
+	first := engine.Encode(nil, &batch{ID: "older", First: 1, Commands: [][]byte{nil, settings.Encode()}})
+	_, err := etcd.Dial().Txn(t.Context()).Then(clientv3.OpPut("test/"+logKey(2), string(first)), clientv3.OpPut("test/"+headKey, "")).Commit()
+	require.NoError(t, err)
+}
+
+// The service is slow, so the gateway has read the whole log before the first entry is applied.
+func TestSystemNewGatewayKeepsTheFormat(t *testing.T) {
+	etcd := etcdtest.New(t, 1)
+	beginInFormat1(t, etcd)
+	config := kvservice.NodeConfig{ID: self, HTTPAddr: "127.0.0.1:0"}
+	require.NoError(t, configure(t.Context(), &config, etcd.Dial(), "test/"))
+	open := config.Open
+	config.Open = func(c server.NodeConfig, service *kvservice.KVService) (kvservice.Engine, error) {
+		delayed, applied := make(chan raft.CommitEntry, 16), c.CommitChan
+		time.AfterFunc(300*time.Millisecond, func() {
+			defer close(applied)
+			for entry := range delayed {
+				applied <- entry
+			}
+		})
+		c.CommitChan = delayed
+		return open(c, service)
+	}
+	node, err := kvservice.Start(config)
+	require.NoError(t, err)
+	defer node.Stop()
+	client := kvclient.New([]string{node.HTTPAddr()}, kvclient.WithDefaultTimeout(time.Minute))
+	defer client.Close()
+
+	_, err = client.Put(t.Context(), "x", "1")
+	require.NoError(t, err)
+	status, err := client.Status(t.Context(), node.HTTPAddr())
+	require.NoError(t, err)
+	require.Equal(t, api.FormatFirst, status.Format)
+}
+
 // An older release has created the store. One gateway upgrades the store, and the other gateway has not
 // read the upgrade from the log yet.
 func TestSystemLaggingGatewayAfterUpgrade(t *testing.T) {
 	set(t, &pollEvery, time.Hour)
 	etcd := etcdtest.New(t, 1)
-	settings := store.Command{Kind: store.KindSettings, Settings: store.DefaultSettings()}
-	first := engine.Encode(nil, &batch{ID: "older", First: 1, Commands: [][]byte{settings.Encode()}})
-	_, err := etcd.Dial().Txn(t.Context()).Then(clientv3.OpPut("test/"+logKey(1), string(first)), clientv3.OpPut("test/"+headKey, "")).Commit()
-	require.NoError(t, err)
+	beginInFormat1(t, etcd)
 
 	upgrading, lagging := serve(t, etcd), serve(t, etcd)
-	_, err = lagging.Add(t.Context(), "n", 1)
+	_, err := lagging.Add(t.Context(), "n", 1)
 	require.ErrorContains(t, err, "NotUpgraded")
 	_, err = upgrading.Upgrade(t.Context())
 	require.NoError(t, err)

@@ -31,6 +31,7 @@ import (
 type gateway struct {
 	*engine.Base
 	kv       clientv3.KV // adds the prefix
+	service  *kvservice.KVService
 	addr     string
 	reaches  atomic.Bool
 	snapshot atomic.Uint64 // index of the last one that this gateway has stored or loaded
@@ -80,13 +81,16 @@ var started = time.Now()
 var millis = func() int64 { return time.Since(started).Milliseconds() }
 
 func open(c server.NodeConfig, service *kvservice.KVService, client *clientv3.Client, prefix string) *gateway {
-	g := &gateway{kv: namespace.NewKV(client.KV, prefix), addr: strings.Join(client.Endpoints(), ";"), millis: millis, next: 1, page: 16}
+	g := &gateway{
+		kv: namespace.NewKV(client.KV, prefix), service: service, addr: strings.Join(client.Endpoints(), ";"),
+		millis: millis, next: 1, page: 16,
+	}
 	g.Base = engine.New(c, g)
 	g.clock.Start(0, millis())
 	go g.Run()
 	g.AskReadIndex(func(raft.Answer) {})
 	go g.every(pollEvery, func() { g.AskReadIndex(func(raft.Answer) {}) })
-	go g.every(upkeepEvery, (&upkeep{gateway: g, service: service, client: client}).run)
+	go g.every(upkeepEvery, (&upkeep{gateway: g, client: client}).run)
 	return g
 }
 
@@ -111,6 +115,11 @@ func (g *gateway) Append(ctx context.Context, commands [][]byte) (err error) {
 	}
 	if len(commands) > 0 && ctx.Err() == nil {
 		g.noteWrite(err)
+	}
+	if err == nil && !g.reaches.Load() {
+		// All entries have the same term. If the service led while it replayed the log, it would take the
+		// first empty entry for its own, and write a new store's settings, which would change the format.
+		_, err = g.service.StateAfter(g.Delivered())
 	}
 	if err == nil {
 		g.reaches.Store(true)

@@ -10,7 +10,6 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"raftkv/kvservice"
 	"raftkv/raft"
 )
 
@@ -27,8 +26,7 @@ var leastLogBytes int64 = 16 << 20
 // snapshots so that the store's log needs little space in etcd, and it warns before etcd is full.
 type upkeep struct {
 	*gateway
-	service *kvservice.KVService
-	client  *clientv3.Client
+	client *clientv3.Client
 
 	seen   raft.Index // the last delivered index at the previous run
 	tenths int64      // how many tenths of the quota were in use at the previous run
