@@ -143,25 +143,27 @@ func TestSecondRestoreDoesNotOverwriteTheFirst(t *testing.T) {
 	require.ErrorIs(t, restoreInto(data, beforeLock{call: first}), storage.ErrInUse)
 }
 
-// ReadStopped must change no file. Open, in contrast, would remove the temporary file and create the
+// Salvage must change no file. Open, in contrast, would remove the temporary file and create the
 // lock file.
-func TestReadStoppedChangesNothing(t *testing.T) {
+func TestSalvageChangesNothing(t *testing.T) {
 	data := filepath.Join(t.TempDir(), "data")
 	require.NoError(t, restoreInto(data, nil))
 	s, err := storage.Open(data, storage.Options{Identity: identity})
 	require.NoError(t, err)
 	require.NoError(t, s.Save(saveAt(1, 4, entries(1, 2, 10)...)))
-	require.ErrorIs(t, storage.ReadStopped(data, nil), storage.ErrLocked)
+	_, err = storage.Salvage(data, storage.Options{}, nil)
+	require.ErrorIs(t, err, storage.ErrLocked)
 	require.NoError(t, s.Close())
 	require.NoError(t, os.Remove(filepath.Join(data, "lock")))
 	require.NoError(t, os.WriteFile(filepath.Join(data, "segment.tmp"), nil, 0o600))
 
-	require.NoError(t, storage.ReadStopped(data, func(state raft.PersistentState, snapshot io.Reader) error {
+	_, err = storage.Salvage(data, storage.Options{}, func(state raft.PersistentState, snapshot io.Reader) error {
 		require.Len(t, state.Entries, 2)
 		got, err := io.ReadAll(snapshot)
 		require.Equal(t, string(stateAt(3, 300)), string(got))
 		return err
-	}))
+	})
+	require.NoError(t, err)
 	require.FileExists(t, filepath.Join(data, "segment.tmp"))
 	require.NoFileExists(t, filepath.Join(data, "lock"))
 }

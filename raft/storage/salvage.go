@@ -6,15 +6,21 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path/filepath"
 	"slices"
 
 	"raftkv/internal/kv/disk"
 	"raftkv/raft"
 )
 
-// Salvage is like ReadStopped, but also reads a directory from which no server could start. It calls
-// read with the newest undamaged snapshot and the unbroken part of the log that follows it. The term
-// and the vote can be old, so use the state only for a backup.
+// Salvage reads the data directory of a stopped server, even one from which no server could start. It
+// calls read with the newest undamaged snapshot and the unbroken part of the log that follows it. The
+// argument snapshot yields the bytes of state.Snapshot, and is nil if there is none. The term and the
+// vote can be old, so use the state only for a backup.
+//
+// Unlike Open, Salvage repairs nothing and creates no file, so it works on a disk that is full or
+// read-only. If a server uses the directory, the error is ErrLocked. No server can start there until
+// Salvage returns.
 //
 // Each warning names a damaged file, and says whether writes may be missing. If so, it names an index
 // up to which the state has every acknowledged write; the state can have more entries. If the damage leaves
@@ -25,7 +31,7 @@ func Salvage(dir string, o Options, read func(state raft.PersistentState, snapsh
 		o.FS = OSFS{}
 	}
 	s := salvage{dir: dir, options: o}
-	if err := readLocked(o.FS, dir, s.read, read); err != nil {
+	if err := s.readLocked(read); err != nil {
 		return nil, err
 	}
 	for _, damage := range s.damage {
@@ -51,6 +57,42 @@ type salvage struct {
 	cut    error // why found can lack the end of the log; nil if it is whole
 
 	finalTerm raft.Term // the term in which the server stopped; 0 if the end of the log is lost
+}
+
+// readLocked holds the lock of the directory while it passes what it finds there to read.
+func (s *salvage) readLocked(read func(raft.PersistentState, io.Reader) error) (err error) {
+	fsys, dir := s.options.FS, s.dir
+	names, err := fsys.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	if slices.Contains(names, lockName) { // a running server has this file
+		lock, lockErr := fsys.Lock(filepath.Join(dir, lockName))
+		if errors.Is(lockErr, ErrLocked) {
+			return fmt.Errorf("data directory %s %w", dir, ErrLocked)
+		}
+		if lockErr != nil {
+			return lockErr
+		}
+		defer func() { err = errors.Join(err, lock.Close()) }()
+		// List the directory again, because a server may have written to it until the lock became free.
+		if names, err = fsys.ReadDir(dir); err != nil {
+			return err
+		}
+	}
+	f, err := s.read(names)
+	if err != nil {
+		return err
+	}
+	if len(f.snapshots) == 0 {
+		return read(f.log.state, nil)
+	}
+	newest := f.snapshots[len(f.snapshots)-1]
+	file, err := fsys.Open(newest.file)
+	if err != nil {
+		return err
+	}
+	return errors.Join(read(f.log.state, &snapshotReader{snapshot: newest, file: file}), file.Close())
 }
 
 func (s *salvage) read(names []string) (_ *directoryState, err error) {

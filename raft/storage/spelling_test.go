@@ -122,7 +122,6 @@ func TestEverySpellingFindsTheSameDirectory(t *testing.T) {
 		state, err := storage.Peek(typed, storage.OSFS{})
 		require.NoError(t, err)
 		require.NoError(t, whole(state, nil))
-		require.NoError(t, storage.ReadStopped(typed, whole))
 		warnings, err := storage.Salvage(typed, realOptions, whole)
 		require.NoError(t, err)
 		require.Empty(t, warnings)
@@ -163,7 +162,6 @@ func TestEmptyPathIsNotTheWorkingDirectory(t *testing.T) {
 		_, err = storage.Peek("", storage.OSFS{})
 		require.ErrorIs(t, err, fs.ErrNotExist)
 		require.ErrorIs(t, storage.Dump(io.Discard, "", nil), fs.ErrNotExist)
-		require.ErrorIs(t, storage.ReadStopped("", nil), fs.ErrNotExist)
 		_, err = storage.Salvage("", realOptions, nil)
 		require.ErrorIs(t, err, fs.ErrNotExist)
 	}
