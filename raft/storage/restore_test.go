@@ -56,7 +56,6 @@ func TestRestoreCrashAtEveryOperation(t *testing.T) {
 				var corrupt *storage.CorruptError
 				require.ErrorAs(t, err, &corrupt)
 				require.Equal(t, filepath.Join(dir, "identity"), corrupt.File)
-				require.ErrorIs(t, restore(disk), storage.ErrInUse)
 				ends["refused"]++
 				return
 			}
@@ -71,6 +70,42 @@ func TestRestoreCrashAtEveryOperation(t *testing.T) {
 		})
 	}
 	require.Len(t, ends, 3, "%v", ends)
+}
+
+// A killed restore can be repeated until its snapshot has a name. From then on, the directory looks like
+// that of a server which has lost its other files, so that snapshot could be the last copy of a store.
+func TestKilledRestoreCanBeRepeated(t *testing.T) {
+	whole := newDisk(0)
+	require.NoError(t, restore(whole))
+	repeated := 0
+	for n := range whole.Counters().Ops {
+		disk := newDisk(1)
+		disk.CrashAfter(n)
+		require.ErrorIs(t, restore(disk), simdisk.ErrPowerOff)
+		disk.Kill()
+		if disk.ReadFile(snapshotFile(50)) != nil {
+			before := contents(t, disk)
+			require.ErrorIs(t, restore(disk), storage.ErrInUse, "operation %d", n)
+			require.Equal(t, before, contents(t, disk))
+			continue
+		}
+		require.NoError(t, restore(disk), "operation %d", n)
+		require.Equal(t, contents(t, whole), contents(t, disk))
+		repeated++
+	}
+	require.Greater(t, repeated, 8)
+}
+
+func TestRestoreLeavesARunningRestoreAlone(t *testing.T) {
+	disk := newDisk(1)
+	require.NoError(t, disk.Mkdir(filepath.Dir(dir)))
+	require.NoError(t, disk.Mkdir(dir))
+	_, err := disk.Lock(filepath.Join(dir, "lock"))
+	require.NoError(t, err)
+	disk.WriteFile(filepath.Join(dir, "snapshot-taken.tmp"), []byte("the first half"))
+	before := contents(t, disk)
+	require.ErrorIs(t, restore(disk), storage.ErrLocked)
+	require.Equal(t, before, contents(t, disk))
 }
 
 func TestRestoreRefuses(t *testing.T) {
