@@ -2,6 +2,8 @@ package server
 
 import (
 	"io/fs"
+	"os"
+	"os/exec"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -24,4 +26,37 @@ func TestSystemOpenRefusesAFileSystemThatCannotSyncDirectories(t *testing.T) {
 	config.UnsafeNoDirSync = true
 	_, err = Open(config)
 	require.ErrorAs(t, err, new(*fs.PathError))
+}
+
+// Other shared folders answer the sync of a directory with an error that a broken disk could give too.
+// The test runs itself under strace, which makes the data directory answer in that way.
+func TestSystemUnsafeNoDirSyncAcceptsEveryError(t *testing.T) {
+	const variable = "DIRECTORY_THAT_CANNOT_SYNC"
+	if dir := os.Getenv(variable); dir != "" {
+		config := NodeConfig{
+			Identity:   NewIdentity("test", 1, []Member{{ID: 1, Addr: "127.0.0.1:1"}}),
+			Dir:        dir,
+			Addr:       "127.0.0.1:0",
+			CommitChan: make(chan raft.CommitEntry, 8),
+		}
+		_, err := Open(config)
+		require.ErrorContains(t, err, "sync "+dir)
+
+		config.UnsafeNoDirSync = true
+		node, err := Open(config)
+		require.NoError(t, err)
+		require.NoError(t, node.Stop())
+		return
+	}
+	if err := exec.CommandContext(t.Context(), "strace", "-o", os.DevNull, "true").Run(); err != nil {
+		t.Skip("strace does not work here:", err)
+	}
+	for _, errno := range []string{"EBADF", "EIO"} {
+		dir := t.TempDir()
+		child := exec.CommandContext(t.Context(), "strace", "-f", "-o", os.DevNull, "-P", dir,
+			"-e", "trace=fsync", "-e", "inject=fsync:error="+errno, os.Args[0], "-test.run=^"+t.Name()+"$")
+		child.Env = append(os.Environ(), variable+"="+dir)
+		out, err := child.CombinedOutput()
+		require.NoError(t, err, "%s: %s", errno, out)
+	}
 }
