@@ -111,7 +111,7 @@ func (s *KVService) readinessError() string {
 	applied, ready := s.replica.Store().AppliedIndex(), s.replica.Ready()
 	s.mu.Unlock()
 	if committed, ok := s.raft.CaughtUp(applied, readyLag); !ok {
-		return fmt.Sprintf("not caught up: applied %d of at least %d entries", applied, committed)
+		return fmt.Sprintf("not caught up: applied up to index %d of at least %d", applied, committed)
 	}
 	if now.LeaderID == s.config.ID && !ready {
 		return "this server leads, but is still applying older entries"

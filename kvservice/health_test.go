@@ -46,7 +46,7 @@ func TestHealth(t *testing.T) {
 		"it is behind": {func(s *KVService, r *scriptedRaft) {
 			s.follow(r, 2, 2)
 			r.readIndex = 5000
-		}, "not caught up: applied 2 of at least 5000", ""},
+		}, "not caught up: applied up to index 2 of at least 5000", ""},
 		"a little behind": {func(s *KVService, r *scriptedRaft) {
 			s.follow(r, 2, 2)
 			r.readIndex = 1000

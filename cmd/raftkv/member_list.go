@@ -91,7 +91,7 @@ func (f *clientFlags) printMembers(out io.Writer, now *api.MembersResponse) erro
 		case m.ID == now.Leader:
 			line += ", leads"
 		case now.Leader != 0: // only a leader knows the logs of the others
-			line += fmt.Sprintf(", has %d entries", m.Match)
+			line += ", has " + describeLog(m.Match)
 		}
 		if m.Snapshot.Bytes > 0 {
 			line += " and " + describeSnapshot(m.Snapshot)

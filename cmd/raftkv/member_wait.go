@@ -106,16 +106,26 @@ func describeCatchUp(now *api.MembersResponse, ids []uint64) string {
 	leader := memberOf(now, now.Leader)
 	var words []string
 	for _, id := range ids {
-		has := "no entries"
-		switch m := memberOf(now, id); {
+		m := memberOf(now, id)
+		has := describeLog(m.Match)
+		switch {
 		case m.Snapshot.Bytes > 0:
 			has = describeSnapshot(m.Snapshot)
 		case m.Match > 0 && leader != nil:
-			has = fmt.Sprintf("%d of %d entries", m.Match, leader.Match)
+			has += fmt.Sprintf(" of %d", leader.Match)
 		}
 		words = append(words, fmt.Sprintf("server %d has %s", id, has))
 	}
 	return strings.Join(words, ", ")
+}
+
+// describeLog says how far a server's log goes. An index is no number of entries, because a restored
+// cluster's log does not begin at index 1.
+func describeLog(match uint64) string {
+	if match == 0 {
+		return "no entries"
+	}
+	return fmt.Sprintf("entries up to index %d", match)
 }
 
 // describeSnapshot says how much of a snapshot has arrived.

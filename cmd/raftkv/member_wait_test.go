@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -62,4 +63,16 @@ func TestReplaceNeedsAMember(t *testing.T) {
 	require.Equal(t, api.ExitRefused, got.code, got.stderr)
 	require.Contains(t, got.stderr, "server 9 is not a member")
 	require.NotContains(t, s.run("member", "list").stdout, "server 4")
+}
+
+// After a restore, the index of the first entry has 16 digits.
+func TestAnIndexIsNotShownAsANumberOfEntries(t *testing.T) {
+	now := &api.MembersResponse{Leader: 1, Members: []api.Member{{ID: 1, Match: 1800000000000009}, {ID: 2, Match: 1800000000000004}, {ID: 3}}}
+	require.Equal(t, "server 2 has entries up to index 1800000000000004 of 1800000000000009, server 3 has no entries",
+		describeCatchUp(now, []uint64{2, 3}))
+
+	var list strings.Builder
+	require.NoError(t, new(clientFlags).printMembers(&list, now))
+	require.Contains(t, list.String(), "has entries up to index 1800000000000004\n")
+	require.Contains(t, list.String(), "has no entries\n")
 }

@@ -12,12 +12,6 @@ import (
 // clusterTable returns one row for each server, with its own answer.
 func clusterTable(views []nodeView) [][]any {
 	rows := [][]any{{"ENDPOINT", "ID", "ROLE", "TERM", "LEADER", "COMMIT", "APPLIED", "LAG", "LOG", "SNAPSHOT", "DISK", "KEYS", "SESSIONS", "CONFIGURATION", "FORMAT"}}
-	var committed uint64
-	for _, v := range views {
-		if v.Status != nil {
-			committed = max(committed, v.Status.Commit)
-		}
-	}
 	for _, v := range views {
 		s := v.Status
 		if s == nil {
@@ -26,13 +20,29 @@ func clusterTable(views []nodeView) [][]any {
 		}
 		rows = append(rows, []any{
 			v.Endpoint, s.ID, s.Role, s.Term, s.Leader, s.Commit, s.Applied,
-			committed - min(s.Applied, committed), // entries behind the highest known commit index
+			lag(s, views),
 			fmt.Sprintf("%d-%d", s.FirstIndex, s.LastIndex), s.SnapshotIndex,
 			fmt.Sprintf("%s+%s", bytesText(s.LogBytes), bytesText(s.SnapshotBytes)),
 			s.Keys, s.Sessions, s.Configuration.Index, s.Format,
 		})
 	}
 	return rows
+}
+
+// lag returns how many entries a server is behind the highest known commit index of its cluster.
+// A restored cluster's log does not begin at index 1, so the number is unknown for a server that has
+// applied nothing.
+func lag(s *api.StatusResponse, views []nodeView) string {
+	if s.Applied == 0 {
+		return "-"
+	}
+	committed := s.Applied
+	for _, v := range views {
+		if v.Status != nil && v.Status.Cluster == s.Cluster {
+			committed = max(committed, v.Status.Commit)
+		}
+	}
+	return fmt.Sprint(committed - s.Applied)
 }
 
 // bytesText returns a size with two or three digits.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -89,4 +90,17 @@ func TestStatusBelievesResponsesAndNotConnections(t *testing.T) {
 	leader.Configuration.OldVoters = []uint64{1, 3}
 	require.Contains(t, warnings(views)[0], "no majority has responded")
 	require.True(t, unconfirmedLeader(views))
+}
+
+// A restored cluster's indexes continue at the clock, far above those of an empty or an old server.
+func TestLagAfterARestore(t *testing.T) {
+	const restored = 1_800_000_000_000_000
+	old := sees(4, "follower", 3, 0, 57)
+	old.Status.Cluster = "old"
+	rows := clusterTable([]nodeView{sees(1, "leader", 3, 1, restored+5), sees(2, "follower", 3, 1, restored), sees(3, "follower", 0, 0, 0), old})
+	var lags []string
+	for _, row := range rows {
+		lags = append(lags, fmt.Sprint(row[7]))
+	}
+	require.Equal(t, []string{"LAG", "0", "5", "-", "0"}, lags)
 }

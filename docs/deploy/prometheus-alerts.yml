@@ -69,7 +69,8 @@ groups:
           runbook: "docs/runbook.md#a-server-is-cut-off"
 
       - alert: RaftkvApplyLag
-        expr: max by (job) (raftkv_commit_index) - on (job) group_right () raftkv_applied_index > 10000
+        # A restored cluster's log does not begin at index 1, so a server that has applied nothing has no lag to measure.
+        expr: max by (job) (raftkv_commit_index) - on (job) group_right () (raftkv_applied_index > 0) > 10000
         for: 1m
         labels: {severity: warning}
         annotations:
