@@ -72,3 +72,12 @@ func TestRestoreFromAPipe(t *testing.T) {
 	got := s.runWith(string(file), strings.Fields(restore)...)
 	require.Contains(t, got.stdout, "with 3 keys", got.stderr)
 }
+
+func TestRestoreSaysToRestartTheClients(t *testing.T) {
+	t.Parallel()
+	s := newShell(t)
+	writeBackup(t, s.path("s"), 1)
+	got := s.run("snapshot", "restore", s.path("s"), "--id", "1", "--data", s.path("d"))
+	require.Zero(t, got.code, got.stderr)
+	require.Contains(t, got.stderr, "restart every program that uses the store")
+}
