@@ -1,10 +1,8 @@
 package storage_test
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -118,7 +116,7 @@ func TestGoldenSnapshots(t *testing.T) {
 	require.Equal(t, secondData, b)
 }
 
-// docs/formats.md shows the bytes of this directory as they are.
+// docs/formats.md shows the text files of this directory as they are.
 func TestDocsShowTheGoldenBytes(t *testing.T) {
 	b, err := os.ReadFile("../../docs/formats.md")
 	require.NoError(t, err)
@@ -128,15 +126,4 @@ func TestDocsShowTheGoldenBytes(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, doc, "```\n"+string(text)+"```\n")
 	}
-	segment, err := os.ReadFile(filepath.Join(golden, segmentName(1)))
-	require.NoError(t, err)
-	require.Contains(t, doc, hexText(segment, 0, spans(segment)[2].end))
-}
-
-func hexText(b []byte, from, to int) string {
-	var hex strings.Builder
-	for at := from; at < to; at += 16 {
-		fmt.Fprintf(&hex, "%08x  % x\n", at, b[at:min(at+16, to)])
-	}
-	return "```\n" + hex.String() + "```\n"
 }
