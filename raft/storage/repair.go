@@ -32,10 +32,10 @@ func (s *FileStorage) repair(r *replay, last []byte, names []string) error {
 	to := max(r.end, len(bytes.TrimRight(last, "\x00")), min(noted, len(last)))
 	if note := fmt.Sprintf(tornNote, to); to > r.end && !slices.Contains(notes, note) {
 		f, err := s.fs.Create(filepath.Join(s.dir, note))
-		if err != nil {
-			return err
+		if err == nil {
+			err = f.Close()
 		}
-		if err := f.Close(); err != nil {
+		if err != nil {
 			return err
 		}
 		notes = append(notes, note)
