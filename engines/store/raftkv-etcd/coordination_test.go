@@ -83,7 +83,7 @@ func TestSystemNewGatewayKeepsTheFormat(t *testing.T) {
 	}
 	node, err := kvservice.Start(config)
 	require.NoError(t, err)
-	defer node.Stop()
+	defer func() { require.NoError(t, node.Stop()) }()
 	client := kvclient.New([]string{node.HTTPAddr()}, kvclient.WithDefaultTimeout(time.Minute))
 	defer client.Close()
 
