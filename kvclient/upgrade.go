@@ -9,7 +9,7 @@ import (
 
 // Upgrade switches the cluster to the newest format and returns that format. Transactions, Add, TTLs,
 // long Idempotency-Keys and RaiseLimits need it. Afterwards no server can go back to an older version
-// of raftkv. A new cluster upgrades by itself.
+// of raftkv. A new cluster needs no upgrade.
 //
 // A *[StatusError] with api.StatusNotUpgraded names a member that runs an older version or does not
 // answer. Upgrade is retried until ctx ends. Repeating it does no harm.

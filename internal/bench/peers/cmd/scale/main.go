@@ -119,7 +119,7 @@ func withCluster(ctx context.Context, program, data string, measure func(*cluste
 	}
 	defer c.KillAll()
 	defer c.kv.Close()
-	if _, err := c.kv.Add(ctx, "probe", 0); err != nil { // Add succeeds only after the new cluster has upgraded to the newest format
+	if _, err := c.kv.Add(ctx, "probe", 0); err != nil {
 		return err
 	}
 	status, err := c.kv.Status(ctx, addrs[0])
