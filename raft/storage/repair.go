@@ -16,7 +16,9 @@ import (
 //
 // Erasing the whole rest of the segment would need no note. But in a sparse file, or on a file system
 // that copies on write, those zeros take room that a nearly full disk does not have.
-const tornNote = "torn-%d.tmp"
+//
+// The name must not end in .tmp, because operators delete such files when a disk is full.
+const tornNote = "torn-%d"
 
 // repair writes the last batch again and puts zeros over a torn tail. last is the content of s.file,
 // and names are the names in the directory.
