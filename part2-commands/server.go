@@ -54,10 +54,10 @@ type submit struct {
 // commitChan. A slow receiver does not delay the server. The server does nothing before
 // Serve.
 //
-// Server IDs start at 1. If one is 0, NewServer prints a warning on standard error.
+// Server IDs start at 1. If one is 0, NewServer panics.
 func NewServer(id ServerID, listener net.Listener, peers map[ServerID]string, commitChan chan<- CommitEntry) *Server {
 	if _, found := peers[None]; found || id == None {
-		println("raft: warning: number your servers from 1. A vote for server 0 counts as no vote, so a term can have two leaders.")
+		panic("raft: number your servers from 1; a vote for server 0 would count as no vote, so a term could have two leaders")
 	}
 	s := &Server{
 		ElectionTimeout: 150 * time.Millisecond,

@@ -61,10 +61,10 @@ type submit struct {
 // After a crash, make a new server with the same storage. It sends its snapshot, and then
 // the committed entries after it. If storage cannot load, NewServer returns the error.
 //
-// Server IDs start at 1. If one is 0, NewServer prints a warning on standard error.
+// Server IDs start at 1. If one is 0, NewServer returns an error.
 func NewServer(id ServerID, listener net.Listener, peers map[ServerID]string, storage Storage, commitChan chan<- CommitEntry) (*Server, error) {
 	if _, found := peers[None]; found || id == None {
-		println("raft: warning: number your servers from 1. A vote for server 0 counts as no vote, so a term can have two leaders.")
+		return nil, errors.New("raft: number your servers from 1; a vote for server 0 would count as no vote, so a term could have two leaders")
 	}
 	saved, err := storage.Load()
 	if err != nil {
