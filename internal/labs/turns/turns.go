@@ -3,6 +3,7 @@
 //
 // A check starts a second goroutine with [Meanwhile], and continues once that goroutine has returned or is waiting for a
 // lock. The check can tell, because labs are compiled with package internal/labs/sync, whose locks each have a [Queue].
+// The student's code may not start goroutines of its own; see [Go].
 package turns
 
 import (
@@ -62,7 +63,6 @@ func Settle() {
 		}
 		parttest.Nap(nap)
 	}
-	yield() // to any goroutines that the functions have started
 }
 
 // yield lets the other goroutines run. One call of Gosched is not enough, because the scheduler occasionally picks

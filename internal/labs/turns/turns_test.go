@@ -1,7 +1,6 @@
 package turns_test
 
 import (
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -52,14 +51,6 @@ func TestPollingALockCountsAsWaiting(t *testing.T) {
 		mu.Unlock()
 		<-done
 		require.Less(t, waited, 10*time.Millisecond)
-	})
-}
-
-func TestMeanwhileRunsTheGoroutinesThatItsFunctionStarts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var hasRun atomic.Bool
-		turns.Meanwhile(func() { go hasRun.Store(true) })
-		require.True(t, hasRun.Load())
 	})
 }
 
