@@ -24,6 +24,7 @@
 //   - A server that crashes forgets its term and its vote. After its restart it can vote
 //     a second time in the same term: vote-survives-crash.txt.
 //
-// Labels such as AE-1 name the rules of Figure 2, see docs/figure2.md. § means a section
-// of the extended Raft paper.
+// Labels such as AE-1 name Raft's rules; see docs/figure2.md. Labels such as D-1 mark a
+// divergence from the paper; see docs/divergences.md. § means a section of the extended
+// Raft paper.
 package raft

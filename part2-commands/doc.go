@@ -29,6 +29,7 @@
 //   - The leader repairs a wrong log by one entry in each round trip. The logs of
 //     figure7.txt need up to eight round trips.
 //
-// Labels such as AE-1 name the rules of Figure 2, see docs/figure2.md. § means a section
-// of the extended Raft paper.
+// Labels such as AE-1 name Raft's rules; see docs/figure2.md. Labels such as D-1 mark a
+// divergence from the paper; see docs/divergences.md. § means a section of the extended
+// Raft paper.
 package raft

@@ -33,6 +33,7 @@
 //     command: window.txt.
 //   - A snapshot is one message, and the leader repeats it until the follower answers.
 //
-// Labels such as AE-1 name the rules of Figure 2, see docs/figure2.md. § means a section
-// of the extended Raft paper, and "thesis" is Diego Ongaro's dissertation.
+// Labels such as AE-1 name Raft's rules; see docs/figure2.md. Labels such as D-1 mark a
+// divergence from the paper; see docs/divergences.md. § means a section of the extended
+// Raft paper, and "thesis" is Diego Ongaro's dissertation.
 package raft

@@ -15,8 +15,8 @@ const (
 	// StatusNotLeader: this server did nothing, because it does not lead or has stopped.
 	// Ask another server.
 	StatusNotLeader ResponseStatus = "NotLeader"
-	// StatusFailedCommit: the result is unknown. The command is in a log. It can be
-	// carried out already, or later, or never.
+	// StatusFailedCommit: the result is unknown. The command is in a log. It may have
+	// been carried out already, may be carried out later, or may never be.
 	StatusFailedCommit ResponseStatus = "FailedCommit"
 )
 

@@ -30,8 +30,8 @@ func (kvs *KVService) ServeHTTP(listener net.Listener) {
 }
 
 // Shutdown stops the service and returns when all its goroutines have ended. Open requests
-// get StatusFailedCommit. After a second Shutdown closes their connections. It does not
-// stop the raft.Server.
+// get StatusFailedCommit. If a connection is still busy after one second, Shutdown closes
+// it. Shutdown does not stop the raft.Server.
 func (kvs *KVService) Shutdown() {
 	kvs.quit()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)

@@ -18,16 +18,16 @@ const (
 	// StatusNotLeader: this server did nothing, because it does not lead or has stopped.
 	// Ask another server.
 	StatusNotLeader ResponseStatus = "NotLeader"
-	// StatusFailedCommit: the result is unknown. The command is in a log. It can be
-	// carried out already, or later, or never.
+	// StatusFailedCommit: the result is unknown. The command is in a log. It may have
+	// been carried out already, may be carried out later, or may never be.
 	StatusFailedCommit ResponseStatus = "FailedCommit"
 	// StatusDuplicateRequest: the service carried out this request, or a later request of
 	// the same client, earlier. It did nothing this time.
 	StatusDuplicateRequest ResponseStatus = "DuplicateRequest"
 )
 
-// Identity names a request. A retry has the same Identity. Every other request must have
-// another one.
+// Identity names a request. A retry has the same Identity, but each new request must have
+// a different one.
 type Identity struct {
 	ClientID  int64 // at least 1; each client has its own
 	RequestID int64 // at least 1; each request of a client has a higher one
