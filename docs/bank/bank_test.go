@@ -19,7 +19,7 @@ func transfer(ctx context.Context, c *kvclient.KVClient, id, from, to string, am
 	return c.Txn(ctx, []kvclient.Write{
 		{Op: kvclient.OpAdd, Key: from, Amount: -amount, Min: new(int64(0))},
 		{Op: kvclient.OpAdd, Key: to, Amount: amount},
-	}, kvclient.RequireIdempotencyKey(id))
+	}, kvclient.WithIdempotencyKey(id))
 }
 
 func TestTransfer(t *testing.T) {

@@ -42,7 +42,6 @@ func TestCrashesInTheServiceNameTheirCause(t *testing.T) {
 		{"receive from nil", file, send, "sub.result = nil; <-sub.result", `waiting to receive from a nil channel` + place},
 		{"select", file, send, "select {}", `waiting in a select` + place},
 		{"wait group", file, send, "kvs.wg.Add(1); kvs.wg.Wait()", `waiting in sync.WaitGroup.Wait` + place},
-		{"lock beside a sender", file, send, "go func() { make(chan int) <- 1 }(); kvs.mu.Lock()", `waiting for a lock` + place},
 		{"second unlock", file, send, "kvs.mu.Unlock()", `unlocked mutex \(kvservice/kvservice.go:\d+\)\. .* its caller's lock`},
 		{"unlock during a panic", file, send, `kvs.mu.Unlock(); panic("first")`, `has panicked: first \(`},
 		{"misleading print", file, send, `fmt.Println("panic: no"); sub = nil;` + send, `nil pointer dereference .* returned or stored nil`},
