@@ -26,7 +26,7 @@ func TestAGoroutineFailsAtItsLine(t *testing.T) {
 		{"part1", "go in Step", "election.go", "cm.leaderSendAEs() ", "go @"},
 		{"part4", "go", serviceFile, respond, "go func() { @ }()"},
 		{"part4", "WaitGroup.Go", serviceFile, respond, "kvs.wg.Go(func() { @ })"},
-		{"part4", "time.AfterFunc", serviceFile, respond, "time.AfterFunc(99*time.Millisecond, func() { @ })"},
+		{"part4", "time.AfterFunc", serviceFile, respond, "time.AfterFunc(9*time.Millisecond, func() { @ })"},
 		{"part4", "context.AfterFunc", serviceFile, respond, "context.AfterFunc(kvs.ctx, func() { @ })"},
 		{"part4", "recover", serviceFile, respond, "defer func() { recover() }(); go func() { @ }()"},
 		{"part4", "deferred wait", serviceFile, respond, "kvs.wg.Add(1); defer kvs.wg.Wait(); go func() { @; kvs.wg.Done() }()"},
@@ -63,7 +63,7 @@ func TestAWatchdogAndUncheckedGoroutinesCostNothing(t *testing.T) {
 	l := load(t, "part4")
 	binary, err := buildEdited(t, l,
 		replacing(serviceFile, "kvs.cancelCommitSubscription(sub)", "go kvs.cancelCommitSubscription(sub)"),
-		afterLine(serviceFile, applyBegin, `defer time.AfterFunc(100*time.Millisecond, func() { panic("apply is stuck") }).Stop()`+"\n"))
+		afterLine(serviceFile, applyBegin, `defer time.AfterFunc(10*time.Millisecond, func() { panic("apply is stuck") }).Stop()`+"\n"))
 	require.NoError(t, err)
 	v, err := l.Judge(t.Context(), binary, judge.Options{})
 	require.NoError(t, err)

@@ -19,7 +19,7 @@ import (
 const Reason = "The labs do not allow that, because a check reads the result as soon as your function returns"
 
 // Watchdog is the shortest delay for which a [time.AfterFunc] counts as a watchdog rather than as a goroutine.
-const Watchdog = 100 * time.Millisecond
+const Watchdog = 10 * time.Millisecond
 
 // Go precedes each go statement, and ends the program.
 func Go() { Refuse("a go statement") }
