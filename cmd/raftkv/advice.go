@@ -89,7 +89,8 @@ func restoreAdvice(id, restored raft.ServerID) string {
 	return fmt.Sprintf("To replace server %[1]d while the other servers have a majority, do not use this directory: "+
 		"run `raftkv member remove %[1]d` against them, and start the server with --join on an empty directory ("+newMachineAdvice+"). "+
 		"To rebuild the whole cluster, stop all old servers, start a server on only one restored directory (this one needs --id %[2]d and no --cluster), "+
-		"and start every other server with --join on an empty directory; then restart every program that uses the store (%[3]s)", id, restored, splitRunbook)
+		"and start every other server with --join on an empty directory; then restart every program that uses the store (%[3]s)",
+		id, restored, splitRunbook)
 }
 
 // lostDataAdvice warns first, because a server can start once the damaged file is gone, and can then

@@ -116,7 +116,8 @@ func (s *shell) runWith(stdin string, args ...string) output {
 	}
 	o.stdout, o.stderr = stdout.String(), stderr.String()
 	if o.code > 0 {
-		require.Regexp(s.t, `^(raftkv: warning: [^\n]*\n|raftkv: finishing the pending [^\n]*\n|member: [^\n]*\n)*raftkv: [^\n]*\n$`, o.stderr, "an error is one line")
+		const notices = `((raftkv: warning:|raftkv: finishing the pending|member:) [^\n]*\n)*`
+		require.Regexp(s.t, `^`+notices+`raftkv: [^\n]*\n$`, o.stderr, "an error is one line")
 	}
 	return o
 }

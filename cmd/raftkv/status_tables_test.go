@@ -97,7 +97,9 @@ func TestLagAfterARestore(t *testing.T) {
 	const restored = 1_800_000_000_000_000
 	old := sees(4, "follower", 3, 0, 57)
 	old.Status.Cluster = "old"
-	rows := clusterTable([]nodeView{sees(1, "leader", 3, 1, restored+5), sees(2, "follower", 3, 1, restored), sees(3, "follower", 0, 0, 0), old})
+	rows := clusterTable([]nodeView{
+		sees(1, "leader", 3, 1, restored+5), sees(2, "follower", 3, 1, restored), sees(3, "follower", 0, 0, 0), old,
+	})
 	var lags []string
 	for _, row := range rows {
 		lags = append(lags, fmt.Sprint(row[7]))

@@ -134,7 +134,8 @@ func (r *Raft) addModules(files map[string]string, newest string, needsModules b
 	}
 	for module, m := range r.others {
 		if m.folder == "" {
-			files["go.work"] += fmt.Sprintf("replace %s => %s %s\n", modfile.AutoQuote(module), modfile.AutoQuote(m.Replace.Path), m.Replace.Version)
+			files["go.work"] += fmt.Sprintf("replace %s => %s %s\n",
+				modfile.AutoQuote(module), modfile.AutoQuote(m.Replace.Path), m.Replace.Version)
 		}
 	}
 }

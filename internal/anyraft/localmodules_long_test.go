@@ -93,7 +93,18 @@ func TestLocalModulesAreBuilt(t *testing.T) {
 		},
 		"its own Go version": {
 			"raft/go.mod": oursMod + replaceHelper, "helper/go.mod": "module helper\ngo 1.21\n",
-			"helper/loop.go": "package helper\nfunc init() { var p []*int; for i := range []int{0, 0} { p = append(p, &i) }; if p[0] != p[1] { panic(0) } }\n",
+			"helper/loop.go": `package helper
+
+func init() {
+	var addresses []*int
+	for i := range []int{0, 0} {
+		addresses = append(addresses, &i)
+	}
+	if addresses[0] != addresses[1] {
+		panic("each iteration has its own variable, which is not so in Go 1.21")
+	}
+}
+`,
 		},
 		"an unused requirement": {"raft/go.mod": oursMod + replaceHelper + "require absent.invalid/a v1.0.0\n"},
 	} {

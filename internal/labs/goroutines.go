@@ -76,7 +76,8 @@ func withoutGuards(printed string) string { return wrapped.ReplaceAllString(prin
 
 // goroutineRule returns the rule for the lab's README.
 func (l Lab) goroutineRule() string {
-	const rule = "Your code must not start a goroutine while a check runs it, because the check reads the result as soon as your function returns."
+	const rule = "Your code must not start a goroutine while a check runs it, " +
+		"because the check reads the result as soon as your function returns."
 	if !slices.Contains(l.Allowed, "time") {
 		return rule
 	}

@@ -126,13 +126,7 @@ func TestFailedStartAfterAPowerLossAtEveryOperation(t *testing.T) {
 		_, possible, err := run(disk, truncation)
 		require.ErrorIs(t, err, simdisk.ErrPowerOff)
 		disk.Crash()
-		s := startThroughFailures(t, disk)
-		found := load(t, s)
-		require.Contains(t, possible, found)
-		next := saveAt(9, raft.Index(len(found.Entries)+1), entries(9, 1, segmentBytes)...)
-		save(t, s, next)
-		disk.Crash()
-		require.Equal(t, apply(found, next), load(t, open(t, disk)))
+		goOn(t, disk, startThroughFailures(t, disk), possible, entries(9, 1, segmentBytes))
 	})
 }
 
@@ -159,14 +153,19 @@ func TestDeathAtEveryOperation(t *testing.T) {
 		_, possible, err := run(disk, truncation)
 		require.ErrorIs(t, err, simdisk.ErrPowerOff)
 		disk.Kill()
-		s := open(t, disk)
-		found := load(t, s)
-		require.Contains(t, possible, found)
-		next := saveAt(9, raft.Index(len(found.Entries)+1), entries(9, 3, 100)...)
-		save(t, s, next)
-		disk.Crash()
-		require.Equal(t, apply(found, next), load(t, open(t, disk)))
+		goOn(t, disk, open(t, disk), possible, entries(9, 3, 100))
 	})
+}
+
+// goOn makes sure that s holds one of the possible states, and that entries which are appended
+// to it survive a loss of power.
+func goOn(t *testing.T, disk *simdisk.Disk, s *storage.FileStorage, possible []raft.PersistentState, more []raft.LogEntry) {
+	found := load(t, s)
+	require.Contains(t, possible, found)
+	next := saveAt(9, raft.Index(len(found.Entries)+1), more...)
+	save(t, s, next)
+	disk.Crash()
+	require.Equal(t, apply(found, next), load(t, open(t, disk)))
 }
 
 // Whatever fails, it is reported, and nothing is reported as saved after

@@ -59,7 +59,9 @@ func TestSystemLifetimeWithDifferentClocks(t *testing.T) {
 func beginInFormat1(t *testing.T, etcd *etcdtest.Cluster) {
 	settings := store.Command{Kind: store.KindSettings, Settings: store.DefaultSettings()}
 	first := engine.Encode(nil, &batch{ID: "older", First: 1, Commands: [][]byte{nil, settings.Encode()}})
-	_, err := etcd.Dial().Txn(t.Context()).Then(clientv3.OpPut("test/"+logKey(2), string(first)), clientv3.OpPut("test/"+headKey, "")).Commit()
+	_, err := etcd.Dial().Txn(t.Context()).
+		Then(clientv3.OpPut("test/"+logKey(2), string(first)), clientv3.OpPut("test/"+headKey, "")).
+		Commit()
 	require.NoError(t, err)
 }
 
