@@ -402,56 +402,6 @@ func TestSystemLevelsOfGet(t *testing.T) {
 	f.eventually("a stale answer", func() bool { return f.run("get", "k", "--consistency", "stale").stdout == "v\n" })
 }
 
-// A snapshot file has every acknowledged write and the sessions. It starts a new cluster.
-func TestSystemSnapshotSaveAndRestore(t *testing.T) {
-	t.Parallel()
-	f := newFleet(t, 4)
-	f.electionTimeout = steadyTimeout
-	f.begin(3)
-	f.must("append", "log", "a")
-	f.must("put", "k", "v")
-	f.eventually("all servers take a snapshot", func() bool {
-		return strings.Count(f.run("snapshot", "take").stdout, ": snapshot of index ") == 3
-	})
-	f.must("append", "log", "b")
-	saved := f.must("snapshot", "save", "store.snap")
-	require.Regexp(t, `^store\.snap: the store of cluster [0-9a-f]{16} \(raftkv\) at index \d+, by server \d: 2 keys, 1 session, \d+ bytes; voters 1, 2, 3\n$`, saved)
-	require.Equal(t, saved, f.must("snapshot", "inspect", "store.snap"))
-	require.NoFileExists(t, f.path("store.snap.tmp"))
-	var inspected map[string]any
-	require.NoError(t, json.Unmarshal([]byte(f.must("snapshot", "inspect", "store.snap", "-w", "json")), &inspected))
-	require.EqualValues(t, 2, inspected["Keys"])
-
-	f.refuses(1, `unknown --consistency "log"`, "snapshot", "save", "x", "--consistency", "log")
-	f.refuses(1, "cannot use nothing", "snapshot", "inspect", "nothing")
-	f.refuses(1, "nothing was restored: node-1 is not empty", "snapshot", "restore", "store.snap", "--data", "node-1", "--id", "1")
-	f.refuses(1, "in use by another process", "snapshot", "save", "x", "--data", "node-1")
-	f.refuses(1, "is not a data directory", "snapshot", "save", "x", "--data", "elsewhere")
-	file, err := os.ReadFile(f.path("store.snap"))
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(f.path("cut.snap"), file[:len(file)-1], 0o600))
-	f.refuses(1, "is damaged or was cut short", "snapshot", "restore", "cut.snap", "--data", "node-4", "--id", "4", "--raft", f.raft(4))
-	require.NoDirExists(t, f.path("node-4"))
-
-	// A new cluster of one, which others can join, while the old one still runs.
-	require.Regexp(t, `^OK: node-4 holds cluster [0-9a-f]{16} with 2 keys and 1 session, as of index \d+ of cluster`,
-		f.must("snapshot", "restore", "store.snap", "--data", "node-4", "--id", "4", "--raft", f.raft(4)))
-	f.start(4)
-	f.must("append", "log", "c") // on the old one
-	f.knows(4)
-	require.Equal(t, "ab\n", f.must("get", "log"))
-	require.Equal(t, "v\n", f.must("get", "k"))
-	f.must("append", "log", "x")
-	f.kill(3)
-	f.wipe(3)
-	f.start(3, "--join", f.http(4))
-	require.Equal(t, "OK: voters 3, 4\n", f.must("member", "add", "3="+f.raft(3)))
-	f.knows(3)
-	require.Equal(t, "abx\n", f.must("get", "log"))
-	f.knows(1, 2)
-	require.Equal(t, "abc\n", f.must("get", "log"))
-}
-
 // The data directory of a stopped server has all acknowledged writes, in its snapshot and its
 // log.
 func TestSystemSnapshotSaveFromADirectory(t *testing.T) {

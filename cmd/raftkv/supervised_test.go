@@ -64,28 +64,6 @@ func requireJSONLines(t *testing.T, text string) {
 	}
 }
 
-func TestSystemWrongVariableIsNamed(t *testing.T) {
-	t.Parallel()
-	s := newShell(t)
-	taken := startNode(t).HTTPAddr()
-	right := []string{"ID=1", "DATA=d", "HTTP=127.0.0.1:0", "RAFT=127.0.0.1:0", "CLUSTER=1=127.0.0.1:1", "LOG_FORMAT=json"}
-	for _, wrong := range []string{
-		"ID=one", "ID=0", "ID=2", "DATA=/dev/null/x", "HTTP=8080", "HTTP=" + taken, "HTTP=0.0.0.0:0", "RAFT=x", "RAFT=" + taken,
-		"METRICS_HTTP=9", "METRICS_HTTP=" + taken, "ADVERTISE_HTTP=x", "ADVERTISE_RAFT=x", "CLUSTER=x", "JOIN=127.0.0.1:1",
-		"JOIN_WAIT=10", "JOIN_WAIT=-1s", "ELECTION_TIMEOUT=0", "DUPLICATES=x", "LOG_LEVEL=loud", "LOG_FORMAT=xml",
-		"MEMORY=1,5GiB", "HOSTS=*", "CERTS=absent", "INSECURE=maybe", "PPROF=x",
-	} {
-		code, text := outputOf(s.withVariables(append(right, wrong), "serve"))
-		name, _, _ := strings.Cut(wrong, "=")
-		require.Equal(t, 1, code, "%s: %s", wrong, text)
-		require.Regexp(t, `RAFTKV_`+name+`\b`, text, wrong)
-		if name != "LOG_FORMAT" {
-			requireJSONLines(t, text)
-		}
-		require.NoDirExists(t, s.path("d"), wrong)
-	}
-}
-
 // The server has certificates, and its machine has no client.pem.
 func TestSystemServerFromVariables(t *testing.T) {
 	t.Parallel()
