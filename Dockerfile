@@ -1,5 +1,5 @@
 # An image with raftkv and nothing else. docs/deploy/containers.md shows how to run it.
-ARG GO_IMAGE=golang:1.26
+ARG GO_IMAGE=golang:1.27
 FROM ${GO_IMAGE} AS build
 WORKDIR /src
 # The modules have a layer of their own, so that a change of the code does not download them again.

@@ -1,6 +1,6 @@
 package api
 
-import "github.com/go-json-experiment/json/jsontext"
+import "encoding/json/jsontext"
 
 // You can skip this file. It reads and writes the JSON strings for fastjson.go.
 //

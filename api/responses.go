@@ -1,9 +1,8 @@
 package api
 
 import (
+	"encoding/json/jsontext"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // HeaderConfiguration is in every answer: the index of the newest configuration that the

@@ -2,9 +2,8 @@ package kvclient_test
 
 import (
 	"context"
+	"encoding/json/v2"
 	"fmt"
-
-	"github.com/go-json-experiment/json"
 
 	"raftkv/kvclient"
 )

@@ -27,8 +27,7 @@ func TestGobCannotDropAWritesCondition(t *testing.T) {
 	}
 	create := Write{Op: OpPut, Key: "k", IfVersion: new(uint64(0))}
 	require.ErrorContains(t, gob.NewEncoder(io.Discard).Encode(create), "save it as JSON")
-	require.ErrorContains(t, gob.NewEncoder(io.Discard).Encode(order{7, create}),
-		"save it as JSON with package github.com/go-json-experiment/json")
+	require.ErrorContains(t, gob.NewEncoder(io.Discard).Encode(order{7, create}), "save it as JSON")
 }
 
 func TestWriteThatWasSavedWithGobStillLoads(t *testing.T) {

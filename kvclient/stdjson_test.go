@@ -2,10 +2,9 @@ package kvclient_test
 
 import (
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"testing"
 
-	jsonv2 "github.com/go-json-experiment/json"
-	nextjson "github.com/go-json-experiment/json/v1" // behaves like Go 1.27's encoding/json
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
@@ -19,17 +18,18 @@ func requireRoundTrip[T any](t *testing.T, saved T) {
 	require.Equal(t, saved, loaded)
 }
 
-// These and api.BatchOperation are the public types that have JSON methods of their own.
+// These are the public types that have JSON methods of their own.
 func TestRoundTripThroughTheStandardLibrary(t *testing.T) {
 	requireRoundTrip(t, api.ClientID("18446744073709551615"))
+	requireRoundTrip(t, api.BatchOperation{Request: &api.PutRequest{Key: "k", Value: "v"}})
 	requireRoundTrip(t, kvclient.Write{Op: kvclient.OpTxn, Txn: &kvclient.Txn{Operations: []kvclient.Write{
 		{Op: kvclient.OpPut, Key: "k", Value: "grün <\x00>", IfVersion: new(uint64(0))},
 	}}})
 }
 
-// This is the way that the comment of Write prescribes.
 func TestBinaryWriteSurvivesJSON(t *testing.T) {
 	saved := kvclient.Write{Op: kvclient.OpCAS, Key: "k", Value: "\x08\x96\x01\xff", CompareValue: "text"}
+	requireRoundTrip(t, saved)
 	var loaded kvclient.Write
 	require.NoError(t, jsonv2.Unmarshal(must(jsonv2.Marshal(saved)), &loaded))
 	require.Equal(t, saved, loaded)
@@ -52,7 +52,7 @@ func TestDecodingIntoAWriteThatHasFields(t *testing.T) {
 	require.Equal(t, merged, w)
 
 	w = preset
-	require.NoError(t, nextjson.Unmarshal([]byte(`{"Op":"cas","Key":"k","Value":"dg==","Encoding":"base64"}`), &w))
+	require.NoError(t, json.Unmarshal([]byte(`{"Op":"cas","Key":"k","Value":"dg==","Encoding":"base64"}`), &w))
 	require.Equal(t, merged, w)
 
 	// A loop that reads many writes into one variable must not give one write the key of another.
@@ -62,6 +62,6 @@ func TestDecodingIntoAWriteThatHasFields(t *testing.T) {
 }
 
 func TestEmptyBatchOperationIsAnError(t *testing.T) {
-	_, err := nextjson.Marshal(api.BatchOperation{})
+	_, err := json.Marshal(api.BatchOperation{})
 	require.ErrorContains(t, err, "an operation needs a request")
 }

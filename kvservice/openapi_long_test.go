@@ -17,7 +17,7 @@ import (
 // The first run downloads these modules.
 const (
 	clientGenerator = "github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen@v2.9.0"
-	clientModule    = "module generated\n\ngo 1.26.0\n\nrequire github.com/oapi-codegen/runtime v1.9.1\n"
+	clientModule    = "module generated\n\ngo 1.27.0\n\nrequire github.com/oapi-codegen/runtime v1.11.1\n"
 )
 
 func TestGeneratedGoClient(t *testing.T) {

@@ -98,8 +98,7 @@ func TestServiceReplacesADamagedSnapshot(t *testing.T) {
 		r := &troubled{}
 		_, log := runTroubled(t, r)
 		attemptsAfter := func(d time.Duration) int64 {
-			time.Sleep(d)
-			synctest.Wait()
+			synctest.Sleep(d)
 			return r.attempts.Load()
 		}
 		require.Zero(t, attemptsAfter(2*selfCheckInterval))

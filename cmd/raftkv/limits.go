@@ -2,10 +2,10 @@ package main
 
 import (
 	"context"
+	"encoding/json/v2"
 	"errors"
 	"unicode/utf8"
 
-	"github.com/go-json-experiment/json"
 	"github.com/spf13/cobra"
 
 	"raftkv/api"

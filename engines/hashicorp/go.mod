@@ -1,6 +1,6 @@
 module raftkv/engines/hashicorp
 
-go 1.26.0
+go 1.27.0
 
 replace raftkv => ../..
 
@@ -26,5 +26,5 @@ require (
 	github.com/mattn/go-isatty v0.0.14 // indirect
 	go.etcd.io/bbolt v1.3.6 // indirect
 	go.yaml.in/yaml/v3 v3.0.6 // indirect
-	golang.org/x/sys v0.50.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
 )

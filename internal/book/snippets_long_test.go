@@ -29,10 +29,9 @@ func snippetsOf(t *testing.T, page string) (snippets []string) {
 // asFile adds to some declarations what an editor would add: the package clause and the imports.
 func asFile(name, code string) string {
 	file := "package " + name + "\n"
-	for imported := range strings.FieldsSeq(`bufio bytes context crypto/sha256 encoding/binary encoding/gob errors fmt io slices
-		strconv strings sync/atomic time raftkv/api raftkv/kvclient raftkv/once raftkv/raft raftkv/raft/server
-		github.com/go-json-experiment/json`) {
-		if regexp.MustCompile(`\b` + path.Base(imported) + `\.[A-Z]`).MatchString(code) {
+	for imported := range strings.FieldsSeq(`bufio bytes context crypto/sha256 encoding/binary encoding/gob encoding/json/v2 errors fmt io
+		slices strconv strings sync/atomic time raftkv/api raftkv/kvclient raftkv/once raftkv/raft raftkv/raft/server`) {
+		if regexp.MustCompile(`\b` + path.Base(strings.TrimSuffix(imported, "/v2")) + `\.[A-Z]`).MatchString(code) {
 			file += fmt.Sprintf("import %q\n", imported)
 		}
 	}

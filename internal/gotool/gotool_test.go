@@ -20,7 +20,7 @@ func TestWithoutGoTheErrorSaysWhatToInstall(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
 	_, err := Find(t.Context())
 	require.ErrorIs(t, err, ErrSetup)
-	require.ErrorContains(t, err, "not on the PATH; install Go 1.26.0 or later")
+	require.ErrorContains(t, err, "not on the PATH; install Go 1.27.0 or later")
 }
 
 func TestAStudentsModuleCannotChooseTheToolchain(t *testing.T) {

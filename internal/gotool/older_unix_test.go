@@ -36,12 +36,12 @@ GOTOOLCHAIN=local exec "$FITTING/bin/go" "$@"`)
 func TestAnOlderGoThatCannotSwitchGetsAdvice(t *testing.T) {
 	for reason, script := range map[string]string{
 		"the go command is go1.19.8": `printf 'go1.19.8\n/usr/lib/go\n'`,
-		"toolchain not available":    `echo "go: download go1.26.0: toolchain not available" >&2; exit 1`,
+		"toolchain not available":    `echo "go: download go1.27.0: toolchain not available" >&2; exit 1`,
 	} {
 		installGo(t, script)
 		_, err := Find(t.Context())
 		require.ErrorIs(t, err, ErrSetup)
 		require.ErrorContains(t, err, reason)
-		require.ErrorContains(t, err, "install Go 1.26.0 or later from https://go.dev/dl")
+		require.ErrorContains(t, err, "install Go 1.27.0 or later from https://go.dev/dl")
 	}
 }

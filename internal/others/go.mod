@@ -1,6 +1,6 @@
 module raftkv/internal/others
 
-go 1.26.0
+go 1.27.0
 
 // The tests are those of this repository.
 replace raftkv => ../..
@@ -22,6 +22,6 @@ require (
 	github.com/hashicorp/golang-lru v0.5.0 // indirect
 	github.com/mattn/go-colorable v0.1.12 // indirect
 	github.com/mattn/go-isatty v0.0.14 // indirect
-	golang.org/x/sys v0.50.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
 )

@@ -57,8 +57,8 @@ func inStandardLibrary(file string) bool {
 }
 
 // header matches the first line of a stack, as in "goroutine 7 [sleep (durable), synctest bubble 3]:". The
-// goroutine's labels can hold any text. Go 1.26 prints them inside the brackets, and Go 1.27 after them.
-var header = Pattern(`^goroutine [^[]*\[(.*?)(?:\]| labels:\{)`)
+// goroutine's labels follow the brackets, and can hold any text.
+var header = Pattern(`^goroutine [^[]*\[(.*?)\]`)
 
 // Header returns the state of a goroutine, such as "sleep", and the number of its synctest bubble.
 // A result is "" if the stack does not have it.

@@ -33,8 +33,7 @@ func TestLineReadsEveryFormOfStack(t *testing.T) {
 		"raftkv/part1-election.(*ConsensusModule).wählen(...)\n\t/home/José Núñez/my (old) labs/die wahl.go:42\n"
 	for _, head := range []string{
 		"goroutine 7 [running]:\n",
-		`goroutine 7 [running labels:{"test": "f(x)"}]:` + "\n", // Go 1.26
-		`goroutine 7 [running] {"test": "f(x)"}:` + "\n",        // Go 1.27
+		`goroutine 7 [running] {"test": "f(x)"}:` + "\n",
 	} {
 		require.Equal(t, "die wahl.go:42, in wählen", Line(head+calls))
 	}
@@ -42,11 +41,11 @@ func TestLineReadsEveryFormOfStack(t *testing.T) {
 
 func TestHeaderOfAGoroutineWithLabels(t *testing.T) {
 	for head, want := range map[string][2]string{
-		`goroutine 7 [running, synctest bubble 3]:`:                                            {"running", "3"},
-		`goroutine 7 gp=0xc000002380 m=nil [chan receive (nil chan)]:`:                         {"chan receive", ""},
-		`goroutine 7 [sleep (durable), 2 minutes, synctest bubble 13 labels:{"server": "1"}]:`: {"sleep", "13"},  // Go 1.26
-		`goroutine 7 [select, synctest bubble 13] {"server": "1"}:`:                            {"select", "13"}, // Go 1.27
-		`goroutine 7 [running] {"test": "synctest bubble 3"}:`:                                 {"running", ""},
+		`goroutine 7 [running, synctest bubble 3]:`:                     {"running", "3"},
+		`goroutine 7 gp=0xc000002380 m=nil [chan receive (nil chan)]:`:  {"chan receive", ""},
+		`goroutine 7 [sleep (durable), 2 minutes, synctest bubble 13]:`: {"sleep", "13"},
+		`goroutine 7 [select, synctest bubble 13] {"server": "1"}:`:     {"select", "13"},
+		`goroutine 7 [running] {"test": "synctest bubble 3"}:`:          {"running", ""},
 		`panic: [no header]`: {},
 	} {
 		state, bubble := Header(head + "\nmain.main()")

@@ -106,7 +106,6 @@ func (r *run) wait(ctx context.Context, n int64) (due time.Time, ok bool) {
 	}
 	left := time.Until(due)
 	if left <= 0 {
-		// In virtual time, a timer that is already due can crash the race detector (go.dev/issue/78156).
 		return due, ctx.Err() == nil
 	}
 	select {

@@ -27,7 +27,4 @@
 //   - A goroutine that waits for a sync.Mutex or a real socket stops the clock. After five seconds of
 //     real time, the test binary panics and shows that goroutine. If your program holds a contended
 //     mutex while it calls the store, use Start and [Cluster.StartChaos].
-//   - In Go 1.26, a timer that is already due, such as time.After(0), can crash the race detector with
-//     SIGSEGV or "ThreadSanitizer: CHECK failed" (go.dev/issue/78156). If your program has such timers,
-//     pass -cpu=1 along with -race.
 package kvtest

@@ -3,28 +3,19 @@ package kvtest
 import (
 	"context"
 	"fmt"
-	"os"
 	"regexp"
 	"runtime"
 	"runtime/debug"
 	"runtime/pprof"
 	"strings"
-	"sync"
 	"testing"
 )
 
 // This file tells the user how to repeat a run, and where the program was when the run ended.
 
-// showLabels makes stack traces show the labels of their goroutines, unless GODEBUG says otherwise.
-// Package bubble has a copy, because the store and the course import nothing from each other.
-var showLabels = sync.OnceFunc(func() {
-	_ = os.Setenv("GODEBUG", strings.TrimSuffix("tracebacklabels=1,"+os.Getenv("GODEBUG"), ",")) // the name is valid
-})
-
 // label puts the seed and the command into the stack traces of this goroutine, and of all that it starts.
 // A panic in a goroutine of the program cannot be recovered, so its stack trace is all that the user sees.
 func (c *Cluster) label() {
-	showLabels()
 	labels := pprof.Labels("kvtest.seed", fmt.Sprint(c.seed), "to run it again", c.repeatCommand())
 	pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), labels))
 }
@@ -54,9 +45,8 @@ func buildFlags() (flags string) {
 }
 
 var (
-	// The labels of a goroutine can hold any text, so they must not be read as its state. Go 1.26 prints
-	// them inside the brackets, and Go 1.27 after them.
-	header     = regexp.MustCompile(`^goroutine [^[]*\[(.*?)(?:\]| labels:\{)`)
+	// The labels of a goroutine follow the brackets. They can hold any text, so they must not be read as its state.
+	header     = regexp.MustCompile(`^goroutine [^[]*\[(.*?)\]`)
 	bubbleName = regexp.MustCompile(`synctest bubble \d+`)
 	frame      = regexp.MustCompile(`(?m)^(\S+)\(.*\n\t(.+:\d+)`)
 	library    = regexp.MustCompile(`^(runtime|testing|internal|time|sync|context|net|bufio|io|iter|github\.com/valyala|raftkv/(raft|kvservice|kvclient|internal))[./]`)

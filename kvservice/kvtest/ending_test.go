@@ -11,8 +11,7 @@ func TestStateOfAGoroutineLacksItsLabels(t *testing.T) {
 	for form, line := range map[string]string{
 		"no labels":          `goroutine 7 [` + state + `]:`,
 		"GOTRACEBACK=system": `goroutine 7 gp=0xc000002380 m=nil [` + state + `]:`,
-		"Go 1.26":            `goroutine 7 [` + state + ` labels:{"kvtest.seed": "2", "job": "[running] (durable)"}]:`,
-		"Go 1.27":            `goroutine 7 [` + state + `] {kvtest.seed: 2, job: "[running] (durable)"}:`,
+		"labels":             `goroutine 7 [` + state + `] {kvtest.seed: 2, job: "[running] (durable)"}:`,
 	} {
 		require.Equal(t, state, stateOf(line+"\nmain.f[...]()\n\t/main.go:3 +0x1d"), form)
 	}

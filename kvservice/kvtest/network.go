@@ -102,12 +102,11 @@ func (p *memoryPort) Accept() (net.Conn, error) {
 type stream struct {
 	mu       sync.Mutex
 	packets  []packet
-	ended    bool          // the writer has closed its end
-	closed   bool          // the reader has closed its end
-	deadline time.Time     // of the reader
-	waiting  bool          // the reader waits for wake or timer
-	wake     chan struct{} // holds a token if the reader has something to do now
-	timer    *time.Timer   // fires when the next packet arrives or the deadline passes
+	ended    bool        // the writer has closed its end
+	closed   bool        // the reader has closed its end
+	deadline time.Time   // of the reader
+	waiting  bool        // the reader waits for wake
+	wake     *time.Timer // fires when the reader has something to do
 }
 
 type packet struct {
@@ -115,37 +114,30 @@ type packet struct {
 	arrives time.Time
 }
 
-func newStream() *stream {
-	return &stream{wake: make(chan struct{}, 1), timer: time.NewTimer(time.Hour)} // read sets the timer before it waits
-}
+func newStream() *stream { return &stream{wake: time.NewTimer(0)} }
 
-// change calls f with the lock held, and then reschedules a reader that waits.
+// change calls f with the lock held, and then adjusts the timer of a reader that waits.
 func (s *stream) change(f func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f()
 	if s.waiting {
-		s.scheduleReader()
+		s.setTimer()
 	}
 }
 
-// scheduleReader arranges for the reader to wake when it has something to do. It sets the timer only to
-// a time in the future, because a timer that is already due can crash the race detector (go.dev/issue/78156).
-func (s *stream) scheduleReader() {
+func (s *stream) setTimer() {
 	at := s.deadline
 	if len(s.packets) > 0 && (at.IsZero() || s.packets[0].arrives.Before(at)) {
 		at = s.packets[0].arrives
 	}
 	switch {
-	case s.closed, !at.IsZero() && time.Until(at) <= 0:
-		select {
-		case s.wake <- struct{}{}:
-		default:
-		}
+	case s.closed:
+		s.wake.Reset(0)
 	case at.IsZero():
-		s.timer.Stop()
+		s.wake.Stop()
 	default:
-		s.timer.Reset(time.Until(at))
+		s.wake.Reset(time.Until(at))
 	}
 }
 
@@ -169,13 +161,10 @@ func (s *stream) read(b []byte) (int, error) {
 			}
 			return n, nil
 		}
-		s.scheduleReader()
+		s.setTimer()
 		s.waiting = true
 		s.mu.Unlock()
-		select {
-		case <-s.wake:
-		case <-s.timer.C:
-		}
+		<-s.wake.C
 		s.mu.Lock()
 		s.waiting = false
 	}

@@ -11,8 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// Many reads are interrupted in parallel, as when a server crashes. Under -race, this also checks that
-// no timer is used to wake them; see stream.scheduleReader.
+// Many reads are interrupted in parallel, as when a server crashes.
 func TestInterruptedReadsEndAtOnce(t *testing.T) {
 	for want, interrupt := range map[error]func(net.Conn) error{
 		net.ErrClosed:          net.Conn.Close,

@@ -138,7 +138,7 @@ func TestPanicInAWorkerPrintsTheCommand(t *testing.T) {
 		}
 	})
 	out := run()
-	require.Regexp(t, `(?s)a bug.*("kvtest.seed": "2"|kvtest.seed: 2)[,}].*report_long_test.go`, out) // Go 1.27 omits the quotes
+	require.Regexp(t, `(?s)a bug.*kvtest.seed: 2[,}].*report_long_test.go`, out)
 	again := command.FindStringSubmatch(out)
 	require.NotNil(t, again, out)
 	require.Contains(t, run("-test.run="+again[1], again[2]), "a bug")

@@ -199,11 +199,7 @@ func (m *Machine[R]) run(commits <-chan raft.CommitEntry, snapshotEvery raft.Ind
 	defer close(m.ended)
 	// A damaged snapshot cannot wait for the next entry: if the follower that needs the snapshot
 	// is part of the majority, no entry is committed.
-	//
-	// The check can become due during Apply. In virtual time, receiving from an overdue timer's own
-	// channel can crash the race detector (go.dev/issue/78156), so the timer signals through checkDue.
-	checkDue := make(chan struct{}, 1)
-	check := time.AfterFunc(m.config.ElectionTimeout, func() { checkDue <- struct{}{} })
+	check := time.NewTimer(m.config.ElectionTimeout)
 	defer check.Stop()
 	var term raft.Term
 	for {
@@ -221,7 +217,7 @@ func (m *Machine[R]) run(commits <-chan raft.CommitEntry, snapshotEvery raft.Ind
 			if e.Index%snapshotEvery == 0 {
 				m.logFailure("cannot take a snapshot, so the log keeps growing", m.snapshot())
 			}
-		case <-checkDue:
+		case <-check.C:
 			m.turn <- struct{}{}
 			check.Reset(m.replaceDamaged())
 		}

@@ -96,9 +96,7 @@ func TestRestartedServerHearsWithinTwoHeartbeats(t *testing.T) {
 				}
 			}
 			require.NoError(t, nodes[1].Close())
-			if away > 0 {
-				beat(time.After(away))
-			}
+			beat(time.After(away))
 			for nodes[1].waiting() > 0 {
 				<-nodes[1].in
 			}

@@ -52,9 +52,6 @@ func (p *peer) pause(minBackoff, backoff time.Duration, err error) {
 
 // sleep returns after d, when wake has a token, or when ctx ends.
 func sleep(ctx context.Context, d time.Duration, wake <-chan struct{}) {
-	if d <= 0 {
-		return // in virtual time, a timer that is already due can crash the race detector (go.dev/issue/78156)
-	}
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {

@@ -16,8 +16,7 @@
 // disk write. The same seed gives the same faults, but not the same run, because the order
 // of goroutines is left to chance. A hang, or a panic in a method of your Raft, fails the test
 // with the last steps and the stacks. If a goroutine of your own panics, Go ends the whole test,
-// and the first line of the stack names the test, with its story and its seed. For that, this
-// package adds tracebacklabels=1 to GODEBUG, unless you have set it yourself.
+// and the first line of the stack names the test, with its story and its seed.
 package bubble
 
 import (

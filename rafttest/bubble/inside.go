@@ -3,12 +3,10 @@ package bubble
 import (
 	"context"
 	"fmt"
-	"os"
 	"runtime"
 	"runtime/debug"
 	"runtime/pprof"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,19 +19,12 @@ import (
 // microseconds.
 var patience = time.Minute
 
-// showLabels makes stack traces show the labels of their goroutines, unless GODEBUG says otherwise.
-// Package kvtest has a copy, because the store and the course import nothing from each other.
-var showLabels = sync.OnceFunc(func() {
-	_ = os.Setenv("GODEBUG", strings.TrimSuffix("tracebacklabels=1,"+os.Getenv("GODEBUG"), ",")) // the name is valid
-})
-
 // live runs the server's synctest bubble, an isolated group of goroutines with a fake clock. The
 // bubble executes the functions that are sent to s.do.
 func (s *Server) live(t *testing.T) {
 	defer close(s.gone)
 	// A panic in a goroutine of the Raft cannot be recovered, so its stack trace is all that the user sees.
 	// The goroutine inherits these labels. The name of the test has the story and the seed.
-	showLabels()
 	pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels("test", t.Name(), "server", fmt.Sprint(s.ID))))
 	defer func() {
 		// Package synctest panics if goroutines are still blocked when the bubble ends. A Raft is

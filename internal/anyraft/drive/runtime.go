@@ -76,11 +76,9 @@ func (l *life) goroutines() string {
 }
 
 // bubbleOf returns the number in "goroutine 7 [running, synctest bubble 3]:". The goroutine's labels can
-// follow the number: inside the brackets in Go 1.26, and after them in Go 1.27. This package is compiled
-// without the rest of raftkv, so it cannot use parttest.Header.
+// follow the brackets. This package is compiled without the rest of raftkv, so it cannot use parttest.Header.
 func bubbleOf(stack string) string {
 	head, _, _ := strings.Cut(stack, "]")
-	_, rest, _ := strings.Cut(head, "synctest bubble ")
-	number, _, _ := strings.Cut(rest, " ")
+	_, number, _ := strings.Cut(head, "synctest bubble ")
 	return number
 }

@@ -48,7 +48,7 @@ func Autograder(lab labs.Lab, sources fs.FS, names []string, seeds []uint64) ([]
 	unix := func(script []byte) []byte { return bytes.ReplaceAll(script, []byte("\r\n"), []byte("\n")) }
 	add("setup.sh", 0o755, unix(setup))
 	add("run_autograder", 0o755, unix(runAutograder))
-	add("settings", 0o644, fmt.Appendf(nil, "PART=%s\nGO_VERSION=%s\n", lab.Part, goRelease.FindString(runtime.Version()+" go1.26.0")))
+	add("settings", 0o644, fmt.Appendf(nil, "PART=%s\nGO_VERSION=%s\n", lab.Part, goRelease.FindString(runtime.Version()+" go1.27.0")))
 	if seeds != nil {
 		add("seeds", 0o644, []byte(strings.Trim(fmt.Sprint(seeds), "[]")+"\n"))
 	}

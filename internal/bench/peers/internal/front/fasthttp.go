@@ -1,11 +1,11 @@
 package front
 
 import (
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"runtime"
 
-	"github.com/go-json-experiment/json"
 	"github.com/valyala/fasthttp"
 
 	"raftkv/internal/bench/peers/internal/kv"
