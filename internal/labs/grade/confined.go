@@ -1,13 +1,15 @@
 package grade
 
-// The readers of 7z and xz allocate what an archive's header asks for, and they have no option to limit that.
-// An archive of a hundred bytes can ask for hundreds of gigabytes, and Go cannot recover if it runs out of
-// memory. So these two formats are unpacked by a second process of this program, which has limits.
+// The reader of 7z allocates what an archive's header asks for, and it has no option to limit that. An archive
+// of a hundred bytes can ask for a gigabyte, and Go cannot recover if it runs out of memory. The reader of xz
+// can need several times as much memory as the data that it unpacks. So these two formats are unpacked by a
+// second process of this program, which has limits.
 
 import (
 	"archive/tar"
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -29,8 +31,9 @@ import (
 // unpackerFlag is the only argument of the second process.
 const unpackerFlag = "--unpack-archive"
 
-// unpackerLimits leave room for the largest dictionary that the presets of xz and 7-Zip choose.
-var unpackerLimits = program.Limits{CPU: time.Minute, Memory: 2 * maxUnpacked}
+// unpackerLimits leave room for the largest dictionary that the presets of xz and 7-Zip choose. A dictionary
+// grows by doubling, so it takes twice its final size.
+var unpackerLimits = program.Limits{CPU: time.Minute, Memory: 3 * maxUnpacked}
 
 // exitRefused is the exit code of a second process that has printed why it cannot read the archive.
 const exitRefused = 3
@@ -44,7 +47,7 @@ func UnpackIfAsked() {
 		return
 	}
 	out := bufio.NewWriter(os.Stdout)
-	if err := errors.Join(writeTar(out, os.Stdin), out.Flush()); err != nil {
+	if err := cmp.Or(writeTar(out, os.Stdin), out.Flush()); err != nil {
 		fmt.Fprint(os.Stderr, err)
 		os.Exit(exitRefused)
 	}
@@ -65,7 +68,8 @@ func writeTar(w io.Writer, archive io.Reader) error {
 	if bytes.HasPrefix(data, []byte(magic7z)) {
 		return damaged(convert7z(tar.NewWriter(w), bytes.NewReader(data)))
 	}
-	r, err := xz.NewReader(bytes.NewReader(bytes.TrimRight(data, "\x00"))) // a stream ends with "YZ", so zeros are padding
+	data = bytes.TrimRight(data, "\x00") // a stream ends with "YZ", so zeros are padding
+	r, err := xz.ReaderConfig{DictCap: maxUnpacked}.NewReader(bytes.NewReader(data))
 	if err == nil {
 		_, err = io.Copy(w, r)
 	}

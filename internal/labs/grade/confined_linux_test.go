@@ -14,27 +14,44 @@ import (
 	"raftkv/internal/gotool"
 )
 
+// withDictionary changes the size of the dictionary that the first block of an xz archive asks for.
+func withDictionary(data []byte, code byte) []byte {
+	data[16] = code
+	binary.LittleEndian.PutUint32(data[20:], crc32.ChecksumIEEE(data[12:20]))
+	return data
+}
+
 // Only Linux limits the memory of the second process.
 func TestNoHeaderChoosesTheGradersMemory(t *testing.T) {
-	withDictionary := func(code byte) []byte {
-		data := sampleArchives(t)["lab.tar.xz"]
-		data[16] = code
-		binary.LittleEndian.PutUint32(data[20:], crc32.ChecksumIEEE(data[12:20]))
-		return data
-	}
-	sources, err := unpackBytes(withDictionary(28)) // 64 MiB, as xz -9 chooses
+	archive := sampleArchives(t)["lab.tar.xz"]
+	sources, err := unpackBytes(withDictionary(archive, 32)) // 256 MiB, as 7-Zip can choose
 	require.NoError(t, err)
 	require.Len(t, sources, 1)
-	_, err = unpackBytes(withDictionary(36)) // 1 GiB
-	require.ErrorIs(t, err, errTooHard)
+	_, err = unpackBytes(withDictionary(archive, 36)) // 1 GiB
+	require.EqualError(t, err, errTooHard.Error())
 
-	// A 7z archive whose header announces 4,294,967,295 files.
-	header := []byte{0x01, 0x05, 0xf0, 0xff, 0xff, 0xff, 0xff, 0x00, 0x00}
-	start := binary.LittleEndian.AppendUint64(make([]byte, 8), uint64(len(header)))
-	start = binary.LittleEndian.AppendUint32(start, crc32.ChecksumIEEE(header))
-	signature := binary.LittleEndian.AppendUint32([]byte(magic7z+"\x27\x1c\x00\x04"), crc32.ChecksumIEEE(start))
-	_, err = unpackBytes(slices.Concat(signature, start, header))
+	// The header announces 4,294,967,295 files.
+	_, err = unpackBytes(archive7z("", "\x01\x05\xf0\xff\xff\xff\xff\x00\x00"))
+	require.ErrorContains(t, err, errDamaged.Error())
+
+	// The only file has three bytes, and is compressed with PPMd, whose header says how much memory it needs.
+	withModel := func(memory string) []byte {
+		return archive7z("\x00\x68\x02\xef\xf9\xab\xc6\x00",
+			"\x01\x04\x06\x00\x01\x09\x08\x00\x07\x0b\x01\x00\x01\x23\x03\x04\x01\x05\x06"+memory+
+				"\x0c\x03\x00\x08\x00\x00\x05\x01\x11\x05\x00a\x00\x00\x00\x00\x00")
+	}
+	_, err = unpackBytes(withModel("\x00\x00\x01\x00")) // 64 KiB
+	require.NoError(t, err)
+	_, err = unpackBytes(withModel("\x00\x00\x00\x40")) // 1 GiB
 	require.ErrorIs(t, err, errTooHard)
+}
+
+func archive7z(packed, header string) []byte {
+	start := binary.LittleEndian.AppendUint64(nil, uint64(len(packed)))
+	start = binary.LittleEndian.AppendUint64(start, uint64(len(header)))
+	start = binary.LittleEndian.AppendUint32(start, crc32.ChecksumIEEE([]byte(header)))
+	signature := binary.LittleEndian.AppendUint32([]byte(magic7z+"\x27\x1c\x00\x04"), crc32.ChecksumIEEE(start))
+	return slices.Concat(signature, start, []byte(packed+header))
 }
 
 func TestAnUnpackerThatCannotStartGivesNoMark(t *testing.T) {
