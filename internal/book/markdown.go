@@ -10,16 +10,18 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/extension"
-	goldmarkhtml "github.com/yuin/goldmark/renderer/html"
+	"github.com/yuin/goldmark/v2/extension"
+	"github.com/yuin/goldmark/v2/parser"
+	goldmarkhtml "github.com/yuin/goldmark/v2/renderer/html"
 )
+
+var markdownParser = parser.New(parser.WithExtensions(extension.TableParser))
 
 // Raw HTML in the pages is passed through, because solutions and answers use <details>. That is safe
 // because the pages come from this repository.
-var converter = goldmark.New(
-	goldmark.WithExtensions(extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute))),
-	goldmark.WithRendererOptions(goldmarkhtml.WithUnsafe()),
+var renderer = goldmarkhtml.New(
+	goldmarkhtml.WithExtensions(extension.NewTableHTMLRenderer(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute))),
+	goldmarkhtml.WithUnsafe(),
 )
 
 // These patterns match what goldmark writes. It escapes the text between the tags.
@@ -48,7 +50,7 @@ func replace(text string, pattern *regexp.Regexp, with func(groups []string) str
 
 func (b *Book) markdown(d *document, name string, source []byte) {
 	var converted bytes.Buffer
-	b.recordError(converter.Convert(source, &converted))
+	b.recordError(renderer.Render(&converted, source, markdownParser.Parse(source)))
 	folder := path.Dir(name)
 	text := d.nameSections(nextLink.ReplaceAllString(converted.String(), ""))
 	text = replace(text, picture, func(m []string) string {

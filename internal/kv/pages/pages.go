@@ -12,10 +12,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/ast"
-	"github.com/yuin/goldmark/extension"
-	"github.com/yuin/goldmark/text"
+	"github.com/yuin/goldmark/v2/ast"
+	"github.com/yuin/goldmark/v2/extension"
+	"github.com/yuin/goldmark/v2/parser"
 )
 
 // Command is one call of raftkv, raftlab, go, make or a script in .ci.
@@ -53,7 +52,7 @@ func Commands(repository fs.FS) (all []Command, err error) {
 	return all, err
 }
 
-var markdown = goldmark.New(goldmark.WithExtensions(extension.Table)).Parser()
+var markdown = parser.New(parser.WithExtensions(extension.TableParser))
 
 func commandsOf(page string, source []byte) (all []Command) {
 	add := func(offset int, line string, inline bool) {
@@ -66,10 +65,8 @@ func commandsOf(page string, source []byte) (all []Command) {
 	visit = func(node ast.Node) {
 		switch n := node.(type) {
 		case *ast.CodeSpan:
-			if first, ok := n.FirstChild().(*ast.Text); ok {
-				add(first.Segment.Start, spanText(n, source), true)
-			}
-		case *ast.CodeBlock, *ast.FencedCodeBlock:
+			add(n.Pos(), n.Value.Value(source), true)
+		case *ast.CodeBlock:
 			for _, l := range typedLines(n, source) {
 				add(l.offset, l.text, false)
 			}
@@ -78,17 +75,8 @@ func commandsOf(page string, source []byte) (all []Command) {
 			visit(child)
 		}
 	}
-	visit(markdown.Parse(text.NewReader(source)))
+	visit(markdown.Parse(source))
 	return all
-}
-
-func spanText(span *ast.CodeSpan, source []byte) (all string) {
-	for child := span.FirstChild(); child != nil; child = child.NextSibling() {
-		if piece, ok := child.(*ast.Text); ok {
-			all += string(piece.Value(source))
-		}
-	}
-	return strings.ReplaceAll(all, "\n", " ")
 }
 
 type typedLine struct {
@@ -99,18 +87,14 @@ type typedLine struct {
 // typedLines returns the lines of a code block that the reader types. If the block shows the prompt "$
 // ", the lines without a prompt are output. Otherwise, in a block without a language, text that follows
 // a command after two spaces is an explanation, and is cut off.
-func typedLines(block ast.Node, source []byte) (lines []typedLine) {
-	language := ""
-	if fenced, ok := block.(*ast.FencedCodeBlock); ok {
-		language = string(fenced.Language(source))
-	}
-	prompts := strings.Contains("\n"+string(block.Lines().Value(source)), "\n$ ")
+func typedLines(block *ast.CodeBlock, source []byte) (lines []typedLine) {
+	language, _ := block.Language(source)
+	prompts := strings.Contains("\n"+block.Value.Str(source), "\n$ ")
 	if !prompts && !slices.Contains([]string{"", "sh", "bash", "shell"}, language) {
 		return nil
 	}
-	for i := range block.Lines().Len() {
-		segment := block.Lines().At(i)
-		line := strings.TrimSpace(string(segment.Value(source)))
+	for _, segment := range block.Value.Segments() {
+		line := strings.TrimSpace(segment.Str(source))
 		last := len(lines) - 1
 		switch {
 		case last >= 0 && strings.HasSuffix(lines[last].text, `\`):
