@@ -15,7 +15,7 @@ import (
 	goldmarkhtml "github.com/yuin/goldmark/v2/renderer/html"
 )
 
-var markdownParser = parser.New(parser.WithExtensions(extension.TableParser))
+var markdownParser = parser.New(parser.WithExtensions(extension.NewTableParser()))
 
 // Raw HTML in the pages is passed through, because solutions and answers use <details>. That is safe
 // because the pages come from this repository.

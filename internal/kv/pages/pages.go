@@ -52,7 +52,7 @@ func Commands(repository fs.FS) (all []Command, err error) {
 	return all, err
 }
 
-var markdown = parser.New(parser.WithExtensions(extension.TableParser))
+var markdown = parser.New(parser.WithExtensions(extension.NewTableParser()))
 
 func commandsOf(page string, source []byte) (all []Command) {
 	add := func(offset int, line string, inline bool) {
@@ -65,7 +65,8 @@ func commandsOf(page string, source []byte) (all []Command) {
 	visit = func(node ast.Node) {
 		switch n := node.(type) {
 		case *ast.CodeSpan:
-			add(n.Pos(), n.Value.Value(source), true)
+			// In a table, a span with an escaped | has no position, but its cell has.
+			add(max(n.Pos(), n.Parent().Pos()), n.Value.Value(source), true)
 		case *ast.CodeBlock:
 			for _, l := range typedLines(n, source) {
 				add(l.offset, l.text, false)
