@@ -100,13 +100,13 @@ func (l *life) interfaceLimitf(format string, args ...any) {
 
 // handler returns the method that a call such as "KVServer.Get" names.
 func (l *life) handler(method string) reflect.Value {
-	service, name, found := strings.CutLast(method, ".")
+	dot := strings.LastIndex(method, ".")
 	for _, v := range l.services {
-		if found && pointee(v.Type()).Name() == service {
-			return v.MethodByName(name)
+		if dot >= 0 && pointee(v.Type()).Name() == method[:dot] {
+			return v.MethodByName(method[dot+1:])
 		}
 	}
-	return l.raft.value.MethodByName(name)
+	return l.raft.value.MethodByName(method[dot+1:])
 }
 
 // Watch calls the Raft's function Make on behalf of a service. It gives the Raft a different applyCh,
