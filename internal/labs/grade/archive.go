@@ -17,7 +17,6 @@ import (
 	"github.com/bodgit/sevenzip"
 	"github.com/klauspost/compress/zstd"
 	"github.com/nwaples/rardecode/v2"
-	"github.com/ulikunitz/xz/lzma"
 )
 
 // archiveEnding matches the file extension of an archive. The extension only says that a file is an
@@ -108,14 +107,12 @@ func beginsWithSkippableFrame(data []byte) bool {
 // damaged explains an error of an archive's reader. It returns nil if err is nil.
 func damaged(err error) error {
 	read, is7z := errors.AsType[*sevenzip.ReadError](err)
-	_, hasLargeDictionary := errors.AsType[*lzma.ErrDictSize](err)
 	switch {
 	case err == nil, errors.Is(err, errTooMuch), errors.Is(err, zip.ErrAlgorithm), errors.Is(err, rardecode.ErrMultiVolume):
 		return err
 	case is7z && read.Encrypted, errors.Is(err, rardecode.ErrArchiveEncrypted), errors.Is(err, rardecode.ErrArchivedFileEncrypted):
 		return errPassword
-	case hasLargeDictionary, errors.Is(err, rardecode.ErrDictionaryTooLarge),
-		errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
+	case errors.Is(err, rardecode.ErrDictionaryTooLarge), errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
 		return errTooHard
 	}
 	return fmt.Errorf("%w (%w)", errDamaged, err)

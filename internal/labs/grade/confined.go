@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math"
 	"os"
 	"os/exec"
 	"runtime"
@@ -31,8 +32,8 @@ import (
 // unpackerFlag is the only argument of the second process.
 const unpackerFlag = "--unpack-archive"
 
-// unpackerLimits leave room for the largest dictionary that the presets of xz and 7-Zip choose. A dictionary
-// grows by doubling, so it takes twice its final size.
+// unpackerLimits leave room for a dictionary that holds all the unpacked data. It grows by doubling, so it takes
+// twice its final size.
 var unpackerLimits = program.Limits{CPU: time.Minute, Memory: 3 * maxUnpacked}
 
 // exitRefused is the exit code of a second process that has printed why it cannot read the archive.
@@ -69,7 +70,8 @@ func writeTar(w io.Writer, archive io.Reader) error {
 		return damaged(convert7z(tar.NewWriter(w), bytes.NewReader(data)))
 	}
 	data = bytes.TrimRight(data, "\x00") // a stream ends with "YZ", so zeros are padding
-	r, err := xz.ReaderConfig{DictCap: maxUnpacked}.NewReader(bytes.NewReader(data))
+	// The dictionary grows with the data, so any size can be allowed.
+	r, err := xz.ReaderConfig{DictCap: math.MaxInt32}.NewReader(bytes.NewReader(data))
 	if err == nil {
 		_, err = io.Copy(w, r)
 	}

@@ -25,7 +25,7 @@ func TestLargeArchiveFitsWithTheLargestDictionary(t *testing.T) {
 	require.NoError(t, w.Close())
 	require.NoError(t, compressor.Close())
 
-	sources, err := unpackBytes(withDictionary(packed.Bytes(), 32)) // 256 MiB
+	sources, err := unpackBytes(withDictionary(packed.Bytes(), 37)) // 1.5 GiB
 	require.NoError(t, err)
 	require.Len(t, sources, 1)
 }

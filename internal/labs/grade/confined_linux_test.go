@@ -23,12 +23,15 @@ func withDictionary(data []byte, code byte) []byte {
 
 // Only Linux limits the memory of the second process.
 func TestNoHeaderChoosesTheGradersMemory(t *testing.T) {
-	archive := sampleArchives(t)["lab.tar.xz"]
-	sources, err := unpackBytes(withDictionary(archive, 32)) // 256 MiB, as 7-Zip can choose
+	// This dictionary of 1.5 GiB is the largest that xz allows. The reader takes only what the data needs.
+	sources, err := unpackBytes(withDictionary(sampleArchives(t)["lab.tar.xz"], 37))
 	require.NoError(t, err)
 	require.Len(t, sources, 1)
-	_, err = unpackBytes(withDictionary(archive, 36)) // 1 GiB
-	require.EqualError(t, err, errTooHard.Error())
+
+	damagedXZ := sampleArchives(t)["lab.tar.xz"]
+	damagedXZ[20]++ // the checksum of the block's header
+	_, err = unpackBytes(damagedXZ)
+	require.EqualError(t, err, "it is damaged (xz: checksum error for block header)")
 
 	// The header announces 4,294,967,295 files.
 	_, err = unpackBytes(archive7z("", "\x01\x05\xf0\xff\xff\xff\xff\x00\x00"))
