@@ -37,9 +37,9 @@ func (m module) dropUnusedModules() {
 func (c *carrier) keepModules() {
 	if c.old["go.mod"] != nil && c.importsOtherModule() {
 		c.out["go.mod"], c.out["go.sum"] = c.old["go.mod"], c.old["go.sum"]
-		delete(c.old, "go.mod")
 		c.notef("Your files import other modules, so your go.mod and go.sum were kept. To drop the modules that nothing uses, run go mod tidy.")
 	}
+	delete(c.old, "go.mod")
 	delete(c.old, "go.sum")
 }
 
