@@ -20,7 +20,7 @@ func requireNotResumed(t *testing.T, err error) {
 	require.Equal(t, api.StatusStaleRequest, refusal.Status, "this status ends the documented retry loops")
 }
 
-// Whether the identity survives depends on the JSON package and on the version of Go.
+// A struct that embeds a Write inherits its JSON methods, so it loses the identity.
 func TestEmbeddedWriteIsNeverAppliedTwice(t *testing.T) {
 	type embedding struct {
 		kvclient.Identity
@@ -37,11 +37,8 @@ func TestEmbeddedWriteIsNeverAppliedTwice(t *testing.T) {
 		require.NoError(t, json.Unmarshal(must(json.Marshal(saved)), &standard))
 		require.NoError(t, jsonv2.Unmarshal(must(jsonv2.Marshal(saved)), &recommended))
 		for _, loaded := range []embedding{standard, recommended} {
-			if _, err := kv.Resume(ctx, loaded.Identity, loaded.Write); loaded.Identity == saved.Identity {
-				require.NoError(t, err)
-			} else {
-				requireNotResumed(t, err)
-			}
+			_, err := kv.Resume(ctx, loaded.Identity, loaded.Write)
+			requireNotResumed(t, err)
 		}
 		require.Equal(t, "v", must(kv.Get(ctx, "k")).Value)
 	})

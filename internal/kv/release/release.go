@@ -12,7 +12,7 @@ import (
 // constant, so that a binary knows its release however it was built.
 const Number = "0.25"
 
-// Line returns what a program prints for --version, such as "raftkv 1.2 go1.26.0 linux/amd64".
+// Line returns what a program prints for --version, such as "raftkv 1.2 go1.27.0 linux/amd64".
 func Line(program string) string {
 	return fmt.Sprintf("%s %s %s %s/%s", program, Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }
