@@ -17,6 +17,9 @@ var (
 
 	// anyModule matches a path that begins with a host name, in an import or on a line of go.mod or go.sum.
 	anyModule = regexp.MustCompile(`^\W*[\w-]+\.`)
+
+	// anyVersion matches the version of Go or of a module in go.mod.
+	anyVersion = regexp.MustCompile(` v?\d+\.\d\S*`)
 )
 
 func namesOtherModule(text string) bool {
@@ -37,10 +40,18 @@ func (m module) dropUnusedModules() {
 func (c *carrier) keepModules() {
 	if c.old["go.mod"] != nil && c.importsOtherModule() {
 		c.out["go.mod"], c.out["go.sum"] = c.old["go.mod"], c.old["go.sum"]
+		delete(c.old, "go.mod")
 		c.notef("Your files import other modules, so your go.mod and go.sum were kept. To drop the modules that nothing uses, run go mod tidy.")
 	}
-	delete(c.old, "go.mod")
+	// An older release has handed out other versions, which are no edit of the student's.
+	if withoutVersions(c.old["go.mod"]) == withoutVersions(c.out["go.mod"]) {
+		delete(c.old, "go.mod")
+	}
 	delete(c.old, "go.sum")
+}
+
+func withoutVersions(goMod []byte) string {
+	return anyVersion.ReplaceAllString(string(unixLines(goMod)), "")
 }
 
 func (c *carrier) importsOtherModule() bool {
