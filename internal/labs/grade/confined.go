@@ -70,7 +70,7 @@ func writeTar(w io.Writer, archive io.Reader) error {
 		return damaged(convert7z(tar.NewWriter(w), bytes.NewReader(data)))
 	}
 	data = bytes.TrimRight(data, "\x00") // a stream ends with "YZ", so zeros are padding
-	// The dictionary grows with the data, so any size can be allowed.
+	// The dictionary grows with the data, so every size that xz writes can be allowed.
 	r, err := xz.ReaderConfig{DictCap: math.MaxInt32}.NewReader(bytes.NewReader(data))
 	if err == nil {
 		_, err = io.Copy(w, r)

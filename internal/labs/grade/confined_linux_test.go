@@ -23,7 +23,7 @@ func withDictionary(data []byte, code byte) []byte {
 
 // Only Linux limits the memory of the second process.
 func TestNoHeaderChoosesTheGradersMemory(t *testing.T) {
-	// This dictionary of 1.5 GiB is the largest that xz allows. The reader takes only what the data needs.
+	// This dictionary of 1.5 GiB is the largest that xz writes. The reader takes only what the data needs.
 	sources, err := unpackBytes(withDictionary(sampleArchives(t)["lab.tar.xz"], 37))
 	require.NoError(t, err)
 	require.Len(t, sources, 1)
