@@ -43,7 +43,7 @@ func (c *carrier) keepModules() {
 		delete(c.old, "go.mod")
 		c.notef("Your files import other modules, so your go.mod and go.sum were kept. To drop the modules that nothing uses, run go mod tidy.")
 	}
-	// An older release has handed out other versions, which are no edit of the student's.
+	// Ignore the versions, because an older release may have handed out others.
 	if withoutVersions(c.old["go.mod"]) == withoutVersions(c.out["go.mod"]) {
 		delete(c.old, "go.mod")
 	}
