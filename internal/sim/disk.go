@@ -23,7 +23,8 @@ type disk struct {
 	options storage.Options
 	storage storage.Storage // nil before the first start
 
-	starts int // how often a server has started with this disk
+	starts int        // how often a server has started with this disk
+	kept   raft.Index // the highest that its server could have reported; see checkKept
 
 	joins      bool       // its server was added to the cluster later
 	addedAfter raft.Index // as in raft.Config

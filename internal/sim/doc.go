@@ -43,6 +43,8 @@
 //	Whether a forwarded call was sent before it was lost
 //	    raft/transport  TestCallTellsWhetherTheRequestMayHaveBeenExecuted
 //	    internal/chaos  TestSystemAllKindsOfHarm
+//	The notes that expose an older copy of a disk
+//	    raft/server     TestOlderCopyStopsBeforeItVotes TestPowerCutsNeverLookLikeAnOlderCopy
 //	The handshake
 //	    kvservice       TestSystemWipedDirectoryOfAKnownMemberIsRefused TestSystemTwoServersWithOneID
 //	    kvservice       TestSystemAttacksOnTheRaftPort

@@ -27,6 +27,7 @@ func (n *node) hears(f *packet, now time.Duration) {
 // published is called when the rest of a server can see a new view of its loop.
 func (s *simulation) published(n *node, v loop.View) {
 	n.view = v
+	n.disk.kept = max(n.disk.kept, v.Kept)
 	n.heardLeader = n.heardLeader || v.Status.LeaderID != raft.None
 	switch {
 	case v.Status.State == raft.Leader:

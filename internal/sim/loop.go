@@ -147,6 +147,7 @@ func (s *simulation) step(n *node, event raft.Event) raft.Effects {
 	if n.realDisk == nil && s.check(s.checker.AfterStep(n.id, n.core, effects)) {
 		return effects
 	}
+	s.checkKept(n)
 	s.countStep(n, &before)
 	s.planCrash(n, &before)
 	if f := n.status.Forgetful; f != raft.None { // a wrong disk is refused before the core hears of it

@@ -126,6 +126,7 @@ func (s *simulation) start(n *node) {
 	}
 	n.core = c
 	n.status = c.Status()
+	s.checkKept(n)
 	n.service = s.newService(n, config.Configuration)
 	n.loop = s.newLoop(n)
 	n.configuration = n.view.Configuration

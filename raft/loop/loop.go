@@ -21,6 +21,7 @@
 //	snapshots.go  which snapshots are being sent, and which are no longer needed
 //	slowdisk.go   when a leader hands over because its disk is too slow
 //	disks.go      how to tell the present disk of a server from an earlier one
+//	kept.go       how far the log can never shrink
 //	founding.go   when a new cluster can begin
 package loop
 
@@ -84,6 +85,10 @@ type View struct {
 	Responded map[raft.ServerID]time.Duration
 
 	ElectionTimeout time.Duration // of this server
+
+	// Kept says up to which index the log is committed and on the disk. Not even after a crash
+	// can it end before that index.
+	Kept raft.Index
 }
 
 // Loop is the loop of one server. In each round, call Round, and then carry out the effects
@@ -109,6 +114,7 @@ type Loop struct {
 	lookedAt      time.Duration // see looksAtFollowers
 	snapshots     snapshots
 	since         raft.Index
+	kept          raft.Index
 }
 
 // New returns the loop of a module that has just started.
@@ -123,12 +129,13 @@ func New(config Config, timing Timing, module Module) *Loop {
 }
 
 func (l *Loop) publish() {
-	l.config.Publish(View{l.module.Status(), l.configuration, l.freshness.known, l.progress, l.snapshots.progress, l.responded, l.Timing.ElectionTimeout})
+	l.config.Publish(View{l.module.Status(), l.configuration, l.freshness.known, l.progress, l.snapshots.progress, l.responded, l.Timing.ElectionTimeout, l.kept})
 }
 
 // Round steps all events that wait and the timers that are due. It returns the merged
 // effects, so that the disk writes and syncs once for all of them.
 func (l *Loop) Round(now time.Duration, in Waiting) raft.Effects {
+	l.updateKept()
 	var effects raft.Effects
 	for _, m := range in.messages {
 		l.step(&effects, now, m)

@@ -117,7 +117,11 @@ func dumpState(w *bufio.Writer, dir string, names []string, fsys FS, store raft.
 		fmt.Fprintf(w, " after index %d of term %d", state.Start.Index, state.Start.Term)
 	}
 	fmt.Fprintf(w, "; the log ends at offset %d of %s\n", f.log.end, f.last.file)
-	return nil
+	err := checkMark(fsys, dir, f.log.lastIndex())
+	if err != nil {
+		fmt.Fprintf(w, "DAMAGED: %v\n", err)
+	}
+	return err
 }
 
 func dumpSnapshots(w *bufio.Writer, dir string, names []string, fsys FS, store raft.StoreID) {

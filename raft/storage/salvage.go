@@ -22,9 +22,9 @@ import (
 // read-only. If a server uses the directory, the error is ErrLocked. No server can start there until
 // Salvage returns.
 //
-// Each warning names a damaged file, and says whether writes may be missing. If so, it names an index
-// up to which the state has every acknowledged write; the state can have more entries. If the damage leaves
-// nothing to read, it is the error. Salvage uses o as CheckSegmentSizes does.
+// Each warning names a damaged file or an older copy, and says whether writes may be missing. If so, it
+// names an index up to which the state has every acknowledged write; the state can have more entries. If the
+// damage leaves nothing to read, it is the error. Salvage uses o as CheckSegmentSizes does.
 func Salvage(dir string, o Options, read func(state raft.PersistentState, snapshot io.Reader) error) (warnings []string, err error) {
 	dir = disk.CleanDir(dir)
 	if o.FS == nil {
@@ -126,6 +126,9 @@ func (s *salvage) read(names []string) (_ *directoryState, err error) {
 	}
 	if lost, _ := lostEnd(fsys, s.dir, names, s.store, s.found.log.lastIndex()); lost != nil && s.cut == nil {
 		s.cut, s.finalTerm = lost, 0
+	}
+	if older := checkMark(fsys, s.dir, s.found.log.lastIndex()); older != nil {
+		s.cut, s.finalTerm = older, 0
 	}
 	if s.cut != nil && s.found.log.lastIndex() == 0 {
 		return nil, cmp.Or(append(s.damage, s.cut)...)
