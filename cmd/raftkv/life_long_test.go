@@ -266,6 +266,7 @@ func (l *life) judgeLogs() {
 		if p.program != binary {
 			continue
 		}
+		assert.NotRegexp(l.t, `older copy|another copy`, p.output.String(), "%s has refused a true directory", p.name)
 		for _, line := range logged.FindAllStringSubmatch(p.output.String(), -1) {
 			allowed := isAllowed(line[2]) || p.machine.removed && strings.HasPrefix(line[2], allowedAfterRemoval)
 			assert.True(l.t, line[1] == "WARN" && allowed, "%s has logged: %s", p.name, line[0])

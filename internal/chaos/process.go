@@ -33,7 +33,7 @@ type server struct {
 	dir        string
 	capMiB     int // of its memory; 0 for none
 	raft, http *proxy
-	crashed    func(error) // called when a process ends, if it has served and ended by itself, or has survived a panic
+	crashed    func(error) // called when a process ends, if it has served and ended by itself, or has logged a panic or an accusation
 
 	process  *exec.Cmd
 	logStart int64 // where the lines of this process begin in the log, which a restart continues
@@ -100,6 +100,8 @@ func (s *server) start() error {
 			s.crashed(fmt.Errorf("server %d has crashed (%v): %s", s.id, process.ProcessState, s.fatalLine()))
 		} else if line := recovered.FindString(s.logged()); line != "" {
 			s.crashed(fmt.Errorf("server %d has recovered from a panic: %.400s", s.id, line))
+		} else if line := accusation.FindString(s.logged()); line != "" {
+			s.crashed(fmt.Errorf("server %d has refused a true data directory: %.400s", s.id, line))
 		}
 	}()
 	select {
@@ -136,6 +138,9 @@ func (s *server) fatalLine() string {
 
 // recovered matches what kvservice and net/http log when they survive a handler's panic.
 var recovered = regexp.MustCompile(`(a request has failed because of a bug|http: panic serving).*`)
+
+// accusation matches what a witness logs. No fault puts back a copy of a data directory.
+var accusation = regexp.MustCompile(`.*(older|another) copy.*`)
 
 // logged returns what the latest process has logged.
 func (s *server) logged() string {

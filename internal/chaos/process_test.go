@@ -41,6 +41,18 @@ func TestOnlyAnUnorderedEndIsACrash(t *testing.T) {
 	require.EqualError(t, context.Cause(intact), "server 1 has crashed (exit status 2): panic: planted")
 }
 
+func TestRefusalAsAnOlderCopyFailsTheRun(t *testing.T) {
+	r, intact := newRun(t.Context(), Config{Binary: "sh", Dir: t.TempDir()})
+	s, err := r.newServer(1)
+	require.NoError(t, err)
+	defer s.close()
+	s.args = []string{"-c", `echo "server 2 is an older copy" >&2
+		echo "serving: server 1, clients at http://127.0.0.1:1, servers at 127.0.0.1:1"; exec sleep 1000`}
+	require.NoError(t, s.start())
+	s.kill()
+	require.EqualError(t, context.Cause(intact), "server 1 has refused a true data directory: server 2 is an older copy")
+}
+
 func TestFaultGivesUpOnServersThatNeverAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
