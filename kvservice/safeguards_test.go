@@ -31,6 +31,7 @@ func TestWriteWithAMisplacedSafeguardIsRefused(t *testing.T) {
 		"IfVersion=%zz": "IfVersion", "If%56ersion=0": "IfVersion", "ttl_millis=5": "TTLMillis", "ttl=60": "TTLMillis",
 		"cas=0": "IfVersion", "NX": "IfVersion", "xx": "IfVersion", "prevExist=false": "IfVersion",
 		"prevIndex=3": "IfVersion", "prevValue=a": "CompareValue", "idempotency_key=k": "Idempotency-Key",
+		"ttl_seconds=1": "TTLMillis", "acquire=bob": "a lock", "release=bob": "a lock", "dry_run=true": "no dry run", "dryRun=All": "no dry run",
 	} {
 		require.Contains(t, requireStatus(t, s, api.StatusBadRequest, "/put?"+query, plainPut), advice, query)
 	}
