@@ -3,6 +3,7 @@
 package memory
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -65,12 +66,24 @@ func Choose(flag string) (Limit, error) {
 // GOMEMLIMIT does not count, because it is a soft limit: a process that needs more keeps running.
 func OfSystem() Limit {
 	machine, _ := memlimit.FromSystem() // after an error, either call returns 0, which means no limit
-	container, _ := memlimit.FromCgroup()
+	container, _ := fromCgroup()        // Log reports this error
 	limits := append([]Limit{{machine, "the machine"}, {container, "the cgroup"}}, processLimits()...)
 	if bits.UintSize == 32 { // the kernel keeps up to half of the 4 GiB that a process can address
 		limits = append(limits, Limit{2 << 30, "the address space"})
 	}
 	return lowest(limits)
+}
+
+// fromCgroup is a variable so that a test can make it fail.
+var fromCgroup = memlimit.FromCgroup
+
+// cgroupError returns why the limit of the process's cgroup is unknown. It returns nil if there is no such limit to read.
+func cgroupError() error {
+	_, err := fromCgroup()
+	if errors.Is(err, memlimit.ErrNoLimit) || errors.Is(err, memlimit.ErrNoCgroup) || errors.Is(err, memlimit.ErrCgroupsNotSupported) {
+		return nil
+	}
+	return err
 }
 
 func lowest(limits []Limit) Limit {
@@ -101,6 +114,9 @@ func (l Limit) Keep() {
 
 // Log logs the limit, and a warning for each reason why the server may exceed it. Call it after Keep.
 func (l Limit) Log(log *slog.Logger) {
+	if err := cgroupError(); err != nil && l.Source != "--memory" {
+		log.Warn("the server may run out of memory: it cannot read the limit of its cgroup; set --memory", "event", "memory_limit_unsafe", "err", err)
+	}
 	if l.Bytes == 0 {
 		log.Info("no memory limit", "event", "memory_limit")
 		return

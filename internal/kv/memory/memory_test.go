@@ -1,12 +1,14 @@
 package memory
 
 import (
+	"errors"
 	"log/slog"
 	"math"
 	"runtime/debug"
 	"strings"
 	"testing"
 
+	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/stretchr/testify/require"
 )
 
@@ -41,6 +43,24 @@ func TestLogNamesTheLimit(t *testing.T) {
 	require.Contains(t, log.String(), "bytes=104857600 source=--memory state_bytes=20971520")
 	require.Contains(t, log.String(), `level=WARN msg="the server may run out of memory: --memory leaves it 100 MiB`)
 	require.EqualValues(t, 75*mib, debug.SetMemoryLimit(-1), "also with GOGC")
+}
+
+func TestUnreadableCgroupIsLogged(t *testing.T) {
+	defer func() { fromCgroup = memlimit.FromCgroup }()
+	logged := func(flag string, cause error) string {
+		fromCgroup = func() (uint64, error) { return 0, cause }
+		limit, err := Choose(flag)
+		require.NoError(t, err)
+		var log strings.Builder
+		limit.Log(slog.New(slog.NewTextHandler(&log, nil)))
+		return log.String()
+	}
+	unmounted := errors.New("no cgroup2 mount found")
+	require.Regexp(t, `level=WARN .*cannot read the limit of its cgroup.*no cgroup2 mount found`, logged("", unmounted))
+	require.NotContains(t, logged("1GiB", unmounted), "cannot read", "the operator has set the limit")
+	for _, none := range []error{nil, memlimit.ErrNoLimit, memlimit.ErrNoCgroup, memlimit.ErrCgroupsNotSupported} {
+		require.NotContains(t, logged("", none), "cannot read")
+	}
 }
 
 func TestDoubts(t *testing.T) {
