@@ -238,7 +238,7 @@ func TestSystemWrongStartsByTheAdvice(t *testing.T) {
 // A test cannot fill the disk, change the user or install a later release.
 func TestAdviceForErrorsOfTheEnvironment(t *testing.T) {
 	for err, advice := range map[error]string{
-		syscall.ENOSPC:          "delete only files that end in .tmp",
+		syscall.ENOSPC:          "or inodes (see df -h and df -i), but in the data directory delete only files that end in .tmp",
 		syscall.EACCES:          startRunbook,
 		storage.ErrNewerVersion: "install the release that wrote the data",
 		store.ErrNewerVersion:   "install the release that wrote the data",
