@@ -3,6 +3,7 @@ package server_test
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -81,9 +82,13 @@ func openBank(config server.NodeConfig) bank {
 
 // startBank starts a server: at the founding of its cluster, when it joins, and at each restart.
 func startBank(ctx context.Context, config server.NodeConfig) bank {
-	listener, err := server.AwaitFounding(ctx, config, nil)
+	listener, cluster, err := server.AwaitFoundingWithNewID(ctx, config, nil)
 	check(err)
+	if stored, err := server.StoredIdentity(config.Dir); err == nil {
+		cluster = stored.Cluster // this is a restart
+	}
 	config.Listener = listener
+	config.Identity.Cluster = cmp.Or(cluster, config.Identity.Cluster) // a server that joins was told the ID
 	return openBank(config)
 }
 

@@ -59,7 +59,11 @@ func leave[R any](ctx context.Context, m *server.Machine[R], id raft.ServerID) e
 }
 
 // joinIdentity runs on the leader, and returns the identity for a new server. own is the leader's identity.
-func joinIdentity[R any](ctx context.Context, m *server.Machine[R], own server.Identity, id raft.ServerID) (server.Identity, error) {
+func joinIdentity[R any](ctx context.Context, m *server.Machine[R], dir string, id raft.ServerID) (server.Identity, error) {
+	own, err := server.StoredIdentity(dir) // the leader's directory has the ID that the founders have drawn
+	if err != nil {
+		return server.Identity{}, err
+	}
 	_, index := m.Configuration()
 	return server.JoinIdentity(own.Cluster, own.ClusterName, id, index), m.Read(ctx, func() {}) // only the leader's index counts
 }
@@ -85,7 +89,7 @@ func ExampleOpenMachine_members() {
 	check(err)
 	var identity server.Identity
 	retry(banks, func(ctx context.Context, b bank) (err error) {
-		identity, err = joinIdentity(ctx, b.Machine, configs[0].Identity, 4)
+		identity, err = joinIdentity(ctx, b.Machine, configs[0].Dir, 4)
 		return err
 	})
 	config := server.NodeConfig{Identity: identity, Dir: filepath.Join(dir, "4"), Listener: listener}

@@ -63,7 +63,7 @@ type outcome[R any] struct {
 // OpenMachine is like [Open], but reads the committed entries itself, so config.CommitChan must be
 // nil. state must be empty; the Machine rebuilds it in the background. It takes a snapshot after
 // every snapshotEvery entries. If such a snapshot fails, the Machine logs the error and keeps its log.
-// Call [AwaitFounding] first. docs/machine.md is the manual.
+// Call [AwaitFoundingWithNewID] first. docs/machine.md is the manual.
 func OpenMachine[R any](config NodeConfig, state StateMachine[R], snapshotEvery int) (*Machine[R], error) {
 	if config.CommitChan != nil || state == nil || snapshotEvery < 1 {
 		return nil, fmt.Errorf("%w: OpenMachine needs a state machine, a positive snapshotEvery, and no CommitChan", raft.ErrConfig)
