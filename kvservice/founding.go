@@ -28,6 +28,7 @@ func AwaitFounding(ctx context.Context, config *NodeConfig, waiting func(listens
 		Addr:     config.RaftAddr,
 		Listener: config.RaftListener,
 		TLS:      config.TLS,
+		Insecure: config.Insecure,
 	}, waiting)
 	return err
 }

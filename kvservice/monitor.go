@@ -38,12 +38,9 @@ type Monitor struct {
 //
 // Call Close when the node has ended, or if it does not start.
 func NewMonitor(config *NodeConfig, metricsAddr string) (*Monitor, error) {
-	clients := config.HTTPListener
-	if clients == nil {
-		var err error
-		if clients, err = net.Listen("tcp", config.HTTPAddr); err != nil {
-			return nil, fmt.Errorf("cannot listen for clients at %s: %w", config.HTTPAddr, err)
-		}
+	clients, err := config.listenForClients()
+	if err != nil {
+		return nil, err
 	}
 	m := &Monitor{standIn: New(Config{ID: config.ID, Logger: config.Logger}), clients: clients}
 	m.service.Store(m.standIn)

@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -15,6 +14,7 @@ import (
 	"syscall"
 
 	"raftkv/internal/kv/daemon"
+	"raftkv/internal/kv/exposure"
 	"raftkv/internal/kv/hostport"
 	"raftkv/internal/kv/memory"
 	"raftkv/internal/kv/release"
@@ -115,8 +115,9 @@ func (f *serveFlags) check(config *kvservice.NodeConfig) (err error) {
 		}
 		return nil
 	}
+	config.Insecure = config.Insecure || f.insecure
 	for _, address := range []string{config.HTTPAddr, config.RaftAddr} {
-		if a, err := net.ResolveTCPAddr("tcp", address); err == nil && !a.IP.IsLoopback() && !f.insecure {
+		if exposure.Check(address, config.TLS, config.Insecure) != nil {
 			return fmt.Errorf("other machines could read and change all data at %q; use --certs or --insecure", address)
 		}
 	}
