@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -60,6 +61,21 @@ func TestKeptSurvivesAPowerCut(t *testing.T) {
 	require.Equal(t, before, disk.Counters(), "nothing has changed, so nothing is written")
 }
 
+func TestFailedSaveOfKeptIsRepeated(t *testing.T) {
+	disk := newDisk(1)
+	s := open(t, disk)
+	s.RaiseKept(store2, 7)
+	disk.FailAfter(0, syscall.ENOSPC)
+	require.ErrorIs(t, s.SaveKept(), syscall.ENOSPC)
+	save(t, s, saveAt(1, 1, entries(1, 1, 30)...))
+
+	require.NoError(t, s.SaveKept())
+	require.NotEmpty(t, disk.ReadFile(keptFile))
+	before := disk.Counters()
+	require.NoError(t, s.SaveKept())
+	require.Equal(t, before, disk.Counters(), "after a success, it is not written again")
+}
+
 func TestEveryReaderNamesAnOlderCopy(t *testing.T) {
 	disk := exposedCopy(t)
 	before := contents(t, disk)
@@ -100,13 +116,13 @@ func (d keptOfRoot) Open(path string) (storage.File, error) {
 
 func TestServerStartsWithoutKept(t *testing.T) {
 	for name, test := range map[string]struct {
-		spoil    func(*simdisk.Disk) storage.FS
-		warnings int
+		spoil   func(*simdisk.Disk) storage.FS
+		warning string
 	}{
-		"missing":    {func(d *simdisk.Disk) storage.FS { require.NoError(t, d.Remove(keptFile)); return d }, 0},
-		"damaged":    {func(d *simdisk.Disk) storage.FS { d.BitFlip(keptFile, 40); return d }, 1},
-		"empty":      {func(d *simdisk.Disk) storage.FS { d.WriteFile(keptFile, nil); return d }, 1},
-		"unreadable": {func(d *simdisk.Disk) storage.FS { return keptOfRoot{d} }, 1},
+		"missing":    {func(d *simdisk.Disk) storage.FS { require.NoError(t, d.Remove(keptFile)); return d }, ""},
+		"damaged":    {func(d *simdisk.Disk) storage.FS { d.BitFlip(keptFile, 40); return d }, "checksum"},
+		"empty":      {func(d *simdisk.Disk) storage.FS { d.WriteFile(keptFile, nil); return d }, "checksum"},
+		"unreadable": {func(d *simdisk.Disk) storage.FS { return keptOfRoot{d} }, "permission denied"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			disk := exposedCopy(t)
@@ -114,7 +130,8 @@ func TestServerStartsWithoutKept(t *testing.T) {
 			o.FS = test.spoil(disk)
 			s := openWith(t, o)
 			require.Len(t, load(t, s).Entries, 3)
-			require.Len(t, s.Warnings(), test.warnings)
+			require.Equal(t, test.warning == "", len(s.Warnings()) == 0)
+			require.Contains(t, strings.Join(s.Warnings(), "\n"), test.warning)
 			require.Zero(t, s.Kept(store2))
 			s.RaiseKept(store2, 4)
 			require.NoError(t, s.SaveKept())
