@@ -242,8 +242,7 @@ var memberAction = action{
 	later:   "repeat the command later (`raftkv status` shows the servers)",
 	inSteps: true,
 	unknown: func(open *kvclient.UnknownError) *failure {
-		return unknown("unknown whether the membership has changed (%s); "+
-			"see `raftkv member list`, or repeat the command, which is safe", reason(open.Err))
+		return unknown("unknown whether the membership has changed (%s); %s", reason(open.Err), repeatAdvice(open))
 	},
 	refusal: func(status *kvclient.StatusError) *failure {
 		switch {
@@ -274,6 +273,9 @@ func (m *memberCall) members(ctx context.Context) (*api.MembersResponse, error) 
 }
 
 func unreadableMembers(err error) error {
+	if errors.Is(err, kvclient.ErrOtherCluster) {
+		return action{failed: "cannot read the members"}.failure(err)
+	}
 	return unavailable("cannot read the members (%s); `raftkv status` shows each server's view", reason(err))
 }
 
