@@ -5,6 +5,7 @@ import (
 	"encoding/json/v2"
 	"fmt"
 
+	"raftkv/api"
 	"raftkv/kvclient"
 )
 
@@ -13,6 +14,11 @@ import (
 type pendingWrite struct {
 	Identity kvclient.Identity
 	Write    kvclient.Write
+}
+
+// newPendingWrite returns write number n, counted from 1, of a program that sends one write at a time.
+func newPendingWrite(client api.ClientID, n uint64, w kvclient.Write) pendingWrite {
+	return pendingWrite{kvclient.Identity{ClientID: client, RequestID: n, AckedThrough: n - 1}, w}
 }
 
 // saveAndSend sends a write only after save has stored it durably.
@@ -42,10 +48,7 @@ func ExampleWrite() {
 	ctx, kv, stop := connect()
 	defer stop()
 
-	pending := pendingWrite{
-		Identity: kvclient.Identity{ClientID: must(kv.Register(ctx)), RequestID: 1},
-		Write:    kvclient.Write{Op: kvclient.OpAppend, Key: "journal", Value: "\xff;"},
-	}
+	pending := newPendingWrite(must(kv.Register(ctx)), 1, kvclient.Write{Op: kvclient.OpAppend, Key: "journal", Value: "\xff;"})
 	var file []byte // a real program writes to a file, and syncs it
 	must(0, saveAndSend(ctx, kv, pending, func(saved []byte) error {
 		file = saved

@@ -342,3 +342,20 @@ func tryResume(r trial) error {
 	}, "shopper")
 	return r.expect("cart", slices.Compact(slices.Sorted(slices.Values(append(added, r.words("cart")...))))...)
 }
+
+// A session keeps at most 1,024 writes that its client has not acknowledged.
+func TestSavedWritesContinueBeyondTheWindow(t *testing.T) {
+	kvtest.Run(t, func(t *testing.T, c *kvtest.Cluster) {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute) // of virtual time
+		defer cancel()
+		kv := c.Client()
+		client := must(kv.Register(ctx))
+		var file []byte
+		for n := uint64(1); n <= 1030; n++ {
+			pending := newPendingWrite(client, n, kvclient.Write{Op: kvclient.OpAdd, Key: "sold", Amount: 1})
+			require.NoError(t, saveAndSend(ctx, kv, pending, func(saved []byte) error { file = saved; return nil }), "write %d", n)
+		}
+		require.True(t, must(finishSaved(ctx, c.Client(), file)).Duplicate)
+		require.Equal(t, "1030", must(kv.Get(ctx, "sold")).Value)
+	})
+}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"raftkv/api"
 	"raftkv/kvclient"
 	"raftkv/kvservice/kvtest"
 )
@@ -131,5 +132,19 @@ func TestCancelledSignerReleasesTheLock(t *testing.T) {
 		require.NoError(t, signReport(ctx, kv, "ann"))
 		require.Error(t, ctx.Err())
 		require.False(t, must(kv.Get(t.Context(), "lock/report")).KeyFound)
+	})
+}
+
+func TestResumeOfAnInvalidWriteIsNotDamaged(t *testing.T) {
+	kvtest.Run(t, func(t *testing.T, c *kvtest.Cluster) {
+		kv := c.Client()
+		id := kvclient.Identity{ClientID: must(kv.Register(t.Context())), RequestID: 1}
+		for key, want := range map[string]api.Status{strings.Repeat("k", 2000): api.StatusTooLarge, "\xff": api.StatusBadRequest} {
+			_, err := kv.Resume(t.Context(), id, kvclient.Write{Op: kvclient.OpPut, Key: key})
+			var status *kvclient.StatusError
+			require.ErrorAs(t, err, &status)
+			require.Equal(t, want, status.Status)
+			require.False(t, status.Damaged)
+		}
 	})
 }
