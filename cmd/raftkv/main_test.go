@@ -194,6 +194,14 @@ func startNodeWith(t *testing.T, duplicates api.Duplicates) *kvservice.Node {
 // startLimitedNode runs a server whose store is full at memoryBytes; 0 means never.
 func startLimitedNode(t *testing.T, duplicates api.Duplicates, memoryBytes uint64) *kvservice.Node {
 	t.Helper()
+	return startNamedNode(t, "test", duplicates, memoryBytes)
+}
+
+// startOtherCluster is like startNode, but the cluster has a different ID.
+func startOtherCluster(t *testing.T) *kvservice.Node { return startNamedNode(t, "other", "", 0) }
+
+func startNamedNode(t *testing.T, name string, duplicates api.Duplicates, memoryBytes uint64) *kvservice.Node {
+	t.Helper()
 	n, err := kvservice.Start(kvservice.NodeConfig{
 		Duplicates:      duplicates,
 		MemoryBytes:     memoryBytes,
@@ -201,7 +209,7 @@ func startLimitedNode(t *testing.T, duplicates api.Duplicates, memoryBytes uint6
 		Data:            filepath.Join(t.TempDir(), "data"),
 		HTTPAddr:        "127.0.0.1:0",
 		RaftAddr:        "127.0.0.1:0",
-		ClusterName:     "test",
+		ClusterName:     name,
 		Members:         map[raft.ServerID]string{1: "127.0.0.1:0"},
 		ElectionTimeout: 20 * time.Millisecond,
 	})

@@ -1,0 +1,63 @@
+package main
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"raftkv/api"
+	"raftkv/kvservice"
+	"raftkv/kvservice/store"
+)
+
+func TestBackupOfAnotherClusterIsKept(t *testing.T) {
+	t.Parallel()
+	s := newShell(t, startNode(t).HTTPAddr())
+	s.expect(step{args: "put order paid", stdout: "OK\n"})
+	require.Empty(t, s.run("snapshot", "save", "nightly").stderr)
+	good, err := inspect(s.path("nightly"))
+	require.NoError(t, err)
+	name := "nightly." + good.Cluster
+
+	s.endpoints = startOtherCluster(t).HTTPAddr()
+	require.NoError(t, os.Mkdir(s.path(name), 0o700))
+	require.Equal(t, api.ExitRefused, s.run("snapshot", "save", "nightly").code, "without a copy, the backup must stay")
+	require.NoError(t, os.Remove(s.path(name)))
+
+	got := s.run("snapshot", "save", "nightly", "-w", "json")
+	require.Equal(t, api.ExitOK, got.code)
+	require.Contains(t, got.stderr, "which is kept as "+name)
+	require.Contains(t, got.stdout, `"Keys":0,"Sessions":0,"Kept":"`+name+`"`)
+	require.Empty(t, s.run("snapshot", "save", "nightly").stderr)
+	kept, err := inspect(s.path(name))
+	require.NoError(t, err)
+	require.Equal(t, good, kept)
+}
+
+func TestKeptBackupIsReplacedOnlyByABetterOne(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "s")
+	save := func(cluster string, index uint64) {
+		_, err := saveFile(path, func(w io.Writer) error {
+			return kvservice.WriteSnapshotFile(w, kvservice.SnapshotHeader{Cluster: cluster, Index: index, Term: 1}, store.New().WriteSnapshot)
+		})
+		require.NoError(t, err)
+	}
+	for _, c := range []struct {
+		index, want uint64
+		cut         int64
+	}{{index: 5, want: 5}, {index: 7, want: 7}, {index: 6, want: 7}, {index: 8, cut: 1, want: 7}} {
+		save("old", c.index)
+		info, err := os.Stat(path)
+		require.NoError(t, err)
+		require.NoError(t, os.Truncate(path, info.Size()-c.cut))
+		save("new", 1)
+		kept, err := inspect(path + ".old")
+		require.NoError(t, err)
+		require.Equal(t, c.want, kept.Index, "after %+v", c)
+	}
+	require.Len(t, contents(t, filepath.Dir(path)), 3, "the backup, and one copy for each cluster")
+}
