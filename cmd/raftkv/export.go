@@ -31,8 +31,11 @@ import. All lines come from the same point-in-time view. Without PREFIX it write
 are not exported; for a backup, use raftkv snapshot save.
 
 The lines are pure ASCII, with \u escapes for other characters, so a terminal or PowerShell's > does
-not change them. In a pipe, check export's exit code too, because import cannot tell that whole
-lines are missing.`,
+not change them.
+
+A failed export ends with a line that is not JSON, so that import and jq fail too. With -w json, that
+line is the error as JSON, which import also refuses. An export that is killed cannot write the line,
+so in a pipe, check export's exit code as well.`,
 		Example: examples(
 			"raftkv export users/ --out users.json",
 			"raftkv export users/ | raftkv import --endpoints 127.0.0.1:8180",
@@ -62,6 +65,15 @@ lines are missing.`,
 	cmd.Flags().StringVarP(&path, "out", "o", "", "write to this `file`, which appears only when it is complete; the default is standard output")
 	cmd.Flags().BoolVar(&noTTL, "no-ttl", false, "omit the TTLs, so that the imported keys never expire")
 	return cmd
+}
+
+// endFailedExport makes the reader of standard output fail too, if cmd is an export to it. A shell reports only the
+// last exit code of a pipeline.
+func endFailedExport(cmd *cobra.Command) {
+	out, path := cmd.OutOrStdout(), cmd.Flags().Lookup("out")
+	if cmd.Name() == "export" && (!path.Changed || path.Value.String() == standardStream) && !isScreen(out) {
+		fmt.Fprintln(out, records.Incomplete)
+	}
 }
 
 // export writes the keys to file, or to standard output if file is nil. Like import and delete --prefix, it

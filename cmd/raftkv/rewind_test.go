@@ -58,7 +58,7 @@ func TestScanIntoAFileStartsOverWhenItsStateIsLost(t *testing.T) {
 	for _, bits := range []uint64{1<<2 | 1<<3, 1<<2 | 1<<4 | 1<<6} { // the new first page fails; every attempt fails
 		expiring.Store(bits)
 		require.Equal(t, api.ExitUnavailable, redirected("", "export"))
-		require.Equal(t, 1000, strings.Count(contents("stdout"), "\n"), "the partial output stays")
+		require.Equal(t, 1000, strings.Count(contents("stdout"), "}\n"), "the partial output stays")
 	}
 }
 
