@@ -127,7 +127,7 @@ func TestImportIntoAStoreThatFillsUp(t *testing.T) {
 func TestRecordsAsProgramsSaveThem(t *testing.T) {
 	t.Parallel()
 	read := func(text string) ([]records.Put, error) {
-		return records.NewReader(iotest.OneByteReader(strings.NewReader(text)), func(put kvclient.Write) error { return checkSize(put, defaultLimits) }, anyLength).Batch()
+		return records.NewReader(iotest.OneByteReader(strings.NewReader(text)), records.Choices{}, func(put kvclient.Write) error { return checkSize(put, defaultLimits) }, anyLength).Batch()
 	}
 	const a, b = `{"Key":"a","Value":"é"}`, `{"Key":"b","Value":"","TTLMillis":7}`
 	wide := []byte{0xff, 0xfe}

@@ -47,7 +47,7 @@ func TestManyEntriesHaveNoLimit(t *testing.T) {
 	} {
 		text := strings.NewReader(input)
 		longest := 0
-		puts, err := records.NewReader(readerFunc(func(p []byte) (int, error) { return text.Read(p[:1]) }),
+		puts, err := records.NewReader(readerFunc(func(p []byte) (int, error) { return text.Read(p[:1]) }), records.Choices{EmptyValues: true},
 			func(kvclient.Write) error { return nil },
 			func(length int) error { longest = max(longest, length); return nil }).Batch()
 		require.NoError(t, err)

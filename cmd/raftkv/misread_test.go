@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
+	"raftkv/cmd/raftkv/internal/records"
 	"raftkv/internal/kv/ports"
 	"raftkv/kvclient"
 )
@@ -22,10 +23,10 @@ func TestCommandLineThatWouldBeMisreadIsRefused(t *testing.T) {
 		step{args: "put user:42 w --if-version 0 --if-version 1", code: 1, stderr: twice},
 		step{args: "add n -1 --min 0 --min -5", code: 1, stderr: twice},
 		step{args: "-v delete user:42", code: 1, stderr: "-v"},
-		step{args: "export -out x.json", code: 1, stderr: "use --out or -o"},
-		step{args: "export user -out=x.json", code: 1, stderr: "use --out or -o"},
-		step{args: "export --out=~/x.json", code: 1, stderr: "no shell has expanded the ~"},
-		step{args: "export --endpoints " + node + ", " + node, code: 1, stderr: "put no space after a comma"},
+		step{args: "export -out x.json", stdout: records.Incomplete + "\n", code: 1, stderr: "use --out or -o"},
+		step{args: "export user -out=x.json", stdout: records.Incomplete + "\n", code: 1, stderr: "use --out or -o"},
+		step{args: "export --out=~/x.json", stdout: records.Incomplete + "\n", code: 1, stderr: "no shell has expanded the ~"},
+		step{args: "export --endpoints " + node + ", " + node, stdout: records.Incomplete + "\n", code: 1, stderr: "put no space after a comma"},
 		step{args: "put user:42 --endpoints " + node + ", node2:8080", code: 1, stderr: "put no space after a comma"},
 		step{args: "put user:42 --endpoints " + node + ", node2", code: 1, stderr: "put no space after a comma"},
 		step{args: "get --endpoints=" + node + ", user:42", code: 1, stderr: "remove the comma"},
