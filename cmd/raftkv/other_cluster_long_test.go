@@ -78,5 +78,5 @@ func TestSystemRunningCommandsStopAtAnotherCluster(t *testing.T) {
 		require.Regexp(t, `belongs to cluster \w+, but this client uses cluster \w+\)?; [^;]*`+c.advice, lines[len(lines)-1])
 	}
 	require.Equal(t, "0\n", f.must("scan", "--count"), "no command has written to the other cluster")
-	f.refuses(api.ExitRefused, "the write cannot be resumed, so read its key", "session", "resume")
+	f.refuses(api.ExitAbsent, "the write cannot be resumed, so read its key", "session", "resume")
 }
