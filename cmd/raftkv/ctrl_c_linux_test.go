@@ -1,0 +1,63 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"os/exec"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/creack/pty"
+	"github.com/stretchr/testify/require"
+
+	"raftkv/api"
+)
+
+// pressCtrlC runs a bash script in a terminal, presses Ctrl-C when a request to path has reached the server, and
+// returns what the terminal shows. The request gets no response.
+func pressCtrlC(t *testing.T, path, script string) (*shell, string) {
+	t.Helper()
+	g, arrived := newGate(t, startNode(t).HTTPAddr()), make(chan struct{})
+	arrive := sync.OnceFunc(func() { close(arrived) })
+	g.set(func(w http.ResponseWriter, r request, forward func() (int, []byte)) {
+		if r.path != path {
+			pass(w, forward)
+			return
+		}
+		forward()
+		arrive()
+		cut(w)
+	})
+	s := newShell(t, g.URL)
+	bash := exec.CommandContext(t.Context(), "bash", "-c", script)
+	bash.Dir, bash.Env = s.dir, append(s.command("version").Env, "R="+binary)
+	screen, err := pty.Start(bash)
+	require.NoError(t, err)
+	defer func() { _, _, _ = screen.Close(), bash.Process.Kill(), bash.Wait() }()
+	select {
+	case <-arrived:
+	case <-time.After(time.Minute):
+		t.Fatalf("no request to %s has arrived", path)
+	}
+	_, err = io.WriteString(screen, "\x03")
+	require.NoError(t, err)
+	seen, _ := io.ReadAll(screen) // ends with EIO when the script has ended
+	g.set(nil)
+	return s, string(seen)
+}
+
+func TestSystemCtrlCEndsTheScriptAndLeavesItsWritePending(t *testing.T) {
+	t.Parallel()
+	s, seen := pressCtrlC(t, api.PathAdd, `"$R" add sold 1 --session session; "$R" put last-run done --session session; echo continued`)
+	require.Contains(t, seen, "raftkv session resume")
+	require.NotContains(t, seen, "continued")
+	require.Contains(t, s.run("session", "resume", "-w", "json").stdout, `"Duplicate":true`)
+	s.expect(step{args: "scan", stdout: "sold\t1\n"})
+}
+
+func TestSystemCtrlCIsTheNormalEndOfAWatch(t *testing.T) {
+	t.Parallel()
+	_, seen := pressCtrlC(t, api.PathWatch, `"$R" watch k; echo "exit code $?"`)
+	require.Contains(t, seen, "exit code 0")
+}
