@@ -161,6 +161,7 @@ sends one write at a time takes one slot. The flags raise these limits. They can
 			if want == (api.LimitsRequest{}) {
 				return call(&f, cmd, action{failed: "cannot read the limits"}, readLimits, f.printLimits)
 			}
+			warnOfOutputErrors(cmd)
 			return call(&f, cmd, repeatable("this command did not raise the limits", "whether the limits were raised"),
 				func(ctx context.Context, client *kvclient.KVClient) (*api.LimitsResponse, error) {
 					return client.RaiseLimits(ctx, want)
@@ -170,7 +171,7 @@ sends one write at a time takes one slot. The flags raise these limits. They can
 	f.addTo(cmd)
 	cmd.Flags().Uint64Var(&places, "places", 0, "raise the capacity for each kind of client to this many places")
 	cmd.Flags().DurationVar(&retention, "retention", 0, "keep an unused session or Idempotency-Key this long, such as 48h")
-	return changing(cmd)
+	return cmd
 }
 
 func readLimits(ctx context.Context, client *kvclient.KVClient) (*api.LimitsResponse, error) {

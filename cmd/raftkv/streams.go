@@ -91,11 +91,14 @@ func surviveBrokenPipes() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPI
 // changing marks a command that changes something. Its exit code must report the outcome of the change, so
 // an error in writing its output is only a warning.
 func changing(cmd *cobra.Command) *cobra.Command {
-	cmd.PreRun = func(cmd *cobra.Command, _ []string) {
-		surviveBrokenPipes()
-		cmd.SetOut(&bestEffortWriter{out: cmd.OutOrStdout(), stderr: cmd.ErrOrStderr()})
-	}
+	cmd.PreRun = func(cmd *cobra.Command, _ []string) { warnOfOutputErrors(cmd) }
 	return cmd
+}
+
+// warnOfOutputErrors is [changing] for a command that knows only at run time whether it changes something.
+func warnOfOutputErrors(cmd *cobra.Command) {
+	surviveBrokenPipes()
+	cmd.SetOut(&bestEffortWriter{out: cmd.OutOrStdout(), stderr: cmd.ErrOrStderr()})
 }
 
 // bestEffortWriter turns the first error of out into a warning, and drops all later output.
