@@ -9,12 +9,15 @@ import (
 	"raftkv/kvservice"
 )
 
-// keepOtherCluster copies the file at path if it is a backup of a cluster other than the given one, and returns
-// the name of the copy. After a wipe, that file can be all that is left of the old cluster.
+const whyKept = "is a backup of another cluster or of a later state"
+
+// keepBackup copies the backup at path unless next supersedes it, and returns the name of the copy. Only a later
+// backup of the same cluster does. After a wipe, or if next comes from a server that lags or is damaged, the file
+// can have the only copy of some writes.
 //
 // A rename would be cheaper, but it could move the file that a concurrent save has just put at path.
-func keepOtherCluster(path, cluster string) (string, error) {
-	old, header := openOtherCluster(path, cluster)
+func keepBackup(path string, next kvservice.SnapshotHeader) (string, error) {
+	old, header := openIfNeeded(path, next)
 	if old == nil {
 		return "", nil
 	}
@@ -37,14 +40,14 @@ func keepOtherCluster(path, cluster string) (string, error) {
 	return name, kept.publish()
 }
 
-// openOtherCluster opens the file at path if it begins like a backup of another cluster. Otherwise it returns nil.
-func openOtherCluster(path, cluster string) (*os.File, kvservice.SnapshotHeader) {
+// openIfNeeded opens the file at path if it begins like a backup that next does not supersede. Otherwise it returns nil.
+func openIfNeeded(path string, next kvservice.SnapshotHeader) (*os.File, kvservice.SnapshotHeader) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, kvservice.SnapshotHeader{}
 	}
 	header, _, err := kvservice.ReadSnapshotFile(file)
-	if err != nil || header.Cluster == cluster {
+	if err != nil || header.Cluster == next.Cluster && header.Index <= next.Index {
 		_ = file.Close() // it was only read
 		return nil, header
 	}

@@ -29,7 +29,7 @@ func TestBackupOfAnotherClusterIsKept(t *testing.T) {
 
 	got := s.run("snapshot", "save", "nightly", "-w", "json")
 	require.Equal(t, api.ExitOK, got.code)
-	require.Contains(t, got.stderr, "which is kept as "+name)
+	require.Contains(t, got.stderr, "so it is kept as "+name)
 	require.Contains(t, got.stdout, `"Keys":0,"Sessions":0,"Kept":"`+name+`"`)
 	require.Empty(t, s.run("snapshot", "save", "nightly").stderr)
 	kept, err := inspect(s.path(name))
@@ -60,4 +60,21 @@ func TestKeptBackupIsReplacedOnlyByABetterOne(t *testing.T) {
 		require.Equal(t, c.want, kept.Index, "after %+v", c)
 	}
 	require.Len(t, contents(t, filepath.Dir(path)), 3, "the backup, and one copy for each cluster")
+}
+
+// A server that lags, or a rescue from a damaged directory, gives an earlier state than last night's backup.
+func TestLaterBackupOfTheSameClusterIsKept(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "s")
+	for _, c := range []struct {
+		index uint64
+		kept  string
+	}{{50, ""}, {50, ""}, {49, path + ".1"}, {60, ""}} {
+		saved, err := saveFile(path, backupAt(c.index))
+		require.NoError(t, err)
+		require.Equal(t, c.kept, saved.Kept, "index %d", c.index)
+	}
+	kept, err := inspect(path + ".1")
+	require.NoError(t, err)
+	require.EqualValues(t, 50, kept.Index)
 }
