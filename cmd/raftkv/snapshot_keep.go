@@ -25,7 +25,7 @@ func keepBackup(path string, next kvservice.SnapshotHeader) (string, error) {
 	whole := func() io.Reader { return io.NewSectionReader(old, 0, math.MaxInt64) }
 	name := path + "." + url.QueryEscape(header.Cluster)
 	if earlier, err := inspect(name); err == nil {
-		if _, damage := inspectBytes(whole()); damage != nil || earlier.Index > header.Index {
+		if _, damage := inspectBytes(whole()); damage != nil || isLater(earlier.SnapshotHeader, header) {
 			return name, nil // the earlier copy is the better backup
 		}
 	}
@@ -47,9 +47,15 @@ func openIfNeeded(path string, next kvservice.SnapshotHeader) (*os.File, kvservi
 		return nil, kvservice.SnapshotHeader{}
 	}
 	header, _, err := kvservice.ReadSnapshotFile(file)
-	if err != nil || header.Cluster == next.Cluster && header.Index <= next.Index {
+	if err != nil || header.Cluster == next.Cluster && !isLater(header, next) {
 		_ = file.Close() // it was only read
 		return nil, header
 	}
 	return file, header
+}
+
+// isLater reports whether a is a later state of its cluster than b. As in an election, the term counts first,
+// because a backup from a data directory can end with entries that were never committed.
+func isLater(a, b kvservice.SnapshotHeader) bool {
+	return a.Term > b.Term || a.Term == b.Term && a.Index > b.Index
 }

@@ -78,3 +78,10 @@ func TestLaterBackupOfTheSameClusterIsKept(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 50, kept.Index)
 }
+
+func TestLongerLogOfAnEarlierTermIsNotLater(t *testing.T) {
+	t.Parallel()
+	deposed, current := kvservice.SnapshotHeader{Term: 1, Index: 9}, kvservice.SnapshotHeader{Term: 2, Index: 5}
+	require.False(t, isLater(deposed, current))
+	require.True(t, isLater(current, deposed))
+}
