@@ -3,9 +3,11 @@ package main
 import (
 	"bytes"
 	"net/http"
+	"os"
 	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
@@ -39,4 +41,18 @@ func TestWaitingWriteDelaysNoOtherCluster(t *testing.T) {
 	require.Len(t, s.sections(), 2, "the waiting command must not write back the file that it has read")
 	require.Empty(t, s.sections().pending())
 	s.expect(step{args: "get n --endpoints " + g.URL, stdout: "5\n"})
+}
+
+// The command has read the file, but has not locked all of it since.
+func TestWriteIsNotSentIfTheFileIsDamagedMeanwhile(t *testing.T) {
+	t.Parallel()
+	g := newGate(t, startNode(t).HTTPAddr())
+	s := newShell(t, g.URL)
+	g.set(func(w http.ResponseWriter, r request, forward func() (int, []byte)) {
+		if r.path == api.PathSession {
+			assert.NoError(t, os.WriteFile(s.path(sessionName), []byte("{"), 0o600))
+		}
+		pass(w, forward)
+	})
+	s.expect(step{args: "put k v", code: api.ExitRefused, stderr: "is damaged"}, step{args: "scan"})
 }
