@@ -44,7 +44,8 @@ func TestAddressWithAnIPv6Zone(t *testing.T) {
 	}
 	host := "::1%" + interfaces[loopback].Name
 	address := strings.Replace(listener.Addr().String(), "::1", host, 1)
-	require.True(t, onThisMachine(address), "it needs neither --certs nor --insecure")
+	_, err = new(certFlags).load("client", address)
+	require.NoError(t, err, "it needs neither --certs nor --insecure")
 
 	s := newShell(t, address)
 	for _, args := range [][]string{{"ca"}, {"client"}, {"server", "1", host}} {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"raftkv/internal/kv/exposure"
 	"raftkv/internal/kv/setting"
 	"raftkv/kvclient"
 	"raftkv/raft"
@@ -50,7 +51,7 @@ func (f *certFlags) load(holder string, addresses ...string) (*tls.Config, error
 		return config, nil
 	}
 	for _, address := range addresses {
-		if !f.insecure && !onThisMachine(address) {
+		if exposure.Check(address, nil, f.insecure) != nil {
 			return nil, refused("%s needs certificates: without them, anyone on that network can read and change all data; "+
 				"use --certs (see raftkv cert), or --insecure", address)
 		}
@@ -119,15 +120,6 @@ func leafOf(config *tls.Config) *x509.Certificate {
 	}
 	own, _ := config.GetCertificate(nil) // it has no error
 	return own.Leaf
-}
-
-// onThisMachine reports whether no other machine is behind an address host:port.
-func onThisMachine(address string) bool {
-	host, _, err := net.SplitHostPort(address)
-	if err != nil {
-		host = address
-	}
-	return strings.EqualFold(host, "localhost") || net.ParseIP(withoutZone(host)).IsLoopback()
 }
 
 // withoutZone returns fe80::1 for fe80::1%eth0. The zone names a network interface of the machine that
