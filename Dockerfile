@@ -15,11 +15,13 @@ COPY --from=build /out/ /
 COPY --from=build --chown=65532:65532 /writable/ /
 USER 65532:65532
 # The commands that run in the container ask its own server, and keep their session file in HOME.
+# The image has no /tmp, which an import from a pipe needs.
 ENV RAFTKV_DATA=/data \
     RAFTKV_HTTP=0.0.0.0:8080 \
     RAFTKV_RAFT=0.0.0.0:9080 \
     RAFTKV_ENDPOINTS=127.0.0.1:8080 \
-    HOME=/client
+    HOME=/client \
+    TMPDIR=/client
 VOLUME /data
 EXPOSE 8080 9080
 ENTRYPOINT ["/raftkv"]
