@@ -33,7 +33,7 @@ type link struct {
 // NewService starts a server: rafttest.NewKV(t, 3, part5.NewService).
 func NewService(id raft.ServerID, peerIDs []raft.ServerID, disk *raft.MapStorage) (Service, rafttest.Effects) {
 	node, effects := part3.NewNode(id, peerIDs, disk)
-	l := &link{Submitter: part3.Submitter{Node: node}}
+	l := &link{Node: node}
 	return Service{node, parttest.NewEntrySource(Service.entries), l.Source(), l, kvservice.NewVirtual(id, l)}, effects
 }
 

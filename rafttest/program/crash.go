@@ -105,19 +105,20 @@ func place(stack string, withCallers bool) string {
 	if len(calls) == 0 {
 		return ""
 	}
-	text := calls[0][2]
+	var text strings.Builder
+	text.WriteString(calls[0][2])
 	if withCallers && calls[0][1] != "" {
-		text += ", in " + calls[0][1]
+		text.WriteString(", in " + calls[0][1])
 	}
 	for _, call := range calls[1:min(len(calls), 3)] {
 		if harnessFile().MatchString(call[0]) {
 			break
 		}
 		if withCallers && call[1] != "" {
-			text += ", called by " + call[1]
+			text.WriteString(", called by " + call[1])
 		}
 	}
-	return " (" + text + ")"
+	return " (" + text.String() + ")"
 }
 
 // runtimeFile matches the files in which Go itself detects a mistake.
