@@ -32,6 +32,38 @@ func BenchmarkWrites(b *testing.B) {
 	}
 }
 
+func BenchmarkManyKeys(b *testing.B) {
+	for _, keys := range []int{1000, 10_000} {
+		b.Run(fmt.Sprint(keys), func(b *testing.B) {
+			for b.Loop() {
+				putKeys(b, keys).Expect("k0", "v")
+			}
+		})
+	}
+}
+
+func BenchmarkExpectEachKey(b *testing.B) {
+	for _, keys := range []int{1000, 10_000} {
+		b.Run(fmt.Sprint(keys), func(b *testing.B) {
+			for b.Loop() {
+				c := putKeys(b, keys)
+				for i := range keys {
+					c.Expect(fmt.Sprint("k", i), "v")
+				}
+			}
+		})
+	}
+}
+
+func putKeys(t rafttest.TB, keys int) *rafttest.KV {
+	c := rafttest.NewKV(t, 3, part5.NewService)
+	client := c.Client()
+	for i := range keys {
+		client.Put(fmt.Sprint("k", i), "v")
+	}
+	return c
+}
+
 func commitMany(c *rafttest.Cluster, writes int) {
 	for i := range writes {
 		c.Commit(fmt.Sprint("x=", i))

@@ -18,7 +18,7 @@ func (s *Server) setLog(log []Entry) { s.bulk().log, s.bulk().logForUser = log, 
 // observeLog reads the log of the server's node.
 func (s *Server) observeLog(node LogNode) {
 	if entryAt := s.cluster().entriesOf(s.Node()); entryAt != nil {
-		s.replaceLogAfter(changedEntries(s.log(), entryAt))
+		s.replaceLogAfter(changedEntries(s.log(), s.cluster().check.unreadEntries(s), entryAt))
 		return
 	}
 	kept, entries := 0, node.Log()
@@ -33,12 +33,17 @@ func (s *Server) observeLog(node LogNode) {
 }
 
 // changedEntries compares a node's log with an old copy. It returns the length of their common prefix, and the node's
-// entries after that.
-func changedEntries(old []Entry, entryAt parttest.EntryAt) (kept int, entries []Entry) {
-	for ; kept < len(old); kept++ {
-		if term, command, ok := entryAt(kept + 1); !ok || !old[kept].is(kept+1, term, command) {
-			break
-		}
+// entries after that. Of the first trusted entries it compares only the last, unless that one has changed.
+func changedEntries(old []Entry, trusted int, entryAt parttest.EntryAt) (kept int, entries []Entry) {
+	unchanged := func(index int) bool {
+		term, command, ok := entryAt(index)
+		return ok && old[index-1].is(index, term, command)
+	}
+	if trusted > 0 && unchanged(trusted) {
+		kept = trusted
+	}
+	for kept < len(old) && unchanged(kept+1) {
+		kept++
 	}
 	for i := kept + 1; ; i++ {
 		term, command, ok := entryAt(i)

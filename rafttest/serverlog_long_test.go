@@ -4,6 +4,7 @@ package rafttest_test
 
 import (
 	"runtime"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,7 +13,7 @@ import (
 )
 
 func TestOverwrittenCommandIsFoundDuringALongRun(t *testing.T) {
-	for part, writesAfter := range map[int]int{2: 1, 5: 1, 6: 3, 8: 3} {
+	for part, writesAfter := range map[int]int{2: 3, 5: 3, 6: 3, 8: 3} {
 		failure, ended := failureAfterOverwrite(t, part, 2500, writesAfter)
 		require.Contains(t, failure, `Log matching: entry 3 of term 1 is "!`, "part %d", part)
 		require.False(t, ended, "part %d", part)
@@ -40,6 +41,23 @@ func TestOverwrittenCommandBehindASnapshotIsFoundWithoutCleanup(t *testing.T) {
 func TestEditedEntryIsFoundInALongRun(t *testing.T) {
 	requireEditsAreFound(t, 1100, newDirectEditor)
 	requireEditsAreFound(t, 1100, newEditor)
+}
+
+// A part's committed entries are read only at intervals, so the crash or the end of the test must find the edit.
+func TestEditedEntryOfALongLogIsFoundWithoutAnotherWrite(t *testing.T) {
+	for name, then := range map[string]func(*rafttest.Cluster){
+		"the test ends":       func(*rafttest.Cluster) {},
+		"the server crashes":  func(c *rafttest.Cluster) { c.CrashLeader() },
+		"the cluster reboots": (*rafttest.Cluster).RestartAll,
+	} {
+		failure := failureInWholeTest(t, func(t rafttest.TB) {
+			c := rafttest.NewSeed(t, 1, 3, newDirectEditor)
+			c.Commit(slices.Repeat([]string{"x=1"}, 1010)...)
+			c.Leader().Node().(directEditor).plant(func(e *rafttest.Entry) { e.Command = []byte("edited") })
+			then(c)
+		})
+		require.Contains(t, failure, `entry 3 of term 1 is "edited"`, name)
+	}
 }
 
 func TestLaterWritesAllocateLittleMoreThanEarlyOnes(t *testing.T) {

@@ -14,6 +14,13 @@ import (
 func (c *Cluster) WaitAllEqual() []string {
 	c.t.Helper()
 	defer c.guard.enter()()
+	c.waitAllEqual()
+	return c.Leader().Applied()
+}
+
+// waitAllEqual is WaitAllEqual without the list of commands, which is as long as the log.
+func (c *Cluster) waitAllEqual() {
+	c.t.Helper()
 	switch {
 	case len(c.tasks) == 0:
 		c.runUntil(c.allEqual, c.notEqual)
@@ -29,7 +36,6 @@ func (c *Cluster) WaitAllEqual() []string {
 			c.settle()
 		}
 	}
-	return c.Leader().Applied()
 }
 
 func (c *Cluster) allEqual() bool {
