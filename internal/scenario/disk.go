@@ -37,7 +37,7 @@ func (d *disk) save(save raft.Save) {
 	}
 	if first := save.FirstIndex; first != 0 {
 		kept := first - 1 - d.Start.Index
-		d.Entries = append(d.Entries[:kept:kept], save.Entries...)
+		d.Entries = append(d.Entries[:kept], save.Entries...)
 	}
 }
 
@@ -123,6 +123,7 @@ func (w *world) fillDisk(id raft.ServerID, saved raft.PersistentState) error {
 	if len(w.servers) > 0 {
 		return fmt.Errorf("what disk %d holds at the start is said before the cluster begins", id)
 	}
+	saved.Entries = slices.Clone(saved.Entries) // the disk changes them in place, and a story can be played again
 	w.disks[id] = saved
 	return nil
 }
