@@ -214,7 +214,10 @@ func (g *game) try(words []string) error {
 		}
 	case "crash":
 		return g.server(args, "crash 2", func(s *rafttest.Server) {
-			g.log(s) // the last chance to note its snapshot and its configurations
+			// This is the last chance to note its snapshot and its configurations.
+			for _, e := range s.Log()[g.snapshotIndex(s):] {
+				g.configurationIn(s, e)
+			}
 			g.c.Crash(s)
 		})
 	case "restart":

@@ -3,6 +3,8 @@ package explore
 import (
 	"bytes"
 	"flag"
+	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -42,6 +44,34 @@ func TestPlay(t *testing.T) {
 			want, err := os.ReadFile(golden)
 			require.NoError(t, err)
 			require.Equal(t, strings.ReplaceAll(string(want), "\r\n", "\n"), got)
+		})
+	}
+}
+
+// putScript returns a script that puts the keys k0, k1 and so on.
+func putScript(keys int) string {
+	var script strings.Builder
+	script.WriteString("leader\n")
+	for i := range keys {
+		fmt.Fprintf(&script, "put k%d v\nrun 100ms\n", i)
+	}
+	return script.String()
+}
+
+func TestPlayShowsOnlyTheEndOfALongLog(t *testing.T) {
+	got, err := playScript(t, "part4", putScript(mostShown+2))
+	require.NoError(t, err)
+	_, last, _ := strings.CutLast(got, "part4, seed 1")
+	require.Regexp(t, `  22 keys +entries up to 3, 1:put k2 v, .*, 1:put k21 v\n`, last)
+}
+
+func BenchmarkPlayScript(b *testing.B) {
+	for _, keys := range []int{100, 1000} {
+		script := putScript(keys)
+		b.Run(fmt.Sprint(keys), func(b *testing.B) {
+			for b.Loop() {
+				require.NoError(b, Play("part=part5", io.Discard, strings.NewReader(script), true))
+			}
 		})
 	}
 }
