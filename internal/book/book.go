@@ -28,6 +28,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 )
 
 //go:embed files/*.html files/*.css files/*.js
@@ -53,8 +54,6 @@ type Options struct {
 // Book is a static web site. Its pages link to the player, which is the page of `raftlab explore`,
 // so the caller must put the player into the site's folder "explore".
 type Book struct {
-	Files map[string][]byte // the contents of each file, by its path in the site
-
 	// Missing are the files that a page links to but that the repository does not have. For example,
 	// the sources that are embedded in raftlab do not include the engines. A link to such a file is
 	// rendered as plain text.
@@ -62,6 +61,8 @@ type Book struct {
 
 	repository fs.FS
 	options    Options
+	files      map[string][]byte    // the files that need no rendering, by their paths in the site
+	pages      map[string]*document // by their paths in the site
 	documents  map[string]*document // by their paths in the repository
 	groups     []group
 	err        error
@@ -75,30 +76,29 @@ type document struct {
 	IsSource bool
 	IsFront  bool
 
-	declared map[string]int // for a Go file: the line number of each declared name
+	text     string                // of a source file, which is highlighted only when its page is rendered
+	declared func() map[string]int // for a Go file: the line number of each declared name
 }
 
-// New renders the front page, README.md, and every file that can be reached from there by links.
+// New collects the front page, README.md, and every file that can be reached from there by links.
 func New(repository fs.FS, options Options) (*Book, error) {
-	b := &Book{Files: map[string][]byte{}, repository: repository, options: options, documents: map[string]*document{}}
+	b := &Book{repository: repository, options: options, files: map[string][]byte{}, pages: map[string]*document{}, documents: map[string]*document{}}
 	if b.add("README.md") == nil {
 		return nil, fmt.Errorf("README.md: %w", fs.ErrNotExist)
 	}
-	groups := b.contents()
-	b.groups = groups
-	b.addFront(groups)
+	b.groups = b.contents()
+	b.addFront()
 	for _, d := range b.documents {
-		if _, copied := b.Files[d.Address]; !copied {
-			b.Files[d.Address] = b.page(d, groups)
+		if _, copied := b.files[d.Address]; !copied {
+			b.pages[d.Address] = d
 		}
 	}
 	if len(options.Notices) > 0 {
-		b.Files["NOTICES.txt"] = options.Notices
+		b.files["NOTICES.txt"] = options.Notices
 	}
-	b.Files["search.json"] = b.index(groups)
 	for _, name := range []string{"site.css", "site.js", "search.js", "front.css", "front.js", "404.html"} {
 		data, err := assets.ReadFile("files/" + name)
-		b.Files[name] = data
+		b.files[name] = data
 		b.recordError(err)
 	}
 	slices.Sort(b.Missing)
@@ -106,7 +106,38 @@ func New(repository fs.FS, options Options) (*Book, error) {
 	return b, b.err
 }
 
-// recordError keeps the first error, which New returns at the end.
+// searchIndex is the address of the file that files/search.js loads.
+const searchIndex = "search.json"
+
+// File returns the file at a path in the site, or [fs.ErrNotExist]. It renders a page only when asked, because
+// highlighting all source files takes seconds and a reader opens few. Several goroutines can call it at once.
+func (b *Book) File(address string) ([]byte, error) {
+	own := *b // rendering can record an error
+	data, ok := b.files[address]
+	switch d := b.pages[address]; {
+	case d != nil:
+		data = own.page(d)
+	case address == searchIndex:
+		data = own.index()
+	case !ok:
+		return nil, fmt.Errorf("%s: %w", address, fs.ErrNotExist)
+	}
+	return data, own.err
+}
+
+// Files returns all files of the site, by their paths.
+func (b *Book) Files() (map[string][]byte, error) {
+	all := maps.Clone(b.files)
+	for _, address := range append(slices.Sorted(maps.Keys(b.pages)), searchIndex) {
+		var err error
+		if all[address], err = b.File(address); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// recordError keeps the first error, which New or File returns at the end.
 func (b *Book) recordError(err error) {
 	if b.err == nil {
 		b.err = err
@@ -152,9 +183,12 @@ func (b *Book) add(name string) *document {
 		b.markdown(d, name, data)
 	case ".png", ".svg":
 		d.Address = address
-		b.Files[address] = data
+		b.files[address] = data
 	default:
-		b.source(d, name, data)
+		d.text, d.IsSource = string(data), true
+		if path.Ext(name) == ".go" {
+			d.declared = sync.OnceValue(func() map[string]int { return declarations(data) })
+		}
 	}
 	return d
 }
@@ -184,15 +218,20 @@ func (b *Book) list(d *document, folder string) {
 func (d *document) pathToRoot() string { return strings.Repeat("../", strings.Count(d.Address, "/")) }
 
 // page renders a document with the layout that all pages share.
-func (b *Book) page(d *document, groups []group) []byte {
+func (b *Book) page(d *document) []byte {
+	body := d.Body
+	if d.IsSource {
+		body = b.source(d.Title, d.text)
+	}
 	view := struct {
 		Policy, Top          string
 		Repository           string
 		Page, Previous, Next *document
+		Body                 template.HTML
 		Groups               []group
 		HasNotices           bool
-	}{Policy: Policy, Top: d.pathToRoot(), Repository: b.options.Repository, Page: d, Groups: groups, HasNotices: len(b.options.Notices) > 0}
-	for _, g := range groups {
+	}{Policy: Policy, Top: d.pathToRoot(), Repository: b.options.Repository, Page: d, Body: body, Groups: b.groups, HasNotices: len(b.options.Notices) > 0}
+	for _, g := range b.groups {
 		if i := slices.Index(g.Pages, d); i >= 0 {
 			if i > 0 {
 				view.Previous = g.Pages[i-1]

@@ -37,6 +37,24 @@ func small(t *testing.T) *Book {
 	return b
 }
 
+func fileOf(t *testing.T, b *Book, address string) string {
+	t.Helper()
+	data, err := b.File(address)
+	require.NoError(t, err)
+	return string(data)
+}
+
+func TestFilesHasWhatFileReturns(t *testing.T) {
+	b := small(t)
+	all, err := b.Files()
+	require.NoError(t, err)
+	for _, address := range []string{"index.html", "docs/cli.html", "raft/a.go.html", "docs/figures/a.svg", "site.css", "search.json"} {
+		require.Equal(t, fileOf(t, b, address), string(all[address]), address)
+	}
+	_, err = b.File("raft/b.go.html")
+	require.ErrorIs(t, err, fs.ErrNotExist)
+}
+
 func TestPagesOfASmallBook(t *testing.T) {
 	b := small(t)
 	for page, all := range map[string][]string{
@@ -60,17 +78,17 @@ func TestPagesOfASmallBook(t *testing.T) {
 		"raft/a.go.html":        {`<span id="L3"><span class="keyword">func</span>`},
 	} {
 		for _, want := range all {
-			require.Contains(t, string(b.Files[page]), want)
+			require.Contains(t, fileOf(t, b, page), want)
 		}
 	}
-	require.NotContains(t, string(b.Files["docs/chapters/02.html"]), `rel="next"`, "the book ends here")
-	require.NotContains(t, string(b.Files["docs/chapters/01.html"]), "Next:")
+	require.NotContains(t, fileOf(t, b, "docs/chapters/02.html"), `rel="next"`, "the book ends here")
+	require.NotContains(t, fileOf(t, b, "docs/chapters/01.html"), "Next:")
 	require.Equal(t, []string{"engines/README.md"}, b.Missing)
 }
 
 func TestSearchHasEachSection(t *testing.T) {
 	var entries []searchEntry
-	require.NoError(t, json.Unmarshal(small(t).Files["search.json"], &entries))
+	require.NoError(t, json.Unmarshal([]byte(fileOf(t, small(t), "search.json")), &entries))
 	require.Contains(t, entries, searchEntry{
 		Page: "Commands", Title: "Get x_y, now", Address: "docs/cli.html#get-x_y-now", Kind: "manual",
 		Text: "A needle.\na · b\nc · d", Code: "-hay", Terms: []string{"needle"},
@@ -83,7 +101,7 @@ func TestSearchHasEachSection(t *testing.T) {
 }
 
 func TestFirstPageLinksOnlyToWhatThereIs(t *testing.T) {
-	front := string(small(t).Files["index.html"])
+	front := fileOf(t, small(t), "index.html")
 	require.Contains(t, front, `<a class="start" href="docs/chapters/01.html">Start reading</a>`)
 	require.Contains(t, front, `<a href="docs/chapters/02.html"><span>2</span> Two</a>`)
 	require.Contains(t, front, `href="readme.html">Run the store`)
@@ -94,25 +112,25 @@ func TestFirstPageLinksOnlyToWhatThereIs(t *testing.T) {
 	options := Options{Repository: "https://example.com/a/b", Election: []byte("[]"), ElectionLink: "part=part1&do=3:crash+1"}
 	b, err := New(fstest.MapFS{"README.md": {}, "docs/README.md": {}}, options)
 	require.NoError(t, err)
-	front = html.UnescapeString(string(b.Files["index.html"]))
+	front = html.UnescapeString(fileOf(t, b, "index.html"))
 	require.Contains(t, front, `<a href="https://example.com/a/b">Get the code</a>`)
 	require.Contains(t, front, `href="explore/index.html#part=part1&do=3:crash+1"`)
 	require.NotContains(t, front, "Start reading", "there is no chapter")
-	require.Contains(t, string(b.Files["readme.html"]), `href="https://example.com/a/b">Code</a>`)
-	require.Equal(t, "[]", string(b.Files["election.json"]))
+	require.Contains(t, fileOf(t, b, "readme.html"), `href="https://example.com/a/b">Code</a>`)
+	require.Equal(t, "[]", fileOf(t, b, "election.json"))
 }
 
 func TestPagesLinkToTheNotices(t *testing.T) {
 	repository := fstest.MapFS{"README.md": {Data: []byte("[a](docs/a.md)")}, "docs/README.md": {}, "docs/a.md": {}}
 	b, err := New(repository, Options{Notices: []byte("licences")})
 	require.NoError(t, err)
-	require.Equal(t, "licences", string(b.Files["NOTICES.txt"]))
-	require.Contains(t, string(b.Files["index.html"]), `<a href="NOTICES.txt">`)
-	require.Contains(t, string(b.Files["docs/a.html"]), `<a href="../NOTICES.txt">`)
+	require.Equal(t, "licences", fileOf(t, b, "NOTICES.txt"))
+	require.Contains(t, fileOf(t, b, "index.html"), `<a href="NOTICES.txt">`)
+	require.Contains(t, fileOf(t, b, "docs/a.html"), `<a href="../NOTICES.txt">`)
 
 	b, err = New(repository, Options{})
 	require.NoError(t, err)
-	require.NotContains(t, string(b.Files["index.html"]), "NOTICES.txt")
+	require.NotContains(t, fileOf(t, b, "index.html"), "NOTICES.txt")
 }
 
 func TestFirstPageLeadsFromAPostToItsPart(t *testing.T) {
@@ -122,10 +140,10 @@ func TestFirstPageLeadsFromAPostToItsPart(t *testing.T) {
 		"part6-b/README.md": {Data: []byte("# Part 6: snapshots\n")},
 	}, Options{})
 	require.NoError(t, err)
-	front := string(b.Files["index.html"])
+	front := fileOf(t, b, "index.html")
 	require.Contains(t, front, `<a href="part1-a/index.html#beside-the-post"><span>1</span> Votes</a>`)
 	require.NotContains(t, front, "<span>6</span>", "part 6 has no post")
-	require.Contains(t, string(b.Files["readme.html"]), `<li><a href="part6-b/index.html">Part 6: snapshots</a>`)
+	require.Contains(t, fileOf(t, b, "readme.html"), `<li><a href="part6-b/index.html">Part 6: snapshots</a>`)
 }
 
 // While a file has unsaved changes, Emacs keeps a link beside it that leads nowhere.
@@ -137,7 +155,7 @@ func TestAnEditorsLockIsLeftOut(t *testing.T) {
 		"raft/.#a.go":    {Data: []byte("reader@laptop.4242:1"), Mode: fs.ModeSymlink},
 	}, Options{})
 	require.NoError(t, err)
-	require.Contains(t, string(b.Files["raft/index.html"]), "<code>a.go</code>")
-	require.NotContains(t, string(b.Files["raft/index.html"]), "#a.go")
+	require.Contains(t, fileOf(t, b, "raft/index.html"), "<code>a.go</code>")
+	require.NotContains(t, fileOf(t, b, "raft/index.html"), "#a.go")
 	require.Empty(t, b.Missing)
 }

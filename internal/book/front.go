@@ -13,7 +13,7 @@ var numberedTitle = regexp.MustCompile(`^(?:(?:Part )?(\d+[a-z]?)[.:] )?(.*)`)
 const postSection = "beside-the-post"
 
 // addFront adds the first page of the site. It links only to pages that the site has.
-func (b *Book) addFront(groups []group) {
+func (b *Book) addFront() {
 	type item struct{ Number, Title, Address string }
 	view := struct {
 		Repository string
@@ -22,7 +22,7 @@ func (b *Book) addFront(groups []group) {
 		Posts      []item            // the parts that follow one of the posts
 		Pages      map[string]string // each document's address in the site, by its path in the repository
 	}{Repository: b.options.Repository, Pages: map[string]string{}}
-	for _, g := range groups {
+	for _, g := range b.groups {
 		for _, d := range g.Pages {
 			m := numberedTitle.FindStringSubmatch(d.Title)
 			if g.Title == bookTitle {
@@ -36,11 +36,11 @@ func (b *Book) addFront(groups []group) {
 		view.Pages[name] = d.Address
 	}
 	if b.options.Election != nil {
-		b.Files["election.json"] = b.options.Election
+		b.files["election.json"] = b.options.Election
 		view.Player = template.URL("explore/index.html#" + b.options.ElectionLink)
 	}
 	var body strings.Builder
 	b.recordError(layout.ExecuteTemplate(&body, "front.html", view))
 	front := &document{Address: "index.html", Title: "Raft, line by line", Body: template.HTML(body.String()), IsFront: true}
-	b.Files[front.Address] = b.page(front, groups)
+	b.pages[front.Address] = front
 }

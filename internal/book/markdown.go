@@ -132,8 +132,11 @@ func (b *Book) linkToSource(d *document, folder, reference, text string) string 
 // fragment names a Go declaration, the address points to its line.
 func (d *document) at(fragment string) string {
 	name := strings.TrimPrefix(fragment, "#")
-	if line := cmp.Or(d.declared[name], d.declared[name[strings.LastIndex(name, ".")+1:]]); line != 0 {
-		return fmt.Sprintf("%s#L%d", d.Address, line)
+	if name != "" && d.declared != nil {
+		lines := d.declared()
+		if line := cmp.Or(lines[name], lines[name[strings.LastIndex(name, ".")+1:]]); line != 0 {
+			return fmt.Sprintf("%s#L%d", d.Address, line)
+		}
 	}
 	return d.Address + strings.TrimSuffix(fragment, "#")
 }

@@ -20,5 +20,5 @@ func (b *Book) NotFound(address string) []byte {
 	}
 	d.Body = template.HTML(body)
 	own := *b // requests run concurrently, and page can record an error
-	return own.page(d, b.groups)
+	return own.page(d)
 }

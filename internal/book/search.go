@@ -27,7 +27,7 @@ var (
 // index returns the search index as JSON, with an entry for each section of each Markdown page. The
 // pages in the table of contents come first, in their order, because the search shows the earlier of
 // two equally good hits first.
-func (b *Book) index(groups []group) []byte {
+func (b *Book) index() []byte {
 	var entries []searchEntry
 	done := map[*document]bool{}
 	add := func(documents []*document, kind string) {
@@ -38,7 +38,7 @@ func (b *Book) index(groups []group) []byte {
 			done[d] = true
 		}
 	}
-	for _, g := range groups {
+	for _, g := range b.groups {
 		if g.Title == bookTitle {
 			add(g.Pages, "chapter")
 		} else {

@@ -68,17 +68,14 @@ func (b *Book) block(language, text string) string {
 	return `<pre tabindex="0"` + copyAttribute(language, text) + `><code>` + strings.Join(b.colour(language, text), "\n") + "</code></pre>"
 }
 
-// source makes the page of a source file. Each line has an anchor such as L12.
-func (b *Book) source(d *document, name string, text []byte) {
+// source returns the body of a source file's page. Each line has an anchor such as L12.
+func (b *Book) source(name, text string) template.HTML {
 	var body strings.Builder
 	fmt.Fprintf(&body, `<h1>%s</h1><pre class="numbered" tabindex="0"><code>`, html.EscapeString(name))
-	for i, line := range b.colour(strings.TrimPrefix(path.Ext(name), "."), string(text)) {
+	for i, line := range b.colour(strings.TrimPrefix(path.Ext(name), "."), text) {
 		fmt.Fprintf(&body, "<span id=\"L%d\">%s\n</span>", i+1, line)
 	}
-	d.Body, d.IsSource = template.HTML(body.String()+"</code></pre>"), true
-	if path.Ext(name) == ".go" {
-		d.declared = declarations(text)
-	}
+	return template.HTML(body.String() + "</code></pre>")
 }
 
 // declarations returns the line of each name that a Go file declares. A method or a field is also

@@ -3,6 +3,7 @@ package viewer
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io/fs"
 	"net/http"
 	"strings"
@@ -35,7 +36,7 @@ func (v Viewer) route(path string) string {
 	return "/" + name
 }
 
-// bookHandler serves the book from memory. It renders the pages at the first request. The runs come from
+// bookHandler serves the book from memory. It reads the pages at the first request. The runs come from
 // this server, so the book needs no WebAssembly, and only a run with a bug needs the go command.
 func (v Viewer) bookHandler() http.HandlerFunc {
 	render := sync.OnceValues(func() (*book.Book, error) { return v.bookWith(context.Background(), nil) })
@@ -51,10 +52,13 @@ func (v Viewer) bookHandler() http.HandlerFunc {
 		}
 		// A figure has its styles inside. Each page also has the stricter book.Policy in its head.
 		w.Header().Set("Content-Security-Policy", book.Policy+"; style-src 'self' 'unsafe-inline'; frame-ancestors 'self'")
-		data, ok := b.Files[name]
-		if !ok {
+		data, err := b.File(name)
+		if errors.Is(err, fs.ErrNotExist) {
 			w.WriteHeader(http.StatusNotFound)
 			_, _ = w.Write(b.NotFound(name)) // an error means that the browser has gone
+			return
+		} else if err != nil {
+			http.Error(w, "cannot render the page: "+err.Error(), http.StatusInternalServerError)
 			return
 		}
 		http.ServeContent(w, req, name, time.Time{}, bytes.NewReader(data))

@@ -19,8 +19,10 @@ import (
 func TestBrowserBook(t *testing.T) {
 	site, err := repository.book(t.Context())
 	require.NoError(t, err)
+	all, err := site.Files()
+	require.NoError(t, err)
 	files := fstest.MapFS{}
-	for name, data := range site.Files {
+	for name, data := range all {
 		files["site/"+name] = &fstest.MapFile{Data: data}
 	}
 	address := serve(t, http.FileServerFS(files)) + "/site/"

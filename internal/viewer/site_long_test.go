@@ -19,11 +19,13 @@ import (
 func TestSiteHasNoDeadEnds(t *testing.T) {
 	site, err := repository.book(t.Context())
 	require.NoError(t, err)
+	files, err := site.Files()
+	require.NoError(t, err)
 	assert.Empty(t, site.Missing)
-	assert.Contains(t, string(site.Files["NOTICES.txt"]), "The Go Authors")
+	assert.Contains(t, string(files["NOTICES.txt"]), "The Go Authors")
 	link := regexp.MustCompile(`<(\w+) [^>]*?(?:href|src)="([^"]+)"`)
 	unlinked := regexp.MustCompile(`(?:[^>]|<(?:p|li|td|em)>)(?:<code>|quoted"><p>)([\w./-]+\.go#[\w.]+)<`)
-	for name, data := range site.Files {
+	for name, data := range files {
 		if path.Ext(name) != ".html" {
 			continue
 		}
@@ -42,7 +44,7 @@ func TestSiteHasNoDeadEnds(t *testing.T) {
 				target = path.Join(path.Dir(name), address.Path)
 			}
 			if target != "explore/index.html" {
-				page, there := site.Files[target]
+				page, there := files[target]
 				there = there && (address.Fragment == "" || strings.Contains(string(page), ` id="`+address.Fragment+`"`))
 				assert.True(t, there, "%s: %s leads nowhere", name, address)
 			}
