@@ -89,10 +89,10 @@ func (r *Replica) sessionsNeedTick(quiet time.Duration, tooQuiet bool) bool {
 }
 
 // tickCommand returns a command that only advances log time. KindTick would upgrade a store that still
-// has the first format, so in such a store the tick is a read that no request waits for.
+// has an older format, so in such a store the tick is a read that no request waits for.
 func (r *Replica) tickCommand(now time.Duration) *store.Command {
 	c := &store.Command{Kind: store.KindTick, Stamp: r.clock.Stamp(now.Milliseconds())}
-	if c.Format() > r.store.Format() {
+	if r.store.Format() < store.NewestFormat {
 		c.Kind = store.KindGet
 	}
 	return c

@@ -152,3 +152,18 @@ func FuzzCommand(f *testing.F) {
 		require.Equal(t, EventCommitted, applied.Event)
 	})
 }
+
+// Settings that arrive later are refused or change nothing, so they must not upgrade the store either.
+func TestOnlyTheFirstSettingsAndATickHaveTheNewestFormat(t *testing.T) {
+	settings := &Command{Kind: KindSettings, Settings: DefaultSettings()}
+	st := New()
+	require.EqualValues(t, NewestFormat, st.Encode(settings)[0])
+
+	applyNext(t, st, settings.Encode())
+	applyNext(t, st, st.Encode(settings))
+	applyNext(t, st, st.Encode(&Command{Kind: KindPut, Key: "x"}))
+	require.Equal(t, 1, st.Format())
+
+	applyNext(t, st, st.Encode(&Command{Kind: KindTick}))
+	require.Equal(t, NewestFormat, st.Format())
+}
