@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -36,9 +37,10 @@ func TestBrowserReadme(t *testing.T) {
 			port := ports + 10*leader
 			runReadme(t, port, func(address string) {
 				b := open(t, address)
+				b.window(1366, 768)
 				b.makeLead(leader, port)
-				for _, words := range buttons {
-					b.pressOnDemo(words, leader)
+				for i, words := range buttons {
+					b.pressOnDemo(words, leader, buttons[:i])
 				}
 			})
 		})
@@ -94,15 +96,24 @@ func (b *browser) makeLead(server, port int) {
 	b.await(hasRole(server, "leader"))
 }
 
+// newestIsVisibleDuplicate is true if the first response on the page says Duplicate, and can be read without scrolling.
+const newestIsVisibleDuplicate = `(e => e.querySelector('mark') && e.getBoundingClientRect().bottom + scrollY <= innerHeight)(document.querySelector('#wire .answer'))`
+
 // pressOnDemo presses a button that README.md names, and waits for what it promises then.
-func (b *browser) pressOnDemo(words string, server int) {
+func (b *browser) pressOnDemo(words string, server int, pressed []string) {
+	// Each retry is struck out in the log of every server that is running.
+	retries, duplicates := `document.querySelectorAll('#wire mark').length === 1`, 3
+	if slices.Contains(pressed, "Crash") {
+		retries, duplicates = `document.querySelectorAll('#wire mark').length === 2`, 5
+	}
+	struckOut := func(n int) string { return fmt.Sprintf(` && document.querySelectorAll('#logs s').length >= %d`, n) }
 	onePen := `[...document.querySelectorAll('#logs .holds')].filter(e => / = pen;$/.test(e.innerText.trim())).length === 3`
 	row := fmt.Sprintf(`[aria-label="Server %d"] > button`, server)
 	step, known := map[string]struct{ button, promised string }{
 		"Send":    {"#ask .main", onePen + ` && !$('again').disabled`},
-		"Retry":   {"#again", onePen + ` && $('wire').innerText.includes('Duplicate') && document.querySelectorAll('#logs s').length === 3`},
+		"Retry":   {"#again", retries + ` && ` + newestIsVisibleDuplicate + struckOut(duplicates) + ` && ` + onePen},
 		"Crash":   {row, hasRole(server, "down") + ` && document.querySelector('#names .leader')`},
-		"Restart": {row, hasRole(server, "follower") + ` && ` + onePen + ` && new Set([...document.querySelectorAll('#names .term')].map(e => e.innerText)).size === 1`},
+		"Restart": {row, hasRole(server, "follower") + struckOut(6) + ` && ` + onePen + ` && new Set([...document.querySelectorAll('#names .term')].map(e => e.innerText)).size === 1`},
 	}[words]
 	require.True(b.t, known, "this test does not know what %q promises", words)
 	require.Equal(b.t, words, b.text(step.button))
