@@ -53,7 +53,7 @@ func (packing) Pack(b []byte, r *Result) []byte {
 // Unpack does not validate its input, because Pack has produced that input in this process. Results
 // from a snapshot are validated by snapshotReader.result.
 func (packing) Unpack(text string) Result {
-	in := reader{all: text}
+	in := reader[string]{all: text}
 	flags := in.byte()
 	r := Result{Outcome: api.Outcome(in.text()), KeyFound: flags&flagKeyFound != 0, Swapped: flags&flagSwapped != 0}
 	if flags&flagDropped == 0 {
