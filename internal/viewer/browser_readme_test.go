@@ -101,19 +101,22 @@ const newestIsVisibleDuplicate = `(e => e.querySelector('mark') && e.getBounding
 
 // pressOnDemo presses a button that README.md names, and waits for what it promises then.
 func (b *browser) pressOnDemo(words string, server int, pressed []string) {
-	// Each retry is struck out in the log of every server that is running.
-	retries, duplicates := `document.querySelectorAll('#wire mark').length === 1`, 3
+	// Each retry is struck out in the log of every server that has received it.
+	running, retries, duplicates := 3, 1, 3
 	if slices.Contains(pressed, "Crash") {
-		retries, duplicates = `document.querySelectorAll('#wire mark').length === 2`, 5
+		running, retries, duplicates = 2, 2, 5
 	}
+	marked := fmt.Sprintf(`document.querySelectorAll('#wire mark').length === %d`, retries)
 	struckOut := func(n int) string { return fmt.Sprintf(` && document.querySelectorAll('#logs s').length >= %d`, n) }
-	onePen := `[...document.querySelectorAll('#logs .holds')].filter(e => / = pen;$/.test(e.innerText.trim())).length === 3`
+	onePen := func(servers int) string {
+		return fmt.Sprintf(`[...document.querySelectorAll('#logs .holds')].filter(e => / = pen;$/.test(e.innerText.trim())).length === %d`, servers)
+	}
 	row := fmt.Sprintf(`[aria-label="Server %d"] > button`, server)
 	step, known := map[string]struct{ button, promised string }{
-		"Send":    {"#ask .main", onePen + ` && !$('again').disabled`},
-		"Retry":   {"#again", retries + ` && ` + newestIsVisibleDuplicate + struckOut(duplicates) + ` && ` + onePen},
+		"Send":    {"#ask .main", onePen(3) + ` && !$('again').disabled`},
+		"Retry":   {"#again", marked + ` && ` + newestIsVisibleDuplicate + struckOut(duplicates) + ` && ` + onePen(running)},
 		"Crash":   {row, hasRole(server, "down") + ` && document.querySelector('#names .leader')`},
-		"Restart": {row, hasRole(server, "follower") + struckOut(6) + ` && ` + onePen + ` && new Set([...document.querySelectorAll('#names .term')].map(e => e.innerText)).size === 1`},
+		"Restart": {row, hasRole(server, "follower") + struckOut(6) + ` && ` + onePen(3) + ` && new Set([...document.querySelectorAll('#names .term')].map(e => e.innerText)).size === 1`},
 	}[words]
 	require.True(b.t, known, "this test does not know what %q promises", words)
 	require.Equal(b.t, words, b.text(step.button))
