@@ -19,8 +19,9 @@ const separators = ",;\t|"
 
 // csvRow is one row of a CSV file. It has several lines if one of its cells does.
 type csvRow struct {
-	cells []string
-	line  int // on which it begins, counting from 1
+	cells       []string
+	line        int // on which it begins, counting from 1
+	emptyBefore int // how many empty rows [readSheet] has skipped just before it
 }
 
 // cell returns the text in a column, or "" if the row has no such column.

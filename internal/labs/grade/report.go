@@ -29,15 +29,6 @@ func ReadJSON(r io.Reader) (c Class, err error) {
 	return c, err
 }
 
-// WriteCSV writes a class as a table. Each student has a line, and each check has a column.
-func (c Class) WriteCSV(w io.Writer) error {
-	var t Table
-	for _, m := range c.Marks {
-		t.Set(c.Part, m)
-	}
-	return t.Write(w)
-}
-
 // A spreadsheet can split a line at another separator than the table's, and then ignores the table's
 // quotes. So a formula can begin at the start of a text, and after each separator in it.
 var (
