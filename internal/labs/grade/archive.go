@@ -23,6 +23,18 @@ import (
 // archive; the file's first bytes determine the format.
 var archiveEnding = regexp.MustCompile(`(?i)(\.(zip|7z|rar|tar|tgz|tbz2?|txz|gz|bz2|xz|zst))+$`)
 
+// otherArchive matches the names of archives in formats that we do not read, of the volumes of a split archive, and of
+// what zip has read from a pipe.
+var otherArchive = regexp.MustCompile(`(?i)\.tar\.(lz\w*|z|br)$|\.(tlz|tzst|zipx|cab|dmg|aar)$|\.(zip|7z)\.\d{3}$|(^|/)-$`)
+
+// compressedOutput matches the name of a single compressed log or profile, which cannot be the work.
+var compressedOutput = regexp.MustCompile(`(?i)\.(log|txt|out|jsonl?|csv|pb|pprof)\.(gz|bz2|xz|zst)$`)
+
+// looksPacked reports whether a file's name says that it holds other files.
+func looksPacked(name string) bool {
+	return archiveEnding.MatchString(name) && !compressedOutput.MatchString(name) || otherArchive.MatchString(name)
+}
+
 var (
 	errNoArchive = errors.New("it is not a zip, tar, 7z or rar archive")
 	errPassword  = errors.New("it is password-protected")

@@ -148,14 +148,14 @@ func words(r labs.Result) []string {
 
 // Summary returns one line about a mark, for a terminal.
 func (m Mark) Summary() string {
-	line := fmt.Sprintf("%-28s %3d / %d", parttest.Printable(m.Login, longestText), m.Points, m.Max)
-	if m.Status == NotFinal {
+	line := fmt.Sprintf("%-28s %3s / %d", parttest.Printable(m.Login, longestText), m.Score(), m.Max)
+	if m.Status == NotFinal && !m.Unread { // otherwise the status precedes the note
 		line += "  " + string(NotFinal)
 	}
 	if m.Late {
 		line += "  late"
 	}
-	if failure := m.FirstFailureText(); failure != "" {
+	if failure := m.FirstFailureText(); failure != "" && !m.Unread {
 		line += "  " + failure
 		if unsafe := m.Unsafe(); unsafe != "" {
 			line += "; safety broken in " + unsafe

@@ -31,10 +31,11 @@ const (
 )
 
 var (
-	errTooLarge = errors.New("it is too large")
-	errTooMuch  = fmt.Errorf("it unpacks to more than %d MB", maxUnpacked>>20)
-	errTooMany  = fmt.Errorf("it has more than %d files", maxEntries)
-	errTooDeep  = fmt.Errorf("it has a path with more than %d folders or %d bytes", maxFolders, maxPath)
+	errIrregular = errors.New("it is not a regular file")
+	errTooLarge  = errors.New("it is too large")
+	errTooMuch   = fmt.Errorf("it unpacks to more than %d MB", maxUnpacked>>20)
+	errTooMany   = fmt.Errorf("it has more than %d files", maxEntries)
+	errTooDeep   = fmt.Errorf("it has a path with more than %d folders or %d bytes", maxFolders, maxPath)
 )
 
 // goEnding matches the end of the name of a source file. Notepad and mail programs add ".txt".
@@ -58,8 +59,9 @@ type source struct {
 // can write outside of its folder or fill the disk.
 type unpacker struct {
 	sources []source
-	broken  []string // a sentence for each archive or folder that could not be read
+	broken  []string // a sentence for each archive, folder or needed file that could not be read
 	others  []string // the names of other files
+	links   []string // those of others that are not regular files
 	setup   error    // why this machine could not read an archive; then the submission must get no mark
 
 	late      bool // the platform marks at least one upload as late
@@ -89,8 +91,10 @@ func (s Submission) unpack() *unpacker {
 			err = u.add("", 0, member{name, info.Mode(), open})
 		case !info.Mode().IsRegular():
 			err = errNoArchive
+		case compressedOutput.MatchString(name):
+			u.others = append(u.others, name)
 		default:
-			if err = u.archive(folder, 1, open); errors.Is(err, errNoArchive) && !archiveEnding.MatchString(name) {
+			if err = u.archive(folder, 1, open); errors.Is(err, errNoArchive) && !looksPacked(name) {
 				u.others, err = append(u.others, name), nil
 			}
 		}
@@ -225,7 +229,7 @@ func (u *unpacker) add(folder string, depth int, m member) error {
 	switch {
 	case slices.ContainsFunc(strings.Split(stored, "/"), isLitter), ourTestData.MatchString(name):
 	case goEnding.MatchString(name):
-		s := source{name: name, stored: path.Clean(m.name), depth: depth, err: errors.New("it is not a regular file")}
+		s := source{name: name, stored: path.Clean(m.name), depth: depth, err: errIrregular}
 		if e, ok := parseUpload(path.Base(name)); ok && goEnding.MatchString(e.own) {
 			s.own = e.originalName()
 		}
@@ -248,8 +252,12 @@ func (u *unpacker) add(folder string, depth int, m member) error {
 			}
 		}
 		u.sources = append(u.sources, s)
-	case archiveEnding.MatchString(name) && m.mode.IsRegular():
+	case looksPacked(name) && m.mode.IsRegular():
 		u.note(name, u.archive(name, depth+1, m.open))
+	case looksPacked(name):
+		u.note(name, errIrregular)
+	case !m.mode.IsRegular():
+		u.others, u.links = append(u.others, name), append(u.links, name)
 	default:
 		u.others = append(u.others, name)
 	}
