@@ -61,6 +61,12 @@ func TestImports(t *testing.T) {
 	}
 }
 
+func TestEveryLabAcceptsIterAndJSONv2(t *testing.T) {
+	for _, part := range Parts() {
+		require.NoError(t, load(t, part).checkImports("f.go", []byte(`package raft; import ("iter"; "encoding/json/v2")`)), part)
+	}
+}
+
 // The table is in a part's README, which the lab's folder lacks. Only parts 1 to 5 have a post.
 func TestReadmeLeadsToTheTableOfDifferences(t *testing.T) {
 	for i, part := range Parts() {
