@@ -3,35 +3,52 @@ package labs
 // This file writes the go.mod and the go.sum of a lab.
 
 import (
-	"go/parser"
-	"go/token"
-	"path"
+	"bytes"
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
+
+	"golang.org/x/mod/modfile"
 )
 
 var (
 	// labModule matches the modules that a lab needs, and their packages.
 	labModule = regexp.MustCompile(`^\W*(github\.com/anishathalye/porcupine|github\.com/stretchr/testify|go\.yaml\.in/yaml/v3)\b`)
 
-	// anyModule matches a path that begins with a host name, in an import or on a line of go.mod or go.sum.
+	// anyModule matches a path that begins with a host name, with or without quotes.
 	anyModule = regexp.MustCompile(`^\W*[\w-]+\.`)
 
-	// anyVersion matches the version of Go or of a module in go.mod.
-	anyVersion = regexp.MustCompile(` v?\d+\.\d\S*`)
+	// versionsAndLayout matches the version of Go or of a module in go.mod, and whatever groups the requirements.
+	versionsAndLayout = regexp.MustCompile(` v?\d+\.\d\S*|\brequire\b|[()\s]`)
 )
 
 func namesOtherModule(text string) bool {
 	return anyModule.MatchString(text) && !labModule.MatchString(text)
 }
 
-// dropUnusedModules removes the modules that only the rest of raftkv needs, because an editor warns of each.
-func (m module) dropUnusedModules() {
-	for _, name := range []string{"go.mod", "go.sum"} {
-		lines := slices.Collect(strings.Lines(string(m[name])))
-		m[name] = []byte(strings.Join(slices.DeleteFunc(lines, namesOtherModule), ""))
+// dropUnusedModules removes the modules that only the rest of raftkv needs, because an editor warns of each. It writes
+// both files as go mod tidy would, so that a student who runs that command has changed nothing.
+func (m module) dropUnusedModules() error {
+	ours, err := modfile.Parse("go.mod", m["go.mod"], nil)
+	if err != nil {
+		return err
 	}
+	needed := slices.DeleteFunc(ours.Require, func(r *modfile.Require) bool { return namesOtherModule(r.Mod.Path) })
+	lab := new(modfile.File)
+	if err := errors.Join(lab.AddModuleStmt(ours.Module.Mod.Path), lab.AddGoStmt(ours.Go.Version)); err != nil {
+		return err
+	}
+	lab.SetRequireSeparateIndirect(needed)
+	lab.Cleanup()
+	m["go.mod"] = modfile.Format(lab.Syntax)
+
+	sums := slices.Collect(strings.Lines(string(unixLines(m["go.sum"]))))
+	m["go.sum"] = []byte(strings.Join(slices.DeleteFunc(sums, func(line string) bool {
+		line = strings.Replace(line, "/go.mod ", " ", 1)
+		return !slices.ContainsFunc(needed, func(r *modfile.Require) bool { return strings.HasPrefix(line, r.Mod.Path+" "+r.Mod.Version+" ") })
+	}), ""))
+	return nil
 }
 
 // keepModules gives the new lab the student's go.mod and go.sum if a file of the student imports a module
@@ -43,25 +60,17 @@ func (c *carrier) keepModules() {
 		delete(c.old, "go.mod")
 		c.notef("Your files import other modules, so your go.mod and go.sum were kept. To drop the modules that nothing uses, run go mod tidy.")
 	}
-	// Ignore the versions, because an older release may have handed out others.
-	if withoutVersions(c.old["go.mod"]) == withoutVersions(c.out["go.mod"]) {
+	// The old lab may come from another release, or go get may have updated it.
+	if bytes.Equal(versionsAndLayout.ReplaceAll(c.old["go.mod"], nil), versionsAndLayout.ReplaceAll(c.out["go.mod"], nil)) {
 		delete(c.old, "go.mod")
 	}
 	delete(c.old, "go.sum")
 }
 
-func withoutVersions(goMod []byte) string {
-	return anyVersion.ReplaceAllString(string(unixLines(goMod)), "")
-}
-
 func (c *carrier) importsOtherModule() bool {
 	for name, text := range c.old {
-		if path.Ext(name) != ".go" || isReleased(name, text) {
-			continue
-		}
-		file, _ := parser.ParseFile(token.NewFileSet(), name, text, parser.ImportsOnly) // sortFiles reports a syntax error
-		for _, spec := range file.Imports {
-			if namesOtherModule(spec.Path.Value) {
+		for _, spec := range importsOf(name, text) {
+			if namesOtherModule(spec.Path.Value) && !isReleased(name, text) {
 				return true
 			}
 		}

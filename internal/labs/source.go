@@ -158,9 +158,9 @@ func qualifiers(file *ast.File) map[string]bool {
 	return used
 }
 
-// importName returns the name that an import declares.
+// importName returns the name that an import declares. For other modules' packages, see [carrier.nameImports].
 func importName(spec *ast.ImportSpec) string {
-	imported, _ := strconv.Unquote(spec.Path.Value)
+	imported := importPath(spec)
 	switch local := path.Base(imported); {
 	case spec.Name != nil:
 		return spec.Name.Name
