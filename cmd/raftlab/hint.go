@@ -102,6 +102,9 @@ func printNextHint(ctx context.Context, out io.Writer, part string, level int) e
 	case next.Task != nil:
 		fmt.Fprint(out, "\nThis step works towards the following check.\n")
 		return printHint(out, lab.Part, lab.CheckFor(*next.Task, v), level)
+	case next.Failure != nil && next.Failure.Hint == "": // the failure says all there is to say
+		fmt.Fprintln(out)
+		s.Paragraph(next.Failure.Property)
 	case next.Failure != nil:
 		hintsPart, id := next.Failure.Clearest().HintsIn()
 		if fmt.Fprintln(out); hintsPart != lab.Part || id != next.Failure.ID {

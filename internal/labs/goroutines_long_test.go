@@ -42,7 +42,7 @@ func TestAGoroutineFailsAtItsLine(t *testing.T) {
 
 			binary, err := buildEdited(t, l, replacing(c.file, c.old, strings.ReplaceAll(c.changed, "@", c.old)))
 			require.NoError(t, err)
-			v, err := l.Judge(t.Context(), binary, judge.Options{})
+			v, err := l.Judge(t.Context(), binary, judge.Options{FindClue: true})
 			require.NoError(t, err)
 			failures := 0
 			for _, r := range v.Checks {
@@ -51,6 +51,8 @@ func TestAGoroutineFailsAtItsLine(t *testing.T) {
 					require.Contains(t, r.Property, "starts a goroutine", r.ID)
 					require.Contains(t, r.Property, place, r.ID)
 					require.Empty(t, r.Tip, r.ID)
+					require.Empty(t, r.Hint, r.ID)
+					require.Nil(t, r.Clue, r.ID)
 					require.False(t, r.Safety, r.ID)
 				}
 			}

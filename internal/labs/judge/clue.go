@@ -94,10 +94,10 @@ func (c clueRun) asCheck(t *T) {
 }
 
 // cluesFor returns what to try after the check id has failed. A clue could only distract from a failure that already
-// points to the wrong step: that of a single server, a hole or a hang. A cluster's last step does not count, because it
-// shows only where the damage came to light, often on another server.
+// points to the wrong step: that of a single server, a hole, a goroutine or a hang. A cluster's last step does not count,
+// because it shows only where the damage came to light, often on another server.
 func (t *T) cluesFor(id string) []clueRun {
-	if t.step != "" || t.hole != "" || t.program.TimedOut() || t.part == Any {
+	if t.step != "" || t.hole != "" || t.startedGoroutine() || t.program.TimedOut() || t.part == Any {
 		return nil
 	}
 	if t.logless && id == "alone/1" { // the other runs ask for code that the student writes after this check
