@@ -38,21 +38,6 @@ func fixVersion(modulePath, query string) (string, error) {
 	return cmp.Or(module.CanonicalVersion(query), cmp.Or(module.PathMajorPrefix(major), "v0")+".0.0"), nil
 }
 
-// localModules returns the folders of the module at root and of the modules that its go.mod replaces, by module path.
-func localModules(goMod *modfile.File, root string) map[string]string {
-	folders := map[string]string{goMod.Module.Mod.Path: root}
-	for _, replace := range goMod.Replace {
-		folder := replace.New.Path
-		if !filepath.IsAbs(folder) {
-			folder = filepath.Join(root, folder)
-		}
-		if folder, err := realPath(folder); err == nil {
-			folders[replace.Old.Path] = folder
-		}
-	}
-	return folders
-}
-
 // modules returns the folders of the modules in the copy, relative to r.root, by module path. Each keeps its path,
 // because a folder's name, such as "my raft", need not be valid in an import.
 func (r *Raft) modules() map[string]string {

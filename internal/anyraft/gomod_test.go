@@ -36,8 +36,8 @@ func TestGoModMayHaveQueries(t *testing.T) {
 	for _, lines := range []string{
 		"require ours latest\nreplace ours => ../raft",
 		"require ours v0.0.0\nreplace ours master => ../raft",
-		"require (\na.invalid/b/v2 1a2b3c4\ngopkg.in/c.v3 latest\n)\nreplace (\nours => ../raft\na.invalid/d => a.invalid/e main\n)",
-		"exclude a.invalid/b latest\nreplace \"ours\" => \"../raft\"",
+		"require (\nours v0.0.0\na.invalid/b/v2 1a2b3c4\ngopkg.in/c.v3 latest\n)\nreplace (\nours => ../raft\na.invalid/d => a.invalid/e main\n)",
+		"require ours v0.0.0\nexclude a.invalid/b latest\nreplace \"ours\" => \"../raft\"",
 	} {
 		require.NoError(t, writeFiles(kv, map[string]string{"go.mod": "module example.invalid/kv\ngo 1.22\n" + lines + "\n"}))
 		require.NotNil(t, chosen(t, kv, "web").Service, lines)

@@ -116,6 +116,20 @@ func init() {
 	}
 }
 
+// go mod init and go work init write their own patch release, which can be newer than raftlab's toolchain.
+func TestANewerGoLineHidesNoLocalModule(t *testing.T) {
+	newer := strings.NewReplacer("go 1.22", "go 1.999.1").Replace
+	for name, files := range map[string]map[string]string{
+		"replace": {"raft/go.mod": newer(oursMod) + replaceHelper, "helper/go.mod": newer(helperMod)},
+		"go.work": {"raft/go.mod": newer(oursMod), "helper/go.mod": newer(helperMod), "go.work": newer(useBoth)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			top := withHelper(t, files)
+			requirePassesCalm(t, top, filepath.Join(top, "raft"))
+		})
+	}
+}
+
 // publish makes version v1.0.0 of a module with the constant lib.Name available from a proxy in a folder.
 func publish(t *testing.T, module string) {
 	t.Helper()
