@@ -19,11 +19,12 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 330
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the linter and the upgrade need earlier releases
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
-          go-version-file: go.mod
+          go-version: "1.27"
+          check-latest: true
       # As root, because the checks install packages and make network namespaces.
       - run: sudo chown -R root . && sudo env "PATH=$PATH" .ci/run ${{ matrix.set }}

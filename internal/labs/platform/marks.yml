@@ -8,17 +8,17 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 15
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           path: class/student
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           repository: "@REPOSITORY@"
           ref: "@REF@"
           path: raftkv
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
-          go-version-file: raftkv/go.mod
+          go-version: stable # a student may use the newest Go, and so may raftkv
           cache-dependency-path: raftkv/go.sum
       - id: marks
         working-directory: raftkv
