@@ -137,12 +137,17 @@ func TestCheckReplays(t *testing.T) {
 func TestHintForTheNextStep(t *testing.T) {
 	root, err := filepath.Abs(filepath.Join("..", ".."))
 	require.NoError(t, err)
-	fresh, wrong := t.TempDir(), t.TempDir()
+	fresh, wrong, goroutine := t.TempDir(), t.TempDir(), t.TempDir()
 	_, err = lab(t, "skeleton", "part1", "--out", fresh)
 	require.NoError(t, err)
 	solve(t, wrong, "part1-election", "election.go", counted, late)
+	solve(t, goroutine, "part1-election", "election.go", "cm.leaderSendAEs() ", "go cm.leaderSendAEs() ")
 	t.Setenv("RAFTKV", root)
-	for dir, want := range map[string]string{fresh: `(?s)Next: write startElection.*part1, alone/1: `, wrong: `(?s)Next: fix votes/2.*part1, votes/2: `} {
+	for dir, want := range map[string]string{
+		fresh:     `(?s)Next: write startElection.*part1, alone/1: `,
+		wrong:     `(?s)Next: fix votes/2.*part1, votes/2: `,
+		goroutine: `(?s)Next: fix alone/1.\n\n.*starts a goroutine.*before\s+it\s+returns\n$`,
+	} {
 		t.Chdir(dir)
 		out, err := lab(t, "hint")
 		require.NoError(t, err)
