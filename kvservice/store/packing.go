@@ -7,7 +7,7 @@ import (
 )
 
 // This file encodes a result that the session table has recorded. Snapshots use this encoding, and so
-// does package once when it packs sessions in memory. docs/formats.md describes the bytes.
+// does package once when it packs sessions in memory. snapshot.go describes the bytes.
 
 // The flags of a recorded result.
 const (

@@ -9,8 +9,32 @@ import (
 )
 
 // A snapshot is the whole state. A server that reads it goes on as if it had applied
-// every entry itself (§7). docs/formats.md lists its bytes. A state has exactly
-// one encoding, so servers can compare their snapshots byte by byte.
+// every entry itself (§7). A state has exactly one encoding, so servers can compare
+// their snapshots byte by byte.
+//
+// Numbers are uvarints, and a text is its length followed by its bytes. The fields are, in order:
+//
+//	version (1 byte): 1 or 4
+//	only in version 4: 1 if release 0.1 created the store, otherwise 0
+//	only if that field is 1: release 0.1's maximum numbers of sessions and of idempotency keys,
+//	    or two zeros if those limits have ceased to apply
+//	index of the last applied log entry
+//	log time in milliseconds
+//	six limits: window (in requests), result bytes of one session, result bytes of all sessions,
+//	    value bytes, retention in milliseconds, capacity (in remembered requests for each kind of client)
+//	1 if the cluster runs with --duplicates report, otherwise 0
+//	number of writes that have changed something; the versions of keys come from this counter
+//	number of keys, and for each: key (text), value (text), version
+//	number of sessions, and for each: ClientID (text), the highest acknowledged RequestID,
+//	    log time of the last use, number of remembered requests, and for each request:
+//	        RequestID, fingerprint (32 bytes), flags (1 byte), outcome (text, such as "applied")
+//	        if flags&1 == 0: status (text, such as "OK"), value (text), version, error (text)
+//	        if flags&8 != 0: the position of the transaction's failed operation, counted from 1
+//	only in version 4: number of keys with a TTL, and for each: key (text), log time at which it expires
+//
+// A request's flags are the sum of these values: 1 if the result was dropped, 2 if the key was found,
+// 4 if a compare-and-swap has swapped, and 8 (only in version 4) if an operation of a transaction has
+// failed. An idempotency key is stored as a session whose ClientID is the byte 0xff followed by the key.
 
 // snapshotVersion is the highest first byte. A snapshot has the version of its store's format.
 const snapshotVersion = NewestFormat
