@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"iter"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -51,9 +52,10 @@ var programs = map[string]func(){
 		for {
 		}
 	},
-	"locks twice":     func() { program.Loop(locksTwice) },
-	"loops in a step": func() { program.Loop(loopsAndCalls) },
-	"recurses":        func() { debug.SetMaxStack(1 << 20); program.Loop(recurses) },
+	"locks twice":          func() { program.Loop(locksTwice) },
+	"loops in a step":      func() { program.Loop(loopsAndCalls) },
+	"loops in an iterator": func() { program.Loop(pullsForever) },
+	"recurses":             func() { debug.SetMaxStack(1 << 20); program.Loop(recurses) },
 	"is slow": func() {
 		serve(func(id raft.ServerID, peers []raft.ServerID, disk *struct{}) (part1.Node, rafttest.Effects) {
 			time.Sleep(300 * time.Millisecond)
@@ -178,6 +180,12 @@ func loopsAndCalls(line []byte) any {
 	for {
 		fmt.Println(strings.ToUpper(string(line)))
 	}
+}
+
+func pullsForever(line []byte) any {
+	next, _ := iter.Pull(func(func(int) bool) { loopsAndCalls(line) })
+	next()
+	return nil
 }
 
 func recurses(line []byte) any {

@@ -75,7 +75,7 @@ func (w *watchdog) report(out io.Writer, inStep func() bool) {
 }
 
 var (
-	blockedState = parttest.Pattern(`^(chan |select|sync\.)`)
+	blockedState = parttest.Pattern(`^(chan |coroutine|select|sync\.)`)
 	harnessCall  = parttest.Pattern(`^raftkv/(internal/|rafttest(/program|/part\d)?\.)`)
 	labProgram   = parttest.Pattern(`/internal/labs/part\d/program/`)
 )

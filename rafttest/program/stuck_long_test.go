@@ -17,6 +17,7 @@ func TestStepThatNeverEndsNamesItsLine(t *testing.T) {
 	const line = ` \(program/program_test.go:\d+\)`
 	require.Regexp(t, `It is in locksTwice`+line, elect(t, "locks twice", limits))
 	require.Regexp(t, `never return\? It is in loopsAndCalls`+line, elect(t, "loops in a step", limits))
+	require.Regexp(t, `It is in loopsAndCalls`+line, elect(t, "loops in an iterator", limits))
 	require.Regexp(t, `itself without end`+line, elect(t, "recurses", limits))
 	require.Empty(t, elect(t, "is slow", program.DefaultLimits()), "the watchdog's lines are not answers")
 }
