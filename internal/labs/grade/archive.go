@@ -23,16 +23,21 @@ import (
 // archive; the file's first bytes determine the format.
 var archiveEnding = regexp.MustCompile(`(?i)(\.(zip|7z|rar|tar|tgz|tbz2?|txz|gz|bz2|xz|zst))+$`)
 
-// otherArchive matches the names of archives in formats that we do not read, of the volumes of a split archive, and of
-// what zip has read from a pipe.
-var otherArchive = regexp.MustCompile(`(?i)\.tar\.(lz\w*|z|br)$|\.(tlz|tzst|zipx|cab|dmg|aar)$|\.(zip|7z)\.\d{3}$|(^|/)-$`)
+// otherEnding matches the file extension of an archive in a format that we do not read, or of a volume of a split archive.
+var otherEnding = regexp.MustCompile(`(?i)(\.tar)?\.(lz|lz4|lzma|lzo)$|\.tar\.(z|br)$|\.(tlz|tzst|zipx|cab|dmg|aar|bundle)$|\.(zip|7z)\.\d{3}$`)
 
-// compressedOutput matches the name of a single compressed log or profile, which cannot be the work.
-var compressedOutput = regexp.MustCompile(`(?i)\.(log|txt|out|jsonl?|csv|pb|pprof)\.(gz|bz2|xz|zst)$`)
+// compressed matches the name of a compressed file that has an extension of its own, and captures the name before compression.
+var compressed = regexp.MustCompile(`(?i)^(.*\.[^./]+)\.(?:gz|bz2|xz|zst)$`)
 
-// looksPacked reports whether a file's name says that it holds other files.
+// isCompressedOutput reports whether a name is that of a single compressed file other than a source or an archive, such as a log.
+func isCompressedOutput(name string) bool {
+	inner := compressed.FindStringSubmatch(name)
+	return inner != nil && !goEnding.MatchString(inner[1]) && !archiveEnding.MatchString(inner[1])
+}
+
+// looksPacked reports whether a file's name says that it holds other files. zip gives the name "-" to what it reads from a pipe.
 func looksPacked(name string) bool {
-	return archiveEnding.MatchString(name) && !compressedOutput.MatchString(name) || otherArchive.MatchString(name)
+	return archiveEnding.MatchString(name) && !isCompressedOutput(name) || otherEnding.MatchString(name) || path.Base(name) == "-"
 }
 
 var (

@@ -12,6 +12,12 @@ func TestEveryGradedRowGetsAnExactLogin(t *testing.T) {
 	require.Regexp(t, "^.*\nada,.*,id:ada,\nbob,.*,id:bob,\nTotal,+\n,part1,+\n$", table)
 }
 
+// The teacher has deleted the exact logins, a spreadsheet has turned 007 into 7, and the next run skips that student.
+func TestADamagedLoginDoesNotBecomeExact(t *testing.T) {
+	table := markInto(t, "login,bonus,part\n7,5,part1\n", "ada")
+	require.Contains(t, markInto(t, table, "007", "ada"), "\n007,5,part1,")
+}
+
 func TestASortOfOnlySomeColumnsIsRefused(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const why = `line 2 has the login "bob", but the exact login "ada"; if you have sorted only some columns, undo that`

@@ -157,7 +157,9 @@ func (s Submission) Is(name string) bool {
 }
 
 // stem returns a name without the ending of an archive.
-func stem(name string) string { return archiveEnding.ReplaceAllString(name, "") }
+func stem(name string) string {
+	return archiveEnding.ReplaceAllString(otherEnding.ReplaceAllString(name, ""), "")
+}
 
 func refusef(format string, args ...any) error {
 	return labs.ProblemError(fmt.Sprintf(format, args...))

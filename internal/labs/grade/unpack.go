@@ -58,10 +58,12 @@ type source struct {
 // unpacker collects the Go files of a submission, in memory. It writes nothing, so no archive
 // can write outside of its folder or fill the disk.
 type unpacker struct {
+	opensAll bool // try every file as an archive, whatever its name
+
 	sources []source
 	broken  []string // a sentence for each archive, folder or needed file that could not be read
 	others  []string // the names of other files
-	links   []string // those of others that are not regular files
+	links   []string // a sentence for each of the others that is not a regular file
 	setup   error    // why this machine could not read an archive; then the submission must get no mark
 
 	late      bool // the platform marks at least one upload as late
@@ -74,7 +76,20 @@ type unpacker struct {
 // unpack reads a submission. If the result has no Go files, then unpacker.broken and unpacker.others say
 // what the submission contained.
 func (s Submission) unpack() *unpacker {
-	u := &unpacker{}
+	byName := s.unpackWith(&unpacker{})
+	if len(byName.sources) > 0 || len(byName.others) == 0 {
+		return byName
+	}
+	// Before the student gets 0 points, look into the files whose names do not say that they are archives. If
+	// that were done at once, a report or a backup could change the grade of work that lies beside it.
+	byContent := s.unpackWith(&unpacker{opensAll: true})
+	if len(byContent.sources) > 0 || len(byContent.broken) > len(byName.broken) {
+		return byContent
+	}
+	return byName
+}
+
+func (s Submission) unpackWith(u *unpacker) *unpacker {
 	for _, file := range append([]string{s.Path}, s.More...) {
 		name := filepath.Base(file)
 		open := func() (io.ReadCloser, error) { return os.Open(file) }
@@ -91,7 +106,7 @@ func (s Submission) unpack() *unpacker {
 			err = u.add("", 0, member{name, info.Mode(), open})
 		case !info.Mode().IsRegular():
 			err = errNoArchive
-		case compressedOutput.MatchString(name):
+		case isCompressedOutput(name) && !u.opensAll:
 			u.others = append(u.others, name)
 		default:
 			if err = u.archive(folder, 1, open); errors.Is(err, errNoArchive) && !looksPacked(name) {
@@ -121,8 +136,12 @@ func (u *unpacker) note(name string, err error) {
 		err = failed.Err // leave out the path, so that marks do not depend on the machine
 	}
 	if err != nil {
-		u.broken = append(u.broken, fmt.Sprintf("%s cannot be read: %v", name, err))
+		u.broken = append(u.broken, cannotRead(name, err))
 	}
+}
+
+func cannotRead(name string, err error) string {
+	return fmt.Sprintf("%s cannot be read: %v", name, err)
 }
 
 func (u *unpacker) folder(as, dir string) error {
@@ -177,7 +196,7 @@ func (u *unpacker) archive(folder string, depth int, open func() (io.ReadCloser,
 	if err != nil && depth > 1 && !errors.Is(err, errTooLarge) {
 		return damaged(err) // in the archive around this one
 	}
-	if err != nil {
+	if err != nil || len(data) == 0 && depth > 1 { // tar czf lab.tgz . packs the empty beginning of lab.tgz too
 		return err
 	}
 	before := len(u.sources)
@@ -257,7 +276,11 @@ func (u *unpacker) add(folder string, depth int, m member) error {
 	case looksPacked(name):
 		u.note(name, errIrregular)
 	case !m.mode.IsRegular():
-		u.others, u.links = append(u.others, name), append(u.links, name)
+		u.others, u.links = append(u.others, name), append(u.links, cannotRead(name, errIrregular))
+	case u.opensAll:
+		if err := u.archive(name, depth+1, m.open); !errors.Is(err, errNoArchive) {
+			u.note(name, err)
+		}
 	default:
 		u.others = append(u.others, name)
 	}

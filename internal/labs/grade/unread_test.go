@@ -5,6 +5,8 @@ import (
 	"compress/gzip"
 	"errors"
 	"io"
+	"maps"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -35,7 +37,12 @@ func TestWhatCouldBeTheWorkCountsAsUnread(t *testing.T) {
 		"one in another folder":  {tree{"ada.tar": tarOf(t, backup, tarEntry{name: "raft.go"}, link("new/raft.go"))}, "new/raft.go"},
 		"a linked added file":    {tree{"ada.tar": tarOf(t, backup, file, link("lab/mine.go"))}, "lab/mine.go"},
 		"a linked archive":       {tree{"ada.tar": tarOf(t, backup, file, link("new.zip"))}, "new.zip"},
-		"nothing but a link":     {tree{"ada.tar": tarOf(t, link("lab"))}, "lab"},
+		"a bundle of git":        {tree{"ada/lab.bundle": []byte("# v2 git bundle")}, "lab.bundle"},
+		"a damaged one, unnamed": {tree{"ada/lab": damaged}, "lab"},
+		"a compressed source":    {work.and(tree{"raft.go.gz": gzipped.Bytes()}).in("ada/"), "raft.go.gz"},
+		"a rotated log":          {work.and(tree{"raft.log.1.gz": gzipped.Bytes()}).in("ada/"), ""},
+		"an archive in itself":   {tree{"ada.zip": work.and(tree{"ada.zip": nil}).zip(t)}, ""},
+		"only a text document":   {tree{"ada/report.docx": tree{"document.xml": []byte("text")}.zip(t)}, ""},
 		"a link beside the work": {tree{"ada.tar": tarOf(t, backup, file, link("lab/notes"), link("tools/plot.go"))}, ""},
 		"a huge unrelated file":  {work.and(tree{"vendor/big.go": make([]byte, maxFile+1)}).in("ada/"), ""},
 		"a compressed log":       {work.and(tree{"trace.log.gz": nil}).in("ada/"), ""},
@@ -52,6 +59,32 @@ func TestWhatCouldBeTheWorkCountsAsUnread(t *testing.T) {
 	}
 }
 
+func TestArchiveWithAnUnusualNameIsReadIfNothingElseIsFound(t *testing.T) {
+	packed := tree{"raft.go": []byte("packed")}.zip(t)
+	for _, name := range []string{"ada/lab1", "ada/lab1.zip.txt", "ada/lab.v2.gz", "ada.smith.gz"} {
+		w, err := takeOnly(t, &taker{lab: small(t)}, tree{name: packed})
+		require.NoError(t, err, name)
+		require.Contains(t, slices.Collect(maps.Values(w.files)), []byte("packed"), name)
+	}
+	w, err := takeOnly(t, &taker{lab: small(t)}, tree{"ada/backup": packed, "ada/raft.go": []byte("work")})
+	require.NoError(t, err)
+	require.Contains(t, slices.Collect(maps.Values(w.files)), []byte("work"))
+}
+
+func TestWithoutPointsALinkCouldHideTheWork(t *testing.T) {
+	class := tree{"ada.tar": tarOf(t, tarEntry{name: "raft.go"}, tarEntry{name: "mine", link: "elsewhere"})}
+	w, err := takeOnly(t, &taker{lab: small(t)}, class)
+	require.NoError(t, err)
+	require.Equal(t, []string{"mine cannot be read: it is not a regular file"}, w.unreadWith(0))
+	require.Empty(t, w.unreadWith(1))
+}
+
+func TestUnpackedFolderHasTheLoginOfItsUnreadArchive(t *testing.T) {
+	for _, name := range []string{"fay.tar.lzma", "fay.zipx", "fay.7z.001", "fay.bundle"} {
+		require.Equal(t, "fay", findIn(t, tree{name: nil})[0].Login, name)
+	}
+}
+
 func TestWithAnUnreadFileOnlyFullPointsAreFinal(t *testing.T) {
 	unread := []string{"new.zip cannot be read"}
 	full := Mark{Status: Graded, Points: 50, Max: 50, Key: "k"}
@@ -65,6 +98,7 @@ func TestWithAnUnreadFileOnlyFullPointsAreFinal(t *testing.T) {
 	require.Regexp(t, `^ada +\? / 50  not final: new.zip cannot be read$`, less.Summary())
 	var table Table
 	table.Set("part1", less)
+	require.Equal(t, "?", less.ScoreOf(failure))
 	require.Subset(t, table.row("ada"), map[string]string{"points": "?", "votes/1": "?", "first failure": ""})
 }
 
