@@ -26,7 +26,8 @@ func TestScanAllLengthensItsPagesOnlyWhileTheyAreQuick(t *testing.T) {
 		"a given limit":     {keys: 150, limit: 50, want: []int{50, 50, 50}},
 		"a slow link":       {keys: 300, link: 5 * time.Millisecond, want: []int{100, 100, 100}},
 		"a slow loop":       {keys: 300, loop: 100 * time.Millisecond, want: []int{100, 100, 100}},
-		"a loop slows down": {keys: 1000, loop: 10 * time.Millisecond, slowFrom: 300, want: []int{100, 200, 400, 200, 100}},
+		"a loop slows down": {keys: 800, loop: time.Second, slowFrom: 300, want: []int{100, 200, 400, 100, 100, 100, 100}},
+		"late in a page":    {keys: 800, loop: time.Second, slowFrom: 599, want: []int{100, 200, 400, 150, 100}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -48,9 +49,11 @@ func TestScanAllLengthensItsPagesOnlyWhileTheyAreQuick(t *testing.T) {
 					writeAnswer(w, page)
 				}, "a:1")
 				seen := 0
-				for _, err := range client.ScanAll(t.Context(), Scan{Limit: c.limit}) {
+				for item, err := range client.ScanAll(t.Context(), Scan{Limit: c.limit}) {
 					require.NoError(t, err)
-					if seen++; seen > c.slowFrom {
+					seen++
+					require.Equal(t, strconv.Itoa(seen), item.Key)
+					if seen > c.slowFrom {
 						time.Sleep(c.loop)
 					}
 				}
