@@ -59,7 +59,9 @@ func TestKeptBackupIsReplacedOnlyByABetterOne(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, c.want, kept.Index, "after %+v", c)
 	}
-	require.Len(t, contents(t, filepath.Dir(path)), 3, "the backup, and one copy for each cluster")
+	require.FileExists(t, path+".old.6", "the worse backups are kept beside the better one")
+	require.FileExists(t, path+".old.8")
+	require.Len(t, contents(t, filepath.Dir(path)), 5, "also the backup, and one copy for each cluster")
 }
 
 // A server that lags, or a rescue from a damaged directory, gives an earlier state than last night's backup.
@@ -79,9 +81,21 @@ func TestLaterBackupOfTheSameClusterIsKept(t *testing.T) {
 	require.EqualValues(t, 50, kept.Index)
 }
 
-func TestLongerLogOfAnEarlierTermIsNotLater(t *testing.T) {
+func TestOnlyALaterTermAndIndexSupersede(t *testing.T) {
 	t.Parallel()
-	deposed, current := kvservice.SnapshotHeader{Term: 1, Index: 9}, kvservice.SnapshotHeader{Term: 2, Index: 5}
-	require.False(t, isLater(deposed, current))
-	require.True(t, isLater(current, deposed))
+	longer, later := kvservice.SnapshotHeader{Term: 1, Index: 9}, kvservice.SnapshotHeader{Term: 2, Index: 5}
+	require.False(t, supersedes(longer, later), "a deposed leader has uncommitted entries")
+	require.False(t, supersedes(later, longer), "a rolled-back cluster has held an election")
+	require.True(t, supersedes(kvservice.SnapshotHeader{Term: 2, Index: 9}, longer))
+}
+
+// A link to itself cannot be opened even by root.
+func TestFileThatCannotBeReadMayBeABackup(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "s")
+	if err := os.Symlink(path, path); err != nil {
+		t.Skip("this system has no symbolic links:", err)
+	}
+	_, err := keepBackup(path, kvservice.SnapshotHeader{})
+	require.Error(t, err)
 }
