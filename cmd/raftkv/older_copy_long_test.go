@@ -99,7 +99,8 @@ func TestSystemOneOlderCopyByTheRunbook(t *testing.T) {
 	f.requireWhole("first", "paid")
 }
 
-// The copies have elected a leader while the witness was down, so they have the highest term.
+// The copies have elected a leader while the witness was down, so they have the highest term. Both are accused, so
+// the witness can return without being overwritten.
 func TestSystemTwoOlderCopiesByTheRunbook(t *testing.T) {
 	t.Parallel()
 	f := clusterWithCopies(t)

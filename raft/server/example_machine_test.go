@@ -3,7 +3,6 @@ package server_test
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -87,8 +86,10 @@ func startBank(ctx context.Context, config server.NodeConfig) bank {
 	if stored, err := server.StoredIdentity(config.Dir); err == nil {
 		cluster = stored.Cluster // this is a restart
 	}
+	if isFounder := len(config.Identity.Members) > 0; isFounder { // a server that joins was told the ID
+		config.Identity.Cluster = cluster
+	}
 	config.Listener = listener
-	config.Identity.Cluster = cmp.Or(cluster, config.Identity.Cluster) // a server that joins was told the ID
 	return openBank(config)
 }
 

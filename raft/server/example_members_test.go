@@ -58,9 +58,9 @@ func leave[R any](ctx context.Context, m *server.Machine[R], id raft.ServerID) e
 	})
 }
 
-// joinIdentity runs on the leader, and returns the identity for a new server. own is the leader's identity.
+// joinIdentity runs on the leader, and returns the identity for a new server. dir is any member's data directory.
 func joinIdentity[R any](ctx context.Context, m *server.Machine[R], dir string, id raft.ServerID) (server.Identity, error) {
-	own, err := server.StoredIdentity(dir) // the leader's directory has the ID that the founders have drawn
+	own, err := server.StoredIdentity(dir) // it has the ID that the founders have drawn
 	if err != nil {
 		return server.Identity{}, err
 	}
