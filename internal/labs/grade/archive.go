@@ -26,18 +26,13 @@ var archiveEnding = regexp.MustCompile(`(?i)(\.(zip|7z|rar|tar|tgz|tbz2?|txz|gz|
 // otherEnding matches the file extension of an archive in a format that we do not read, or of a volume of a split archive.
 var otherEnding = regexp.MustCompile(`(?i)(\.tar)?\.(lz|lz4|lzma|lzo)$|\.tar\.(z|br)$|\.(tlz|tzst|zipx|cab|dmg|aar|bundle)$|\.(zip|7z)\.\d{3}$`)
 
-// compressed matches the name of a compressed file that has an extension of its own, and captures the name before compression.
-var compressed = regexp.MustCompile(`(?i)^(.*\.[^./]+)\.(?:gz|bz2|xz|zst)$`)
-
-// isCompressedOutput reports whether a name is that of a single compressed file other than a source or an archive, such as a log.
-func isCompressedOutput(name string) bool {
-	inner := compressed.FindStringSubmatch(name)
-	return inner != nil && !goEnding.MatchString(inner[1]) && !archiveEnding.MatchString(inner[1])
-}
+// compressedOutput matches the name of a single compressed log or profile, which cannot be the work. Any other name could
+// be that of a second download, such as lab.tar-1.gz.
+var compressedOutput = regexp.MustCompile(`(?i)\.(log|txt|out|jsonl?|csv|pb|p?prof|synctex)([.-]\d+)?\.(gz|bz2|xz|zst)$`)
 
 // looksPacked reports whether a file's name says that it holds other files. zip gives the name "-" to what it reads from a pipe.
 func looksPacked(name string) bool {
-	return archiveEnding.MatchString(name) && !isCompressedOutput(name) || otherEnding.MatchString(name) || path.Base(name) == "-"
+	return archiveEnding.MatchString(name) && !compressedOutput.MatchString(name) || otherEnding.MatchString(name) || path.Base(name) == "-"
 }
 
 var (

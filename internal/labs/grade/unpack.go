@@ -75,19 +75,7 @@ type unpacker struct {
 
 // unpack reads a submission. If the result has no Go files, then unpacker.broken and unpacker.others say
 // what the submission contained.
-func (s Submission) unpack() *unpacker {
-	byName := s.unpackWith(&unpacker{})
-	if len(byName.sources) > 0 || len(byName.others) == 0 {
-		return byName
-	}
-	// Before the student gets 0 points, look into the files whose names do not say that they are archives. If
-	// that were done at once, a report or a backup could change the grade of work that lies beside it.
-	byContent := s.unpackWith(&unpacker{opensAll: true})
-	if len(byContent.sources) > 0 || len(byContent.broken) > len(byName.broken) {
-		return byContent
-	}
-	return byName
-}
+func (s Submission) unpack() *unpacker { return s.unpackWith(&unpacker{}) }
 
 func (s Submission) unpackWith(u *unpacker) *unpacker {
 	for _, file := range append([]string{s.Path}, s.More...) {
@@ -106,7 +94,7 @@ func (s Submission) unpackWith(u *unpacker) *unpacker {
 			err = u.add("", 0, member{name, info.Mode(), open})
 		case !info.Mode().IsRegular():
 			err = errNoArchive
-		case isCompressedOutput(name) && !u.opensAll:
+		case compressedOutput.MatchString(name) && !u.opensAll:
 			u.others = append(u.others, name)
 		default:
 			if err = u.archive(folder, 1, open); errors.Is(err, errNoArchive) && !looksPacked(name) {

@@ -66,6 +66,14 @@ func TestArchiveWithAnUnusualNameIsReadIfNothingElseIsFound(t *testing.T) {
 		require.NoError(t, err, name)
 		require.Contains(t, slices.Collect(maps.Values(w.files)), []byte("packed"), name)
 	}
+	for _, class := range []tree{
+		{"ada/lab1": packed, "ada/plot.go": []byte("package main")},
+		{"ada_1001_5001_lab.tar.gz": tree{"raft.go": []byte("older")}.zip(t), "ada_1001_5901_lab.tar-1.gz": packed},
+	} {
+		w, err := takeOnly(t, &taker{lab: small(t)}, class)
+		require.NoError(t, err)
+		require.Contains(t, slices.Collect(maps.Values(w.files)), []byte("packed"))
+	}
 	w, err := takeOnly(t, &taker{lab: small(t)}, tree{"ada/backup": packed, "ada/raft.go": []byte("work")})
 	require.NoError(t, err)
 	require.Contains(t, slices.Collect(maps.Values(w.files)), []byte("work"))
