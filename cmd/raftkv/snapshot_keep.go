@@ -33,8 +33,9 @@ func keepBackup(path string, next kvservice.SnapshotHeader) (string, error) {
 		return "", nil
 	}
 	name := path + "." + url.QueryEscape(header.Cluster)
-	if earlier, err := inspect(name); err == nil {
-		if _, damage := inspectBytes(whole()); damage != nil || !supersedes(header, earlier.SnapshotHeader) {
+	if _, err := os.Lstat(name); err == nil { // replace an earlier copy only with one that is certainly better
+		earlier, unreadable := inspect(name)
+		if _, damage := inspectBytes(whole()); unreadable != nil || damage != nil || !supersedes(header, earlier.SnapshotHeader) {
 			name = fmt.Sprint(name, ".", header.Index)
 		}
 	}

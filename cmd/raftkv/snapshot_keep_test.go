@@ -1,6 +1,8 @@
 package main
 
 import (
+	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -23,7 +25,8 @@ func TestBackupOfAnotherClusterIsKept(t *testing.T) {
 	name := "nightly." + good.Cluster
 
 	s.endpoints = startOtherCluster(t).HTTPAddr()
-	require.NoError(t, os.Mkdir(s.path(name), 0o700))
+	indexed := fmt.Sprint(name, ".", good.Index)
+	require.NoError(t, errors.Join(os.WriteFile(s.path(name), []byte("unreadable"), 0o600), os.Mkdir(s.path(indexed), 0o700)))
 	require.Equal(t, api.ExitRefused, s.run("snapshot", "save", "nightly").code, "without a copy, the backup must stay")
 	require.NoError(t, os.Remove(s.path(name)))
 
