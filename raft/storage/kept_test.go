@@ -142,5 +142,6 @@ func TestServerStartsWithoutKept(t *testing.T) {
 func TestKeptDoesNotHideALostIdentity(t *testing.T) {
 	disk := exposedCopy(t)
 	require.NoError(t, disk.Remove(filepath.Join(dir, "identity")))
-	requireRefused(t, disk, "identity", "the directory must count as damaged, not as foreign")
+	corrupt := requireRefused(t, disk, "identity", "the directory must count as damaged, not as foreign")
+	require.Contains(t, corrupt.Reason, "it is missing")
 }
