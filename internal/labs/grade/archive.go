@@ -28,7 +28,7 @@ var otherEnding = regexp.MustCompile(`(?i)(\.tar)?\.(lz|lz4|lzma|lzo)$|\.tar\.(z
 
 // compressedOutput matches the name of a single compressed log or profile, which cannot be the work. Any other name could
 // be that of a second download, such as lab.tar-1.gz.
-var compressedOutput = regexp.MustCompile(`(?i)\.(log|txt|out|jsonl?|csv|pb|p?prof|synctex)([.-]\d+)?\.(gz|bz2|xz|zst)$`)
+var compressedOutput = regexp.MustCompile(`(?i)\.(log|txt|out|jsonl?|csv|pb|p?prof|trace|synctex)([.-]\d+)*\.(gz|bz2|xz|zst)$`)
 
 // looksPacked reports whether a file's name says that it holds other files. zip gives the name "-" to what it reads from a pipe.
 func looksPacked(name string) bool {

@@ -40,6 +40,7 @@ func TestWhatCouldBeTheWorkCountsAsUnread(t *testing.T) {
 		"a bundle of git":        {tree{"ada/lab.bundle": []byte("# v2 git bundle")}, "lab.bundle"},
 		"a damaged one, unnamed": {tree{"ada/lab": damaged}, "lab"},
 		"a compressed source":    {work.and(tree{"raft.go.gz": gzipped.Bytes()}).in("ada/"), "raft.go.gz"},
+		"a dated log":            {work.and(tree{"raft.log.2027-01-08.gz": gzipped.Bytes()}).in("ada/"), ""},
 		"a rotated log":          {work.and(tree{"raft.log.1.gz": gzipped.Bytes()}).in("ada/"), ""},
 		"an archive in itself":   {tree{"ada.zip": work.and(tree{"ada.zip": nil}).zip(t)}, ""},
 		"only a text document":   {tree{"ada/report.docx": tree{"document.xml": []byte("text")}.zip(t)}, ""},
