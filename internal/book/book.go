@@ -82,7 +82,13 @@ type document struct {
 
 // New collects the front page, README.md, and every file that can be reached from there by links.
 func New(repository fs.FS, options Options) (*Book, error) {
-	b := &Book{repository: repository, options: options, files: map[string][]byte{}, pages: map[string]*document{}, documents: map[string]*document{}}
+	b := &Book{
+		repository: repository,
+		options:    options,
+		files:      map[string][]byte{},
+		pages:      map[string]*document{},
+		documents:  map[string]*document{},
+	}
 	if b.add("README.md") == nil {
 		return nil, fmt.Errorf("README.md: %w", fs.ErrNotExist)
 	}
@@ -230,7 +236,15 @@ func (b *Book) page(d *document) []byte {
 		Body                 template.HTML
 		Groups               []group
 		HasNotices           bool
-	}{Policy: Policy, Top: d.pathToRoot(), Repository: b.options.Repository, Page: d, Body: body, Groups: b.groups, HasNotices: len(b.options.Notices) > 0}
+	}{
+		Policy:     Policy,
+		Top:        d.pathToRoot(),
+		Repository: b.options.Repository,
+		Page:       d,
+		Body:       body,
+		Groups:     b.groups,
+		HasNotices: len(b.options.Notices) > 0,
+	}
 	for _, g := range b.groups {
 		if i := slices.Index(g.Pages, d); i >= 0 {
 			if i > 0 {

@@ -49,7 +49,8 @@ func packageNames(ctx context.Context, dir string, paths []string) map[string]st
 	if err != nil {
 		return nil
 	}
-	cmd := toolchain.Command(ctx, dir, append([]string{"list", "-e", "-find", "-mod=readonly", "-f={{.ImportPath}} {{.Name}}", "--"}, paths...)...)
+	list := []string{"list", "-e", "-find", "-mod=readonly", "-f={{.ImportPath}} {{.Name}}", "--"}
+	cmd := toolchain.Command(ctx, dir, append(list, paths...)...)
 	cmd.Env = append(cmd.Env, "GOPROXY=off")
 	listed, _ := cmd.Output()
 	names := map[string]string{}

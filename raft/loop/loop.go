@@ -129,7 +129,16 @@ func New(config Config, timing Timing, module Module) *Loop {
 }
 
 func (l *Loop) publish() {
-	l.config.Publish(View{l.module.Status(), l.configuration, l.freshness.known, l.progress, l.snapshots.progress, l.responded, l.Timing.ElectionTimeout, l.kept})
+	l.config.Publish(View{
+		Status:          l.module.Status(),
+		Configuration:   l.configuration,
+		Known:           l.freshness.known,
+		Progress:        l.progress,
+		Snapshots:       l.snapshots.progress,
+		Responded:       l.responded,
+		ElectionTimeout: l.Timing.ElectionTimeout,
+		Kept:            l.kept,
+	})
 }
 
 // Round steps all events that wait and the timers that are due. It returns the merged
