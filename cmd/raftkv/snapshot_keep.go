@@ -28,15 +28,20 @@ func keepBackup(path string, next kvservice.SnapshotHeader) (string, error) {
 	}
 	defer old.Close()
 	whole := func() io.Reader { return io.NewSectionReader(old, 0, math.MaxInt64) }
-	header, _, notABackup := kvservice.ReadSnapshotFile(whole())
-	if notABackup != nil || supersedes(next, header) {
+	header, _, err := kvservice.ReadSnapshotFile(whole())
+	switch {
+	case errors.Is(err, kvservice.ErrNoSnapshotFile):
+		return "", nil
+	case err != nil:
+		return "", err
+	case supersedes(next, header):
 		return "", nil
 	}
 	name := path + "." + url.QueryEscape(header.Cluster)
-	if _, err := os.Lstat(name); err == nil { // replace an earlier copy only with one that is certainly better
-		earlier, unreadable := inspect(name)
-		if _, damage := inspectBytes(whole()); unreadable != nil || damage != nil || !supersedes(header, earlier.SnapshotHeader) {
-			name = fmt.Sprint(name, ".", header.Index)
+	if !canReplace(name, whole()) {
+		name = fmt.Sprint(name, ".", header.Index)
+		if !canReplace(name, whole()) {
+			return "", fmt.Errorf("%s already exists", name)
 		}
 	}
 	kept, err := createFile(name)
@@ -48,6 +53,16 @@ func keepBackup(path string, next kvservice.SnapshotHeader) (string, error) {
 		return "", err
 	}
 	return name, kept.publish()
+}
+
+// canReplace reports whether writing backup to the file with this name certainly loses nothing.
+func canReplace(name string, backup io.Reader) bool {
+	if _, err := os.Lstat(name); errors.Is(err, fs.ErrNotExist) {
+		return true
+	}
+	earlier, unreadable := inspect(name)
+	later, damage := inspectBytes(backup)
+	return unreadable == nil && damage == nil && supersedes(later.SnapshotHeader, earlier.SnapshotHeader)
 }
 
 // supersedes reports whether a can continue the history of b. The term alone does not show that, because a

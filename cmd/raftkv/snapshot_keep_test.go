@@ -67,6 +67,22 @@ func TestKeptBackupIsReplacedOnlyByABetterOne(t *testing.T) {
 	require.Len(t, contents(t, filepath.Dir(path)), 5, "also the backup, and one copy for each cluster")
 }
 
+func TestSaveFailsIfBothNamesForTheCopyAreTaken(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	path := filepath.Join(dir, "s")
+	_, err := saveFile(path, backupAt(50))
+	require.NoError(t, err)
+	for _, name := range []string{path + ".1", path + ".1.50"} {
+		require.NoError(t, os.WriteFile(name, []byte("unreadable"), 0o600))
+	}
+	before := contents(t, dir)
+
+	_, err = saveFile(path, backupAt(49))
+	require.ErrorContains(t, err, path+".1.50")
+	require.Equal(t, before, contents(t, dir))
+}
+
 // A server that lags, or a rescue from a damaged directory, gives an earlier state than last night's backup.
 func TestLaterBackupOfTheSameClusterIsKept(t *testing.T) {
 	t.Parallel()
@@ -90,6 +106,13 @@ func TestOnlyALaterTermAndIndexSupersede(t *testing.T) {
 	require.False(t, supersedes(longer, later), "a deposed leader has uncommitted entries")
 	require.False(t, supersedes(later, longer), "a rolled-back cluster has held an election")
 	require.True(t, supersedes(kvservice.SnapshotHeader{Term: 2, Index: 9}, longer))
+}
+
+// A folder can be opened, but reading it fails, as it does with a bad sector.
+func TestFileWithAReadErrorMayBeABackup(t *testing.T) {
+	t.Parallel()
+	_, err := keepBackup(t.TempDir(), kvservice.SnapshotHeader{})
+	require.Error(t, err)
 }
 
 // A link to itself cannot be opened even by root.
