@@ -38,11 +38,9 @@ func keepBackup(path string, next kvservice.SnapshotHeader) (string, error) {
 		return "", nil
 	}
 	name := path + "." + url.QueryEscape(header.Cluster)
-	if !canReplace(name, whole()) {
-		name = fmt.Sprint(name, ".", header.Index)
-		if !canReplace(name, whole()) {
-			return "", fmt.Errorf("%s already exists", name)
-		}
+	// Replace an earlier copy if this one is better, so that copies do not pile up when two clusters share a file.
+	if !supersedesFile(whole(), name) {
+		name = unusedName(name)
 	}
 	kept, err := createFile(name)
 	if err != nil {
@@ -55,14 +53,25 @@ func keepBackup(path string, next kvservice.SnapshotHeader) (string, error) {
 	return name, kept.publish()
 }
 
-// canReplace reports whether writing backup to the file with this name certainly loses nothing.
-func canReplace(name string, backup io.Reader) bool {
-	if _, err := os.Lstat(name); errors.Is(err, fs.ErrNotExist) {
-		return true
+// unusedName returns the first of name, name.2, name.3 and so on that no file has.
+func unusedName(name string) string {
+	next := name
+	for n := 2; ; n++ {
+		if _, err := os.Lstat(next); err != nil { // creating the file reports any other error
+			return next
+		}
+		next = fmt.Sprint(name, ".", n)
 	}
-	earlier, unreadable := inspect(name)
-	later, damage := inspectBytes(backup)
-	return unreadable == nil && damage == nil && supersedes(later.SnapshotHeader, earlier.SnapshotHeader)
+}
+
+// supersedesFile reports whether backup is intact, and supersedes a backup in the file with this name.
+func supersedesFile(backup io.Reader, name string) bool {
+	earlier, err := inspect(name)
+	if err != nil {
+		return false
+	}
+	later, err := inspectBytes(backup)
+	return err == nil && supersedes(later.SnapshotHeader, earlier.SnapshotHeader)
 }
 
 // supersedes reports whether a can continue the history of b. The term alone does not show that, because a

@@ -1,11 +1,10 @@
 package main
 
 import (
-	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -25,11 +24,6 @@ func TestBackupOfAnotherClusterIsKept(t *testing.T) {
 	name := "nightly." + good.Cluster
 
 	s.endpoints = startOtherCluster(t).HTTPAddr()
-	indexed := fmt.Sprint(name, ".", good.Index)
-	require.NoError(t, errors.Join(os.WriteFile(s.path(name), []byte("unreadable"), 0o600), os.Mkdir(s.path(indexed), 0o700)))
-	require.Equal(t, api.ExitRefused, s.run("snapshot", "save", "nightly").code, "without a copy, the backup must stay")
-	require.NoError(t, os.Remove(s.path(name)))
-
 	got := s.run("snapshot", "save", "nightly", "-w", "json")
 	require.Equal(t, api.ExitOK, got.code)
 	require.Contains(t, got.stderr, "so it is kept as "+name)
@@ -42,44 +36,56 @@ func TestBackupOfAnotherClusterIsKept(t *testing.T) {
 
 func TestKeptBackupIsReplacedOnlyByABetterOne(t *testing.T) {
 	t.Parallel()
-	path := filepath.Join(t.TempDir(), "s")
-	save := func(cluster string, index uint64) {
-		_, err := saveFile(path, func(w io.Writer) error {
-			return kvservice.WriteSnapshotFile(w, kvservice.SnapshotHeader{Cluster: cluster, Index: index, Term: 1}, store.New().WriteSnapshot)
-		})
-		require.NoError(t, err)
-	}
+	dir := t.TempDir()
+	path := filepath.Join(dir, "s")
+	want := map[string]string{"s.1.2": "unreadable"}
+	require.NoError(t, os.WriteFile(path+".1.2", []byte("unreadable"), 0o600))
 	for _, c := range []struct {
-		index, want uint64
-		cut         int64
-	}{{index: 5, want: 5}, {index: 7, want: 7}, {index: 6, want: 7}, {index: 8, cut: 1, want: 7}} {
-		save("old", c.index)
+		index uint64
+		cut   int64
+		name  string
+	}{{5, 0, "s.1"}, {7, 0, "s.1"}, {6, 0, "s.1.3"}, {8, 1, "s.1.4"}, {6, 0, "s.1.5"}} {
+		_, err := saveFile(path, backupAt(c.index))
+		require.NoError(t, err)
 		info, err := os.Stat(path)
 		require.NoError(t, err)
 		require.NoError(t, os.Truncate(path, info.Size()-c.cut))
-		save("new", 1)
-		kept, err := inspect(path + ".old")
+		want[c.name] = contents(t, dir)["s"]
+
+		saved, err := saveFile(path, backupAt(1))
 		require.NoError(t, err)
-		require.Equal(t, c.want, kept.Index, "after %+v", c)
+		require.Equal(t, filepath.Join(dir, c.name), saved.Kept, "after %+v", c)
 	}
-	require.FileExists(t, path+".old.6", "the worse backups are kept beside the better one")
-	require.FileExists(t, path+".old.8")
-	require.Len(t, contents(t, filepath.Dir(path)), 5, "also the backup, and one copy for each cluster")
+	require.NoError(t, os.Remove(path))
+	require.Equal(t, want, contents(t, dir))
 }
 
-func TestSaveFailsIfBothNamesForTheCopyAreTaken(t *testing.T) {
+func TestUnreadableCopyIsNotReplaced(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "s")
+	require.NoError(t, os.WriteFile(path+".1", []byte("unreadable"), 0o600))
+	_, err := saveFile(path, backupAt(50))
+	require.NoError(t, err)
+
+	saved, err := saveFile(path, backupAt(49))
+	require.NoError(t, err)
+	require.Equal(t, path+".1.2", saved.Kept)
+}
+
+func TestBackupStaysIfItCannotBeCopied(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	path := filepath.Join(dir, "s")
-	_, err := saveFile(path, backupAt(50))
+	header := kvservice.SnapshotHeader{Cluster: strings.Repeat("too-long-for-a-file-name-", 12), Index: 1, Term: 1}
+	_, err := saveFile(path, func(w io.Writer) error { return kvservice.WriteSnapshotFile(w, header, store.New().WriteSnapshot) })
 	require.NoError(t, err)
-	for _, name := range []string{path + ".1", path + ".1.50"} {
-		require.NoError(t, os.WriteFile(name, []byte("unreadable"), 0o600))
-	}
 	before := contents(t, dir)
 
-	_, err = saveFile(path, backupAt(49))
-	require.ErrorContains(t, err, path+".1.50")
+	_, err = saveFile(path, backupAt(1))
+	require.ErrorContains(t, err, "nothing was saved")
+	var failed *failure
+	require.ErrorAs(t, err, &failed)
+	require.Equal(t, api.ExitRefused, failed.code)
 	require.Equal(t, before, contents(t, dir))
 }
 

@@ -1,0 +1,40 @@
+//go:build unix
+
+package main
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Before its copy, save reads the file that the copy could replace. Here that file is a pipe, so save waits
+// there until the test has put a newer backup in place.
+func TestSaveThatIsOvertakenDuringItsCopyLeavesTheNewerBackup(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	path, newer := filepath.Join(dir, "s"), filepath.Join(dir, "newer")
+	_, err := saveFile(path, backupAt(50))
+	require.NoError(t, err)
+	_, err = saveFile(newer, backupAt(8))
+	require.NoError(t, err)
+	require.NoError(t, syscall.Mkfifo(path+".1", 0o600))
+	overtaken := make(chan error, 1)
+	go func() {
+		pipe, err := os.OpenFile(path+".1", os.O_WRONLY, 0)
+		overtaken <- errors.Join(err, os.Rename(newer, path), pipe.Close())
+	}()
+
+	saved, err := saveFile(path, backupAt(7))
+	require.NoError(t, err)
+	require.Equal(t, path+".1.2", saved.Kept)
+	require.NoError(t, <-overtaken)
+	onDisk, err := inspect(path)
+	require.NoError(t, err)
+	require.EqualValues(t, 8, onDisk.Index)
+	require.Equal(t, onDisk.SnapshotHeader, saved.SnapshotHeader)
+}
