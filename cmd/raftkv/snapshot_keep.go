@@ -8,6 +8,7 @@ import (
 	"math"
 	"net/url"
 	"os"
+	"reflect"
 
 	"raftkv/kvservice"
 )
@@ -37,10 +38,10 @@ func keepBackup(path string, next kvservice.SnapshotHeader) (string, error) {
 	case supersedes(next, header):
 		return "", nil
 	}
-	name := path + "." + url.QueryEscape(header.Cluster)
-	// Replace an earlier copy if this one is better, so that copies do not pile up when two clusters share a file.
-	if !supersedesFile(whole(), name) {
-		name = unusedName(name)
+	first := path + "." + url.QueryEscape(header.Cluster)
+	name := first
+	for n := 2; !canReplace(name, whole()); n++ {
+		name = fmt.Sprint(first, ".", n)
 	}
 	kept, err := createFile(name)
 	if err != nil {
@@ -53,25 +54,39 @@ func keepBackup(path string, next kvservice.SnapshotHeader) (string, error) {
 	return name, kept.publish()
 }
 
-// unusedName returns the first of name, name.2, name.3 and so on that no file has.
-func unusedName(name string) string {
-	next := name
-	for n := 2; ; n++ {
-		if _, err := os.Lstat(next); err != nil { // creating the file reports any other error
-			return next
-		}
-		next = fmt.Sprint(name, ".", n)
+// canReplace reports whether no file has this name, or backup is intact and supersedes that file. If a copy always
+// took a new name, copies would pile up when two clusters share a file.
+func canReplace(name string, backup io.Reader) bool {
+	if _, err := os.Lstat(name); err != nil { // creating the file reports any error but its absence
+		return true
 	}
-}
-
-// supersedesFile reports whether backup is intact, and supersedes a backup in the file with this name.
-func supersedesFile(backup io.Reader, name string) bool {
 	earlier, err := inspect(name)
 	if err != nil {
 		return false
 	}
 	later, err := inspectBytes(backup)
 	return err == nil && supersedes(later.SnapshotHeader, earlier.SnapshotHeader)
+}
+
+// overtakenBy returns the backup of a save that began later and has ended earlier, or nil. That backup has all that c
+// has. before is the header that the file had when this save began.
+func overtakenBy(path string, before kvservice.SnapshotHeader, c *content) *content {
+	if reflect.DeepEqual(headerAt(path), before) {
+		return nil
+	}
+	if other, err := inspect(path); err == nil && other.Index > c.Index && supersedes(other.SnapshotHeader, c.SnapshotHeader) {
+		return other
+	}
+	return nil
+}
+
+// headerAt returns as much of a backup's header as it can read. A missing file gives the zero value.
+func headerAt(path string) (header kvservice.SnapshotHeader) {
+	if file, err := os.Open(path); err == nil {
+		defer file.Close()
+		header, _, _ = kvservice.ReadSnapshotFile(file)
+	}
+	return header
 }
 
 // supersedes reports whether a can continue the history of b. The term alone does not show that, because a

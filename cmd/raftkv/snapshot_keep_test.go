@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"io"
 	"os"
 	"path/filepath"
@@ -44,7 +45,7 @@ func TestKeptBackupIsReplacedOnlyByABetterOne(t *testing.T) {
 		index uint64
 		cut   int64
 		name  string
-	}{{5, 0, "s.1"}, {7, 0, "s.1"}, {6, 0, "s.1.3"}, {8, 1, "s.1.4"}, {6, 0, "s.1.5"}} {
+	}{{5, 0, "s.1"}, {7, 0, "s.1"}, {6, 0, "s.1.3"}, {8, 1, "s.1.4"}, {6, 0, "s.1.3"}} {
 		_, err := saveFile(path, backupAt(c.index))
 		require.NoError(t, err)
 		info, err := os.Stat(path)
@@ -70,6 +71,34 @@ func TestUnreadableCopyIsNotReplaced(t *testing.T) {
 	saved, err := saveFile(path, backupAt(49))
 	require.NoError(t, err)
 	require.Equal(t, path+".1.2", saved.Kept)
+}
+
+func TestFileThatIsNoBackupIsReplacedWithoutACopy(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "s")
+	require.NoError(t, os.WriteFile(path, nil, 0o600)) // as mktemp leaves it
+	saved, err := saveFile(path, backupAt(1))
+	require.NoError(t, err)
+	require.Empty(t, saved.Kept)
+}
+
+// A file system can give a later backup the inode of the file that was there at first. Writing in place does the same.
+func TestNewerBackupIsRecognisedInTheSameInode(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	path := filepath.Join(dir, "s")
+	_, err := saveFile(path, backupAt(5))
+	require.NoError(t, err)
+
+	saved, err := saveFile(path, func(w io.Writer) error {
+		var newer bytes.Buffer
+		require.NoError(t, backupAt(9)(&newer))
+		require.NoError(t, os.WriteFile(path, newer.Bytes(), 0o600))
+		return backupAt(7)(w)
+	})
+	require.NoError(t, err)
+	require.EqualValues(t, 9, saved.Index)
+	require.Len(t, contents(t, dir), 1)
 }
 
 func TestBackupStaysIfItCannotBeCopied(t *testing.T) {

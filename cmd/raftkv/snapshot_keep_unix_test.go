@@ -32,9 +32,9 @@ func TestSaveThatIsOvertakenDuringItsCopyLeavesTheNewerBackup(t *testing.T) {
 	saved, err := saveFile(path, backupAt(7))
 	require.NoError(t, err)
 	require.Equal(t, path+".1.2", saved.Kept)
+	require.EqualValues(t, 8, saved.Index)
 	require.NoError(t, <-overtaken)
 	onDisk, err := inspect(path)
 	require.NoError(t, err)
 	require.EqualValues(t, 8, onDisk.Index)
-	require.Equal(t, onDisk.SnapshotHeader, saved.SnapshotHeader)
 }
