@@ -149,14 +149,3 @@ func TestFileWithAReadErrorMayBeABackup(t *testing.T) {
 	_, err := keepBackup(t.TempDir(), kvservice.SnapshotHeader{})
 	require.Error(t, err)
 }
-
-// A link to itself cannot be opened even by root.
-func TestFileThatCannotBeReadMayBeABackup(t *testing.T) {
-	t.Parallel()
-	path := filepath.Join(t.TempDir(), "s")
-	if err := os.Symlink(path, path); err != nil {
-		t.Skip("this system has no symbolic links:", err)
-	}
-	_, err := keepBackup(path, kvservice.SnapshotHeader{})
-	require.Error(t, err)
-}

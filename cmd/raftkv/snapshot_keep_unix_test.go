@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"raftkv/kvservice"
 )
 
 // Before its copy, save reads the file that the copy could replace. Here that file is a pipe, so save waits
@@ -37,4 +39,13 @@ func TestSaveThatIsOvertakenDuringItsCopyLeavesTheNewerBackup(t *testing.T) {
 	onDisk, err := inspect(path)
 	require.NoError(t, err)
 	require.EqualValues(t, 8, onDisk.Index)
+}
+
+// A link to itself cannot be opened even by root.
+func TestFileThatCannotBeReadMayBeABackup(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "s")
+	require.NoError(t, os.Symlink(path, path))
+	_, err := keepBackup(path, kvservice.SnapshotHeader{})
+	require.Error(t, err)
 }
