@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -176,20 +177,34 @@ func (f *fixture) verify(t *testing.T, addrs ...string) {
 		}
 	}
 	sameKeys()
-	for _, r := range f.Repeats {
-		got := ask[answer](t, addrs[0], r.Path, r.IdempotencyKey, r.Body)
-		if f.Settings == nil {
-			got.forgetPresentVersion()
-		}
-		r.Answer.markRecordedRefusals()
-		require.Equal(t, r.Answer, got, r.Name)
-	}
+	f.sameAnswers(t, addrs[0])
 	sameKeys()
 	if f.Settings != nil {
 		for _, addr := range addrs {
 			require.Equal(t, f.Settings, settingsOf(t, addr))
 		}
 	}
+}
+
+// sameAnswers repeats the requests in several concurrent groups. Each repeat goes through the log, and
+// concurrent ones share a sync.
+func (f *fixture) sameAnswers(t *testing.T, addr string) {
+	var groups sync.WaitGroup
+	for repeats := range slices.Chunk(f.Repeats, 10) {
+		groups.Go(func() {
+			t.Run("repeats", func(t *testing.T) {
+				for _, r := range repeats {
+					got := ask[answer](t, addr, r.Path, r.IdempotencyKey, r.Body)
+					if f.Settings == nil {
+						got.forgetPresentVersion()
+					}
+					r.Answer.markRecordedRefusals()
+					require.Equal(t, r.Answer, got, r.Name)
+				}
+			})
+		})
+	}
+	groups.Wait()
 }
 
 func storedKeys(t *testing.T, addr string) (keys []storedKey) {
