@@ -154,7 +154,6 @@ func ask[Answer any](t *testing.T, addr, path, key string, body []byte) (answer 
 	require.EventuallyWithT(t, func(c *assert.CollectT) {
 		request, err := http.NewRequestWithContext(t.Context(), method, "http://"+addr+path, bytes.NewReader(body))
 		require.NoError(c, err)
-		request.Close = true
 		request.Header.Set("Content-Type", "application/json")
 		if key != "" {
 			request.Header.Set(api.HeaderIdempotencyKey, key)
@@ -186,13 +185,14 @@ func (f *fixture) verify(t *testing.T, addrs ...string) {
 	}
 }
 
-// sameAnswers repeats the requests in several concurrent groups. Each repeat goes through the log, and
-// concurrent ones share a sync.
+// sameAnswers repeats the requests of the workload's three rounds. The rounds have no key or client in common, so
+// they run concurrently and share their syncs. Within a round the order matters: a later request acknowledges an
+// earlier one, and would hide that the store has lost that acknowledgement.
 func (f *fixture) sameAnswers(t *testing.T, addr string) {
-	var groups sync.WaitGroup
-	for repeats := range slices.Chunk(f.Repeats, 10) {
-		groups.Go(func() {
-			t.Run("repeats", func(t *testing.T) {
+	var rounds sync.WaitGroup
+	for repeats := range slices.Chunk(f.Repeats, len(f.Repeats)/3) {
+		rounds.Go(func() {
+			t.Run("round", func(t *testing.T) {
 				for _, r := range repeats {
 					got := ask[answer](t, addr, r.Path, r.IdempotencyKey, r.Body)
 					if f.Settings == nil {
@@ -204,7 +204,7 @@ func (f *fixture) sameAnswers(t *testing.T, addr string) {
 			})
 		})
 	}
-	groups.Wait()
+	rounds.Wait()
 }
 
 func storedKeys(t *testing.T, addr string) (keys []storedKey) {
