@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -53,5 +54,13 @@ func TestCommandsOfTheRecipesPage(t *testing.T) {
 	require.Len(t, charges, 2, string(out))
 	require.Equal(t, charges[0], charges[1])
 	require.Regexp(t, `(?m)^5800$`, string(out))
-	require.Regexp(t, `"ConditionFailed".*"PrevValue":"1".*\n2\n$`, string(out), "the counter")
+
+	// On a busy machine the leader can change. As the page says, curl's retry can then count twice.
+	counter := regexp.MustCompile(`"ConditionFailed".*"PrevValue":"(\d+)".*\n(\d+)\n$`).FindStringSubmatch(string(out))
+	require.NotNil(t, counter, string(out))
+	before, err := strconv.Atoi(counter[1])
+	require.NoError(t, err)
+	require.Equal(t, strconv.Itoa(before+1), counter[2], string(out))
+	require.GreaterOrEqual(t, before, 1, string(out))
+	require.LessOrEqual(t, before, 1+strings.Count(string(out), `"Outcome":"unknown"`), string(out))
 }
