@@ -172,6 +172,70 @@ func TestTwoOlderCopiesElectNoLeaderBesideAWitness(t *testing.T) {
 	})
 }
 
+// Servers 2 and 3 are rolled back while server 1 is down, and commit more commands than they have lost.
+func TestCopiesCannotOutgrowTheirWitness(t *testing.T) {
+	for _, restart := range []bool{false, true} {
+		withWitnesses(t, func(w *witnessed) {
+			two, three := w.copyOf(2), w.copyOf(3)
+			w.commit(1)
+			w.stop(1, 2, 3)
+			w.disks[2], w.disks[3] = two, three
+			w.start(2, 3)
+			w.commit(20)
+			if restart {
+				w.stop(2, 3)
+				w.start(2, 3)
+			}
+			before := w.disks[1].ReadFile("data/log-0000000001")
+			w.start(1)
+			w.requireExposed(2, 1)
+			w.requireExposed(3, 1)
+			require.Equal(w, before, w.disks[1].ReadFile("data/log-0000000001"))
+		})
+	}
+}
+
+// Server 1 is away for several starts of the others. When it is back, it must learn how far their logs go.
+func TestReturningServerBecomesAWitnessAgain(t *testing.T) {
+	withWitnesses(t, func(w *witnessed) {
+		w.stop(1)
+		for range 2 {
+			w.stop(2, 3)
+			w.start(2, 3)
+			w.commit(5)
+		}
+		w.start(1)
+		w.stop(2)
+		w.start(2)
+		w.requireCount(11)
+
+		older := w.copyOf(2)
+		w.commit(1)
+		w.stop(2, 3)
+		w.disks[2] = older
+		w.start(2)
+		w.requireExposed(2, 1)
+	})
+}
+
+// Server 1 agrees with server 2, whose file keeps its line because the disk is full.
+func TestStaleBeganLineAccusesNoServer(t *testing.T) {
+	withWitnesses(t, func(w *witnessed) {
+		w.stop(1, 2)
+		w.start(2)
+		w.commit(5)
+		w.disks[2].SetLimit(w.disks[2].Used())
+		w.start(1)
+		w.commit(5)
+		w.stop(2)
+		require.Contains(w, string(w.disks[2].ReadFile("data/kept")), "began")
+
+		w.disks[2].SetLimit(0)
+		w.start(2)
+		w.requireCount(11)
+	})
+}
+
 func TestWitnessRemembersAfterAPowerCut(t *testing.T) {
 	withWitnesses(t, func(w *witnessed) {
 		older := w.copyOf(2)
