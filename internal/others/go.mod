@@ -7,7 +7,7 @@ replace raftkv => ../..
 
 require (
 	github.com/hashicorp/go-hclog v1.6.3
-	github.com/hashicorp/raft v1.7.2
+	github.com/hashicorp/raft v1.7.3
 	go.etcd.io/raft/v3 v3.7.0
 	raftkv v0.0.0
 )
