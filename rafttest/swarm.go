@@ -91,6 +91,7 @@ func (w *swarm) recover() {
 
 // takeAway lets one server miss a backlog for a long time, while the others work.
 func (w *swarm) takeAway() {
+	w.t.Helper()
 	w.repair()
 	if s := w.pick(w.servers); w.forgets || w.rng.IntN(2) == 0 {
 		w.Isolate(s)
@@ -145,6 +146,7 @@ func (w *swarm) holdOrRelease() {
 }
 
 func (w *swarm) restart() {
+	w.t.Helper()
 	if s := w.pick(w.servers); w.rng.IntN(4) > 0 {
 		w.Crash(s)
 		w.Restart(s)
