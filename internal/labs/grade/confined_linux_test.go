@@ -31,11 +31,11 @@ func TestNoHeaderChoosesTheGradersMemory(t *testing.T) {
 	damagedXZ := sampleArchives(t)["lab.tar.xz"]
 	damagedXZ[20]++ // the checksum of the block's header
 	_, err = unpackBytes(damagedXZ)
-	require.EqualError(t, err, "it is damaged (xz: checksum error for block header)")
+	require.EqualError(t, err, "it does not unpack as an archive (xz: checksum error for block header)")
 
 	// The header announces 4,294,967,295 files.
 	_, err = unpackBytes(archive7z("", "\x01\x05\xf0\xff\xff\xff\xff\x00\x00"))
-	require.ErrorContains(t, err, errDamaged.Error())
+	require.ErrorContains(t, err, errUnpacking.Error())
 
 	// The only file has three bytes, and is compressed with PPMd, whose header says how much memory it needs.
 	withModel := func(memory string) []byte {

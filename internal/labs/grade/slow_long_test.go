@@ -20,7 +20,7 @@ func changeBits(t *testing.T, whole []byte, nth int) {
 		sources, err := unpackBytes(data)
 		if err != nil {
 			refused++
-			require.Regexp(t, "damaged|password|unsupported compression|unpacks to more", err, "bit %d", bit)
+			require.Regexp(t, "does not unpack|damaged|password|unsupported compression|unpacks to more", err, "bit %d", bit)
 			require.Empty(t, sources, "bit %d", bit)
 		}
 		for _, s := range sources {

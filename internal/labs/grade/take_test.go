@@ -219,11 +219,11 @@ func TestWhatCannotBeMarkedSaysWhy(t *testing.T) {
 		deep = tree{"in.zip": deep}.zip(t)
 	}
 	for why, class := range map[string]tree{
-		"handed in: report.pdf":                 {"report.pdf": []byte("%PDF")},
-		"handed in: nothing":                    {"a/.DS_Store": nil},
-		"a.zip cannot be read: it is not a zip": {"a.zip": nil},
-		"a.tgz cannot be read: it is damaged":   {"a.tgz": whole[:len(whole)*3/4]},
-		"it is nested in 4 other archives":      {"a.zip": deep},
+		"handed in: report.pdf":                    {"report.pdf": []byte("%PDF")},
+		"handed in: nothing":                       {"a/.DS_Store": nil},
+		"a.zip cannot be read: it is not a zip":    {"a.zip": nil},
+		"a.tgz cannot be read: it does not unpack": {"a.tgz": whole[:len(whole)*3/4]},
+		"it is nested in 4 other archives":         {"a.zip": deep},
 	} {
 		_, err := takeOnly(t, tk, class)
 		require.ErrorContains(t, err, why)
