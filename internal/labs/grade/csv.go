@@ -108,8 +108,23 @@ func findHeader(text string, students roster) (header, error) {
 	if len(stray) == len(separators) { // whatever the separator is, a quote has hidden the header
 		return header{}, stray[0]
 	}
-	return header{}, lineErrorf(1, `has no column named "login", nor does any later line; `+
-		`give that name to the column of logins and save the table as "CSV UTF-8", or choose another file`)
+	return header{}, lineErrorf(1, `has no column named "login", nor does any later line; the first cell is %s; `+
+		`name the column of logins "login" and save the table as "CSV UTF-8", or choose another file`, quoted(firstCell(text)))
+}
+
+// firstCell returns a text's first cell, which ends at any of the separators. If a program has read the byte order mark as text,
+// this cell shows it.
+func firstCell(text string) string {
+	first := text
+	for _, comma := range separators {
+		for r, err := range csvRows(text, comma) {
+			if err == nil && len(r.cells[0]) < len(first) {
+				first = r.cells[0]
+			}
+			break
+		}
+	}
+	return first
 }
 
 // headersWith returns, for each column, the first line that has "login" there. It stops at a stray quote.

@@ -51,10 +51,16 @@ func TestARosterKeepsItsLoginsUntilTheStudentsSubmit(t *testing.T) {
 }
 
 // Without the mark, Excel would show MÃ¼ller.
-func TestAnAccentedLoginBringsAByteOrderMark(t *testing.T) {
+func TestAnyAccentBringsAByteOrderMark(t *testing.T) {
 	require.Regexp(t, `^\x{FEFF}login,`, markInto(t, "", "Müller"))
 	require.Regexp(t, `^\x{FEFF}login,`, markInto(t, "login\nMüller\n", "ada"))
+	require.Regexp(t, `^\x{FEFF}login,Übung,`, markInto(t, "login,Übung\n", "ada"))
+	require.Regexp(t, `^\x{FEFF}Übung 1\nlogin,`, markInto(t, "Übung 1\nlogin\n", "ada"))
 	require.Regexp(t, `^login,`, markInto(t, "", "ada"))
+
+	var written strings.Builder
+	require.NoError(t, Class{Marks: []Mark{{Login: "ada", Notes: []string{"see §5.2"}}}}.WriteCSV(&written))
+	require.Regexp(t, `^\x{FEFF}login,`, written.String())
 }
 
 func TestNoRowMoves(t *testing.T) {
