@@ -122,4 +122,7 @@ func (b *browser) pressOnDemo(words string, server int, pressed []string) {
 	require.Equal(b.t, words, b.text(step.button))
 	b.click(step.button)
 	b.await(step.promised)
+	if words == "Retry" { // the two retries go to different servers, so their sentences differ
+		b.await(fmt.Sprintf(`new Set($('story').textContent.match(/Server \d answers that/g)).size === %d`, retries))
+	}
 }

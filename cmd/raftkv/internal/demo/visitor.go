@@ -230,7 +230,7 @@ func (v *visitor) end(call page.Call, t *tab, got answer, final bool) {
 				text += " It cannot tell whether the write will take effect, but retrying it is safe."
 			}
 		case got.Duplicate || got.RespStatus == api.StatusDuplicateRequest:
-			text = fmt.Sprintf("The store has already seen %s, so it did not execute it again.", showRequest(id, r.number))
+			text = fmt.Sprintf("Server %d answers that the store has already seen %s and has not executed it again.", call.Server, showRequest(id, r.number))
 		case text != "":
 		case v.recorder.world.Servers[call.Server-1].State == "follower":
 			text = fmt.Sprintf("Done. Server %d forwarded the %s to the leader, and a %s have it on disk.", call.Server, verb, majorityText(v.recorder.world))

@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
+	"raftkv/cmd/raftkv/page"
 	"raftkv/kvservice/kvtest"
 	"raftkv/kvservice/store"
 )
@@ -39,6 +41,21 @@ func TestEachTabRepeatsItsOwnRequest(t *testing.T) {
 	require.Equal(t, first, strings.Replace(again, `,"Duplicate":true`, "", 1))
 	require.NotEqual(t, first, again)
 	require.Contains(t, ask("a", wish{Path: api.PathGet, Key: "k"}), `"Value":"ab"`)
+}
+
+// Otherwise the retries before and after a crash would look the same.
+func TestTheSentenceAboutADuplicateNamesTheServer(t *testing.T) {
+	r := newRecording(t)
+	v := newVisitor(nil, r.recorder)
+	tab := v.tab("a")
+	require.NoError(t, tab.begin(wish{Path: api.PathAppend, Key: "k", Value: "a"}))
+	for server, status := range map[int]api.Status{2: api.StatusOK, 3: api.StatusDuplicateRequest} {
+		call := page.Call{Server: server, Attempts: 1}
+		v.note(call, "a")
+		v.end(call, tab, answer{RespStatus: status, Duplicate: status == api.StatusOK}, true)
+		_, texts, _ := r.told(60_000)
+		require.Contains(t, texts, fmt.Sprintf("Server %d answers that the store has already seen request 1 and has not executed it again.", server))
+	}
 }
 
 func TestFirstWriteThatReachesNoLog(t *testing.T) {
