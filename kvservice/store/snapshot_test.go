@@ -344,6 +344,12 @@ func TestSnapshotCutOff(t *testing.T) {
 	require.ErrorContains(t, err, "more bytes follow")
 }
 
+// Erased flash memory reads as 0xff, which is a number that never ends.
+func TestSnapshotWithAnEndlessNumber(t *testing.T) {
+	_, err := ReadSnapshot(bytes.NewReader(append([]byte{snapshotVersion}, bytes.Repeat([]byte{0xff}, 64)...)))
+	require.EqualError(t, err, "store: not a snapshot: a number is not in its shortest form")
+}
+
 func TestSnapshotOfANewerVersion(t *testing.T) {
 	whole := snapshotOf(t, goldenStore(t))
 	whole[0] = snapshotVersion + 1
