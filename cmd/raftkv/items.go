@@ -144,7 +144,7 @@ func (p *itemPrinter) write(text []byte) error {
 		return nil
 	}
 	if _, err := p.out.Write(text); err != nil {
-		return refused("cannot print the keys: %v", err)
+		return outputFailure("cannot print the keys", err)
 	}
 	return nil
 }
