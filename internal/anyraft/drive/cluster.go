@@ -33,6 +33,7 @@ type cluster struct {
 	loss, late float64         // the fractions of all messages that are lost, and that are delayed
 	rule       func(*message) fate
 	held       []*message
+	pausedLink link // its calls wait before their arguments are encoded; see [cluster.pauseCalls]
 	sent       int
 	inFlight   map[link]int // requests between servers that have not arrived yet
 
@@ -175,7 +176,15 @@ func (c *cluster) heal() {
 			s.start()
 		}
 	}
+	c.resumeCalls()
 	c.release(func(*message) bool { return true })
+}
+
+// restartIfPersistent crashes and restarts s, unless the Raft does not persist its state yet.
+func (c *cluster) restartIfPersistent(s *server) {
+	if c.result.Found.Disk {
+		s.restart()
+	}
 }
 
 // leader returns the server of the group that leads the highest term that any server of the group has
@@ -217,6 +226,12 @@ func (c *cluster) submit(s *server) int {
 	c.commands++
 	c.submitNumber(s, number)
 	return number
+}
+
+func (c *cluster) submitMany(s *server, commands int) {
+	for range commands {
+		c.submit(s)
+	}
 }
 
 // submitNumber gives the command with this number to a server.

@@ -93,6 +93,16 @@ func stateMethod(of reflect.Value, name string, numbers int, want string) func()
 	if ask == nil {
 		misfitf("%v needs a method %s%s", of.Type(), name, want)
 	}
+	// The method runs after each step, and a call by reflection would take a tenth of the whole time.
+	if rf, ok := of.Interface().(interface{ GetState() (int, bool) }); ok && name == "GetState" {
+		return rf.GetState
+	}
+	if cm, ok := of.Interface().(interface{ Report() (int, int, bool) }); ok && name == "Report" {
+		return func() (int, bool) {
+			_, term, leads := cm.Report()
+			return term, leads
+		}
+	}
 	return func() (int, bool) {
 		results, leads := ask()
 		return results[numbers-1], leads

@@ -22,6 +22,8 @@ var ServiceStories = []Story{
 	serviceStory("kv-restart", "a restart forgets no value and no request", NeedsDisk, 4, playRestart),
 	serviceStory("kv-chaos", "the history is linearizable, whatever fails", NeedsCommands, 6, playServiceChaos),
 	serviceStory("kv-snapshots", "a snapshot has all values, and knows which requests are done", NeedsSnapshots, 6, playServiceSnapshots),
+	scriptedStory("kv-next-snapshot", "each snapshot has the current state, in bytes of its own", NeedsSnapshots, 3,
+		playReadsAfterInstall, playValueRestored, playPausedSnapshot),
 	serviceStory("kv-chaos-snaps", "the history is linearizable with snapshots, whatever fails", NeedsSnapshots, 6, playServiceChaos),
 	pauseStory("kv-pauses", "an entry can be applied before its handler goes on", 4, playPauses),
 	pauseStory("kv-chaos-pauses", "the history is linearizable if handlers pause, whatever fails", 2, playChaosWithPauses),

@@ -97,6 +97,10 @@ func (s *server) checkSnapshot(index int, data string) {
 	if data != fmt.Sprintf(snapshotFormat, index) {
 		s.c.failf("A snapshot keeps its index", "%v gives its service the snapshot %.40q with index %d", s, data, index)
 	}
+	if index < s.applied {
+		s.c.failf("A snapshot undoes nothing", "%v gives its service the snapshot up to %d, but has already applied entry %d. "+
+			"Ignore a snapshot that does not reach beyond commitIndex", s, index, s.applied)
+	}
 	s.applied = index
 }
 
