@@ -39,7 +39,7 @@ var plantedInServices = map[string][]serviceBug{
 		{"ignores-the-leaders-snapshot", "kv-snapshots", "clerk"},
 		{"table-only-at-a-start", "kv-snapshots", "executed twice"},
 		{"snapshot-reused-until-a-write", "kv-next-snapshot", "effect is lost"},
-		{"snapshot-reused-for-equal-values", "kv-next-snapshot", "executed twice"},
+		{"snapshot-reused-for-equal-values", "kv-next-snapshot", "effect is lost"},
 		{"waits-for-ever", "kv-snapshots", "its request waits in server"},
 		{"registers-late", "kv-pauses", "one lock is held from the call of Start"},
 		{"equal-to-the-last", "kv-late-write", "executed twice"},
@@ -85,6 +85,13 @@ func TestPlantedBugsOfServices(t *testing.T) {
 			t.Log(folder, c.story, c.bug, "found", found)
 		}
 	}
+}
+
+// If a service overwrites the bytes of a snapshot that its Raft is sending, the receiver cannot decode them.
+func TestOverwrittenSnapshot(t *testing.T) {
+	bad := firstBad(serviceOutcomes(t, builtService(t, ours(t), "kv"), "snapshot-buffer-reused", Options{Only: "kv-next-snapshot"}, true))
+	require.Equal(t, Fail, bad.Status)
+	require.Contains(t, bad.Text, "unexpected end of JSON input")
 }
 
 func TestRightServices(t *testing.T) {
