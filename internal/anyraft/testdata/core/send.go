@@ -112,8 +112,10 @@ func (n *Node) call(peer int, args AppendArgs, chain bool) {
 
 // confirmed handles the reply to a request that a follower has accepted.
 func (n *Node) confirmed(peer int, args AppendArgs, reply AppendReply, chain bool) {
-	match := min(reply.Last, n.last())
+	match := args.Before + len(args.Entries)
 	switch planted {
+	case "confirms-its-log", "snapshot-confirms-log", "covered-request-confirms-log":
+		match = min(reply.Last, n.last())
 	case "match-from-own-log":
 		match = n.last()
 	case "match-by-adding":
