@@ -108,6 +108,7 @@ var (
 	SuffixKept                 = newEvent(full, "snapshots that left the log behind them alone")
 	LogCompacted               = newEvent(full, "logs cut short")
 	RoundShared                = newEvent(full, "rounds that reads shared")
+	RequestsGathered           = newEvent(full, "requests that a busy leader has let gather")
 	RoundsOverlapped           = newEvent(full, "rounds for reads begun while earlier reads waited for theirs")
 	QuestionConfirmed          = newEvent(full, "reads of a follower that needed no round")
 	ReadFailed                 = newEvent(full, "reads failed by a loss of leadership")

@@ -17,6 +17,7 @@ import (
 func (s *simulation) newLoop(n *node) *loop.Loop {
 	return loop.New(loop.Config{
 		CommitDelay:      s.plan.commitDelay,
+		MinGathered:      s.plan.minGathered,
 		AddedAfter:       n.disk.addedAfter,
 		Storage:          n.disk.storage,
 		Logger:           slog.New(slog.DiscardHandler),
@@ -44,13 +45,28 @@ func (s *simulation) timers(n *node) loop.Timing {
 
 // wake schedules the next round of the loop, if it has something to do and is not busy.
 func (s *simulation) wake(n *node) {
-	if n.up && !n.busy && !n.waking && (!n.waiting.IsEmpty() || n.loop.Due() <= s.now()) {
+	switch {
+	case !n.up || n.busy || n.waking:
+	case n.waiting.IsReady() || n.loop.Due() <= s.now():
 		n.waking = true
 		delay := s.plan.loopDelay
 		if s.healed {
 			delay = 0
 		}
 		s.schedule(n, max(s.now()+delay, n.pausedUntil), (*simulation).round)
+	case !n.waiting.IsEmpty():
+		s.checkGathering(n)
+	}
+}
+
+// longestGathering is how long a leader may let requests gather.
+const longestGathering = 10 * time.Millisecond
+
+// checkGathering demands that a loop which sleeps while requests are waiting wakes up soon.
+func (s *simulation) checkGathering(n *node) {
+	s.count(RequestsGathered)
+	if sleeps := n.loop.Due() - s.now(); sleeps > longestGathering {
+		s.fail("liveness", "server %d lets requests gather, and sleeps for %v unless more arrive", n.id, sleeps)
 	}
 }
 
@@ -69,7 +85,7 @@ func (s *simulation) round(n *node) {
 		roundBytes = s.plan.roundBytes
 	}
 	before := s.steps
-	effects := n.loop.Round(s.now(), n.waiting.Take(roundBytes))
+	effects := n.loop.Round(s.now(), n.loop.Take(s.now(), &n.waiting, roundBytes))
 	if s.failure != nil {
 		return
 	}

@@ -88,6 +88,7 @@ type plan struct {
 	// The loop of a server.
 	roundBytes  int           // of the commands that share one save; 0 means the usual limit
 	commitDelay time.Duration // see loop.Config
+	minGathered int           // see loop.Config; the store's value would need more clients than a run has
 	loopDelay   time.Duration // from the arrival of an event to the loop's next round
 
 	// The network between servers. Rates are per 1000 messages.
@@ -201,6 +202,9 @@ func (d plan) String() string {
 		d.clientDelay, d.clientLoss, d.serverWait, d.forwarding, d.settings.Window, d.settings.SessionBytes, d.settings.ResultBytes)
 	if d.commitDelay > 0 {
 		fmt.Fprintf(&b, "a leader tells of a commit after %v\n", d.commitDelay)
+	}
+	if d.minGathered > 0 {
+		fmt.Fprintf(&b, "a busy leader pauses for %d requests or more\n", d.minGathered)
 	}
 	if d.olderFounder {
 		fmt.Fprintf(&b, "the store begins in format %d\n", oldFormat)

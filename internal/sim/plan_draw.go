@@ -110,6 +110,7 @@ func drawPlan(p Profile, seed uint64) plan {
 		d.drawFeatures(newRNG(seed, "chapters"))
 		d.drawSessions(newRNG(seed, "lifetimes"))
 		d.commitDelay = pick(newRNG(seed, "commit delay"), 0, ms)
+		d.minGathered = pick(newRNG(seed, "gathering"), 0, 2)
 	}
 	if p.Part != 0 && !d.special {
 		d.drawPart(newRNG(seed, "part"), p.Part)
