@@ -14,6 +14,8 @@ type scratch struct {
 	changed    []string  // the keys that the entry has changed
 	operations []Command // of its batch or transaction
 	results    []Applied // of the operations of its batch
+
+	heldBytes int // of the batches since the session table last released their contents; see latehash.go
 }
 
 // reset forgets the last entry. The texts here can share memory with its command.
@@ -34,5 +36,6 @@ func (s *scratch) resultsFor(n int) []Applied {
 // before the next entry.
 func (st *Store) Detach(a Applied) Applied {
 	a.Operations = slices.Clone(a.Operations)
+	st.addFingerprints(a.Operations)
 	return a
 }
