@@ -35,8 +35,8 @@ import (
 const usage = `usage: bench MEASURE [flags]
 
   all        disk, rates, watches, failover, syncs and recovery
-  page       the figures of docs/performance.md, within 30 minutes; with other defaults, see page.go
-  quick      disk and rates, with fewer contenders, in about four minutes
+  page       the figures of docs/performance.md, within 50 minutes; with other defaults, see page.go
+  quick      disk and rates, with fewer contenders, in about six minutes
   rates      requests per second, latency, CPU of servers and client
   pairs      the first contender divided by each other one, in quick turns
   long       rates while all systems take snapshots
@@ -121,7 +121,7 @@ func parseFlags(measure string, arguments []string) (options, error) {
 	flags.DurationVar(&o.roundTrip, "round-trip", 0, "of rates and pairs: the delay between the servers, there and back; the clients stay near")
 	flags.StringVar(&o.at, "at", "leader", "of rates and pairs: where the requests go: leader, follower or leader,follower")
 	flags.IntVar(&o.rounds, "rounds", 3, "how often rates goes round all contenders; medians are printed")
-	flags.DurationVar(&o.warm, "warm", time.Second, "how long a run of rates goes before it counts")
+	flags.DurationVar(&o.warm, "warm", 3*time.Second, "how long a run of rates goes before it counts")
 	flags.DurationVar(&o.seconds, "seconds", 3*time.Second, "how long it counts")
 	flags.IntVar(&o.valueBytes, "value-bytes", 100, "size of the values")
 	flags.IntVar(&o.keys, "keys", 100_000, "how many keys, of 16 bytes")

@@ -9,19 +9,18 @@ import (
 )
 
 // pageDefaults are the flag defaults of the command `bench page`, which measures the figures for
-// docs/performance.md. They differ from the usual defaults so that the command ends within 30
+// docs/performance.md. They differ from the usual defaults so that the command ends within 50
 // minutes.
 var pageDefaults = map[string]string{
 	"contenders":   "etcd,hashi-wal-calm,dragon,raftkv,raftkv-tls",
 	"requests":     "put@1/64/256,put-json@64,get@64,shared@256,transfer@64,hot@64,batch@16,batch-json@16", // batches come last, because the snapshots that they cause would slow the next measurement
-	"warm":         "400ms",
 	"seconds":      "1500ms",
 	"long-seconds": "15s",
 	"failover":     "etcd,hashi-wal,dragon,raftkv",
 	"kills":        "3",
 	"after":        "500ms",
 	"scale":        "--seconds 3s --sizes 100000,2000000,10000000 --remembered 250000 large expiry idempotency growth",
-	"limit":        "29m30s",
+	"limit":        "50m",
 }
 
 // part is one group of measurements of `bench page`.
