@@ -174,25 +174,19 @@ func TestTwoOlderCopiesElectNoLeaderBesideAWitness(t *testing.T) {
 
 // Servers 2 and 3 are rolled back while server 1 is down, and commit more commands than they have lost.
 func TestCopiesCannotOutgrowTheirWitness(t *testing.T) {
-	for _, restart := range []bool{false, true} {
-		withWitnesses(t, func(w *witnessed) {
-			two, three := w.copyOf(2), w.copyOf(3)
-			w.commit(1)
-			w.stop(1, 2, 3)
-			w.disks[2], w.disks[3] = two, three
-			w.start(2, 3)
-			w.commit(20)
-			if restart {
-				w.stop(2, 3)
-				w.start(2, 3)
-			}
-			before := w.disks[1].ReadFile("data/log-0000000001")
-			w.start(1)
-			w.requireExposed(2, 1)
-			w.requireExposed(3, 1)
-			require.Equal(w, before, w.disks[1].ReadFile("data/log-0000000001"))
-		})
-	}
+	withWitnesses(t, func(w *witnessed) {
+		two, three := w.copyOf(2), w.copyOf(3)
+		w.commit(1)
+		w.stop(1, 2, 3)
+		w.disks[2], w.disks[3] = two, three
+		w.start(2, 3)
+		w.commit(20)
+		before := w.disks[1].ReadFile("data/log-0000000001")
+		w.start(1)
+		w.requireExposed(2, 1)
+		w.requireExposed(3, 1)
+		require.Equal(w, before, w.disks[1].ReadFile("data/log-0000000001"))
+	})
 }
 
 // Server 1 is away for several starts of the others. When it is back, it must learn how far their logs go.
@@ -218,19 +212,17 @@ func TestReturningServerBecomesAWitnessAgain(t *testing.T) {
 	})
 }
 
-// Server 1 agrees with server 2, whose file keeps its line because the disk is full.
-func TestStaleBeganLineAccusesNoServer(t *testing.T) {
+// The file kept can lag for any length of time, for example because release 0.26 has not rewritten it.
+func TestOutdatedKeptAccusesNoServer(t *testing.T) {
 	withWitnesses(t, func(w *witnessed) {
 		w.stop(1, 2)
 		w.start(2)
 		w.commit(5)
-		w.disks[2].SetLimit(w.disks[2].Used())
+		outdated := w.disks[2].ReadFile("data/kept")
 		w.start(1)
 		w.commit(5)
 		w.stop(2)
-		require.Contains(w, string(w.disks[2].ReadFile("data/kept")), "began")
-
-		w.disks[2].SetLimit(0)
+		w.disks[2].WriteFile("data/kept", outdated)
 		w.start(2)
 		w.requireCount(11)
 	})

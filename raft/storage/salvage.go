@@ -198,6 +198,9 @@ func (s *salvage) readRun(names []string) (*replay, *segment, error) {
 // there was no later leader, or if this server was the only voter.
 func (s *salvage) rightUpTo() raft.Index {
 	state, last := &s.found.log.state, s.found.log.lastIndex()
+	if older, ok := errors.AsType[*OlderCopyError](s.cut); ok && older.Last < last {
+		return 0 // the copy has grown, so even its snapshot can be of another history
+	}
 	members := state.Snapshot.Configuration
 	if state.Snapshot.Index == 0 {
 		members = FirstConfiguration(s.identity.Members)
