@@ -119,3 +119,15 @@ func TestCloneKeepsItsContentsDuringARelease(t *testing.T) {
 	require.Equal(t, want, clone.Hash())
 	require.Equal(t, want, st.Hash())
 }
+
+// A record just fits a size class of the allocator, so one more word would cost each session 16 bytes.
+func TestLateFingerprintMakesNoRecordLarger(t *testing.T) {
+	const sessions, bytesEach = 10_000, 412
+	st := newLog(t).a
+	before := heapBytes()
+	for n := range sessions {
+		applyInPlace(t, st, Command{Kind: KindDelete, Key: "k", ClientID: api.ClientID(fmt.Sprint("a client with the number ", n)), RequestID: 1})
+	}
+	require.LessOrEqual(t, int64(heapBytes()-before), int64(sessions*bytesEach))
+	require.Equal(t, sessions, st.Clients())
+}
