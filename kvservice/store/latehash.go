@@ -8,7 +8,8 @@ package store
 // string in place of its fingerprint (see once/content.go). All other writes are hashed when they are applied.
 
 // maxHeldBytes limits the batches that the session table keeps in memory that way. When the limit is reached,
-// the writes that are still unacknowledged are hashed.
+// the writes that are still unacknowledged are hashed. Store.Memory does not count these batches, and a clone
+// keeps those that it began with.
 const maxHeldBytes = 2 << 20
 
 // limitHeldBatches makes room for a batch of this many bytes.
