@@ -24,9 +24,10 @@ type csvRow struct {
 	emptyBefore int // how many empty rows [readSheet] has skipped just before it
 }
 
-// cell returns the text in a column, or "" if the row has no such column.
+// cell returns the text in a column, or "" if the row has no such column. A cell with only white space is
+// empty too, because people clear a cell by typing a space.
 func (r csvRow) cell(i int) string {
-	if i < 0 || i >= len(r.cells) {
+	if i < 0 || i >= len(r.cells) || strings.TrimSpace(r.cells[i]) == "" {
 		return ""
 	}
 	return r.cells[i]

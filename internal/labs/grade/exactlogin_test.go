@@ -50,6 +50,11 @@ func TestARosterKeepsItsLoginsUntilTheStudentsSubmit(t *testing.T) {
 	require.Contains(t, table, "\n012345,bad,part1,")
 }
 
+func TestARosterRowWithABlankPartHasNotBeenGraded(t *testing.T) {
+	table := markInto(t, "login,part,oral\n12345, ,good\n", "ada")
+	require.Contains(t, markInto(t, table, "012345"), "\n012345,part1,good,")
+}
+
 // Without the mark, Excel would show MÃ¼ller.
 func TestAnyAccentBringsAByteOrderMark(t *testing.T) {
 	require.Regexp(t, `^\x{FEFF}login,`, markInto(t, "", "Müller"))
