@@ -52,6 +52,7 @@ func TestARosterKeepsItsLoginsUntilTheStudentsSubmit(t *testing.T) {
 
 func TestARosterRowWithABlankPartHasNotBeenGraded(t *testing.T) {
 	table := markInto(t, "login,part,oral\n12345, ,good\n", "ada")
+	require.Contains(t, table, "id:12345")
 	require.Contains(t, markInto(t, table, "012345"), "\n012345,part1,good,")
 }
 
