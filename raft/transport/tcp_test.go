@@ -289,6 +289,13 @@ func TestNewerConnectionReplacesTheOlder(t *testing.T) {
 	require.Equal(t, raft.Term(5), node.in.wait(t).Term())
 }
 
+// exactGoroutines stops the world and counts the goroutines. runtime.NumGoroutine also counts those that
+// have ended, while the garbage collector is freeing their stacks.
+func exactGoroutines() int {
+	n, _ := runtime.GoroutineProfile(make([]runtime.StackRecord, 1)) // with no room at all, it would only estimate
+	return n
+}
+
 func TestPeerThatNeverReads(t *testing.T) {
 	t.Cleanup(leaktest.Check(t))
 	const maxQueue = 1 << 20
@@ -310,7 +317,7 @@ func TestPeerThatNeverReads(t *testing.T) {
 		}
 	}()
 	p := node.peer(2)
-	goroutines := runtime.NumGoroutine()
+	limit := exactGoroutines() + 10 // connecting takes a few
 	var second *rawPeer
 	for second == nil {
 		began := time.Now()
@@ -320,7 +327,9 @@ func TestPeerThatNeverReads(t *testing.T) {
 		queued := p.queued
 		p.mu.Unlock()
 		require.LessOrEqual(t, queued, maxQueue)
-		require.Less(t, runtime.NumGoroutine(), goroutines+10) // connecting takes a few
+		if runtime.NumGoroutine() >= limit { // the exact count is slow, and the queue must fill within WriteTimeout
+			require.Less(t, exactGoroutines(), limit)
+		}
 		select {
 		case conn := <-another:
 			second = answerHello(t, conn, 1)
