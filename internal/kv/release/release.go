@@ -10,7 +10,7 @@ import (
 
 // Number is the number of this release, and the first row of the table in CHANGELOG.md. It is a
 // constant, so that a binary knows its release however it was built.
-const Number = "0.27"
+const Number = "0.28"
 
 // Line returns what a program prints for --version, such as "raftkv 1.2 go1.27.0 linux/amd64".
 func Line(program string) string {
