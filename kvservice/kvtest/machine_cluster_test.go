@@ -41,6 +41,7 @@ type ledger struct {
 	cluster *machineCluster
 	now     atomic.Pointer[ledgerState]
 	inUse   atomic.Bool
+	latest  atomic.Pointer[ledger] // the last clone
 }
 
 func newLedger(c *machineCluster) *ledger {
@@ -84,6 +85,20 @@ func (l *ledger) Snapshot(w io.Writer) error {
 	return binary.Write(w, binary.BigEndian, l.now.Load())
 }
 
+func (l *ledger) clone() *ledger {
+	defer l.useInStep(5*time.Millisecond, 50*time.Millisecond)()
+	assert.False(l.cluster.t, l.cloneInUse(), "two snapshots are written at once")
+	copied := newLedger(l.cluster)
+	copied.now.Store(l.now.Load())
+	l.latest.Store(copied)
+	return copied
+}
+
+func (l *ledger) cloneInUse() bool {
+	copied := l.latest.Load()
+	return copied != nil && copied.inUse.Load()
+}
+
 func (l *ledger) Restore(r io.Reader) error {
 	defer l.use(400*time.Millisecond, 400*time.Millisecond)()
 	var restored ledgerState
@@ -119,6 +134,7 @@ type machineCluster struct {
 	hosts         []*machineHost
 	snapshotEvery int
 	trailingBytes int
+	options       []raftserver.MachineOption
 	noSnapshots   atomic.Bool // clients must not ask for a snapshot, because it would replace a damaged one
 	damaged       atomic.Bool // a snapshot was damaged, so a server can log that
 
@@ -189,7 +205,7 @@ func (c *machineCluster) start(h *machineHost) {
 		SegmentBytes: memorySegmentBytes, HeartbeatInterval: virtualHeartbeat, TrailingBytes: c.trailingBytes,
 		Observe: func(now raft.Status) { p.leads.Store(now.State == raft.Leader) },
 		Logger:  slog.New(slog.NewTextHandler(machineErrorLog{c, p}, &slog.HandlerOptions{Level: slog.LevelError})),
-	}, p.state, c.snapshotEvery)
+	}, p.state, c.snapshotEvery, c.options...)
 	if _, corrupt := errors.AsType[*storage.CorruptError](err); corrupt && len(h.repairs) > 0 {
 		// The server is right to refuse, because it has no other snapshot to start from.
 		for _, repair := range h.repairs {
@@ -226,7 +242,7 @@ func (c *machineCluster) stop(h *machineHost) {
 	if err := p.Stop(); !p.powerOff.Load() {
 		assert.NoError(c.t, err)
 	}
-	assert.False(c.t, p.state.inUse.Load(), "the state is in use after Stop")
+	assert.False(c.t, p.state.inUse.Load() || p.state.cloneInUse(), "the state is in use after Stop")
 	assert.False(c.t, p.leads.Load() || p.Status().State == raft.Leader, "a stopped server says that it leads")
 	_, err := p.Apply(context.Background(), make([]byte, 8))
 	assert.ErrorIs(c.t, err, raftserver.ErrStopped)

@@ -42,6 +42,9 @@ func runMachineSeed(t *testing.T, seed uint64) {
 	plan := rand.New(rand.NewPCG(seed, 0))
 	// With a long log, the server that joins gets all entries in place of a snapshot.
 	c := newMachineCluster(t, seed, 2+plan.IntN(20), []int{1, 1, 500, 1 << 20}[plan.IntN(4)])
+	if seed%2 == 1 {
+		c.options = append(c.options, raftserver.WithClone((*ledger).clone))
+	}
 	ctx, stopClients := context.WithCancel(context.Background())
 	var clients sync.WaitGroup
 	defer func() {

@@ -17,8 +17,8 @@ import (
 type StateMachine[R any] interface {
 	// Apply applies a committed command to the state. It must do the same on every server.
 	Apply(command []byte) R
-	// Snapshot writes the whole state, in at least one byte unless the cluster has one member. No command is applied meanwhile.
-	// If a write fails, the Machine drops the snapshot, even if Snapshot returns nil.
+	// Snapshot writes the whole state, in at least one byte unless the cluster has one member. No command is applied
+	// to this state meanwhile. If a write fails, the Machine drops the snapshot, even if Snapshot returns nil.
 	Snapshot(io.Writer) error
 	// Restore replaces the whole state by what Snapshot wrote. An error stops the server.
 	Restore(io.Reader) error
@@ -37,16 +37,18 @@ const handOverTime = time.Second
 
 // Machine is a Node that runs a StateMachine. It applies the committed commands, returns their
 // results, and takes and restores snapshots. Its Status counts an entry in LastApplied only after
-// the state has it. To write a large snapshot while commands go on, use [Open] instead.
+// the state has it. To write a large snapshot while commands go on, use [WithClone].
 type Machine[R any] struct {
 	*Node
-	ended   chan struct{} // closed when run has returned
-	leading raft.Term     // the term in which this server leads, or 0; only the loop uses it
+	running sync.WaitGroup // run and replaceDamaged
+	leading raft.Term      // the term in which this server leads, or 0; only the loop uses it
 
 	// turn holds a value while a goroutine uses state, and for ever after run has returned. It
 	// is not a mutex, because a caller must stop waiting when its context ends.
-	turn  chan struct{}
-	state StateMachine[R]
+	turn      chan struct{}
+	state     StateMachine[R]
+	clone     func() snapshotter // nil without WithClone
+	snapshots snapshots
 
 	mu       sync.Mutex
 	applied  raft.Index                             // changes only while run also has the turn
@@ -61,14 +63,22 @@ type outcome[R any] struct {
 }
 
 // OpenMachine is like [Open], but reads the committed entries itself, so config.CommitChan must be
-// nil. state must be empty; the Machine rebuilds it in the background. It takes a snapshot after
-// every snapshotEvery entries. If such a snapshot fails, the Machine logs the error and keeps its log.
-// Call [AwaitFoundingWithNewID] first. docs/machine.md is the manual.
-func OpenMachine[R any](config NodeConfig, state StateMachine[R], snapshotEvery int) (*Machine[R], error) {
+// nil. state must be empty; the Machine rebuilds it in the background. Call [AwaitFoundingWithNewID] first.
+// docs/machine.md is the manual.
+//
+// The Machine takes a snapshot after snapshotEvery entries, or later if the state is large or the server is
+// catching up. If such a snapshot fails, the Machine logs the error and keeps its log.
+func OpenMachine[R any](config NodeConfig, state StateMachine[R], snapshotEvery int, options ...MachineOption) (*Machine[R], error) {
 	if config.CommitChan != nil || state == nil || snapshotEvery < 1 {
 		return nil, fmt.Errorf("%w: OpenMachine needs a state machine, a positive snapshotEvery, and no CommitChan", raft.ErrConfig)
 	}
-	m, commits, observe := newMachine(state), make(chan raft.CommitEntry), config.Observe
+	m, commits, observe := newMachine(state, snapshotEvery), make(chan raft.CommitEntry), config.Observe
+	for _, option := range options {
+		var err error
+		if m.clone, err = option.cloner(state); err != nil {
+			return nil, err
+		}
+	}
 	config.CommitChan = commits
 	config.Observe = func(now raft.Status) {
 		m.observeRole(now)
@@ -79,19 +89,24 @@ func OpenMachine[R any](config NodeConfig, state StateMachine[R], snapshotEvery 
 	if _, err := open(config, m.attach); err != nil {
 		return nil, err
 	}
-	go m.run(commits, raft.Index(snapshotEvery))
+	m.start(commits)
 	return m, nil
 }
 
-func newMachine[R any](state StateMachine[R]) *Machine[R] {
+func newMachine[R any](state StateMachine[R], snapshotEvery int) *Machine[R] {
 	return &Machine[R]{
-		state: state, ended: make(chan struct{}), turn: make(chan struct{}, 1),
+		state: state, snapshots: newSnapshots(snapshotEvery), turn: make(chan struct{}, 1),
 		waiting: map[raft.LogPosition]chan<- outcome[R]{},
 	}
 }
 
 // attach connects m with a node that has not started yet.
 func (m *Machine[R]) attach(n *Node) { m.Node, n.inMachine = n, true }
+
+func (m *Machine[R]) start(commits <-chan raft.CommitEntry) {
+	m.running.Go(func() { m.run(commits) })
+	m.running.Go(m.replaceDamaged)
+}
 
 // Apply submits a command, waits until this server has applied it, and returns its result. The
 // errors are those of [Server.Submit], and ErrLeadershipLost, which comes at the latest four election
@@ -144,7 +159,7 @@ func (m *Machine[R]) Read(ctx context.Context, read func()) error {
 			return err
 		}
 	}
-	return m.withState(ctx, func() error { read(); return nil })
+	return m.withState(ctx, read)
 }
 
 // behind returns nil if the state has the entry at index. Otherwise it returns a channel that is
@@ -162,7 +177,7 @@ func (m *Machine[R]) behind(index raft.Index) <-chan struct{} {
 }
 
 // withState calls use while nothing else uses the state.
-func (m *Machine[R]) withState(ctx context.Context, use func() error) error {
+func (m *Machine[R]) withState(ctx context.Context, use func()) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -172,7 +187,8 @@ func (m *Machine[R]) withState(ctx context.Context, use func() error) error {
 	select {
 	case m.turn <- struct{}{}:
 		defer func() { <-m.turn }()
-		return use()
+		use()
+		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-m.quit:
@@ -181,8 +197,8 @@ func (m *Machine[R]) withState(ctx context.Context, use func() error) error {
 }
 
 // Stop is like [Node.Stop]. But a leader first hands over, for at most a second, so that the cluster
-// need not wait for an election timeout. Stop also waits for the last use of the state machine, and for the
-// last call of NodeConfig.Observe. So do not hold a lock that either of them needs.
+// need not wait for an election timeout. Stop also waits for the last use of the state machine or a clone, even a long Restore,
+// and for the last call of NodeConfig.Observe. So do not hold a lock that either of them needs.
 func (m *Machine[R]) Stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), handOverTime)
 	defer cancel()
@@ -190,37 +206,27 @@ func (m *Machine[R]) Stop() error {
 		m.config.Logger.Debug("no server has taken over the leadership yet")
 	}
 	_ = m.Server.Stop() // Node.Stop returns the same error
-	<-m.ended
+	m.running.Wait()
 	return m.Node.Stop()
 }
 
 // run applies the committed entries and takes the snapshots, until the server ends.
-func (m *Machine[R]) run(commits <-chan raft.CommitEntry, snapshotEvery raft.Index) {
-	defer close(m.ended)
-	// A damaged snapshot cannot wait for the next entry: if the follower that needs the snapshot
-	// is part of the majority, no entry is committed.
-	check := time.NewTimer(m.config.ElectionTimeout)
-	defer check.Stop()
+func (m *Machine[R]) run(commits <-chan raft.CommitEntry) {
 	var term raft.Term
 	for {
-		select {
-		case e, ok := <-commits:
-			m.turn <- struct{}{}
-			// After a failed Restore the state is incomplete, so run keeps the turn.
-			if !ok || !m.apply(e) {
-				return
-			}
-			if e.Term != term || e.Kind == raft.EntrySnapshot {
-				term = e.Term
-				m.abandon(e.Term-1, e.Index) // these entries cannot come after e
-			}
-			if e.Index%snapshotEvery == 0 {
-				m.logFailure("cannot take a snapshot, so the log keeps growing", m.snapshot())
-			}
-		case <-check.C:
-			m.turn <- struct{}{}
-			check.Reset(m.replaceDamaged())
+		e, ok := <-commits
+		m.turn <- struct{}{}
+		// After a failed Restore the state is incomplete, so run keeps the turn.
+		if !ok || !m.apply(e) {
+			<-m.snapshots.last.done
+			return
 		}
+		if e.Term != term || e.Kind == raft.EntrySnapshot {
+			term = e.Term
+			m.abandon(e.Term-1, e.Index) // these entries cannot come after e
+		}
+		m.snapshots.count(&e)
+		m.snapshotIfDue()
 		<-m.turn
 	}
 }
@@ -233,7 +239,8 @@ func (m *Machine[R]) apply(e raft.CommitEntry) bool {
 	case raft.EntryCommand:
 		result = m.state.Apply(e.Command)
 	case raft.EntrySnapshot:
-		if err := m.restore(e.Installed.Data); err != nil {
+		defer e.Installed.Data.Close()
+		if err := restore(m.state, e.Installed.Data); err != nil {
 			m.fail(fmt.Errorf("cannot restore the snapshot of index %d: %w", e.Index, err))
 			return false
 		}

@@ -23,9 +23,9 @@ func withMachine(t *testing.T, test func(t *testing.T, m *Machine[string], commi
 		commits := make(chan raft.CommitEntry)
 		s, err := New(Config{Raft: raft.Config{ID: 1, Configuration: raft.NewConfiguration(1)}, Storage: storage.NewMapStorage(), CommitChan: commits})
 		require.NoError(t, err)
-		m := newMachine[string](echo{})
+		m := newMachine[string](echo{}, 1000)
 		m.attach(&Node{Server: s})
-		go m.run(commits, 1000)
+		m.start(commits)
 		defer func() {
 			if _ = s.Stop(); !s.started.Load() {
 				close(commits)
@@ -140,7 +140,7 @@ func TestEndedServerLendsItsStateToNobody(t *testing.T) {
 	withMachine(t, func(t *testing.T, m *Machine[string], _ chan<- raft.CommitEntry) {
 		require.NoError(t, m.Server.Stop())
 		for range 100 { // a select with two ready cases takes either
-			require.ErrorIs(t, m.withState(t.Context(), func() error { return nil }), ErrStopped)
+			require.ErrorIs(t, m.withState(t.Context(), func() {}), ErrStopped)
 		}
 	})
 }

@@ -65,7 +65,7 @@ func TestSystemExampleSurvivesCrashesOfItsLeader(t *testing.T) {
 	}
 	for _, b := range banks {
 		require.NoError(t, b.Stop())
-		require.EqualValues(t, 63, b.account.balance)
+		require.EqualValues(t, 63, b.accounts.balances["ada"])
 		require.Positive(t, b.Status().SnapshotIndex)
 	}
 
@@ -75,7 +75,7 @@ func TestSystemExampleSurvivesCrashesOfItsLeader(t *testing.T) {
 	require.ErrorIs(t, m.Stop(), io.ErrUnexpectedEOF, "a server must not go on without its state")
 }
 
-type unreadable struct{ account }
+type unreadable struct{ accounts }
 
 func (*unreadable) Restore(io.Reader) error { return io.ErrUnexpectedEOF }
 

@@ -34,9 +34,9 @@ func TestEachCallerOfABatchGetsItsOwnResult(t *testing.T) {
 			},
 		})
 		require.NoError(t, err)
-		m := newMachine[string](echo{})
+		m := newMachine[string](echo{}, 7)
 		m.attach(&Node{Server: s})
-		go m.run(commits, 7)
+		m.start(commits)
 		s.Start(&link{})
 		<-leads
 		var callers sync.WaitGroup
