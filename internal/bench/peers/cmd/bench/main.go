@@ -62,6 +62,7 @@ type options struct {
 	seconds    time.Duration
 	valueBytes int
 	keys       int
+	filled     bool
 
 	long        string
 	longSeconds time.Duration
@@ -125,6 +126,7 @@ func parseFlags(measure string, arguments []string) (options, error) {
 	flags.DurationVar(&o.seconds, "seconds", 3*time.Second, "how long it counts")
 	flags.IntVar(&o.valueBytes, "value-bytes", 100, "size of the values")
 	flags.IntVar(&o.keys, "keys", 100_000, "how many keys, of 16 bytes")
+	flags.BoolVar(&o.filled, "filled", false, "of rates and pairs: put every key first, so that the state has its full size")
 	flags.StringVar(&o.long, "long", "etcd,hashi-wal-tuned,dragon,raftkv", "whom to measure in long")
 	flags.DurationVar(&o.longSeconds, "long-seconds", 40*time.Second, "for how long each, and each pair of page")
 	flags.IntVar(&o.watchers, "watchers", 200, "how many wait for one key in watches")

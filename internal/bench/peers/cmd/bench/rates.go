@@ -63,9 +63,9 @@ func (h *harness) newLoad(s requests.Session, k kind) *requests.Load {
 	return l
 }
 
-// fillFor puts every key before a cluster's first gets.
+// fillFor puts every key before a cluster's first gets, and with --filled before any of its requests.
 func (h *harness) fillFor(ctx context.Context, c *cluster, k kind, leader int) error {
-	if k.op() != requests.Get || c.filled {
+	if c.filled || k.op() != requests.Get && !h.options.filled {
 		return nil
 	}
 	op := requests.Batch
@@ -231,6 +231,7 @@ func (h *harness) rate(ctx context.Context, c *cluster, k kind, duration time.Du
 		RoundTripMillis: millis(c.roundTrip), MeasuredMillis: millis(c.measured),
 		PerSecond: result.Throughput(),
 		P50Millis: millis(load.Percentile(result.Latencies, 50)), P99Millis: millis(load.Percentile(result.Latencies, 99)),
+		MaxMillis:  millis(slices.Max(result.Latencies)),
 		ServerCPU:  (servers[1] - servers[0]).Seconds() / thousands,
 		LeaderCPU:  (leaders[1] - leaders[0]).Seconds() / thousands,
 		ClientCPU:  (client[1] - client[0]).Seconds() / thousands,

@@ -78,7 +78,7 @@ func (t *rateTables) write(b *strings.Builder, rounds int) {
 		all := t.of(name, k, perSecond)
 		return digits.Two(slices.Max(all) / slices.Min(all))
 	})
-	for _, own := range []string{"raftkv", "raftkv-tuned"} {
+	for _, own := range []string{"raftkv", "raftkv-tuned", "machine-clone"} {
 		t.ratios(b, own, "rate", perSecond)
 		t.ratios(b, own, "server CPU for a put or get", serverCPU)
 	}
@@ -87,6 +87,7 @@ func (t *rateTables) write(b *strings.Builder, rounds int) {
 	medians("CPU of the client, seconds for a thousand", func(x rate) float64 { return x.ClientCPU }, digits.Two)
 	medians("Latency, median, ms", func(x rate) float64 { return x.P50Millis }, digits.Two)
 	medians("Latency, 99 of 100, ms", func(x rate) float64 { return x.P99Millis }, digits.Two)
+	medians("Latency of the slowest request, ms", func(x rate) float64 { return x.MaxMillis }, digits.Two)
 	if t.roundTripMillis > 0 {
 		medians("Cores that the relay took", func(x rate) float64 { return x.RelayCores }, hundredths)
 	}

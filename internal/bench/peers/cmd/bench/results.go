@@ -55,6 +55,7 @@ type rate struct {
 	PerSecond float64 // puts or gets; a batch is 100
 	P50Millis float64
 	P99Millis float64
+	MaxMillis float64 // the slowest request, which shows the longest pause
 	ServerCPU float64 // seconds for a thousand, all three nodes together
 	LeaderCPU float64 // of them, the leader
 	ClientCPU float64 // seconds for a thousand
