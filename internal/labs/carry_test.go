@@ -31,6 +31,12 @@ func carry(t *testing.T, part, from string) (dir string, notes []string) {
 	return dir, notes
 }
 
+// withoutGo keeps a test quick, because Carry then cannot type-check the student's tests.
+func withoutGo(t *testing.T) {
+	t.Helper()
+	t.Setenv("PATH", t.TempDir())
+}
+
 // finish completes a lab with our version of each hole and of each function that must change, apart from
 // the function named except.
 func finish(t *testing.T, l Lab, dir, except string) {
@@ -178,6 +184,7 @@ func (c *ConsensusModule) checkQuorum() string {
 `
 
 func TestCarryKeepsTheStudentsWork(t *testing.T) {
+	withoutGo(t)
 	old := solved(t, "part6")
 	restyle(t, load(t, "part6"), old)
 	const dir = "part6-snapshots/"
