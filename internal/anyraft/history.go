@@ -54,12 +54,16 @@ const (
 	readMissed     = "docs/own-raft.md#a-handler-that-misses-its-entry"
 	readPanic      = "docs/own-raft.md#a-handler-that-panics"
 	readSecondTerm = "docs/own-raft.md#a-re-elected-leader"
+	readShared     = "docs/own-raft.md#a-request-that-changes"
 )
 
 // Reading returns the section of the docs that explains a failure, or "" if there is none.
 func (o Outcome) Reading() string {
 	if o.Story.Name == drive.SecondTerm && !o.Limit {
 		return readSecondTerm
+	}
+	if o.SharedRequest {
+		return readShared
 	}
 	return o.Request.Chapter
 }

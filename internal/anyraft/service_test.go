@@ -179,7 +179,7 @@ func TestClerkOfTheHandoutBreaksNoRule(t *testing.T) {
 }
 
 func TestChaptersOfFailuresExist(t *testing.T) {
-	for _, link := range []string{readWaiting, readVersions, readResults, readMoments, readOldValue, readNames, readRemembers, readSnapshot, readMissed, readPanic, readSecondTerm} {
+	for _, link := range []string{readWaiting, readVersions, readResults, readMoments, readOldValue, readNames, readRemembers, readSnapshot, readMissed, readPanic, readSecondTerm, readShared} {
 		name, anchor, _ := strings.Cut(link, "#")
 		text, err := os.ReadFile(filepath.Join("..", "..", name))
 		require.NoError(t, err)

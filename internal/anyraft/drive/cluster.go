@@ -40,6 +40,8 @@ type cluster struct {
 	snapshotEvery int  // the number of entries between snapshots; 0 means no snapshots
 	slowService   bool // the reader of applyCh or commitChan sleeps after some entries
 
+	changedRequest string // describes a paused call whose arguments have changed, or is ""
+
 	stepping   *server
 	timer      bool       // the current step has no event of its own in the journal, like a clock tick
 	sentInStep []*message // the messages that the current step has sent
@@ -79,6 +81,11 @@ func (c *cluster) failf(rule, format string, args ...any) {
 		c.stepping.show(c.timer)
 	}
 	c.result.Rule, c.result.Text = rule, fmt.Sprintf(format, args...)
+	if c.changedRequest != "" && !c.result.Limit {
+		c.result.SharedRequest = true
+		c.result.Text += ".\nThe likely cause: " + c.changedRequest + " changed before they were encoded. " +
+			"Give each request its own copy of the entries or the snapshot"
+	}
 	c.notef("the run ends")
 	c.exit()
 }
