@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -127,6 +128,16 @@ func TestSystemDemoEndsWithItsTerminal(t *testing.T) {
 		require.NoError(t, d.ended())
 	}
 	require.DirExists(t, filepath.Join(dir, "node-1"))
+}
+
+func TestSystemDemoEndsWithItsReader(t *testing.T) {
+	t.Parallel()
+	d := newDemo(t, freePorts(t, 3))
+	d.cmd.Stdout = brokenPipe(t)
+	close(d.lines)
+	require.NoError(t, d.cmd.Start())
+	defer time.AfterFunc(30*time.Second, func() { _ = d.cmd.Process.Kill() }).Stop()
+	require.EqualError(t, d.ended(), "exit status 141")
 }
 
 func TestSystemDemoUnderNohup(t *testing.T) {
