@@ -59,6 +59,46 @@ func TestValuesGoThroughPipes(t *testing.T) {
 	)
 }
 
+func TestEmptyPipeDoesNotEmptyAKey(t *testing.T) {
+	t.Parallel()
+	s := newShell(t, startNode(t).HTTPAddr())
+	pipe, writer, err := os.Pipe()
+	require.NoError(t, err)
+	defer pipe.Close()
+	require.NoError(t, writer.Close())
+	unconnected, err := os.Open(os.DevNull)
+	require.NoError(t, err)
+	defer unconnected.Close()
+	file, err := os.Create(s.path("empty"))
+	require.NoError(t, err)
+	defer file.Close()
+
+	s.expect(step{args: "put k old", stdout: "OK\n"})
+	for _, c := range []struct {
+		args  string
+		stdin *os.File
+		code  int
+		value string
+	}{
+		{"put k -", pipe, api.ExitRefused, "old"},
+		{"put k -", unconnected, api.ExitRefused, "old"},
+		{"set k - --base64", pipe, api.ExitRefused, "old"},
+		{"cas k old -", pipe, api.ExitRefused, "old"},
+		{"append k -", pipe, api.ExitOK, "old"},
+		{"cas k old - --stdin base64", pipe, api.ExitOK, ""},
+		{"put k - --stdin raw", pipe, api.ExitOK, ""},
+		{"put k -", file, api.ExitOK, ""},
+	} {
+		var stderr bytes.Buffer
+		code := run(t.Context(), s.withFlags(strings.Fields(c.args)), c.stdin, io.Discard, &stderr)
+		require.Equal(t, c.code, code, "%s < %s", c.args, c.stdin.Name())
+		if code != api.ExitOK {
+			require.Contains(t, stderr.String(), "--stdin raw")
+		}
+		s.expect(step{args: "get k", stdout: c.value + "\n"})
+	}
+}
+
 func TestSignalEndsEveryWait(t *testing.T) {
 	t.Parallel()
 	node := startNode(t)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"io"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -43,6 +44,11 @@ func (o *writeOptions) readValue(f *clientFlags, cmd *cobra.Command) (string, er
 	input, err := f.readInput(cmd, "the value")
 	if err != nil {
 		return "", err
+	}
+	// A command that fails before the | prints nothing, and docker exec without -i passes nothing on.
+	if in, ok := cmd.InOrStdin().(*os.File); ok && canBlock(in) && len(input) == 0 && o.stdin == "" && cmd.Name() != "append" {
+		return "", refused("nothing was sent: standard input is empty; check the command that should have written it, " +
+			"or add --stdin raw to store an empty value")
 	}
 	value := string(input)
 	if o.stdin == stdinRaw || o.stdin == "" && !o.base64 {
