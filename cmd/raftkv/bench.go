@@ -22,9 +22,10 @@ func benchCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "bench",
 		Short: "Measure the throughput and latency of a cluster",
-		Long: `Bench sends calls to a cluster and reports throughput and latency. The "longest gap" is the longest
-time without a successful call, for example while the leader changes. -w table shows a row per second.
-The keys that bench writes, bench000000000 and so on, stay in the store.`,
+		Long: `Bench sends calls to a cluster and reports throughput and latency. The "longest
+gap" is the longest time without a successful call, for example while the leader
+changes. -w table shows a row per second. The keys that bench writes,
+bench000000000 and so on, stay in the store.`,
 		Example: examples("raftkv bench --calls 200 --clients 4", "raftkv bench --writes 0.1 --reads lease --duration 30s"),
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -146,21 +146,22 @@ func certCommand() *cobra.Command {
 		Use:     "cert",
 		Short:   "Create TLS certificates",
 		Example: examples("raftkv cert ca", "raftkv cert server 1 10.0.0.1 db1.example.com", "raftkv cert client"),
-		Long: `Servers and clients authenticate each other with certificates. First create a CA, then a certificate
-for each server, and one for the clients.
+		Long: `Servers and clients authenticate each other with certificates. First create a
+CA, then a certificate for each server, and one for the clients.
 
-Give each server ca.crt and its own file, and each client ca.crt and client.pem. Keep
-ca.key secret, because with it any machine can join the cluster.
+Give each server ca.crt and its own file, and each client ca.crt and client.pem.
+Keep ca.key secret, because with it any machine can join the cluster.
 
-For a server, give its id, followed by all the IP addresses and names that clients use. No
-certificate outlasts its CA, and no file is ever overwritten. Cert warns if a certificate is
-unusable, or if a host is not the address of a machine, such as 0.0.0.0.`,
+For a server, give its id, followed by all the IP addresses and names that
+clients use. No certificate outlasts its CA, and no file is ever overwritten.
+Cert warns if a certificate is unusable, or if a host is not the address of a
+machine, such as 0.0.0.0.`,
 	}
 	isGroup(cmd)
 	cmd.AddCommand(
 		makeCertCommand("ca", "Create the CA for a new cluster", cobra.NoArgs, 10*365,
 			func(dir string, _ []string, valid time.Duration) (string, error) { return certs.MakeCA(dir, valid) }),
-		makeCertCommand("server ID HOST…", "Create a server certificate for the names and IP addresses that clients use",
+		makeCertCommand("server ID HOST…", "Create a server certificate for the hosts that clients connect to",
 			cobra.MinimumNArgs(2), 5*365, func(dir string, args []string, valid time.Duration) (string, error) {
 				id, err := strconv.ParseUint(trimmed(args[0]), 10, 64)
 				if err != nil || id == 0 {

@@ -15,9 +15,10 @@ import (
 func (f *clientFlags) addDeletePrefix(cmd *cobra.Command) {
 	var prefix string
 	var all bool
-	cmd.Long = `With --prefix, delete removes all keys that begin with PREFIX, page by page, and prints how many it
-removed. This is not atomic: a key that another client writes in the meantime may survive. If the
-command is interrupted, repeat it. It works even if the store is out of space.`
+	cmd.Long = `With --prefix, delete removes all keys that begin with PREFIX, page by page, and
+prints how many it removed. This is not atomic: a key that another client writes
+in the meantime may survive. If the command is interrupted, repeat it. It works
+even if the store is out of space.`
 	cmd.Flags().StringVar(&prefix, "prefix", "", "remove all keys that begin with PREFIX, instead of KEY")
 	cmd.Flags().BoolVar(&all, "all", false, "allow --prefix '', which removes every key in the store")
 	checkOneKey, deleteOne := cmd.Args, cmd.RunE

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"raftkv/api"
@@ -143,6 +144,17 @@ func TestHelpBeginsWithUsageAndExamplesAndNamesItsArguments(t *testing.T) {
 	require.Contains(t, runOffline(t, "member", "add", "--help").stdout, "Examples:\n  raftkv member add 4=127.0.0.1:9083\n\nThe servers")
 }
 
+// An example can be wider, because a command must stay on one line.
+func TestHelpFitsEightyColumns(t *testing.T) {
+	t.Parallel()
+	exampleLines, wide := regexp.MustCompile(`\nExamples:(\n.+)+`), regexp.MustCompile(`(?m)^.{81,}`)
+	eachCommand(rootCommand(), func(cmd *cobra.Command, words []string) {
+		help := runOffline(t, append(words, "--help")...).stdout
+		help = strings.ReplaceAll(help, userSessionFile(), "FILE") // a default whose length depends on the machine
+		assert.Empty(t, wide.FindAllString(exampleLines.ReplaceAllString(help, ""), -1), cmd.CommandPath())
+	})
+}
+
 func TestAFirstGuessGetsTheNextStep(t *testing.T) {
 	t.Parallel()
 	for line, advice := range map[string]string{
@@ -152,6 +164,7 @@ func TestAFirstGuessGetsTheNextStep(t *testing.T) {
 		"get k -o json":        "use -w json",
 		"status --output=json": "use -w json",
 		"serve --json":         "usage: raftkv serve",
+		"serve x":              "--raft ADDR [--cluster",
 		"GET a":                "did you mean get?",
 		"member LIST":          "did you mean list?",
 		"put k v --tll 5s":     "--tll; see `raftkv put --help`",

@@ -19,11 +19,13 @@ func memberCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "member",
 		Short: "Show and change the cluster's membership",
-		Long: `Voters elect the leader and commit writes. Learners only receive the log. You can send these commands
-to any server. If a command is interrupted, repeat it: it resumes where it left off.
+		Long: `Voters elect the leader and commit writes. Learners only receive the log. You
+can send these commands to any server. If a command is interrupted, repeat it:
+it resumes where it left off.
 
-A change is refused unless a majority of the new voters has responded to the leader within two
-election timeouts, because the cluster would otherwise stop. Remove dead or hung servers first.`,
+A change is refused unless a majority of the new voters has responded to the
+leader within two election timeouts, because the cluster would otherwise stop.
+Remove dead or hung servers first.`,
 		Example: examples(
 			"raftkv member list",
 			"raftkv member add 4=127.0.0.1:9083",
@@ -63,9 +65,10 @@ func memberAddCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "add ID=ADDR…",
 		Short: "Add servers",
-		Long: `The servers join as learners and are promoted to voters once they have the whole log. ADDR is the
-server's --raft address. Start each server first, with raftkv serve --join. You can interrupt and
-repeat the command: it resumes where it left off.`,
+		Long: `The servers join as learners and are promoted to voters once they have the whole
+log. ADDR is the server's --raft address. Start each server first, with raftkv
+serve --join. You can interrupt and repeat the command: it resumes where it left
+off.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var added []api.NewMember
@@ -97,10 +100,10 @@ func memberReplaceCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "replace OLD=NEW@ADDR…",
 		Short: "Replace servers with new ones in a single step",
-		Long: `Replace adds the new servers as learners, waits until they have the whole log, and then changes the
-voters in one step. Start each new server first, with raftkv serve --join. OLD must be a member,
-unless NEW is already a voter. You can interrupt and repeat the command: it resumes where it
-left off.`,
+		Long: `Replace adds the new servers as learners, waits until they have the whole log,
+and then changes the voters in one step. Start each new server first, with
+raftkv serve --join. OLD must be a member, unless NEW is already a voter. You
+can interrupt and repeat the command: it resumes where it left off.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var added []api.NewMember

@@ -16,10 +16,10 @@ func memberListCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "Show the members, as the leader sees them",
-		Long: `List shows the members as the leader sees them, how much of the log each member has, and which
-members are unresponsive. If no majority confirms the leader, list adds a warning
-("Unconfirmed":true in JSON). If no leader answers, it shows the newest list that any server has,
-and the exit code is 4.`,
+		Long: `List shows the members as the leader sees them, how much of the log each member
+has, and which members are unresponsive. If no majority confirms the leader,
+list adds a warning ("Unconfirmed":true in JSON). If no leader answers, it shows
+the newest list that any server has, and the exit code is 4.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return call(&f, cmd, memberAction, func(ctx context.Context, client *kvclient.KVClient) (*api.MembersResponse, error) {

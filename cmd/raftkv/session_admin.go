@@ -76,9 +76,10 @@ func sessionCloseCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "close ID…",
 		Short: "Close other clients' sessions to free slots in the session table",
-		Long: `Close makes the cluster forget sessions. If the store issued the ID, the client's next write is
-refused. If the client chose its own ID or used an Idempotency-Key, a delayed duplicate of its first
-write would be applied again, so close such a session only if its program has exited.`,
+		Long: `Close makes the cluster forget sessions. If the store issued the ID, the
+client's next write is refused. If the client chose its own ID or used an
+Idempotency-Key, a delayed duplicate of its first write would be applied again,
+so close such a session only if its program has exited.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for i, id := range args {
@@ -146,9 +147,10 @@ func sessionLimitsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "limits [--places N] [--retention DURATION]",
 		Short: "Show or raise the session table's capacity and retention",
-		Long: `Limits prints the capacity of the session table, and how long it keeps an unused session or
-Idempotency-Key. The capacity is counted in slots, which the output calls places: a client that
-sends one write at a time takes one slot. The flags raise these limits. They can never be lowered.`,
+		Long: `Limits prints the capacity of the session table, and how long it keeps an unused
+session or Idempotency-Key. The capacity is counted in slots, which the output
+calls places: a client that sends one write at a time takes one slot. The flags
+raise these limits. They can never be lowered.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("places") && places == 0 {

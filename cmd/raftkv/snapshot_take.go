@@ -31,14 +31,16 @@ func snapshotTakeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "take",
 		Short: "Make every server take a snapshot, for log compaction",
-		Long: `Take asks every server in --endpoints, and every other member that they know of, to store a
-snapshot. It prints a line for each. "0 bytes" means that the server already had a snapshot of its
-current state. Until a server in --endpoints has responded, take retries for --timeout.
+		Long: `Take asks every server in --endpoints, and every other member that they know of,
+to store a snapshot. It prints a line for each. "0 bytes" means that the server
+already had a snapshot of its current state. Until a server in --endpoints has
+responded, take retries for --timeout.
 
-If some servers store a snapshot, but another server refuses or does not answer in time, the exit
-code is 5. An endpoint where no server is running does not count, unless no server stores a
-snapshot, in which case the exit code is 4. Members that are not in --endpoints do not change the
-exit code. Nor does the failure of a removed or replaced server, unless --endpoints names only such
+If some servers store a snapshot, but another server refuses or does not answer
+in time, the exit code is 5. An endpoint where no server is running does not
+count, unless no server stores a snapshot, in which case the exit code is 4.
+Members that are not in --endpoints do not change the exit code. Nor does the
+failure of a removed or replaced server, unless --endpoints names only such
 servers.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

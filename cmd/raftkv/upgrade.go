@@ -15,10 +15,11 @@ func upgradeCommand() *cobra.Command {
 	var f clientFlags
 	cmd := &cobra.Command{
 		Use:   "upgrade",
-		Short: "Enable the newest data format, once all servers run the new release",
-		Long: `Upgrade switches a cluster created with an older release to the newest data format, if all
-members can read that format. Transactions, add, TTLs and locks need it. Afterwards, release 0.2
-cannot read the data. A new cluster needs no upgrade. Repeating the command does no harm.`,
+		Short: "Enable the newest data format once all servers run the new release",
+		Long: `Upgrade switches a cluster created with an older release to the newest data
+format, if all members can read that format. Transactions, add, TTLs and locks
+need it. Afterwards, release 0.2 cannot read the data. A new cluster needs no
+upgrade. Repeating the command does no harm.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a := repeatable("this command did not upgrade the cluster", "whether the cluster was upgraded")

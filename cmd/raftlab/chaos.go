@@ -17,14 +17,16 @@ import (
 func newChaos() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "chaos",
-		Short: "Run deterministic simulations of many clusters, with fault injection",
-		Long: `The clusters run in virtual time. Each run's seed determines what happens: crashes, partitions,
-failing disks, lost messages, clients that give up. Meanwhile snapshots are taken, members join and
-leave, and leadership is transferred.
+		Short: "Simulate many clusters deterministically, with fault injection",
+		Long: `The clusters run in virtual time. Each run's seed determines what happens:
+crashes, partitions, failing disks, lost messages, clients that give up.
+Meanwhile snapshots are taken, members join and leave, and leadership is
+transferred.
 
-chaos prints the first failure of each kind and the command that reproduces it, and then exits with
-status 1. With --coverage it also fails if one of the events that the simulator tracks never occurs.
-Some events are rare, so that needs about 1000 seeds.
+chaos prints the first failure of each kind and the command that reproduces it,
+and then exits with status 1. With --coverage it also fails if one of the events
+that the simulator tracks never occurs. Some events are rare, so that needs
+about 1000 seeds.
 
 --profile chooses what the clusters do:
 
@@ -35,8 +37,9 @@ Some events are rare, so that needs about 1000 seeds.
   coordination   adds transactions, TTLs, locks and watches
   limits         adds memory and disk exhaustion
 
-With --processes, chaos runs three real servers on this machine instead. It kills and pauses them,
-partitions their network, and checks the responses that their clients received.`,
+With --processes, chaos runs three real servers on this machine instead. It
+kills and pauses them, partitions their network, and checks the responses that
+their clients received.`,
 		Example: `  raftlab chaos --seeds 50
   raftlab chaos --profile coordination --seeds 1000 --coverage
   raftlab chaos --processes --duration 30s --faults kill-leader,pause`,

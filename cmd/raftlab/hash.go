@@ -12,9 +12,10 @@ func newHash() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "hash",
 		Short: "Print the hash of each simulated run, to compare machines",
-		Long: `Run seeds in the simulator, and print a line for each: the seed, the hash of its run, the
-number of events, and "ok" or the kind of failure. The simulator is deterministic, so the
-output must be the same on every machine and with any number of processors.`,
+		Long: `Run seeds in the simulator, and print a line for each: the seed, the hash of its
+run, the number of events, and "ok" or the kind of failure. The simulator is
+deterministic, so the output must be the same on every machine and with any
+number of processors.`,
 		Example: `  raftlab hash --seeds 5`,
 		Args:    cobra.NoArgs,
 	}

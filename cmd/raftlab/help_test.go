@@ -33,6 +33,16 @@ func TestHelpHasNoGoNames(t *testing.T) {
 	}
 }
 
+// An example can be wider, because a command must stay on one line.
+func TestHelpFitsEightyColumns(t *testing.T) {
+	exampleLines, wide := regexp.MustCompile(`\nExamples:(\n.+)+`), regexp.MustCompile(`(?m)^.{81,}`)
+	for _, c := range withSubcommands(newCommand()) {
+		help, err := lab(t, append(strings.Fields(c.CommandPath())[1:], "--help")...)
+		require.NoError(t, err)
+		assert.Empty(t, wide.FindAllString(exampleLines.ReplaceAllString(help, ""), -1), c.CommandPath())
+	}
+}
+
 func TestEachCommandIsInAGroup(t *testing.T) {
 	for _, c := range newCommand().Commands() {
 		assert.True(t, c.Hidden || c.GroupID != "", c.Name())

@@ -20,8 +20,8 @@ func newHint() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "hint [CHECK | --take FUNCTION]",
 		Short: "Print a hint for a check, or take our version of one function",
-		Long: `Each check has three hints. If you give neither a check nor a function, hint checks the lab in the
-current folder and prints the hint for your next step.`,
+		Long: `Each check has three hints. If you give neither a check nor a function, hint
+checks the lab in the current folder and prints the hint for your next step.`,
 		Example: `  raftlab hint
   raftlab hint replication/3
   raftlab hint replication/3 --level 2

@@ -19,9 +19,10 @@ func newAutograder() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "autograder part1|part2|…",
 		Short: "Create an autograder for Gradescope",
-		Long: `Write the zip that Gradescope needs as the autograder for a programming assignment. The zip contains
-the solutions, so do not give it to students. Its setup.sh installs Go if it is missing, builds
-raftlab, and checks the published solution. After that, grading needs no network.`,
+		Long: `Write the zip that Gradescope needs as the autograder for a programming
+assignment. The zip contains the solutions, so do not give it to students. Its
+setup.sh installs Go if it is missing, builds raftlab, and checks the published
+solution. After that, grading needs no network.`,
 		Example:   `  raftlab autograder part2 --out autograder.zip`,
 		Args:      cobra.ExactArgs(1),
 		ValidArgs: labs.Parts(),
@@ -87,10 +88,11 @@ func newStarter() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "starter part1|part2|… --out DIR --from OWNER/NAME[@VERSION]",
 		Short: "Create a template repository whose workflow grades each push",
-		Long: `Write a part with holes, and a GitHub workflow that grades each push. A run's summary shows the
-points, and the run is green if all checks pass. The folder does not contain the part's solution.
-The workflow takes raftlab from the public repository given in --from, such as your fork. Students
-who reuse their own code run raftlab skeleton --from and copy the part's folder into their repository.
+		Long: `Write a part with holes, and a GitHub workflow that grades each push. A run's
+summary shows the points, and the run is green if all checks pass. The folder
+does not contain the part's solution. The workflow takes raftlab from the public
+repository given in --from, such as your fork. Students who reuse their own code
+run raftlab skeleton --from and copy the part's folder into their repository.
 docs/teaching.md says how to collect the work.`,
 		Example:   `  raftlab starter part2 --out lab2 --from OWNER/raftkv`,
 		Args:      cobra.ExactArgs(1),

@@ -16,9 +16,9 @@ func newPlay() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "play " + strings.Join(explore.Parts(), "|"),
 		Short: "Step through a part of the course, event by event",
-		Long: `Play runs a cluster that you can crash and partition. Type one of the lines below to see what it
-does. An empty line runs the next event: a message arrives, or a timer fires. The same lines with
-the same seed always give the same run.
+		Long: `Play runs a cluster that you can crash and partition. Type one of the lines
+below to see what it does. An empty line runs the next event: a message arrives,
+or a timer fires. The same lines with the same seed always give the same run.
 
 ` + explore.Help,
 		Example: `  raftlab play part1

@@ -17,11 +17,12 @@ func newReplay() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "replay",
 		Short: "Run one seed and show every step",
-		Long: `Each server has a column with its role (F follower,
-P pre-candidate, C candidate, L leader, x down), its term, the end of its log and its
-commit index. The rest of a line says what happened, what changed, and what the server
-must do. Lines with · show clients, lost messages and faults. The same seed always
-prints the same lines. For -w json, internal/trace/lines.go describes the fields.
+		Long: `Each server has a column with its role (F follower, P pre-candidate, C
+candidate, L leader, x down), its term, the end of its log and its commit index.
+The rest of a line says what happened, what changed, and what the server must
+do. Lines with · show clients, lost messages and faults. The same seed always
+prints the same lines. For -w json, internal/trace/lines.go describes the
+fields.
 
 The exit status is 1 if the run fails. To see a seed in a browser, use:
 raftlab explore replay=17`,

@@ -21,8 +21,9 @@ func newScenario() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "scenario",
 		Short: "Run stories, scripted scenarios that each test one rule",
-		Long: `A story is a small file that tests one rule of Raft. docs/stories/README.md describes the language.
-To select a story, give its file name in docs/stories, or a path.`,
+		Long: `A story is a small file that tests one rule of Raft. docs/stories/README.md
+describes the language. To select a story, give its file name in docs/stories,
+or a path.`,
 		Example: `  raftlab scenario list
   raftlab scenario run figure8`,
 		Args: cobra.NoArgs,
@@ -113,9 +114,9 @@ func newScenarioRun() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "run [NAME…]",
 		Short: "Play stories on the store's Raft",
-		Long: `Play the named stories, or all of them, on the store's Raft. If a story fails, run prints
-the failing line, what was expected, what happened, and the last steps. The exit status
-is then 1.`,
+		Long: `Play the named stories, or all of them, on the store's Raft. If a story fails,
+run prints the failing line, what was expected, what happened, and the last
+steps. The exit status is then 1.`,
 		Example: `  raftlab scenario run
   raftlab scenario run figure8 majority`,
 	}

@@ -19,12 +19,13 @@ func newShrink() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "shrink",
 		Short: "Reduce a failing seed to a few faults and calls",
-		Long: `Run a failing seed repeatedly, with fewer and fewer faults and client calls, as long as it fails in
-the same way. shrink prints the faults and calls that are left, and writes them to a file. To repeat
-that run, use: raftlab replay --decisions FILE
+		Long: `Run a failing seed repeatedly, with fewer and fewer faults and client calls, as
+long as it fails in the same way. shrink prints the faults and calls that are
+left, and writes them to a file. To repeat that run, use: raftlab replay
+--decisions FILE
 
-If Raft itself has broken a rule, shrink also writes the failure as a short story. To
-play it, use: raftlab scenario run FILE`,
+If Raft itself has broken a rule, shrink also writes the failure as a short
+story. To play it, use: raftlab scenario run FILE`,
 		Example: `  raftlab shrink --seed 17`,
 		Args:    cobra.NoArgs,
 	}

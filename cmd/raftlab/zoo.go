@@ -28,8 +28,8 @@ func newZoo() *cobra.Command {
 		Use:   "zoo",
 		Short: "Plant bugs and see which tests find them",
 		Long: `Put a bug into the code and see which test finds it (mutation testing). The bugs
-are described in docs/zoo. The commands that run tests need Go to be installed. In a
-clone of raftkv they use the sources of that clone, but do not change them.`,
+are described in docs/zoo. The commands that run tests need Go to be installed.
+In a clone of raftkv they use the sources of that clone, but do not change them.`,
 		Example: `  raftlab zoo list
   raftlab zoo show double-vote
   raftlab zoo try double-vote
@@ -100,11 +100,11 @@ func newZooTry() *cobra.Command {
 	return &cobra.Command{
 		Use:   "try NAME [FOLDER | TEST | FOLDER TEST]",
 		Short: "Run one test with the bug planted",
-		Long: `Print the patch that plants the bug, then run one test with the patch and print its
-output. By default this is the first test on the bug's page. FOLDER or TEST chooses
-another test from that page. With both FOLDER and TEST you can run any test, such as one
-that you have just written. Such a test finds the bug only if it also passes 20 times
-in a row without the bug.
+		Long: `Print the patch that plants the bug, then run one test with the patch and print
+its output. By default this is the first test on the bug's page. FOLDER or TEST
+chooses another test from that page. With both FOLDER and TEST you can run any
+test, such as one that you have just written. Such a test finds the bug only if
+it also passes 20 times in a row without the bug.
 
 If only the simulator finds the bug, try runs the page's seeds until one fails.
 The exit status is 1 if the test does not find the bug.`,
@@ -260,9 +260,10 @@ func newZooRun() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "run [NAME…]",
 		Short: "Check that the tests find each bug",
-		Long: `For each bug, run the tests on its page twice. Without the bug they must pass. With the bug they
-must fail and say what is broken. By default, all the bugs are run. The exit status is 1 if a test
-does not find its bug, or if a patch does not apply.`,
+		Long: `For each bug, run the tests on its page twice. Without the bug they must pass.
+With the bug they must fail and say what is broken. By default, all the bugs are
+run. The exit status is 1 if a test does not find its bug, or if a patch does
+not apply.`,
 	}
 	jobs := c.Flags().Int("jobs", runtime.GOMAXPROCS(0), "how many bugs to run in parallel")
 	c.RunE = func(c *cobra.Command, names []string) error {
@@ -302,10 +303,11 @@ func newZooOverlay() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "overlay NAME",
 		Short: "Write a build overlay, to run any command with a bug planted",
-		Long: `Write the files that a bug changes to a folder, together with the list that go build -overlay reads.
-Then print three commands: they find a simulator seed that fails with the bug, shrink its run, and
-replay it. The go command stops if it ignores the overlay, as it does when it measures the
-coverage of a changed package.`,
+		Long: `Write the files that a bug changes to a folder, together with the list that go
+build -overlay reads. Then print three commands: they find a simulator seed that
+fails with the bug, shrink its run, and replay it. The go command stops if it
+ignores the overlay, as it does when it measures the coverage of a changed
+package.`,
 		Args: cobra.ExactArgs(1),
 	}
 	dir := c.Flags().StringP("out", "o", "", "write the files to this `DIR` (default: a temporary folder)")

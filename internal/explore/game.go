@@ -27,7 +27,7 @@ const Help = `  (empty), next [N]     run the next event, or the next N
   crash 2, restart 2    crash or restart a server; its disk survives
   cut 1-3, isolate 2    cut one link, or all of a server's links
   heal                  restore all links
-  submit x=1 [to 2]     parts 2, 3: submit a command to the leader, or to that server
+  submit x=1 [to 2]     parts 2, 3: submit a command to the leader or server 2
   [B] put x 1           from part 4: send a request as client B
   [B] append x 1          (without a letter, as client A)
   [B] get x [to 2]        with "to", the client tries that server first

@@ -25,8 +25,8 @@ const (
 	LogFormatUsage   = "log `format`: text or json (one object per line)"
 	LogLevelUsage    = "lowest `level` to log: debug (every request), info, warn or error"
 	MetricsHTTPUsage = "second address, host:port, that serves only /livez, /readyz and /metrics; plain HTTP, no certificate"
-	VariablesHelp    = `Each flag can also be set with an environment variable: RAFTKV_LOG_LEVEL for --log-level, and so on.
-The flag takes precedence.`
+	VariablesHelp    = `Each flag can also be set with an environment variable: RAFTKV_LOG_LEVEL for
+--log-level, and so on. The flag takes precedence.`
 )
 
 // UnsafeNoDirSyncUsage describes the flag of the servers that have a data directory.

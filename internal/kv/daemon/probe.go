@@ -23,11 +23,12 @@ import (
 )
 
 // ProbeHelp is the help text of the subcommand "health".
-const ProbeHelp = `Health asks one server whether it is ready for clients (/readyz), or with --live whether its process
-is alive (/livez). The exit code is 0 if so, and otherwise 1.
+const ProbeHelp = `Health asks one server whether it is ready for clients (/readyz), or with --live
+whether its process is alive (/livez). The exit code is 0 if so, and
+otherwise 1.
 
-Without ADDRESS, it uses RAFTKV_METRICS_HTTP or else RAFTKV_HTTP, the same variables as serve, so it
-needs no argument inside the server's container.`
+Without ADDRESS, it uses RAFTKV_METRICS_HTTP or else RAFTKV_HTTP, the same
+variables as serve, so it needs no argument inside the server's container.`
 
 // Probe asks one server for its health.
 type Probe struct {
