@@ -84,6 +84,32 @@ func TestRescueFromASimulatedDisk(t *testing.T) {
 	})
 }
 
+func TestRescueAppliesOnlyCommands(t *testing.T) {
+	t.Parallel()
+	inSite(t, 1, func(s *site) {
+		c := s.openAll()[0] // the leader's first entry is empty
+		s.write(c, 3)
+		require.NoError(s, c.Stop())
+		rescued := new(counter)
+		_, _, err := server.Rescue(s.config(1), counterState{rescued})
+		require.NoError(s, err)
+		require.EqualValues(s, 3, rescued.n.Load())
+	})
+}
+
+// failingSeeks is a backup whose Seek fails after a number of calls.
+type failingSeeks struct {
+	io.ReadSeeker
+	good int
+}
+
+func (f *failingSeeks) Seek(offset int64, whence int) (int64, error) {
+	if f.good--; f.good < 0 {
+		return 0, errors.ErrUnsupported
+	}
+	return f.ReadSeeker.Seek(offset, whence)
+}
+
 func TestRestoredClusterRecognisesRetriesOnEveryServer(t *testing.T) {
 	t.Parallel()
 	inSite(t, 3, func(s *site) {
@@ -148,6 +174,10 @@ func TestRestoreRefusesWhatCannotBecomeACluster(t *testing.T) {
 		}
 		require.ErrorContains(s, restore(s.config(1), "state"), "the identity has 3 members")
 		require.ErrorContains(s, restore(s.founding(), ""), "it is empty")
+		for good := range 3 {
+			backup := &failingSeeks{bytes.NewReader([]byte("state")), good}
+			require.ErrorIs(s, server.RestoreDirectory(s.founding(), new(blob), backup), errors.ErrUnsupported)
+		}
 		require.NoError(s, restore(s.founding(), "state"))
 		require.ErrorIs(s, restore(s.founding(), "state"), storage.ErrInUse)
 	})

@@ -76,6 +76,18 @@ func TestSaveSnapshotDoesNotSettleForAnEarlierClone(t *testing.T) {
 	})
 }
 
+func TestSaveSnapshotFailsIfItsContextEndsAfterTheEarlierSnapshot(t *testing.T) {
+	inSite(t, 1, func(s *site) {
+		c := s.openCloning(1, &counter{snapshot: slowly(nil)}, counterState.clone)
+		s.write(c, 12)
+		saved := make(chan error)
+		go func() { saved <- c.SaveSnapshot(s.within(10 * time.Second)) }()
+		time.Sleep(time.Second)
+		require.NoError(s, c.Read(s.Context(), func() { time.Sleep(time.Minute) }))
+		require.ErrorIs(s, <-saved, context.DeadlineExceeded)
+	})
+}
+
 func TestSaveSnapshotReturnsTheErrorOfAClone(t *testing.T) {
 	inSite(t, 1, func(s *site) {
 		c := s.openCloning(1, &counter{snapshot: slowly(errEncoding)}, counterState.clone)
