@@ -262,7 +262,7 @@ func (p *player) calls(now float64) []page.Call {
 		_, answer, _ := strings.Cut(p.answer(), ": ")
 		call.Ended, call.Answer, call.Duplicate = p.ended, answer, p.call.Duplicate()
 		if call.Duplicate {
-			call.Answer = "already applied"
+			call.Answer = "already carried out"
 		}
 	}
 	return []page.Call{call}

@@ -90,7 +90,7 @@ func (v *visitor) clientLabels(m page.Message, sentIn int) []string {
 	}
 	result, _, _ := strings.Cut(said, ",")
 	meaning := map[rafttest.Result]string{
-		rafttest.OK: "OK", rafttest.Duplicate: "duplicate: already applied", rafttest.NotLeader: "not the leader", rafttest.FailedCommit: "outcome unknown",
+		rafttest.OK: "OK", rafttest.Duplicate: "duplicate: already carried out", rafttest.NotLeader: "not the leader", rafttest.FailedCommit: "outcome unknown",
 	}
 	return []string{strings.ReplaceAll(said, `"`, ""), meaning[rafttest.Result(result)]}
 }

@@ -14,7 +14,7 @@ import (
 
 // answers are the labels of a server's responses to a client.
 var answers = map[rafttest.Result]string{
-	rafttest.OK: "OK", rafttest.Duplicate: "duplicate: already applied", rafttest.NotLeader: "not the leader", rafttest.FailedCommit: "outcome unknown",
+	rafttest.OK: "OK", rafttest.Duplicate: "duplicate: already carried out", rafttest.NotLeader: "not the leader", rafttest.FailedCommit: "outcome unknown",
 }
 
 // name returns the name of a server or a client, which are numbered as in page.Message.
