@@ -33,14 +33,13 @@ type cluster struct {
 	loss, late float64         // the fractions of all messages that are lost, and that are delayed
 	rule       func(*message) fate
 	held       []*message
-	pausedLink link // its calls wait before their arguments are encoded; see [cluster.pauseCalls]
+	pausedLink link   // its calls wait before their arguments are encoded; see [cluster.pauseCalls]
+	changed    string // describes a paused call whose arguments have changed, or is ""
 	sent       int
 	inFlight   map[link]int // requests between servers that have not arrived yet
 
 	snapshotEvery int  // the number of entries between snapshots; 0 means no snapshots
 	slowService   bool // the reader of applyCh or commitChan sleeps after some entries
-
-	changedRequest string // describes a paused call whose arguments have changed, or is ""
 
 	stepping   *server
 	timer      bool       // the current step has no event of its own in the journal, like a clock tick
@@ -81,9 +80,9 @@ func (c *cluster) failf(rule, format string, args ...any) {
 		c.stepping.show(c.timer)
 	}
 	c.result.Rule, c.result.Text = rule, fmt.Sprintf(format, args...)
-	if c.changedRequest != "" && !c.result.Limit {
+	if c.changed != "" && !c.result.Limit {
 		c.result.SharedRequest = true
-		c.result.Text += ".\nThe likely cause: " + c.changedRequest + " changed before they were encoded. " +
+		c.result.Text += ".\nThe likely cause: " + c.changed + " changed before they were encoded. " +
 			"Give each request its own copy of the entries or the snapshot"
 	}
 	c.notef("the run ends")
