@@ -59,17 +59,8 @@ func (h host) SetTimers(changes raft.Timers) { h.Loop.SetTimers(h.s.now(), rand.
 func (s *Server) deliverCommits() {
 	for entries := range s.commits {
 		for _, e := range entries {
-			s.history.add(&e)
-			if !s.config.ShareCommands {
-				e.Command = slices.Clone(e.Command) // a follower can still need the log's bytes
-			}
-			if e.Kind == raft.EntrySnapshot {
-				e.Installed.Configuration = cloneConfiguration(e.Installed.Configuration)
-				var err error
-				if e.Installed.Data, err = s.config.Storage.OpenSnapshot(e.Index); err != nil {
-					s.fail(err)
-					return
-				}
+			if !s.prepare(&e) {
+				return
 			}
 			select {
 			case s.config.CommitChan <- e:
@@ -80,10 +71,25 @@ func (s *Server) deliverCommits() {
 				return
 			}
 		}
-		if !s.inMachine { // a Machine reports each entry when its state has it
-			s.noteApplied(entries[len(entries)-1].Index)
+		s.noteApplied(entries[len(entries)-1].Index)
+	}
+}
+
+// prepare makes a committed entry ready for the state machine. If it returns false, the server is ending.
+func (s *Server) prepare(e *raft.CommitEntry) bool {
+	s.history.add(e)
+	if !s.config.ShareCommands {
+		e.Command = slices.Clone(e.Command) // a follower can still need the log's bytes
+	}
+	if e.Kind == raft.EntrySnapshot {
+		e.Installed.Configuration = cloneConfiguration(e.Installed.Configuration)
+		var err error
+		if e.Installed.Data, err = s.config.Storage.OpenSnapshot(e.Index); err != nil {
+			s.fail(err)
+			return false
 		}
 	}
+	return true
 }
 
 // noteApplied tells the module that the entries up to applied have reached the state machine.

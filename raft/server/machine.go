@@ -49,6 +49,7 @@ type Machine[R any] struct {
 	state     StateMachine[R]
 	clone     func() snapshotter // nil without WithClone
 	snapshots snapshots
+	term      raft.Term // of the last applied entry
 
 	mu       sync.Mutex
 	applied  raft.Index                             // changes only while run also has the turn
@@ -72,14 +73,13 @@ func OpenMachine[R any](config NodeConfig, state StateMachine[R], snapshotEvery 
 	if config.CommitChan != nil || state == nil || snapshotEvery < 1 {
 		return nil, fmt.Errorf("%w: OpenMachine needs a state machine, a positive snapshotEvery, and no CommitChan", raft.ErrConfig)
 	}
-	m, commits, observe := newMachine(state, snapshotEvery), make(chan raft.CommitEntry), config.Observe
+	m, observe := newMachine(state, snapshotEvery), config.Observe
 	for _, option := range options {
 		var err error
 		if m.clone, err = option.cloner(state); err != nil {
 			return nil, err
 		}
 	}
-	config.CommitChan = commits
 	config.Observe = func(now raft.Status) {
 		m.observeRole(now)
 		if observe != nil {
@@ -89,7 +89,7 @@ func OpenMachine[R any](config NodeConfig, state StateMachine[R], snapshotEvery 
 	if _, err := open(config, m.attach); err != nil {
 		return nil, err
 	}
-	m.start(commits)
+	m.start()
 	return m, nil
 }
 
@@ -101,10 +101,13 @@ func newMachine[R any](state StateMachine[R], snapshotEvery int) *Machine[R] {
 }
 
 // attach connects m with a node that has not started yet.
-func (m *Machine[R]) attach(n *Node) { m.Node, n.inMachine = n, true }
+func (m *Machine[R]) attach(n *Node) {
+	m.Node, n.inMachine = n, true
+	n.loop.AlwaysDelayCommits = true // no client waits at a follower
+}
 
-func (m *Machine[R]) start(commits <-chan raft.CommitEntry) {
-	m.running.Go(func() { m.run(commits) })
+func (m *Machine[R]) start() {
+	m.running.Go(m.run)
 	m.running.Go(m.replaceDamaged)
 }
 
@@ -210,25 +213,22 @@ func (m *Machine[R]) Stop() error {
 	return m.Node.Stop()
 }
 
-// run applies the committed entries and takes the snapshots, until the server ends.
-func (m *Machine[R]) run(commits <-chan raft.CommitEntry) {
-	var term raft.Term
-	for {
-		e, ok := <-commits
-		m.turn <- struct{}{}
-		// After a failed Restore the state is incomplete, so run keeps the turn.
-		if !ok || !m.apply(e) {
-			<-m.snapshots.last.done
-			return
+// run applies the committed entries and takes the snapshots, until the server ends. It keeps the turn when it
+// returns, because after a failed Restore the state is incomplete.
+func (m *Machine[R]) run() {
+	defer func() { <-m.snapshots.last.done }()
+	for entries := range m.commits {
+		for _, e := range entries {
+			m.turn <- struct{}{}
+			if m.stopping() || !m.prepare(&e) || !m.apply(e) {
+				return
+			}
+			m.snapshots.count(&e)
+			m.snapshotIfDue()
+			<-m.turn
 		}
-		if e.Term != term || e.Kind == raft.EntrySnapshot {
-			term = e.Term
-			m.abandon(e.Term-1, e.Index) // these entries cannot come after e
-		}
-		m.snapshots.count(&e)
-		m.snapshotIfDue()
-		<-m.turn
 	}
+	m.turn <- struct{}{}
 }
 
 // apply gives an entry to the state machine, and answers the calls that wait for the entry. If it
@@ -246,6 +246,16 @@ func (m *Machine[R]) apply(e raft.CommitEntry) bool {
 		}
 	}
 	m.noteApplied(e.Index)
+	m.answer(e, result)
+	if e.Term != m.term || e.Kind == raft.EntrySnapshot {
+		m.term = e.Term
+		m.abandon(e.Term-1, e.Index) // these entries cannot come after e
+	}
+	return true
+}
+
+// answer ends the calls that have waited until the state has an entry.
+func (m *Machine[R]) answer(e raft.CommitEntry, result R) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.applied = e.Index
@@ -259,7 +269,6 @@ func (m *Machine[R]) apply(e raft.CommitEntry) bool {
 		caller <- outcome[R]{result: result}
 		delete(m.waiting, at)
 	}
-	return true
 }
 
 // observeRole limits how long the calls of Apply wait after a leadership has ended. A server that is

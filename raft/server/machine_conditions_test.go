@@ -18,20 +18,19 @@ import (
 // set up both sides of each such condition directly.
 
 // withMachine runs a Machine in virtual time. Its server is the only member, and is not started.
-func withMachine(t *testing.T, test func(t *testing.T, m *Machine[string], commits chan<- raft.CommitEntry)) {
+func withMachine(t *testing.T, test func(t *testing.T, m *Machine[string])) {
 	synctest.Test(t, func(t *testing.T) {
-		commits := make(chan raft.CommitEntry)
-		s, err := New(Config{Raft: raft.Config{ID: 1, Configuration: raft.NewConfiguration(1)}, Storage: storage.NewMapStorage(), CommitChan: commits})
+		s, err := New(Config{Raft: raft.Config{ID: 1, Configuration: raft.NewConfiguration(1)}, Storage: storage.NewMapStorage()})
 		require.NoError(t, err)
 		m := newMachine[string](echo{}, 1000)
 		m.attach(&Node{Server: s})
-		m.start(commits)
+		m.start()
 		defer func() {
 			if _ = s.Stop(); !s.started.Load() {
-				close(commits)
+				close(s.commits)
 			}
 		}()
-		test(t, m, commits)
+		test(t, m)
 	})
 }
 
@@ -68,11 +67,10 @@ func TestWhichEntryEndsAWaitingCall(t *testing.T) {
 		"a snapshot that ends at it":  {3, snapshotAt(10, 3, empty), lost},
 		"a snapshot that includes it": {3, snapshotAt(11, 3, empty), lost},
 	} {
-		withMachine(t, func(t *testing.T, m *Machine[string], commits chan<- raft.CommitEntry) {
-			commits <- commandAt(8, tc.termBefore)
+		withMachine(t, func(t *testing.T, m *Machine[string]) {
+			require.True(t, m.apply(commandAt(8, tc.termBefore)))
 			call := m.waitAt(10, 3)
-			commits <- tc.entry
-			synctest.Wait()
+			require.True(t, m.apply(tc.entry))
 			var got *outcome[string]
 			if len(call) > 0 {
 				got = new(<-call)
@@ -84,9 +82,8 @@ func TestWhichEntryEndsAWaitingCall(t *testing.T) {
 
 // The state machine does not read its snapshot to the end, where the checksum is compared.
 func TestDamageAtTheEndOfASnapshotEndsTheMachine(t *testing.T) {
-	withMachine(t, func(t *testing.T, m *Machine[string], commits chan<- raft.CommitEntry) {
-		commits <- snapshotAt(5, 1, iotest.ErrReader(storage.ErrDamagedSnapshot))
-		synctest.Wait()
+	withMachine(t, func(t *testing.T, m *Machine[string]) {
+		require.False(t, m.apply(snapshotAt(5, 1, iotest.ErrReader(storage.ErrDamagedSnapshot))))
 		require.Len(t, m.failed, 1)
 		require.ErrorIs(t, <-m.failed, storage.ErrDamagedSnapshot)
 		require.NotNil(t, m.behind(5))
@@ -94,7 +91,7 @@ func TestDamageAtTheEndOfASnapshotEndsTheMachine(t *testing.T) {
 }
 
 func TestCallsEndOnlyWithTheirLeadership(t *testing.T) {
-	withMachine(t, func(t *testing.T, m *Machine[string], _ chan<- raft.CommitEntry) {
+	withMachine(t, func(t *testing.T, m *Machine[string]) {
 		call := m.waitAt(10, 3)
 		for _, term := range []raft.Term{2, 3, 3, 4} {
 			require.Empty(t, call)
@@ -106,7 +103,7 @@ func TestCallsEndOnlyWithTheirLeadership(t *testing.T) {
 }
 
 func TestNoCallWaitsInATermThatWasGivenUp(t *testing.T) {
-	withMachine(t, func(t *testing.T, m *Machine[string], _ chan<- raft.CommitEntry) {
+	withMachine(t, func(t *testing.T, m *Machine[string]) {
 		m.Start(silence{})
 		pass(time.Second)
 		term := m.Status().Term
@@ -120,7 +117,7 @@ func TestNoCallWaitsInATermThatWasGivenUp(t *testing.T) {
 }
 
 func TestDamagedSnapshotIsReplacedWhenTheStateHasReachedIt(t *testing.T) {
-	withMachine(t, func(t *testing.T, m *Machine[string], _ chan<- raft.CommitEntry) {
+	withMachine(t, func(t *testing.T, m *Machine[string]) {
 		m.Start(silence{})
 		pass(time.Second)
 		m.damaged.Store(2)
@@ -137,7 +134,7 @@ func TestDamagedSnapshotIsReplacedWhenTheStateHasReachedIt(t *testing.T) {
 
 // Just after the server has ended, the Machine has not noticed it yet, and the turn is free.
 func TestEndedServerLendsItsStateToNobody(t *testing.T) {
-	withMachine(t, func(t *testing.T, m *Machine[string], _ chan<- raft.CommitEntry) {
+	withMachine(t, func(t *testing.T, m *Machine[string]) {
 		require.NoError(t, m.Server.Stop())
 		for range 100 { // a select with two ready cases takes either
 			require.ErrorIs(t, m.withState(t.Context(), func() {}), ErrStopped)

@@ -23,9 +23,9 @@ func (echo) Restore(io.Reader) error     { return nil }
 
 func TestEachCallerOfABatchGetsItsOwnResult(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		commits, leads := make(chan raft.CommitEntry), make(chan struct{})
+		leads := make(chan struct{})
 		s, err := New(Config{
-			Raft: raft.Config{ID: 1, Configuration: raft.NewConfiguration(1)}, Storage: storage.NewMapStorage(), CommitChan: commits,
+			Raft: raft.Config{ID: 1, Configuration: raft.NewConfiguration(1)}, Storage: storage.NewMapStorage(),
 			Observe: func(now raft.Status) {
 				if now.State == raft.Leader {
 					leads <- struct{}{}
@@ -36,7 +36,7 @@ func TestEachCallerOfABatchGetsItsOwnResult(t *testing.T) {
 		require.NoError(t, err)
 		m := newMachine[string](echo{}, 7)
 		m.attach(&Node{Server: s})
-		m.start(commits)
+		m.start()
 		s.Start(&link{})
 		<-leads
 		var callers sync.WaitGroup
