@@ -12,7 +12,7 @@ import (
 // docs/performance.md. They differ from the usual defaults so that the command ends within 50
 // minutes.
 var pageDefaults = map[string]string{
-	"contenders":   "etcd,hashi-wal-calm,dragon,raftkv,raftkv-tls",
+	"contenders":   "etcd,raftkv,raftkv-tls",
 	"requests":     "put@1/64/256,put-json@64,get@64,shared@256,transfer@64,hot@64,batch@16,batch-json@16", // batches come last, because the snapshots that they cause would slow the next measurement
 	"seconds":      "1500ms",
 	"long-seconds": "15s",
@@ -71,11 +71,11 @@ func (h *harness) page() ([]func(context.Context) error, error) {
 	return steps, nil
 }
 
-// libraries compares raftkv with each Raft library on loopback, in alternating turns as in
+// libraries compares our library with each other one on loopback, in alternating turns as in
 // pairs.go.
 func (h *harness) libraries(ctx context.Context) error {
 	h.pairsOf(ctx, race{
-		contenders: list("raftkv,hashi-wal-calm,dragon"),
+		contenders: list("machine-clone,hashi-wal-calm,dragon"),
 		kinds:      []kind{{"put", 1, false}, {"put", 64, false}, {"put", 256, false}, {"get", 64, false}, {"batch", 16, false}},
 	}, h.options.longSeconds)
 	return nil
