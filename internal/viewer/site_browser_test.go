@@ -269,6 +269,6 @@ func testTablesOnAPhone(t *testing.T, b *browser, address string) {
 	b.show(address+snapshots, "h1", "chapter-8-phone")
 	b.show(address+snapshots, "#installing-a-snapshot", "chapter-8-phone-check")
 	b.show(address+snapshots, "#what-raft-adds", "chapter-8-phone-table")
-	b.show(address+membership, "#switching-directly-to-the-new-configuration", "chapter-10-phone-check")
+	b.show(address+membership, "#the-configuration-in-a-snapshot", "chapter-10-phone-check")
 	b.show(address+membership, "#joint-consensus-two-majorities", "chapter-10-phone-figure")
 }
