@@ -18,7 +18,7 @@ func TestSystemCommandsThatOnlyPrintEndWithTheirReader(t *testing.T) {
 	f.must("put", "k", "v")
 	for _, args := range []string{
 		"get k", "get k -w table", "watch k", "watch k -w json", "status", "check", "member list",
-		"session list", "session show", "log dump node-1", "version", "completion bash",
+		"session list", "session show", "log dump node-1", "version", "completion bash", "--help", "help put", "member",
 	} {
 		var stderr strings.Builder
 		cmd := f.command(strings.Fields(args)...)
