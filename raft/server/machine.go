@@ -210,13 +210,13 @@ func (m *Machine[R]) Stop() error {
 	}
 	_ = m.Server.Stop() // Node.Stop returns the same error
 	m.running.Wait()
+	<-m.snapshots.last.done // run has kept the turn, so no other snapshot can begin
 	return m.Node.Stop()
 }
 
 // run applies the committed entries and takes the snapshots, until the server ends. It keeps the turn when it
 // returns, because after a failed Restore the state is incomplete.
 func (m *Machine[R]) run() {
-	defer func() { <-m.snapshots.last.done }()
 	for entries := range m.commits {
 		for _, e := range entries {
 			m.turn <- struct{}{}

@@ -24,6 +24,9 @@ func RestoreDirectory[R any](config NodeConfig, empty StateMachine[R], backup io
 		return fmt.Errorf("%w: the identity has %d members, but a restored cluster begins with one, and the others join it",
 			raft.ErrConfig, len(identity.Members))
 	}
+	if err := checkAddress(identity.Members[0]); err != nil {
+		return err
+	}
 	identity.Cluster = drawClusterID(identity.Cluster) // so that no server of the old cluster can take part
 	fsys, err := config.fileSystem()
 	if err != nil {

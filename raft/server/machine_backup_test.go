@@ -173,6 +173,9 @@ func TestRestoreRefusesWhatCannotBecomeACluster(t *testing.T) {
 			return server.RestoreDirectory(config, new(blob), bytes.NewReader([]byte(backup)))
 		}
 		require.ErrorContains(s, restore(s.config(1), "state"), "the identity has 3 members")
+		unreachable := s.founding()
+		unreachable.Identity = server.NewIdentity("test", 1, []server.Member{{ID: 1}})
+		require.ErrorContains(s, restore(unreachable, "state"), "needs an address")
 		require.ErrorContains(s, restore(s.founding(), ""), "it is empty")
 		for good := range 3 {
 			backup := &failingSeeks{bytes.NewReader([]byte("state")), good}

@@ -2,10 +2,12 @@ package server
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
 	"raftkv/raft"
+	"raftkv/raft/storage"
 )
 
 func TestWhenASnapshotIsDue(t *testing.T) {
@@ -47,4 +49,21 @@ func TestOnlyTheNewestStoredSnapshotSetsTheThreshold(t *testing.T) {
 		s.last.stored = tc.stored
 		require.Equal(t, tc.want, s.due(0), name)
 	}
+}
+
+type panicking struct{ echo }
+
+func (panicking) Apply([]byte) string { panic("a bug in Apply") }
+
+// Otherwise the server would stay the leader, and apply nothing.
+func TestPanicOfApplyDoesNotWaitForASnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, err := New(Config{Raft: raft.Config{ID: 1, Configuration: raft.NewConfiguration(1)}, Storage: storage.NewMapStorage()})
+		require.NoError(t, err)
+		m := newMachine[string](panicking{}, 10)
+		m.attach(&Node{Server: s})
+		m.snapshots.last = &snapshotJob{done: make(chan struct{})}
+		s.commits <- []raft.CommitEntry{commandAt(1, 1)}
+		require.PanicsWithValue(t, "a bug in Apply", m.run)
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,11 +18,19 @@ import (
 	"raftkv/raft/server"
 )
 
+// openEagerBank is openBank with a snapshot every three entries.
+func openEagerBank(t *testing.T, config server.NodeConfig) bank {
+	a := newAccounts()
+	machine, err := server.OpenMachine(config, a, 3, server.WithClone((*accounts).clone))
+	require.NoError(t, err)
+	return bank{machine, a, new(atomic.Pointer[leaderClock])}
+}
+
 func openBanks(t *testing.T) (banks []bank, configs []server.NodeConfig) {
 	configs = threeServers(t.TempDir())
 	for i := range configs {
 		configs[i].TrailingBytes, configs[i].ElectionTimeout = 1, time.Second
-		banks = append(banks, openBank(configs[i]))
+		banks = append(banks, openEagerBank(t, configs[i]))
 		configs[i].Listener = nil
 		t.Cleanup(func() { require.NoError(t, banks[i].Stop()) })
 	}
@@ -55,7 +64,7 @@ func TestSystemExampleSurvivesCrashesOfItsLeader(t *testing.T) {
 		require.NoError(t, banks[leader].Server.Stop())
 		require.NoError(t, banks[leader].Stop())
 		clients.Wait()
-		banks[leader] = openBank(configs[leader])
+		banks[leader] = openEagerBank(t, configs[leader])
 		require.Equal(t, first, pay(banks, fmt.Sprint("first ", round), 1))
 	}
 	require.Equal(t, "balance 63", pay(banks, "last", 0))

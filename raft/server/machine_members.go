@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"time"
 
+	"raftkv/internal/kv/hostport"
 	"raftkv/raft"
 )
 
@@ -28,6 +28,9 @@ var passingObstacles = []error{
 //
 // Only the leader answers. It refuses the ID of a member, because a server that has lost its disk must be removed first.
 func (m *Machine[R]) NewMemberIdentity(ctx context.Context, id raft.ServerID) (Identity, error) {
+	if id == raft.None {
+		return Identity{}, fmt.Errorf("%w: a server's ID must not be 0", raft.ErrConfig)
+	}
 	index, err := m.changeMembers(ctx, func(c *raft.Configuration) error {
 		if c.Has(id) {
 			return fmt.Errorf("%w: server %d is still a member; remove it first", raft.ErrConfig, id)
@@ -48,8 +51,8 @@ func (m *Machine[R]) NewMemberIdentity(ctx context.Context, id raft.ServerID) (I
 // Call AddMember on the leader, with a deadline. After an error the server may be a learner or a voter already, and
 // it is safe to call again. After a *raft.NotLeaderError or ErrStopped, call the next leader.
 func (m *Machine[R]) AddMember(ctx context.Context, id raft.ServerID, addr string) error {
-	if _, _, err := net.SplitHostPort(addr); err != nil {
-		return fmt.Errorf("%w: server %d needs an address of the form host:port, not %q", raft.ErrConfig, id, addr)
+	if err := checkAddress(Member{ID: id, Addr: addr}); err != nil {
+		return err
 	}
 	_, err := m.changeMembers(ctx, func(c *raft.Configuration) error {
 		if !c.Has(id) {
@@ -95,6 +98,14 @@ func (m *Machine[R]) RemoveMember(ctx context.Context, id raft.ServerID) error {
 		return nil
 	})
 	return err
+}
+
+// checkAddress refuses an address that no server could dial, because the cluster would keep it.
+func checkAddress(m Member) error {
+	if _, port, err := hostport.Split(m.Addr); err != nil || port == 0 {
+		return fmt.Errorf("%w: server %d needs an address of the form host:port, not %q", raft.ErrConfig, m.ID, m.Addr)
+	}
+	return nil
 }
 
 // readyFromNow returns a test for whether a server could help this leader to commit. The server must have what is

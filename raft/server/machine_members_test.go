@@ -79,8 +79,12 @@ func TestAddMemberNamesAMistypedAddress(t *testing.T) {
 	t.Parallel()
 	inSite(t, 3, func(s *site) {
 		leader := s.openAll()[0]
-		require.ErrorContains(s, leader.AddMember(s.within(time.Second), 4, "server4"), `host:port, not "server4"`)
-		err := leader.AddMember(s.within(time.Second), 4, "typo:1")
+		for _, addr := range []string{"server4", "server4:", "server4:0", "http://server4:1"} {
+			require.ErrorContains(s, leader.AddMember(s.within(time.Second), 4, addr), fmt.Sprintf("host:port, not %q", addr))
+		}
+		_, err := leader.NewMemberIdentity(s.within(time.Second), raft.None)
+		require.ErrorIs(s, err, raft.ErrConfig)
+		err = leader.AddMember(s.within(time.Second), 4, "typo:1")
 		require.ErrorIs(s, err, context.DeadlineExceeded)
 		require.ErrorIs(s, err, raft.ErrNotCaughtUp)
 		require.ErrorContains(s, leader.AddMember(s.within(time.Second), 4, "server4:1"), "server 4 is a member at typo:1; remove it first")
