@@ -2,6 +2,7 @@ package server
 
 import (
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,6 +17,12 @@ import (
 // But the callers do not wait for their commits, so no crowd can gather. The time is virtual, and a call of Submit
 // takes time only while the leader writes or pauses.
 func TestSubmitWaitsOnlyForTheLeadersDisk(t *testing.T) {
+	for _, fastCallers := range []int{1, 4, 20} {
+		submitInLoops(t, fastCallers)
+	}
+}
+
+func submitInLoops(t *testing.T, fastCallers int) {
 	synctest.Test(t, func(t *testing.T) {
 		const commands, leaderSave = 400, 500 * time.Microsecond
 		var disks []*sleepyDisk
@@ -40,8 +47,17 @@ func TestSubmitWaitsOnlyForTheLeadersDisk(t *testing.T) {
 		disks[lead-1].nanosPerSave.Store(int64(leaderSave))
 
 		began := time.Now()
-		var callers sync.WaitGroup
-		for range 4 {
+		var callers, slowCaller sync.WaitGroup
+		var finished atomic.Bool
+		defer slowCaller.Wait()
+		defer finished.Store(true)
+		slowCaller.Go(func() { // the others must not wait for it
+			for !finished.Load() {
+				<-time.After(10 * leaderSave)
+				submit()
+			}
+		})
+		for range fastCallers {
 			callers.Go(func() {
 				for range commands {
 					submit()
@@ -49,6 +65,6 @@ func TestSubmitWaitsOnlyForTheLeadersDisk(t *testing.T) {
 			})
 		}
 		callers.Wait()
-		require.LessOrEqual(t, time.Since(began), 2*commands*leaderSave)
+		require.LessOrEqual(t, time.Since(began), 2*commands*leaderSave, "%d fast callers", fastCallers)
 	})
 }
