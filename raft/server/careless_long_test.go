@@ -4,6 +4,7 @@ package server_test
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -100,19 +101,19 @@ func TestSystemRollingRestartsKeepACarelessState(t *testing.T) {
 		t.Cleanup(func() { require.NoError(t, servers[i].Stop()) })
 	}
 	acknowledged := 0
-	add := func(keys int) {
+	add := func(keys, copies int) {
 		var command []byte
 		for n := range keys {
 			command = fmt.Appendf(command, "%099d\n", acknowledged+n)
 		}
 		onLeader(t, servers, func(ctx context.Context, s keyServer) error {
-			_, err := s.Apply(ctx, command)
+			_, err := s.Apply(ctx, bytes.Repeat(command, copies))
 			return err
 		})
 		acknowledged += keys
 	}
 	for range 20 {
-		add(10_000)
+		add(10_000, 1)
 	}
 
 	for restart := range restarts {
@@ -126,7 +127,7 @@ func TestSystemRollingRestartsKeepACarelessState(t *testing.T) {
 			}
 		}()
 		for !isClosed(old.Done()) {
-			add(1)
+			add(1, 1000) // 50 such commands have a quarter of the state's bytes, so a snapshot is soon due
 		}
 		require.NoError(t, old.Stop())
 		servers[i] = openKeyServer(t, configs[i])
