@@ -126,7 +126,8 @@ func TestSystemRollingRestartsKeepACarelessState(t *testing.T) {
 			case <-t.Context().Done():
 			}
 		}()
-		for !isClosed(old.Done()) {
+		for commands := 0; !isClosed(old.Done()); commands++ {
+			require.Less(t, commands, 2000, "the server has begun no snapshot")
 			add(1, 1000) // 50 such commands have a quarter of the state's bytes, so a snapshot is soon due
 		}
 		require.NoError(t, old.Stop())
