@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -47,7 +48,7 @@ func TestOneCodeBaseThroughAllLabs(t *testing.T) {
 	}
 	var running, excluded string
 	for name, text := range snapshotOf(t, dir) {
-		if buildConstraint.MatchString(text) {
+		if strings.HasPrefix(text, "//go:build ignore\n") {
 			excluded += text
 		} else if isTest(name) {
 			running += text
