@@ -42,7 +42,7 @@ func openInMemory(network *transport.Network, config server.NodeConfig) (kvservi
 	if err := storage.CheckSegmentSizes(config.Dir, storage.Options{}); err != nil { // as raftkv serve does
 		return nil, err
 	}
-	files, err := storage.Open(config.Dir, storage.Options{Identity: identity})
+	files, err := storage.Open(config.Dir, storage.Options{FS: unsyncedFS{}, Identity: identity})
 	if err != nil {
 		return nil, err
 	}
