@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"testing"
 
@@ -19,6 +20,7 @@ import (
 
 func TestMain(m *testing.M) {
 	UnpackIfAsked()
+	debug.SetGCPercent(400) // the tests allocate a lot and keep little
 	parts.Main(m)
 }
 
