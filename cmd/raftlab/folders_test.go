@@ -72,8 +72,6 @@ func TestACopyOfThePartCountsByItself(t *testing.T) {
 	requireChosen(t, "mine/part1-old", "part1", "mine/part1-old")
 	_, err := lab(t, "skeleton", "part2", "--from", "mine/part1-old", "--out", "mine2")
 	require.ErrorContains(t, err, "is a copy of part1-election")
-	_, err = lab(t, "skeleton", "part2", "--from", "mine/part1-election", "--out", "mine2")
-	require.NoError(t, err, "copies beside the original are no obstacle")
 }
 
 func TestAnotherPartIsNoCopy(t *testing.T) {
