@@ -99,8 +99,11 @@ func TestSystemDirectoriesOfEachRelease(t *testing.T) { eachRelease(t, checkDire
 func checkDirectories(t *testing.T, f *fixture) {
 	addrs, stop := f.start(t)
 	f.verify(t, addrs...)
-	for _, addr := range addrs {
+	for i, addr := range addrs {
 		status := ask[api.StatusResponse](t, addr, api.PathStatus, "", nil)
+		if i < 2 { // a server that overlooked its snapshot could replay its log, and still have all keys
+			require.NotZero(t, status.SnapshotIndex, "servers 1 and 2 have a snapshot")
+		}
 		require.Equal(t, f.Cluster, status.Cluster)
 		require.Equal(t, f.Voters, status.Configuration.Voters)
 		require.Equal(t, "OK", ask[answer](t, addr, api.PathAdminSnapshot, "", []byte(`{}`)).RespStatus)
