@@ -47,7 +47,8 @@ func requireChosen(t *testing.T, dir, part, want string) {
 func TestACopyOfThePartCountsByItself(t *testing.T) {
 	inNewLab(t, "part1")
 	original := contentsOf(t, "mine/part1-election/election.go")
-	for _, copied := range []string{"mine/part1-election-v2", "mine/part1-old", "mine/backup"} {
+	copies := []string{"mine/part1-election-v2", "mine/part1-old", "mine/backup"}
+	for _, copied := range copies {
 		require.NoError(t, os.CopyFS(copied, os.DirFS("mine/part1-election")))
 		requireChosen(t, copied+"/serve", "part1", copied)
 		t.Run(copied, func(t *testing.T) {
@@ -72,6 +73,17 @@ func TestACopyOfThePartCountsByItself(t *testing.T) {
 	requireChosen(t, "mine/part1-old", "part1", "mine/part1-old")
 	_, err := lab(t, "skeleton", "part2", "--from", "mine/part1-old", "--out", "mine2")
 	require.ErrorContains(t, err, "is a copy of part1-election")
+
+	// Tests in the copies would make skeleton slow. TestCopiesBesideTheOriginalAreCarriedAlong keeps them.
+	for _, copied := range copies {
+		tests, err := filepath.Glob(copied + "/*_test.go")
+		require.NoError(t, err)
+		for _, name := range tests {
+			require.NoError(t, os.Remove(name))
+		}
+	}
+	_, err = lab(t, "skeleton", "part2", "--from", "mine/part1-election", "--out", "mine2")
+	require.NoError(t, err, "copies beside the original are no obstacle")
 }
 
 func TestAnotherPartIsNoCopy(t *testing.T) {
