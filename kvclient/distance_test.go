@@ -82,7 +82,7 @@ func TestWriteWaitsNoRoundTripForAnother(t *testing.T) {
 // The callers of one batch get their answers together, and all write again at once. These writes must
 // be sent together, and not wait a round trip behind the first of them. The test runs on one core, like
 // TestReturningCallersAreSentTogether. Even there the scheduler splits the callers now and then, and they
-// stay split for the rest of a run. So the test judges the mean of several runs.
+// stay split for the rest of a run, so the test judges the mean of several runs.
 func TestReturningCallersStayTogetherAfterASlowBatch(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	const callers, rounds, runs = 64, 20, 5
