@@ -74,7 +74,7 @@ func TestACopyOfThePartCountsByItself(t *testing.T) {
 	_, err := lab(t, "skeleton", "part2", "--from", "mine/part1-old", "--out", "mine2")
 	require.ErrorContains(t, err, "is a copy of part1-election")
 
-	// Tests in the copies would make skeleton slow. TestCopiesBesideTheOriginalAreCarriedAlong keeps them.
+	// Type-checking the copies' tests would make skeleton slow. TestCopiesBesideTheOriginalAreCarriedAlong covers that case.
 	for _, copied := range copies {
 		tests, err := filepath.Glob(copied + "/*_test.go")
 		require.NoError(t, err)

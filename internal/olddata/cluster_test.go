@@ -101,7 +101,7 @@ func checkDirectories(t *testing.T, f *fixture) {
 	f.verify(t, addrs...)
 	for i, addr := range addrs {
 		status := ask[api.StatusResponse](t, addr, api.PathStatus, "", nil)
-		if i < 2 { // a server that overlooked its snapshot could replay its log, and still have all keys
+		if i < 2 { // a server that overlooked its snapshot could replay its log and still have all the keys
 			require.NotZero(t, status.SnapshotIndex, "servers 1 and 2 have a snapshot")
 		}
 		require.Equal(t, f.Cluster, status.Cluster)

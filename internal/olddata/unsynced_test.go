@@ -3,8 +3,8 @@ package olddata
 import "raftkv/raft/storage"
 
 // unsyncedFS uses the real files, but skips the syncs, which would take almost half of a test's time. These tests
-// never cut the power, so a sync cannot change what they read. The tests of raft/storage check the syncs, and
-// that a sync notices a segment that has lost its name.
+// never cut the power, so a sync cannot change what they read. The tests of raft/storage cover syncing,
+// including how it detects a removed or replaced segment.
 type unsyncedFS struct{ storage.OSFS }
 
 func (unsyncedFS) SyncDir(string) error { return nil }
